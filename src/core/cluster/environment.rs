@@ -1,6 +1,6 @@
 //! The shared state of a run: time, agenda, nodes, network and observers.
 
-use std::sync::Arc;
+use std::rc::Rc;
 
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Ending, Finished, Header, Interest, Observation, Observer, Reception, Totals};
@@ -333,7 +333,7 @@ impl<'a> Environment<'a> {
     }
 
     /// The placement of a node's view.
-    pub fn placement_of(&mut self, node: NodeId) -> Arc<Placement> {
+    pub fn placement_of(&mut self, node: NodeId) -> Rc<Placement> {
         self.commons.placement(self.nodes[node.index()].view())
     }
 
@@ -394,7 +394,7 @@ impl<'a> Environment<'a> {
         let members = &self.config.ring.initial_members;
         let lookers: Vec<NodeId> =
             if members.is_empty() { Vec::new() } else { members.iter().copied().chain(nodes).collect() };
-        let placements: Vec<Arc<Placement>> = lookers.into_iter().map(|node| self.placement_of(node)).collect();
+        let placements: Vec<Rc<Placement>> = lookers.into_iter().map(|node| self.placement_of(node)).collect();
         let placement = placements.iter().max_by_key(|placement| (placement.in_force.len(), placement.pending.len()));
         let ending = Ending {
             nodes: Inspector { nodes: &self.nodes[..self.members], keys: &self.commons.keys },

@@ -4,7 +4,7 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-use std::sync::Arc;
+use std::rc::Rc;
 
 use super::inspector::Inspector;
 use crate::history::OpKind;
@@ -83,7 +83,7 @@ pub enum Observation<'a> {
     },
     /// A node has learnt of a membership change; also observed once at the beginning.
     Placed {
-        placement: &'a Arc<Placement>,
+        placement: &'a Rc<Placement>,
         nodes: Inspector<'a>,
     },
     /// A message was sent.

@@ -4,7 +4,7 @@
 //! A real node would hold a copy. Here the copies are equal by construction, so they are one.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::rc::Rc;
 
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::{NodeId, OpId};
@@ -82,7 +82,7 @@ impl Commons {
     }
 
     /// The rings that follow from a view. Computed once for each view that is asked about.
-    pub fn placement(&mut self, view: &View) -> Arc<Placement> {
+    pub fn placement(&mut self, view: &View) -> Rc<Placement> {
         self.rings.placement(&self.layout, &self.changes, &self.keys, view)
     }
 }

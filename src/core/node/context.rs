@@ -1,7 +1,7 @@
 //! What every step of a node's machines is given beside its message: the time, who the node is, what all nodes know, its
 //! own disk and memory, and a place for its outputs.
 
-use std::sync::Arc;
+use std::rc::Rc;
 
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::rng::{Purpose, tag};
@@ -32,12 +32,12 @@ impl Context<'_> {
     }
 
     /// The rings that follow from this node's view.
-    pub fn placement(&mut self) -> Arc<Placement> {
+    pub fn placement(&mut self) -> Rc<Placement> {
         match &self.memory.placement {
-            Some(placement) if placement.view == self.disk.view.hash() => Arc::clone(placement),
+            Some(placement) if placement.view == self.disk.view.hash() => Rc::clone(placement),
             _ => {
                 let placement = self.commons.placement(&self.disk.view);
-                self.memory.placement = Some(Arc::clone(&placement));
+                self.memory.placement = Some(Rc::clone(&placement));
                 placement
             }
         }

@@ -5,7 +5,7 @@
 
 #![expect(missing_docs, reason = "a field is named after what it holds")]
 
-use std::sync::Arc;
+use std::rc::Rc;
 
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::SimTime;
@@ -44,7 +44,7 @@ pub enum Message {
         forwarded: RequestId,
         /// Whether another node may be coordinating it already: then nobody can say that it did not happen.
         again: bool,
-        put: Arc<Put>,
+        put: Rc<Put>,
     },
     /// The node that got a forwarded write has taken it over.
     ForwardAck {

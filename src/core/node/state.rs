@@ -1,7 +1,7 @@
 //! What a node has: on disk, in memory, and the computer around them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::rc::Rc;
 
 use crate::kernel::ids::{ActorId, KeyId, NodeId};
 use crate::kernel::map::Map;
@@ -167,7 +167,7 @@ impl Disk {
 pub(crate) struct Memory {
     /// Whether reads are refused until other nodes have handed over their hints for this one.
     pub waits_for_hints: bool,
-    pub placement: Option<Arc<Placement>>,
+    pub placement: Option<Rc<Placement>>,
     pub detector: Detector,
     pub ranges: Ranges,
     pub storage: StorageQueue,

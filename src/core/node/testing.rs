@@ -2,7 +2,7 @@
 //! doubles the messages that a test names. No clients but a test's own.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::rc::Rc;
 
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::{ActorId, Endpoint, KeyId, NodeId, OpId, SegmentId, SessionId};
@@ -405,7 +405,7 @@ impl World {
     }
 
     /// The ring and what is to become of it, as a node sees it.
-    pub fn placement_of(&mut self, node: u32) -> Arc<Placement> {
+    pub fn placement_of(&mut self, node: u32) -> Rc<Placement> {
         let view = self.nodes[node as usize].view().clone();
         self.commons.placement(&view)
     }

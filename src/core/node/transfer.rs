@@ -21,7 +21,7 @@ mod source;
 mod tests;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::rc::Rc;
 
 use crate::kernel::ids::{KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::time::SimTime;
@@ -72,9 +72,9 @@ pub(crate) struct Transfers {
     in_force: Vec<u32>,
     name: Option<u128>,
     /// The change that is worked on.
-    step: Option<Arc<Step>>,
+    step: Option<Rc<Step>>,
     /// The change for which all has come that this node gains. The next thing to do is to announce it.
-    pub ready: Option<Arc<Step>>,
+    pub ready: Option<Rc<Step>>,
     source: Source,
     receiver: Receiver,
     tasks: BTreeMap<u32, Task>,
@@ -124,7 +124,7 @@ impl Transfers {
     }
 
     /// Another change, or none, is the one to work on.
-    fn begin_step(&mut self, cx: &mut Context, step: Option<Arc<Step>>) {
+    fn begin_step(&mut self, cx: &mut Context, step: Option<Rc<Step>>) {
         // What came for a change that is not in force after all is nobody's business but the owners'.
         for &segment in self.receiver.incoming.keys() {
             if cx.memory.ranges.belongs_to_others(cx.id, segment) {
@@ -287,7 +287,7 @@ impl Transfers {
                 if let Some(step) = self.step.as_ref().filter(|step| step.to == batch.to)
                     && self.receiver.on_stored(cx, &batch)
                 {
-                    self.ready = Some(Arc::clone(step));
+                    self.ready = Some(Rc::clone(step));
                 }
             }
             Task::StoreLeftovers { from, op, segment, round, keys } => {

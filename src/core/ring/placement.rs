@@ -12,7 +12,7 @@
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::Arc;
+use std::rc::Rc;
 
 use smallvec::SmallVec;
 
@@ -40,9 +40,9 @@ pub struct Step {
     /// Identifies the changes in force after the step.
     pub to: u128,
     /// The ring before; `None` if there was no member.
-    pub before: Option<Arc<Ring>>,
+    pub before: Option<Rc<Ring>>,
     /// The ring after; `None` if there is no member.
-    pub after: Option<Arc<Ring>>,
+    pub after: Option<Rc<Ring>>,
     /// Segments whose owners change, ascending.
     pub moves: Vec<Move>,
     /// All nodes that receive a segment, ascending.
@@ -80,7 +80,7 @@ impl Step {
 pub struct Placement {
     /// Hash of the view.
     pub view: u128,
-    pub ring: Arc<Ring>,
+    pub ring: Rc<Ring>,
     /// Nodes that are receiving a segment by a pending change, and its writes as well.
     pub gaining: BTreeMap<SegmentId, SmallVec<[NodeId; 2]>>,
     /// Changes in force beyond the joins of the initial members, ascending.
@@ -88,7 +88,7 @@ pub struct Placement {
     /// Identifies the changes in force.
     pub name: u128,
     /// The pending change in progress.
-    pub step: Option<Arc<Step>>,
+    pub step: Option<Rc<Step>>,
     /// All pending changes, in order.
     pub pending: Vec<u32>,
 }
@@ -104,9 +104,9 @@ impl Placement {
 /// A cache of rings, steps and placements.
 #[derive(Debug, Default)]
 pub struct Rings {
-    rings: VecDeque<(u128, Option<Arc<Ring>>)>,
-    steps: VecDeque<((u128, u32), Arc<Step>)>,
-    placements: VecDeque<(u128, Arc<Placement>)>,
+    rings: VecDeque<(u128, Option<Rc<Ring>>)>,
+    steps: VecDeque<((u128, u32), Rc<Step>)>,
+    placements: VecDeque<(u128, Rc<Placement>)>,
     /// The latest step of each change, for measurement.
     by_change: BTreeMap<u32, StepSize>,
 }
@@ -122,15 +122,15 @@ pub struct StepSize {
 
 impl Rings {
     /// The placement of a view.
-    pub fn placement(&mut self, layout: &Layout, changes: &ChangeLog, keys: &Directory, view: &View) -> Arc<Placement> {
+    pub fn placement(&mut self, layout: &Layout, changes: &ChangeLog, keys: &Directory, view: &View) -> Rc<Placement> {
         if let Some((_, found)) = self.placements.iter().rev().find(|(hash, _)| *hash == view.hash()) {
-            return Arc::clone(found);
+            return Rc::clone(found);
         }
-        let placement = Arc::new(self.resolve(layout, changes, keys, view));
+        let placement = Rc::new(self.resolve(layout, changes, keys, view));
         if self.placements.len() == PLACEMENTS_MAX {
             self.placements.pop_front();
         }
-        self.placements.push_back((view.hash(), Arc::clone(&placement)));
+        self.placements.push_back((view.hash(), Rc::clone(&placement)));
         placement
     }
 
@@ -192,7 +192,7 @@ impl Rings {
         // A node that knows no member with data uses the initial ring.
         let ring = self
             .ring(layout, changes, &force)
-            .unwrap_or_else(|| Arc::new(layout.initial_ring(&layout.config().initial_members)));
+            .unwrap_or_else(|| Rc::new(layout.initial_ring(&layout.config().initial_members)));
         let mut gaining: BTreeMap<SegmentId, SmallVec<[NodeId; 2]>> = BTreeMap::new();
         for m in in_progress.iter().flat_map(|step| &step.moves) {
             if !m.gainers.is_empty() {
@@ -210,9 +210,9 @@ impl Rings {
         }
     }
 
-    fn step(&mut self, layout: &Layout, changes: &ChangeLog, keys: &Directory, from: &Force, number: u32) -> Arc<Step> {
+    fn step(&mut self, layout: &Layout, changes: &ChangeLog, keys: &Directory, from: &Force, number: u32) -> Rc<Step> {
         if let Some((_, step)) = self.steps.iter().rev().find(|(at, _)| *at == (from.name, number)) {
-            return Arc::clone(step);
+            return Rc::clone(step);
         }
         let mut with = from.clone();
         with.add(changes, number);
@@ -240,16 +240,16 @@ impl Rings {
         step.copies = step.copies_of(keys);
         let size = StepSize { copies: step.copies, nodes_affected: step.nodes_affected() as u32 };
         self.by_change.insert(number, size);
-        let step = Arc::new(step);
+        let step = Rc::new(step);
         if self.steps.len() == STEPS_MAX {
             self.steps.pop_front();
         }
-        self.steps.push_back(((from.name, number), Arc::clone(&step)));
+        self.steps.push_back(((from.name, number), Rc::clone(&step)));
         step
     }
 
     /// The ring of these changes, computed change by change from the longest cached prefix.
-    fn ring(&mut self, layout: &Layout, changes: &ChangeLog, force: &Force) -> Option<Arc<Ring>> {
+    fn ring(&mut self, layout: &Layout, changes: &ChangeLog, force: &Force) -> Option<Rc<Ring>> {
         let mut name = force.name;
         let mut from = force.numbers.len();
         let mut ring = loop {
@@ -257,7 +257,7 @@ impl Rings {
                 break ring.clone();
             }
             if from == 0 {
-                let ring = (!force.initial.is_empty()).then(|| Arc::new(layout.initial_ring(&force.initial)));
+                let ring = (!force.initial.is_empty()).then(|| Rc::new(layout.initial_ring(&force.initial)));
                 self.keep(name, &ring);
                 break ring;
             }
@@ -267,7 +267,7 @@ impl Rings {
         if force.numbers.len() - from > 1
             && let Some(direct) = force.tokens_of_members(layout, changes)
         {
-            let direct = Some(Arc::new(direct));
+            let direct = Some(Rc::new(direct));
             self.keep(force.name, &direct);
             return direct;
         }
@@ -279,7 +279,7 @@ impl Rings {
         ring
     }
 
-    fn keep(&mut self, name: u128, ring: &Option<Arc<Ring>>) {
+    fn keep(&mut self, name: u128, ring: &Option<Rc<Ring>>) {
         let entries = ring.as_ref().map_or(1, |ring| ring.segments() as usize * ring.list(SegmentId(0)).len());
         let room = (RING_ENTRIES_MAX / entries.max(1)).clamp(*RINGS.start(), *RINGS.end());
         while self.rings.len() >= room {
@@ -300,23 +300,23 @@ fn holds_data(layout: &Layout, node: NodeId) -> bool {
     layout.config().nodes[node.index()].capacity > 0.0
 }
 
-fn apply(layout: &Layout, ring: Option<Arc<Ring>>, kind: ChangeKind) -> Option<Arc<Ring>> {
+fn apply(layout: &Layout, ring: Option<Rc<Ring>>, kind: ChangeKind) -> Option<Rc<Ring>> {
     let Some(ring) = ring else {
         // The first member owns the whole ring.
         return match kind {
-            ChangeKind::Join(node) if holds_data(layout, node) => Some(Arc::new(layout.initial_ring(&[node]))),
+            ChangeKind::Join(node) if holds_data(layout, node) => Some(Rc::new(layout.initial_ring(&[node]))),
             _ => None,
         };
     };
     match kind {
-        ChangeKind::Join(node) if !ring.is_member(node) => Some(Arc::new(layout.after_join(&ring, node))),
+        ChangeKind::Join(node) if !ring.is_member(node) => Some(Rc::new(layout.after_join(&ring, node))),
         ChangeKind::Leave(node)
             if ring.is_member(node) && ring.members().iter().any(|&m| m != node && holds_data(layout, m)) =>
         {
-            Some(Arc::new(layout.after_leave(&ring, node)))
+            Some(Rc::new(layout.after_leave(&ring, node)))
         }
         ChangeKind::Replace { old, new } if ring.is_member(old) && !ring.is_member(new) => {
-            Some(Arc::new(layout.after_replace(&ring, old, new)))
+            Some(Rc::new(layout.after_replace(&ring, old, new)))
         }
         ChangeKind::Join(_) | ChangeKind::Leave(_) | ChangeKind::Replace { .. } | ChangeKind::Ready { .. } => {
             Some(ring)
@@ -458,7 +458,7 @@ mod tests {
             Known { layout, changes: ChangeLog::new(&members), keys, rings: Rings::default() }
         }
 
-        fn placement(&mut self, view: &View) -> Arc<Placement> {
+        fn placement(&mut self, view: &View) -> Rc<Placement> {
             self.rings.placement(&self.layout, &self.changes, &self.keys, view)
         }
 

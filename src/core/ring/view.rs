@@ -7,7 +7,7 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-use std::sync::Arc;
+use std::rc::Rc;
 
 const WORDS: usize = 16;
 /// Changes in one chunk.
@@ -23,7 +23,7 @@ struct Chunk {
 #[derive(Clone, Debug)]
 pub struct View {
     hash: u128,
-    chunks: Arc<[Arc<Chunk>]>,
+    chunks: Rc<[Rc<Chunk>]>,
 }
 
 impl PartialEq for View {
@@ -49,7 +49,7 @@ pub(super) fn hash_of(number: u32) -> u128 {
 impl View {
     /// A view without changes.
     pub fn empty() -> View {
-        View { hash: 0, chunks: Arc::from([]) }
+        View { hash: 0, chunks: Rc::from([]) }
     }
 
     /// The view of the first `count` changes, which the initial members know.
@@ -61,7 +61,7 @@ impl View {
             chunks[(number / CHUNK) as usize].add(number % CHUNK, part);
             hash ^= part;
         }
-        View { hash, chunks: chunks.into_iter().map(Arc::new).collect() }
+        View { hash, chunks: chunks.into_iter().map(Rc::new).collect() }
     }
 
     /// Equal views have equal hashes.
@@ -82,10 +82,10 @@ impl View {
         let index = (number / CHUNK) as usize;
         let mut chunks = self.chunks.to_vec();
         while chunks.len() <= index {
-            chunks.push(Arc::default());
+            chunks.push(Rc::default());
         }
         let part = hash_of(number);
-        Arc::make_mut(&mut chunks[index]).add(number % CHUNK, part);
+        Rc::make_mut(&mut chunks[index]).add(number % CHUNK, part);
         self.hash ^= part;
         self.chunks = chunks.into();
         true
@@ -100,7 +100,7 @@ impl View {
         for index in 0..self.chunks.len().max(other.chunks.len()) {
             match (self.chunks.get(index), other.chunks.get(index)) {
                 (Some(mine), Some(theirs)) => {
-                    if !Arc::ptr_eq(mine, theirs) && mine.hash != theirs.hash {
+                    if !Rc::ptr_eq(mine, theirs) && mine.hash != theirs.hash {
                         for (a, b) in mine.words.iter().zip(&theirs.words) {
                             difference.mine += (a & !b).count_ones();
                             difference.theirs += (b & !a).count_ones();
@@ -128,7 +128,7 @@ impl View {
         match difference {
             // Equal: one copy of the chunks is enough for both.
             Difference { mine: 0, .. } => {
-                if !Arc::ptr_eq(&self.chunks, &other.chunks) {
+                if !Rc::ptr_eq(&self.chunks, &other.chunks) {
                     *self = other.clone();
                 }
             }
@@ -143,7 +143,7 @@ impl View {
         for index in 0..chunks.capacity() {
             let chunk = match (self.chunks.get(index), other.chunks.get(index)) {
                 (Some(mine), Some(theirs)) if mine.hash != theirs.hash => mine.united(theirs, index as u32 * CHUNK),
-                (Some(chunk), _) | (None, Some(chunk)) => Arc::clone(chunk),
+                (Some(chunk), _) | (None, Some(chunk)) => Rc::clone(chunk),
                 (None, None) => break,
             };
             hash ^= chunk.hash;
@@ -174,7 +174,7 @@ impl Chunk {
     }
 
     /// The union of two different chunks; shared if one contains the other.
-    fn united(self: &Arc<Chunk>, other: &Arc<Chunk>, first: u32) -> Arc<Chunk> {
+    fn united(self: &Rc<Chunk>, other: &Rc<Chunk>, first: u32) -> Rc<Chunk> {
         let mut both = Chunk::clone(self);
         for (index, &theirs) in other.words.iter().enumerate() {
             for bit in bits(theirs & !self.words[index]) {
@@ -183,9 +183,9 @@ impl Chunk {
             }
         }
         match both.hash {
-            hash if hash == self.hash => Arc::clone(self),
-            hash if hash == other.hash => Arc::clone(other),
-            _ => Arc::new(both),
+            hash if hash == self.hash => Rc::clone(self),
+            hash if hash == other.hash => Rc::clone(other),
+            _ => Rc::new(both),
         }
     }
 }
@@ -231,10 +231,10 @@ mod tests {
         newer.insert(5_000);
         let mut mine = old.clone();
         assert_eq!(mine.merge(&newer), 1);
-        assert!(Arc::ptr_eq(&mine.chunks, &newer.chunks));
-        assert!(Arc::ptr_eq(&mine.chunks[0], &old.chunks[0]), "untouched chunks stay shared");
+        assert!(Rc::ptr_eq(&mine.chunks, &newer.chunks));
+        assert!(Rc::ptr_eq(&mine.chunks[0], &old.chunks[0]), "untouched chunks stay shared");
         assert_eq!(mine.merge(&old), 0);
-        assert!(Arc::ptr_eq(&mine.chunks, &newer.chunks));
+        assert!(Rc::ptr_eq(&mine.chunks, &newer.chunks));
     }
 
     proptest! {

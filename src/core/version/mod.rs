@@ -19,7 +19,7 @@ pub mod vector_clock;
 pub(crate) mod write;
 
 use std::fmt;
-use std::sync::{Arc, Weak};
+use std::rc::{Rc, Weak};
 
 use smallvec::SmallVec;
 use xxhash_rust::xxh3::xxh3_64;
@@ -129,7 +129,7 @@ pub struct Parts {
 
 /// An immutable version of one key's value, shared by handle.
 #[derive(Clone)]
-pub struct Version(Arc<Body>);
+pub struct Version(Rc<Body>);
 
 impl Version {
     /// A new version. The scheme decides its identity, see [`Version::hash`].
@@ -147,12 +147,12 @@ impl Version {
         let wire = size.saturating_add((12 * (clock.len() + evicted.len()) + 8 * dots + time) as u32);
         let rare = (truncated || dots > 1)
             .then(|| Box::new(Rare { evicted, scattered, kept, deleted_at: SimTime::ZERO, truncated }));
-        Version(Arc::new(Body { hash, dot, wire, size, stamp, write, clock, value, rare }))
+        Version(Rc::new(Body { hash, dot, wire, size, stamp, write, clock, value, rare }))
     }
 
     /// Sets the time at which the coordinator deleted the key, on a version that is not shared yet.
     pub fn deleted(mut self, at: SimTime) -> Version {
-        let body = Arc::get_mut(&mut self.0).expect("it has just been made");
+        let body = Rc::get_mut(&mut self.0).expect("it has just been made");
         body.rare.get_or_insert_default().deleted_at = at;
         self
     }
@@ -233,17 +233,17 @@ impl Version {
 
     /// Whether both are handles of the same object.
     pub fn same(&self, other: &Version) -> bool {
-        Arc::ptr_eq(&self.0, &other.0)
+        Rc::ptr_eq(&self.0, &other.0)
     }
 
     /// An equal version in an object of its own.
     pub fn copy(&self) -> Version {
-        Version(Arc::new((*self.0).clone()))
+        Version(Rc::new((*self.0).clone()))
     }
 
     /// A weak handle.
     pub fn weak(&self) -> WeakVersion {
-        WeakVersion(Arc::downgrade(&self.0))
+        WeakVersion(Rc::downgrade(&self.0))
     }
 
     /// Size in a message or on disk: the value, 12 bytes for each clock entry, 8 for each dot and 8 for the time of a
@@ -277,7 +277,7 @@ pub struct WeakVersion(Weak<Body>);
 
 impl WeakVersion {
     pub fn is(&self, version: &Version) -> bool {
-        std::ptr::eq(self.0.as_ptr(), Arc::as_ptr(&version.0))
+        std::ptr::eq(self.0.as_ptr(), Rc::as_ptr(&version.0))
     }
 
     /// The version, if a handle exists.

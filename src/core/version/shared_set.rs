@@ -7,14 +7,14 @@
 
 use std::borrow::Cow;
 use std::cmp::Ordering;
-use std::sync::Arc;
+use std::rc::Rc;
 
 /// The most elements in one list.
 const FEW: usize = 32;
 
 /// A set of pairs: an item in the upper half of the bits, a tag in the lower.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct SharedSet(Option<Arc<Node>>);
+pub struct SharedSet(Option<Rc<Node>>);
 
 #[derive(PartialEq, Eq, Debug)]
 enum Node {
@@ -27,7 +27,7 @@ enum Node {
         /// How many different items there are.
         items: u32,
         first: u128,
-        halves: [Arc<Node>; 2],
+        halves: [Rc<Node>; 2],
     },
 }
 use Node::{Few, Many};
@@ -93,7 +93,7 @@ impl SharedSet {
 
     /// Adds an element.
     pub fn add(&mut self, element: u128) {
-        self.0 = Some(self.0.as_ref().map_or_else(|| Arc::new(Few(vec![element])), |root| with(root, element)));
+        self.0 = Some(self.0.as_ref().map_or_else(|| Rc::new(Few(vec![element])), |root| with(root, element)));
     }
 
     /// Removes an element, if it is there.
@@ -180,25 +180,25 @@ impl Node {
     }
 
     /// A node of these elements, which are in order.
-    fn of(elements: Vec<u128>) -> Arc<Node> {
+    fn of(elements: Vec<u128>) -> Rc<Node> {
         match &elements[..] {
             [first, .., last] if elements.len() > FEW => {
                 let bit = highest(first ^ last);
                 let (lower, upper) = elements.split_at(elements.partition_point(|element| half(*element, bit) == 0));
                 Node::two(bit, [lower, upper].map(|half| Node::of(half.to_vec())))
             }
-            _ => Arc::new(Few(elements)),
+            _ => Rc::new(Few(elements)),
         }
     }
 
     /// A node of two halves, whose elements differ first in this bit.
-    fn two(bit: u32, halves: [Arc<Node>; 2]) -> Arc<Node> {
+    fn two(bit: u32, halves: [Rc<Node>; 2]) -> Rc<Node> {
         let len = halves[0].len() + halves[1].len();
         if len <= FEW {
-            return Arc::new(Few([halves[0].list(), halves[1].list()].concat()));
+            return Rc::new(Few([halves[0].list(), halves[1].list()].concat()));
         }
         let items = if bit < 64 { 1 } else { halves[0].items() + halves[1].items() };
-        Arc::new(Many { bit, len: len as u32, items: items as u32, first: halves[0].first(), halves })
+        Rc::new(Many { bit, len: len as u32, items: items as u32, first: halves[0].first(), halves })
     }
 }
 
@@ -218,61 +218,61 @@ fn belongs(element: u128, first: u128, bit: u32) -> bool {
 }
 
 /// Two nodes whose elements have no half in common.
-fn joined(one: &Arc<Node>, other: &Arc<Node>) -> Arc<Node> {
-    let mut halves = [Arc::clone(one), Arc::clone(other)];
+fn joined(one: &Rc<Node>, other: &Rc<Node>) -> Rc<Node> {
+    let mut halves = [Rc::clone(one), Rc::clone(other)];
     halves.sort_by_key(|half| half.first());
     Node::two(highest(one.first() ^ other.first()), halves)
 }
 
 /// A node with one more element: the node itself if it has it.
-fn with(node: &Arc<Node>, element: u128) -> Arc<Node> {
+fn with(node: &Rc<Node>, element: u128) -> Rc<Node> {
     match &**node {
         Few(few) => match few.binary_search(&element) {
-            Ok(_) => Arc::clone(node),
+            Ok(_) => Rc::clone(node),
             Err(at) => Node::of([&few[..at], &[element], &few[at..]].concat()),
         },
         Many { bit, first, halves, .. } if belongs(element, *first, *bit) => {
             let place = half(element, *bit);
             let grown = with(&halves[place], element);
-            if Arc::ptr_eq(&grown, &halves[place]) { Arc::clone(node) } else { replaced(*bit, halves, place, grown) }
+            if Rc::ptr_eq(&grown, &halves[place]) { Rc::clone(node) } else { replaced(*bit, halves, place, grown) }
         }
-        Many { .. } => joined(node, &Arc::new(Few(vec![element]))),
+        Many { .. } => joined(node, &Rc::new(Few(vec![element]))),
     }
 }
 
 /// A node with all elements of a list.
-fn with_all(node: &Arc<Node>, list: &Node) -> Arc<Node> {
-    list.list().iter().fold(Arc::clone(node), |all, element| with(&all, *element))
+fn with_all(node: &Rc<Node>, list: &Node) -> Rc<Node> {
+    list.list().iter().fold(Rc::clone(node), |all, element| with(&all, *element))
 }
 
 /// A node with another half.
-fn replaced(bit: u32, halves: &[Arc<Node>; 2], place: usize, new: Arc<Node>) -> Arc<Node> {
+fn replaced(bit: u32, halves: &[Rc<Node>; 2], place: usize, new: Rc<Node>) -> Rc<Node> {
     let mut halves = halves.clone();
     halves[place] = new;
     Node::two(bit, halves)
 }
 
 /// A node without an element; nothing if it was the last.
-fn without(node: &Arc<Node>, element: u128) -> Option<Arc<Node>> {
+fn without(node: &Rc<Node>, element: u128) -> Option<Rc<Node>> {
     match &**node {
         Few(few) => match few.binary_search(&element) {
             Ok(_) if few.len() == 1 => None,
-            Ok(at) => Some(Arc::new(Few([&few[..at], &few[at + 1..]].concat()))),
-            Err(_) => Some(Arc::clone(node)),
+            Ok(at) => Some(Rc::new(Few([&few[..at], &few[at + 1..]].concat()))),
+            Err(_) => Some(Rc::clone(node)),
         },
         Many { bit, halves, .. } => {
             let place = half(element, *bit);
-            let Some(left) = without(&halves[place], element) else { return Some(Arc::clone(&halves[1 - place])) };
-            let same = Arc::ptr_eq(&left, &halves[place]);
-            Some(if same { Arc::clone(node) } else { replaced(*bit, halves, place, left) })
+            let Some(left) = without(&halves[place], element) else { return Some(Rc::clone(&halves[1 - place])) };
+            let same = Rc::ptr_eq(&left, &halves[place]);
+            Some(if same { Rc::clone(node) } else { replaced(*bit, halves, place, left) })
         }
     }
 }
 
 /// All elements of both: one of the two nodes itself if it has them all.
-fn union(one: &Arc<Node>, other: &Arc<Node>) -> Arc<Node> {
-    if Arc::ptr_eq(one, other) {
-        return Arc::clone(one);
+fn union(one: &Rc<Node>, other: &Rc<Node>) -> Rc<Node> {
+    if Rc::ptr_eq(one, other) {
+        return Rc::clone(one);
     }
     let (wide, narrow) = ordered(one, other);
     let Many { bit, first, halves, .. } = &**wide else { return with_all(wide, narrow) };
@@ -281,22 +281,22 @@ fn union(one: &Arc<Node>, other: &Arc<Node>) -> Arc<Node> {
         Many { first: other, .. } if !belongs(*other, *first, *bit) => joined(wide, narrow),
         Many { bit: same, halves: theirs, .. } if same == bit => {
             let merged = [union(&halves[0], &theirs[0]), union(&halves[1], &theirs[1])];
-            let is_all = |own: &[Arc<Node>; 2]| own.iter().zip(&merged).all(|(own, merged)| Arc::ptr_eq(own, merged));
+            let is_all = |own: &[Rc<Node>; 2]| own.iter().zip(&merged).all(|(own, merged)| Rc::ptr_eq(own, merged));
             match [(wide, halves), (narrow, theirs)].into_iter().find(|(_, own)| is_all(own)) {
-                Some((node, _)) => Arc::clone(node),
+                Some((node, _)) => Rc::clone(node),
                 None => Node::two(*bit, merged),
             }
         }
         Many { first: other, .. } => {
             let place = half(*other, *bit);
             let grown = union(&halves[place], narrow);
-            if Arc::ptr_eq(&grown, &halves[place]) { Arc::clone(wide) } else { replaced(*bit, halves, place, grown) }
+            if Rc::ptr_eq(&grown, &halves[place]) { Rc::clone(wide) } else { replaced(*bit, halves, place, grown) }
         }
     }
 }
 
 /// The node first whose elements differ in the higher bit; lists come last, the longer one before.
-fn ordered<'a>(one: &'a Arc<Node>, other: &'a Arc<Node>) -> (&'a Arc<Node>, &'a Arc<Node>) {
+fn ordered<'a>(one: &'a Rc<Node>, other: &'a Rc<Node>) -> (&'a Rc<Node>, &'a Rc<Node>) {
     let width = |node: &Node| match node {
         Many { bit, .. } => (Some(*bit), 0),
         Few(few) => (None, few.len()),
@@ -305,8 +305,8 @@ fn ordered<'a>(one: &'a Arc<Node>, other: &'a Arc<Node>) -> (&'a Arc<Node>, &'a 
 }
 
 /// Visits the elements that only one of two nodes has, with whether it is the first.
-fn differences(one: &Arc<Node>, other: &Arc<Node>, visit: &mut impl FnMut(u128, bool)) {
-    if Arc::ptr_eq(one, other) {
+fn differences(one: &Rc<Node>, other: &Rc<Node>, visit: &mut impl FnMut(u128, bool)) {
+    if Rc::ptr_eq(one, other) {
         return;
     }
     let (wide, narrow) = ordered(one, other);
@@ -314,7 +314,7 @@ fn differences(one: &Arc<Node>, other: &Arc<Node>, visit: &mut impl FnMut(u128, 
         (Many { bit, first, halves, .. }, Many { bit: same, first: other_first, halves: theirs, .. })
             if belongs(*other_first, *first, *bit) =>
         {
-            let is_first = Arc::ptr_eq(wide, one);
+            let is_first = Rc::ptr_eq(wide, one);
             for place in 0..2 {
                 let half_of_narrow = if same == bit { &theirs[place] } else { narrow };
                 if same != bit && place != half(*other_first, *bit) {
@@ -412,7 +412,7 @@ mod tests {
             more.add(new);
             for [mut merged, other] in [[less.clone(), more.clone()], [more.clone(), less]] {
                 merged.merge(&other);
-                assert!(Arc::ptr_eq(&merged.0.expect("it has elements"), more.0.as_ref().expect("it has elements")));
+                assert!(Rc::ptr_eq(&merged.0.expect("it has elements"), more.0.as_ref().expect("it has elements")));
             }
         }
     }

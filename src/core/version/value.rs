@@ -2,7 +2,7 @@
 //!
 //! Blobs are opaque, sets are the shopping carts of the paper, counters are sums. Replicas never interpret values.
 
-use std::sync::Arc;
+use std::rc::Rc;
 
 use smallvec::SmallVec;
 
@@ -17,9 +17,9 @@ pub enum Value {
     /// Text of a scenario, interned by the caller; the later text has the larger number.
     Text(u32),
     /// A set of items.
-    Set(Arc<SetValue>),
+    Set(Rc<SetValue>),
     /// A counter.
-    Counter(Arc<CounterValue>),
+    Counter(Rc<CounterValue>),
     /// The mark that a delete leaves.
     Tombstone,
 }
@@ -84,14 +84,14 @@ impl Value {
     pub fn with_item(&self, item: u32, tag: u64, rule: MergeRule) -> Value {
         let mut set = self.to_set(rule);
         set.add(item, tag);
-        Value::Set(Arc::new(set))
+        Value::Set(Rc::new(set))
     }
 
     /// This set without an item.
     pub fn without_item(&self, item: u32, rule: MergeRule) -> Value {
         let mut set = self.to_set(rule);
         set.remove(item);
-        Value::Set(Arc::new(set))
+        Value::Set(Rc::new(set))
     }
 
     /// This counter with `amount` added by `writer`. Anything else counts as 0.
@@ -101,7 +101,7 @@ impl Value {
             _ => CounterValue::default(),
         };
         counter.add(writer, amount);
-        Value::Counter(Arc::new(counter))
+        Value::Counter(Rc::new(counter))
     }
 
     fn to_set(&self, rule: MergeRule) -> SetValue {
@@ -335,7 +335,7 @@ pub fn merge_values(rule: MergeRule, versions: &[Version]) -> Value {
                 all.merge(&set);
                 all
             });
-            merged.map_or(Value::Tombstone, |set| Value::Set(Arc::new(set)))
+            merged.map_or(Value::Tombstone, |set| Value::Set(Rc::new(set)))
         }
         MergeRule::CounterSum => {
             let counters = versions.iter().filter_map(|version| match version.value() {
@@ -346,7 +346,7 @@ pub fn merge_values(rule: MergeRule, versions: &[Version]) -> Value {
                 all.merge(&counter);
                 all
             });
-            merged.map_or(Value::Tombstone, |counter| Value::Counter(Arc::new(counter)))
+            merged.map_or(Value::Tombstone, |counter| Value::Counter(Rc::new(counter)))
         }
     }
 }
@@ -366,7 +366,7 @@ mod tests {
     }
 
     fn set(items: &[u32], tag: u64, rule: MergeRule) -> Value {
-        Value::Set(Arc::new(SetValue::from_items(items, tag, rule)))
+        Value::Set(Rc::new(SetValue::from_items(items, tag, rule)))
     }
 
     const BOOK: u32 = 1;
@@ -431,7 +431,7 @@ mod tests {
 
     #[test]
     fn counters_add_up_what_each_writer_counted() {
-        let start = Value::Counter(Arc::new(CounterValue::starting_at(0, 100)));
+        let start = Value::Counter(Rc::new(CounterValue::starting_at(0, 100)));
         let ann = start.with_amount(1, 5);
         let ben = start.with_amount(2, -3);
         let siblings = [sibling(1, ann), sibling(2, ben)];
@@ -466,7 +466,7 @@ mod tests {
         let tagged = set(&[1, 2], 0, rule).without_item(1, rule);
         assert_eq!(tagged.bytes(), Some(24), "a removed item still costs its tag");
         assert_eq!(set(&[1, 2], 0, MergeRule::SetUnion).bytes(), Some(8));
-        assert_eq!(Value::Counter(Arc::new(CounterValue::starting_at(7, 1))).bytes(), Some(20));
+        assert_eq!(Value::Counter(Rc::new(CounterValue::starting_at(7, 1))).bytes(), Some(20));
         assert_eq!(Value::Blob(1).bytes(), None);
     }
 }

@@ -4,7 +4,7 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-use std::sync::Arc;
+use std::rc::Rc;
 
 use crate::version::{CounterValue, MergeRule, SetValue, Value, Version, merge_values};
 
@@ -54,7 +54,7 @@ pub fn make(data: Data, operation: OperationKind, seen: &[Version], fresh: Fresh
         (_, Data::Blob(_)) => Value::Blob(u64::from(number)),
         (OperationKind::Put | OperationKind::WriteThenRead, Data::Set(_)) => {
             added = Some(number);
-            Value::Set(Arc::new(SetValue::from_items(&[number], u64::from(number), rule)))
+            Value::Set(Rc::new(SetValue::from_items(&[number], u64::from(number), rule)))
         }
         (OperationKind::Update, Data::Set(_)) => {
             added = Some(number);
@@ -69,7 +69,7 @@ pub fn make(data: Data, operation: OperationKind, seen: &[Version], fresh: Fresh
             }
         }
         (OperationKind::Put | OperationKind::WriteThenRead, Data::Counter(_)) => {
-            Value::Counter(Arc::new(CounterValue::starting_at(fresh.counted.writer, 1)))
+            Value::Counter(Rc::new(CounterValue::starting_at(fresh.counted.writer, 1)))
         }
         (OperationKind::Update, Data::Counter(_)) => counted(&merge_values(rule, seen), fresh.counted, 1),
         (OperationKind::Remove, Data::Counter(_)) => counted(&merge_values(rule, seen), fresh.counted, -1),
@@ -90,7 +90,7 @@ fn any_item(value: &Value, bits: u64) -> Option<u32> {
 fn empty_if_deleted(value: Value, rule: MergeRule) -> Value {
     match value {
         Value::Set(_) => value,
-        _ => Value::Set(Arc::new(SetValue::from_items(&[], 0, rule))),
+        _ => Value::Set(Rc::new(SetValue::from_items(&[], 0, rule))),
     }
 }
 
@@ -102,7 +102,7 @@ fn counted(read: &Value, so_far: Part, step: i64) -> Value {
     };
     counter.set_part(so_far);
     counter.add(so_far.writer, step);
-    Value::Counter(Arc::new(counter))
+    Value::Counter(Rc::new(counter))
 }
 
 #[cfg(test)]
@@ -137,7 +137,7 @@ mod tests {
     }
 
     fn cart(items: &[u32]) -> Value {
-        Value::Set(Arc::new(SetValue::from_items(items, u64::from(items[0]), MergeRule::SetUnion)))
+        Value::Set(Rc::new(SetValue::from_items(items, u64::from(items[0]), MergeRule::SetUnion)))
     }
 
     #[test]
@@ -187,7 +187,7 @@ mod tests {
 
     #[test]
     fn counters_of_siblings_add_up_and_go_up_and_down() {
-        let value = |writer| Value::Counter(Arc::new(CounterValue::starting_at(writer, 5)));
+        let value = |writer| Value::Counter(Rc::new(CounterValue::starting_at(writer, 5)));
         let siblings = [version(1, &value(1)), version(2, &value(2))];
         assert_eq!(make(TALLY, OperationKind::Update, &siblings, fresh(9, 1)).value.total(), 11);
         assert_eq!(make(TALLY, OperationKind::Remove, &siblings, fresh(9, 3)).value.total(), 9);

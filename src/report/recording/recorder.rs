@@ -1,7 +1,7 @@
 //! The observer that makes a [`Recording`].
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::rc::Rc;
 
 use smallvec::SmallVec;
 
@@ -51,7 +51,7 @@ pub(crate) struct Recorder<'a> {
     down: BTreeMap<NodeId, u32>,
     suspicions: BTreeMap<(NodeId, NodeId), u32>,
     /// The ring that the most changes have made.
-    placement: Option<Arc<Placement>>,
+    placement: Option<Rc<Placement>>,
     /// The index of each key's latest preference list.
     lists: Vec<u32>,
     /// For whom the next batch of hints is that a node sends.
@@ -286,13 +286,13 @@ impl<'a> Recorder<'a> {
         }
     }
 
-    fn on_placed(&mut self, now: SimTime, placement: &Arc<Placement>, nodes: Inspector<'_>) {
+    fn on_placed(&mut self, now: SimTime, placement: &Rc<Placement>, nodes: Inspector<'_>) {
         let rank = |placement: &Placement| (placement.in_force.len(), placement.pending.len());
         let is_first = self.placement.is_none();
         if self.placement.as_ref().is_some_and(|known| rank(placement) <= rank(known)) {
             return;
         }
-        self.placement = Some(Arc::clone(placement));
+        self.placement = Some(Rc::clone(placement));
         self.look_for_lists(now, 0, nodes);
         if is_first {
             for node in nodes.iter() {

@@ -3,7 +3,7 @@
 //! are sent to it as well, but may still be in flight.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
+use std::rc::Rc;
 
 use smallvec::SmallVec;
 
@@ -33,7 +33,7 @@ pub(super) struct Readiness {
 
 impl Judge<'_> {
     /// A node has learnt of a change that moves ranges.
-    pub(super) fn on_step(&mut self, placement: &Arc<Placement>, nodes: Inspector<'_>) {
+    pub(super) fn on_step(&mut self, placement: &Rc<Placement>, nodes: Inspector<'_>) {
         let Some(step) = &placement.step else { return };
         let Some(before) = &step.before else { return };
         if self.readiness.changes.iter().any(|(to, _)| *to == step.to) {

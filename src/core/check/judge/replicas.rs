@@ -3,7 +3,7 @@
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::rc::Rc;
 
 use smallvec::SmallVec;
 
@@ -49,9 +49,9 @@ struct LazyReplicated {
 /// The state of all replicas.
 #[derive(Default)]
 pub(super) struct Replicas {
-    placement: Option<Arc<Placement>>,
+    placement: Option<Rc<Placement>>,
     /// Where keys lay at the start.
-    first_placement: Option<Arc<Placement>>,
+    first_placement: Option<Rc<Placement>>,
     /// Whether no node joins or leaves.
     pub is_static: bool,
     keys: Vec<LazyReplicated>,
@@ -91,8 +91,8 @@ impl Replicas {
     }
 
     /// The first placement of all.
-    fn begin(&mut self, placement: &Arc<Placement>, keys: &Directory) {
-        self.first_placement = Some(Arc::clone(placement));
+    fn begin(&mut self, placement: &Rc<Placement>, keys: &Directory) {
+        self.first_placement = Some(Rc::clone(placement));
         let all = self.keys.iter_mut().enumerate();
         all.for_each(|(key, replicated)| replicated.segment = Some(keys.segment(KeyId(key as u32))));
     }
@@ -312,7 +312,7 @@ impl Judge<'_> {
     }
 
     /// A node has learnt of a membership change. The ring with the most changes counts.
-    pub(super) fn on_placed(&mut self, placement: &Arc<Placement>, nodes: Inspector<'_>) {
+    pub(super) fn on_placed(&mut self, placement: &Rc<Placement>, nodes: Inspector<'_>) {
         let is_newer = self.replicas.placement.as_ref().is_none_or(|known| {
             let rank = |placement: &Placement| (placement.in_force.len(), placement.pending.len());
             rank(placement) >= rank(known)
@@ -321,7 +321,7 @@ impl Judge<'_> {
             return;
         }
         let is_first = self.replicas.placement.is_none();
-        self.replicas.placement = Some(Arc::clone(placement));
+        self.replicas.placement = Some(Rc::clone(placement));
         if is_first {
             self.replicas.begin(placement, nodes.keys);
         } else {

@@ -1,6 +1,6 @@
 //! An operation of a client: its parts and their requests.
 
-use std::sync::Arc;
+use std::rc::Rc;
 
 use crate::history::OpKind;
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
@@ -155,7 +155,7 @@ impl PendingOperation {
             client_stamp: now.0,
             preferred: self.fastest,
         };
-        Message::Put { key, profile, forwarded: RequestId::NONE, again: false, put: Arc::new(put) }
+        Message::Put { key, profile, forwarded: RequestId::NONE, again: false, put: Rc::new(put) }
     }
 }
 

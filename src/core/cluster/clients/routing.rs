@@ -2,7 +2,7 @@
 //! coordinator within a client of a client-driven group (Dynamo §5, §6.4).
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::rc::Rc;
 
 use smallvec::SmallVec;
 
@@ -21,7 +21,7 @@ use super::operation::PendingOperation;
 
 /// The ring as a group of clients knows it.
 struct Known {
-    placement: Arc<Placement>,
+    placement: Rc<Placement>,
     view: View,
     polled_at: SimTime,
 }

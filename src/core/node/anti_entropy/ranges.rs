@@ -1,7 +1,7 @@
 //! The ranges that nodes compare: which each owns, and their Merkle trees.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
+use std::rc::Rc;
 
 use crate::kernel::ids::SegmentId;
 use crate::node::Context;
@@ -14,7 +14,7 @@ use super::message::RangeRoot;
 #[derive(Debug, Default)]
 pub struct OwnedRanges {
     /// Newest last: the view that a ring follows from, and each node's ranges, ascending.
-    known: VecDeque<(u128, Arc<Vec<Vec<SegmentId>>>)>,
+    known: VecDeque<(u128, Rc<Vec<Vec<SegmentId>>>)>,
 }
 
 impl OwnedRanges {
@@ -22,9 +22,9 @@ impl OwnedRanges {
     const KNOWN_MAX: usize = 4;
 
     /// Each node's ranges under this placement.
-    pub(super) fn of(&mut self, placement: &Placement, nodes: usize) -> Arc<Vec<Vec<SegmentId>>> {
+    pub(super) fn of(&mut self, placement: &Placement, nodes: usize) -> Rc<Vec<Vec<SegmentId>>> {
         if let Some((_, owned)) = self.known.iter().find(|(view, _)| *view == placement.view) {
-            return Arc::clone(owned);
+            return Rc::clone(owned);
         }
         let ring = &placement.ring;
         let mut owned = vec![Vec::new(); nodes];
@@ -33,17 +33,17 @@ impl OwnedRanges {
                 owned[owner.index()].push(range);
             }
         }
-        let owned = Arc::new(owned);
+        let owned = Rc::new(owned);
         if self.known.len() == Self::KNOWN_MAX {
             self.known.pop_front();
         }
-        self.known.push_back((placement.view, Arc::clone(&owned)));
+        self.known.push_back((placement.view, Rc::clone(&owned)));
         owned
     }
 }
 
 /// Each node's ranges, as this node sees it.
-pub(super) fn owned(cx: &mut Context, placement: &Placement) -> Arc<Vec<Vec<SegmentId>>> {
+pub(super) fn owned(cx: &mut Context, placement: &Placement) -> Rc<Vec<Vec<SegmentId>>> {
     let nodes = cx.commons.layout.config().nodes.len();
     cx.commons.owned.of(placement, nodes)
 }

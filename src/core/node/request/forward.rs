@@ -1,6 +1,6 @@
 //! Who may coordinate a write (Dynamo §4.5, §5), and how a node that may not passes it on to one that may.
 
-use std::sync::Arc;
+use std::rc::Rc;
 
 use smallvec::SmallVec;
 
@@ -26,7 +26,7 @@ pub(in crate::node) struct Arrival {
     pub began_at: SimTime,
     /// Whether another node may be coordinating it already.
     pub again: bool,
-    pub put: Arc<Put>,
+    pub put: Rc<Put>,
 }
 
 /// The answer to a write that is not coordinated here. If another node may be at it, nobody knows whether it happens.
@@ -121,7 +121,7 @@ impl Requests {
         };
         cx.stats.forwarded += 1;
         tried.push(to);
-        let work = Work::Forward { put: Arc::clone(&put), tried };
+        let work = Work::Forward { put: Rc::clone(&put), tried };
         let id = self.open.insert(Request::new(asked, 1, began_at, (SmallVec::new(), 0), work));
         let Asked { op, attempt, key, profile: profile_id, .. } = asked;
         let message = Message::Put { key, profile: profile_id, forwarded: id, again, put };

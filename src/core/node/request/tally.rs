@@ -1,6 +1,6 @@
 //! The tally of one request: whom it was sent to, who has answered, and whether that is enough. It knows no messages.
 
-use std::sync::Arc;
+use std::rc::Rc;
 
 use smallvec::SmallVec;
 
@@ -60,7 +60,7 @@ pub enum Work {
     },
     /// The write was passed on to a node that may coordinate it, which has not taken it over yet.
     Forward {
-        put: Arc<Put>,
+        put: Rc<Put>,
         /// To whom it went, the last one last. None gets it twice: it might coordinate it twice.
         tried: SmallVec<[NodeId; 3]>,
     },

@@ -1,6 +1,6 @@
 //! Which ranges a node takes for its own, and which it has lost. Replicas look here whenever a copy comes.
 
-use std::sync::Arc;
+use std::rc::Rc;
 
 use crate::kernel::ids::{KeyId, NodeId, SegmentId};
 use crate::kernel::time::Span;
@@ -16,7 +16,7 @@ const REVIEW: Span = Span::from_secs(1);
 #[derive(Debug, Default)]
 pub(crate) struct Ranges {
     /// The ring in force when last looked at.
-    ring: Option<Arc<Ring>>,
+    ring: Option<Rc<Ring>>,
     pub leftovers: Leftovers,
     /// Whether a review is due some time.
     pub is_review_due: bool,
@@ -37,17 +37,17 @@ impl Ranges {
 }
 
 /// Another ring is in force: what this node holds and has lost by it is left over.
-pub(super) fn on_new_ring(cx: &mut Context, ring: &Arc<Ring>) {
-    let before = match cx.memory.ranges.ring.replace(Arc::clone(ring)) {
+pub(super) fn on_new_ring(cx: &mut Context, ring: &Rc<Ring>) {
+    let before = match cx.memory.ranges.ring.replace(Rc::clone(ring)) {
         None if cx.disk.lives == 0 && cx.disk.view.contains(0) && cx.commons.changes.initial() > 0 => {
             let initial = View::below(cx.commons.changes.initial());
-            Some(Arc::clone(&cx.commons.placement(&initial).ring))
+            Some(Rc::clone(&cx.commons.placement(&initial).ring))
         }
         known => known,
     };
     let leftovers = &mut cx.memory.ranges.leftovers;
     match before {
-        Some(before) if Arc::ptr_eq(&before, ring) => {}
+        Some(before) if Rc::ptr_eq(&before, ring) => {}
         Some(before) => {
             let rebuilt = trees_rebuilt(&cx.commons.layout, &before, ring, cx.id, ring.replicas());
             cx.stats.trees_rebuilt += u64::from(rebuilt);

@@ -119,6 +119,7 @@ impl<'a> Environment<'a> {
         self.digest.record([self.now.0, who, what, how]);
     }
 
+    #[inline(always)]
     pub fn schedule(&mut self, after: Span, event: Event) {
         self.agenda.schedule(self.now + after, event);
     }
@@ -134,6 +135,12 @@ impl<'a> Environment<'a> {
     /// Passes an input to a node and handles its outputs.
     pub fn give(&mut self, script: &mut Script, node: NodeId, input: Input) {
         self.nodes[node.index()].handle(&mut self.commons, self.now, input, &mut self.outputs);
+        self.carry_out(script, node);
+    }
+
+    /// Handles the outputs of a node's step.
+    #[inline(never)]
+    fn carry_out(&mut self, script: &mut Script, node: NodeId) {
         let mut outputs = self.outputs.take();
         for output in &mut outputs {
             match *output {
@@ -149,12 +156,16 @@ impl<'a> Environment<'a> {
                     let life = self.processes.life(node);
                     self.schedule(after, Event::Wake { node, life, wake });
                 }
-                Output::Note(ref note) => self.on_note(script, node, note),
+                Output::Note(ref mut note) => {
+                    self.on_note(script, node, note);
+                    note.take();
+                }
             }
         }
         self.outputs.reuse(outputs);
     }
 
+    #[inline(never)]
     fn on_note(&mut self, script: &mut Script, node: NodeId, note: &Note) {
         match note {
             Note::ViewChanged => {
@@ -202,7 +213,21 @@ impl<'a> Environment<'a> {
             _ => to,
         };
         let header = Header { from, to, op, attempt, leg: leg_of(from, message), number: self.number() };
-        let mut fate = self.transport.send(self.now, self.commons.luck(op), &header, message);
+        match self.transport.send(self.now, self.commons.luck(op), header, message) {
+            MessageFate::Deliver(at) if !self.interest.messages => self.deliver_at(at, header, message),
+            fate => self.meet_fate(header, message, fate),
+        }
+    }
+
+    #[inline(always)]
+    fn deliver_at(&mut self, at: SimTime, header: Header, message: &mut Message) {
+        let sent_at = self.now;
+        self.agenda.schedule_with(at, || Event::Deliver(Delivery { header, sent_at, message: message.take() }));
+    }
+
+    /// Shows a message to observers, and delivers it as often as its fate says.
+    #[inline(never)]
+    fn meet_fate(&mut self, header: Header, message: &mut Message, mut fate: MessageFate) {
         if let MessageFate::Twice(first, _) = fate
             && is_taken_once(message)
         {
@@ -213,34 +238,26 @@ impl<'a> Environment<'a> {
         if self.interest.messages {
             self.observe_message(&Observation::Sent { header, message, fate, cause: self.handled });
         }
-        let sent_at = self.now;
         match fate {
-            MessageFate::Deliver(at) => {
-                *self.agenda.add(at) = Some(Event::Deliver(Delivery { header, sent_at, message: message.take() }));
-            }
+            MessageFate::Deliver(at) => self.deliver_at(at, header, message),
             MessageFate::Twice(first, second) => {
-                let header_of_copy = Header { number: self.number(), ..header };
-                let copy = Delivery { header: header_of_copy, sent_at, message: message.clone() };
-                self.agenda.schedule(first, Event::Deliver(Delivery { header, sent_at, message: message.take() }));
-                self.agenda.schedule(second, Event::Deliver(copy));
+                self.deliver_at(first, header, &mut message.clone());
+                let number = self.number();
+                self.deliver_at(second, Header { number, ..header }, message);
             }
-            MessageFate::Lost(_) => {}
+            MessageFate::Lost(_) => drop(message.take()),
         }
     }
 
     /// The client sends the messages of its hidden coordinator. Answers to the client itself are delivered directly.
+    #[inline(never)]
     fn send_as_client(&mut self, node: NodeId, to: Endpoint, op: OpId, attempt: u16, message: &mut Message) {
         let from = self.transport.carrier(node, op);
         if to.as_client().is_none() {
             return self.send(from, to, op, attempt, message);
         }
         let header = Header { from, to, op, attempt, leg: Leg::ClientResponse, number: self.number() };
-        if self.interest.messages {
-            let fate = MessageFate::Deliver(self.now);
-            self.observe_message(&Observation::Sent { header, message, fate, cause: self.handled });
-        }
-        let delivery = Delivery { header, sent_at: self.now, message: message.take() };
-        self.agenda.schedule(self.now, Event::Deliver(delivery));
+        self.meet_fate(header, message, MessageFate::Deliver(self.now));
     }
 
     /// The number of a new message. An observer that counts along needs no more than 2^32 of them.
@@ -288,7 +305,11 @@ impl<'a> Environment<'a> {
             let Header { from, op, attempt, number, .. } = delivery.header;
             let from = self.transport.speaker(from, &delivery.message);
             self.handled = Some(number);
-            self.give(script, node, Input::Message { from, op, attempt, message: delivery.message.take() });
+            let (sent, message) = ((from, op, attempt), &mut delivery.message);
+            self.nodes[node.index()].receive(&mut self.commons, self.now, sent, message, &mut self.outputs);
+            if !self.outputs.is_empty() {
+                self.carry_out(script, node);
+            }
             self.handled = None;
             return;
         }

@@ -99,7 +99,7 @@ pub(super) fn wake_code(wake: Wake) -> u64 {
 }
 
 /// The hash of a message's contents for the digest.
-#[inline]
+#[inline(always)]
 pub(super) fn content_hash(message: &Message) -> u64 {
     match message {
         Message::Write { version, .. } | Message::Repair { version, .. } => version.hash(),

@@ -91,8 +91,14 @@ impl<'a> Simulation<'a> {
     }
 
     /// Plays so many events. Returns false if the run is over before. `latest` applies while the end is not known.
+    #[inline(never)]
     fn play_events(&mut self, latest: SimTime, count: u64) -> bool {
-        (0..count).all(|_| self.play_next(latest))
+        for _ in 0..count {
+            if !self.play_next(latest) {
+                return false;
+            }
+        }
+        true
     }
 
     #[inline(always)]
@@ -135,10 +141,7 @@ impl<'a> Simulation<'a> {
         env.events += 1;
         match env.agenda.take_event() {
             None => unreachable!("there is an event"),
-            Some(Event::Deliver(mut delivery)) => {
-                self.deliver(&mut delivery);
-                delivery.message.discard();
-            }
+            Some(Event::Deliver(ref mut delivery)) => self.deliver(delivery),
             Some(Event::Wake { node, life, wake }) => env.wake(script, node, life, wake),
             Some(Event::Arrival(group)) => clients.on_arrival(env, script, group),
             Some(Event::Session(session)) => clients.on_session(env, script, session),
@@ -173,6 +176,7 @@ impl<'a> Simulation<'a> {
         }
     }
 
+    #[inline(never)]
     fn on_step(&mut self, number: u32, round: u32) {
         let Simulation { env, script, clients, faults } = self;
         let lasts = script.begin_step(env, number, round);

@@ -66,6 +66,7 @@ impl Transport {
     }
 
     /// The sender of a message: a client that coordinates by itself contacts replicas as its hidden coordinator.
+    #[inline(always)]
     pub fn speaker(&self, from: Endpoint, message: &Message) -> Endpoint {
         match (from.as_client(), message) {
             (None, _) | (Some(_), Message::Get { .. } | Message::Put { .. }) => from,
@@ -83,10 +84,10 @@ impl Transport {
 
     /// Sends a message and returns its fate. `draws` is the operation that keys its random draws.
     #[inline(always)]
-    pub fn send(&mut self, now: SimTime, draws: u64, header: &Header, message: &Message) -> MessageFate {
-        let &Header { from, to, op, attempt, leg, .. } = header;
+    pub fn send(&mut self, now: SimTime, draws: u64, header: Header, message: &Message) -> MessageFate {
+        let Header { from, to, op, attempt, leg, .. } = header;
         if op.is_scripted()
-            && let Some(fate) = self.send_by_script(now, *header, message)
+            && let Some(fate) = self.send_by_script(now, Header { from, to, op, attempt, leg, ..header }, message)
         {
             return fate;
         }
@@ -142,6 +143,7 @@ pub(super) fn is_taken_once(message: &Message) -> bool {
 }
 
 /// The leg of a message.
+#[inline(always)]
 pub(super) fn leg_of(from: Endpoint, message: &Message) -> Leg {
     match message {
         Message::Get { .. } => Leg::ClientRequest,

@@ -55,21 +55,21 @@ impl<E, T> Agenda<E, T> {
     ///
     /// # Panics
     /// If `at` is in the past.
-    #[inline]
+    #[inline(always)]
     pub fn schedule(&mut self, at: SimTime, event: E) -> u64 {
-        *self.add(at) = Some(event);
-        self.next_seq - 1
+        self.schedule_with(at, || event)
     }
 
-    /// As [`Agenda::schedule`]; the event is to be put where this says, which saves copies of a large one.
+    /// As [`Agenda::schedule`]. The event is made in its place, which saves copies of a large one.
     ///
     /// # Panics
     /// If `at` is in the past.
     #[inline(always)]
-    pub fn add(&mut self, at: SimTime) -> &mut Option<E> {
+    pub fn schedule_with(&mut self, at: SimTime, event: impl FnOnce() -> E) -> u64 {
         assert!(at >= self.now, "nothing is scheduled in the past");
         let seq = self.number();
-        self.events.add(at, seq)
+        self.events.push_with(at, seq, event);
+        seq
     }
 
     /// Sets a timer for `now + after` and returns its number. Timers of the same length for which `is_live` is false
@@ -88,7 +88,7 @@ impl<E, T> Agenda<E, T> {
     /// The time of the next event or timer.
     #[cfg(test)]
     fn peek_time(&mut self) -> Option<SimTime> {
-        let least = self.events.least().min(self.timers.least());
+        let least = self.events.least(self.timers.least()).min(self.timers.least());
         (least != NEVER).then(|| time_of(least))
     }
 
@@ -96,7 +96,7 @@ impl<E, T> Agenda<E, T> {
     #[inline]
     #[expect(clippy::should_implement_trait, reason = "the agenda grows while it is read, so it is no iterator")]
     pub fn next(&mut self) -> Option<(SimTime, u64, Due<E, T>)> {
-        let seq = seq_of(self.events.least().min(self.timers.least()));
+        let seq = seq_of(self.events.least(self.timers.least()).min(self.timers.least()));
         let due = match self.advance(SimTime::MAX)? {
             Next::Event => Due::Event(self.take_event()?),
             Next::Timer => Due::Timer(self.take_timer()),
@@ -108,15 +108,20 @@ impl<E, T> Agenda<E, T> {
     /// to be taken before anything else is scheduled.
     #[inline(always)]
     pub fn advance(&mut self, limit: SimTime) -> Option<Next> {
-        let (event, timer) = (self.events.least(), self.timers.least());
-        let least = event.min(timer);
-        let at = time_of(least);
-        if at > limit || least == NEVER {
+        let (event, timer) = (self.events.least(self.timers.least()), self.timers.least());
+        let (at, next) = if event < timer {
+            (time_of(event), Next::Event)
+        } else if timer != NEVER {
+            (time_of(timer), Next::Timer)
+        } else {
+            return None;
+        };
+        if at > limit {
             return None;
         }
         debug_assert!(at >= self.now, "time does not go backwards");
         self.now = at;
-        Some(if event < timer { Next::Event } else { Next::Timer })
+        Some(next)
     }
 
     /// The event to which [`Agenda::advance`] has advanced. It stays an option because taking it out would copy it.

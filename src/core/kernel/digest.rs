@@ -16,7 +16,6 @@ const CHECKPOINTS_MAX: usize = 4096;
 pub struct Digest {
     /// The hash of all full blocks so far, then the block being filled.
     buffer: Box<[u8; CHAIN + BLOCK]>,
-    used: usize,
     records: u64,
     every: u64,
     next_checkpoint: u64,
@@ -28,7 +27,7 @@ impl Digest {
     pub fn new(checkpoint_every_events: u64) -> Digest {
         Digest {
             buffer: Box::new([0; CHAIN + BLOCK]),
-            used: CHAIN,
+
             records: 0,
             every: checkpoint_every_events,
             next_checkpoint: if checkpoint_every_events == 0 { u64::MAX } else { checkpoint_every_events },
@@ -39,15 +38,15 @@ impl Digest {
     /// Adds a record: one event.
     #[inline(always)]
     pub fn record(&mut self, words: [u64; 4]) {
-        let room = &mut self.buffer[self.used..self.used + RECORD];
+        let used = self.used();
+        let room = &mut self.buffer[used..used + RECORD];
         for (place, word) in room.chunks_exact_mut(8).zip(words) {
             place.copy_from_slice(&word.to_le_bytes());
         }
-        self.used += RECORD;
-        if self.used == CHAIN + BLOCK {
+        self.records += 1;
+        if self.used() == CHAIN {
             self.close_block();
         }
-        self.records += 1;
         if self.records == self.next_checkpoint {
             self.leave_checkpoint();
         }
@@ -60,7 +59,7 @@ impl Digest {
 
     /// The hash of all records so far.
     pub fn finish(&self) -> u128 {
-        xxh3_128_with_seed(&self.buffer[..self.used], self.records)
+        xxh3_128_with_seed(&self.buffer[..self.used()], self.records)
     }
 
     /// (number of records, hash after them), in order, at equal distances. At most 4 096: beyond that every second one
@@ -69,11 +68,16 @@ impl Digest {
         &self.checkpoints
     }
 
+    /// How many bytes of the buffer are filled.
+    #[inline(always)]
+    fn used(&self) -> usize {
+        CHAIN + (self.records % (BLOCK / RECORD) as u64) as usize * RECORD
+    }
+
     #[inline(never)]
     fn close_block(&mut self) {
         let chain = xxh3_128(&self.buffer[..]);
         self.buffer[..CHAIN].copy_from_slice(&chain.to_le_bytes());
-        self.used = CHAIN;
     }
 
     #[cold]

@@ -7,8 +7,6 @@
 //! they stay in cache.
 
 use super::time::SimTime;
-use std::cmp::Reverse;
-use std::collections::BinaryHeap;
 
 const GRANULE_BITS: u32 = 12;
 const SLOT_BITS: u32 = 12;
@@ -63,12 +61,17 @@ impl Slots {
         self.any |= 1 << (slot / 64);
     }
 
-    /// Removes the first of some.
+    /// The first slot of a set that is not empty.
+    #[inline]
+    fn first(&self) -> usize {
+        let place = self.any.trailing_zeros() as usize % 64;
+        place * 64 + self.words[place].trailing_zeros() as usize % 64
+    }
+
     #[inline]
     fn take_first(&mut self) -> usize {
-        let place = self.any.trailing_zeros() as usize % 64;
-        let word = &mut self.words[place];
-        let slot = place * 64 + word.trailing_zeros() as usize % 64;
+        let slot = self.first();
+        let word = &mut self.words[slot / 64];
         *word &= word.wrapping_sub(1);
         if *word == 0 {
             self.any &= self.any.wrapping_sub(1);
@@ -82,17 +85,14 @@ impl Slots {
 pub struct Queue<T> {
     /// The granule that `current` holds; the wheel holds later ones only.
     granule: u64,
-    /// The events of the current granule, latest first.
+    /// The events of the current granule, and any earlier ones that were added after a peek; latest first.
     current: Vec<Key>,
-    /// Events before the current granule, which a peek had already advanced.
-    early: BinaryHeap<Reverse<Key>>,
     /// The first cell of each slot, by level; 0 for none.
-    slots: Vec<[u32; SLOTS]>,
+    slots: Box<[[u32; SLOTS]; LEVELS]>,
     occupied: [Slots; LEVELS],
     /// The first is never used.
     cells: Vec<Cell<T>>,
     free: u32,
-    len: usize,
 }
 
 impl<T> Default for Queue<T> {
@@ -107,12 +107,11 @@ impl<T> Queue<T> {
         Queue {
             granule: 0,
             current: Vec::new(),
-            early: BinaryHeap::new(),
-            slots: vec![[0; SLOTS]; LEVELS],
+
+            slots: vec![[0; SLOTS]; LEVELS].try_into().expect("there is a row for each level"),
             occupied: [Slots { words: [0; SLOTS / 64], any: 0 }; LEVELS],
             cells: vec![Cell { key: 0, next: 0, payload: None }],
             free: 0,
-            len: 0,
         }
     }
 
@@ -122,12 +121,12 @@ impl<T> Queue<T> {
     /// If `seq` is 2^40 or more, or nearly 2^24 events are pending.
     #[inline]
     pub fn push(&mut self, at: SimTime, seq: u64, payload: T) {
-        *self.add(at, seq) = Some(payload);
+        self.push_with(at, seq, || payload);
     }
 
-    /// As [`Queue::push`]; the payload is to be put where this says, which saves copies of a large one.
+    /// As [`Queue::push`]. The payload is made in its cell, which saves copies of a large one.
     #[inline(always)]
-    pub(super) fn add(&mut self, at: SimTime, seq: u64) -> &mut Option<T> {
+    pub(super) fn push_with(&mut self, at: SimTime, seq: u64, payload: impl FnOnce() -> T) {
         assert!(seq < 1 << SEQ_BITS, "a run schedules fewer than 2^40 events");
         if self.free == 0 {
             self.grow();
@@ -138,43 +137,30 @@ impl<T> Queue<T> {
         let place = &mut self.cells[cell as usize];
         self.free = std::mem::replace(&mut place.next, next);
         place.key = key;
-        self.len += 1;
-        &mut place.payload
+        // A free cell has nothing to drop.
+        std::mem::forget(place.payload.replace(payload()));
     }
 
     /// Time and number of the earliest event.
     #[inline]
     pub fn peek(&mut self) -> Option<(SimTime, u64)> {
-        let least = self.least();
+        let least = self.least(NEVER);
         (least != NEVER).then(|| (time_of(least), seq_of(least)))
     }
 
     /// Removes the earliest event.
     #[inline]
     pub fn pop(&mut self) -> Option<(SimTime, u64, T)> {
-        let least = self.least();
-        Some((time_of(least), seq_of(least), self.take_least()?))
+        let least = self.least(NEVER);
+        (least != NEVER).then(|| Some((time_of(least), seq_of(least), self.take_least()?)))?
     }
 
-    /// The number of pending events.
-    pub fn len(&self) -> usize {
-        self.len
-    }
-
-    /// Whether no event is pending.
-    pub fn is_empty(&self) -> bool {
-        self.len == 0
-    }
-
-    /// The key of the earliest event. Advances the wheel to the next granule with events if the current one has none.
+    /// The key of the earliest event; it may be [`NEVER`] instead if that is later than `bound`. The wheel must not run far
+    /// ahead of a timer, or all that follows from the timer would be sorted into `current`.
     #[inline(always)]
-    pub(super) fn least(&mut self) -> Key {
-        if let Some(&Reverse(key)) = self.early.peek() {
-            // Everything early is in a granule before the current one.
-            return key;
-        }
+    pub(super) fn least(&mut self, bound: Key) -> Key {
         if self.current.is_empty() {
-            self.turn();
+            self.turn(bound);
         }
         self.current.last().copied().unwrap_or(NEVER)
     }
@@ -182,11 +168,10 @@ impl<T> Queue<T> {
     /// Removes the event that [`Queue::least`] has just found.
     #[inline(always)]
     pub(super) fn take_least(&mut self) -> Option<T> {
-        let key = if self.early.is_empty() { self.current.pop() } else { self.early.pop().map(|Reverse(key)| key) };
-        let at = cell_of(key?);
+        let at = cell_of(self.current.pop().expect("an event was found"));
         let cell = &mut self.cells[at];
         cell.next = std::mem::replace(&mut self.free, at as u32);
-        self.len -= 1;
+
         cell.payload.take()
     }
 
@@ -222,59 +207,69 @@ impl<T> Queue<T> {
 
     #[inline(never)]
     fn place_early(&mut self, key: Key) {
-        if granule_of(key) == self.granule {
-            // Latest first: the next events are at the end, where an insertion is cheap.
-            let at = self.current.partition_point(|&other| other > key);
-            self.current.insert(at, key);
-        } else {
-            self.early.push(Reverse(key));
-        }
+        // Latest first: the next events are at the end, where an insertion is cheap.
+        let at = self.current.partition_point(|&other| other > key);
+        self.current.insert(at, key);
     }
 
     /// Advances to the next granule with events, if there is one.
     #[inline(always)]
-    fn turn(&mut self) {
+    fn turn(&mut self, bound: Key) {
         while self.occupied[0].any == 0 {
-            // Lower levels have earlier events: their slots share all higher bits with the current time.
-            let Some(level) = self.occupied.iter().position(|slots| slots.any != 0) else { return };
-            self.spread(level);
-            if !self.current.is_empty() {
+            if !self.spread(bound) || !self.current.is_empty() {
                 return;
             }
         }
         let slot = self.occupied[0].take_first();
-        self.granule = self.granule / SLOTS as u64 * SLOTS as u64 + slot as u64;
+        self.granule = self.granule >> SLOT_BITS << SLOT_BITS | slot as u64;
         let mut at = std::mem::take(&mut self.slots[0][slot]);
         while at != 0 {
             let cell = &self.cells[at as usize];
             self.current.push(cell.key);
             at = cell.next;
         }
+        let order = |one: &mut Key, other: &mut Key| (*one, *other) = ((*one).max(*other), (*one).min(*other));
         match &mut self.current[..] {
             [] | [_] => {}
-            [one, other] => (*one, *other) = ((*one).max(*other), (*one).min(*other)),
+            [one, other] => order(one, other),
+            [first, second, third] => {
+                order(first, second);
+                order(second, third);
+                order(first, second);
+            }
             several => several.sort_unstable_by(|a, b| b.cmp(a)),
         }
     }
 
-    /// Advances to the next slot with events of an upper level, and gives these their places on lower ones.
+    /// Advances to the next slot with events of an upper level, and gives these their places on lower ones. Returns false
+    /// if there is none that begins by `bound`.
     #[inline(never)]
-    fn spread(&mut self, level: usize) {
-        let slot = self.occupied[level].take_first();
+    fn spread(&mut self, bound: Key) -> bool {
+        // Lower levels have earlier events: their slots share all higher bits with the current time.
+        let Some(level) = self.occupied.iter().position(|slots| slots.any != 0) else { return false };
         let shift = level as u32 * SLOT_BITS;
         let upper = self.granule >> (shift + SLOT_BITS);
-        self.granule = (upper << SLOT_BITS | slot as u64) << shift;
+        let granule = (upper << SLOT_BITS | self.occupied[level].first() as u64) << shift;
+        if granule > granule_of(bound) {
+            return false;
+        }
+        self.granule = granule;
+        let slot = self.occupied[level].take_first();
         let mut at = std::mem::take(&mut self.slots[level][slot]) as usize;
         while at != 0 {
             let Cell { key, next, .. } = self.cells[at];
             self.cells[at].next = self.place(key);
             at = next as usize;
         }
+        true
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::cmp::Reverse;
+    use std::collections::BinaryHeap;
+
     use super::*;
     use crate::kernel::rng::{Purpose, Stream};
 
@@ -287,7 +282,7 @@ mod tests {
         assert_eq!(queue.peek(), Some((SimTime(10), 1)));
         let order: Vec<_> = std::iter::from_fn(|| queue.pop()).map(|(_, _, name)| name).collect();
         assert_eq!(order, ["first", "second", "third"]);
-        assert!(queue.is_empty());
+        assert_eq!(queue.peek(), None);
     }
 
     #[test]
@@ -298,7 +293,7 @@ mod tests {
         queue.push(SimTime(5), 1, 'a');
         queue.push(SimTime(1 << 40), 2, 'b');
         queue.push(SimTime(5), 3, 'c');
-        assert_eq!(queue.len(), 4);
+
         let order: String = std::iter::from_fn(|| queue.pop()).map(|(_, _, name)| name).collect();
         assert_eq!(order, "acbz");
     }
@@ -310,7 +305,7 @@ mod tests {
         let mut heap = BinaryHeap::new();
         let (mut now, mut seq) = (0u64, 0u64);
         for _ in 0..steps {
-            let pending = queue.len() as u64;
+            let pending = heap.len() as u64;
             if random.below(2 * pending_aim) >= pending {
                 let ahead = match random.below(20) {
                     0 => 0,
@@ -342,7 +337,6 @@ mod tests {
                 let want = heap.peek().map(|&Reverse((at, seq))| (SimTime(at), seq));
                 assert_eq!(queue.peek(), want, "a peek shows what a pop would give (seed {seed})");
             }
-            assert_eq!(queue.len(), heap.len());
         }
     }
 

@@ -81,7 +81,7 @@ impl Sampler {
 
     /// The value at this position between 0 and 2^64: nanoseconds or bytes, at most `i64::MAX`.
     /// Equal bits give equal values.
-    #[inline]
+    #[inline(always)]
     pub fn sample(&self, bits: u64) -> u64 {
         match &self.0 {
             Inner::Table(table) => table.sample(bits),
@@ -156,15 +156,17 @@ impl Table {
         edge
     }
 
-    #[inline]
+    #[inline(always)]
     fn sample(&self, bits: u64) -> u64 {
         if bits < self.exact_below || bits >= self.exact_from {
             return self.exact(bits);
         }
         let cell = (bits >> (64 - CELL_BITS)) as usize;
-        let (low, high) = (self.edge(cell), self.edge(cell + 1));
-        let within = bits << CELL_BITS;
-        low + below_or_at(within, high - low)
+        let [mut low, mut high] = [cell, cell + 1].map(|cell| self.edges[cell].load(Ordering::Relaxed));
+        if low | high > VALUE_MAX {
+            (low, high) = (self.edge(cell), self.edge(cell + 1));
+        }
+        low + ((u128::from(bits << CELL_BITS) * u128::from(high - low + 1)) >> 64) as u64
     }
 
     #[cold]

@@ -38,13 +38,13 @@ impl<const B: u32> Histogram<B> {
     }
 
     /// Adds one value; larger ones than [`LARGEST`] count as that.
-    #[inline]
+    #[inline(always)]
     pub fn record(&mut self, value: u64) {
         self.record_n(value, 1);
     }
 
     /// Adds equal values.
-    #[inline]
+    #[inline(always)]
     pub fn record_n(&mut self, value: u64, count: u64) {
         let value = value.min(LARGEST);
         let cell = Self::cell(value);

@@ -54,7 +54,7 @@ pub struct Spread<const B: u32 = 11, const MOST: u64 = LARGEST> {
 pub type Small = Spread<11, 1023>;
 
 impl<const B: u32, const MOST: u64> Spread<B, MOST> {
-    #[inline]
+    #[inline(always)]
     pub fn record(&mut self, value: u64) {
         self.sum += u128::from(value);
         self.max = self.max.max(value);

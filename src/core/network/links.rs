@@ -61,6 +61,7 @@ pub(super) struct PathTerms<'a> {
 }
 
 impl<'a> PathTerms<'a> {
+    #[inline(always)]
     pub fn of(map: &'a Map, overrides: &'a [Override], from: u32, to: u32) -> PathTerms<'a> {
         let class = map.class(from, to);
         let general = map.terms(class);

@@ -4,6 +4,8 @@
 //! class of paths with common delays, loss and pipes. Finding the class of a message takes two loads and a
 //! multiplication. Faults and links between single nodes are not part of the map.
 
+use std::collections::BTreeSet;
+
 use smallvec::SmallVec;
 
 use crate::kernel::dist::{Dist, Sampler, VALUE_MAX};
@@ -204,9 +206,9 @@ impl Map {
     pub fn class(&self, from: u32, to: u32) -> usize {
         let (from, to) = (self.spots[from as usize], self.spots[to as usize]);
         if from.zone == to.zone && from.rack == to.rack {
-            (self.zones * self.zones + from.zone) as usize
+            self.zones as usize * self.zones as usize + from.zone as usize
         } else {
-            (from.zone * self.zones + to.zone) as usize
+            from.zone as usize * self.zones as usize + to.zone as usize
         }
     }
 
@@ -226,6 +228,25 @@ impl Map {
             .all(|terms| terms.loss == 0.0 && terms.duplicate == 0.0 && terms.pipes.is_empty() && !terms.fifo)
     }
 
+    /// By leg, between nodes or between a node and a client: the sampler of its delay, if that is the same on all paths.
+    pub fn uniform(&self, with_client: bool) -> [Option<Sampler>; Leg::COUNT] {
+        let zones = self.zones as usize;
+        let (nodes, clients) = self.spots.split_at(self.nodes as usize);
+        let [nodes, clients] =
+            [nodes, clients].map(|spots| BTreeSet::from_iter(spots.iter().map(|spot| spot.zone as usize)));
+        let others = if with_client { &clients } else { &nodes };
+        let across = nodes
+            .iter()
+            .flat_map(|one| others.iter().flat_map(move |other| [one * zones + other, other * zones + one]));
+        let within_racks = nodes.iter().filter(|_| !with_client).map(|zone| zones * zones + zone);
+        let classes: Vec<usize> = across.chain(within_racks).collect();
+        std::array::from_fn(|leg| {
+            let mut samplers = classes.iter().map(|&class| self.direct[class][leg]);
+            let first = samplers.next().filter(|&first| first != SEVERAL)?;
+            samplers.all(|other| other == first).then(|| self.samplers[usize::from(first)].clone())
+        })
+    }
+
     /// Draws the delay of a path of this class in nanoseconds.
     #[inline(always)]
     pub fn sample_class(&self, class: usize, leg: Leg, bits: u64) -> u64 {
@@ -238,7 +259,10 @@ impl Map {
     /// Draws the sum of these delays in nanoseconds. The first uses `bits`, each further one bits derived from them.
     pub fn sample(&self, hops: &[u16], leg: Leg, bits: u64) -> u64 {
         debug_assert!(!hops.is_empty(), "a message goes between two nodes, or a client and a node");
-        sum_of_draws(self.samplers(hops, leg), bits)
+        match hops {
+            [hop] => self.samplers[usize::from(self.legs[usize::from(*hop)][leg.index()])].sample(bits),
+            _ => sum_of_draws(self.samplers(hops, leg), bits),
+        }
     }
 
     /// The first delay that is equal to this one.

@@ -32,6 +32,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use crate::kernel::ids::{Endpoint, GroupId, NodeId};
 use crate::kernel::rng::{Keyed, Purpose, derive, tag, unit};
+use crate::kernel::sampler::Sampler;
 use crate::kernel::time::{SimTime, Span};
 
 use faults::NetworkFaults;
@@ -83,6 +84,8 @@ impl Pipe {
 pub struct Network {
     draws: Keyed,
     map: Map,
+    /// [`Map::uniform`] without and with a client: most messages need no look at their path.
+    uniform: [[Option<Sampler>; Leg::COUNT]; 2],
     /// Whether messages have only a delay: no loss, order, pipes, links between single nodes or faults.
     is_plain: bool,
     is_plain_without_faults: bool,
@@ -115,6 +118,7 @@ impl Network {
         let own_pipes = config.bandwidth.into_iter().flat_map(|bandwidth| vec![Pipe::new(bandwidth); own]);
         Network {
             draws: Keyed::new(seed),
+            uniform: [false, true].map(|with_client| map.uniform(with_client)),
             is_plain: is_plain_without_faults,
             is_plain_without_faults,
             totals: Totals::default(),
@@ -137,20 +141,27 @@ impl Network {
             return MessageFate::Deliver(now);
         }
         self.totals.sent(envelope.leg, envelope.bytes);
-        let from = self.map.spot(envelope.from, envelope.group);
-        let to = self.map.spot(envelope.to, envelope.group);
         if !self.is_plain {
-            return self.send_over_faults(now, *envelope, from, to);
+            return self.send_over_faults(now, *envelope);
         }
-        let class = self.map.class(from, to);
+        let &Envelope { from, to, group, leg, .. } = envelope;
         let bits = bits(self.draws, Purpose::Delay, envelope);
-        let arrival = now + Span(self.map.sample_class(class, envelope.leg, bits));
+        let with_client = from.as_node().is_none() || to.as_node().is_none();
+        let delay = match &self.uniform[usize::from(with_client)][leg.index()] {
+            Some(sampler) => sampler.sample(bits),
+            None => {
+                let (from, to) = self.spots(from, to, group);
+                self.map.sample_class(self.map.class(from, to), leg, bits)
+            }
+        };
+        let arrival = now + Span(delay);
         self.latest_arrival = self.latest_arrival.max(arrival);
         MessageFate::Deliver(arrival)
     }
 
     #[inline(never)]
-    fn send_over_faults(&mut self, now: SimTime, envelope: Envelope, from: u32, to: u32) -> MessageFate {
+    fn send_over_faults(&mut self, now: SimTime, envelope: Envelope) -> MessageFate {
+        let (from, to) = self.spots(envelope.from, envelope.to, envelope.group);
         let fate = self.decide(now, &envelope, from, to);
         self.totals.ended(envelope.leg, fate);
         self.latest_arrival = self.latest_arrival.max(fate.latest_arrival());
@@ -319,6 +330,7 @@ impl Network {
         &self.totals
     }
 
+    #[inline(always)]
     fn spots(&self, from: Endpoint, to: Endpoint, group: GroupId) -> (u32, u32) {
         (self.map.spot(from, group), self.map.spot(to, group))
     }

@@ -78,7 +78,7 @@ impl Commons {
     /// The name under which an operation's chances are drawn: its own unless it has borrowed another's.
     #[inline]
     pub fn luck(&self, op: OpId) -> u64 {
-        if op.is_scripted() { self.borrowed_luck.get(&op).map_or(op.0, |other| other.0) } else { op.0 }
+        self.borrowed_luck.get(&op).map_or(op.0, |other| other.0)
     }
 
     /// The rings that follow from a view. Computed once for each view that is asked about.

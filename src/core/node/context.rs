@@ -32,6 +32,7 @@ impl Context<'_> {
     }
 
     /// The rings that follow from this node's view.
+    #[inline]
     pub fn placement(&mut self) -> Rc<Placement> {
         match &self.memory.placement {
             Some(placement) if placement.view == self.disk.view.hash() => Rc::clone(placement),
@@ -44,6 +45,7 @@ impl Context<'_> {
     }
 
     /// Counts the first `n` of a list that a request coordinated here passes over.
+    #[inline]
     pub fn count_passed_over(&mut self, list: &[NodeId], n: u8) {
         if !self.memory.detector.calm() {
             for &node in list.iter().take(usize::from(n)) {
@@ -54,6 +56,12 @@ impl Context<'_> {
         }
     }
 
+    /// Whether storage neither takes time nor fails, so that no job has to go through its queue.
+    pub fn stores_at_once(&self) -> bool {
+        self.commons.instant_storage && self.hardware.disk_error.is_none()
+    }
+
+    #[inline]
     pub fn trusts(&self, peer: NodeId) -> bool {
         peer == self.id || self.memory.detector.trusts(peer)
     }

@@ -1,6 +1,8 @@
 //! The protocols that a node takes part in, and who gets what comes in. Each is a machine with its own state; where one
 //! has to act on what another has found out, the step is here.
 
+use std::rc::Rc;
+
 use crate::kernel::ids::{Endpoint, NodeId, OpId};
 use crate::kernel::mutant::{self, Mutant};
 use crate::node::Context;
@@ -48,26 +50,7 @@ impl Machines {
     #[inline]
     pub fn handle(&mut self, cx: &mut Context, input: Input) {
         match input {
-            Input::Message { from, op, attempt, message } => {
-                // A heartbeat is weighed before it clears a suspicion.
-                if let Some(peer) = from.as_node()
-                    && !cx.memory.detector.calm()
-                    && !cx.commons.certain
-                    && !matches!(message, Message::Heartbeat { .. })
-                {
-                    self.on_sign_of_life(cx, peer);
-                }
-                let asks = from.as_node().is_none();
-                let asked = |key, profile| Asked { client: Endpoint::client(op.session()), op, attempt, key, profile };
-                match message {
-                    Message::Get { key, profile } if asks => self.requests.on_get(cx, asked(key, profile)),
-                    Message::Put { key, profile, forwarded, again, put } => {
-                        let asked = asked(key, profile);
-                        self.requests.on_put(cx, from, Arrival { asked, forwarded, began_at: cx.now, again, put });
-                    }
-                    _ => self.on_message(cx, from.as_node().expect("a client only asks"), (op, attempt), message),
-                }
-            }
+            Input::Message { from, op, attempt, mut message } => self.receive(cx, (from, op, attempt), &mut message),
             Input::Timer(timer) => self.requests.on_timer(cx, timer),
             Input::Wake(wake) => self.on_wake(cx, wake),
             Input::Start => self.on_start(cx),
@@ -85,6 +68,49 @@ impl Machines {
             Input::Run { task: Task::Hints, .. } => self.handoff.scan(cx),
             Input::Run { task: Task::Gossip, with } => self.gossip.run(cx, with),
             Input::Run { task: Task::AntiEntropy, with } => self.exchanges.run(cx, with),
+        }
+    }
+
+    /// A message has arrived. Those of gets and puts are nearly all, and are read where they lie.
+    #[inline(always)]
+    pub fn receive(&mut self, cx: &mut Context, (from, op, attempt): (Endpoint, OpId, u16), message: &mut Message) {
+        // A heartbeat is weighed before it clears a suspicion.
+        if !cx.memory.detector.calm()
+            && let Some(peer) = from.as_node()
+            && !cx.commons.certain
+            && !matches!(message, Message::Heartbeat { .. })
+        {
+            self.on_sign_of_life(cx, peer);
+        }
+        let sender = || from.as_node().expect("a client only asks");
+        let asked = |key, profile| Asked { client: Endpoint::client(op.session()), op, attempt, key, profile };
+        match *message {
+            Message::Get { key, profile } => self.requests.on_get(cx, asked(key, profile)),
+            Message::Put { key, profile, forwarded, again, ref put } => {
+                let (asked, put) = (asked(key, profile), Rc::clone(put));
+                self.requests.on_put(cx, from, Arrival { asked, forwarded, began_at: cx.now, again, put });
+            }
+            Message::ForwardAck { request, refused } => self.requests.on_forward_ack(cx, request, refused),
+            Message::Read { request, key } if cx.stores_at_once() => {
+                let siblings = cx.read_for(sender(), (op, attempt), (request, key), false);
+                cx.out.send(from, op, attempt, Message::ReadReply { request, siblings });
+            }
+            Message::Write { request, key, owner, durable, ref version } if cx.stores_at_once() => {
+                let stored = cx.store_write(key, owner, durable, version);
+                if stored {
+                    cx.out.note_answer(|| Note::Replied { to: sender(), op, attempt, request });
+                }
+                cx.out.send(from, op, attempt, Message::WriteAck { request, stored });
+            }
+            // Another node is answered by a message: nothing is left to do here when such a job is done.
+            Message::Read { .. } | Message::Write { .. } | Message::Repair { .. } => {
+                cx.submit(Job { from: sender(), op, attempt, work: JobWork::Asked(message.take()) });
+            }
+            Message::ReadReply { request, ref mut siblings } => {
+                self.requests.on_read_reply(cx, sender(), request, siblings.take())
+            }
+            Message::WriteAck { request, stored } => self.requests.on_write_ack(cx, sender(), request, stored),
+            _ => self.on_message(cx, sender(), (op, attempt), message.take()),
         }
     }
 
@@ -114,39 +140,25 @@ impl Machines {
         self.recovery.start(cx);
     }
 
-    #[inline(always)]
+    #[inline(never)]
     fn on_message(&mut self, cx: &mut Context, sender: NodeId, (op, attempt): (OpId, u16), message: Message) {
         let from = Endpoint::node(sender);
-        // Another node is answered by a message: nothing is left to do here when such a job is done.
-        let job = |message| Job { from: sender, op, attempt, work: JobWork::Asked(message) };
         match message {
-            Message::Get { .. } | Message::Put { .. } | Message::GetReply { .. } | Message::PutReply { .. } => {
-                unreachable!("requests are taken in before, and replies go to clients")
-            }
-            Message::ForwardAck { request, refused } => self.requests.on_forward_ack(cx, request, refused),
-            // The common case without the detour over storage's queue.
-            Message::Read { request, key } if cx.commons.instant_storage && cx.hardware.disk_error.is_none() => {
-                let siblings = cx.read_for(sender, (op, attempt), (request, key), false);
-                cx.out.send(from, op, attempt, Message::ReadReply { request, siblings });
-            }
-            Message::Write { request, key, owner, durable, version }
-                if cx.commons.instant_storage && cx.hardware.disk_error.is_none() =>
-            {
-                let stored = cx.store_write(key, owner, durable, &version);
-                if stored {
-                    cx.out.note_answer(|| Note::Replied { to: sender, op, attempt, request });
-                }
-                cx.out.send(from, op, attempt, Message::WriteAck { request, stored });
-            }
-            Message::Read { .. } | Message::Write { .. } | Message::Repair { .. } => _ = cx.submit(job(message)),
+            Message::Get { .. }
+            | Message::Put { .. }
+            | Message::ForwardAck { .. }
+            | Message::Read { .. }
+            | Message::Write { .. }
+            | Message::Repair { .. }
+            | Message::ReadReply { .. }
+            | Message::WriteAck { .. } => unreachable!("it was handled where it lay"),
+            Message::GetReply { .. } | Message::PutReply { .. } => unreachable!("replies go to clients"),
             Message::Hints { batch, .. } => {
                 if mutant::is(Mutant::M33) {
                     cx.out.send(from, op, attempt, Message::HintsAck { batch });
                 }
-                _ = cx.submit(job(message));
+                cx.submit(Job { from: sender, op, attempt, work: JobWork::Asked(message) });
             }
-            Message::ReadReply { request, siblings } => self.requests.on_read_reply(cx, sender, request, siblings),
-            Message::WriteAck { request, stored } => self.requests.on_write_ack(cx, sender, request, stored),
             Message::RepairAck { request, version } => self.requests.on_repair_ack(cx, sender, request, &version),
             Message::HintsAck { batch } => self.handoff.on_ack(cx, batch),
             Message::HintsCall { call } => self.handoff.on_call(cx, sender, op, call),

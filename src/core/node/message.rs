@@ -116,8 +116,12 @@ fn clock_bytes(version: &Version) -> u64 {
 }
 
 /// Bytes of all of a key's versions on the wire.
+#[inline(always)]
 pub fn siblings_bytes(siblings: &Siblings) -> u64 {
-    siblings.iter().map(Version::wire_bytes).sum()
+    match siblings.versions() {
+        [one] => one.wire_bytes(),
+        many => many.iter().map(Version::wire_bytes).sum(),
+    }
 }
 
 impl Message {
@@ -127,16 +131,8 @@ impl Message {
         std::mem::replace(self, Message::ProbeAck)
     }
 
-    /// Drops what [`Message::take`] may have left: to ask whether it has costs less than to drop it.
-    #[inline]
-    pub fn discard(self) {
-        if matches!(self, Message::ProbeAck) {
-            std::mem::forget(self);
-        }
-    }
-
     /// Bytes on the wire.
-    #[inline]
+    #[inline(always)]
     pub fn bytes(&self) -> u64 {
         HEADER_BYTES
             + match self {

@@ -28,7 +28,7 @@ pub(crate) mod storage;
 pub(crate) mod testing;
 pub mod transfer;
 
-use crate::kernel::ids::{KeyId, NodeId, SegmentId};
+use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::time::SimTime;
 use crate::protocol::stats::Stats;
 use crate::ring::View;
@@ -38,6 +38,7 @@ use crate::version::Version;
 use commons::Commons;
 use context::Context;
 use machines::Machines;
+use message::Message;
 use outputs::{Input, Outputs, Timer};
 use state::{Disk, Memory};
 
@@ -87,6 +88,20 @@ impl Node {
     pub fn handle(&mut self, commons: &mut Commons, now: SimTime, input: Input, out: &mut Outputs) {
         let (machines, mut cx) = self.parts(commons, now, out);
         machines.handle(&mut cx, input);
+    }
+
+    /// As [`Node::handle`] for [`Input::Message`]. The message stays where it lies, and the node takes out what it keeps.
+    #[inline(always)]
+    pub fn receive(
+        &mut self,
+        commons: &mut Commons,
+        now: SimTime,
+        sent: (Endpoint, OpId, u16),
+        message: &mut Message,
+        out: &mut Outputs,
+    ) {
+        let (machines, mut cx) = self.parts(commons, now, out);
+        machines.receive(&mut cx, sent, message);
     }
 
     #[inline(always)]

@@ -94,15 +94,27 @@ pub enum Input {
 
 /// One output.
 #[derive(Debug)]
+#[repr(u8)]
 pub enum Output {
     /// A message of an operation, and which try of the client's it belongs to.
-    Send { to: Endpoint, op: OpId, attempt: u16, message: Message },
+    Send { attempt: u16, to: Endpoint, op: OpId, message: Message },
     /// A request's timeout, set for later.
     Timer { after: Span, timer: Timer },
     /// Work for later.
     Wake { after: Span, wake: Wake },
     /// News for the observers.
     Note(Note),
+}
+
+impl Output {
+    /// Whether it is what [`Message::take`] and [`Note::take`] leave, or has no memory of its own anyway.
+    fn owns_nothing(&self) -> bool {
+        match self {
+            Output::Send { message, .. } => matches!(message, Message::ProbeAck),
+            Output::Note(note) => matches!(note, Note::ViewChanged),
+            Output::Timer { .. } | Output::Wake { .. } => true,
+        }
+    }
 }
 
 /// What a client asked for, as far as its answer needs it.
@@ -130,8 +142,15 @@ impl Outputs {
         Outputs { items: Vec::new(), interest }
     }
 
+    /// Makes room first, so that the output is written in its place and not copied there.
+    #[inline(always)]
+    fn push(&mut self, output: impl FnOnce() -> Output) {
+        self.items.extend(std::iter::once_with(output));
+    }
+
+    #[inline(always)]
     pub(super) fn send(&mut self, to: Endpoint, op: OpId, attempt: u16, message: Message) {
-        self.items.push(Output::Send { to, op, attempt, message });
+        self.push(move || Output::Send { to, op, attempt, message });
     }
 
     pub(super) fn send_node(&mut self, to: NodeId, op: OpId, message: Message) {
@@ -139,6 +158,7 @@ impl Outputs {
     }
 
     /// Answers a client.
+    #[inline(always)]
     pub(super) fn answer(&mut self, asked: Asked, reply: Message) {
         let Asked { client, op, attempt, key, profile } = asked;
         self.note_change(|| {
@@ -152,17 +172,20 @@ impl Outputs {
         self.send(client, op, attempt, reply);
     }
 
+    #[inline(always)]
     pub(super) fn set_timer(&mut self, after: Span, timer: Timer) {
-        self.items.push(Output::Timer { after, timer });
+        self.push(move || Output::Timer { after, timer });
     }
 
+    #[inline(always)]
     pub(super) fn wake(&mut self, after: Span, wake: Wake) {
-        self.items.push(Output::Wake { after, wake });
+        self.push(move || Output::Wake { after, wake });
     }
 
     /// Notifies the world itself, whether or not anybody observes.
+    #[inline(always)]
     pub(super) fn notify(&mut self, note: Note) {
-        self.items.push(Output::Note(note));
+        self.push(move || Output::Note(note));
     }
 
     /// Notifies observers of what happens now and then.
@@ -173,9 +196,10 @@ impl Outputs {
     }
 
     /// Notifies observers of what happens at every write.
+    #[inline(always)]
     pub(super) fn note_change(&mut self, note: impl FnOnce() -> Note) {
         if self.interest.changes {
-            self.notify(note());
+            self.push(|| Output::Note(note()));
         }
     }
 
@@ -203,6 +227,11 @@ impl Outputs {
         }
     }
 
+    /// Whether the last step had no output.
+    pub fn is_empty(&self) -> bool {
+        self.items.is_empty()
+    }
+
     /// Takes all outputs out, in order, keeping the memory.
     pub fn drain(&mut self) -> std::vec::Drain<'_, Output> {
         self.items.drain(..)
@@ -214,13 +243,12 @@ impl Outputs {
         std::mem::take(&mut self.items)
     }
 
-    /// Gives back the memory of a list that is done with.
-    #[inline]
+    /// Gives back the memory of a list whose messages and notes have all been taken out.
+    #[inline(always)]
     pub fn reuse(&mut self, mut items: Vec<Output>) {
         while let Some(output) = items.pop() {
-            if let Output::Send { message, .. } = output {
-                message.discard();
-            }
+            debug_assert!(output.owns_nothing(), "{output:?} has been taken out");
+            std::mem::forget(output);
         }
         debug_assert_eq!(self.items.capacity(), 0, "no node is given an input within a step of another");
         std::mem::forget(std::mem::replace(&mut self.items, items));

@@ -53,6 +53,7 @@ fn profile(cx: &Context, id: ProfileId) -> Profile {
 }
 
 /// What a plan of whom to ask is made of.
+#[inline(always)]
 fn ask<'a>(cx: &Context, list: &'a [NodeId], profile: Profile, access: Access) -> quorum::Ask<'a> {
     let config = &cx.commons.config;
     let quorum = if mutant::is(Mutant::M03) { Quorum::Sloppy } else { profile.quorum };
@@ -98,13 +99,17 @@ impl Requests {
     }
 
     /// Asks a replica: another node by a message, this node's own storage directly. What that does at once is taken in.
-    #[inline]
+    #[inline(always)]
     fn send(&mut self, cx: &mut Context, to: NodeId, (op, attempt): (OpId, u16), message: Message) {
         if to != cx.id {
             cx.out.send(Endpoint::node(to), op, attempt, message);
-            return;
+        } else {
+            self.ask_own_storage(cx, (op, attempt), message);
         }
-        if let Some(Done::Answer(answer)) = cx.submit(Job { from: to, op, attempt, work: JobWork::Asked(message) }) {
+    }
+
+    fn ask_own_storage(&mut self, cx: &mut Context, (op, attempt): (OpId, u16), message: Message) {
+        if let Some(Done::Answer(answer)) = cx.submit(Job { from: cx.id, op, attempt, work: JobWork::Asked(message) }) {
             self.on_own_answer(cx, answer);
         }
     }
@@ -196,6 +201,7 @@ impl Requests {
     }
 
     /// Ends a request that has been answered once nobody is waited for; a read repairs who was stale.
+    #[inline(always)]
     fn close(&mut self, cx: &mut Context, id: RequestId) {
         match self.open.get_mut(id) {
             Some(request) if !request.is_over() => {}

@@ -79,14 +79,20 @@ impl Disk {
     }
 
     /// What this node would answer to a read: its own copy, and what it holds for others.
+    #[inline]
     pub fn held(&self, key: KeyId) -> Siblings {
-        let mut held = Siblings::from(self.table.get(key));
+        let mut held = self.table.siblings(key);
         if !self.hints.is_empty() {
-            for version in self.hints.of_key(key) {
-                held.apply(version, self.scheme, Whole::Write);
-            }
+            self.add_hints(key, &mut held);
         }
         held
+    }
+
+    #[inline(never)]
+    fn add_hints(&self, key: KeyId, held: &mut Siblings) {
+        for version in self.hints.of_key(key) {
+            held.apply(version, self.scheme, Whole::Write);
+        }
     }
 
     /// A clock that was truncated somewhere may replace versions that show this node's last counter without showing it

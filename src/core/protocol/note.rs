@@ -137,6 +137,14 @@ pub enum Note {
     Reached(Mark),
 }
 
+impl Note {
+    /// Takes the note out of what holds it, and leaves one that needs no drop.
+    #[inline]
+    pub fn take(&mut self) -> Note {
+        std::mem::replace(self, Note::ViewChanged)
+    }
+}
+
 /// The mechanism that brought a version to a replica.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum AppliedBy {

@@ -7,7 +7,10 @@
 
 use std::collections::BTreeMap;
 
+use smallvec::SmallVec;
+
 use crate::kernel::ids::{KeyId, NodeId};
+use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
 use crate::version::siblings::{Effect, effect};
 use crate::version::{Scheme, Version, Whole};
@@ -50,8 +53,8 @@ pub struct Hints {
     hints: BTreeMap<HintKey, Hint>,
     /// The same hints by arrival, oldest first.
     by_age: BTreeMap<u64, HintKey>,
-    /// The number of hints for each key: reads ask for every key, and most have none.
-    by_key: BTreeMap<KeyId, u32>,
+    /// The hints for each key, in order: reads ask for every key, and most have none.
+    by_key: Map<KeyId, SmallVec<[HintKey; 1]>>,
     next_seq: u64,
     bytes: u64,
     max: Option<u64>,
@@ -84,7 +87,8 @@ impl Hints {
         let bytes = version.wire_bytes();
         self.bytes += bytes;
         self.by_age.insert(at.seq, at);
-        *self.by_key.entry(key).or_insert(0) += 1;
+        let of_key = self.by_key.get_or_insert_with(key, SmallVec::new);
+        of_key.insert(of_key.partition_point(|other| *other < at), at);
         self.hints.insert(at, Hint { version: version.clone(), created_at: now, bytes });
         Added::Stored { replaced: covered.len() as u32 }
     }
@@ -123,7 +127,7 @@ impl Hints {
 
     /// Whether there is a hint for a key, of any owner.
     pub fn has_key(&self, key: KeyId) -> bool {
-        self.by_key.contains_key(&key)
+        self.by_key.get(&key).is_some()
     }
 
     /// The versions of all hints for a key, by owner, then arrival.
@@ -133,8 +137,7 @@ impl Hints {
 
     /// All hints for a key, by owner, then arrival.
     pub fn iter_key(&self, key: KeyId) -> impl Iterator<Item = (&HintKey, &Hint)> + '_ {
-        let owners = if self.has_key(key) { self.owners() } else { Vec::new() };
-        owners.into_iter().flat_map(move |owner| self.hints.range(span_of(owner, key, key)))
+        self.by_key.get(&key).map_or(&[][..], |of_key| of_key).iter().map(|at| (at, &self.hints[at]))
     }
 
     /// The hints in order of owner, key and arrival.
@@ -171,9 +174,9 @@ impl Hints {
     pub fn remove(&mut self, at: HintKey) -> bool {
         let Some(hint) = self.hints.remove(&at) else { return false };
         self.by_age.remove(&at.seq);
-        let of_key = self.by_key.get_mut(&at.key).expect("a hint's key is counted");
-        *of_key -= 1;
-        if *of_key == 0 {
+        let of_key = self.by_key.get_mut(&at.key).expect("a hint's key is listed");
+        of_key.retain(|other| *other != at);
+        if of_key.is_empty() {
             self.by_key.remove(&at.key);
         }
         self.bytes -= hint.bytes;

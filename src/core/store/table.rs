@@ -62,6 +62,16 @@ impl Table {
         self.find(key).map_or(&[], |at| self.held(at))
     }
 
+    /// The same as a handle of their own.
+    #[inline(always)]
+    pub fn siblings(&self, key: KeyId) -> Siblings {
+        match self.find(key).map(|at| &self.slots[at]) {
+            Some(Slot { one: Some(one), .. }) => Siblings::one(one.clone()),
+            Some(slot) => self.many[slot.many_plus_1 as usize - 1].clone(),
+            None => Siblings::new(),
+        }
+    }
+
     /// Whether a version would replace one that the key has.
     pub fn replaces_any(&self, key: KeyId, incoming: &Version, scheme: Scheme, whole: Whole) -> bool {
         self.get(key).iter().any(|held| effect(held, incoming, scheme, whole) == Effect::Replaces)
@@ -168,6 +178,7 @@ impl Table {
         keys
     }
 
+    #[inline(always)]
     fn held(&self, at: usize) -> &[Version] {
         let slot = &self.slots[at];
         match slot.many_plus_1 {
@@ -209,11 +220,13 @@ impl Table {
         if from <= to { to - from } else { to + self.slots.len() - from }
     }
 
+    #[inline(always)]
     fn find(&self, key: KeyId) -> Option<usize> {
         if self.slots.is_empty() { None } else { self.search(key_plus_1(key)).ok() }
     }
 
     /// The slot of a key, or else the free one where it belongs.
+    #[inline(always)]
     fn search(&self, wanted: u32) -> Result<usize, usize> {
         let mut at = self.home(wanted);
         loop {
@@ -226,6 +239,7 @@ impl Table {
     }
 
     /// The slot of the key; a new one has no versions yet.
+    #[inline(always)]
     fn find_or_insert(&mut self, key: KeyId) -> usize {
         if self.slots.is_empty() {
             self.grow_to(4);
@@ -251,6 +265,7 @@ impl Table {
         }
     }
 
+    #[cold]
     fn grow_to(&mut self, slots: usize) {
         let old = std::mem::replace(&mut self.slots, vec![Slot::default(); slots]);
         for slot in old {

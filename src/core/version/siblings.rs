@@ -4,6 +4,7 @@
 //! compared first.
 
 use std::ops::Deref;
+use std::rc::Rc;
 
 use super::vector_clock::Order;
 use super::{Scheme, Version, order};
@@ -17,8 +18,8 @@ enum Repr {
     #[default]
     None,
     One(Version),
-    #[expect(clippy::box_collection, reason = "a boxed slice would make every handle 24 bytes for this rare case")]
-    Many(Box<Vec<Version>>),
+    /// Shared, since replies, contexts and the judge all hold the same. A slice would make every handle 24 bytes.
+    Many(Rc<Vec<Version>>),
 }
 
 /// How much of an incoming version's clock counts.
@@ -79,6 +80,7 @@ impl Siblings {
     }
 
     /// The versions, sorted by dot.
+    #[inline(always)]
     pub fn versions(&self) -> &[Version] {
         match &self.0 {
             Repr::None => &[],
@@ -107,23 +109,18 @@ impl Siblings {
                 }
             },
             Repr::Many(held) => {
-                let mut effects = Vec::with_capacity(held.len());
+                let mut left = Vec::with_capacity(held.len() + 1);
                 for version in held.iter() {
                     match effect(version, incoming, scheme, whole) {
                         Effect::AlreadyThere => return Applied::AlreadyThere,
                         Effect::Obsolete => return Applied::Obsolete,
-                        effect => effects.push(effect),
+                        Effect::Joins => left.push(version.clone()),
+                        Effect::Replaces => {}
                     }
                 }
-                let before = held.len();
-                let mut at = 0;
-                held.retain(|_| {
-                    at += 1;
-                    effects[at - 1] == Effect::Joins
-                });
-                let dropped = (before - held.len()) as u32;
-                held.push(incoming.clone());
-                *self = Siblings::from_sorted(sorted(std::mem::take(held)));
+                let dropped = (held.len() - left.len()) as u32;
+                left.push(incoming.clone());
+                *self = Siblings::from_sorted(sorted(left));
                 Applied::Stored { dropped }
             }
         }
@@ -159,15 +156,21 @@ impl Siblings {
     }
 
     /// Sum of the hashes of the versions, mod 2^64; 0 for none.
+    #[inline(always)]
     pub fn hash(&self) -> u64 {
         versions_hash(self)
+    }
+
+    #[inline(never)]
+    fn from_many(versions: &[Version]) -> Siblings {
+        Siblings::from_sorted(sorted(versions.to_vec()))
     }
 
     fn from_sorted(mut versions: Vec<Version>) -> Siblings {
         Siblings(match versions.len() {
             0 => Repr::None,
             1 => Repr::One(versions.remove(0)),
-            _ => Repr::Many(Box::new(versions)),
+            _ => Repr::Many(Rc::new(versions)),
         })
     }
 }
@@ -196,11 +199,12 @@ impl Eq for Siblings {}
 
 impl From<&[Version]> for Siblings {
     /// Versions of which none replaces another, in any order.
+    #[inline(always)]
     fn from(versions: &[Version]) -> Siblings {
         match versions {
             [] => Siblings::new(),
             [one] => Siblings::one(one.clone()),
-            many => Siblings::from_sorted(sorted(many.to_vec())),
+            many => Siblings::from_many(many),
         }
     }
 }
@@ -221,13 +225,22 @@ pub fn reconcile<'a>(scheme: Scheme, replies: impl IntoIterator<Item = &'a [Vers
 }
 
 /// Whether two sets have the same versions, as far as the scheme can distinguish them.
+#[inline(always)]
 pub fn same_versions(a: &[Version], b: &[Version]) -> bool {
-    a.len() == b.len() && a.iter().zip(b).all(|(x, y)| x.same(y) || x.hash() == y.hash())
+    let same = |(x, y): (&Version, &Version)| x.same(y) || x.hash() == y.hash();
+    match (a, b) {
+        ([x], [y]) => same((x, y)),
+        _ => a.len() == b.len() && a.iter().zip(b).all(same),
+    }
 }
 
 /// Sum of the hashes of versions, mod 2^64; 0 for none.
+#[inline(always)]
 pub fn versions_hash(versions: &[Version]) -> u64 {
-    versions.iter().fold(0, |sum, version| sum.wrapping_add(version.hash()))
+    match versions {
+        [one] => one.hash(),
+        _ => versions.iter().fold(0, |sum, version| sum.wrapping_add(version.hash())),
+    }
 }
 
 fn sorted(mut versions: Vec<Version>) -> Vec<Version> {

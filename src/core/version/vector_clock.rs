@@ -156,8 +156,15 @@ impl Clock {
     /// The causal order. An absent entry counts as 0; times are ignored.
     pub fn compare(&self, other: &Clock) -> Order {
         let (a, b) = (&self.0[..], &other.0[..]);
-        let (mut i, mut j) = (0, 0);
+        let mut i = 0;
         let (mut ahead, mut behind) = (false, false);
+        // Mostly both have the same actors.
+        for (x, y) in a.iter().zip(b).take_while(|(x, y)| x.actor == y.actor) {
+            ahead |= x.counter > y.counter;
+            behind |= x.counter < y.counter;
+            i += 1;
+        }
+        let mut j = i;
         let absent_is_0 = !mutant::is(Mutant::M06);
         while i < a.len() && j < b.len() {
             let (x, y) = (&a[i], &b[j]);

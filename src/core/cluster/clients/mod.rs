@@ -237,7 +237,6 @@ impl Clients {
         let (from, mut message) = (Endpoint::client(op.session()), op.request(env.now));
         if to.index() < env.members {
             env.send(from, Endpoint::node(to), name, attempt, &mut message);
-            message.discard();
         } else {
             // The client coordinates by itself.
             env.give(script, to, Input::Message { from, op: name, attempt, message });

@@ -82,11 +82,17 @@ fn choose_coordinator(cx: &Context, placement: &Placement, arrival: &Arrival, tr
     let profile = profile(cx, arrival.asked.profile);
     let list = placement.ring.list(cx.commons.keys.segment(key));
     let is_new = |node: NodeId| !tried.contains(&node);
-    let mut able: SmallVec<[NodeId; 8]> =
-        able_to_coordinate(list, profile, |node| cx.trusts(node) && is_new(node)).collect();
-    if able.is_empty() && !cx.commons.certain && cx.commons.config.coordination.unavailable == Unavailable::Tried {
-        able = able_to_coordinate(list, profile, is_new).collect();
-    }
+    let mut healthy: SmallVec<[NodeId; 8]>;
+    let able = if tried.is_empty() && cx.memory.detector.calm() {
+        &list[..list.len().min(profile.n.into())]
+    } else {
+        healthy = able_to_coordinate(list, profile, |node| cx.trusts(node) && is_new(node)).collect();
+        if healthy.is_empty() && !cx.commons.certain && cx.commons.config.coordination.unavailable == Unavailable::Tried
+        {
+            healthy = able_to_coordinate(list, profile, is_new).collect();
+        }
+        &healthy
+    };
     match cx.commons.config.coordination.write_coordinator {
         _ if able.is_empty() => None,
         WriteCoordinator::First => Some(able[0]),
@@ -132,11 +138,13 @@ impl Requests {
     }
 
     /// The node that got the write has taken it over, or will not coordinate it.
-    pub(in crate::node) fn on_forward_ack(&mut self, cx: &mut Context, request: RequestId, refused: Option<Outcome>) {
-        let Some(request) = self.open.remove(request) else { return };
-        if let (Some(outcome), Work::Forward { tried, .. }) = (refused, &request.work) {
-            cx.out.answer(request.asked, did_not_happen(outcome, tried.len() > 1));
+    pub(in crate::node) fn on_forward_ack(&mut self, cx: &mut Context, id: RequestId, refused: Option<Outcome>) {
+        if let Some(outcome) = refused
+            && let Some(Request { asked, work: Work::Forward { tried, .. }, .. }) = self.open.get_mut(id)
+        {
+            cx.out.answer(*asked, did_not_happen(outcome, tried.len() > 1));
         }
+        self.open.end(id);
     }
 
     /// The chosen coordinator has not taken the write over in time: the next one is tried.

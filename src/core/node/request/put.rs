@@ -47,9 +47,9 @@ impl Requests {
         cx.stats.puts_coordinated += 1;
         let version = versions::make(cx, key, &local, put, write_id(op, attempt));
         versions::reach_marks(cx, key, &local, put, &version);
-        let is_stored_now = cx.commons.instant_storage && cx.hardware.disk_error.is_none();
+
         let is_owner = targets.iter().any(|target| target.node == cx.id && target.owner.is_none());
-        if cx.disk.scheme != Scheme::LastWriteWins && !(is_owner && is_stored_now) {
+        if cx.disk.scheme != Scheme::LastWriteWins && !(is_owner && cx.stores_at_once()) {
             // The table does not tell which counters are used up: this copy is not stored here for good, or waits for
             // storage and may be overtaken by the next write, by a crash or by a failing disk.
             cx.disk.issued.insert(key, version.dot().counter);

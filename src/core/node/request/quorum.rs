@@ -51,7 +51,7 @@ pub fn plan(ask: Ask<'_>, healthy: impl Fn(NodeId) -> bool) -> Option<(SmallVec<
         }
     }
     let mut next = n;
-    if ask.stand_ins.is_some() {
+    if ask.stand_ins.is_some() && !owners_down.is_empty() {
         // Each unreachable owner gets the next healthy node outside the top N as its stand-in.
         for owner in owners_down {
             if let Some(offset) = ask.list[next..].iter().position(|&node| healthy(node)) {

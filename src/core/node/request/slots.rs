@@ -10,10 +10,15 @@ pub const LIVES_MAX: u32 = 1 << 17;
 /// Bits of an id's low half that number its slot; those above tell lives apart that generations do not.
 const SLOT_BITS: u32 = 24;
 
+fn slot_of(id: RequestId) -> usize {
+    (id.0 % (1 << SLOT_BITS)) as usize
+}
+
 /// Values under ids that are never used twice.
 #[derive(Debug)]
 pub struct Slots<T> {
-    slots: Vec<(u32, Option<T>)>,
+    /// Each with the id of its value, or of its next one.
+    slots: Vec<(RequestId, Option<T>)>,
     free: Vec<u32>,
     /// Generation for slots not used before in this life.
     base: u32,
@@ -32,33 +37,31 @@ impl<T> Slots<T> {
     }
 
     /// Adds a value under a new id.
+    #[inline(always)]
     pub fn insert(&mut self, value: T) -> RequestId {
-        let slot = self.free.pop().unwrap_or_else(|| {
-            self.slots.push((self.base, None));
-            let slot = u32::try_from(self.slots.len() - 1).ok().filter(|slot| *slot < 1 << SLOT_BITS);
-            slot.expect("fewer than 2^24 requests at a time")
-        });
-        let entry = &mut self.slots[slot as usize];
-        entry.1 = Some(value);
-        RequestId(u64::from(entry.0) << 32 | u64::from(self.upper | slot))
+        let slot = self.free.pop().unwrap_or_else(|| self.grow());
+        let (id, place) = &mut self.slots[slot as usize];
+        // A free slot has nothing to drop.
+        std::mem::forget(place.replace(value));
+        *id
     }
 
-    /// The slot of an id that has a value.
-    #[inline]
-    fn find(&self, id: RequestId) -> Option<u32> {
-        let (low, generation) = (id.0 as u32, (id.0 >> 32) as u32);
-        let slot = low & ((1 << SLOT_BITS) - 1);
-        let (current, value) = self.slots.get(slot as usize)?;
-        (low - slot == self.upper && *current == generation && value.is_some()).then_some(slot)
+    #[cold]
+    fn grow(&mut self) -> u32 {
+        assert!(self.slots.len() < 1 << SLOT_BITS, "fewer than 2^24 requests at a time");
+        let slot = self.slots.len() as u32;
+        self.slots.push((RequestId(u64::from(self.base) << 32 | u64::from(self.upper | slot)), None));
+        slot
     }
 
+    #[inline(always)]
     pub(super) fn get_mut(&mut self, id: RequestId) -> Option<&mut T> {
-        let slot = self.find(id)?;
-        self.slots[slot as usize].1.as_mut()
+        self.slots.get_mut(slot_of(id)).filter(|(current, _)| *current == id)?.1.as_mut()
     }
 
+    #[inline]
     pub(in crate::node) fn contains(&self, id: RequestId) -> bool {
-        self.find(id).is_some()
+        self.slots.get(slot_of(id)).is_some_and(|(current, value)| *current == id && value.is_some())
     }
 
     /// What it means that an answer comes for an id that is not there.
@@ -72,26 +75,26 @@ impl<T> Slots<T> {
     }
 
     pub(super) fn remove(&mut self, id: RequestId) -> Option<T> {
-        let slot = self.find(id)?;
-        self.free(slot);
-        self.slots[slot as usize].1.take()
+        self.free(id)?.take()
     }
 
     /// Drops a value where it lies, which is cheaper than moving it out.
     pub(super) fn end(&mut self, id: RequestId) {
-        if let Some(slot) = self.find(id) {
-            self.slots[slot as usize].1 = None;
-            self.free(slot);
+        if let Some(value) = self.free(id) {
+            *value = None;
         }
     }
 
     /// The slot may be used again, under its next generation. One that has used up this life's is retired.
-    fn free(&mut self, slot: u32) {
-        let generation = &mut self.slots[slot as usize].0;
-        if (*generation + 1) >> 22 == self.base >> 22 {
-            *generation += 1;
-            self.free.push(slot);
+    #[inline(always)]
+    fn free(&mut self, id: RequestId) -> Option<&mut Option<T>> {
+        let (current, value) =
+            self.slots.get_mut(slot_of(id)).filter(|(current, value)| *current == id && value.is_some())?;
+        if ((id.0 >> 32) + 1) >> 22 == u64::from(self.base >> 22) {
+            current.0 += 1 << 32;
+            self.free.push(slot_of(id) as u32);
         }
+        Some(value)
     }
 
     pub(in crate::node) fn len(&self) -> usize {

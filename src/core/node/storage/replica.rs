@@ -93,7 +93,7 @@ impl Context<'_> {
     }
 
     /// What a coordinator gets that reads a key here: nothing if the disk fails, or if this node waits for its hints.
-    #[inline]
+    #[inline(always)]
     pub fn read_for(
         &mut self,
         coordinator: NodeId,
@@ -168,7 +168,7 @@ impl Context<'_> {
             if !std::mem::replace(&mut self.memory.buffer_writer.is_awake, true) {
                 self.out.wake(Span::ZERO, Wake::BufferWriter);
             }
-        } else {
+        } else if flushes_later || !self.disk.buffered.is_empty() {
             // The whole object is written, and with it what the buffer held of it.
             let before = self.disk.buffered.remove(&key);
             if flushes_later {

@@ -12,6 +12,7 @@
 //! only stale reads and siblings search. So memory does not grow with the number of operations.
 
 use crate::kernel::ids::{KeyId, OpId};
+use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::operation::operation_of;
 use crate::version::{Clock, Dot, Entry, Order, Past, Scheme, Siblings, Version, order};
@@ -137,6 +138,11 @@ impl Staleness {
         }
     }
 
+    #[inline]
+    pub(crate) fn prefetch(&self, key: KeyId) {
+        prefetch_entry(&self.newest, key.index());
+    }
+
     /// The initial value of a key. Reads must return it, but it does not count as a write.
     pub fn first_value(&mut self, key: KeyId, version: &Version) {
         self.note([SimTime::ZERO; 2], key, version, FIRST);
@@ -206,6 +212,7 @@ impl Staleness {
     fn remember(&mut self, ack: Ack) -> u32 {
         let number = self.next;
         let place = self.place(number);
+        prefetch_entry(&self.older, place + 2);
         match self.older.get_mut(place) {
             Some(oldest) => *oldest = ack,
             None => self.older.push(ack),

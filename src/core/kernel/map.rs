@@ -92,7 +92,8 @@ impl<K: Eq + Hash, V> Map<K, V> {
 
     /// Removes a key and returns its value.
     pub fn remove(&mut self, key: &K) -> Option<V> {
-        self.0.remove(key)
+        // Many maps are empty in most runs, and the standard one would hash the key first.
+        if self.is_empty() { None } else { self.0.remove(key) }
     }
 
     /// Removes all, and keeps the memory.

@@ -3,6 +3,7 @@
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 use crate::kernel::ids::{KeyId, SegmentId};
+use crate::kernel::prefetch::prefetch_entry;
 
 use super::layout::Layout;
 
@@ -48,6 +49,11 @@ impl Directory {
     #[inline]
     pub fn segment(&self, key: KeyId) -> SegmentId {
         self.segments[key.index()]
+    }
+
+    #[inline]
+    pub(crate) fn prefetch(&self, key: KeyId) {
+        prefetch_entry(&self.segments, key.index());
     }
 
     /// The key's position on the circle.

@@ -8,6 +8,7 @@
 
 use crate::kernel::ids::{KeyId, SegmentId};
 use crate::kernel::mutant::{self, Mutant};
+use crate::kernel::prefetch::prefetch_entry;
 
 /// The hash of a key and its versions, which the sums add up; 0 if there is no version.
 pub fn entry_hash(key: KeyId, versions_hash: u64) -> u64 {
@@ -77,10 +78,19 @@ impl Roots {
         self.slots.iter().flatten().map(|(segment, _)| *segment)
     }
 
+    #[inline]
+    pub(crate) fn prefetch(&self, segment: SegmentId) {
+        prefetch_entry(&self.slots, self.home(segment));
+    }
+
+    fn home(&self, segment: SegmentId) -> usize {
+        let mixed = u64::from(segment.0).wrapping_add(1).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        ((u128::from(mixed) * self.slots.len() as u128) >> 64) as usize
+    }
+
     /// The slot of the segment, or the free one where it belongs.
     fn find(&self, segment: SegmentId) -> usize {
-        let mixed = u64::from(segment.0).wrapping_add(1).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        let mut at = (mixed >> (64 - self.slots.len().trailing_zeros())) as usize;
+        let mut at = self.home(segment);
         while self.slots[at].is_some_and(|(found, _)| found != segment) {
             at = (at + 1) & (self.slots.len() - 1);
         }

@@ -6,6 +6,7 @@
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 use crate::kernel::ids::KeyId;
+use crate::kernel::prefetch::prefetch_entry;
 use crate::store::merkle::entry_hash;
 use crate::version::siblings::{Effect, effect, versions_hash};
 use crate::version::{Applied, Scheme, Siblings, Version, Whole};
@@ -60,6 +61,11 @@ impl Table {
     /// The versions of a key; empty if there is none.
     pub fn get(&self, key: KeyId) -> &[Version] {
         self.find(key).map_or(&[], |at| self.held(at))
+    }
+
+    #[inline]
+    pub(crate) fn prefetch(&self, key: KeyId) {
+        prefetch_entry(&self.slots, self.home(key_plus_1(key)));
     }
 
     /// The same as a handle of their own.

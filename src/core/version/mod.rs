@@ -25,6 +25,7 @@ use smallvec::SmallVec;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::kernel::mutant::{self, Mutant};
+use crate::kernel::prefetch::prefetch;
 use crate::kernel::time::SimTime;
 
 pub(crate) use past::Past;
@@ -199,7 +200,7 @@ impl Version {
 
     /// Whether the write deleted the key.
     pub fn is_tombstone(&self) -> bool {
-        self.0.value == Value::Tombstone
+        matches!(self.0.value, Value::Tombstone)
     }
 
     /// When the key was deleted, by the clock of the coordinator; for tombstones only. The stamp may be from a client
@@ -241,6 +242,11 @@ impl Version {
         Version(Rc::new((*self.0).clone()))
     }
 
+    #[inline]
+    pub(crate) fn prefetch(&self) {
+        prefetch_body(Rc::as_ptr(&self.0));
+    }
+
     /// A weak handle.
     pub fn weak(&self) -> WeakVersion {
         WeakVersion(Rc::downgrade(&self.0))
@@ -280,6 +286,11 @@ impl WeakVersion {
         std::ptr::eq(self.0.as_ptr(), Rc::as_ptr(&version.0))
     }
 
+    #[inline]
+    pub(crate) fn prefetch(&self) {
+        prefetch_body(self.0.as_ptr());
+    }
+
     /// The version, if a handle exists.
     pub fn get(&self) -> Option<Version> {
         self.0.upgrade().map(Version)
@@ -290,6 +301,12 @@ impl WeakVersion {
     pub fn is_gone(&self) -> bool {
         self.0.strong_count() == 0
     }
+}
+
+/// The counts of handles lie before the body.
+#[inline]
+fn prefetch_body(body: *const Body) {
+    prefetch(body.cast::<[usize; 2]>().wrapping_sub(1).cast::<([usize; 2], Body)>());
 }
 
 /// Versions are equal if they are of the same write.

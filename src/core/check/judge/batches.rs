@@ -108,7 +108,7 @@ impl Judge<'_> {
         if self.tombstones_go || held.is_empty() || is_handed_over {
             return;
         }
-        let dots: Vec<String> = held.iter().map(|version| self.dot_name(version.dot())).collect();
+        let dots: Vec<String> = held.iter().map(|version| self.dot_name(version.dot()).to_string()).collect();
         let (node, key, dots) = (self.node_name(node), self.key_name(key), dots.join(", "));
         self.violated(Property::BatchesDeleteWhatTheyCarried, || {
             format!("{node} gave up [{dots}] of {key}, which is not what it had handed over")

@@ -90,6 +90,9 @@ impl Conditions {
     /// Updates which nodes still wait for their hints. The exact end of the wait is unknown, so it counts as now.
     pub fn look_at_waiting(&mut self, now: SimTime, nodes: Inspector<'_>) {
         let count = self.waiting.len();
+        if count == 0 {
+            return;
+        }
         self.waiting.retain(|&node| nodes.of(node).waits_for_hints());
         if self.waiting.len() < count {
             self.last_fault = Some(now);
@@ -126,20 +129,11 @@ impl Conditions {
 
 impl Judge<'_> {
     /// A crashed process makes no notes.
-    pub(super) fn note_suspicion(&mut self, node: NodeId, note: &Note) {
+    #[inline(always)]
+    pub(super) fn is_running(&mut self, node: NodeId, note: &Note) {
         if self.conditions.crashed.get(node.index()).copied().unwrap_or(false) {
             let node = self.node_name(node);
             self.violated(Property::CrashesHold, || format!("{node} acts though it has crashed: {note:?}"));
-        }
-        match note {
-            Note::Suspected { peer } => {
-                self.conditions.suspected.entry((node, *peer)).or_insert(self.now);
-            }
-            Note::Trusted { peer } => {
-                self.conditions.suspected.remove(&(node, *peer));
-            }
-            Note::ViewChanged => self.conditions.last_change = self.now,
-            _ => {}
         }
     }
 
@@ -179,9 +173,6 @@ impl Judge<'_> {
         (profile, is_write): (ProfileId, bool),
         nodes: Inspector<'_>,
     ) {
-        if self.conditions.faults.is_empty() {
-            return;
-        }
         let config = self.config;
         let is_hidden = coordinator.index() >= config.node_names.len();
         let asker = if is_hidden { Endpoint::client(op.session()) } else { Endpoint::node(coordinator) };
@@ -194,7 +185,8 @@ impl Judge<'_> {
                 && (!only_owners || owners.contains(&id))
                 && self.conditions.could_answer(config, asker, id, began)
         };
-        let (count, needed) = (nodes.iter().filter(could_answer).count(), if is_write { profile.w } else { profile.r });
+        let needed = if is_write { profile.w } else { profile.r };
+        let count = nodes.iter().filter(could_answer).take(needed.into()).count();
         if count < usize::from(needed) {
             let (node, key) = (self.node_name(coordinator), self.key_name(key));
             self.violated(Property::AvailableWhenReachable, || {

@@ -15,8 +15,8 @@ use crate::measure::metrics::LossCause;
 use crate::protocol::stats::Stats;
 use crate::ring::Placement;
 use crate::store::merkle::entry_hash;
+use crate::version::Version;
 use crate::version::siblings::{same_versions, versions_hash};
-use crate::version::{Dot, Version};
 
 /// A suspicion that has lasted this long without a fault counts as permanent.
 const STUBBORN: Span = Span::from_secs(10);
@@ -200,7 +200,7 @@ impl Judge<'_> {
     fn why_different(&self, key: KeyId, pair: [NodeId; 2], nodes: Inspector<'_>) -> String {
         let dots = |node: NodeId| -> Vec<String> {
             let held = nodes.of(node).versions(key);
-            held.iter().map(|version| self.dot_name(version.dot())).collect()
+            held.iter().map(|version| self.dot_name(version.dot()).to_string()).collect()
         };
         let [one, other] = pair.map(|node| format!("{} has [{}]", self.node_name(node), dots(node).join(", ")));
         let waiting = nodes.iter().flat_map(|node| {
@@ -216,10 +216,6 @@ impl Judge<'_> {
         }
         let hints = if hints.is_empty() { String::new() } else { format!("; {}", hints.join(", ")) };
         format!("key {}: {one}, {other}{hints}", self.key_name(key))
-    }
-
-    pub(super) fn dot_name(&self, dot: Dot) -> String {
-        format!("{}:{}", self.node_name(dot.actor.node()), dot.counter)
     }
 
     /// Acknowledged writes that no live replica has, directly or in a version that descends from them.
@@ -250,7 +246,8 @@ impl Judge<'_> {
             let cause = put.cause();
             self.numbers.lost[cause as usize] += u64::from(count);
             let (key, first) = (self.key_name(key), put.first);
-            let first = first.map(|(dot, session)| (self.dot_name(dot), self.session_name(session)));
+            let first =
+                first.map(|(dot, session)| (self.dot_name(dot).to_string(), self.session_name(session).to_string()));
             let example = || {
                 let (dot, session) = first.clone().unwrap_or_default();
                 let more = if count > 1 { format!(" and {} more", count - 1) } else { String::new() };

@@ -22,6 +22,7 @@ use smallvec::SmallVec;
 use super::entry_of;
 use super::past::{Event, Past};
 use crate::kernel::ids::{ActorId, GroupId, KeyId, NodeId, OpId, SessionId};
+use crate::kernel::prefetch::{prefetch, prefetch_entry};
 use crate::kernel::time::SimTime;
 use crate::measure::metrics::LossCause;
 use crate::protocol::config::ProfileId;
@@ -217,6 +218,12 @@ impl KeyGhost {
         self.find(version).zip(self.find(other)).is_some_and(|(write, other)| write.past.has(other.event))
     }
 
+    /// In how many pairs of these versions one had seen the other.
+    pub fn ordered_pairs(&self, versions: &[Version]) -> u64 {
+        let writes: SmallVec<[&Write; 8]> = versions.iter().filter_map(|version| self.find(version)).collect();
+        writes.iter().map(|write| writes.iter().filter(|other| write.past.has(other.event)).count() as u64).sum()
+    }
+
     /// Whether one of these versions is of the same put as another, or had seen it.
     pub fn is_in(&self, held: &[Version], version: &Version) -> bool {
         self.find(version).is_some_and(|write| held.iter().any(|held| self.includes(held, write.put)))
@@ -225,6 +232,9 @@ impl KeyGhost {
     /// Whether a read shows a version or something newer. Where the last write wins, what the store counts as newer is, if
     /// it can have come later.
     pub fn is_shown(&self, read: &[Version], version: &Version, scheme: Scheme, tombstones_go: bool) -> bool {
+        if read.iter().any(|shown| shown.same(version)) {
+            return true;
+        }
         let Some(write) = self.find(version) else { return true };
         // When its tombstone has been removed, a delete is visible only in this: nothing that it had seen is left.
         let had_seen = |shown: &Version| self.find(shown).is_some_and(|shown| write.past.has(shown.put));
@@ -308,6 +318,9 @@ impl KeyGhost {
 
     /// A client sends a write. A blind one replaces what is there without having read it.
     pub fn began(&mut self, op: OpId, is_blind: bool) {
+        self.notes.prefetch();
+        prefetch_entry(&self.puts, self.puts.len());
+        prefetch_entry(&self.puts, self.puts.len() + 1);
         self.requests.begin(op, is_blind.then(|| Box::new(self.done.clone())));
     }
 
@@ -427,6 +440,7 @@ struct LazyGhost {
 }
 
 impl LazyGhost {
+    #[inline]
     fn get(&self) -> &KeyGhost {
         self.ghost.get_or_init(|| Box::new(self.first.take().map_or_else(KeyGhost::default, KeyGhost::of)))
     }
@@ -443,11 +457,23 @@ impl Ghost {
         self.keys.get(key.index()).map(LazyGhost::get)
     }
 
-    #[inline]
+    #[inline(always)]
     pub fn key_mut(&mut self, key: KeyId) -> &mut KeyGhost {
         let known = entry_of(&mut self.keys, key.index());
         known.get();
         known.ghost.get_mut().expect("it has just begun")
+    }
+
+    /// Prefetches what operations on these keys need, each a pointer further than the one before.
+    #[inline]
+    pub fn prefetch(&self, [for_entry, for_ghost, for_requests]: [KeyId; 3]) {
+        prefetch_entry(&self.keys, for_entry.index());
+        if let Some(ghost) = self.touched(for_ghost) {
+            prefetch(ghost);
+        }
+        if let Some(ghost) = self.touched(for_requests) {
+            ghost.requests.prefetch();
+        }
     }
 
     /// The notes about a version of a key.
@@ -519,13 +545,12 @@ impl Ghost {
             request.put = Some(put);
         }
         let event = ghost.new_event(Put::default());
-        let unseen = |versions: &[Version]| -> Vec<Version> {
-            let is_seen = |version: &&Version| ghost.find(version).is_some_and(|write| past.has(write.put));
-            versions.iter().filter(|version| !is_seen(version)).map(Version::copy).collect()
-        };
-        let before = made.before.map(unseen);
-        let has_more = before.iter().any(|versions| !versions.is_empty());
-        let rare = has_more.then(|| Box::new(Rare { before, ..Rare::default() }));
+        let mut rare: Option<Box<Rare>> = None;
+        for (which, versions) in made.before.iter().enumerate() {
+            for unseen in versions.iter().filter(|version| !ghost.is_among(&past, version)) {
+                rare.get_or_insert_default().before[which].push(unseen.copy());
+            }
+        }
         let (op, began, place) = (Some(made.op), made.began, made.place);
         let write = Write { past, context, rare, fate, op, began, place, ..acked_note(version, event, put) };
         ghost.notes.add(version, write);

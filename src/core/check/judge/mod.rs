@@ -13,7 +13,9 @@ mod ending;
 mod exchanges;
 mod ghost;
 mod items;
+mod known;
 mod linear;
+mod names;
 mod operations;
 mod past;
 mod readiness;
@@ -27,7 +29,8 @@ use crate::check::properties::Property;
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Interest, Observation, Observer};
-use crate::kernel::ids::{KeyId, NodeId, SessionId};
+use crate::kernel::ids::NodeId;
+use crate::kernel::prefetch::RecentKeys;
 use crate::kernel::time::SimTime;
 use crate::measure::judged::Judged;
 use crate::protocol::config::Deletes;
@@ -37,7 +40,7 @@ use crate::version::Scheme;
 
 use answers::Answers;
 use batches::Batches;
-use conditions::{Conditions, group_of};
+use conditions::Conditions;
 use exchanges::SentKeys;
 use ghost::Ghost;
 use linear::Linear;
@@ -50,12 +53,17 @@ use vulnerable::Vulnerable;
 use widening::Widenings;
 
 /// The entry at an index of a table that grows as needed.
-#[inline]
+#[inline(always)]
 fn entry_of<T: Default>(table: &mut Vec<T>, index: usize) -> &mut T {
     if index >= table.len() {
-        table.resize_with(index + 1, T::default);
+        grow(table, index + 1);
     }
     &mut table[index]
+}
+
+#[cold]
+fn grow<T: Default>(table: &mut Vec<T>, len: usize) {
+    table.resize_with(len, T::default);
 }
 
 /// Observations that cost extra.
@@ -90,6 +98,7 @@ pub struct Judge<'a> {
     scheme: Scheme,
     /// Whether tombstones expire.
     tombstones_go: bool,
+    recent_keys: Option<RecentKeys<3>>,
     ghost: Ghost,
     sessions: Sessions,
     replicas: Replicas,
@@ -117,6 +126,7 @@ impl<'a> Judge<'a> {
             now: SimTime::ZERO,
             scheme: config.node.versioning.scheme,
             tombstones_go: config.node.deletes != (Deletes::Tombstone { keep: None }),
+            recent_keys: RecentKeys::new(config.keys.count()),
             ghost: Ghost::default(),
             sessions: Sessions::default(),
             replicas: Replicas::new(config),
@@ -150,30 +160,14 @@ impl<'a> Judge<'a> {
         }
     }
 
-    fn key_name(&self, key: KeyId) -> String {
-        self.config.keys.name(key)
-    }
-
-    fn node_name(&self, node: NodeId) -> String {
-        self.config.node_names.get(node.index()).cloned().unwrap_or_else(|| "a client".into())
-    }
-
-    fn session_name(&self, session: SessionId) -> String {
-        let RunConfig { groups, scripted, .. } = self.config;
-        let place = group_of(self.config, session).index();
-        match groups.get(place) {
-            Some(group) => format!("{}/{}", group.name, session.0 - group.first_session.0 + 1),
-            None => scripted.get(place - groups.len()).cloned().unwrap_or_else(|| format!("session {}", session.0)),
-        }
-    }
-
     /// Adds a violation at this time; `example` describes the first one of a property.
+    #[cold]
     fn violated(&mut self, property: Property, example: impl FnOnce() -> String) {
         self.found.add(property, || format!("at {} {}", self.now, example()));
     }
 
     fn on_note(&mut self, node: NodeId, note: &Note, nodes: Inspector<'_>) {
-        self.note_suspicion(node, note);
+        self.is_running(node, note);
         match note {
             Note::Coordinated { op, key, version, context } => {
                 self.on_coordinated(node, (*op, *key), version, context);
@@ -197,9 +191,19 @@ impl<'a> Judge<'a> {
             Note::Counted { op, attempt, request, from, need } => {
                 self.on_counted(node, (*op, *attempt, *request), from, *need);
             }
-            Note::ViewChanged => self.on_view(node, nodes),
+            Note::ViewChanged => {
+                self.conditions.last_change = self.now;
+                self.on_view(node, nodes);
+            }
             Note::Denied { number } => self.on_denied(node, *number),
-            Note::Suspected { peer } | Note::Trusted { peer } => self.on_opinion(node, *peer, nodes),
+            Note::Suspected { peer } => {
+                self.conditions.suspected.entry((node, *peer)).or_insert(self.now);
+                self.on_opinion(node, *peer, nodes);
+            }
+            Note::Trusted { peer } => {
+                self.conditions.suspected.remove(&(node, *peer));
+                self.on_opinion(node, *peer, nodes);
+            }
             Note::Ready { to } => self.on_ready(node, *to, nodes),
             Note::HandingOver { keys } => self.batches.hands_over(node, keys),
             Note::KeysExchanged { to, op, begun_at, keys } => {

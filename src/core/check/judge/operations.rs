@@ -2,17 +2,16 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use smallvec::SmallVec;
-
 use super::ghost::{Fate, Made, covers};
 use super::items::Items;
+use super::known::Knowledge;
 use super::linear::call;
 use super::{Judge, entry_of};
 use crate::check::properties::Property;
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::cluster::observation::Finished;
 use crate::history::OpKind;
-use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
+use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::measure::metrics::SessionGuarantee;
@@ -20,27 +19,11 @@ use crate::protocol::config::{Counting, ProfileId, Quorum};
 use crate::protocol::operation::Outcome;
 use crate::version::{Scheme, Siblings, Version};
 
-/// At least so many keys of sessions are remembered, and at most twice as many; the longest unused are forgotten. They
-/// fill a table of 2^15 places.
-const KNOWN: usize = 7 << 12;
-
 /// Writes of clients that gave up which are remembered: at least so many, and at most twice as many.
 const GIVEN_UP: usize = 1 << 16;
 
 /// Operations that were refused and are remembered, in case they appear after all.
 const REFUSALS: usize = 1 << 12;
-
-/// What a session knows of a key.
-#[derive(Default)]
-struct Known {
-    /// Its last write, whatever became of it.
-    last: Option<Version>,
-    /// Its last acknowledged write.
-    acked: Option<Version>,
-    acked_at: SimTime,
-    read: Siblings,
-    read_at: SimTime,
-}
 
 /// An operation under way.
 #[derive(Clone, Copy)]
@@ -52,7 +35,7 @@ struct Open {
 
 /// The operations under way of each session: nearly always one.
 #[derive(Default)]
-struct Opened(Vec<SmallVec<[(OpId, Open); 1]>>);
+struct Opened(Vec<Vec<(OpId, Open)>>);
 
 impl Opened {
     fn insert(&mut self, op: OpId, open: Open) {
@@ -74,8 +57,7 @@ impl Opened {
 /// Everything about clients.
 #[derive(Default)]
 pub(super) struct Sessions {
-    /// In two generations: the current one first.
-    known: [Map<(SessionId, KeyId), Known>; 2],
+    known: Knowledge,
     open: Opened,
     /// Writes of the last while whose clients gave up: a coordinator may hear of one later.
     given_up: [Map<OpId, Open>; 2],
@@ -87,15 +69,6 @@ pub(super) struct Sessions {
 }
 
 impl Sessions {
-    fn known(&mut self, session: SessionId, key: KeyId) -> &mut Known {
-        if self.known[0].len() >= KNOWN {
-            self.known.swap(0, 1);
-            self.known[0].clear();
-        }
-        let [current, former] = &mut self.known;
-        current.get_or_insert_with((session, key), || former.remove(&(session, key)).unwrap_or_default())
-    }
-
     fn give_up(&mut self, op: OpId, open: Open) {
         if self.given_up[0].len() >= GIVEN_UP {
             self.given_up.swap(0, 1);
@@ -139,6 +112,11 @@ impl Judge<'_> {
     }
 
     pub(super) fn on_started(&mut self, (op, kind, part): (OpId, OpKind, bool), key: KeyId, place: (u64, GroupId)) {
+        if !part && let Some(recent) = &mut self.recent_keys {
+            let keys = recent.push(key);
+            self.ghost.prefetch(keys);
+            self.replicas.prefetch(keys);
+        }
         if kind != OpKind::Update {
             if let Some(linear) = &mut self.linear {
                 linear.began(key, op.0);
@@ -181,7 +159,7 @@ impl Judge<'_> {
         let began = open.map_or(SimTime::ZERO, |open| open.began);
         let place = open.as_ref().or_else(|| self.sessions.given_up.iter().find_map(|ended| ended.get(&op)));
         let place = place.map_or((0, GroupId(0)), |open| open.place);
-        let known = self.sessions.known(session, key);
+        let known = self.sessions.known.of(session, key);
         let last = known.last.replace(version.clone());
         // What comes late does not follow what its session did meanwhile.
         let before = if open.is_some() { [known.acked.as_slice(), known.read.versions()] } else { [&[][..]; 2] };
@@ -213,7 +191,7 @@ impl Judge<'_> {
             self.numbers.each_open(open.place, |tally| tally.false_dominance += u64::from(flaws.dominated));
         }
         // A version that came of a refused try is already a fault once somebody could read it; here it is remembered.
-        if self.ghost.find(key, version).is_some_and(|write| write.fate == Fate::Refused) {
+        if fate == Fate::Refused && self.ghost.find(key, version).is_some_and(|write| write.fate == Fate::Refused) {
             let name = self.key_name(key);
             self.violated(Property::RefusedWritesNeverAppear, || {
                 format!("{name}: a write whose client was told that it did not happen was led after all")
@@ -230,14 +208,17 @@ impl Judge<'_> {
         version: Option<&Version>,
         nodes: Inspector<'_>,
     ) {
-        if let Some(open) = self.sessions.open.get(op) {
+        if self.conditions.has_faults()
+            && let Some(open) = self.sessions.open.get(op)
+        {
             self.had_enough(open.began, (leader, op), key, (profile, version.is_some()), nodes);
         }
         if let Some(version) = version {
-            if let Some(write) = self.ghost.key_mut(key).find_mut(version) {
+            let ghost = self.ghost.key_mut(key);
+            if let Some(write) = ghost.find_mut(version) {
                 write.profile = Some(profile);
             }
-            if !self.ghost.key_mut(key).answers_once(op, (leader, attempt)) {
+            if !ghost.answers_once(op, (leader, attempt)) {
                 let node = self.node_name(leader);
                 self.violated(Property::OneReplyPerRequest, || format!("{node} answered one request a second time"));
             }
@@ -356,7 +337,7 @@ impl Judge<'_> {
         self.ghost.acked(key, version, self.now);
         self.look_whether_hidden(key, version);
         self.sessions.items.acked(self.now, key, removed);
-        let known = self.sessions.known(finished.session, key);
+        let known = self.sessions.known.of(finished.session, key);
         known.acked = Some(version.clone());
         known.acked_at = self.now;
         self.count_copies_at_ack(key, version, finished.nodes);
@@ -381,16 +362,14 @@ impl Judge<'_> {
             });
         }
         self.are_real(finished);
-        let known = self.sessions.known(finished.session, key);
+        let known = self.sessions.known.of(finished.session, key);
         // What the session heard while it read does not bind the read.
         let own = known.acked.as_ref().filter(|_| known.acked_at <= finished.sent_at);
         let before = if known.read_at <= finished.sent_at { known.read.versions() } else { &[] };
         let ghost = self.ghost.key_mut(key);
         let missing = |version: &&Version| !ghost.is_shown(read, version, self.scheme, self.tombstones_go);
         let (own_missing, read_missing) = (own.filter(missing).cloned(), before.iter().find(missing).cloned());
-        let pairs = read.iter().flat_map(|one| read.iter().map(move |other| (one, other)));
-        let is_false = |(one, other): &(&Version, &Version)| read.len() > 1 && ghost.had_seen(one, other);
-        let false_siblings = pairs.filter(is_false).count() as u64;
+        let false_siblings = if read.len() > 1 { ghost.ordered_pairs(read) } else { 0 };
         let opportunities = [own.is_some(), !before.is_empty()];
         (known.read, known.read_at) = (read.clone(), self.now);
         self.numbers.each_open((finished.windows, finished.group), |tally| {

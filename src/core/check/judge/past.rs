@@ -9,43 +9,78 @@ pub(super) type Event = u32;
 type Run = (Event, Event);
 
 /// A set of events.
-#[derive(Clone, Default, PartialEq, Eq, Debug)]
+#[derive(Default, PartialEq, Eq, Debug)]
 pub(super) struct Past {
     /// In order, with gaps between them.
     runs: SmallVec<[Run; 2]>,
 }
 
+impl Clone for Past {
+    /// A derived clone would copy the intervals one by one.
+    fn clone(&self) -> Past {
+        Past { runs: SmallVec::from_slice(&self.runs) }
+    }
+}
+
 impl Past {
+    #[inline(always)]
     pub fn has(&self, event: Event) -> bool {
-        self.run_at(event).is_some()
+        match self.runs[..] {
+            [(first, last)] => first <= event && event <= last,
+            _ => self.run_at(event).is_some(),
+        }
     }
 
     /// The interval that an event is in.
+    #[inline(never)]
     fn run_at(&self, event: Event) -> Option<Run> {
         let place = self.runs.partition_point(|&(_, last)| last < event);
         self.runs.get(place).copied().filter(|&(first, _)| first <= event)
     }
 
+    #[inline(always)]
     pub fn add(&mut self, event: Event) {
+        self.add_run((event, event));
+    }
+
+    #[inline(always)]
+    fn add_run(&mut self, run: Run) {
         match self.runs.last_mut() {
-            // Nearly always it is the newest.
-            Some((_, last)) if *last + 1 == event => *last = event,
-            Some((_, last)) if *last >= event => {
-                if !self.has(event) {
-                    self.runs.push((event, event));
-                    self.join();
-                }
-            }
-            _ => self.runs.push((event, event)),
+            // Nearly always it extends the newest.
+            Some((first, last)) if *first <= run.0 && run.0 <= *last + 1 => *last = run.1.max(*last),
+            None => self.runs.push(run),
+            Some(_) => self.insert(run),
         }
     }
 
+    /// Adds an interval in the place of those that it touches.
+    fn insert(&mut self, (first, last): Run) {
+        let from = self.runs.partition_point(|run| run.1 + 1 < first);
+        let to = self.runs.partition_point(|run| run.0 <= last + 1);
+        if from == to {
+            return self.runs.insert(from, (first, last));
+        }
+        self.runs[from] = (first.min(self.runs[from].0), last.max(self.runs[to - 1].1));
+        if from + 1 < to {
+            self.runs.drain(from + 1..to);
+        }
+    }
+
+    #[inline(always)]
     pub fn merge(&mut self, other: &Past) {
+        match other.runs[..] {
+            [run] => self.add_run(run),
+            _ => self.merge_several(other),
+        }
+    }
+
+    fn merge_several(&mut self, other: &Past) {
         if other.is_within(self) {
             return;
         }
         if self.is_within(other) {
-            self.runs.clone_from(&other.runs);
+            self.runs.clear();
+            self.runs.extend_from_slice(&other.runs);
         } else {
             self.runs.extend_from_slice(&other.runs);
             self.join();
@@ -68,7 +103,9 @@ impl Past {
             *run = (first, behind.wrapping_sub(1));
             first < behind
         });
-        self.join();
+        if self.runs.len() > 1 {
+            self.join();
+        }
         // Most sets have one or two intervals again, which need no memory of their own.
         self.runs.shrink_to_fit();
     }

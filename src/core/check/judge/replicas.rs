@@ -15,6 +15,7 @@ use crate::check::properties::Property;
 use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::{KeyId, NodeId, SegmentId};
+use crate::kernel::prefetch::{prefetch, prefetch_entry};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::metrics::{LossCause, SessionGuarantee};
 use crate::protocol::disk::DiskFate;
@@ -80,6 +81,7 @@ impl Replicas {
     }
 
     /// The first N of the preference list.
+    #[inline(always)]
     pub fn owners(&self, key: KeyId, keys: &Directory) -> &[NodeId] {
         let Some(placement) = &self.placement else { return &[] };
         placement.ring.replicas_of(keys.segment(key), placement.ring.replicas())
@@ -105,17 +107,30 @@ impl Replicas {
         }
     }
 
+    #[inline(always)]
     fn replicas(&self, key: KeyId) -> &[(NodeId, Siblings)] {
-        let Some(key) = self.keys.get(key.index()) else { return &[] };
-        let known = key.known.get_or_init(|| {
-            let first = Siblings::from(key.first.as_slice());
-            let mut held: Held = self.first_holders(key).iter().map(|&node| (node, first.clone())).collect();
-            held.sort_unstable_by_key(|(node, _)| *node);
-            Box::new(Replicated { held, ..Replicated::default() })
-        });
-        &known.held
+        self.keys.get(key.index()).map_or(&[], |key| &key.known.get_or_init(|| self.at_first(key)).held)
     }
 
+    #[cold]
+    fn at_first(&self, key: &LazyReplicated) -> Box<Replicated> {
+        let first = Siblings::from(key.first.as_slice());
+        let mut held: Held = self.first_holders(key).iter().map(|&node| (node, first.clone())).collect();
+        held.sort_unstable_by_key(|(node, _)| *node);
+        Box::new(Replicated { held, ..Replicated::default() })
+    }
+
+    /// Prefetches what a write of these keys needs, each a pointer further than the one before.
+    #[inline]
+    pub fn prefetch(&self, [for_entry, for_replicas, for_exposed]: [KeyId; 3]) {
+        prefetch_entry(&self.keys, for_entry.index());
+        if let Some(known) = self.known(for_replicas) {
+            prefetch(known);
+        }
+        prefetch_entry(self.exposed(for_exposed), 0);
+    }
+
+    #[inline(always)]
     fn replicated_mut(&mut self, key: KeyId) -> &mut Replicated {
         if self.known(key).is_none() {
             entry_of(&mut self.keys, key.index());
@@ -180,6 +195,7 @@ impl Replicas {
     }
 
     /// Replaces the versions of a replica, and returns the former ones.
+    #[inline(always)]
     fn set(&mut self, key: KeyId, node: NodeId, now: Siblings) -> Siblings {
         let held = &mut self.replicated_mut(key).held;
         match held.iter().position(|(holder, _)| *holder == node) {
@@ -248,6 +264,7 @@ fn held_by(replicas: &[(NodeId, Siblings)], node: NodeId) -> &[Version] {
 
 impl Judge<'_> {
     /// Compares the live replicas of a key again.
+    #[inline(always)]
     fn compare(&mut self, key: KeyId, nodes: Inspector<'_>) {
         let replicas = self.replicas.replicas(key);
         let differs = self.live_differ(key, nodes, |owner| held_by(replicas, owner));
@@ -264,6 +281,7 @@ impl Judge<'_> {
     }
 
     /// Whether the live owners of a key hold different versions.
+    #[inline(always)]
     fn live_differ<'v>(&self, key: KeyId, nodes: Inspector<'_>, held_by: impl Fn(NodeId) -> &'v [Version]) -> bool {
         let owners = self.replicas.owners(key, nodes.keys);
         let is_live = |owner: &&NodeId| !self.conditions.crashed[owner.index()];
@@ -271,6 +289,7 @@ impl Judge<'_> {
         live.next().is_some_and(|first| live.any(|other| !same_versions(first, other)))
     }
 
+    #[inline(always)]
     fn note_difference(&mut self, key: KeyId, differs: bool, nodes: Inspector<'_>) {
         let replicas = &mut self.replicas;
         let has_changed = match replicas.keys.get_mut(key.index()).and_then(|key| key.known.get_mut()) {
@@ -338,8 +357,9 @@ impl Judge<'_> {
         (version, by): (&Version, AppliedBy),
         nodes: Inspector<'_>,
     ) {
-        let held = nodes.of(node).versions(key);
-        let before = self.replicas.set(key, node, Siblings::from(held));
+        let siblings = nodes.of(node).table().siblings(key);
+        let held = siblings.versions();
+        let before = self.replicas.set(key, node, siblings.clone());
         let scheme = self.scheme;
         if let Some(lost) = before.iter().find(|old| !held.iter().any(|new| covers(new, old, scheme)))
             && !(held.is_empty() && self.tombstones_go)

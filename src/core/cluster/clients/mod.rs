@@ -3,6 +3,7 @@
 //! Latency counts from the intended start, so it includes the wait of an open group's operation for the lock.
 
 mod group;
+mod lookahead;
 mod memory;
 mod operation;
 mod routing;
@@ -29,6 +30,7 @@ use super::keys::{literal_size, literal_value, new_key};
 use super::outcome::StepResult;
 use super::script::Script;
 use group::{Group, Intent};
+use lookahead::Lookahead;
 use memory::SessionMemory;
 use operation::{Answer, PendingOperation, Stage, second_part};
 use routing::Router;
@@ -44,6 +46,7 @@ pub(super) struct Clients {
     operations: Slab<PendingOperation>,
     memory: SessionMemory,
     router: Router,
+    lookahead: Option<Lookahead>,
     /// Says what each read missed, if anybody wants to know.
     staleness: Option<Staleness>,
 }
@@ -66,6 +69,7 @@ impl Clients {
             operations: Slab::new(),
             memory,
             router: Router::new(config),
+            lookahead: None,
             staleness,
         }
     }
@@ -81,6 +85,7 @@ impl Clients {
 
     /// First arrivals and first starts.
     pub fn begin(&mut self, env: &mut Environment<'_>) {
+        self.lookahead = Lookahead::new(env);
         for (number, group) in env.config.groups.iter().enumerate() {
             if let Arrival::Closed { .. } = group.arrival {
                 for index in 0..group.sessions {
@@ -140,6 +145,10 @@ impl Clients {
                 key
             }
         };
+        if let Some(lookahead) = &mut self.lookahead {
+            lookahead.begins(env, key);
+            self.staleness.iter().for_each(|staleness| staleness.prefetch(key));
+        }
         // An operation may have two parts with separate messages, so it takes two ids.
         let name = OpId::of_session(session, 2 * planned.number);
         let mut op = PendingOperation {

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::{KeyGhost, Put};
-use crate::check::judge::past::Event;
+use super::KeyGhost;
+use crate::check::judge::past::{Event, Past};
+use crate::kernel::prefetch::prefetch;
 use crate::kernel::rng::derive;
 
 impl KeyGhost {
@@ -17,25 +18,31 @@ impl KeyGhost {
             return;
         }
         let kept_before = self.unite();
-        let of_notes = self.notes.iter_mut().flat_map(|write| {
-            [&mut write.event, &mut write.put].into_iter().for_each(|event| *event = kept_before[*event as usize]);
-            std::iter::once(&mut write.past).chain(write.context.as_deref_mut())
-        });
-        let of_deletes = self.deletes.iter_mut().map(|delete| {
-            delete.put = kept_before[delete.put as usize];
-            &mut delete.past
-        });
-        let of_requests = self.requests.iter_mut().filter_map(|request| {
-            request.put = request.put.map(|put| kept_before[put as usize]);
-            request.replaces.as_deref_mut()
-        });
-        let sums = [&mut self.replaced, &mut self.done, &mut self.deleted];
-        of_notes.chain(of_deletes).chain(of_requests).chain(sums).for_each(|past| past.renumber(&kept_before));
+        let renumber = |event: &mut Event| *event = kept_before[*event as usize];
+        for write in self.notes.iter_mut() {
+            renumber(&mut write.event);
+            renumber(&mut write.put);
+        }
+        self.deletes.iter_mut().for_each(|delete| renumber(&mut delete.put));
+        self.requests.iter_mut().filter_map(|request| request.put.as_mut()).for_each(renumber);
+        self.each_set(|past| past.renumber(&kept_before));
         self.swept_at = self.puts.len().max(self.notes.len());
+    }
+
+    /// Visits all sets of events that are kept.
+    fn each_set(&mut self, mut visit: impl FnMut(&mut Past)) {
+        for write in self.notes.iter_mut() {
+            visit(&mut write.past);
+            write.context.as_deref_mut().map(&mut visit);
+        }
+        self.deletes.iter_mut().for_each(|delete| visit(&mut delete.past));
+        self.requests.iter_mut().filter_map(|request| request.replaces.as_deref_mut()).for_each(&mut visit);
+        [&mut self.replaced, &mut self.done, &mut self.deleted].into_iter().for_each(visit);
     }
 
     /// Makes one entry of puts that no question can tell apart any more. Returns how many are kept of those before each.
     fn unite(&mut self) -> Vec<Event> {
+        self.puts.iter().step_by(2).for_each(|put| prefetch(put));
         let mut is_asked_for = vec![false; self.puts.len()];
         let of_notes = self.notes.iter().flat_map(|write| [write.event, write.put]);
         let of_deletes = self.deletes.iter().map(|delete| delete.put);
@@ -43,47 +50,46 @@ impl KeyGhost {
         of_notes.chain(of_deletes).chain(of_requests).for_each(|at| is_asked_for[at as usize] = true);
         let in_sets = self.sets_of_each();
         let mut united = BTreeMap::new();
-        let mut kept: Vec<Put> = Vec::with_capacity(self.puts.len());
+        let mut kept = 0;
         let mut kept_before = Vec::with_capacity(self.puts.len() + 1);
-        for (at, put) in self.puts.iter().enumerate() {
-            kept_before.push(kept.len() as Event);
+        for at in 0..self.puts.len() {
+            let put = self.puts[at];
+            kept_before.push(kept as Event);
             let first = match () {
-                () if is_asked_for[at] => None,
+                () if is_asked_for[at] => kept,
                 () if put.acked == 0 => continue,
-                () => Some(*united.entry((in_sets[at], put.mishaps, put.recreates)).or_insert(kept.len())),
+                () => *united.entry((in_sets[at], put.mishaps, put.recreates)).or_insert(kept),
             };
-            match first.filter(|&first| first < kept.len()) {
-                Some(first) => kept[first].acked += put.acked,
-                None => kept.push(*put),
+            if first < kept {
+                self.puts[first].acked += put.acked;
+            } else {
+                self.puts[kept] = put;
+                kept += 1;
             }
         }
-        kept_before.push(kept.len() as Event);
-        self.has_mishaps = kept.iter().any(|put| put.mishaps != 0);
-        self.puts = kept;
+        kept_before.push(kept as Event);
+        self.puts.truncate(kept);
+        self.has_mishaps = self.puts.iter().any(|put| put.mishaps != 0);
         kept_before
     }
 
     /// For each event a number that says in which sets it is: the sum of fair bits of each.
-    fn sets_of_each(&self) -> Vec<u64> {
+    fn sets_of_each(&mut self) -> Vec<u64> {
         let mut changes = vec![0u64; self.puts.len() + 1];
-        let of_notes = self.notes.iter().flat_map(|write| std::iter::once(&write.past).chain(write.context.as_deref()));
-        let of_deletes = self.deletes.iter().map(|delete| &delete.past);
-        let of_requests = self.requests.iter().filter_map(|request| request.replaces.as_deref());
-        let sets = of_notes.chain(of_deletes).chain(of_requests).chain([&self.replaced, &self.done, &self.deleted]);
-        for (number, past) in sets.enumerate() {
-            let bits = derive(0, number as u64 + 1);
+        let mut number = 0;
+        self.each_set(|past| {
+            number += 1;
+            let bits = derive(0, number);
             for &(first, last) in past.runs() {
                 changes[first as usize] = changes[first as usize].wrapping_add(bits);
                 changes[last as usize + 1] = changes[last as usize + 1].wrapping_sub(bits);
             }
-        }
+        });
         let mut sum = 0u64;
+        for change in &mut changes {
+            sum = sum.wrapping_add(*change);
+            *change = sum;
+        }
         changes
-            .iter()
-            .map(|change| {
-                sum = sum.wrapping_add(*change);
-                sum
-            })
-            .collect()
     }
 }

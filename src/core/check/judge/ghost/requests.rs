@@ -5,6 +5,7 @@ use smallvec::SmallVec;
 use super::Fate;
 use crate::check::judge::past::{Event, Past};
 use crate::kernel::ids::{NodeId, OpId};
+use crate::kernel::prefetch::prefetch_entry;
 
 /// Writes of a key that are remembered after their clients have heard how they ended: another coordinator may still be
 /// asked for them.
@@ -36,6 +37,13 @@ pub(super) struct Requests {
 impl Requests {
     pub fn begin(&mut self, op: OpId, replaces: Option<Box<Past>>) {
         self.all.push(Request { op, replaces, put: None, fate: Fate::Open, answered: SmallVec::new() });
+    }
+
+    /// Prefetches where the next request begins and where it ends.
+    #[inline]
+    pub fn prefetch(&self) {
+        prefetch_entry(&self.all, self.all.len());
+        prefetch_entry(&self.all, self.oldest.into());
     }
 
     pub fn find(&self, op: OpId) -> Option<&Request> {

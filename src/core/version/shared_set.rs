@@ -9,28 +9,34 @@ use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::rc::Rc;
 
+use smallvec::SmallVec;
+
 /// The most elements in one list.
-const FEW: usize = 32;
+const FEW: usize = 12;
 
 /// A set of pairs: an item in the upper half of the bits, a tag in the lower.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct SharedSet(Option<Rc<Node>>);
+pub struct SharedSet(Option<Node>);
 
-#[derive(PartialEq, Eq, Debug)]
+/// A handle of a part of a set.
+#[derive(Clone, PartialEq, Eq, Debug)]
 enum Node {
     /// Up to [`FEW`] elements, in order; at least one.
-    Few(Vec<u128>),
-    Many {
-        /// The highest bit in which elements differ; those without it are the first half.
-        bit: u32,
-        len: u32,
-        /// How many different items there are.
-        items: u32,
-        first: u128,
-        halves: [Rc<Node>; 2],
-    },
+    Few(Rc<[u128]>),
+    Many(Rc<Fork>),
 }
 use Node::{Few, Many};
+
+#[derive(PartialEq, Eq, Debug)]
+struct Fork {
+    /// The highest bit in which elements differ; those without it are the first half.
+    bit: u32,
+    len: u32,
+    /// How many different items there are in each half.
+    items: [u32; 2],
+    first: u128,
+    halves: [Node; 2],
+}
 
 /// The item of an element.
 pub(super) fn item_of(element: u128) -> u64 {
@@ -56,14 +62,16 @@ impl SharedSet {
     /// An item by its place in the order of different ones.
     pub fn nth_item(&self, mut nth: usize) -> Option<u64> {
         let mut at = self.0.as_ref().filter(|root| nth < root.items())?;
-        while let Many { bit: 64.., halves, .. } = &**at {
-            let before = halves[0].items();
-            at = &halves[usize::from(nth >= before)];
+        while let Many(fork) = at
+            && fork.bit >= 64
+        {
+            let before = fork.items[0] as usize;
+            at = &fork.halves[usize::from(nth >= before)];
             nth -= if nth >= before { before } else { 0 };
         }
-        match &**at {
+        match at {
             Few(few) => few.chunk_by(|one, next| item_of(*one) == item_of(*next)).nth(nth).map(|same| item_of(same[0])),
-            Many { first, .. } => Some(item_of(*first)),
+            Many(fork) => Some(item_of(fork.first)),
         }
     }
 
@@ -74,12 +82,14 @@ impl SharedSet {
 
     /// The least element that is not less than this one.
     pub fn from(&self, element: u128) -> Option<u128> {
-        let (mut at, mut behind) = (self.0.as_deref()?, None);
+        let (mut at, mut behind) = (self.0.as_ref()?, None);
         loop {
             match at {
-                Few(few) => return few.get(few.partition_point(|own| *own < element)).copied().or(behind),
-                Many { halves: [_, upper], .. } if upper.first() <= element => at = upper,
-                Many { halves: [lower, upper], .. } => (at, behind) = (lower, Some(upper.first())),
+                Few(few) => return few.iter().copied().find(|own| *own >= element).or_else(|| behind.map(Node::first)),
+                Many(fork) if element <= fork.first => return Some(fork.first),
+                Many(fork) if !fork.spans(element) => return behind.map(Node::first),
+                Many(fork) if half(element, fork.bit) == 1 => at = &fork.halves[1],
+                Many(fork) => (at, behind) = (&fork.halves[0], Some(&fork.halves[1])),
             }
         }
     }
@@ -93,7 +103,7 @@ impl SharedSet {
 
     /// Adds an element.
     pub fn add(&mut self, element: u128) {
-        self.0 = Some(self.0.as_ref().map_or_else(|| Rc::new(Few(vec![element])), |root| with(root, element)));
+        self.0 = Some(self.0.as_ref().map_or_else(|| Node::of(&[element]), |root| with(root, element)));
     }
 
     /// Removes an element, if it is there.
@@ -142,21 +152,22 @@ impl Node {
     fn len(&self) -> usize {
         match self {
             Few(few) => few.len(),
-            Many { len, .. } => *len as usize,
+            Many(fork) => fork.len as usize,
         }
     }
 
     fn items(&self) -> usize {
         match self {
             Few(few) => few.chunk_by(|one, next| item_of(*one) == item_of(*next)).count(),
-            Many { items, .. } => *items as usize,
+            Many(fork) if fork.bit < 64 => 1,
+            Many(fork) => (fork.items[0] + fork.items[1]) as usize,
         }
     }
 
     fn first(&self) -> u128 {
         match self {
             Few(few) => few[0],
-            Many { first, .. } => *first,
+            Many(fork) => fork.first,
         }
     }
 
@@ -164,8 +175,8 @@ impl Node {
     fn list(&self) -> Cow<'_, [u128]> {
         match self {
             Few(few) => Cow::Borrowed(few),
-            Many { len, .. } => {
-                let mut all = Vec::with_capacity(*len as usize);
+            Many(_) => {
+                let mut all = Vec::with_capacity(self.len());
                 self.each(&mut |element| all.push(element));
                 Cow::Owned(all)
             }
@@ -175,30 +186,71 @@ impl Node {
     fn each(&self, visit: &mut impl FnMut(u128)) {
         match self {
             Few(few) => few.iter().for_each(|element| visit(*element)),
-            Many { halves, .. } => halves.iter().for_each(|half| half.each(visit)),
+            Many(fork) => fork.halves.iter().for_each(|half| half.each(visit)),
         }
     }
 
     /// A node of these elements, which are in order.
-    fn of(elements: Vec<u128>) -> Rc<Node> {
-        match &elements[..] {
+    fn of(elements: &[u128]) -> Node {
+        match elements {
             [first, .., last] if elements.len() > FEW => {
                 let bit = highest(first ^ last);
                 let (lower, upper) = elements.split_at(elements.partition_point(|element| half(*element, bit) == 0));
-                Node::two(bit, [lower, upper].map(|half| Node::of(half.to_vec())))
+                Node::two(bit, [lower, upper].map(Node::of))
             }
-            _ => Rc::new(Few(elements)),
+            _ => Few(elements.into()),
         }
     }
 
     /// A node of two halves, whose elements differ first in this bit.
-    fn two(bit: u32, halves: [Rc<Node>; 2]) -> Rc<Node> {
+    fn two(bit: u32, halves: [Node; 2]) -> Node {
         let len = halves[0].len() + halves[1].len();
         if len <= FEW {
-            return Rc::new(Few([halves[0].list(), halves[1].list()].concat()));
+            return Node::of_parts([&halves[0].list(), &halves[1].list()]);
         }
-        let items = if bit < 64 { 1 } else { halves[0].items() + halves[1].items() };
-        Rc::new(Many { bit, len: len as u32, items: items as u32, first: halves[0].first(), halves })
+        let items = halves.each_ref().map(|half| half.items() as u32);
+        Many(Rc::new(Fork { bit, len: len as u32, items, first: halves[0].first(), halves }))
+    }
+
+    /// A node of these lists, one behind the other.
+    fn of_parts<const N: usize>(parts: [&[u128]; N]) -> Node {
+        let mut all = SmallVec::<[u128; FEW + 1]>::new();
+        parts.into_iter().for_each(|part| all.extend_from_slice(part));
+        Node::of(&all)
+    }
+
+    /// Whether both are handles of the same object.
+    fn same(&self, other: &Node) -> bool {
+        match (self, other) {
+            (Few(one), Few(other)) => Rc::ptr_eq(one, other),
+            (Many(one), Many(other)) => Rc::ptr_eq(one, other),
+            _ => false,
+        }
+    }
+}
+
+impl Fork {
+    /// Whether an element agrees with all of these above the bit.
+    fn spans(&self, element: u128) -> bool {
+        (element ^ self.first) >> self.bit <= 1
+    }
+
+    /// The node with another half. The half that stays is not read, since it is seldom in the caches.
+    fn with_half(self: &Rc<Fork>, place: usize, new: Node) -> Node {
+        if new.same(&self.halves[place]) {
+            return Many(Rc::clone(self));
+        }
+        let len = self.len as usize - self.halves[place].len() + new.len();
+        let mut items = self.items;
+        items[place] = new.items() as u32;
+        let (first, halves) = match place {
+            0 => (new.first(), [new, self.halves[1].clone()]),
+            _ => (self.first, [self.halves[0].clone(), new]),
+        };
+        if len <= FEW {
+            return Node::two(self.bit, halves);
+        }
+        Many(Rc::new(Fork { bit: self.bit, len: len as u32, items, first, halves }))
     }
 }
 
@@ -212,117 +264,99 @@ fn half(element: u128, bit: u32) -> usize {
     (element >> bit & 1) as usize
 }
 
-/// Whether an element agrees with all of a node above its bit.
-fn belongs(element: u128, first: u128, bit: u32) -> bool {
-    (element ^ first) >> bit <= 1
-}
-
 /// Two nodes whose elements have no half in common.
-fn joined(one: &Rc<Node>, other: &Rc<Node>) -> Rc<Node> {
-    let mut halves = [Rc::clone(one), Rc::clone(other)];
+fn joined(one: &Node, other: &Node) -> Node {
+    let mut halves = [one.clone(), other.clone()];
     halves.sort_by_key(|half| half.first());
     Node::two(highest(one.first() ^ other.first()), halves)
 }
 
 /// A node with one more element: the node itself if it has it.
-fn with(node: &Rc<Node>, element: u128) -> Rc<Node> {
-    match &**node {
+fn with(node: &Node, element: u128) -> Node {
+    match node {
         Few(few) => match few.binary_search(&element) {
-            Ok(_) => Rc::clone(node),
-            Err(at) => Node::of([&few[..at], &[element], &few[at..]].concat()),
+            Ok(_) => node.clone(),
+            Err(at) => Node::of_parts([&few[..at], &[element], &few[at..]]),
         },
-        Many { bit, first, halves, .. } if belongs(element, *first, *bit) => {
-            let place = half(element, *bit);
-            let grown = with(&halves[place], element);
-            if Rc::ptr_eq(&grown, &halves[place]) { Rc::clone(node) } else { replaced(*bit, halves, place, grown) }
+        Many(fork) if fork.spans(element) => {
+            let place = half(element, fork.bit);
+            fork.with_half(place, with(&fork.halves[place], element))
         }
-        Many { .. } => joined(node, &Rc::new(Few(vec![element]))),
+        Many(_) => joined(node, &Node::of(&[element])),
     }
 }
 
 /// A node with all elements of a list.
-fn with_all(node: &Rc<Node>, list: &Node) -> Rc<Node> {
-    list.list().iter().fold(Rc::clone(node), |all, element| with(&all, *element))
-}
-
-/// A node with another half.
-fn replaced(bit: u32, halves: &[Rc<Node>; 2], place: usize, new: Rc<Node>) -> Rc<Node> {
-    let mut halves = halves.clone();
-    halves[place] = new;
-    Node::two(bit, halves)
+fn with_all(node: &Node, list: &Node) -> Node {
+    list.list().iter().fold(node.clone(), |all, element| with(&all, *element))
 }
 
 /// A node without an element; nothing if it was the last.
-fn without(node: &Rc<Node>, element: u128) -> Option<Rc<Node>> {
-    match &**node {
+fn without(node: &Node, element: u128) -> Option<Node> {
+    Some(match node {
         Few(few) => match few.binary_search(&element) {
-            Ok(_) if few.len() == 1 => None,
-            Ok(at) => Some(Rc::new(Few([&few[..at], &few[at + 1..]].concat()))),
-            Err(_) => Some(Rc::clone(node)),
+            Ok(_) if few.len() == 1 => return None,
+            Ok(at) => Node::of_parts([&few[..at], &few[at + 1..]]),
+            Err(_) => node.clone(),
         },
-        Many { bit, halves, .. } => {
-            let place = half(element, *bit);
-            let Some(left) = without(&halves[place], element) else { return Some(Rc::clone(&halves[1 - place])) };
-            let same = Rc::ptr_eq(&left, &halves[place]);
-            Some(if same { Rc::clone(node) } else { replaced(*bit, halves, place, left) })
+        Many(fork) => {
+            let place = half(element, fork.bit);
+            match without(&fork.halves[place], element) {
+                Some(left) => fork.with_half(place, left),
+                None => fork.halves[1 - place].clone(),
+            }
         }
-    }
+    })
 }
 
 /// All elements of both: one of the two nodes itself if it has them all.
-fn union(one: &Rc<Node>, other: &Rc<Node>) -> Rc<Node> {
-    if Rc::ptr_eq(one, other) {
-        return Rc::clone(one);
+fn union(one: &Node, other: &Node) -> Node {
+    if one.same(other) {
+        return one.clone();
     }
     let (wide, narrow) = ordered(one, other);
-    let Many { bit, first, halves, .. } = &**wide else { return with_all(wide, narrow) };
-    match &**narrow {
-        Few(_) => with_all(wide, narrow),
-        Many { first: other, .. } if !belongs(*other, *first, *bit) => joined(wide, narrow),
-        Many { bit: same, halves: theirs, .. } if same == bit => {
-            let merged = [union(&halves[0], &theirs[0]), union(&halves[1], &theirs[1])];
-            let is_all = |own: &[Rc<Node>; 2]| own.iter().zip(&merged).all(|(own, merged)| Rc::ptr_eq(own, merged));
-            match [(wide, halves), (narrow, theirs)].into_iter().find(|(_, own)| is_all(own)) {
-                Some((node, _)) => Rc::clone(node),
-                None => Node::two(*bit, merged),
-            }
-        }
-        Many { first: other, .. } => {
-            let place = half(*other, *bit);
-            let grown = union(&halves[place], narrow);
-            if Rc::ptr_eq(&grown, &halves[place]) { Rc::clone(wide) } else { replaced(*bit, halves, place, grown) }
-        }
+    let (Many(outer), Many(inner)) = (wide, narrow) else { return with_all(wide, narrow) };
+    if !outer.spans(inner.first) {
+        return joined(wide, narrow);
+    }
+    if outer.bit > inner.bit {
+        let place = half(inner.first, outer.bit);
+        return outer.with_half(place, union(&outer.halves[place], narrow));
+    }
+    let merged = [0, 1].map(|place| union(&outer.halves[place], &inner.halves[place]));
+    let is_all = |fork: &&Rc<Fork>| fork.halves.iter().zip(&merged).all(|(own, merged)| own.same(merged));
+    match [outer, inner].into_iter().find(is_all) {
+        Some(fork) => Many(Rc::clone(fork)),
+        None => Node::two(outer.bit, merged),
     }
 }
 
 /// The node first whose elements differ in the higher bit; lists come last, the longer one before.
-fn ordered<'a>(one: &'a Rc<Node>, other: &'a Rc<Node>) -> (&'a Rc<Node>, &'a Rc<Node>) {
+fn ordered<'a>(one: &'a Node, other: &'a Node) -> (&'a Node, &'a Node) {
     let width = |node: &Node| match node {
-        Many { bit, .. } => (Some(*bit), 0),
+        Many(fork) => (Some(fork.bit), 0),
         Few(few) => (None, few.len()),
     };
     if width(one) >= width(other) { (one, other) } else { (other, one) }
 }
 
 /// Visits the elements that only one of two nodes has, with whether it is the first.
-fn differences(one: &Rc<Node>, other: &Rc<Node>, visit: &mut impl FnMut(u128, bool)) {
-    if Rc::ptr_eq(one, other) {
+fn differences(one: &Node, other: &Node, visit: &mut impl FnMut(u128, bool)) {
+    if one.same(other) {
         return;
     }
     let (wide, narrow) = ordered(one, other);
-    match (&**wide, &**narrow) {
-        (Many { bit, first, halves, .. }, Many { bit: same, first: other_first, halves: theirs, .. })
-            if belongs(*other_first, *first, *bit) =>
-        {
-            let is_first = Rc::ptr_eq(wide, one);
-            for place in 0..2 {
-                let half_of_narrow = if same == bit { &theirs[place] } else { narrow };
-                if same != bit && place != half(*other_first, *bit) {
-                    halves[place].each(&mut |element| visit(element, is_first));
+    match (wide, narrow) {
+        (Many(outer), Many(inner)) if outer.spans(inner.first) => {
+            let (halves, is_first) = (&outer.halves, wide.same(one));
+            for (place, half_of_wide) in halves.iter().enumerate() {
+                let half_of_narrow = if inner.bit == outer.bit { &inner.halves[place] } else { narrow };
+                if inner.bit != outer.bit && place != half(inner.first, outer.bit) {
+                    half_of_wide.each(&mut |element| visit(element, is_first));
                 } else if is_first {
-                    differences(&halves[place], half_of_narrow, visit);
+                    differences(half_of_wide, half_of_narrow, visit);
                 } else {
-                    differences(half_of_narrow, &halves[place], visit);
+                    differences(half_of_narrow, half_of_wide, visit);
                 }
             }
         }
@@ -412,7 +446,7 @@ mod tests {
             more.add(new);
             for [mut merged, other] in [[less.clone(), more.clone()], [more.clone(), less]] {
                 merged.merge(&other);
-                assert!(Rc::ptr_eq(&merged.0.expect("it has elements"), more.0.as_ref().expect("it has elements")));
+                assert!(merged.0.expect("it has elements").same(more.0.as_ref().expect("it has elements")));
             }
         }
     }

@@ -54,6 +54,9 @@ impl Value {
     /// The items that this value has and another lacks, and those that only the other has. Takes the time of the
     /// differences if one has grown from the other.
     pub fn differences(&self, other: &Value) -> [Vec<u32>; 2] {
+        if matches!((self, other), (Value::Set(one), Value::Set(other)) if Rc::ptr_eq(one, other)) {
+            return Default::default();
+        }
         let none = SharedSet::default();
         let mut apart = [Vec::new(), Vec::new()];
         let [mine, theirs] = [self, other].map(|value| value.as_set().map_or(&none, SetValue::elements));
@@ -92,6 +95,16 @@ impl Value {
         let mut set = self.to_set(rule);
         set.remove(item);
         Value::Set(Rc::new(set))
+    }
+
+    /// Takes an item out without a record of its removal, for a value that is only compared and never merged.
+    pub fn forget_item(&mut self, item: u32) {
+        let Value::Set(set) = self else { return };
+        let gone: SmallVec<[u128; 2]> = set.elements().of_item(item.into()).collect();
+        for element in gone {
+            let (SetValue::Plain(elements) | SetValue::Tagged(Tags { added: elements, .. })) = Rc::make_mut(set);
+            elements.remove(element);
+        }
     }
 
     /// This counter with `amount` added by `writer`. Anything else counts as 0.

@@ -79,7 +79,7 @@ impl Items {
             }
             self.removed[0].add(key, item, now);
             if let Some(clean) = self.clean.get_mut(&key) {
-                *clean = clean.without_item(item, MergeRule::SetOrSet);
+                clean.forget_item(item);
             }
         }
     }
@@ -103,7 +103,7 @@ impl Items {
                         has_returned = true;
                     }
                     // A later read may count it.
-                    Some(_) => clean = clean.without_item(item, MergeRule::SetOrSet),
+                    Some(_) => clean.forget_item(item),
                     None => {}
                 }
             }

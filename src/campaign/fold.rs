@@ -35,8 +35,7 @@ pub struct Cells {
 impl Cells {
     /// The cells of a histogram.
     pub fn of(spread: &Spread) -> Cells {
-        let cells = spread.histogram().cells();
-        let cells = cells.map(|(least, _, count)| (Histogram::<11>::cell(least), count)).collect();
+        let cells = spread.histogram().filled();
         let min = spread.histogram().range().map_or(0, |(least, _)| least);
         Cells { cells, count: spread.count(), min, max: spread.max() }
     }
@@ -50,20 +49,17 @@ impl Cells {
 
     /// Adds all values of another.
     fn add(&mut self, other: &Cells) {
-        let mut sum: Vec<(usize, u64)> = Vec::with_capacity(self.cells.len() + other.cells.len());
-        let (mut mine, mut theirs) = (self.cells.iter().peekable(), other.cells.iter().peekable());
-        loop {
-            let is_mine_next = match (mine.peek(), theirs.peek()) {
-                (Some(one), Some(another)) => one.0 <= another.0,
-                (one, _) => one.is_some(),
-            };
-            let Some(&(at, count)) = (if is_mine_next { mine.next() } else { theirs.next() }) else { break };
-            match sum.last_mut() {
-                Some((last, total)) if *last == at => *total += count,
-                _ => sum.push((at, count)),
+        // After a few runs nearly all cells are there.
+        let known = self.cells.len();
+        for &(cell, count) in &other.cells {
+            match self.cells[..known].binary_search_by_key(&cell, |(cell, _)| *cell) {
+                Ok(at) => self.cells[at].1 += count,
+                Err(_) => self.cells.push((cell, count)),
             }
         }
-        self.cells = sum;
+        if self.cells.len() > known {
+            self.cells.sort_by_key(|(cell, _)| *cell);
+        }
         self.min = match (self.count, other.count) {
             (0, _) => other.min,
             (_, 0) => self.min,
@@ -97,6 +93,19 @@ impl Row {
     /// The number in a column, if there is one.
     pub fn number(&self, metric: &Metric) -> Option<f64> {
         number(&self.columns, metric)
+    }
+
+    /// The numbers in these columns, which are in the order of the vocabulary.
+    pub fn numbers(&self, metrics: &[Metric]) -> impl Iterator<Item = Option<f64>> {
+        let mut rest = &self.columns[..];
+        metrics.iter().map(move |metric| {
+            // Mostly it is the next one.
+            if rest.first()?.0 != *metric {
+                rest = &rest[rest.partition_point(|(known, _)| known < metric)..];
+                rest.first().filter(|(known, _)| known == metric)?;
+            }
+            rest.split_off_first()?.1.number()
+        })
     }
 
     /// The headline numbers of a window that was open.
@@ -269,8 +278,9 @@ pub struct Folded {
 
 /// Adds the metrics of these values.
 fn note(known: &mut BTreeSet<Metric>, values: &Values) {
-    // Runs of one scenario mostly have the same.
-    if !known.iter().eq(values.iter().map(|(metric, _)| metric)) {
+    // Runs of one scenario mostly have the same, or some fewer.
+    let mut rest = known.iter();
+    if !values.iter().all(|(metric, _)| rest.any(|known| known == metric)) {
         known.extend(values.iter().map(|(metric, _)| metric.clone()));
     }
 }
@@ -372,6 +382,23 @@ impl Folded {
         &self,
         of: &[K],
         pick: impl Fn(&Row, &K) -> Option<f64>,
+        take: impl FnMut(&K, Numbers),
+    ) -> Result<(), String> {
+        self.gather(of, &|row, some| some.iter().map(|key| pick(row, key)).collect(), take)
+    }
+
+    /// The same for metrics of whole runs, in the order of the vocabulary.
+    ///
+    /// # Errors
+    /// A row cannot be read.
+    pub fn metric_columns(&self, of: &[Metric], take: impl FnMut(&Metric, Numbers)) -> Result<(), String> {
+        self.gather(of, &|row, some| row.numbers(some).collect(), take)
+    }
+
+    fn gather<K>(
+        &self,
+        of: &[K],
+        pick: &impl Fn(&Row, &[K]) -> Vec<Option<f64>>,
         mut take: impl FnMut(&K, Numbers),
     ) -> Result<(), String> {
         let seeds: Vec<u64> = self.seeds().into_iter().collect();
@@ -380,8 +407,8 @@ impl Folded {
             // Half as large as optional numbers are.
             let mut columns: Vec<Vec<f64>> = some.iter().map(|_| Vec::with_capacity(self.count())).collect();
             self.each(|_, row| {
-                for (column, key) in columns.iter_mut().zip(some) {
-                    column.push(pick(row, key).unwrap_or(f64::NAN));
+                for (column, number) in columns.iter_mut().zip(pick(row, some)) {
+                    column.push(number.unwrap_or(f64::NAN));
                 }
             })?;
             for (column, key) in columns.into_iter().zip(some) {

@@ -37,10 +37,12 @@ pub mod shrink;
 pub mod statistics;
 pub mod swarm;
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::check::{Expectation, Judgement, evaluate, exit_status};
 use crate::cluster::config::RunConfig;
+use crate::cluster::precomputed::Precomputed;
 use crate::kernel::mutant;
 use crate::protocol::config::Quorum;
 use crate::scenario::source::Source;
@@ -63,6 +65,8 @@ pub struct Campaign {
     pub wanted: Wanted,
     /// First and last seed.
     pub seeds: (u64, u64),
+    /// From the first run, if there are several.
+    precomputed: Arc<Precomputed>,
 }
 
 /// What the runs of a campaign came to.
@@ -92,7 +96,15 @@ impl Campaign {
             return Err(format!("{runs} runs are more than {MAX_RUNS}"));
         }
         let expectations = expect::expectations(&loaded)?;
-        Ok(Campaign { wanted: Wanted::of(&expectations), loaded, expectations, seeds })
+        let mut campaign =
+            Campaign { wanted: Wanted::of(&expectations), loaded, expectations, seeds, precomputed: Arc::default() };
+        // What makes no run is reported by whoever configures it to play it.
+        if runs > 1
+            && let Ok((first, _)) = campaign.config(0, seeds.0)
+        {
+            campaign.precomputed = Arc::new(Precomputed::of(&first));
+        }
+        Ok(campaign)
     }
 
     /// Place of the setting in the list and seed of each run, in order.
@@ -121,6 +133,7 @@ impl Campaign {
         let built = build::run_config(&self.loaded.settings[setting].spec, seed, &self.loaded.files);
         let mut built = built.map_err(|wrong| wrong.join("\n"))?;
         built.notices.extend(mutant::planted().map(mutant::notice));
+        built.config.precomputed = Arc::clone(&self.precomputed);
         Ok((built.config, built.notices))
     }
 

@@ -4,6 +4,7 @@
 //! are added in their order: the result does not depend on how many were played at a time.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::Campaign;
 use super::play::{Kept as KeptRun, KeptRuns, Played, Wanted, step_name};
@@ -134,6 +135,7 @@ impl<'a> Check<'a> {
         let of_seed = |reason: String| format!("seed {seed}: {reason}");
         let loaded = self.swarm.loaded(seed).map_err(|errors| of_seed(errors.to_string()))?;
         let mut campaign = Campaign::new(loaded, Some((seed, seed))).map_err(of_seed)?;
+        campaign.precomputed = Arc::clone(&self.campaign.precomputed);
         // Properties that are not asserted are measured as well.
         campaign.wanted.properties.extend(Property::ALL);
         campaign.wanted.marks = true;

@@ -222,9 +222,8 @@ impl Sweep<'_> {
         let axes = axes(&self.campaign.loaded);
         let pairs = neighbours(&self.campaign.loaded);
         let mut rows = vec![Vec::new(); pairs.len()];
-        self.results.folded.columns(
-            &headline(),
-            |row, metric| row.number(metric),
+        self.results.folded.metric_columns(
+            &if pairs.is_empty() { Vec::new() } else { headline() },
             |metric, numbers| {
                 for ((setting, versus, axis), rows) in pairs.iter().zip(&mut rows) {
                     let Some(found) = paired(of(&numbers, *setting), of(&numbers, *versus)) else { continue };
@@ -257,19 +256,15 @@ pub fn unfinished(campaign: &Campaign, runs: usize, folded: &Folded) -> Result<S
     let Campaign { loaded, seeds, .. } = campaign;
     let is_done = |seed: &u64| loaded.settings.iter().all(|setting| folded.has(setting.number, *seed));
     let mut metrics = vec![Map::new(); loaded.settings.len()];
-    folded.columns(
-        &folded.metrics(),
-        |row, metric| row.number(metric),
-        |metric, numbers| {
-            let cell = |value: f64| number(value, Unit::Fraction);
-            for (setting, metrics) in loaded.settings.iter().zip(&mut metrics) {
-                let values: Vec<f64> = of(&numbers, setting.number).iter().copied().flatten().collect();
-                let Some(middle) = middle(&values) else { continue };
-                let [median, low, high, level] = [middle.median, middle.low, middle.high, middle.level].map(cell);
-                metrics.insert(metric.column(), json!({ "median": median, "low": low, "high": high, "level": level }));
-            }
-        },
-    )?;
+    folded.metric_columns(&folded.metrics(), |metric, numbers| {
+        let cell = |value: f64| number(value, Unit::Fraction);
+        for (setting, metrics) in loaded.settings.iter().zip(&mut metrics) {
+            let values: Vec<f64> = of(&numbers, setting.number).iter().copied().flatten().collect();
+            let Some(middle) = middle(&values) else { continue };
+            let [median, low, high, level] = [middle.median, middle.low, middle.high, middle.level].map(cell);
+            metrics.insert(metric.column(), json!({ "median": median, "low": low, "high": high, "level": level }));
+        }
+    })?;
     let settings = loaded.settings.iter().zip(metrics).map(|(setting, metrics)| {
         let seeds = folded.runs().filter(|run| run.setting == setting.number).map(|run| run.seed);
         let seeds: Vec<u64> = seeds.collect();

@@ -243,14 +243,13 @@ pub fn runs(
     let columns = folded.metrics();
     let mut header = header(loaded, &["seed", "digest", "status"]);
     header.extend(columns.iter().map(Metric::column));
+    let formats: Vec<_> = columns.iter().map(|metric| if metric.is_whole() { plain } else { decimal }).collect();
     let mut lines = Lines::new(out, header);
     folded.each(|run, row| {
         let mut cells = of_setting(&loaded.settings[run.setting as usize]);
         let digest = if run.failed.is_some() { String::new() } else { format!("{:032x}", run.digest) };
         cells.extend([run.seed.to_string(), digest, kept.status(run, judgements).to_string()]);
-        let cell =
-            |metric: &Metric| row.number(metric).map_or(String::new(), if metric.is_whole() { plain } else { decimal });
-        cells.extend(columns.iter().map(cell));
+        cells.extend(row.numbers(&columns).zip(&formats).map(|(number, format)| number.map_or(String::new(), format)));
         lines.write(cells);
     })?;
     lines.finish()
@@ -271,15 +270,11 @@ pub fn summary(loaded: &Loaded, folded: &Folded, kept: &KeptRuns, judgements: &[
         let seeds = runs.iter().filter(|run| run.failed.is_none()).count();
         rows.push([of_setting(setting), vec![seeds.to_string(), broken.to_string()]].concat());
     }
-    folded.columns(
-        &columns,
-        |row, metric| row.number(metric),
-        |_, numbers| {
-            for (place, row) in rows[1..].iter_mut().enumerate() {
-                row.extend(middle_cells(numbers.get(place).map_or(&[], Vec::as_slice)));
-            }
-        },
-    )?;
+    folded.metric_columns(&columns, |_, numbers| {
+        for (place, row) in rows[1..].iter_mut().enumerate() {
+            row.extend(middle_cells(numbers.get(place).map_or(&[], Vec::as_slice)));
+        }
+    })?;
     Ok(csv(rows))
 }
 

@@ -2,6 +2,9 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use std::sync::Arc;
+
+use crate::cluster::precomputed::Precomputed;
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::{KeyId, NodeId, OpId, SessionId};
 use crate::kernel::time::{SimTime, Span};
@@ -323,6 +326,8 @@ pub struct RunConfig {
     /// Windows, `all` first, then `settle`.
     pub windows: Vec<Window>,
     pub measure: Measure,
+    /// Saves time where many runs are alike, and has no effect on results.
+    pub precomputed: Arc<Precomputed>,
 }
 
 impl RunConfig {
@@ -342,6 +347,7 @@ impl RunConfig {
         let members = (0..nodes).map(NodeId).collect();
         RunConfig {
             seed: 1,
+            precomputed: Arc::default(),
             warmup: SimTime::ZERO,
             duration: Some(SimTime::ZERO + Span::from_secs(10)),
             settle: Span::ZERO,

@@ -22,13 +22,8 @@ pub(super) fn place(
 ) -> Vec<Option<Version>> {
     let placement = commons.placement(view);
     let known = &config.keys;
-    let mut name = String::new();
-    let position = |key: KeyId| match known.place(key) {
-        Place::Hash => {
-            name.clear();
-            known.add_name(key, &mut name);
-            commons.layout.position(name.as_bytes())
-        }
+    let position = |(hash, key)| match known.place(key) {
+        Place::Hash => hash,
         Place::At(position) => position,
         Place::First(node) => commons
             .layout
@@ -36,7 +31,7 @@ pub(super) fn place(
             .expect("the scenario names a node that owns a range"),
     };
     let keys = (0..known.count()).map(KeyId);
-    let positions = keys.clone().map(position).collect();
+    let positions = config.precomputed.hashes(config).into_iter().zip(keys.clone()).map(position).collect();
     commons.keys = Directory::new(&commons.layout, positions);
     let n = u32::from(config.node.n);
     let mut counts = vec![0; nodes.len()];

@@ -13,6 +13,7 @@ mod keys;
 pub mod known_keys;
 pub mod observation;
 pub mod outcome;
+pub mod precomputed;
 mod processes;
 mod reach;
 mod script;

@@ -32,7 +32,7 @@ impl Transport {
         let group_of = sessions.enumerate().flat_map(|(group, count)| (0..count).map(move |_| GroupId(group as u16)));
         let first = config.groups.iter().map(|group| group.first_session);
         Transport {
-            network: Network::new(&config.network, config.seed),
+            network: Network::sharing(&config.network, config.seed, &config.precomputed.delays),
             group_of: group_of.collect(),
             coordinators: coordinators.into_iter().zip(first).map(|(node, first)| Some((node?, first))).collect(),
             scripted: BTreeMap::new(),

@@ -143,6 +143,11 @@ impl Staleness {
         prefetch_entry(&self.newest, key.index());
     }
 
+    /// Makes room for so many keys.
+    pub fn reserve(&mut self, keys: usize) {
+        self.newest.resize_with(keys.max(self.newest.len()), || NEVER);
+    }
+
     /// The initial value of a key. Reads must return it, but it does not count as a write.
     pub fn first_value(&mut self, key: KeyId, version: &Version) {
         self.note([SimTime::ZERO; 2], key, version, FIRST);
@@ -169,6 +174,7 @@ impl Staleness {
         }
     }
 
+    #[inline(always)]
     fn note(&mut self, [began, at]: [SimTime; 2], key: KeyId, version: &Version, flags: u16) {
         let index = key.index();
         if index >= self.newest.len() {

@@ -23,6 +23,32 @@ const UNKNOWN: u64 = u64::MAX;
 #[derive(Clone, Debug)]
 pub struct Sampler(Inner);
 
+/// Samplers that several runs share, so that the quantiles of their tables are worked out once.
+#[derive(Clone, Debug, Default)]
+pub struct Samplers(Vec<(Dist, Sampler)>);
+
+impl Samplers {
+    /// Those of these distributions.
+    pub fn of<'a>(dists: impl IntoIterator<Item = &'a Dist>) -> Samplers {
+        let mut all = Samplers::default();
+        for dist in dists {
+            if all.find(dist).is_none() {
+                all.0.push((dist.clone(), dist.compile()));
+            }
+        }
+        all
+    }
+
+    /// The shared sampler of a distribution, or a new one. Both draw the same values.
+    pub fn get(&self, dist: &Dist) -> Sampler {
+        self.find(dist).cloned().unwrap_or_else(|| dist.compile())
+    }
+
+    fn find(&self, dist: &Dist) -> Option<&Sampler> {
+        self.0.iter().find(|(known, _)| known == dist).map(|(_, sampler)| sampler)
+    }
+}
+
 #[derive(Clone, Debug)]
 enum Inner {
     Constant(u64),

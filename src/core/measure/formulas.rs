@@ -36,7 +36,7 @@ impl<'a> At<'a> {
         let seconds = window.length.as_secs();
         let needed = metric.samples_needed();
         let reads = tally.missed.count() as f64;
-        let ops = run.all[scope.window as usize].started_and_ok(KINDS)[0] as f64;
+        let ops = run.tally(scope.window, None).started_and_ok(KINDS)[0] as f64;
         let stats = || run.stats(scope);
         let traffic = |class: TrafficClass| window.traffic[class.index()];
         let moves = |number: fn(&MoveResult) -> u64| end.moves.iter().map(number).sum::<u64>() as f64;
@@ -111,7 +111,7 @@ impl<'a> At<'a> {
             Metric::HintsDrainTime => option(run.recorder.draining.longest.map(Span::as_ms)),
             Metric::ReadRepairWrites => count(stats().repairs_sent),
             Metric::ReadRepairWritesPerRead => {
-                let reads = run.all[scope.window as usize].kinds[0].ok;
+                let reads = run.tally(scope.window, None).kinds[0].ok;
                 when(run.has_read_repair, ratio(stats().repairs_sent as f64, reads as f64))
             }
             Metric::AntiEntropy(AntiEntropyCount::Rounds) => count(stats().exchanges),

@@ -8,6 +8,9 @@
 /// Greater values are limited to this: a little more than an hour in nanoseconds.
 pub const LARGEST: u64 = 4_000_000_000_000;
 
+/// Cells that searches pass together.
+const BLOCK: usize = 8;
+
 /// Counts by cell. Half the sub-buckets of an HDR histogram's cells are enough above the first: B is their number's
 /// logarithm.
 #[derive(Clone, Debug, Default)]
@@ -90,7 +93,7 @@ impl<const B: u32> Histogram<B> {
         self.counts[cells.start - self.first..]
             .iter_mut()
             .zip(&other.counts[cells.start - other.first..][..cells.len()])
-            .for_each(|(mine, theirs)| *mine += *theirs);
+            .for_each(|(mine, theirs)| *mine = mine.wrapping_add(*theirs));
         let (mine_least, mine_greatest) = self.range.unwrap_or((least, greatest));
         self.range = Some((least.min(mine_least), greatest.max(mine_greatest)));
     }
@@ -115,22 +118,40 @@ impl<const B: u32> Histogram<B> {
 
     /// Non-empty cells: least value, greatest value, count.
     pub fn cells(&self) -> impl Iterator<Item = (u64, u64, u64)> {
-        let cells =
-            self.touched().map(|cell| (Self::least(cell), Self::least(cell + 1) - 1, self.counts[cell - self.first]));
-        cells.filter(|(.., count)| *count > 0)
+        self.filled().into_iter().map(|(cell, count)| (Self::least(cell), Self::least(cell + 1) - 1, count))
+    }
+
+    /// Non-empty cells: number and count.
+    pub fn filled(&self) -> Vec<(usize, u64)> {
+        let mut filled = Vec::new();
+        for (first, counts) in self.blocks().filter(|(_, counts)| sum(counts) > 0) {
+            filled.extend((first..).zip(counts.iter().copied()).filter(|(_, count)| *count > 0));
+        }
+        filled
+    }
+
+    /// The counts in blocks, each with its first cell. Most blocks of a short run are empty, and are passed at once.
+    fn blocks(&self) -> impl Iterator<Item = (usize, &[u64; BLOCK])> {
+        const { assert!((Self::HALF as usize / 4).is_multiple_of(BLOCK), "room is made in whole blocks") };
+        self.counts.as_chunks().0.iter().enumerate().map(|(block, counts)| (self.first + block * BLOCK, counts))
     }
 
     /// The quantile `q` of `count` values; 0 without values.
     pub fn quantile(&self, q: f64, count: u64) -> u64 {
         let Some((least, greatest)) = self.range else { return 0 };
         let mut rank = rank(q, count);
-        for cell in self.touched() {
-            let here = self.counts[cell - self.first];
-            if here >= rank {
-                let (from, to) = (Self::least(cell), Self::least(cell + 1) - 1);
-                return within((from, to, here), rank).clamp(least, greatest);
+        for (first, counts) in self.blocks() {
+            if sum(counts) < rank {
+                rank -= sum(counts);
+                continue;
             }
-            rank -= here;
+            for (cell, &here) in (first..).zip(counts) {
+                if here >= rank {
+                    let (from, to) = (Self::least(cell), Self::least(cell + 1) - 1);
+                    return within((from, to, here), rank).clamp(least, greatest);
+                }
+                rank -= here;
+            }
         }
         least
     }
@@ -145,6 +166,12 @@ impl<const B: u32> Histogram<B> {
         let (least, behind) = (Self::least(cell), Self::least(cell + 1));
         above + share_of(self.counts[cell - self.first], behind.saturating_sub(value), behind - least)
     }
+}
+
+/// Counts are far from overflowing, and a check would keep them from being added side by side.
+#[inline]
+fn sum(counts: &[u64; BLOCK]) -> u64 {
+    counts.iter().fold(0, |sum, count| sum.wrapping_add(*count))
 }
 
 /// The share of `count` evenly distributed values in a part of `whole`.

@@ -63,8 +63,8 @@ pub struct Scope {
 pub struct Measured {
     pub(super) recorder: Recorder,
     judged: Option<Judged>,
-    /// The tally of all groups together, by window.
-    pub(super) all: Vec<Tally>,
+    /// The tally of all groups together, by window; empty if there is just one group.
+    all: Vec<Tally>,
     pub(super) end: RunEnd,
     pub(super) holdings: Holdings,
     /// The loads of the nodes and their total, by window, then by kind.
@@ -82,7 +82,7 @@ pub struct Measured {
 impl Measured {
     /// Computes the metrics of a run that is over.
     pub fn new(config: &RunConfig, end: &RunEnd, recorder: Recorder, judged: Option<Judged>) -> Measured {
-        let all = (0..recorder.windows.len()).map(|window| {
+        let all = (0..recorder.windows.len()).filter(|_| recorder.groups != 1).map(|window| {
             let mut all = Tally::default();
             recorder.tallies[window * recorder.groups..][..recorder.groups].iter().for_each(|tally| all.add(tally));
             all
@@ -151,6 +151,7 @@ impl Measured {
     /// If there is no such window or group.
     pub fn tally(&self, window: u32, client: Option<GroupId>) -> &Tally {
         match client {
+            None if self.all.is_empty() => &self.recorder.tallies[window as usize],
             None => &self.all[window as usize],
             Some(group) => &self.recorder.tallies[window as usize * self.recorder.groups + group.index()],
         }
@@ -188,7 +189,7 @@ impl Measured {
             Metric::MovementBytes | Metric::MovementNodesAffected => return self.has_moves(),
             _ => return true,
         };
-        let tallies = [&self.all[0], self.tally(scope.window, scope.client)];
+        let tallies = [self.tally(0, None), self.tally(scope.window, scope.client)];
         tallies.iter().any(|tally| tally.started_and_ok(kind as usize)[0] > 0)
     }
 

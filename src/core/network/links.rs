@@ -8,6 +8,7 @@ use std::slice;
 use super::config::Config;
 use super::map::{Map, Spots};
 use super::topology::is_wire;
+use crate::kernel::sampler::Samplers;
 
 /// One direction of a link.
 #[derive(Clone, Debug)]
@@ -22,10 +23,10 @@ pub(super) struct Override {
 }
 
 /// Compiles the links of a configuration that are not wires, in their order.
-pub(super) fn overrides(config: &Config, map: &mut Map) -> Vec<Override> {
+pub(super) fn overrides(config: &Config, map: &mut Map, shared: &Samplers) -> Vec<Override> {
     let mut overrides = Vec::new();
     for rule in config.links.iter().filter(|rule| !is_wire(rule)) {
-        let delay = rule.delay.as_ref().map(|delay| map.add_delay(delay));
+        let delay = rule.delay.as_ref().map(|delay| map.add_delay(delay, shared));
         let mut lay = |from, to| {
             let pipe = rule.bandwidth.map(|bandwidth| {
                 map.pipes.push(bandwidth);

@@ -11,6 +11,7 @@ use smallvec::SmallVec;
 use crate::kernel::dist::{Dist, Sampler, VALUE_MAX};
 use crate::kernel::ids::{Endpoint, GroupId};
 use crate::kernel::rng::derive;
+use crate::kernel::sampler::Samplers;
 
 use super::config::{Config, Delay, EndSet, Site};
 use super::leg::Leg;
@@ -73,7 +74,7 @@ pub(super) struct Map {
 impl Map {
     /// # Panics
     /// If two regions are not connected, which `check` reports before.
-    pub fn new(config: &Config, topology: &Topology) -> Map {
+    pub fn new(config: &Config, topology: &Topology, shared: &Samplers) -> Map {
         let unrouted = topology.unrouted();
         assert!(unrouted.is_empty(), "every region can be reached from every other: {unrouted:?}");
         let regions = config.regions;
@@ -95,7 +96,7 @@ impl Map {
             map.add_group(*site, regions);
         }
         for delay in &topology.delays {
-            map.add_delay(delay);
+            map.add_delay(delay, shared);
         }
         map.add_classes(config, topology);
         map
@@ -122,7 +123,7 @@ impl Map {
     }
 
     /// Adds a delay and returns its number.
-    pub fn add_delay(&mut self, delay: &Delay) -> u16 {
+    pub fn add_delay(&mut self, delay: &Delay, shared: &Samplers) -> u16 {
         let mut last = None;
         let legs: [usize; Leg::COUNT] = std::array::from_fn(|leg| {
             let dist = &delay.legs[leg];
@@ -132,7 +133,7 @@ impl Map {
             let sampler = known.unwrap_or_else(|| {
                 self.dists.push(dist.clone());
                 self.means.push(dist.mean());
-                self.samplers.push(dist.compile());
+                self.samplers.push(shared.get(dist));
                 self.samplers.len() - 1
             });
             last = Some(sampler);

@@ -32,7 +32,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use crate::kernel::ids::{Endpoint, GroupId, NodeId};
 use crate::kernel::rng::{Keyed, Purpose, derive, tag, unit};
-use crate::kernel::sampler::Sampler;
+use crate::kernel::sampler::{Sampler, Samplers};
 use crate::kernel::time::{SimTime, Span};
 
 use faults::NetworkFaults;
@@ -108,11 +108,16 @@ impl Network {
     /// # Panics
     /// If `network::check` finds anything wrong with the configuration.
     pub fn new(config: &Config, seed: u64) -> Network {
+        Network::sharing(config, seed, &Samplers::default())
+    }
+
+    /// The same with samplers that other runs use too.
+    pub(crate) fn sharing(config: &Config, seed: u64, shared: &Samplers) -> Network {
         let wrong = check(config);
         assert!(wrong.is_empty(), "the configuration was checked: {wrong:?}");
         let topology = Topology::new(config);
-        let mut map = Map::new(config, &topology);
-        let overrides = overrides(config, &mut map);
+        let mut map = Map::new(config, &topology, shared);
+        let overrides = overrides(config, &mut map, shared);
         let is_plain_without_faults = map.is_plain() && overrides.is_empty() && config.bandwidth.is_none();
         let own = config.bandwidth.map_or(0, |_| config.nodes.len());
         let own_pipes = config.bandwidth.into_iter().flat_map(|bandwidth| vec![Pipe::new(bandwidth); own]);

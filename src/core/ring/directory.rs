@@ -2,6 +2,8 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use std::cell::OnceCell;
+
 use crate::kernel::ids::{KeyId, SegmentId};
 use crate::kernel::prefetch::prefetch_entry;
 
@@ -12,21 +14,16 @@ use super::layout::Layout;
 pub struct Directory {
     segments: Vec<SegmentId>,
     positions: Vec<u128>,
-    /// Keys of each segment in the order of their positions, then of their numbers.
-    by_segment: Vec<Vec<KeyId>>,
+    /// Keys of each segment in the order of their positions, then of their numbers. Many runs never ask.
+    by_segment: OnceCell<Vec<Vec<KeyId>>>,
 }
 
 impl Directory {
     /// The keys at these positions, numbered in their order.
     pub fn new(layout: &Layout, positions: Vec<u128>) -> Directory {
         let segments: Vec<SegmentId> = positions.iter().map(|&position| layout.segment_of(position)).collect();
-        let mut counts = vec![0; layout.segments() as usize];
-        segments.iter().for_each(|segment| counts[segment.index()] += 1);
-        let mut by_segment: Vec<Vec<KeyId>> = counts.into_iter().map(Vec::with_capacity).collect();
-        let keys = (0..u32::try_from(segments.len()).expect("fewer than 2^32 keys")).map(KeyId);
-        keys.zip(&segments).for_each(|(key, segment)| by_segment[segment.index()].push(key));
-        by_segment.iter_mut().for_each(|keys| keys.sort_by_cached_key(|key| positions[key.index()]));
-        Directory { segments, positions, by_segment }
+        assert!(u32::try_from(segments.len()).is_ok(), "fewer than 2^32 keys");
+        Directory { segments, positions, by_segment: OnceCell::new() }
     }
 
     /// Adds the next key at a position of the ring.
@@ -35,13 +32,10 @@ impl Directory {
         let segment = layout.segment_of(position);
         self.segments.push(segment);
         self.positions.push(position);
-        if self.by_segment.len() <= segment.index() {
-            self.by_segment.resize_with(layout.segments() as usize, Vec::new);
+        if let Some(by_segment) = self.by_segment.get_mut() {
+            let keys = list_of(by_segment, segment);
+            keys.insert(keys.partition_point(|&other| self.positions[other.index()] <= position), key);
         }
-        let keys = &mut self.by_segment[segment.index()];
-        let positions = &self.positions;
-        let place = keys.partition_point(|&other| positions[other.index()] <= position);
-        keys.insert(place, key);
         key
     }
 
@@ -63,7 +57,13 @@ impl Directory {
 
     /// The keys of a segment, in the order of their positions.
     pub fn keys_of(&self, segment: SegmentId) -> &[KeyId] {
-        self.by_segment.get(segment.index()).map_or(&[], Vec::as_slice)
+        let by_segment = self.by_segment.get_or_init(|| {
+            let mut lists = Vec::new();
+            self.segments.iter().zip(0..).for_each(|(segment, key)| list_of(&mut lists, *segment).push(KeyId(key)));
+            lists.iter_mut().for_each(|keys| keys.sort_by_cached_key(|key| self.positions[key.index()]));
+            lists
+        });
+        by_segment.get(segment.index()).map_or(&[], Vec::as_slice)
     }
 
     /// The number of keys.
@@ -75,4 +75,9 @@ impl Directory {
     pub fn is_empty(&self) -> bool {
         self.segments.is_empty()
     }
+}
+
+fn list_of(lists: &mut Vec<Vec<KeyId>>, segment: SegmentId) -> &mut Vec<KeyId> {
+    lists.resize_with(lists.len().max(segment.index() + 1), Vec::new);
+    &mut lists[segment.index()]
 }

@@ -11,7 +11,7 @@
 mod balance;
 mod change;
 mod directory;
-mod hash;
+pub(crate) mod hash;
 #[cfg(test)]
 mod laws;
 mod layout;

@@ -89,6 +89,7 @@ impl Table {
     }
 
     /// Merges a version into those of its key.
+    #[inline(always)]
     pub fn apply(&mut self, key: KeyId, incoming: &Version, scheme: Scheme, whole: Whole) -> Change {
         let at = self.find_or_insert(key);
         let old = versions_hash(self.held(at));
@@ -162,14 +163,20 @@ impl Table {
         *self = Table::default();
     }
 
+    /// Some of the keys, sorted. Scans the whole table.
+    pub fn keys_sorted_where(&self, is_wanted: impl Fn(KeyId) -> bool) -> Vec<KeyId> {
+        let taken = self.slots.iter().filter_map(|slot| slot.key_plus_1.checked_sub(1)).map(KeyId);
+        let mut keys: Vec<KeyId> = taken.filter(|key| is_wanted(*key)).collect();
+        keys.sort_unstable();
+        keys
+    }
+
     /// All keys, sorted. Scans the whole table.
     pub fn keys_sorted(&self) -> Vec<KeyId> {
         let taken = self.slots.iter().filter_map(|slot| slot.key_plus_1.checked_sub(1));
         let words = taken.clone().max().map_or(0, |last| last as usize / 64 + 1);
         if words > 4 * self.slots.len() {
-            let mut keys: Vec<KeyId> = taken.map(KeyId).collect();
-            keys.sort_unstable();
-            return keys;
+            return self.keys_sorted_where(|_| true);
         }
         // Keys are numbered without gaps, and marking them takes less time than sorting.
         let mut marks = vec![0u64; words];

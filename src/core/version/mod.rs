@@ -134,11 +134,13 @@ pub struct Version(Rc<Body>);
 
 impl Version {
     /// A new version. The scheme decides its identity, see [`Version::hash`].
+    #[inline(always)]
     pub fn new(scheme: Scheme, parts: Parts) -> Version {
         Version::with_lineage(scheme, parts, false)
     }
 
     /// A new version whose predecessors may have lost clock entries to truncation.
+    #[inline(always)]
     fn with_lineage(scheme: Scheme, parts: Parts, truncated: bool) -> Version {
         let truncated = truncated || !parts.evicted.is_empty();
         let Parts { clock, dot, evicted, scattered, kept, stamp, value, size, write } = parts;
@@ -367,7 +369,12 @@ fn identity_hash(scheme: Scheme, clock: &Clock, dot: Dot, stamp: u64, write: Wri
     match scheme {
         Scheme::VectorClock { .. } => {
             let words = clock.entries().iter().map(|entry| pair(entry.actor.0, entry.counter).to_le_bytes());
-            xxh3_64(words.collect::<SmallVec<[[u8; 8]; 8]>>().as_flattened())
+            let mut few = [[0; 8]; 8];
+            let Some(few) = few.get_mut(..clock.len()) else {
+                return xxh3_64(words.collect::<Vec<_>>().as_flattened());
+            };
+            few.iter_mut().zip(words).for_each(|(place, word)| *place = word);
+            xxh3_64(few.as_flattened())
         }
         Scheme::Dotted => xxh3_64(&of_dot.to_le_bytes()),
         Scheme::LastWriteWins => xxh3_64([stamp, of_dot, write.0].map(u64::to_le_bytes).as_flattened()),

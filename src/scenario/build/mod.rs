@@ -86,6 +86,7 @@ pub fn run_config(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<St
         steps,
         windows,
         measure: spec.measure.clone(),
+        precomputed: Default::default(),
     };
     Ok(Built { config, world: builder.world, script_steps, notices: builder.notices })
 }

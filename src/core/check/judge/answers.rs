@@ -3,13 +3,11 @@
 //!
 //! The content of an answer does not matter here.
 
-use std::collections::BTreeMap;
-
 use smallvec::SmallVec;
 
-use super::Judge;
+use super::{Judge, entry_of};
 use crate::check::properties::Property;
-use crate::kernel::ids::{NodeId, OpId, SessionId};
+use crate::kernel::ids::{NodeId, OpId};
 use crate::protocol::operation::RequestId;
 
 /// A request: the operation, the attempt of the client, and the coordinator's number.
@@ -21,13 +19,14 @@ type Counted = SmallVec<[(NodeId, NodeId, Asked); 4]>;
 /// The answers to the last operation of each session.
 #[derive(Default)]
 pub(super) struct Answers {
-    last: BTreeMap<SessionId, (OpId, Counted)>,
+    last: Vec<Option<(OpId, Counted)>>,
 }
 
 impl Answers {
     pub fn given(&mut self, replica: NodeId, to: NodeId, asked: Asked) {
         let op = asked.0;
-        let (last, answers) = self.last.entry(op.session()).or_insert_with(|| (op, SmallVec::new()));
+        let (last, answers) =
+            entry_of(&mut self.last, op.session().index()).get_or_insert_with(|| (op, SmallVec::new()));
         if op.number() > last.number() {
             *last = op;
             answers.clear();
@@ -39,7 +38,7 @@ impl Answers {
 
     /// Whether the replica has given this answer; `None` if the session has begun a later operation.
     fn has_given(&self, replica: NodeId, to: NodeId, asked: Asked) -> Option<bool> {
-        match self.last.get(&asked.0.session()) {
+        match self.last.get(asked.0.session().index()).and_then(Option::as_ref) {
             Some((last, _)) if last.number() > asked.0.number() => None,
             Some((last, answers)) => Some(*last == asked.0 && answers.contains(&(replica, to, asked))),
             None => Some(false),

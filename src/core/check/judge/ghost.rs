@@ -453,6 +453,11 @@ pub(super) struct Ghost {
 }
 
 impl Ghost {
+    /// With room for so many keys.
+    pub fn new(keys: u32) -> Ghost {
+        Ghost { keys: (0..keys).map(|_| LazyGhost::default()).collect() }
+    }
+
     pub fn key(&self, key: KeyId) -> Option<&KeyGhost> {
         self.keys.get(key.index()).map(LazyGhost::get)
     }

@@ -72,7 +72,8 @@ pub(super) struct Replicas {
 impl Replicas {
     pub fn new(config: &RunConfig) -> Replicas {
         let is_static = !config.steps.iter().any(|step| matches!(step.action, Action::Admin { .. }));
-        Replicas { is_static, converged_since: Some(SimTime::ZERO), ..Replicas::default() }
+        let keys = (0..config.keys.count()).map(|_| LazyReplicated::default()).collect();
+        Replicas { is_static, keys, converged_since: Some(SimTime::ZERO), ..Replicas::default() }
     }
 
     /// Divergent keys times nanoseconds, until now.
@@ -246,7 +247,7 @@ impl Replicas {
         }
         self.hints.clear();
         for node in nodes.iter() {
-            for key in node.table().keys_sorted().into_iter().filter(|key| is_asked_for(*key)) {
+            for key in node.table().keys_sorted_where(&is_asked_for) {
                 self.set(key, node.id(), Siblings::from(node.versions(key)));
             }
             for (hint, kept) in node.hints().iter() {

@@ -69,6 +69,11 @@ macro_rules! metrics {
                 match self { $( Metric::$variant $(($($part),+))? => ($pattern, vec![$($($part.text()),+)?]), )+ }
             }
 
+            /// The last part of its path, if that is one of a few words.
+            fn last_keyword(&self) -> Option<&'static str> {
+                match self { $( Metric::$variant $(($($part),+))? => *[None $($(, $part.keyword())+)?].last()?, )+ }
+            }
+
             /// All metrics that files hold, in the order of their columns. Marks are not among them:
             /// what runs knows their names.
             pub fn all() -> Vec<Metric> {
@@ -389,8 +394,7 @@ impl Metric {
 
     /// How many samples it needs: a quantile q needs 10/(1−q), everything else one.
     pub fn samples_needed(&self) -> u64 {
-        let (_, parts) = self.fill();
-        match parts.last().map(String::as_str) {
+        match self.last_keyword() {
             Some("p90") => 100,
             Some("p99") => 1_000,
             Some("p999") => 10_000,

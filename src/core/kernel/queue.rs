@@ -6,6 +6,7 @@
 //! slab from push to pop: slots are lists that run through the cells. Free cells are reused last in, first out, so that
 //! they stay in cache.
 
+use super::prefetch::prefetch_entry;
 use super::time::SimTime;
 
 const GRANULE_BITS: u32 = 12;
@@ -61,7 +62,7 @@ impl Slots {
         self.any |= 1 << (slot / 64);
     }
 
-    /// The first slot of a set that is not empty.
+    /// The first slot; 0 if there is none.
     #[inline]
     fn first(&self) -> usize {
         let place = self.any.trailing_zeros() as usize % 64;
@@ -222,7 +223,7 @@ impl<T> Queue<T> {
         }
         let slot = self.occupied[0].take_first();
         self.granule = self.granule >> SLOT_BITS << SLOT_BITS | slot as u64;
-        let mut at = std::mem::take(&mut self.slots[0][slot]);
+        let mut at = std::mem::take(&mut self.slots[0][slot]); prefetch_entry(&self.cells, self.slots[0][self.occupied[0].first()] as usize);
         while at != 0 {
             let cell = &self.cells[at as usize];
             self.current.push(cell.key);

@@ -88,7 +88,7 @@ impl Clock {
     }
 
     pub fn entry(&self, actor: ActorId) -> Option<&Entry> {
-        self.place(actor).ok().map(|at| &self.0[at])
+        self.0.iter().find(|entry| entry.actor == actor)
     }
 
     /// The counter of an actor; 0 without an entry.
@@ -155,35 +155,17 @@ impl Clock {
 
     /// The causal order. An absent entry counts as 0; times are ignored.
     pub fn compare(&self, other: &Clock) -> Order {
-        let (a, b) = (&self.0[..], &other.0[..]);
-        let mut i = 0;
-        let (mut ahead, mut behind) = (false, false);
-        // Mostly both have the same actors.
-        for (x, y) in a.iter().zip(b).take_while(|(x, y)| x.actor == y.actor) {
-            ahead |= x.counter > y.counter;
-            behind |= x.counter < y.counter;
-            i += 1;
-        }
-        let mut j = i;
-        let absent_is_0 = !mutant::is(Mutant::M06);
-        while i < a.len() && j < b.len() {
-            let (x, y) = (&a[i], &b[j]);
-            if x.actor == y.actor {
-                ahead |= x.counter > y.counter;
-                behind |= x.counter < y.counter;
-                i += 1;
-                j += 1;
-            } else if x.actor < y.actor {
-                ahead |= absent_is_0;
-                i += 1;
-            } else {
-                behind |= absent_is_0;
-                j += 1;
-            }
-        }
-        ahead |= absent_is_0 && i < a.len();
-        behind |= absent_is_0 && j < b.len();
-        match (ahead, behind) {
+        let (mut mine, mut theirs) = (self.entries(), other.entries());
+let (mut ahead, mut behind) = (false, false);
+let absent_is_0 = !mutant::is(Mutant::M06);
+while let ([x, my_rest @ ..], [y, their_rest @ ..]) = (mine, theirs) {
+if x.actor == y.actor { ahead |= x.counter > y.counter; behind |= x.counter < y.counter; (mine, theirs) = (my_rest, their_rest); }
+else if x.actor < y.actor { ahead |= absent_is_0; mine = my_rest; }
+else { behind |= absent_is_0; theirs = their_rest; }
+}
+ahead |= absent_is_0 && !mine.is_empty();
+behind |= absent_is_0 && !theirs.is_empty();
+match (ahead, behind) {
             (false, false) => Order::Equal,
             (false, true) => Order::Before,
             (true, false) => Order::After,

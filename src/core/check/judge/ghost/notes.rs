@@ -2,7 +2,7 @@
 //! little memory.
 
 use super::Write;
-use crate::kernel::prefetch::{prefetch, prefetch_entry};
+use crate::kernel::prefetch::prefetch_entry;
 use crate::version::{Version, WeakVersion};
 
 #[derive(Clone, Default, Debug)]
@@ -73,7 +73,7 @@ impl Notes {
     /// writes as are left.
     pub fn forget_gone(&mut self) {
         self.handles.iter().for_each(WeakVersion::prefetch);
-        self.writes.iter().for_each(|write| prefetch(write));
+        
         let mut handles = self.handles.iter();
         self.writes.retain(|_| handles.next().is_some_and(|handle| !handle.is_gone()));
         self.handles.retain(|handle| !handle.is_gone());

@@ -271,17 +271,20 @@ pub struct Window {
 pub struct Folded {
     runs: BTreeMap<(u32, u64), (Arc<Kept>, Place)>,
     settings: BTreeMap<u32, Distributions>,
-    columns: BTreeSet<Metric>,
-    headline: BTreeSet<Metric>,
+    /// Both in the order of the vocabulary.
+    columns: Vec<Metric>,
+    headline: Vec<Metric>,
     windows: BTreeMap<(u32, String), Window>,
 }
 
 /// Adds the metrics of these values.
-fn note(known: &mut BTreeSet<Metric>, values: &Values) {
+fn note(known: &mut Vec<Metric>, values: &Values) {
     // Runs of one scenario mostly have the same, or some fewer.
     let mut rest = known.iter();
     if !values.iter().all(|(metric, _)| rest.any(|known| known == metric)) {
         known.extend(values.iter().map(|(metric, _)| metric.clone()));
+        known.sort_unstable();
+        known.dedup();
     }
 }
 
@@ -343,12 +346,12 @@ impl Folded {
 
     /// The metrics that any run has, in the order of the vocabulary.
     pub fn metrics(&self) -> Vec<Metric> {
-        self.columns.iter().cloned().collect()
+        self.columns.clone()
     }
 
     /// The metrics that any window of a run has, in the order of the vocabulary.
     pub fn window_metrics(&self) -> Vec<Metric> {
-        self.headline.iter().cloned().collect()
+        self.headline.clone()
     }
 
     /// The windows of a setting, in the order in which runs have them.
@@ -403,6 +406,7 @@ impl Folded {
     ) -> Result<(), String> {
         let seeds: Vec<u64> = self.seeds().into_iter().collect();
         let settings = self.settings.last_key_value().map_or(0, |(last, _)| *last as usize + 1);
+        let runs: Vec<(u32, u64)> = self.runs.keys().copied().collect();
         for some in of.chunks((AT_ONCE / self.count().max(1)).max(32)) {
             // Half as large as optional numbers are.
             let mut columns: Vec<Vec<f64>> = some.iter().map(|_| Vec::with_capacity(self.count())).collect();
@@ -414,7 +418,7 @@ impl Folded {
             for (column, key) in columns.into_iter().zip(some) {
                 let mut numbers: Numbers = vec![vec![None; seeds.len()]; settings];
                 let mut place = 0;
-                for ((setting, seed), number) in self.runs.keys().zip(column) {
+                for ((setting, seed), number) in runs.iter().zip(column) {
                     // Seeds rise within a setting, and most settings have all of them.
                     place =
                         if seeds.get(place) == Some(seed) { place } else { seeds.partition_point(|one| one < seed) };

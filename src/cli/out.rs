@@ -98,7 +98,8 @@ pub(super) fn say_again(text: &str) {
 
 /// Columns of the terminal; 100 where there is none, so that files and pipes always get the same text.
 fn terminal_width() -> usize {
-    let width = if std::io::stdout().is_terminal() { terminal_size::terminal_size().map(|(width, _)| width.0) } else { None };
+    let width =
+        if std::io::stdout().is_terminal() { terminal_size::terminal_size().map(|(width, _)| width.0) } else { None };
     width.map_or(100, usize::from).max(40)
 }
 

@@ -223,7 +223,8 @@ impl<T> Queue<T> {
         }
         let slot = self.occupied[0].take_first();
         self.granule = self.granule >> SLOT_BITS << SLOT_BITS | slot as u64;
-        let mut at = std::mem::take(&mut self.slots[0][slot]); prefetch_entry(&self.cells, self.slots[0][self.occupied[0].first()] as usize);
+        let mut at = std::mem::take(&mut self.slots[0][slot]);
+        prefetch_entry(&self.cells, self.slots[0][self.occupied[0].first()] as usize);
         while at != 0 {
             let cell = &self.cells[at as usize];
             self.current.push(cell.key);

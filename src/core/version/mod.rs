@@ -246,7 +246,7 @@ impl Version {
 
     #[inline]
     pub(crate) fn prefetch(&self) {
-        prefetch(counts_of(Rc::as_ptr(&self.0)).cast::<([usize; 2], Body)>());
+        prefetch_body(Rc::as_ptr(&self.0));
     }
 
     /// A weak handle.
@@ -290,7 +290,7 @@ impl WeakVersion {
 
     #[inline]
     pub(crate) fn prefetch(&self) {
-        prefetch(counts_of(self.0.as_ptr()));
+        prefetch_body(self.0.as_ptr());
     }
 
     /// The version, if a handle exists.
@@ -307,7 +307,9 @@ impl WeakVersion {
 
 /// The counts of handles lie before the body.
 #[inline]
-fn counts_of(body: *const Body) -> *const usize { body.cast::<usize>().wrapping_sub(2) }
+fn prefetch_body(body: *const Body) {
+    prefetch(body.cast::<usize>().wrapping_sub(2).cast::<([usize; 2], Body)>());
+}
 
 /// Versions are equal if they are of the same write.
 impl PartialEq for Version {

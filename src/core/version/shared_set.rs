@@ -288,13 +288,15 @@ fn with(node: &Node, element: u128) -> Node {
 
 /// A node with all elements of a list.
 fn with_all(node: &Node, list: &Node) -> Node {
-// Two lists mostly begin alike, since newer elements are greater.
-let list = list.list();
-let alike = if let Few(few) = node { common_prefix(few, &list) } else { 0 };
-list[alike..].iter().fold(node.clone(), |all, element| with(&all, *element))
+    // Two lists mostly begin alike, since newer elements are greater.
+    let list = list.list();
+    let alike = if let Few(few) = node { common_prefix(few, &list) } else { 0 };
+    list[alike..].iter().fold(node.clone(), |all, element| with(&all, *element))
 }
 
-fn common_prefix(one: &[u128], other: &[u128]) -> usize { one.iter().zip(other).take_while(|(one, other)| one == other).count() }
+fn common_prefix(one: &[u128], other: &[u128]) -> usize {
+    one.iter().zip(other).take_while(|(one, other)| one == other).count()
+}
 
 /// A node without an element; nothing if it was the last.
 fn without(node: &Node, element: u128) -> Option<Node> {
@@ -368,7 +370,8 @@ fn differences(one: &Node, other: &Node, visit: &mut impl FnMut(u128, bool)) {
         // Lists, or sets with little in common.
         _ => {
             let [one, other] = [one, other].map(|node| node.list());
-            let alike = common_prefix(&one, &other); let [mut mine, mut theirs] = [&one[alike..], &other[alike..]];
+            let alike = common_prefix(&one, &other);
+            let [mut mine, mut theirs] = [&one[alike..], &other[alike..]];
             while let (Some(own), Some(other)) = (mine.first(), theirs.first()) {
                 match own.cmp(other) {
                     Ordering::Less => visit(*own, true),

@@ -66,6 +66,7 @@ impl Clock {
     }
 
     /// A clock of these entries, in any order; of two entries of an actor the larger counter counts.
+    #[inline]
     pub fn from_entries(entries: impl IntoIterator<Item = Entry>) -> Clock {
         let mut clock = Clock::new();
         for entry in entries {
@@ -101,6 +102,7 @@ impl Clock {
     }
 
     /// Merges an entry: the larger counter counts, and of equal counters the later time.
+    #[inline]
     pub fn raise(&mut self, entry: Entry) {
         if entry.counter == 0 {
             return;
@@ -112,6 +114,7 @@ impl Clock {
                     *mine = entry;
                 }
             }
+            Err(at) if at == self.0.len() => self.0.push(entry),
             Err(at) => self.0.insert(at, entry),
         }
     }
@@ -156,16 +159,24 @@ impl Clock {
     /// The causal order. An absent entry counts as 0; times are ignored.
     pub fn compare(&self, other: &Clock) -> Order {
         let (mut mine, mut theirs) = (self.entries(), other.entries());
-let (mut ahead, mut behind) = (false, false);
-let absent_is_0 = !mutant::is(Mutant::M06);
-while let ([x, my_rest @ ..], [y, their_rest @ ..]) = (mine, theirs) {
-if x.actor == y.actor { ahead |= x.counter > y.counter; behind |= x.counter < y.counter; (mine, theirs) = (my_rest, their_rest); }
-else if x.actor < y.actor { ahead |= absent_is_0; mine = my_rest; }
-else { behind |= absent_is_0; theirs = their_rest; }
-}
-ahead |= absent_is_0 && !mine.is_empty();
-behind |= absent_is_0 && !theirs.is_empty();
-match (ahead, behind) {
+        let (mut ahead, mut behind) = (false, false);
+        let absent_is_0 = !mutant::is(Mutant::M06);
+        while let ([x, my_rest @ ..], [y, their_rest @ ..]) = (mine, theirs) {
+            if x.actor == y.actor {
+                ahead |= x.counter > y.counter;
+                behind |= x.counter < y.counter;
+                (mine, theirs) = (my_rest, their_rest);
+            } else if x.actor < y.actor {
+                ahead |= absent_is_0;
+                mine = my_rest;
+            } else {
+                behind |= absent_is_0;
+                theirs = their_rest;
+            }
+        }
+        ahead |= absent_is_0 && !mine.is_empty();
+        behind |= absent_is_0 && !theirs.is_empty();
+        match (ahead, behind) {
             (false, false) => Order::Equal,
             (false, true) => Order::Before,
             (true, false) => Order::After,

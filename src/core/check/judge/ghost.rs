@@ -77,7 +77,7 @@ pub(super) struct Write {
     /// Nodes that have ever held it durably as owners.
     pub stored_by: SmallVec<[NodeId; 4]>,
     /// Fewest copies since the acknowledgement; nothing before it.
-    pub fewest_copies: Option<u32>,
+    pub fewest_copies: Option<u8>,
     pub rare: Option<Box<Rare>>,
 }
 
@@ -109,7 +109,7 @@ impl Write {
     }
 }
 
-const _: () = assert!(size_of::<Write>() <= 152, "there are several for each key");
+const _: () = assert!(size_of::<Write>() <= 144, "there are several for each key");
 
 /// A put, or several that nobody can tell apart any more.
 #[derive(Clone, Copy, Default, Debug)]
@@ -176,7 +176,7 @@ pub(super) struct KeyGhost {
     /// The last of these deletes.
     pub deletes: Vec<Delete>,
     /// Acknowledged writes that no acknowledged one has seen and that no clock has hidden, the first value among them.
-    pub standing: SmallVec<[Version; 1]>,
+    pub standing: SmallVec<[Version; 2]>,
     requests: Requests,
     /// Versions of operations under way.
     open: SmallVec<[(OpId, Version); 1]>,
@@ -319,7 +319,6 @@ impl KeyGhost {
     /// A client sends a write. A blind one replaces what is there without having read it.
     pub fn began(&mut self, op: OpId, is_blind: bool) {
         self.notes.prefetch();
-        prefetch_entry(&self.puts, self.puts.len());
         prefetch_entry(&self.puts, self.puts.len() + 1);
         self.requests.begin(op, is_blind.then(|| Box::new(self.done.clone())));
     }
@@ -344,7 +343,12 @@ impl KeyGhost {
             }
             !is_over
         });
+        // What two writes at once have moved to the heap returns, or the key would miss the caches there for good.
+        if self.open.spilled() && self.open.is_empty() {
+            self.open = SmallVec::new();
+        }
         self.requests.end(op, last);
+        self.notes.forget_oldest();
     }
 
     /// Takes a dot. Returns whether its actor had given it or a later one before.
@@ -359,6 +363,10 @@ impl KeyGhost {
     }
 
     fn new_event(&mut self, put: Put) -> Event {
+        // Doubling would leave most of the room of most keys unused.
+        if self.puts.len() == self.puts.capacity() {
+            self.puts.reserve_exact(self.puts.len() / 2 + 4);
+        }
         self.puts.push(put);
         self.puts.len() as Event - 1
     }
@@ -469,13 +477,18 @@ impl Ghost {
         known.ghost.get_mut().expect("it has just begun")
     }
 
-    /// Prefetches what operations on these keys need, each a pointer further than the one before.
     #[inline]
-    pub fn prefetch(&self, [for_entry, for_ghost, for_requests]: [KeyId; 3]) {
-        prefetch_entry(&self.keys, for_entry.index());
-        if let Some(ghost) = self.touched(for_ghost) {
+    pub fn prefetch(&self, key: KeyId) {
+        if let Some(ghost) = self.touched(key) {
             prefetch(ghost);
         }
+    }
+
+    /// Prefetches what operations on these keys need, each a pointer further than the one before.
+    #[inline]
+    pub fn look_ahead(&self, [for_entry, for_ghost, for_requests]: [KeyId; 3]) {
+        prefetch_entry(&self.keys, for_entry.index());
+        self.prefetch(for_ghost);
         if let Some(ghost) = self.touched(for_requests) {
             ghost.requests.prefetch();
         }

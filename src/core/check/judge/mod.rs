@@ -29,7 +29,7 @@ use crate::check::properties::Property;
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Interest, Observation, Observer};
-use crate::kernel::ids::NodeId;
+use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::prefetch::RecentKeys;
 use crate::kernel::time::SimTime;
 use crate::measure::judged::Judged;
@@ -235,6 +235,13 @@ impl Observer for Judge<'_> {
             messages: self.wants.messages,
             answers: self.wants.answers,
             ..Interest::default()
+        }
+    }
+
+    fn prefetch(&self, key: KeyId) {
+        if self.recent_keys.is_some() {
+            self.ghost.prefetch(key);
+            self.replicas.prefetch(key);
         }
     }
 

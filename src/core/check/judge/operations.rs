@@ -114,8 +114,8 @@ impl Judge<'_> {
     pub(super) fn on_started(&mut self, (op, kind, part): (OpId, OpKind, bool), key: KeyId, place: (u64, GroupId)) {
         if !part && let Some(recent) = &mut self.recent_keys {
             let keys = recent.push(key);
-            self.ghost.prefetch(keys);
-            self.replicas.prefetch(keys);
+            self.ghost.look_ahead(keys);
+            self.replicas.look_ahead(keys);
         }
         if kind != OpKind::Update {
             if let Some(linear) = &mut self.linear {

@@ -121,13 +121,18 @@ impl Replicas {
         Box::new(Replicated { held, ..Replicated::default() })
     }
 
-    /// Prefetches what a write of these keys needs, each a pointer further than the one before.
     #[inline]
-    pub fn prefetch(&self, [for_entry, for_replicas, for_exposed]: [KeyId; 3]) {
-        prefetch_entry(&self.keys, for_entry.index());
-        if let Some(known) = self.known(for_replicas) {
+    pub fn prefetch(&self, key: KeyId) {
+        if let Some(known) = self.known(key) {
             prefetch(known);
         }
+    }
+
+    /// Prefetches what a write of these keys needs, each a pointer further than the one before.
+    #[inline]
+    pub fn look_ahead(&self, [for_entry, for_replicas, for_exposed]: [KeyId; 3]) {
+        prefetch_entry(&self.keys, for_entry.index());
+        self.prefetch(for_replicas);
         prefetch_entry(self.exposed(for_exposed), 0);
     }
 
@@ -569,7 +574,7 @@ impl Judge<'_> {
     fn note_copies(&mut self, key: KeyId, version: &Version, copies: u64) {
         let Some(write) = self.ghost.key_mut(key).find_mut(version) else { return };
         let before = write.fewest_copies.map(u64::from);
-        write.fewest_copies = Some(before.map_or(copies, |before| before.min(copies)) as u32);
+        write.fewest_copies = Some(before.map_or(copies, |before| before.min(copies)) as u8);
         let w = write.profile.map(|profile| u64::from(self.config.node.profiles[usize::from(profile.0)].w));
         if let Some(w) = w
             && copies < w

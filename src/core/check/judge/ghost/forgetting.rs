@@ -7,16 +7,16 @@ use crate::check::judge::past::{Event, Past};
 use crate::kernel::prefetch::prefetch;
 use crate::kernel::rng::derive;
 
+/// Fewer events of a key are not worth a sweep.
+const SWEPT_FROM: usize = 30;
+
 impl KeyGhost {
     /// Forgets what nobody can ask about any more.
     pub(super) fn sweep(&mut self) {
-        let is_due = self.puts.len().max(self.notes.len()) >= 16.max(2 * self.swept_at);
-        if is_due || self.notes.is_full() {
-            self.notes.forget_gone();
-        }
-        if !is_due {
+        if self.puts.len().max(self.notes.len()) < SWEPT_FROM.max(2 * self.swept_at) {
             return;
         }
+        self.notes.forget_gone();
         let kept_before = self.unite();
         let renumber = |event: &mut Event| *event = kept_before[*event as usize];
         for write in self.notes.iter_mut() {

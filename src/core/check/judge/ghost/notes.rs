@@ -1,8 +1,10 @@
 //! The notes about the versions of a key, found by handle. They lie apart from the handles, so that a search touches
 //! little memory.
 
+use std::collections::VecDeque;
+
 use super::Write;
-use crate::kernel::prefetch::prefetch_entry;
+use crate::kernel::prefetch::prefetch;
 use crate::version::{Version, WeakVersion};
 
 #[derive(Clone, Default, Debug)]
@@ -10,8 +12,7 @@ pub(super) struct Notes {
     /// Nearly all questions are about this one.
     newest: Option<(WeakVersion, Write)>,
     /// The others, oldest first.
-    handles: Vec<WeakVersion>,
-    writes: Vec<Write>,
+    older: VecDeque<(WeakVersion, Box<Write>)>,
 }
 
 impl Notes {
@@ -20,7 +21,7 @@ impl Notes {
     pub fn find(&self, version: &Version) -> Option<&Write> {
         match &self.newest {
             Some((handle, write)) if handle.is(version) => Some(write),
-            _ => self.writes.get(place(&self.handles, version)?),
+            _ => self.older.iter().rfind(|(handle, _)| handle.is(version)).map(|(_, write)| &**write),
         }
     }
 
@@ -28,20 +29,22 @@ impl Notes {
     pub fn find_mut(&mut self, version: &Version) -> Option<&mut Write> {
         match &mut self.newest {
             Some((handle, write)) if handle.is(version) => Some(write),
-            _ => self.writes.get_mut(place(&self.handles, version)?),
+            _ => self.older.iter_mut().rfind(|(handle, _)| handle.is(version)).map(|(_, write)| &mut **write),
         }
     }
 
     #[inline]
     pub fn add(&mut self, version: &Version, write: Write) {
         if let Some((handle, write)) = self.newest.replace((version.weak(), write)) {
-            self.handles.push(handle);
-            self.writes.push(write);
+            self.older.push_back((handle, Box::new(write)));
+            let (oldest, write) = &self.older[0];
+            oldest.prefetch();
+            prefetch(&**write);
         }
     }
 
     pub fn iter(&self) -> impl Iterator<Item = &Write> {
-        self.writes.iter().chain(self.newest.as_ref().map(|(_, write)| write))
+        self.older.iter().map(|(_, write)| &**write).chain(self.newest.as_ref().map(|(_, write)| write))
     }
 
     pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut Write> {
@@ -50,45 +53,38 @@ impl Notes {
 
     /// With the versions that still exist.
     pub fn with_handles(&mut self) -> impl Iterator<Item = (&WeakVersion, &mut Write)> {
-        self.handles.iter().zip(&mut self.writes).chain(self.newest.as_mut().map(|(handle, write)| (&*handle, write)))
+        let older = self.older.iter_mut().map(|(handle, write)| (&*handle, &mut **write));
+        older.chain(self.newest.as_mut().map(|(handle, write)| (&*handle, write)))
     }
 
     pub fn len(&self) -> usize {
-        self.writes.len() + usize::from(self.newest.is_some())
+        self.older.len() + usize::from(self.newest.is_some())
     }
 
-    /// Whether one more would need more memory.
-    pub fn is_full(&self) -> bool {
-        self.writes.len() == self.writes.capacity()
-    }
-
-    /// Prefetches the room for one more.
+    /// Prefetches where the next notes come and go.
     #[inline]
     pub fn prefetch(&self) {
-        prefetch_entry(&self.handles, self.handles.len());
-        prefetch_entry(&self.writes, self.writes.len());
+        self.older.front().into_iter().chain(self.older.back()).for_each(|end| prefetch(end));
     }
 
-    /// Drops the notes about versions that no longer exist. The next look is worth the while only after half as many
-    /// writes as are left.
-    pub fn forget_gone(&mut self) {
-        self.handles.iter().for_each(WeakVersion::prefetch);
-        
-        let mut handles = self.handles.iter();
-        self.writes.retain(|_| handles.next().is_some_and(|handle| !handle.is_gone()));
-        self.handles.retain(|handle| !handle.is_gone());
-        let (left, room) = (self.writes.len(), self.writes.capacity());
-        if left < room / 8 {
-            self.writes.shrink_to(room / 2);
-            self.handles.shrink_to(room / 2);
-        } else if room <= left + left / 2 {
-            self.writes.reserve_exact(left / 2 + 2);
+    /// Drops the oldest notes if their version no longer exists. Versions mostly go in the order in which they came, and
+    /// the memory of one at a time is used again while it is in the caches.
+    #[inline]
+    pub fn forget_oldest(&mut self) {
+        if self.older.front().is_some_and(|(handle, _)| handle.is_gone()) {
+            self.older.pop_front();
         }
     }
-}
 
-/// Newer versions are looked for more often.
-#[inline]
-fn place(handles: &[WeakVersion], version: &Version) -> Option<usize> {
-    handles.iter().rposition(|handle| handle.is(version))
+    /// Drops all notes about versions that no longer exist.
+    pub fn forget_gone(&mut self) {
+        for (handle, write) in &self.older {
+            handle.prefetch();
+            prefetch(&**write);
+        }
+        self.older.retain(|(handle, _)| !handle.is_gone());
+        if self.older.len() + 4 < self.older.capacity() / 4 {
+            self.older.shrink_to(self.older.capacity() / 2);
+        }
+    }
 }

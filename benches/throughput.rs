@@ -1,5 +1,6 @@
 //! Client operations per CPU-second of the two reference cases: the whole protocol judged as users run it, only
-//! measured, and unobserved.
+//! measured, and unobserved; and each as a share of what a bare event loop does in turns with it. Shares can be compared
+//! between machines.
 //!
 //! `cargo bench --bench throughput` prints the median of five runs of each. With `--once CASE SECONDS` it plays
 //! one case once for so many virtual seconds and prints its operations: what `scripts/bench.sh` counts the
@@ -11,7 +12,13 @@ use dynamo_sim::check::judge::{Judge, Wants};
 use dynamo_sim::cluster::config::RunConfig;
 use dynamo_sim::cluster::observation::Observer;
 use dynamo_sim::cluster::outcome::RunEnd;
+use dynamo_sim::kernel::agenda::{Agenda, Due};
+use dynamo_sim::kernel::digest::Digest;
+use dynamo_sim::kernel::dist::Dist;
+use dynamo_sim::kernel::rng::derive;
+use dynamo_sim::kernel::time::{SimTime, Span};
 use dynamo_sim::measure::Recorder;
+use dynamo_sim::measure::histogram::Histogram;
 use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
@@ -44,6 +51,67 @@ fn operations(end: &RunEnd) -> u64 {
     end.nodes.iter().map(|node| node.gets_coordinated + node.puts_coordinated).sum()
 }
 
+/// A request to a replica, or its answer.
+#[derive(Clone, Copy)]
+struct Bare {
+    session: usize,
+    op: u64,
+    copy: usize,
+    is_answer: bool,
+}
+
+/// The limit: the sessions of the reference case ask three replicas and wait for two, with a timeout, a digest and a
+/// histogram, but without any protocol. Returns its operations.
+fn bare_loop() -> u64 {
+    const OPERATIONS: u64 = 2_000_000;
+    const KEYS: usize = 10_000;
+    let delays = Dist::Exponential { mean: 1e6 }.compile();
+    let (mut agenda, mut digest, mut latencies) = (Agenda::new(), Digest::new(0), Histogram::<11>::default());
+    let mut copies = vec![0; 3 * KEYS];
+    // The operation of each session, its start and its answers. One more answer ends operation 0 and begins the first.
+    let mut sessions = [(0, SimTime::ZERO, 1); 200];
+    for session in 0..sessions.len() {
+        agenda.schedule(SimTime::ZERO, Bare { session, op: 0, copy: 0, is_answer: true });
+    }
+    let mut begun = 0;
+    while begun < OPERATIONS {
+        let (now, seq, Due::Event(event)) = agenda.next().expect("sessions never end") else { continue };
+        let Bare { session, op, copy, is_answer } = event;
+        digest.record([now.0, seq, op, copy as u64]);
+        let arrival = |replica: usize| now + Span(delays.sample(derive(seq << 2, replica as u64)));
+        let (current, began_at, answers) = &mut sessions[session];
+        if !is_answer {
+            copies[copy] = op.max(copies[copy]);
+            agenda.schedule(arrival(0), Bare { is_answer: true, ..event });
+        } else if op == *current && std::mem::replace(answers, 1) == 1 {
+            latencies.record(now.since(*began_at).0);
+            begun += 1;
+            sessions[session] = (begun, now, 0);
+            let key = derive(begun, 7) as usize % KEYS;
+            for replica in 0..3 {
+                agenda.schedule(
+                    arrival(replica),
+                    Bare { session, op: begun, copy: replica * KEYS + key, is_answer: false },
+                );
+            }
+            agenda.set_timer(now, Span::from_secs(1), (session, begun), |&(session, op)| sessions[session].0 == op);
+        }
+    }
+    std::hint::black_box((digest.finish(), latencies, copies));
+    begun
+}
+
+/// Operations per CPU-second of something that returns its operations.
+fn rate(work: impl FnOnce() -> u64) -> f64 {
+    let before = cpu_ns();
+    work() as f64 * 1e9 / (cpu_ns() - before) as f64
+}
+
+fn median(mut values: [f64; 5]) -> f64 {
+    values.sort_by(f64::total_cmp);
+    values[2]
+}
+
 /// Nanoseconds this process has spent on a processor.
 fn cpu_ns() -> u64 {
     let text = std::fs::read_to_string("/proc/self/schedstat").expect("a Linux kernel counts CPU time");
@@ -60,29 +128,19 @@ fn main() {
         println!("{}", operations(&end));
         return;
     }
-    println!(
-        "{:<12} {:<9} {:>9} {:>12} {:>9} {:>10}  digest",
-        "case", "observed", "ops", "ops/CPU-s", "ns/event", "events/op"
-    );
+    println!("case         observed  ops/CPU-s  bare loop  share  events/op  digest");
     for (case, text) in CASES {
         let config = config(case, text, None);
         for watched in WATCHED {
-            let mut runs: Vec<(u64, RunEnd)> = (0..5)
-                .map(|_| {
-                    let before = cpu_ns();
-                    let end = play(&config, watched);
-                    (cpu_ns() - before, end)
-                })
-                .collect();
-            runs.sort_by_key(|(ns, _)| *ns);
-            let (ns, end) = &runs[2];
-            let operations = operations(end);
+            let mut end = None;
+            let pairs = [(); 5].map(|()| (rate(|| operations(end.insert(play(&config, watched)))), rate(bare_loop)));
+            let end = end.expect("it was played");
             println!(
-                "{case:<12} {:<9} {operations:>9} {:>12.0} {:>9.1} {:>10.2}  {:032x}",
-                watched,
-                operations as f64 * 1e9 / *ns as f64,
-                *ns as f64 / end.events as f64,
-                end.events as f64 / operations as f64,
+                "{case:<12} {watched:<9} {:>9.0} {:>10.0} {:>6.3} {:>10.2}  {:032x}",
+                median(pairs.map(|(ours, _)| ours)),
+                median(pairs.map(|(_, bare)| bare)),
+                median(pairs.map(|(ours, bare)| ours / bare)),
+                end.events as f64 / operations(&end) as f64,
                 end.digest
             );
         }

@@ -122,6 +122,8 @@
 //! - **Clients that coordinate** are hidden nodes that hold no data, so the same state machine leads their requests.
 //! - **Timeouts** lie in one queue per length, first in, first out, and are dropped when obsolete; everything else lies
 //!   in a timing wheel. One counter numbers both, so their order is total.
+//! - **Keys are prefetched.** A request names its key many events before replicas and the judge look at it, so their state
+//!   is loaded meanwhile (`kernel::prefetch`). What depends on no seed is worked out once ([`cluster::precomputed`]).
 //! - **The network is a graph only at the start.** Routes are worked out once, and a message's way is a table lookup.
 //! - **A run is judged while it goes on**, key by key, in memory that does not grow with the number of operations. The
 //!   judge knows which write had seen which by the contexts that clients sent, never by clocks, which are among what may

@@ -19,6 +19,7 @@ use dynamo_sim::cluster;
 use dynamo_sim::cluster::config::RunConfig;
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
 use dynamo_sim::cluster::outcome::RunEnd;
+use dynamo_sim::cluster::precomputed::Precomputed;
 use dynamo_sim::kernel::time::SimTime;
 use dynamo_sim::measure::Recorder;
 use dynamo_sim::scenario::build::run_config;
@@ -290,4 +291,25 @@ fn another_bucket_of_the_timeline_is_the_same_run() {
         cluster::run(&config, &mut [&mut recorder])
     });
     assert_eq!(one, other, "what is measured is not what happens");
+}
+
+#[test]
+fn what_was_precomputed_for_any_run_changes_no_other() {
+    let changes: [&[(&str, &str)]; 5] = [
+        &[],
+        &[("cluster.placement.hash", "murmur3")],
+        &[("clients.users.key_prefix", "other")],
+        &[("clients.users.keys.uniform.count", "2000")],
+        &[("network.within_region.exponential.mean", "2ms")],
+    ];
+    let small = [("duration", "20ms"), ("cluster.nodes", "8")];
+    let configs = changes.map(|change| config("benches/reference.json", 0, 1, &[&small, change].concat()));
+    let shared = std::sync::Arc::new(Precomputed::of(&configs[0]));
+    let digests = configs.map(|mut config| {
+        let alone = cluster::run(&config, &mut []);
+        config.precomputed = shared.clone();
+        assert_eq!(cluster::run(&config, &mut []), alone);
+        alone.digest
+    });
+    assert!(!digests[1..].contains(&digests[0]), "each change makes another run");
 }

@@ -508,4 +508,17 @@ mod tests {
         assert!(folded.add_stored(record(2, 1), Arc::new(Gone), 7));
         assert_eq!(folded.each(|_, _| {}), Err("no row at 7".into()));
     }
+
+    #[test]
+    fn any_columns_are_found_in_a_row_with_any_others() {
+        let all = &Metric::all()[..5];
+        let some = |bits: u32| all.iter().cloned().zip(0..).filter(move |(_, place)| bits >> place & 1 == 1);
+        for (held, asked) in (0..32).flat_map(|held| (0..32).map(move |asked| (held, asked))) {
+            let columns =
+                some(held).map(|(metric, place): (_, u32)| (metric, MetricValue::Number(place.into()))).collect();
+            let row = Row { columns, ..Row::default() };
+            let asked: Vec<Metric> = some(asked).map(|(metric, _)| metric).collect();
+            assert!(row.numbers(&asked).eq(asked.iter().map(|metric| row.number(metric))), "{row:?} {asked:?}");
+        }
+    }
 }

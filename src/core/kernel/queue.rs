@@ -363,4 +363,14 @@ mod tests {
         assert_eq!(queue.cells.len(), 3, "two cells are enough for two pending events, beside the one that is none");
         assert_eq!(Rc::strong_count(&token), 1, "a popped payload is gone from the slab");
     }
+
+    #[test]
+    fn the_wheel_does_not_run_ahead_of_a_timer() {
+        let mut queue = Queue::new();
+        queue.push(SimTime(60_000_000_000), 0, "far");
+        assert_eq!(queue.least(key(SimTime(1_000_000_000), 1, 0)), NEVER);
+        queue.push(SimTime(1_001_000_000), 2, "follows from the timer");
+        assert!(queue.current.is_empty(), "it lies in the wheel, and was not sorted");
+        assert_eq!([queue.pop(), queue.pop()].map(|event| event.map(|(_, seq, _)| seq)), [Some(2), Some(0)]);
+    }
 }

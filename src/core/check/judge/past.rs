@@ -157,4 +157,16 @@ mod tests {
         assert_eq!(renumbered(&[0, 1, 5, 6, 7]), past(&[0, 2]));
         assert_eq!(renumbered(&[2, 3]), Past::default());
     }
+
+    #[test]
+    fn any_two_sets_of_seven_events_merge_into_their_union() {
+        let events = |bits: u32| (0..7).filter(|event| bits >> event & 1 == 1).collect::<Vec<Event>>();
+        for (one, other) in (0..128).flat_map(|one| (0..128).map(move |other| (one, other))) {
+            let mut merged = past(&events(one));
+            merged.merge(&past(&events(other)));
+            assert_eq!((0..8).filter(|event| merged.has(*event)).collect::<Vec<_>>(), events(one | other));
+            assert_eq!(merged, past(&events(one | other)), "intervals that touch are one");
+            assert_eq!(merged, past(&[events(one), events(other)].concat()));
+        }
+    }
 }

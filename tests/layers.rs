@@ -266,3 +266,16 @@ fn functions_are_counted_for_their_type() {
     count_functions(code, &mut counts);
     assert_eq!(counts, BTreeMap::from([("Table".to_string(), 3)]));
 }
+
+#[test]
+fn every_file_of_tests_is_part_of_the_suite() {
+    let suite = include_str!("suite.rs");
+    for entry in std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests")).expect("the tests are there") {
+        let path = entry.expect("it can be listed").path();
+        let name = path.file_stem().expect("it has a name").to_string_lossy();
+        let is_code = path.extension().is_some_and(|end| end == "rs")
+            || ["mod.rs", "main.rs"].iter().any(|file| path.join(file).exists());
+        let is_run = ["suite", "mutants"].contains(&&*name) || suite.contains(&format!("mod {name};"));
+        assert!(is_run || !is_code, "tests/{name} would never run: add it to tests/suite.rs");
+    }
+}

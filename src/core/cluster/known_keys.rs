@@ -107,6 +107,11 @@ impl KnownKeys {
         self.values.get(value as usize)
     }
 
+    /// The number of keys up to the last one with an initial value.
+    pub fn preloaded(&self) -> usize {
+        self.firsts.iter().rposition(|first| *first > 0).map_or(0, |last| last + 1)
+    }
+
     /// The first key of a prefix.
     pub fn first_of(&self, prefix: &str) -> Option<KeyId> {
         self.stretches.iter().find(|(known, ..)| known == prefix).map(|(_, first, _)| KeyId(*first))

@@ -10,6 +10,9 @@ use crate::ring::HashKind;
 use super::config::RunConfig;
 use super::known_keys::KnownKeys;
 
+/// The hashes of more keys are not kept: they would take memory that the estimate for a run does not know of.
+const KEYS_MAX: u32 = 1 << 17;
+
 /// Hashes of keys and tables of delays. The default has none.
 #[derive(Debug, Default)]
 pub struct Precomputed {
@@ -23,7 +26,8 @@ impl Precomputed {
         let network = &config.network;
         let general = [&network.within_rack, &network.between_regions, &network.client].into_iter().flatten();
         Precomputed {
-            hashes: Some((config.ring.hash, config.keys.clone(), config.precomputed.hashes(config))),
+            hashes: (config.keys.count() <= KEYS_MAX)
+                .then(|| (config.ring.hash, config.keys.clone(), config.precomputed.hashes(config))),
             delays: Samplers::of(general.chain([&network.within_region]).flat_map(|delay| delay.legs.iter())),
         }
     }

@@ -86,6 +86,7 @@ impl Transport {
     #[inline(always)]
     pub fn send(&mut self, now: SimTime, draws: u64, header: Header, message: &Message) -> MessageFate {
         let Header { from, to, op, attempt, leg, .. } = header;
+        // A new header for the rare call lets the one of all other messages stay in registers.
         if op.is_scripted()
             && let Some(fate) = self.send_by_script(now, Header { from, to, op, attempt, leg, ..header }, message)
         {

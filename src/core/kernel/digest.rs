@@ -27,7 +27,6 @@ impl Digest {
     pub fn new(checkpoint_every_events: u64) -> Digest {
         Digest {
             buffer: Box::new([0; CHAIN + BLOCK]),
-
             records: 0,
             every: checkpoint_every_events,
             next_checkpoint: if checkpoint_every_events == 0 { u64::MAX } else { checkpoint_every_events },

@@ -108,7 +108,6 @@ impl<T> Queue<T> {
         Queue {
             granule: 0,
             current: Vec::new(),
-
             slots: vec![[0; SLOTS]; LEVELS].try_into().expect("there is a row for each level"),
             occupied: [Slots { words: [0; SLOTS / 64], any: 0 }; LEVELS],
             cells: vec![Cell { key: 0, next: 0, payload: None }],
@@ -152,8 +151,8 @@ impl<T> Queue<T> {
     /// Removes the earliest event.
     #[inline]
     pub fn pop(&mut self) -> Option<(SimTime, u64, T)> {
-        let least = self.least(NEVER);
-        (least != NEVER).then(|| Some((time_of(least), seq_of(least), self.take_least()?)))?
+        let (at, seq) = self.peek()?;
+        Some((at, seq, self.take_least()?))
     }
 
     /// The key of the earliest event; it may be [`NEVER`] instead if that is later than `bound`. The wheel must not run far
@@ -172,7 +171,6 @@ impl<T> Queue<T> {
         let at = cell_of(self.current.pop().expect("an event was found"));
         let cell = &mut self.cells[at];
         cell.next = std::mem::replace(&mut self.free, at as u32);
-
         cell.payload.take()
     }
 
@@ -221,8 +219,12 @@ impl<T> Queue<T> {
                 return;
             }
         }
+        let granule = self.granule >> SLOT_BITS << SLOT_BITS | self.occupied[0].first() as u64;
+        if granule > granule_of(bound) {
+            return;
+        }
+        self.granule = granule;
         let slot = self.occupied[0].take_first();
-        self.granule = self.granule >> SLOT_BITS << SLOT_BITS | slot as u64;
         let mut at = std::mem::take(&mut self.slots[0][slot]);
         prefetch_entry(&self.cells, self.slots[0][self.occupied[0].first()] as usize);
         while at != 0 {
@@ -366,11 +368,13 @@ mod tests {
 
     #[test]
     fn the_wheel_does_not_run_ahead_of_a_timer() {
-        let mut queue = Queue::new();
-        queue.push(SimTime(60_000_000_000), 0, "far");
-        assert_eq!(queue.least(key(SimTime(1_000_000_000), 1, 0)), NEVER);
-        queue.push(SimTime(1_001_000_000), 2, "follows from the timer");
-        assert!(queue.current.is_empty(), "it lies in the wheel, and was not sorted");
-        assert_eq!([queue.pop(), queue.pop()].map(|event| event.map(|(_, seq, _)| seq)), [Some(2), Some(0)]);
+        for far in [10_000_000, 60_000_000_000] {
+            let mut queue = Queue::new();
+            queue.push(SimTime(far), 0, "far");
+            assert_eq!(queue.least(key(SimTime(1_000_000), 1, 0)), NEVER);
+            queue.push(SimTime(2_000_000), 2, "follows from the timer");
+            assert!(queue.current.is_empty(), "it lies in the wheel, and was not sorted");
+            assert_eq!([queue.pop(), queue.pop()].map(|event| event.map(|(_, seq, _)| seq)), [Some(2), Some(0)]);
+        }
     }
 }

@@ -192,7 +192,7 @@ impl Table {
         if low | high > VALUE_MAX {
             (low, high) = (self.edge(cell), self.edge(cell + 1));
         }
-        low + ((u128::from(bits << CELL_BITS) * u128::from(high - low + 1)) >> 64) as u64
+        low + below_or_at(bits << CELL_BITS, high - low)
     }
 
     #[cold]

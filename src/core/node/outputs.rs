@@ -239,13 +239,13 @@ impl Outputs {
 
     /// Takes all outputs out, in order, with the memory: [`Outputs::reuse`] gives it back.
     #[inline]
-    pub fn take(&mut self) -> Vec<Output> {
+    pub(crate) fn take(&mut self) -> Vec<Output> {
         std::mem::take(&mut self.items)
     }
 
     /// Gives back the memory of a list whose messages and notes have all been taken out.
     #[inline(always)]
-    pub fn reuse(&mut self, mut items: Vec<Output>) {
+    pub(crate) fn reuse(&mut self, mut items: Vec<Output>) {
         while let Some(output) = items.pop() {
             debug_assert!(output.owns_nothing(), "{output:?} has been taken out");
             std::mem::forget(output);

@@ -68,7 +68,7 @@ impl Table {
         prefetch_entry(&self.slots, self.home(key_plus_1(key)));
     }
 
-    /// The same as a handle of their own.
+    /// The versions of a key as a handle of their own.
     #[inline(always)]
     pub fn siblings(&self, key: KeyId) -> Siblings {
         match self.find(key).map(|at| &self.slots[at]) {

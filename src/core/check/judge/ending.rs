@@ -246,10 +246,10 @@ impl Judge<'_> {
             let cause = put.cause();
             self.numbers.lost[cause as usize] += u64::from(count);
             let (key, first) = (self.key_name(key), put.first);
-            let first =
-                first.map(|(dot, session)| (self.dot_name(dot).to_string(), self.session_name(session).to_string()));
+            let first = first.map(|(dot, session)| (self.dot_name(dot), self.session_name(session)));
             let example = || {
-                let (dot, session) = first.clone().unwrap_or_default();
+                let (dot, session) =
+                    first.map(|(dot, session)| (dot.to_string(), session.to_string())).unwrap_or_default();
                 let more = if count > 1 { format!(" and {} more", count - 1) } else { String::new() };
                 format!("{dot} of {key}, acknowledged to {session},{more} is on no live replica ({})", cause.word())
             };

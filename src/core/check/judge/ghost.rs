@@ -462,7 +462,7 @@ pub(super) struct Ghost {
 
 impl Ghost {
     /// With room for so many keys.
-    pub fn new(keys: u32) -> Ghost {
+    pub fn new(keys: usize) -> Ghost {
         Ghost { keys: (0..keys).map(|_| LazyGhost::default()).collect() }
     }
 

@@ -127,7 +127,7 @@ impl<'a> Judge<'a> {
             scheme: config.node.versioning.scheme,
             tombstones_go: config.node.deletes != (Deletes::Tombstone { keep: None }),
             recent_keys: RecentKeys::new(config.keys.count()),
-            ghost: Ghost::new(config.keys.count()),
+            ghost: Ghost::new(config.keys.preloaded()),
             sessions: Sessions::default(),
             replicas: Replicas::new(config),
             vulnerable: Vulnerable::default(),

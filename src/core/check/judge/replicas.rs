@@ -72,7 +72,7 @@ pub(super) struct Replicas {
 impl Replicas {
     pub fn new(config: &RunConfig) -> Replicas {
         let is_static = !config.steps.iter().any(|step| matches!(step.action, Action::Admin { .. }));
-        let keys = (0..config.keys.count()).map(|_| LazyReplicated::default()).collect();
+        let keys = (0..config.keys.preloaded()).map(|_| LazyReplicated::default()).collect();
         Replicas { is_static, keys, converged_since: Some(SimTime::ZERO), ..Replicas::default() }
     }
 

@@ -57,7 +57,7 @@ impl Clients {
         let memory = SessionMemory::new(first, config.texts.len() as u32);
         let staleness = (is_observed || !config.scripted.is_empty()).then(|| {
             let mut staleness = Staleness::new(config.node.versioning.scheme);
-            staleness.reserve(config.keys.count() as usize);
+            staleness.reserve(config.keys.preloaded());
             memory.first_values().for_each(|(key, version)| staleness.first_value(key, version));
             staleness
         });

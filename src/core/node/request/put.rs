@@ -47,7 +47,6 @@ impl Requests {
         cx.stats.puts_coordinated += 1;
         let version = versions::make(cx, key, &local, put, write_id(op, attempt));
         versions::reach_marks(cx, key, &local, put, &version);
-
         let is_owner = targets.iter().any(|target| target.node == cx.id && target.owner.is_none());
         if cx.disk.scheme != Scheme::LastWriteWins && !(is_owner && cx.stores_at_once()) {
             // The table does not tell which counters are used up: this copy is not stored here for good, or waits for

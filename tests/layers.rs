@@ -268,9 +268,10 @@ fn functions_are_counted_for_their_type() {
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "the order does not matter")]
 fn every_file_of_tests_is_part_of_the_suite() {
     let suite = include_str!("suite.rs");
-    for entry in std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests")).expect("the tests are there") {
+    for entry in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests")).expect("the tests are there") {
         let path = entry.expect("it can be listed").path();
         let name = path.file_stem().expect("it has a name").to_string_lossy();
         let is_code = path.extension().is_some_and(|end| end == "rs")

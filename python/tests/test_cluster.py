@@ -5,7 +5,6 @@ import os
 import signal
 import subprocess
 import sys
-import threading
 import time
 
 import psutil
@@ -23,15 +22,24 @@ def client():
             yield client
 
 
-def test_a_sweep_survives_a_worker(shop, client):
-    wanted = ds.sweep(shop, seeds=300)
-    victim = next(iter(client.run(os.getpid).values()))
-    killer = threading.Timer(1.0, os.kill, (victim, signal.SIGKILL))
-    killer.start()
-    begun = time.monotonic()
+def test_a_sweep_survives_a_worker(shop, client, tmp_path):
+    died = tmp_path / "died"
+
+    class Killer(distributed.WorkerPlugin):
+        """Kills the first worker that begins its second task, however fast runs are."""
+
+        begun = 0
+
+        def transition(self, key, start, finish, **_):
+            self.begun += finish == "executing"
+            if self.begun == 2 and not died.exists():
+                died.touch(exist_ok=False)
+                os.kill(os.getpid(), signal.SIGKILL)
+
+    client.register_plugin(Killer())
     got = ds.sweep(shop, seeds=300, client=client)
-    assert time.monotonic() - begun > 1.0, "the worker died while it was needed"
-    assert got.files == wanted.files
+    assert died.exists(), "the worker died while it was needed"
+    assert got.files == ds.sweep(shop, seeds=300).files
 
 
 def test_workers_of_another_build_are_refused(shop, client, monkeypatch):

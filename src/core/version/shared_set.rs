@@ -458,4 +458,14 @@ mod tests {
             }
         }
     }
+
+    #[test]
+    fn the_next_element_is_found_from_before_between_and_behind_all_others() {
+        let all: Vec<u128> = [70..100, 300..305, 600..660].into_iter().flatten().step_by(2).collect();
+        let mut set = SharedSet::default();
+        all.iter().for_each(|&element| set.add(element));
+        for from in 0..1_100 {
+            assert_eq!(set.from(from), all.iter().copied().find(|&element| element >= from), "from {from}");
+        }
+    }
 }

@@ -98,7 +98,7 @@ impl Campaign {
         let expectations = expect::expectations(&loaded)?;
         let mut campaign =
             Campaign { wanted: Wanted::of(&expectations), loaded, expectations, seeds, precomputed: Arc::default() };
-        // What makes no run is reported by whoever configures it to play it.
+        // An invalid configuration is reported later, when its run is to be played.
         if runs > 1
             && let Ok((first, _)) = campaign.config(0, seeds.0)
         {

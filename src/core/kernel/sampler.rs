@@ -28,7 +28,7 @@ pub struct Sampler(Inner);
 pub struct Samplers(Vec<(Dist, Sampler)>);
 
 impl Samplers {
-    /// Those of these distributions.
+    /// Compiles each distinct distribution once.
     pub fn of<'a>(dists: impl IntoIterator<Item = &'a Dist>) -> Samplers {
         let mut all = Samplers::default();
         for dist in dists {

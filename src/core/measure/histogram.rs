@@ -168,7 +168,7 @@ impl<const B: u32> Histogram<B> {
     }
 }
 
-/// Counts are far from overflowing, and a check would keep them from being added side by side.
+/// Counts are far from overflowing, and an overflow check would prevent vectorisation.
 #[inline]
 fn sum(counts: &[u64; BLOCK]) -> u64 {
     counts.iter().fold(0, |sum, count| sum.wrapping_add(*count))

@@ -343,7 +343,7 @@ impl KeyGhost {
             }
             !is_over
         });
-        // What two writes at once have moved to the heap returns, or the key would miss the caches there for good.
+        // Concurrent writes move this list to the heap. It is made inline again, which saves a cache miss.
         if self.open.spilled() && self.open.is_empty() {
             self.open = SmallVec::new();
         }
@@ -484,7 +484,7 @@ impl Ghost {
         }
     }
 
-    /// Prefetches what operations on these keys need, each a pointer further than the one before.
+    /// Prefetches in three stages, one for each of the last three keys.
     #[inline]
     pub fn look_ahead(&self, [for_entry, for_ghost, for_requests]: [KeyId; 3]) {
         prefetch_entry(&self.keys, for_entry.index());

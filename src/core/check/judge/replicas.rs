@@ -128,7 +128,7 @@ impl Replicas {
         }
     }
 
-    /// Prefetches what a write of these keys needs, each a pointer further than the one before.
+    /// Prefetches in three stages, one for each of the last three keys.
     #[inline]
     pub fn look_ahead(&self, [for_entry, for_replicas, for_exposed]: [KeyId; 3]) {
         prefetch_entry(&self.keys, for_entry.index());

@@ -10,7 +10,7 @@ use crate::version::Version;
 
 pub(super) struct Lookahead {
     keys: RecentKeys<4>,
-    /// That of the start. Most keys stay where they are when nodes join or leave.
+    /// The initial placement. Most keys stay where they are when nodes join or leave.
     placement: Rc<Placement>,
 }
 

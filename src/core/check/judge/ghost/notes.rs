@@ -1,5 +1,5 @@
-//! The notes about the versions of a key, found by handle. They lie apart from the handles, so that a search touches
-//! little memory.
+//! The notes about the versions of a key, found by handle. Older notes lie apart from their handles, so that a search
+//! touches little memory.
 
 use std::collections::VecDeque;
 
@@ -61,7 +61,7 @@ impl Notes {
         self.older.len() + usize::from(self.newest.is_some())
     }
 
-    /// Prefetches where the next notes come and go.
+    /// Prefetches both ends of the queue of older notes.
     #[inline]
     pub fn prefetch(&self) {
         self.older.front().into_iter().chain(self.older.back()).for_each(|end| prefetch(end));

@@ -16,7 +16,7 @@ const KEYS_MIN: u32 = 1_024;
 pub fn prefetch<T>(value: *const T) {
     let load = |offset| branches::prefetch_read_data::<u8, 0>(value.cast::<u8>().wrapping_add(offset));
     (0..size_of::<T>().div_ceil(LINE)).for_each(|line| load(line * LINE));
-    if size_of::<T>() > align_of::<T>() {
+    if size_of::<T>() > align_of::<T>() && align_of::<T>() < LINE {
         load(size_of::<T>() - 1);
     }
 }

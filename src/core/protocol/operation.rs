@@ -56,3 +56,8 @@ pub fn write_id(op: OpId, attempt: u16) -> WriteId {
 pub fn operation_of(write: WriteId) -> OpId {
     OpId(write.0 & !(0xff << 54))
 }
+
+/// The attempt of its operation that a write belongs to.
+pub(crate) fn attempt_of(write: WriteId) -> u16 {
+    (write.0 >> 54 & 0xff) as u16
+}

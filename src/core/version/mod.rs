@@ -18,6 +18,7 @@ pub(crate) mod value;
 pub mod vector_clock;
 pub(crate) mod write;
 
+use std::cell::Cell;
 use std::fmt;
 use std::rc::{Rc, Weak};
 
@@ -89,6 +90,7 @@ struct Body {
     dot: Dot,
     wire: u32,
     size: u32,
+    bookmark: Cell<u32>,
     stamp: u64,
     write: WriteId,
     clock: Clock,
@@ -150,7 +152,7 @@ impl Version {
         let wire = size.saturating_add((12 * (clock.len() + evicted.len()) + 8 * dots + time) as u32);
         let rare = (truncated || dots > 1)
             .then(|| Box::new(Rare { evicted, scattered, kept, deleted_at: SimTime::ZERO, truncated }));
-        Version(Rc::new(Body { hash, dot, wire, size, stamp, write, clock, value, rare }))
+        Version(Rc::new(Body { hash, dot, wire, size, bookmark: Cell::new(0), stamp, write, clock, value, rare }))
     }
 
     /// Sets the time at which the coordinator deleted the key, on a version that is not shared yet.
@@ -246,7 +248,19 @@ impl Version {
 
     #[inline]
     pub(crate) fn prefetch(&self) {
-        prefetch_body(Rc::as_ptr(&self.0));
+        prefetch(counts_of(Rc::as_ptr(&self.0)).cast::<([usize; 2], Body)>());
+    }
+
+    /// Where in a list of versions this one was last found. It only saves a search, and must be verified: another list may
+    /// have set it.
+    #[inline(always)]
+    pub(crate) fn bookmark(&self) -> usize {
+        self.0.bookmark.get() as usize
+    }
+
+    #[inline(always)]
+    pub(crate) fn set_bookmark(&self, at: usize) {
+        self.0.bookmark.set(at as u32);
     }
 
     /// A weak handle.
@@ -290,7 +304,7 @@ impl WeakVersion {
 
     #[inline]
     pub(crate) fn prefetch(&self) {
-        prefetch_body(self.0.as_ptr());
+        prefetch(counts_of(self.0.as_ptr()));
     }
 
     /// The version, if a handle exists.
@@ -307,8 +321,8 @@ impl WeakVersion {
 
 /// The counts of handles lie before the body.
 #[inline]
-fn prefetch_body(body: *const Body) {
-    prefetch(body.cast::<usize>().wrapping_sub(2).cast::<([usize; 2], Body)>());
+fn counts_of(body: *const Body) -> *const usize {
+    body.cast::<usize>().wrapping_sub(2)
 }
 
 /// Versions are equal if they are of the same write.
@@ -384,4 +398,4 @@ fn identity_hash(scheme: Scheme, clock: &Clock, dot: Dot, stamp: u64, write: Wri
 #[cfg(target_pointer_width = "64")]
 const _: () = assert!(size_of::<Version>() == 8 && size_of::<Entry>() == 12 && size_of::<Siblings>() <= 24);
 // With the two counts of its handles.
-const _: () = assert!(size_of::<Body>() <= 120, "there are several for each key");
+const _: () = assert!(size_of::<Body>() <= 128, "there are several for each key");

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Judge;
-use super::ghost::Write;
+use super::ghost::{Fate, Write};
 use super::widening::Widenings;
 use crate::check::linear::online::KeyVerdict;
 use crate::check::properties::Property;
@@ -26,7 +26,7 @@ impl Judge<'_> {
     pub(super) fn at_the_end(&mut self, ending: &Ending<'_>) {
         let Ending { nodes, up, .. } = *ending;
         // Of a key that nobody wrote there is nothing to say but whether its replicas are equal.
-        self.replicas.take_stock(nodes, |key| self.ghost.touched(key).is_some());
+        self.replicas.take_stock(nodes, |key| self.ghost.key(key).is_some());
         self.look_at_messages(ending);
         self.look_at_hints(nodes);
         self.look_at_trees(nodes);
@@ -182,10 +182,10 @@ impl Judge<'_> {
                 self.violated(Property::Convergence, || why.unwrap_or_default());
                 continue;
             }
-            let Some(ghost) = self.ghost.touched(key) else { continue };
+            let Some(ghost) = self.ghost.key(key) else { continue };
             let mut writes = held.iter().filter_map(|version| Some((version, ghost.find(version)?.event)));
             if let Some((old, event)) = writes.find(|(_, event)| ghost.replaced.has(*event)) {
-                let (property, by) = match ghost.deleted.has(event) {
+                let (property, by) = match ghost.is_deleted(event) {
                     true => (Property::NoResurrectedDeletes, "delete"),
                     false => (Property::NoResurrectedSiblings, "write"),
                 };
@@ -222,34 +222,29 @@ impl Judge<'_> {
     fn look_for_lost_writes(&mut self, up: &[bool]) {
         let mut lost = BTreeMap::new();
         for (key, ghost) in self.ghost.all_touched() {
-            let mut there = ghost.puts_in(self.replicas.anywhere(key, |node| up[node.index()]));
-            if self.tombstones_go {
-                there.merge(&ghost.deleted);
-            }
-            for (_, put) in ghost.acked_without(&there) {
-                let (count, _) = lost.entry((key, put.cause() as usize, put.recreates)).or_insert((0, *put));
+            let there = ghost.puts_in(self.replicas.anywhere(key, |node| up[node.index()]));
+            for put in ghost.acked_without(&there).filter(|write| !(self.tombstones_go && ghost.is_deleted(write.put)))
+            {
+                let (count, _) = lost.entry((key, put.cause() as usize, put.recreates)).or_insert((0, put));
                 *count += put.acked;
             }
             // A write that failed but is stored in the end has taken effect.
             let mut phantoms: Vec<&Version> = Vec::new();
             for version in self.replicas.held(key) {
-                let is_phantom = |write: &Write| !write.is_acked() && write.op.is_some() && !write.appeared;
+                let is_phantom = |write: &Write| write.fate != Fate::Acked && !write.appeared;
                 if ghost.find(version).is_some_and(is_phantom) && !phantoms.iter().any(|known| known.same(version)) {
                     phantoms.push(version);
                 }
             }
-            for place in phantoms.iter().filter_map(|version| Some(ghost.find(version)?.place)) {
+            for place in phantoms.iter().filter_map(|version| self.sessions.place_of_unacked(ghost.find(version)?)) {
                 self.numbers.each_open(place, |tally| tally.phantoms += 1);
             }
         }
         for ((key, _, recreates), (count, put)) in lost {
             let cause = put.cause();
             self.numbers.lost[cause as usize] += u64::from(count);
-            let (key, first) = (self.key_name(key), put.first);
-            let first = first.map(|(dot, session)| (self.dot_name(dot), self.session_name(session)));
+            let (key, dot, session) = (self.key_name(key), self.dot_name(put.dot), self.session_name(put.op.session()));
             let example = || {
-                let (dot, session) =
-                    first.map(|(dot, session)| (dot.to_string(), session.to_string())).unwrap_or_default();
                 let more = if count > 1 { format!(" and {} more", count - 1) } else { String::new() };
                 format!("{dot} of {key}, acknowledged to {session},{more} is on no live replica ({})", cause.word())
             };

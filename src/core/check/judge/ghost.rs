@@ -4,149 +4,33 @@
 //! judged against this.
 //!
 //! What is kept is bounded, and what is said does not depend on what was forgotten. There are two kinds of questions.
-//! Those about one version are asked by showing it, so notes about it may go when nobody has it any more. Those about
-//! all writes of a key are answered from sets and sums, in which writes become one entry once nobody can tell them
+//! Those about one version are asked by showing it, so what is known of it may go when nobody has it any more. Those about
+//! all writes of a key are answered from sets and sums, in which writes become one record once nobody can tell them
 //! apart: their versions are gone, and whoever had seen one of them had seen all.
 
 mod forgetting;
-mod notes;
-mod requests;
+mod log;
 #[cfg(test)]
 mod tests;
+mod write;
 
-use std::cell::{Cell, OnceCell};
 use std::slice;
 
 use smallvec::SmallVec;
 
 use super::entry_of;
 use super::past::{Event, Past};
-use crate::kernel::ids::{ActorId, GroupId, KeyId, NodeId, OpId, SessionId};
-use crate::kernel::prefetch::{prefetch, prefetch_entry};
+use super::per_key::PerKey;
+use crate::kernel::ids::{ActorId, GroupId, KeyId, NodeId, OpId};
 use crate::kernel::time::SimTime;
 use crate::measure::metrics::LossCause;
-use crate::protocol::config::ProfileId;
+use crate::protocol::operation::operation_of;
 use crate::version::{Dot, Order, Scheme, Siblings, Version, WeakVersion, order};
-use notes::Notes;
-use requests::{Request, Requests};
+use log::{Log, index_of};
+pub(super) use write::{Fate, Write};
 
 /// Deletes of a key that are remembered one by one.
 const DELETES: usize = 8;
-
-/// What its client has heard of a write.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Fate {
-    /// Nothing yet.
-    Open,
-    /// That it is done.
-    Acked(SimTime),
-    /// Nothing certain: it may have happened.
-    Unknown,
-    /// That it did not happen.
-    Refused,
-}
-
-/// Notes about one version.
-#[derive(Clone, Debug)]
-pub(super) struct Write {
-    pub event: Event,
-    /// The put that made it. If two coordinators handled one put, two versions share it.
-    pub put: Event,
-    /// What it had seen, itself not included.
-    pub past: Past,
-    /// What its client had seen, if that was less: a put that means to replace whatever is there had seen more by the time
-    /// it was coordinated.
-    context: Option<Box<Past>>,
-    /// The client's operation; nothing for what existed before the run.
-    pub op: Option<OpId>,
-    pub attempt: u16,
-    /// When the client sent it.
-    pub began: SimTime,
-    /// The windows that were open then, and the group of the client.
-    pub place: (u64, GroupId),
-    pub profile: Option<ProfileId>,
-    pub fate: Fate,
-    /// Some write has seen it.
-    seen: bool,
-    /// A write that had not seen it counts as newer by its clock.
-    dominated: bool,
-    /// A failed write that has appeared.
-    pub appeared: bool,
-    /// Applied somewhere without what its session had written, or read, before.
-    pub out_of_order: [bool; 2],
-    /// Nodes that have ever held it durably as owners.
-    pub stored_by: SmallVec<[NodeId; 4]>,
-    /// Fewest copies since the acknowledgement; nothing before it.
-    pub fewest_copies: Option<u8>,
-    pub rare: Option<Box<Rare>>,
-}
-
-/// What few versions have, kept apart so that the others take less memory.
-#[derive(Clone, Default, Debug)]
-pub(super) struct Rare {
-    /// Copies of the session's last acknowledged write of the key before, and of what it had read of it last, other than
-    /// what this write had seen. Handles would keep their notes, and so on back to the first write of the run.
-    pub before: [Vec<Version>; 2],
-    /// Nodes that have ever held the version durably as stand-ins.
-    pub hinted_by: SmallVec<[NodeId; 4]>,
-}
-
-impl Write {
-    pub fn is_acked(&self) -> bool {
-        matches!(self.fate, Fate::Acked(_))
-    }
-
-    /// Whether it is a version of the put, or had seen one.
-    fn includes(&self, put: Event) -> bool {
-        self.put == put || self.past.has(put)
-    }
-
-    /// Whether this write was complete, or known to the client, before the other one was sent. Then it is the older one,
-    /// even if its clock says otherwise.
-    fn comes_before(&self, other: &Write) -> bool {
-        other.context.as_deref().unwrap_or(&other.past).has(self.event)
-            || matches!(self.fate, Fate::Acked(at) if at <= other.began)
-    }
-}
-
-const _: () = assert!(size_of::<Write>() <= 144, "there are several for each key");
-
-/// A put, or several that nobody can tell apart any more.
-#[derive(Clone, Copy, Default, Debug)]
-pub(super) struct Put {
-    /// How many were acknowledged.
-    pub acked: u32,
-    /// What befell them, a bit for each cause of loss.
-    mishaps: u16,
-    /// They replaced or followed a tombstone.
-    pub recreates: bool,
-    /// The first of them: its dot, and who wrote it.
-    pub first: Option<(Dot, SessionId)>,
-}
-
-impl Put {
-    /// Why it is lost, if it is. What a newer version has hidden would be lost without any mishap.
-    pub fn cause(&self) -> LossCause {
-        const CAUSES: [LossCause; 8] = [
-            LossCause::LastWriteWins,
-            LossCause::Tombstone,
-            LossCause::Truncation,
-            LossCause::ClockCollision,
-            LossCause::StandInCrash,
-            LossCause::HintExpired,
-            LossCause::DiskLoss,
-            LossCause::Unflushed,
-        ];
-        let befell = |cause: &LossCause| self.mishaps & 1 << *cause as u16 != 0;
-        CAUSES.into_iter().find(befell).unwrap_or(LossCause::Unexplained)
-    }
-
-    /// Whether a newer version by the clock, which had not seen it, has replaced it.
-    pub fn is_hidden(&self) -> bool {
-        use LossCause::{ClockCollision, LastWriteWins, Tombstone, Truncation};
-        matches!(self.cause(), LastWriteWins | Tombstone | Truncation | ClockCollision)
-    }
-}
 
 /// An acknowledged delete.
 #[derive(Clone, Debug)]
@@ -158,54 +42,72 @@ pub(super) struct Delete {
     pub undone: bool,
 }
 
+/// The acknowledged deletes of a key.
+#[derive(Default, Debug)]
+struct Deletes {
+    /// What they had seen, and they themselves.
+    all: Past,
+    last: Vec<Delete>,
+}
+
 /// The writes of one key.
-#[derive(Clone, Default, Debug)]
+#[derive(Default, Debug)]
+#[repr(align(64))]
 pub(super) struct KeyGhost {
-    /// About versions that somebody has, and about some that are gone. Only who shows a version may ask for its notes.
-    notes: Notes,
-    /// By event. Those of single versions have nothing to say.
-    puts: Vec<Put>,
-    /// Whether anything has befallen a put.
-    has_mishaps: bool,
+    log: Log,
     /// What acknowledged writes had seen.
     pub replaced: Past,
     /// The same and those writes.
     done: Past,
-    /// What acknowledged deletes had seen, and they themselves.
-    pub deleted: Past,
-    /// The last of these deletes.
-    pub deletes: Vec<Delete>,
+    deletes: Option<Box<Deletes>>,
     /// Acknowledged writes that no acknowledged one has seen and that no clock has hidden, the first value among them.
     pub standing: SmallVec<[Version; 2]>,
-    requests: Requests,
     /// Versions of operations under way.
     open: SmallVec<[(OpId, Version); 1]>,
     /// The greatest counter that each actor has given.
-    dots: SmallVec<[(ActorId, u32); 4]>,
+    dots: SmallVec<[(ActorId, u32); 5]>,
     /// Writes that had not seen the last one of their own session: so many versions can at most be concurrent.
     pub chains: u32,
-    swept_at: usize,
 }
+
+const _: () = assert!(size_of::<KeyGhost>() <= 192, "three cache lines");
 
 impl KeyGhost {
     /// A key that holds this version before the run begins.
     fn of(first: Version) -> KeyGhost {
         let mut ghost = KeyGhost { chains: 1, ..KeyGhost::default() };
         ghost.take_dot(first.dot());
-        let [event, put] = [ghost.new_event(Put::default()), ghost.new_event(Put::default())];
-        ghost.done.add(event);
-        ghost.done.add(put);
-        ghost.notes.add(&first, acked_note(&first, event, put));
+        ghost.make_room();
+        let at = ghost.log.push(operation_of(first.write()));
+        let write = ghost.log.set_version(at, &first);
+        (write.is_first_value, write.fate) = (true, Fate::Acked);
+        write.add_to(&mut ghost.done);
         ghost.standing.push(first);
         ghost
     }
 
+    #[inline(always)]
     pub fn find(&self, version: &Version) -> Option<&Write> {
-        self.notes.find(version)
+        self.log.find(version)
     }
 
+    #[inline(always)]
     pub fn find_mut(&mut self, version: &Version) -> Option<&mut Write> {
-        self.notes.find_mut(version)
+        self.log.find_mut(version)
+    }
+
+    /// The last acknowledged deletes.
+    pub fn deletes(&self) -> &[Delete] {
+        self.deletes.as_ref().map_or(&[], |deletes| &deletes.last)
+    }
+
+    pub fn deletes_mut(&mut self) -> &mut [Delete] {
+        self.deletes.as_mut().map_or(&mut [], |deletes| &mut deletes.last)
+    }
+
+    /// Whether an event is an acknowledged delete, or was seen by one.
+    pub fn is_deleted(&self, event: Event) -> bool {
+        self.deletes.as_ref().is_some_and(|deletes| deletes.all.has(event))
     }
 
     /// Whether a version is one of the put, or had seen one.
@@ -251,7 +153,7 @@ impl KeyGhost {
 
     /// Standing writes without the first value.
     pub fn standing_writes(&self) -> impl Iterator<Item = &Version> {
-        self.standing.iter().filter(|version| self.find(version).is_some_and(|write| write.op.is_some()))
+        self.standing.iter().filter(|version| self.find(version).is_some_and(|write| !write.is_first_value))
     }
 
     /// Whether a version's put is in a set.
@@ -270,33 +172,27 @@ impl KeyGhost {
     }
 
     /// Acknowledged puts that are not among these.
-    pub fn acked_without<'a>(&'a self, there: &'a Past) -> impl Iterator<Item = (Event, &'a Put)> {
-        let puts = self.puts.iter().enumerate().map(|(event, put)| (event as Event, put));
-        puts.filter(|(event, put)| put.acked > 0 && !there.has(*event))
+    pub fn acked_without<'a>(&'a self, there: &Past) -> impl Iterator<Item = &'a Write> {
+        self.log.writes.iter().filter(|write| write.acked > 0 && !there.has(write.put))
     }
 
     /// Something befalls the copies of some versions, and of all that only they stood for.
     pub fn befalls(&mut self, cause: LossCause, whom: impl Fn(&WeakVersion) -> bool) {
-        for (version, write) in self.notes.with_handles() {
-            if whom(version) {
-                self.has_mishaps = true;
-                mark(&mut self.puts, write, |_, put| put.mishaps |= 1 << cause as u16);
+        for at in 0..self.log.writes.len() {
+            if self.log.writes[at].version.as_ref().is_some_and(&whom) {
+                self.log.mark(at, |_, mishaps| mishaps | 1 << cause as u16);
             }
         }
     }
 
     /// A version has replaced another that it had not seen.
     pub fn hides(&mut self, newer: &Version, older: &Version, cause: LossCause) {
-        let (Some(by), Some(write)) = (self.notes.find(newer), self.notes.find(older)) else { return };
-        if by.includes(write.put) {
+        let (Some(by), Some(at)) = (self.find(newer), self.log.position(older)) else { return };
+        if by.includes(self.log.writes[at].put) {
             return;
         }
-        self.has_mishaps = true;
-        mark(&mut self.puts, write, |event, put| {
-            if !by.includes(event) {
-                put.mishaps |= 1 << cause as u16;
-            }
-        });
+        let included = self.puts_in([newer].into_iter());
+        self.log.mark(at, |put, mishaps| if included.has(put) { mishaps } else { mishaps | 1 << cause as u16 });
         self.standing.retain(|standing| !standing.same(older));
     }
 
@@ -309,46 +205,45 @@ impl KeyGhost {
 
     /// A node has had a version, and so all that it covers.
     pub fn had(&mut self, node: NodeId, newer: &Version, scheme: Scheme) {
-        for (version, write) in self.notes.with_handles() {
-            if !write.stored_by.contains(&node) && version.get().is_some_and(|older| covers(newer, &older, scheme)) {
-                write.stored_by.push(node);
+        for write in &mut self.log.writes {
+            if write.version.as_ref().and_then(WeakVersion::get).is_some_and(|older| covers(newer, &older, scheme)) {
+                write.add_holder(node);
             }
         }
     }
 
     /// A client sends a write. A blind one replaces what is there without having read it.
     pub fn began(&mut self, op: OpId, is_blind: bool) {
-        self.notes.prefetch();
-        prefetch_entry(&self.puts, self.puts.len() + 1);
-        self.requests.begin(op, is_blind.then(|| Box::new(self.done.clone())));
+        self.make_room();
+        let request = self.log.begin(op);
+        if is_blind {
+            request.rare_mut().replaces = self.done.clone();
+        }
     }
 
     /// A coordinator answers a try of a write. Returns whether that is its first answer. Reads may come to it twice over a
     /// link that doubles messages.
     pub fn answers_once(&mut self, op: OpId, answer: (NodeId, u16)) -> bool {
-        let Some(request) = self.requests.find_mut(op) else { return true };
-        let is_first = !request.answered.contains(&answer);
-        request.answered.push(answer);
-        is_first
+        self.log.request(op).is_none_or(|at| self.log.writes[at].add_answer(answer))
     }
 
-    /// The client of an operation has heard how it ended: all versions of it have this fate.
-    pub fn ended(&mut self, op: OpId, mut fate: impl FnMut(&Write) -> Fate) {
-        let mut last = Fate::Unknown;
-        self.open.retain(|(of, version)| {
-            let is_over = *of == op;
-            if is_over && let Some(write) = self.notes.find_mut(version) {
-                write.fate = fate(write);
-                last = write.fate;
+    /// The client of an operation has heard how it ended: `settle` gives each of its versions a fate.
+    #[inline]
+    pub fn ended(&mut self, op: OpId, now: SimTime, mut settle: impl FnMut(&Version, &mut Write)) {
+        let note_time = |write: &mut Write| write.rare.iter_mut().for_each(|rare| rare.acked_at = now);
+        let mut ended_well = false;
+        while let Some(at) = self.open.iter().position(|(of, _)| *of == op) {
+            let version = take_out(&mut self.open, at).1;
+            if let Some(write) = self.log.find_mut(&version) {
+                settle(&version, write);
+                note_time(write);
+                ended_well = write.fate == Fate::Acked;
             }
-            !is_over
-        });
-        // Concurrent writes move this list to the heap. It is made inline again, which saves a cache miss.
-        if self.open.spilled() && self.open.is_empty() {
-            self.open = SmallVec::new();
         }
-        self.requests.end(op, last);
-        self.notes.forget_oldest();
+        if let Some(request) = self.log.end(op) {
+            request.ended_well = ended_well;
+            note_time(request);
+        }
     }
 
     /// Takes a dot. Returns whether its actor had given it or a later one before.
@@ -361,22 +256,19 @@ impl KeyGhost {
         *last = dot.counter.max(*last);
         was_given
     }
-
-    fn new_event(&mut self, put: Put) -> Event {
-        // Doubling would leave most of the room of most keys unused.
-        if self.puts.len() == self.puts.capacity() {
-            self.puts.reserve_exact(self.puts.len() / 2 + 4);
-        }
-        self.puts.push(put);
-        self.puts.len() as Event - 1
-    }
 }
 
-/// Changes a version's put and all that it had seen.
-fn mark(puts: &mut [Put], write: &Write, change: impl Fn(Event, &mut Put)) {
-    for &(first, last) in [(write.put, write.put)].iter().chain(write.past.runs()) {
-        (first..=last).for_each(|event| change(event, &mut puts[event as usize]));
+/// Removes an entry of a list. One that becomes empty is inline again, which saves a cache miss.
+#[inline(always)]
+fn take_out<A: smallvec::Array>(list: &mut SmallVec<A>, at: usize) -> A::Item {
+    if list.len() > 1 {
+        return list.remove(at);
     }
+    let only = list.pop().expect("there is an entry");
+    if list.spilled() {
+        *list = SmallVec::new();
+    }
+    only
 }
 
 /// Whether one version is another or replaces it, by the order of the store. A truncated one still stands for the
@@ -439,64 +331,47 @@ pub(super) struct Flaws {
     pub dominated: u32,
 }
 
-/// The truth about one key. Most keys of a large run are never written, so it begins with the first question.
-#[derive(Default)]
-struct LazyGhost {
-    /// What the key held before the run began, until then.
-    first: Cell<Option<Version>>,
-    ghost: OnceCell<Box<KeyGhost>>,
-}
-
-impl LazyGhost {
-    #[inline]
-    fn get(&self) -> &KeyGhost {
-        self.ghost.get_or_init(|| Box::new(self.first.take().map_or_else(KeyGhost::default, KeyGhost::of)))
-    }
-}
-
 /// All keys.
 #[derive(Default)]
 pub(super) struct Ghost {
-    keys: Vec<LazyGhost>,
+    keys: PerKey<KeyGhost>,
+    /// What each key held before the run began, until something happens to it.
+    first: Vec<Option<Version>>,
 }
 
 impl Ghost {
-    /// With room for so many keys.
+    /// With room for the first values of so many keys.
     pub fn new(keys: usize) -> Ghost {
-        Ghost { keys: (0..keys).map(|_| LazyGhost::default()).collect() }
+        Ghost { keys: PerKey::default(), first: vec![None; keys] }
     }
 
+    /// A key that anything has happened to.
+    #[inline(always)]
     pub fn key(&self, key: KeyId) -> Option<&KeyGhost> {
-        self.keys.get(key.index()).map(LazyGhost::get)
+        self.keys.get(key)
     }
 
     #[inline(always)]
     pub fn key_mut(&mut self, key: KeyId) -> &mut KeyGhost {
-        let known = entry_of(&mut self.keys, key.index());
-        known.get();
-        known.ghost.get_mut().expect("it has just begun")
+        let first = &mut self.first;
+        self.keys.get_or_insert_with(key, move || {
+            first.get_mut(key.index()).and_then(Option::take).map_or_else(KeyGhost::default, KeyGhost::of)
+        })
     }
 
-    #[inline]
+    #[inline(always)]
     pub fn prefetch(&self, key: KeyId) {
-        if let Some(ghost) = self.touched(key) {
-            prefetch(ghost);
-        }
+        self.keys.prefetch(key);
     }
 
     /// Prefetches in three stages, one for each of the last three keys.
     #[inline]
-    pub fn look_ahead(&self, [for_entry, for_ghost, for_requests]: [KeyId; 3]) {
-        prefetch_entry(&self.keys, for_entry.index());
+    pub fn look_ahead(&self, [for_place, for_ghost, for_log]: [KeyId; 3]) {
+        self.keys.prefetch_place(for_place);
         self.prefetch(for_ghost);
-        if let Some(ghost) = self.touched(for_requests) {
-            ghost.requests.prefetch();
+        if let Some(ghost) = self.key(for_log) {
+            ghost.log.prefetch();
         }
-    }
-
-    /// The notes about a version of a key.
-    pub fn find(&self, key: KeyId, version: &Version) -> Option<&Write> {
-        self.key(key)?.find(version)
     }
 
     /// Whether a version of a key is another, or newer by its clock or in truth.
@@ -504,142 +379,104 @@ impl Ghost {
         covers(held, version, scheme) || self.key(key).is_some_and(|ghost| ghost.is_in(slice::from_ref(held), version))
     }
 
-    /// A key that anything has happened to.
-    pub fn touched(&self, key: KeyId) -> Option<&KeyGhost> {
-        self.keys.get(key.index())?.ghost.get().map(Box::as_ref)
-    }
-
     /// Keys that anything has happened to.
     pub fn all_touched(&self) -> impl Iterator<Item = (KeyId, &KeyGhost)> {
-        let keys = self.keys.iter().enumerate();
-        keys.filter_map(|(key, known)| Some((KeyId(key as u32), known.ghost.get()?.as_ref())))
+        self.keys.iter()
     }
 
     /// What a key holds before the run begins; as good as acknowledged.
     pub fn first_value(&mut self, key: KeyId, version: &Version) {
-        entry_of(&mut self.keys, key.index()).first.set(Some(version.clone()));
-    }
-
-    /// A coordinator has made a version. `stored` is what replicas hold of the key.
-    pub fn made<'a>(
-        &mut self,
-        key: KeyId,
-        made: &Made<'a>,
-        stored: impl Iterator<Item = &'a Version>,
-        scheme: Scheme,
-    ) -> Flaws {
-        let ghost = self.key_mut(key);
-        ghost.sweep();
-        let version = made.version;
-        let mut past = Past::default();
-        for write in made.context.iter().filter_map(|version| ghost.find(version)) {
-            past.merge(&write.past);
-            past.add(write.put);
-            past.add(write.event);
-        }
-        let request = ghost.requests.find(made.op);
-        let mut context = None;
-        if let Some(replaces) = request.and_then(|request| request.replaces.as_deref())
-            && !replaces.runs().is_empty()
-        {
-            context = Some(Box::new(past.clone()));
-            past.merge(replaces);
-        }
-        let last = made.last.and_then(|last| ghost.find(last));
-        if last.is_none_or(|last| !past.has(last.event)) {
-            ghost.chains += 1;
-        }
-        // Another coordinator may have made a version of the same put, even one that its client has long heard of.
-        let (earlier, fate) = match request {
-            Some(Request { put, fate: fate @ Fate::Acked(_), .. }) => (*put, *fate),
-            Some(Request { put, .. }) => (*put, made.fate),
-            None => (None, made.fate),
-        };
-        let put = earlier.unwrap_or_else(|| {
-            let recreates = !ghost.deletes.is_empty() || made.context.iter().any(Version::is_tombstone);
-            ghost.new_event(Put { recreates, first: Some((version.dot(), made.op.session())), ..Put::default() })
-        });
-        if let Some(request) = ghost.requests.find_mut(made.op) {
-            request.put = Some(put);
-        }
-        let event = ghost.new_event(Put::default());
-        let mut rare: Option<Box<Rare>> = None;
-        for (which, versions) in made.before.iter().enumerate() {
-            for unseen in versions.iter().filter(|version| !ghost.is_among(&past, version)) {
-                rare.get_or_insert_default().before[which].push(unseen.copy());
-            }
-        }
-        let (op, began, place) = (Some(made.op), made.began, made.place);
-        let write = Write { past, context, rare, fate, op, began, place, ..acked_note(version, event, put) };
-        ghost.notes.add(version, write);
-        let mut flaws = Flaws { reused_dot: ghost.take_dot(version.dot()), ..Flaws::default() };
-        if !matches!(scheme, Scheme::LastWriteWins) {
-            ghost.compare(version, made.context.iter().chain(stored), scheme, &mut flaws);
-        }
-        if fate == Fate::Open {
-            ghost.open.push((made.op, version.clone()));
-        }
-        flaws
-    }
-
-    /// A client has heard that its write is done: it stands, and what it had seen does not any more.
-    pub fn acked(&mut self, key: KeyId, version: &Version, now: SimTime) {
-        let ghost = self.key_mut(key);
-        let Some(write) = ghost.notes.find(version) else { return };
-        ghost.puts[write.put as usize].acked = 1;
-        if ghost.has_mishaps {
-            // What it had seen lives on in it, and shares its fate.
-            let mishaps = ghost.puts[write.put as usize].mishaps;
-            mark(&mut ghost.puts, write, |_, put| put.mishaps = mishaps);
-        }
-        let is_replaced = |version: &Version| ghost.notes.find(version).is_none_or(|other| write.past.has(other.event));
-        ghost.standing.retain(|standing| !is_replaced(standing));
-        if !ghost.replaced.has(write.event) && !ghost.puts[write.put as usize].is_hidden() {
-            ghost.standing.push(version.clone());
-        }
-        ghost.replaced.merge(&write.past);
-        for past in [&mut ghost.done, &mut ghost.deleted].into_iter().take(1 + usize::from(version.is_tombstone())) {
-            past.merge(&write.past);
-            past.add(write.put);
-            past.add(write.event);
-        }
-        if version.is_tombstone() {
-            if ghost.deletes.len() == DELETES {
-                ghost.deletes.remove(0);
-            }
-            ghost.deletes.push(Delete { put: write.put, past: write.past.clone(), at: now, undone: false });
-        }
+        *entry_of(&mut self.first, key.index()) = Some(version.clone());
     }
 }
 
 impl KeyGhost {
-    /// Compares the clock of a version that has just been made with those that it may meet.
+    /// A coordinator has made a version. `stored` is what replicas hold of the key.
+    pub fn made<'a>(&mut self, made: &Made<'a>, stored: impl Iterator<Item = &'a [Version]>, scheme: Scheme) -> Flaws {
+        let at = match self.log.request(made.op) {
+            Some(at) if !self.log.writes[at].was_made() => at,
+            _ => self.add_further(made.op),
+        };
+        let mut past = Past::default();
+        made.context.iter().filter_map(|version| self.find(version)).for_each(|write| write.add_to(&mut past));
+        let request = &self.log.writes[index_of(self.log.writes[at].put)];
+        // Another coordinator may have made a version of the same put, even one that its client has long heard of.
+        let fate = if request.ended_well { Fate::Acked } else { made.fate };
+        if matches!(scheme, Scheme::LastWriteWins) {
+            let replaces = request.rare.as_ref().map(|rare| &rare.replaces).filter(|replaces| !replaces.is_empty());
+            let (context, acked_at) = (replaces.map(|_| past.clone()), request.acked_at());
+            replaces.into_iter().for_each(|replaces| past.merge(replaces));
+            let rare = self.log.writes[at].rare_mut();
+            (rare.context, rare.began, rare.acked_at) = (context, made.began, acked_at);
+        }
+        if made.last.and_then(|last| self.find(last)).is_none_or(|last| !past.has(last.event)) {
+            self.chains += 1;
+        }
+        for (which, versions) in made.before.iter().enumerate() {
+            for version in *versions {
+                if !self.is_among(&past, version) {
+                    self.log.writes[at].rare_mut().before[which].push(version.copy());
+                }
+            }
+        }
+        let write = self.log.set_version(at, made.version);
+        write.recreates = self.deletes.is_some() || made.context.iter().any(Version::is_tombstone);
+        write.fate = fate;
+        if fate != Fate::Open {
+            write.rare_mut().place = Some(made.place);
+        }
+        let mut flaws = Flaws { reused_dot: self.take_dot(made.version.dot()), ..Flaws::default() };
+        let unseen = match scheme {
+            Scheme::LastWriteWins => Vec::new(),
+            _ => self.compare(made, &past, stored, scheme, &mut flaws),
+        };
+        self.log.writes[at].past = past;
+        for (newer, older) in unseen.iter().flat_map(|other| [(made.version, other), (other, made.version)]) {
+            if covers(newer, older, scheme) {
+                self.hides(newer, older, why_hidden(newer, older, scheme));
+            }
+        }
+        if fate == Fate::Open {
+            self.open.push((made.op, made.version.clone()));
+        }
+        flaws
+    }
+
+    /// Adds the record for a further version of a request, or for one whose request is not known. Returns its index.
+    #[cold]
+    fn add_further(&mut self, op: OpId) -> usize {
+        self.make_room();
+        let at = self.log.push(op);
+        if let Some(request) = self.log.request(op) {
+            self.log.writes[at].put = self.log.writes[request].put;
+        }
+        at
+    }
+
+    /// Compares the clock of a version that has just been made with those that it may meet. Returns those that it had not
+    /// seen, unless a clock has hidden them before.
+    #[inline(always)]
     fn compare<'a>(
         &mut self,
-        version: &Version,
-        others: impl Iterator<Item = &'a Version>,
+        made: &Made<'a>,
+        past: &Past,
+        stored: impl Iterator<Item = &'a [Version]>,
         scheme: Scheme,
         flaws: &mut Flaws,
-    ) {
-        let mut met: SmallVec<[Version; 8]> = SmallVec::new();
+    ) -> Vec<Version> {
+        let mut unseen = Vec::new();
+        let mut met = Past::default();
         let mut meets = |other: &Version| {
-            if !met.iter().any(|earlier| earlier.same(other)) {
-                met.push(other.clone());
-            }
-        };
-        others.for_each(&mut meets);
-        self.standing.iter().chain(self.open.iter().map(|(_, version)| version)).for_each(&mut meets);
-        let past = self.find(version).map(|write| write.past.clone()).unwrap_or_default();
-        for other in &met {
-            let Some(write) = self.find_mut(other) else { continue };
+            let Some(write) = self.log.find_mut(other).filter(|write| !met.has(write.event)) else { return };
+            met.add(write.event);
             let is_seen = past.has(write.event);
             let was_seen = write.seen;
             write.seen |= is_seen;
             // Whatever comes after what a clock has hidden hides it too: that is the same mistake.
             if !is_seen && write.dominated {
-                continue;
+                return;
             }
-            let order = order(version, other, scheme);
+            let order = order(made.version, other, scheme);
             let is_right = if is_seen { order == Order::After } else { order == Order::Concurrent };
             let is_hidden = !is_seen && order != Order::Concurrent;
             write.dominated |= is_hidden;
@@ -648,35 +485,49 @@ impl KeyGhost {
                 flaws.misordered = Some(other.clone());
             }
             if !is_seen {
-                for (newer, older) in [(version, other), (other, version)] {
-                    if covers(newer, older, scheme) {
-                        self.hides(newer, older, why_hidden(newer, older, scheme));
-                    }
-                }
+                unseen.push(other.clone());
+            }
+        };
+        let context = made.context.versions();
+        context.iter().for_each(&mut meets);
+        // Nearly always they are all the version that the client has read.
+        let is_other = |other: &&Version| context.first().is_none_or(|read| !read.same(other));
+        stored.for_each(|held| held.iter().filter(is_other).for_each(&mut meets));
+        self.standing.iter().filter(is_other).for_each(&mut meets);
+        self.open.iter().for_each(|(_, version)| meets(version));
+        unseen
+    }
+
+    /// A client has heard that its write is done: it stands, and what it had seen does not any more.
+    pub fn acked(&mut self, version: &Version, now: SimTime) {
+        let KeyGhost { log, standing, .. } = self;
+        let Some(at) = log.position(version) else { return };
+        let put = index_of(log.writes[at].put);
+        log.writes[put].acked = 1;
+        let mishaps = log.writes[put].mishaps;
+        if mishaps != 0 || log.writes[at].past.intersects(&log.befallen) {
+            // What it had seen lives on in it, and shares its fate.
+            log.mark(at, |_, _| mishaps);
+        }
+        let write = &log.writes[at];
+        let is_replaced = |version: &Version| log.find(version).is_none_or(|other| write.past.has(other.event));
+        for at in (0..standing.len()).rev() {
+            if is_replaced(&standing[at]) {
+                take_out(standing, at);
             }
         }
-    }
-}
-
-/// The note of a version that was acknowledged before the run began.
-fn acked_note(version: &Version, event: Event, put: Event) -> Write {
-    Write {
-        event,
-        put,
-        past: Past::default(),
-        context: None,
-        op: None,
-        attempt: (version.write().0 >> 54 & 0xff) as u16,
-        began: SimTime::ZERO,
-        place: (0, GroupId(0)),
-        profile: None,
-        fate: Fate::Acked(SimTime::ZERO),
-        seen: false,
-        dominated: false,
-        appeared: false,
-        out_of_order: [false; 2],
-        stored_by: SmallVec::new(),
-        fewest_copies: None,
-        rare: None,
+        if !self.replaced.has(write.event) && !log.writes[put].is_hidden() {
+            standing.push(version.clone());
+        }
+        self.replaced.merge(&write.past);
+        write.add_to(&mut self.done);
+        if version.is_tombstone() {
+            let deletes = self.deletes.get_or_insert_default();
+            write.add_to(&mut deletes.all);
+            if deletes.last.len() == DELETES {
+                deletes.last.remove(0);
+            }
+            deletes.last.push(Delete { put: write.put, past: write.past.clone(), at: now, undone: false });
+        }
     }
 }

@@ -1,15 +1,15 @@
 //! What sessions know of keys: the versions that session guarantees bind their next operations to.
 
 use crate::kernel::ids::{KeyId, SessionId};
-use crate::kernel::map::Map;
+use crate::kernel::rng::derive;
+
 use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::time::SimTime;
 use crate::version::{Siblings, Version};
 
 use super::entry_of;
 
-/// At least so many keys of sessions are remembered, and at most twice as many; the longest unused are forgotten. They
-/// fill a table of 2^15 places.
+/// At least so many keys of sessions are remembered, and at most twice as many; the longest unused are forgotten.
 const KNOWN: usize = 7 << 12;
 
 /// What a session knows of a key.
@@ -24,55 +24,95 @@ pub(super) struct Known {
     pub read_at: SimTime,
 }
 
-/// Entries lie in the order of their first use, so that those of operations in progress share cache lines.
-#[derive(Default)]
-struct Generation {
-    places: Map<(SessionId, KeyId), u32>,
-    entries: Vec<Known>,
+/// The low bits of a slot are the index of an entry plus 1, and 0 if it is free; the others are from the entry's hash.
+const INDEX: u32 = (1 << 15) - 1;
+
+const _: () = assert!(KNOWN <= INDEX as usize);
+
+fn hash((session, key): (SessionId, KeyId)) -> u64 {
+    derive(session.0.into(), key.0.into())
 }
 
-/// What all sessions know.
+/// What all sessions know, in two generations: the current one first.
 #[derive(Default)]
 pub(super) struct Knowledge {
-    current: Generation,
-    former: Generation,
-    /// By session: the key that it used last, and its place in the current generation. An update asks three times.
-    latest: Vec<Option<(KeyId, u32)>>,
+    /// In the order of their first use, so that those of operations in progress share cache lines.
+    entries: [Vec<((SessionId, KeyId), Known)>; 2],
+    /// A hash table with linear probing for each generation. They are interleaved, so that one prefetch serves both.
+    slots: Vec<[u32; 2]>,
+    /// By session: the index of the entry that it used last. An update asks three times.
+    latest: Vec<u32>,
 }
 
 impl Knowledge {
-    #[inline]
+    #[inline(always)]
     pub fn of(&mut self, session: SessionId, key: KeyId) -> &mut Known {
-        if self.current.entries.len() >= KNOWN {
-            self.forget_former();
-        }
-        let place = match self.latest.get(session.index()) {
-            Some(&Some((latest, place))) if latest == key => place,
-            _ => self.find(session, key),
-        };
-        &mut self.current.entries[place as usize]
+        let latest = self.latest.get(session.index()).map_or(0, |&at| at as usize);
+        let current = &self.entries[0];
+        let is_latest = current.len() < KNOWN && current.get(latest).is_some_and(|(of, _)| *of == (session, key));
+        let at = if is_latest { latest } else { self.find((session, key)) };
+        &mut self.entries[0][at].1
     }
 
-    fn find(&mut self, session: SessionId, key: KeyId) -> u32 {
-        let Knowledge { current, former, latest } = self;
-        let place = *current.places.get_or_insert_with((session, key), || {
-            let before = former.places.get(&(session, key));
-            current
-                .entries
-                .push(before.map(|&at| std::mem::take(&mut former.entries[at as usize])).unwrap_or_default());
-            prefetch_entry(&current.entries, current.entries.len() + 1);
-            current.entries.len() as u32 - 1
+    #[inline]
+    pub fn prefetch(&self, session: SessionId, key: KeyId) {
+        prefetch_entry(&self.slots, self.slot(hash((session, key)) as usize));
+    }
+
+    /// The number of slots is a power of two.
+    fn slot(&self, at: usize) -> usize {
+        at & self.slots.len().wrapping_sub(1)
+    }
+
+    /// The index of an entry in the current generation, where it is added if need be.
+    #[inline(never)]
+    fn find(&mut self, of: (SessionId, KeyId)) -> usize {
+        if self.entries[0].len() >= KNOWN {
+            self.forget_former();
+        } else if 2 * self.entries[0].len() >= self.slots.len() {
+            self.grow();
+        }
+        let at = self.search(0, of).unwrap_or_else(|(slot, tag)| {
+            let known = self.search(1, of).map(|at| std::mem::take(&mut self.entries[1][at].1));
+            let current = &mut self.entries[0];
+            current.push((of, known.unwrap_or_default()));
+            prefetch_entry(current, current.len() + 1);
+            self.slots[slot][0] = tag | current.len() as u32;
+            current.len() - 1
         });
-        *entry_of(latest, session.index()) = Some((key, place));
-        place
+        *entry_of(&mut self.latest, of.0.index()) = at as u32;
+        at
+    }
+
+    /// The index of an entry in a generation, or else the free slot where it belongs and its bits for that.
+    #[inline(always)]
+    fn search(&self, generation: usize, of: (SessionId, KeyId)) -> Result<usize, (usize, u32)> {
+        let (mut slot, tag) = (self.slot(hash(of) as usize), (hash(of) >> 32) as u32 & !INDEX);
+        loop {
+            let found = self.slots[slot][generation];
+            let at = ((found & INDEX) as usize).checked_sub(1).ok_or((slot, tag))?;
+            if found & !INDEX == tag && self.entries[generation][at].0 == of {
+                return Ok(at);
+            }
+            slot = self.slot(slot + 1);
+        }
+    }
+
+    /// Happens in the first generation only.
+    #[cold]
+    fn grow(&mut self) {
+        self.slots = vec![[0; 2]; (4 * self.slots.len()).max(256)];
+        for (at, (of, _)) in self.entries[0].iter().enumerate() {
+            let (slot, tag) = self.search(0, *of).expect_err("an entry has one slot");
+            self.slots[slot][0] = tag | (at as u32 + 1);
+        }
     }
 
     #[cold]
     fn forget_former(&mut self) {
-        std::mem::swap(&mut self.current, &mut self.former);
-        self.current.places.clear();
-        self.current.entries.clear();
-        self.latest.fill(None);
+        self.entries.swap(0, 1);
+        self.entries[0].clear();
+        self.slots.iter_mut().for_each(|slot| *slot = [0, slot[0]]);
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! It observes every write with the context that its client sent, every change of every replica and every answer. From
 //! these it derives the true causality (`ghost`), what each session has seen (`operations`), what each replica holds
-//! (`replicas`) and which faults are active (`conditions`); at the end it judges the final state (`ending`). It cannot
+//! (`holdings`, `replicas`) and which faults are active (`conditions`); at the end it judges the final state (`ending`). It cannot
 //! touch the run. Its memory does not grow with the number of operations, except for histories, which are kept on
 //! request.
 
@@ -12,12 +12,14 @@ mod conditions;
 mod ending;
 mod exchanges;
 mod ghost;
+mod holdings;
 mod items;
 mod known;
 mod linear;
 mod names;
 mod operations;
 mod past;
+mod per_key;
 mod readiness;
 mod replicas;
 mod views;
@@ -43,10 +45,11 @@ use batches::Batches;
 use conditions::Conditions;
 use exchanges::SentKeys;
 use ghost::Ghost;
+use holdings::Replicas;
 use linear::Linear;
 use operations::{Sessions, is_definite};
 use readiness::Readiness;
-use replicas::Replicas;
+use replicas::Divergence;
 use views::KnownViews;
 pub use violations::Violations;
 use vulnerable::Vulnerable;
@@ -102,6 +105,7 @@ pub struct Judge<'a> {
     ghost: Ghost,
     sessions: Sessions,
     replicas: Replicas,
+    divergence: Divergence,
     vulnerable: Vulnerable,
     conditions: Conditions,
     batches: Batches,
@@ -130,6 +134,7 @@ impl<'a> Judge<'a> {
             ghost: Ghost::new(config.keys.preloaded()),
             sessions: Sessions::default(),
             replicas: Replicas::new(config),
+            divergence: Divergence::default(),
             vulnerable: Vulnerable::default(),
             conditions: Conditions::new(config),
             batches: Batches::default(),
@@ -170,7 +175,7 @@ impl<'a> Judge<'a> {
         self.is_running(node, note);
         match note {
             Note::Coordinated { op, key, version, context } => {
-                self.on_coordinated(node, (*op, *key), version, context);
+                self.on_coordinated(node, (*op, *key), version, context, nodes);
                 self.drops_the_oldest(node, *key, version);
             }
             Note::Answered { op, attempt, key, outcome: Outcome::Ok, version, profile } => {
@@ -241,7 +246,7 @@ impl Observer for Judge<'_> {
     fn prefetch(&self, key: KeyId) {
         if self.recent_keys.is_some() {
             self.ghost.prefetch(key);
-            self.replicas.prefetch(key);
+            self.replicas.keys.prefetch(key);
         }
     }
 
@@ -274,7 +279,7 @@ impl Observer for Judge<'_> {
                 self.on_process(node, (true, false), nodes);
             }
             Observation::DataLost { node, crash, nodes } => self.on_data_lost(node, crash, nodes),
-            Observation::Bucket { .. } => self.numbers.divergent_by_bucket.push(self.replicas.divergent),
+            Observation::Bucket { .. } => self.numbers.divergent_by_bucket.push(self.divergence.keys),
             Observation::Over(ending) => self.at_the_end(ending),
             Observation::StepBegins { .. }
             | Observation::WindowOpens { .. }

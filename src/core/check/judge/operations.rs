@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use super::ghost::{Fate, Made, covers};
+use smallvec::SmallVec;
+
+use super::ghost::{Fate, Made, Write, covers};
 use super::items::Items;
 use super::known::Knowledge;
 use super::linear::call;
@@ -16,7 +18,7 @@ use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::measure::metrics::SessionGuarantee;
 use crate::protocol::config::{Counting, ProfileId, Quorum};
-use crate::protocol::operation::Outcome;
+use crate::protocol::operation::{Outcome, attempt_of};
 use crate::version::{Scheme, Siblings, Version};
 
 /// Writes of clients that gave up which are remembered: at least so many, and at most twice as many.
@@ -35,7 +37,7 @@ struct Open {
 
 /// The operations under way of each session: nearly always one.
 #[derive(Default)]
-struct Opened(Vec<Vec<(OpId, Open)>>);
+struct Opened(Vec<SmallVec<[(OpId, Open); 1]>>);
 
 impl Opened {
     fn insert(&mut self, op: OpId, open: Open) {
@@ -69,6 +71,11 @@ pub(super) struct Sessions {
 }
 
 impl Sessions {
+    /// The windows and the group of a write that has failed or is under way.
+    pub fn place_of_unacked(&self, write: &Write) -> Option<(u64, GroupId)> {
+        write.rare.as_ref().and_then(|rare| rare.place).or_else(|| Some(self.open.get(write.op)?.place))
+    }
+
     fn give_up(&mut self, op: OpId, open: Open) {
         if self.given_up[0].len() >= GIVEN_UP {
             self.given_up.swap(0, 1);
@@ -111,11 +118,13 @@ impl Judge<'_> {
         self.replicas.first_value(key, version);
     }
 
+    #[inline(never)]
     pub(super) fn on_started(&mut self, (op, kind, part): (OpId, OpKind, bool), key: KeyId, place: (u64, GroupId)) {
         if !part && let Some(recent) = &mut self.recent_keys {
             let keys = recent.push(key);
             self.ghost.look_ahead(keys);
-            self.replicas.look_ahead(keys);
+            self.replicas.keys.prefetch_place(key);
+            self.sessions.known.prefetch(op.session(), key);
         }
         if kind != OpKind::Update {
             if let Some(linear) = &mut self.linear {
@@ -128,18 +137,21 @@ impl Judge<'_> {
             if kind != OpKind::Get {
                 // The write of an update builds on what that has read.
                 let is_blind = matches!(self.scheme, Scheme::LastWriteWins) && !part;
+                self.replicas.keys.prefetch(key);
                 self.ghost.key_mut(key).began(op, is_blind);
             }
         }
     }
 
     /// A coordinator has made a version.
+    #[inline(never)]
     pub(super) fn on_coordinated(
         &mut self,
         leader: NodeId,
         (op, key): (OpId, KeyId),
         version: &Version,
         context: &Siblings,
+        nodes: Inspector<'_>,
     ) {
         if let Some(linear) = &mut self.linear {
             linear.wrote(key, op.0, call(version, context));
@@ -148,7 +160,7 @@ impl Judge<'_> {
             widenings.wrote(self.now, key, op, version);
         }
         let session = op.session();
-        let attempt = (version.write().0 >> 54 & 0xff) as u16;
+        let attempt = attempt_of(version.write());
         let open = self.sessions.open.get(op);
         let fate = match open {
             _ if self.sessions.refused.contains(&(op, attempt)) => Fate::Refused,
@@ -173,7 +185,7 @@ impl Judge<'_> {
             }
         }
         let made = Made { op, version, context, fate, began, place, last: last.as_ref(), before };
-        let flaws = self.ghost.made(key, &made, self.replicas.held(key), self.scheme);
+        let flaws = self.ghost.key_mut(key).made(&made, self.replicas.of(key, nodes.keys).held(), self.scheme);
         self.sessions.items.made(key, open.map(|_| op), version, context);
         if flaws.reused_dot {
             let (node, key, dot) = (self.node_name(leader), self.key_name(key), self.dot_name(version.dot()));
@@ -191,7 +203,9 @@ impl Judge<'_> {
             self.numbers.each_open(open.place, |tally| tally.false_dominance += u64::from(flaws.dominated));
         }
         // A version that came of a refused try is already a fault once somebody could read it; here it is remembered.
-        if fate == Fate::Refused && self.ghost.find(key, version).is_some_and(|write| write.fate == Fate::Refused) {
+        if fate == Fate::Refused
+            && self.ghost.key_mut(key).find(version).is_some_and(|write| write.fate == Fate::Refused)
+        {
             let name = self.key_name(key);
             self.violated(Property::RefusedWritesNeverAppear, || {
                 format!("{name}: a write whose client was told that it did not happen was led after all")
@@ -200,6 +214,7 @@ impl Judge<'_> {
     }
 
     /// A coordinator answers `ok`.
+    #[inline(never)]
     pub(super) fn on_answered(
         &mut self,
         leader: NodeId,
@@ -242,8 +257,8 @@ impl Judge<'_> {
     fn is_honest(&mut self, leader: NodeId, key: KeyId, version: &Version, profile: ProfileId, nodes: Inspector<'_>) {
         let (strict, only_owners) = (self.is_strict(profile), self.only_owners_count(profile));
         let profile = self.config.node.profiles[usize::from(profile.0)];
-        let Some(write) = self.ghost.find(key, version) else { return };
-        let owners = self.replicas.owners(key, nodes.keys);
+        let Some(write) = self.ghost.key_mut(key).find(version) else { return };
+        let owners = if only_owners { self.replicas.owners(key, nodes.keys) } else { &[] };
         let stores = |node: &Inspected<'_>| {
             let id = node.id();
             if only_owners && !owners.contains(&id) {
@@ -252,11 +267,11 @@ impl Judge<'_> {
             let in_table = || node.durable_versions(key).iter().any(|held| covers(held, version, self.scheme));
             let as_hint = || node.hints().of_key(key).any(|held| covers(held, version, self.scheme));
             let was_hint = || write.rare.as_ref().is_some_and(|rare| rare.hinted_by.contains(&id));
-            write.stored_by.contains(&id) || in_table() || (!strict && (was_hint() || as_hint()))
+            write.stored_by().any(|holder| holder == id) || in_table() || (!strict && (was_hint() || as_hint()))
         };
         // Nearly always those that were heard of are enough, and nobody else has to be asked.
-        let counts = |holder: &&NodeId| !only_owners || owners.contains(holder);
-        if write.stored_by.iter().filter(counts).count() >= usize::from(profile.w) {
+        let counts = |holder: &NodeId| !only_owners || owners.contains(holder);
+        if write.stored_by().filter(counts).count() >= usize::from(profile.w) {
             return;
         }
         let holders = nodes.iter().filter(stores).count();
@@ -268,6 +283,7 @@ impl Judge<'_> {
         }
     }
 
+    #[inline(never)]
     pub(super) fn on_finished(&mut self, finished: &Finished<'_>) {
         if finished.kind == OpKind::Update {
             return;
@@ -313,13 +329,16 @@ impl Judge<'_> {
         let definite = is_definite(finished.outcome);
         let refused = &self.sessions.refused;
         let mut refused_led = false;
-        self.ghost.key_mut(key).ended(finished.op, |write| match finished.outcome {
-            Outcome::Ok => Fate::Acked(self.now),
-            _ if definite && refused.contains(&(finished.op, write.attempt)) => {
-                refused_led = true;
-                Fate::Refused
+        self.ghost.key_mut(key).ended(finished.op, self.now, |version, write| {
+            write.fate = match finished.outcome {
+                Outcome::Ok => Fate::Acked,
+                _ if definite && refused.contains(&(finished.op, attempt_of(version.write()))) => Fate::Refused,
+                _ => Fate::Unknown,
+            };
+            if write.fate != Fate::Acked {
+                refused_led |= write.fate == Fate::Refused;
+                write.rare_mut().place = Some((finished.windows, finished.group));
             }
-            _ => Fate::Unknown,
         });
         let removed = self.sessions.items.ended(finished.op);
         if refused_led {
@@ -334,7 +353,7 @@ impl Judge<'_> {
         let Some(version) = finished.written else { return };
         self.numbers.acked += 1;
         self.conditions.last_change = self.now;
-        self.ghost.acked(key, version, self.now);
+        self.ghost.key_mut(key).acked(version, self.now);
         self.look_whether_hidden(key, version);
         self.sessions.items.acked(self.now, key, removed);
         let known = self.sessions.known.of(finished.session, key);
@@ -343,7 +362,7 @@ impl Judge<'_> {
         self.count_copies_at_ack(key, version, finished.nodes);
         if version.is_tombstone() && self.tombstones_go {
             // It may have gone before its client heard of it.
-            self.forget_tombstones(key, None);
+            self.forget_tombstones(key, None, finished.nodes);
         }
     }
 
@@ -410,9 +429,10 @@ impl Judge<'_> {
             if let Some(write) = write
                 && matches!(write.fate, Fate::Unknown | Fate::Refused)
                 && !write.appeared
+                && let Some(place) = self.sessions.place_of_unacked(write)
             {
                 write.appeared = true;
-                self.numbers.each_open(write.place, |tally| tally.phantoms += 1);
+                self.numbers.each_open(place, |tally| tally.phantoms += 1);
             }
             if let Some((property, what)) = wrong {
                 let (name, key) = (self.session_name(finished.session), self.key_name(finished.key));
@@ -425,14 +445,14 @@ impl Judge<'_> {
     fn deletes_return(&mut self, finished: &Finished<'_>) {
         let (key, read, sent_at) = (finished.key, finished.read, finished.sent_at);
         let Some(ghost) = self.ghost.key(key) else { return };
-        let returned = ghost.deletes.iter().position(|delete| {
+        let returned = ghost.deletes().iter().position(|delete| {
             !delete.undone
                 && delete.at <= sent_at
                 && read.iter().any(|version| ghost.find(version).is_some_and(|write| delete.past.has(write.event)))
                 && !self.replicas.anywhere(key, |_| true).any(|version| ghost.includes(version, delete.put))
         });
         if let Some(place) = returned {
-            self.ghost.key_mut(key).deletes[place].undone = true;
+            self.ghost.key_mut(key).deletes_mut()[place].undone = true;
             self.numbers.resurrected += 1;
             let (name, key) = (self.session_name(finished.session), self.key_name(key));
             self.violated(Property::NoResurrectedDeletes, || format!("{name} read {key}, which had been deleted"));

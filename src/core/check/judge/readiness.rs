@@ -43,7 +43,7 @@ impl Judge<'_> {
         for moved in step.moves.iter().filter(|moved| !moved.gainers.is_empty()) {
             let owners = before.replicas_of(moved.segment, before.replicas());
             for &key in nodes.keys.keys_of(moved.segment) {
-                let Some(ghost) = self.ghost.key(key) else { continue };
+                let ghost = &*self.ghost.key_mut(key);
                 let all_have = |version: &&Version| {
                     owners.iter().all(|&owner| ghost.is_in(nodes.of(owner).versions(key), version))
                 };

@@ -1,355 +1,130 @@
 //! The versions that replicas hold: whether they agree and never regress, and how many copies each acknowledged write
 //! has.
 
-use std::cell::OnceCell;
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use smallvec::SmallVec;
-
-use super::ghost::{covers, is_covered};
+use super::ghost::{Write, covers, is_covered};
+use super::holdings::Replicated;
 use super::past::Event;
-use super::vulnerable::Chain;
 use super::{Judge, entry_of};
 use crate::check::properties::Property;
-use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::inspector::{Inspected, Inspector};
-use crate::kernel::ids::{KeyId, NodeId, SegmentId};
-use crate::kernel::prefetch::{prefetch, prefetch_entry};
+use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::metrics::{LossCause, SessionGuarantee};
 use crate::protocol::disk::DiskFate;
 use crate::protocol::note::AppliedBy;
-use crate::ring::{Directory, Placement};
+use crate::ring::Placement;
 use crate::version::siblings::same_versions;
 use crate::version::{Scheme, Siblings, Version, WeakVersion};
 
-/// The versions of a key that each replica was last known to hold.
-type Held = SmallVec<[(NodeId, Siblings); 3]>;
-
-/// The replicas of a key.
+/// How many keys have live replicas that differ, over time.
 #[derive(Default)]
-struct Replicated {
-    held: Held,
-    /// Acknowledged writes that lack durable copies.
-    exposed: Vec<Chain>,
-    /// Whether the key is in `Vulnerable::keys`.
-    is_listed: bool,
-    /// Whether the live replicas differ.
-    differ: bool,
-}
-
-/// The same. Until somebody asks, they have what was there before the run began.
-#[derive(Default)]
-struct LazyReplicated {
-    first: Option<Version>,
-    segment: Option<SegmentId>,
-    known: OnceCell<Box<Replicated>>,
-}
-
-/// The state of all replicas.
-#[derive(Default)]
-pub(super) struct Replicas {
-    placement: Option<Rc<Placement>>,
-    /// Where keys lay at the start.
-    first_placement: Option<Rc<Placement>>,
-    /// Whether no node joins or leaves.
-    pub is_static: bool,
-    keys: Vec<LazyReplicated>,
-    /// Pending hints by key and stand-in.
-    hints: BTreeMap<(KeyId, NodeId), Vec<Version>>,
-    /// Keys whose live replicas differ.
-    pub divergent: u64,
-    divergent_since: SimTime,
+pub(super) struct Divergence {
+    pub keys: u64,
+    since: SimTime,
+    /// Keys times nanoseconds, until `since`.
+    sum: u128,
     /// How many keys may differ in a cluster that counts as converged, and of how many keys.
     tolerated: (u64, u32),
-    /// Divergent keys times nanoseconds.
-    divergent_sum: u128,
-    /// Since when no more than the tolerated share of keys differs.
-    pub converged_since: Option<SimTime>,
+    is_beyond_tolerance: bool,
+    /// When it last came within the tolerance.
+    converged_at: SimTime,
 }
 
-impl Replicas {
-    pub fn new(config: &RunConfig) -> Replicas {
-        let is_static = !config.steps.iter().any(|step| matches!(step.action, Action::Admin { .. }));
-        let keys = (0..config.keys.preloaded()).map(|_| LazyReplicated::default()).collect();
-        Replicas { is_static, keys, converged_since: Some(SimTime::ZERO), ..Replicas::default() }
-    }
-
-    /// Divergent keys times nanoseconds, until now.
-    pub fn divergent_sum(&self, now: SimTime) -> u128 {
-        self.divergent_sum + u128::from(self.divergent) * u128::from(now.since(self.divergent_since).0)
-    }
-
-    /// The first N of the preference list.
-    #[inline(always)]
-    pub fn owners(&self, key: KeyId, keys: &Directory) -> &[NodeId] {
-        let Some(placement) = &self.placement else { return &[] };
-        placement.ring.replicas_of(keys.segment(key), placement.ring.replicas())
-    }
-
-    /// A key holds this version when the run begins.
-    pub fn first_value(&mut self, key: KeyId, version: &Version) {
-        entry_of(&mut self.keys, key.index()).first = Some(version.clone());
-    }
-
-    /// The first placement of all.
-    fn begin(&mut self, placement: &Rc<Placement>, keys: &Directory) {
-        self.first_placement = Some(Rc::clone(placement));
-        let all = self.keys.iter_mut().enumerate();
-        all.for_each(|(key, replicated)| replicated.segment = Some(keys.segment(KeyId(key as u32))));
-    }
-
-    /// The nodes that held a key when the run began.
-    fn first_holders(&self, of: &LazyReplicated) -> &[NodeId] {
-        match (&of.first, of.segment, &self.first_placement) {
-            (Some(_), Some(segment), Some(placement)) => placement.ring.replicas_of(segment, placement.ring.replicas()),
-            _ => &[],
-        }
-    }
-
-    #[inline(always)]
-    fn replicas(&self, key: KeyId) -> &[(NodeId, Siblings)] {
-        self.keys.get(key.index()).map_or(&[], |key| &key.known.get_or_init(|| self.at_first(key)).held)
-    }
-
-    #[cold]
-    fn at_first(&self, key: &LazyReplicated) -> Box<Replicated> {
-        let first = Siblings::from(key.first.as_slice());
-        let mut held: Held = self.first_holders(key).iter().map(|&node| (node, first.clone())).collect();
-        held.sort_unstable_by_key(|(node, _)| *node);
-        Box::new(Replicated { held, ..Replicated::default() })
-    }
-
-    #[inline]
-    pub fn prefetch(&self, key: KeyId) {
-        if let Some(known) = self.known(key) {
-            prefetch(known);
-        }
-    }
-
-    /// Prefetches in three stages, one for each of the last three keys.
-    #[inline]
-    pub fn look_ahead(&self, [for_entry, for_replicas, for_exposed]: [KeyId; 3]) {
-        prefetch_entry(&self.keys, for_entry.index());
-        self.prefetch(for_replicas);
-        prefetch_entry(self.exposed(for_exposed), 0);
-    }
-
-    #[inline(always)]
-    fn replicated_mut(&mut self, key: KeyId) -> &mut Replicated {
-        if self.known(key).is_none() {
-            entry_of(&mut self.keys, key.index());
-            self.replicas(key);
-        }
-        self.keys[key.index()].known.get_mut().expect("it has just been looked up")
-    }
-
-    /// A key that anything has happened to.
-    fn known(&self, key: KeyId) -> Option<&Replicated> {
-        self.keys.get(key.index())?.known.get().map(Box::as_ref)
-    }
-
-    /// Acknowledged writes of a key that lack durable copies.
-    pub fn exposed(&self, key: KeyId) -> &[Chain] {
-        self.known(key).map_or(&[], |known| &known.exposed)
-    }
-
-    pub fn exposed_mut(&mut self, key: KeyId) -> &mut Vec<Chain> {
-        &mut self.replicated_mut(key).exposed
-    }
-
-    /// Marks a key as one of `Vulnerable::keys`. Returns whether it was none before.
-    pub fn mark_listed(&mut self, key: KeyId) -> bool {
-        !std::mem::replace(&mut self.replicated_mut(key).is_listed, true)
-    }
-
-    /// Whether a key still has exposed writes. If not, it is no longer marked as listed.
-    pub fn is_still_exposed(&mut self, key: KeyId) -> bool {
-        let known = self.replicated_mut(key);
-        known.is_listed = !known.exposed.is_empty();
-        known.is_listed
-    }
-
-    /// The exposed writes of each key.
-    pub fn all_exposed(&self) -> impl Iterator<Item = &[Chain]> {
-        self.keys.iter().filter_map(|key| Some(&key.known.get()?.exposed[..]))
-    }
-
-    /// The keys of which a node no longer has the versions that it was known to have. This takes no memory for keys that
-    /// nothing has happened to.
-    fn changed(&self, node: Inspected<'_>) -> Vec<KeyId> {
-        let keys = self.keys.iter().enumerate().map(|(key, replicated)| (KeyId(key as u32), replicated));
-        let has_changed = |(key, replicated): &(KeyId, &LazyReplicated)| {
-            let known = match replicated.known.get() {
-                Some(_) => self.held_by(*key, node.id()),
-                None if self.first_holders(replicated).contains(&node.id()) => replicated.first.as_slice(),
-                None => &[],
-            };
-            !same_versions(known, node.versions(*key))
-        };
-        keys.filter(has_changed).map(|(key, _)| key).collect()
-    }
-
-    /// All versions of a key at any replica.
-    pub fn held(&self, key: KeyId) -> impl Iterator<Item = &Version> {
-        self.replicas(key).iter().flat_map(|(_, held)| held.iter())
-    }
-
-    pub fn held_by(&self, key: KeyId, node: NodeId) -> &[Version] {
-        held_by(self.replicas(key), node)
-    }
-
-    /// Replaces the versions of a replica, and returns the former ones.
-    #[inline(always)]
-    fn set(&mut self, key: KeyId, node: NodeId, now: Siblings) -> Siblings {
-        let held = &mut self.replicated_mut(key).held;
-        match held.iter().position(|(holder, _)| *holder == node) {
-            Some(place) if now.is_empty() => held.swap_remove(place).1,
-            Some(place) => std::mem::replace(&mut held[place].1, now),
-            None => {
-                if !now.is_empty() {
-                    held.push((node, now));
-                }
-                Siblings::new()
-            }
-        }
-    }
-
-    /// Updates the pending hints of a key at a stand-in, and returns the former ones.
-    pub fn set_hints(&mut self, key: KeyId, stand_in: Inspected<'_>) -> Vec<Version> {
-        let now: Vec<Version> = stand_in.hints().of_key(key).cloned().collect();
-        let place = (key, stand_in.id());
-        let before = if now.is_empty() { self.hints.remove(&place) } else { self.hints.insert(place, now) };
-        before.unwrap_or_default()
-    }
-
-    /// The keys of the hints that a stand-in holds.
-    fn hinted_keys(&self, stand_in: NodeId) -> Vec<KeyId> {
-        self.hints.keys().filter(|(_, node)| *node == stand_in).map(|(key, _)| *key).collect()
-    }
-
-    /// All versions of a key that any of these nodes holds, hints included.
-    pub fn anywhere(&self, key: KeyId, of: impl Fn(NodeId) -> bool + Copy) -> impl Iterator<Item = &Version> {
-        let held = self.replicas(key).iter();
-        let held = held.filter(move |(node, _)| of(*node)).flat_map(|(_, held)| held.iter());
-        let hints = self.hints.range((key, NodeId(0))..=(key, NodeId(u32::MAX)));
-        held.chain(hints.filter(move |((_, node), _)| of(*node)).flat_map(|(_, hints)| hints))
-    }
-
-    /// All versions of a key that any node holds. A node in the middle of a step may have changed more than it has said so
-    /// far, and is asked itself.
-    pub fn anywhere_now<'v>(&'v self, key: KeyId, here: Option<Inspected<'v>>) -> impl Iterator<Item = &'v Version> {
-        let own = here.into_iter().flat_map(move |here| here.versions(key).iter().chain(here.hints().of_key(key)));
-        own.chain(self.anywhere(key, move |node| here.is_none_or(|here| here.id() != node)))
-    }
-
-    /// Looks at all that nodes hold of some keys.
-    pub fn take_stock(&mut self, nodes: Inspector<'_>, is_asked_for: impl Fn(KeyId) -> bool) {
-        for key in &mut self.keys {
-            key.first = None;
-            key.known.get_mut().into_iter().for_each(|known| known.held.clear());
-        }
-        self.hints.clear();
-        for node in nodes.iter() {
-            for key in node.table().keys_sorted_where(&is_asked_for) {
-                self.set(key, node.id(), Siblings::from(node.versions(key)));
-            }
-            for (hint, kept) in node.hints().iter() {
-                self.hints.entry((hint.key, node.id())).or_default().push(kept.version.clone());
-            }
-        }
+impl Divergence {
+    /// Keys times nanoseconds, until now.
+    fn sum(&self, now: SimTime) -> u128 {
+        self.sum + u128::from(self.keys) * u128::from(now.since(self.since).0)
     }
 }
 
-/// What a node has of a key whose replicas hold this.
-fn held_by(replicas: &[(NodeId, Siblings)], node: NodeId) -> &[Version] {
-    let held = replicas.iter().find(|(holder, _)| *holder == node);
-    held.map_or(&[], |(_, held)| held.versions())
+#[inline(always)]
+fn differ<'v>(mut replicas: impl Iterator<Item = &'v [Version]>) -> bool {
+    replicas.next().is_some_and(|first| replicas.any(|other| !same_versions(first, other)))
+}
+
+impl Replicated {
+    /// How many owners hold a write or a version that covers it.
+    #[inline(always)]
+    fn copies(&self, version: &Version, scheme: Scheme) -> u64 {
+        self.owners().filter(|owner| owner.held.iter().any(|held| covers(held, version, scheme))).count() as u64
+    }
+
+    /// Whether all owners hold a write or a version that covers it on disk.
+    pub(super) fn has_durable_copies(
+        &self,
+        key: KeyId,
+        version: &Version,
+        scheme: Scheme,
+        nodes: Inspector<'_>,
+    ) -> bool {
+        self.owners().all(|owner| {
+            let on_disk = nodes.of(owner.node).undone_by_crash(key).unwrap_or(&owner.held);
+            on_disk.iter().any(|held| covers(held, version, scheme))
+        })
+    }
 }
 
 impl Judge<'_> {
     /// Compares the live replicas of a key again.
     #[inline(always)]
     fn compare(&mut self, key: KeyId, nodes: Inspector<'_>) {
-        let replicas = self.replicas.replicas(key);
-        let differs = self.live_differ(key, nodes, |owner| held_by(replicas, owner));
-        debug_assert_eq!(differs, self.live_differ(key, nodes, |owner| nodes.of(owner).versions(key)));
-        self.note_difference(key, differs, nodes);
+        let replicated = self.replicas.of(key, nodes.keys);
+        let live = replicated.owners().filter(|owner| !self.conditions.crashed[owner.node.index()]);
+        let differs = differ(live.map(|owner| owner.held.versions()));
+        let differed = std::mem::replace(&mut replicated.differ, differs);
+        debug_assert_eq!(differs, self.live_differ(key, nodes));
+        self.note_difference([differed, differs], nodes);
     }
 
     pub(super) fn compare_all(&mut self, nodes: Inspector<'_>) {
         for key in (0..nodes.keys.len()).map(KeyId) {
             // In the middle of a step a node may have changed more than it has said so far.
-            let differs = self.live_differ(key, nodes, |owner| nodes.of(owner).versions(key));
-            self.note_difference(key, differs, nodes);
+            let differs = self.live_differ(key, nodes);
+            let differed = self.replicas.keys.get(key).is_some_and(|replicated| replicated.differ);
+            if differs != differed {
+                self.replicas.of(key, nodes.keys).differ = differs;
+            }
+            self.note_difference([differed, differs], nodes);
         }
     }
 
-    /// Whether the live owners of a key hold different versions.
-    #[inline(always)]
-    fn live_differ<'v>(&self, key: KeyId, nodes: Inspector<'_>, held_by: impl Fn(NodeId) -> &'v [Version]) -> bool {
-        let owners = self.replicas.owners(key, nodes.keys);
-        let is_live = |owner: &&NodeId| !self.conditions.crashed[owner.index()];
-        let mut live = owners.iter().filter(is_live).map(|&owner| held_by(owner));
-        live.next().is_some_and(|first| live.any(|other| !same_versions(first, other)))
+    /// Whether the live owners of a key hold different versions, if they are asked.
+    fn live_differ(&self, key: KeyId, nodes: Inspector<'_>) -> bool {
+        let live = self.replicas.owners(key, nodes.keys).iter().filter(|owner| !self.conditions.crashed[owner.index()]);
+        differ(live.map(|&owner| nodes.of(owner).versions(key)))
     }
 
     #[inline(always)]
-    fn note_difference(&mut self, key: KeyId, differs: bool, nodes: Inspector<'_>) {
-        let replicas = &mut self.replicas;
-        let has_changed = match replicas.keys.get_mut(key.index()).and_then(|key| key.known.get_mut()) {
-            Some(known) => std::mem::replace(&mut known.differ, differs) != differs,
-            // The replicas of a key that nothing has happened to are equal.
-            None if differs => !std::mem::replace(&mut replicas.replicated_mut(key).differ, true),
-            None => false,
-        };
-        if has_changed {
-            replicas.divergent_sum = replicas.divergent_sum(self.now);
-            replicas.divergent_since = self.now;
-            replicas.divergent = if differs { replicas.divergent + 1 } else { replicas.divergent - 1 };
+    fn note_difference(&mut self, [differed, differs]: [bool; 2], nodes: Inspector<'_>) {
+        let divergence = &mut self.divergence;
+        if differs != differed {
+            (divergence.sum, divergence.since) = (divergence.sum(self.now), self.now);
+            divergence.keys = if differs { divergence.keys + 1 } else { divergence.keys - 1 };
+            self.numbers.divergent_max = self.numbers.divergent_max.max(divergence.keys);
         }
-        if replicas.tolerated.1 != nodes.keys.len() {
+        if divergence.tolerated.1 != nodes.keys.len() {
             let tolerated = (1.0 - self.config.measure.converged_share) * f64::from(nodes.keys.len());
-            replicas.tolerated = (tolerated as u64, nodes.keys.len());
+            divergence.tolerated = (tolerated as u64, nodes.keys.len());
         }
-        if replicas.divergent > replicas.tolerated.0 {
-            replicas.converged_since = None;
-        } else if replicas.converged_since.is_none() {
-            replicas.converged_since = Some(self.now);
+        if std::mem::replace(&mut divergence.is_beyond_tolerance, divergence.keys > divergence.tolerated.0) {
+            divergence.converged_at = self.now;
         }
-        self.numbers.divergent_max = self.numbers.divergent_max.max(replicas.divergent);
-    }
-
-    /// How many owners hold a write or a version that covers it.
-    fn copies(&self, key: KeyId, version: &Version, nodes: Inspector<'_>) -> u64 {
-        let replicas = self.replicas.replicas(key);
-        let holds = |owner: &&NodeId| held_by(replicas, **owner).iter().any(|held| covers(held, version, self.scheme));
-        self.replicas.owners(key, nodes.keys).iter().filter(holds).count() as u64
-    }
-
-    /// Whether all owners hold a write or a version that covers it on disk.
-    pub(super) fn has_durable_copies(&self, key: KeyId, version: &Version, nodes: Inspector<'_>) -> bool {
-        let replicas = self.replicas.replicas(key);
-        let on_disk = |owner| nodes.of(owner).undone_by_crash(key).unwrap_or(held_by(replicas, owner));
-        let holds = |owner: &NodeId| on_disk(*owner).iter().any(|held| covers(held, version, self.scheme));
-        self.replicas.owners(key, nodes.keys).iter().all(holds)
     }
 
     /// A node has learnt of a membership change. The ring with the most changes counts.
     pub(super) fn on_placed(&mut self, placement: &Rc<Placement>, nodes: Inspector<'_>) {
-        let is_newer = self.replicas.placement.as_ref().is_none_or(|known| {
+        let is_newer = self.replicas.placement().is_none_or(|known| {
             let rank = |placement: &Placement| (placement.in_force.len(), placement.pending.len());
             rank(placement) >= rank(known)
         });
         if !is_newer {
             return;
         }
-        let is_first = self.replicas.placement.is_none();
-        self.replicas.placement = Some(Rc::clone(placement));
-        if is_first {
-            self.replicas.begin(placement, nodes.keys);
-        } else {
+        let is_first = self.replicas.placement().is_none();
+        self.replicas.place(placement, nodes.keys);
+        if !is_first {
             self.compare_all(nodes);
             self.on_flushed(None, nodes);
         }
@@ -365,7 +140,8 @@ impl Judge<'_> {
     ) {
         let siblings = nodes.of(node).table().siblings(key);
         let held = siblings.versions();
-        let before = self.replicas.set(key, node, siblings.clone());
+        let replicated = self.replicas.of(key, nodes.keys);
+        let (before, is_exposed) = (replicated.set(node, siblings.clone()), !replicated.exposed.is_empty());
         let scheme = self.scheme;
         if let Some(lost) = before.iter().find(|old| !held.iter().any(|new| covers(new, old, scheme)))
             && !(held.is_empty() && self.tombstones_go)
@@ -383,8 +159,8 @@ impl Judge<'_> {
         match self.ghost.key_mut(key).find_mut(version) {
             None => self.is_invented(node, key, by),
             Some(write) => {
-                if durable && !write.stored_by.contains(&node) {
-                    write.stored_by.push(node);
+                if durable {
+                    write.add_holder(node);
                 }
                 if write.rare.is_some() {
                     self.follows(node, key, version, held);
@@ -395,7 +171,9 @@ impl Judge<'_> {
             self.are_siblings(node, key, held);
         }
         self.note_newest(key, version);
-        self.settle_vulnerable(key, nodes);
+        if is_exposed {
+            self.settle_vulnerable(key, nodes);
+        }
         self.compare(key, nodes);
     }
 
@@ -409,7 +187,7 @@ impl Judge<'_> {
 
     /// Read repair sends existing versions only.
     pub(super) fn on_repair_sent(&mut self, node: NodeId, key: KeyId, version: &Version) {
-        if self.ghost.find(key, version).is_none() {
+        if self.ghost.key_mut(key).find(version).is_none() {
             let (node, key) = (self.node_name(node), self.key_name(key));
             self.violated(Property::ReadRepairIsSound, || format!("{node} repairs {key} with a version of its own"));
         }
@@ -419,20 +197,11 @@ impl Judge<'_> {
     fn follows(&mut self, node: NodeId, key: KeyId, version: &Version, held: &[Version]) {
         let (scheme, tombstones_go) = (self.scheme, self.tombstones_go);
         let ghost = self.ghost.key_mut(key);
-        let Some(write) = ghost.find(version) else { return };
-        let missing = |which: usize| {
-            let mut before = write.rare.iter().flat_map(|rare| &rare.before[which]);
-            !write.out_of_order[which] && before.any(|version| !is_covered(held, version, scheme, tombstones_go))
-        };
-        let violated = [missing(0), missing(1)];
-        if violated == [false; 2] {
-            return;
-        }
-        let Some(op) = write.op else { return };
-        if let Some(write) = ghost.find_mut(version) {
-            write.out_of_order[0] |= violated[0];
-            write.out_of_order[1] |= violated[1];
-        }
+        let Some(&mut Write { op, rare: Some(ref mut rare), .. }) = ghost.find_mut(version) else { return };
+        let violated = [0, 1].map(|which| {
+            let is_missing = rare.before[which].iter().any(|version| !is_covered(held, version, scheme, tombstones_go));
+            is_missing && !std::mem::replace(&mut rare.out_of_order[which], true)
+        });
         for (violated, property, guarantee, what) in [
             (violated[0], Property::MonotonicWrites, SessionGuarantee::MonotonicWrites, "its write before"),
             (violated[1], Property::WritesFollowReads, SessionGuarantee::WritesFollowReads, "what it had read before"),
@@ -469,10 +238,10 @@ impl Judge<'_> {
     /// A node has deleted a key that moved to others, or, if `dead`, expired tombstones.
     pub(super) fn on_removed(&mut self, node: NodeId, key: KeyId, dead: bool, nodes: Inspector<'_>) {
         let held = nodes.of(node).versions(key);
-        let before = self.replicas.set(key, node, Siblings::from(held));
+        let before = self.replicas.of(key, nodes.keys).set(node, Siblings::from(held));
         if dead {
             before.iter().filter(|old| !held.contains(old)).for_each(|old| self.has_deleted(node, key, old));
-            self.forget_tombstones(key, Some(nodes.of(node)));
+            self.forget_tombstones(key, Some(node), nodes);
         } else {
             self.leaves_another(node, key, &before);
         }
@@ -501,11 +270,11 @@ impl Judge<'_> {
 
     /// A truncated clock has lost its oldest entries, but never the writer's own.
     pub(super) fn drops_the_oldest(&mut self, node: NodeId, key: KeyId, version: &Version) {
+        let Some(youngest_gone) = version.evicted().iter().map(|entry| entry.at_ms).max() else { return };
         let own = version.dot().actor;
         let oldest_kept =
             version.clock().entries().iter().filter(|entry| entry.actor != own).map(|entry| entry.at_ms).min();
-        let youngest_gone = version.evicted().iter().map(|entry| entry.at_ms).max();
-        if youngest_gone.zip(oldest_kept).is_some_and(|(gone, kept)| gone > kept) {
+        if oldest_kept.is_some_and(|kept| youngest_gone > kept) {
             let (node, key) = (self.node_name(node), self.key_name(key));
             self.violated(Property::TruncationDropsOldest, || {
                 format!("{node} truncated the clock of a write of {key}, and an older entry stayed")
@@ -516,7 +285,7 @@ impl Judge<'_> {
     /// A stand-in has stored a hint.
     pub(super) fn on_hint_stored(&mut self, node: NodeId, key: KeyId, version: &Version, nodes: Inspector<'_>) {
         if let Some(write) = self.ghost.key_mut(key).find_mut(version) {
-            write.rare.get_or_insert_default().hinted_by.push(node);
+            write.rare_mut().hinted_by.push(node);
         }
         self.replicas.set_hints(key, nodes.of(node));
     }
@@ -560,13 +329,15 @@ impl Judge<'_> {
 
     /// Counts the copies of a write at its acknowledgement, and watches it until N owners have it on disk.
     pub(super) fn count_copies_at_ack(&mut self, key: KeyId, version: &Version, nodes: Inspector<'_>) {
-        let copies = self.copies(key, version, nodes);
+        let replicated = self.replicas.of(key, nodes.keys);
+        let copies = replicated.copies(version, self.scheme);
+        let is_durable = replicated.has_durable_copies(key, version, self.scheme, nodes);
         self.numbers.copies_at_ack.record(copies);
         self.note_copies(key, version, copies);
-        if self.has_durable_copies(key, version, nodes) {
+        if is_durable {
             self.numbers.vulnerability.record(0);
         } else {
-            self.is_vulnerable(key, version, false);
+            self.is_vulnerable(key, version, false, nodes);
         }
     }
 
@@ -594,9 +365,9 @@ impl Judge<'_> {
             Some(DiskFate::Kept | DiskFate::TailLost) => LossCause::Unflushed,
         };
         let mut lost_some = Vec::new();
-        for key in self.replicas.changed(here) {
+        for key in self.replicas.changed(here, nodes.keys) {
             let held = here.versions(key);
-            let before = self.replicas.set(key, node, Siblings::from(held));
+            let before = self.replicas.of(key, nodes.keys).set(node, Siblings::from(held));
             if before.is_empty() {
                 // The crash has undone a removal.
                 continue;
@@ -625,14 +396,14 @@ impl Judge<'_> {
     fn recount(&mut self, key: KeyId, nodes: Inspector<'_>) {
         let Some(ghost) = self.ghost.key(key) else { return };
         for version in ghost.standing_writes().cloned().collect::<Vec<_>>() {
-            let copies = self.copies(key, &version, nodes);
+            let copies = self.replicas.of(key, nodes.keys).copies(&version, self.scheme);
             self.note_copies(key, &version, copies);
         }
     }
 
     /// Forgets acknowledged writes that no node has any more, which would otherwise accumulate.
     pub(super) fn forget_what_is_nowhere(&mut self, key: KeyId, here: Option<Inspected<'_>>) {
-        if self.ghost.touched(key).is_none_or(|ghost| ghost.standing.len() < 2) {
+        if self.ghost.key(key).is_none_or(|ghost| ghost.standing.len() < 2) {
             return;
         }
         let mut standing = std::mem::take(&mut self.ghost.key_mut(key).standing);
@@ -656,12 +427,12 @@ impl Judge<'_> {
             };
             let there = ghost.puts_in(self.replicas.anywhere(key, |_| true));
             for version in ghost.standing_writes().filter(|version| ghost.is_among(&there, version)) {
-                count(1, self.copies(key, version, nodes));
+                count(1, self.replicas.of(key, nodes.keys).copies(version, self.scheme));
             }
-            let is_deleted = |put: Event| self.tombstones_go && ghost.deleted.has(put);
-            for (_, put) in ghost
+            let is_deleted = |put: Event| self.tombstones_go && ghost.is_deleted(put);
+            for put in ghost
                 .acked_without(&there)
-                .filter(|(at, put)| !put.is_hidden() && !is_deleted(*at) && !ghost.replaced.has(*at))
+                .filter(|write| !write.is_hidden() && !is_deleted(write.put) && !ghost.replaced.has(write.put))
             {
                 count(put.acked.into(), 0);
             }
@@ -673,14 +444,14 @@ impl Judge<'_> {
     /// How long the cluster took to converge, and how far its replicas diverged.
     pub(super) fn measure_convergence(&mut self, quiet_since: SimTime) {
         use crate::measure::judged::Converged;
-        self.numbers.divergent_end = self.replicas.divergent;
+        self.numbers.divergent_end = self.divergence.keys;
         self.numbers.divergent_by_bucket.push(self.numbers.divergent_end);
         let length = self.now.0.max(1);
-        self.numbers.divergent_mean = self.replicas.divergent_sum(self.now) as f64 / length as f64;
-        self.numbers.converged = match self.replicas.converged_since {
+        self.numbers.divergent_mean = self.divergence.sum(self.now) as f64 / length as f64;
+        self.numbers.converged = match self.divergence.is_beyond_tolerance {
             _ if self.numbers.acked == 0 => Converged::Nothing,
-            Some(since) => Converged::After(Span(since.0.saturating_sub(quiet_since.0))),
-            None => Converged::Never,
+            false => Converged::After(Span(self.divergence.converged_at.0.saturating_sub(quiet_since.0))),
+            true => Converged::Never,
         };
     }
 }

@@ -4,8 +4,9 @@ use std::collections::VecDeque;
 
 use super::Judge;
 use super::ghost::covers;
-use crate::cluster::inspector::{Inspected, Inspector};
-use crate::kernel::ids::KeyId;
+use super::holdings::Replicated;
+use crate::cluster::inspector::Inspector;
+use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::judged::Recovery;
 use crate::version::Version;
@@ -36,7 +37,7 @@ impl Chain {
     /// Adds a write that covers the last one.
     fn follow(&mut self, write: Exposed) {
         let last = self.later.back_mut().unwrap_or(&mut self.first);
-        // A copy, because a shared version would keep its notes alive for as long as it lacks copies.
+        // A copy, because a shared version would keep its record alive for as long as it lacks copies.
         last.version = last.version.copy();
         self.later.push_back(write);
     }
@@ -70,15 +71,16 @@ pub(super) struct Vulnerable {
 
 impl Judge<'_> {
     /// An acknowledged write lacks durable copies.
-    pub(super) fn is_vulnerable(&mut self, key: KeyId, version: &Version, again: bool) {
+    pub(super) fn is_vulnerable(&mut self, key: KeyId, version: &Version, again: bool, nodes: Inspector<'_>) {
         let vulnerable = &mut self.vulnerable;
         let write = Exposed { version: version.clone(), since: self.now, number: vulnerable.numbered, again };
         vulnerable.numbered += 1;
         vulnerable.count += 1;
-        if self.replicas.mark_listed(key) {
+        let Replicated { exposed: chains, is_listed, .. } = self.replicas.of(key, nodes.keys);
+        if !std::mem::replace(is_listed, true) {
             vulnerable.keys.push(key);
         }
-        let chains = self.replicas.exposed_mut(key);
+
         match chains.iter_mut().find(|chain| covers(version, &chain.last().version, self.scheme)) {
             Some(chain) => chain.follow(write),
             None => {
@@ -91,13 +93,15 @@ impl Judge<'_> {
     /// A node has lost data of a key: writes that had N copies may have fewer.
     pub(super) fn lacks_copies_again(&mut self, key: KeyId, nodes: Inspector<'_>) {
         let Some(ghost) = self.ghost.key(key) else { return };
+        let replicated = &*self.replicas.of(key, nodes.keys);
         let is_known = |version: &Version| {
-            let mut known = self.replicas.exposed(key).iter().flat_map(Chain::iter);
+            let mut known = replicated.exposed.iter().flat_map(Chain::iter);
             known.any(|write| write.version.dot() == version.dot())
         };
-        let lacks = |version: &&Version| !is_known(version) && !self.has_durable_copies(key, version, nodes);
+        let lacks =
+            |version: &&Version| !is_known(version) && !replicated.has_durable_copies(key, version, self.scheme, nodes);
         let lacking: Vec<Version> = ghost.standing.iter().filter(lacks).cloned().collect();
-        lacking.iter().for_each(|version| self.is_vulnerable(key, version, true));
+        lacking.iter().for_each(|version| self.is_vulnerable(key, version, true, nodes));
     }
 
     /// A write has N durable copies, or can no longer be lost.
@@ -127,19 +131,19 @@ impl Judge<'_> {
 
     /// Writes of a key that now have N durable copies are no longer vulnerable.
     pub(super) fn settle_vulnerable(&mut self, key: KeyId, nodes: Inspector<'_>) {
-        if self.replicas.exposed(key).is_empty() {
-            return;
-        }
-        let mut chains = std::mem::take(self.replicas.exposed_mut(key));
+        let mut chains = std::mem::take(&mut self.replicas.of(key, nodes.keys).exposed);
         chains.retain_mut(|chain| {
-            while self.has_durable_copies(key, &chain.first.version, nodes) {
+            while self.replicas.of(key, nodes.keys).has_durable_copies(key, &chain.first.version, self.scheme, nodes) {
                 self.is_safe(&chain.first);
                 let Some(next) = chain.later.pop_front() else { return false };
                 chain.first = next;
             }
             true
         });
-        *self.replicas.exposed_mut(key) = chains;
+        // An empty list is freed: the next write of any key finds its memory in the caches.
+        if !chains.is_empty() {
+            self.replicas.of(key, nodes.keys).exposed = chains;
+        }
     }
 
     /// A node has flushed its memory to disk, or the owners have changed.
@@ -151,15 +155,18 @@ impl Judge<'_> {
         keys.sort_unstable();
         keys.retain(|&key| {
             self.settle_vulnerable(key, nodes);
-            self.replicas.is_still_exposed(key)
+            let replicated = self.replicas.of(key, nodes.keys);
+            replicated.is_listed = !replicated.exposed.is_empty();
+            replicated.is_listed
         });
         self.vulnerable.keys = keys;
     }
 
     /// Tombstones that have expired everywhere will never have N copies, and can no longer be lost.
-    pub(super) fn forget_tombstones(&mut self, key: KeyId, here: Option<Inspected<'_>>) {
+    pub(super) fn forget_tombstones(&mut self, key: KeyId, here: Option<NodeId>, nodes: Inspector<'_>) {
+        let here = here.map(|node| nodes.of(node));
         self.forget_what_is_nowhere(key, here);
-        if self.replicas.exposed(key).is_empty() {
+        if self.replicas.of(key, nodes.keys).exposed.is_empty() {
             return;
         }
         let anywhere: Vec<Version> = self.replicas.anywhere_now(key, here).cloned().collect();
@@ -167,7 +174,7 @@ impl Judge<'_> {
             let is_there = |version: &Version| anywhere.iter().any(|held| covers(held, version, self.scheme));
             chain.last().version.is_tombstone() && !is_there(&chain.last().version)
         };
-        let gone: Vec<Chain> = self.replicas.exposed_mut(key).extract_if(.., is_gone).collect();
+        let gone: Vec<Chain> = self.replicas.of(key, nodes.keys).exposed.extract_if(.., is_gone).collect();
         gone.iter().flat_map(Chain::iter).for_each(|write| self.is_safe(write));
     }
 

@@ -1,95 +1,155 @@
-//! Forgetting: what nobody can ask about any more goes, and puts that no question can tell apart become one entry.
+//! Forgetting: what nobody can ask about any more goes, and puts that no question can tell apart become one record.
 
-use std::collections::BTreeMap;
+use smallvec::{SmallVec, smallvec};
 
 use super::KeyGhost;
+use super::log::{Log, index_of};
 use crate::check::judge::past::{Event, Past};
-use crate::kernel::prefetch::prefetch;
+use crate::kernel::map::Map;
 use crate::kernel::rng::derive;
+use crate::version::WeakVersion;
 
-/// Fewer events of a key are not worth a sweep.
-const SWEPT_FROM: usize = 30;
+/// Fewer records are not worth a sweep.
+const SWEPT_FROM: usize = 12;
+
+/// A value for each record of a key.
+type ByRecord<T> = SmallVec<[T; 32]>;
 
 impl KeyGhost {
-    /// Forgets what nobody can ask about any more.
-    pub(super) fn sweep(&mut self) {
-        if self.puts.len().max(self.notes.len()) < SWEPT_FROM.max(2 * self.swept_at) {
-            return;
+    /// Makes room for another record. Events may be numbered anew.
+    #[inline(always)]
+    pub(super) fn make_room(&mut self) {
+        if self.log.writes.len() == self.log.writes.capacity() {
+            self.sweep_or_grow();
         }
-        self.notes.forget_gone();
-        let kept_before = self.unite();
-        let renumber = |event: &mut Event| *event = kept_before[*event as usize];
-        for write in self.notes.iter_mut() {
-            renumber(&mut write.event);
-            renumber(&mut write.put);
-        }
-        self.deletes.iter_mut().for_each(|delete| renumber(&mut delete.put));
-        self.requests.iter_mut().filter_map(|request| request.put.as_mut()).for_each(renumber);
-        self.each_set(|past| past.renumber(&kept_before));
-        self.swept_at = self.puts.len().max(self.notes.len());
     }
 
-    /// Visits all sets of events that are kept.
-    fn each_set(&mut self, mut visit: impl FnMut(&mut Past)) {
-        for write in self.notes.iter_mut() {
-            visit(&mut write.past);
-            write.context.as_deref_mut().map(&mut visit);
+    #[inline(never)]
+    fn sweep_or_grow(&mut self) {
+        let room = self.log.writes.len();
+        if room >= SWEPT_FROM {
+            self.sweep();
         }
-        self.deletes.iter_mut().for_each(|delete| visit(&mut delete.past));
-        self.requests.iter_mut().filter_map(|request| request.replaces.as_deref_mut()).for_each(&mut visit);
-        [&mut self.replaced, &mut self.done, &mut self.deleted].into_iter().for_each(visit);
+        let writes = &mut self.log.writes;
+        if 3 * writes.len() >= 2 * room {
+            writes.reserve_exact((2 * room).max(3) - writes.len());
+        } else if 8 * writes.len().max(SWEPT_FROM) < room {
+            writes.shrink_to(room / 4);
+        }
     }
 
-    /// Makes one entry of puts that no question can tell apart any more. Returns how many are kept of those before each.
-    fn unite(&mut self) -> Vec<Event> {
-        self.puts.iter().step_by(2).for_each(|put| prefetch(put));
-        let mut is_asked_for = vec![false; self.puts.len()];
-        let of_notes = self.notes.iter().flat_map(|write| [write.event, write.put]);
-        let of_deletes = self.deletes.iter().map(|delete| delete.put);
-        let of_requests = self.requests.iter().filter_map(|request| request.put);
-        of_notes.chain(of_deletes).chain(of_requests).for_each(|at| is_asked_for[at as usize] = true);
+    fn sweep(&mut self) {
+        let is_asked_for = self.forget_versions();
         let in_sets = self.sets_of_each();
-        let mut united = BTreeMap::new();
-        let mut kept = 0;
-        let mut kept_before = Vec::with_capacity(self.puts.len() + 1);
-        for at in 0..self.puts.len() {
-            let put = self.puts[at];
-            kept_before.push(kept as Event);
-            let first = match () {
-                () if is_asked_for[at] => kept,
-                () if put.acked == 0 => continue,
-                () => *united.entry((in_sets[at], put.mishaps, put.recreates)).or_insert(kept),
-            };
-            if first < kept {
-                self.puts[first].acked += put.acked;
-            } else {
-                self.puts[kept] = put;
-                kept += 1;
+        let kept_before = self.log.unite(&is_asked_for, &in_sets);
+        let renumber = |event: &mut Event| *event = kept_before[*event as usize];
+        self.deletes.iter_mut().flat_map(|deletes| &mut deletes.last).for_each(|delete| renumber(&mut delete.put));
+        self.each_set(|past| past.renumber(&kept_before));
+        self.log.befallen = Past::default();
+        for (at, write) in self.log.writes.iter_mut().enumerate() {
+            let own = 2 * at as Event;
+            write.event = own + 1;
+            renumber(&mut write.put);
+            if let Some(version) = write.version.as_ref().and_then(WeakVersion::get) {
+                version.set_bookmark(at);
+            }
+            if write.mishaps != 0 {
+                self.log.befallen.add(own);
             }
         }
-        kept_before.push(kept as Event);
-        self.puts.truncate(kept);
-        self.has_mishaps = self.puts.iter().any(|put| put.mishaps != 0);
-        kept_before
     }
 
-    /// For each event a number that says in which sets it is: the sum of fair bits of each.
-    fn sets_of_each(&mut self) -> Vec<u64> {
-        let mut changes = vec![0u64; self.puts.len() + 1];
+    /// Forgets the versions that no longer exist. Returns for each record whether a question may still name its events.
+    fn forget_versions(&mut self) -> ByRecord<bool> {
+        let Log { writes, ended, .. } = &mut self.log;
+        writes.iter().filter_map(|write| write.version.as_ref()).for_each(WeakVersion::prefetch);
+        let mut is_asked_for: ByRecord<bool> = smallvec![false; writes.len()];
+        for (at, write) in writes.iter_mut().enumerate() {
+            if write.version.take_if(|version| version.is_gone()).is_some() {
+                write.past = Past::default();
+            }
+            if write.version.is_some() || write.remembered_until > *ended {
+                is_asked_for[at] = true;
+                is_asked_for[index_of(write.put)] = true;
+            } else {
+                write.rare = None;
+            }
+        }
+        self.deletes().iter().for_each(|delete| is_asked_for[index_of(delete.put)] = true);
+        is_asked_for
+    }
+
+    /// Visits all sets of events that questions are answered from.
+    fn each_set(&mut self, mut visit: impl FnMut(&mut Past)) {
+        for write in &mut self.log.writes {
+            if write.version.is_some() {
+                visit(&mut write.past);
+            }
+            if let Some(rare) = &mut write.rare {
+                visit(&mut rare.replaces);
+                rare.context.as_mut().map(&mut visit);
+            }
+        }
+        if let Some(deletes) = &mut self.deletes {
+            visit(&mut deletes.all);
+            deletes.last.iter_mut().for_each(|delete| visit(&mut delete.past));
+        }
+        visit(&mut self.replaced);
+        visit(&mut self.done);
+    }
+
+    /// For each put a number that says in which sets it is: the sum of fair bits of each.
+    fn sets_of_each(&mut self) -> ByRecord<u64> {
+        let mut sums: ByRecord<u64> = smallvec![0; self.log.writes.len() + 1];
+        let changes = &mut sums[..];
         let mut number = 0;
         self.each_set(|past| {
             number += 1;
             let bits = derive(0, number);
-            for &(first, last) in past.runs() {
-                changes[first as usize] = changes[first as usize].wrapping_add(bits);
-                changes[last as usize + 1] = changes[last as usize + 1].wrapping_sub(bits);
-            }
+            past.runs().for_each(|(first, last)| {
+                let (first, behind) = (index_of(first + 1), index_of(last) + 1);
+                changes[first] = changes[first].wrapping_add(bits);
+                changes[behind] = changes[behind].wrapping_sub(bits);
+            });
         });
         let mut sum = 0u64;
-        for change in &mut changes {
+        for change in changes {
             sum = sum.wrapping_add(*change);
             *change = sum;
         }
-        changes
+        sums
+    }
+}
+
+impl Log {
+    /// Makes one record of puts that no question can tell apart any more. Returns for each event, and for the end, how many
+    /// events come before it now.
+    fn unite(&mut self, is_asked_for: &[bool], in_sets: &[u64]) -> Vec<Event> {
+        let writes = &mut self.writes;
+        let mut united = Map::default();
+        let mut kept = 0;
+        let mut kept_before = Vec::with_capacity(2 * writes.len() + 1);
+        for at in 0..writes.len() {
+            let (write, before) = (&writes[at], 2 * kept as Event);
+            let (acked, has_version) = (write.acked, write.version.is_some());
+            let first = match () {
+                () if is_asked_for[at] => Some(kept),
+                () if acked == 0 => None,
+                () => Some(*united.get_or_insert_with((in_sets[at], write.mishaps, write.recreates), || kept)),
+            };
+            match first {
+                Some(first) if first < kept => writes[first].acked += acked,
+                Some(_) => {
+                    writes.swap(kept, at);
+                    kept += 1;
+                }
+                None => {}
+            }
+            // The put takes over the event of a version that is gone, which would be a gap in some sets.
+            kept_before.extend([before, 2 * kept as Event - Event::from(has_version)]);
+        }
+        kept_before.push(2 * kept as Event);
+        writes.truncate(kept);
+        kept_before
     }
 }

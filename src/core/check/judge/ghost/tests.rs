@@ -1,6 +1,6 @@
 //! The truth about one key, told in short stories.
 
-use super::requests::ENDED;
+use super::log::ENDED;
 use super::*;
 use crate::kernel::ids::SessionId;
 use crate::protocol::operation::write_id;
@@ -32,7 +32,7 @@ impl Story {
         let context: Vec<Version> = context.iter().map(|version| (*version).clone()).collect();
         let op = OpId::of_session(SessionId(0), self.writes);
         let key = self.ghost.key_mut(KEY);
-        if key.requests.find(op).is_none() {
+        if key.log.request(op).is_none() {
             key.began(op, false);
         }
         let issued = &mut self.issued[node as usize];
@@ -61,14 +61,14 @@ impl Story {
             last: None,
             before: [&[], &[]],
         };
-        let flaws = self.ghost.made(KEY, &made, [].iter(), self.scheme);
+        let flaws = self.ghost.key_mut(KEY).made(&made, [].into_iter(), self.scheme);
         (version, flaws)
     }
 
     fn ack(&mut self, version: &Version) {
-        let op = self.key().find(version).and_then(|write| write.op).expect("it was made");
-        self.ghost.key_mut(KEY).ended(op, |_| Fate::Acked(SimTime(1)));
-        self.ghost.acked(KEY, version, SimTime(1));
+        let op = self.key().find(version).expect("it was made").op;
+        self.ghost.key_mut(KEY).ended(op, SimTime(1), |_, write| write.fate = Fate::Acked);
+        self.ghost.key_mut(KEY).acked(version, SimTime(1));
     }
 
     fn acked(&mut self, node: u32, context: &[&Version]) -> Version {
@@ -92,7 +92,7 @@ impl Story {
     /// How many acknowledged writes are lost if only these versions are left.
     fn lost_without(&self, left: &[&Version]) -> u64 {
         let there = self.key().puts_in(left.iter().copied());
-        self.key().acked_without(&there).map(|(_, put)| u64::from(put.acked)).sum()
+        self.key().acked_without(&there).map(|put| u64::from(put.acked)).sum()
     }
 }
 
@@ -171,7 +171,7 @@ fn a_put_that_is_coordinated_again_long_after_its_ack_is_still_the_same() {
     let (late, _) = story.made_again(1, &[]);
     story.writes = writes;
     assert_eq!(story.put(&late), story.put(&first));
-    assert_eq!(story.lost_without(&[&late]), ENDED as u64 - 1);
+    assert_eq!(story.lost_without(&[&late]), u64::from(ENDED) - 1);
 }
 
 /// Ten thousand writes, each from the last but now and then from an old one, or lost; with and without somebody who
@@ -191,7 +191,7 @@ fn what_is_kept_does_not_grow_and_what_is_said_does_not_depend_on_it() {
                     story.ack(&version);
                 } else {
                     let op = OpId::of_session(SessionId(0), story.writes);
-                    story.ghost.key_mut(KEY).ended(op, |_| Fate::Unknown);
+                    story.ghost.key_mut(KEY).ended(op, SimTime(1), |_, write| write.fate = Fate::Unknown);
                 }
                 if number % 11 != 0 {
                     old = std::mem::replace(&mut last, version.clone());
@@ -203,7 +203,7 @@ fn what_is_kept_does_not_grow_and_what_is_said_does_not_depend_on_it() {
                     all.push(version);
                 }
                 let key = story.key();
-                most = most.max(key.notes.len() + key.puts.len() + key.replaced.runs().len());
+                most = most.max(key.log.writes.len() + key.replaced.runs().count());
             }
             (story.lost_without(&[&last]), story.lost_without(&[&old]), story.lost_without(&[]), most, all.len())
         });
@@ -211,4 +211,41 @@ fn what_is_kept_does_not_grow_and_what_is_said_does_not_depend_on_it() {
         assert!(said[0].0 > 150 && said[0].3 < 500, "{said:?}");
         assert!(said[1].3 > 3_000);
     }
+}
+
+#[test]
+fn the_last_requests_that_ended_are_remembered_beside_those_under_way() {
+    let op = |number| OpId::of_session(SessionId(1), number);
+    let mut key = KeyGhost::default();
+    let late = op(1_000);
+    key.began(late, false);
+    for number in 0..40 {
+        key.began(op(number), false);
+        key.log.end(op(number));
+        let known: Vec<u32> = (0..40).filter(|&other| key.log.request(op(other)).is_some()).collect();
+        assert_eq!(known, ((number + 1).saturating_sub(6)..=number).collect::<Vec<_>>());
+    }
+    assert!(key.log.end(late).is_some() && key.log.end(late).is_none());
+    assert!(key.log.request(op(34)).is_none() && key.log.request(op(35)).is_some());
+}
+
+#[test]
+fn a_version_is_found_whatever_its_bookmark_says() {
+    let mut story = Story::new(Scheme::Dotted);
+    let versions = [0, 1, 2].map(|node| story.acked(node, &[]));
+    for (version, wrong) in versions.iter().zip([1, 0, 99]) {
+        version.set_bookmark(wrong);
+        assert_eq!(story.key().find(version).map(|write| write.dot), Some(version.dot()));
+        assert!(story.key().find(&version.copy()).is_none());
+    }
+}
+
+#[test]
+fn a_record_has_room_for_any_number_of_holders_and_answers() {
+    let mut write = Write::new(OpId(0), 0);
+    [4, 4, 0, 1, 2, 3, 2, 0].into_iter().for_each(|node| write.add_holder(NodeId(node)));
+    assert_eq!(write.stored_by().map(|node| node.0).collect::<Vec<_>>(), [4, 0, 1, 2, 3]);
+    let is_first =
+        [(0, 0), (1, 0), (0, 1), (0, 0), (1, 0)].map(|(node, attempt)| write.add_answer((NodeId(node), attempt)));
+    assert_eq!(is_first, [true, true, true, false, false]);
 }

@@ -1,0 +1,107 @@
+//! The records of a key's writes, in the order in which they began. Record i has two events: 2i is its put, 2i + 1 its
+//! version.
+
+use super::Write;
+use crate::check::judge::past::{Event, Past};
+use crate::kernel::ids::OpId;
+use crate::kernel::prefetch::prefetch;
+use crate::version::Version;
+
+/// Requests of a key that are remembered after their clients have heard how they ended: another coordinator may still be
+/// asked for them.
+pub(super) const ENDED: u32 = 6;
+
+/// The index of an event's record.
+pub(super) fn index_of(event: Event) -> usize {
+    event as usize / 2
+}
+
+#[derive(Default, Debug)]
+pub(super) struct Log {
+    pub writes: Vec<Write>,
+    /// Contains the puts that anything has befallen.
+    pub befallen: Past,
+    /// How many requests have ended.
+    pub ended: u32,
+}
+
+impl Log {
+    /// The index of a version's record.
+    #[inline(always)]
+    pub fn position(&self, version: &Version) -> Option<usize> {
+        let at = version.bookmark();
+        if self.writes.get(at).is_some_and(|write| write.is_of(version)) { Some(at) } else { self.search(version) }
+    }
+
+    #[cold]
+    fn search(&self, version: &Version) -> Option<usize> {
+        self.writes.iter().rposition(|write| write.is_of(version)).inspect(|&at| version.set_bookmark(at))
+    }
+
+    #[inline(always)]
+    pub fn find(&self, version: &Version) -> Option<&Write> {
+        self.writes.get(self.position(version)?)
+    }
+
+    #[inline(always)]
+    pub fn find_mut(&mut self, version: &Version) -> Option<&mut Write> {
+        self.position(version).and_then(|at| self.writes.get_mut(at))
+    }
+
+    /// Adds a record without a version, and returns its index.
+    #[inline]
+    pub fn push(&mut self, op: OpId) -> usize {
+        let at = self.writes.len();
+        self.writes.push(Write::new(op, 2 * at as Event));
+        at
+    }
+
+    #[inline(always)]
+    pub fn set_version(&mut self, at: usize, version: &Version) -> &mut Write {
+        let write = &mut self.writes[at];
+        (write.version, write.dot) = (Some(version.weak()), version.dot());
+        version.set_bookmark(at);
+        write
+    }
+
+    /// A client sends a request.
+    #[inline]
+    pub fn begin(&mut self, op: OpId) -> &mut Write {
+        let at = self.push(op);
+        self.writes[at].remembered_until = u32::MAX;
+        &mut self.writes[at]
+    }
+
+    /// The index of a request that is under way, or among the last that ended.
+    #[inline(always)]
+    pub fn request(&self, op: OpId) -> Option<usize> {
+        self.writes.iter().rposition(|write| write.op == op && write.remembered_until > self.ended)
+    }
+
+    /// The client of a request that was under way has heard how it ended.
+    #[inline]
+    pub fn end(&mut self, op: OpId) -> Option<&mut Write> {
+        let request = self.writes.iter_mut().rfind(|write| write.op == op && write.remembered_until == u32::MAX)?;
+        self.ended += 1;
+        request.remembered_until = self.ended + ENDED;
+        Some(request)
+    }
+
+    /// Changes the mishaps of a version's put and of all that it had seen.
+    pub fn mark(&mut self, at: usize, change: impl Fn(Event, u16) -> u16) {
+        let mut puts = self.writes[at].past.clone();
+        puts.add(self.writes[at].put);
+        for put in puts.runs().flat_map(|(first, last)| (first.next_multiple_of(2)..=last).step_by(2)) {
+            let mishaps = &mut self.writes[index_of(put)].mishaps;
+            if std::mem::replace(mishaps, change(put, *mishaps)) == 0 && *mishaps != 0 {
+                self.befallen.add(put);
+            }
+        }
+    }
+
+    /// Prefetches the newest record and the place of the next.
+    #[inline(always)]
+    pub fn prefetch(&self) {
+        prefetch(self.writes.as_ptr_range().end.wrapping_sub(1).cast::<[Write; 2]>());
+    }
+}

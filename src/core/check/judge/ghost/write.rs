@@ -1,0 +1,222 @@
+//! The record of one write: its client's request, the version made of it, and what has befallen it.
+
+use smallvec::SmallVec;
+
+use crate::check::judge::past::{Event, Past};
+use crate::kernel::ids::{ActorId, GroupId, NodeId, OpId};
+use crate::kernel::time::SimTime;
+use crate::measure::metrics::LossCause;
+use crate::protocol::config::ProfileId;
+use crate::version::{Dot, Version, WeakVersion};
+
+/// An empty place in a list of nodes.
+const NOBODY: NodeId = NodeId(u32::MAX);
+
+/// What its client has heard of a write.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Fate {
+    /// Nothing yet.
+    Open,
+    /// That it is done.
+    Acked,
+    /// Nothing certain: it may have happened.
+    Unknown,
+    /// That it did not happen.
+    Refused,
+}
+
+/// A put and the first version made of it. Each further version of the same put has a record of its own. Once its
+/// version is gone, a record may stand for several puts that nobody can tell apart any more.
+#[derive(Debug)]
+pub struct Write {
+    /// `None` until a coordinator has made it, and after it was forgotten.
+    pub(super) version: Option<WeakVersion>,
+    /// The event of the version.
+    pub event: Event,
+    /// The event of the put that made it. If two coordinators handled one put, two versions share it.
+    pub put: Event,
+    /// What it had seen, itself not included.
+    pub past: Past,
+    pub op: OpId,
+    /// Its counter is 0 until the version is made.
+    pub dot: Dot,
+    /// The key held it before the run began.
+    pub is_first_value: bool,
+    pub fate: Fate,
+    pub profile: Option<ProfileId>,
+    /// Fewest copies since the acknowledgement; nothing before it.
+    pub fewest_copies: Option<u8>,
+    /// Some write has seen it.
+    pub(super) seen: bool,
+    /// A write that had not seen it counts as newer by its clock.
+    pub(super) dominated: bool,
+    /// A failed write that has appeared.
+    pub appeared: bool,
+    /// The first nodes that have held it durably as owners.
+    stored_by: [NodeId; 3],
+
+    /// The request is remembered until so many requests of the key have ended.
+    pub(super) remembered_until: u32,
+    /// Whether the request has ended with the acknowledgement of a version.
+    pub(super) ended_well: bool,
+    /// The first coordinator that has answered the request with `ok`, and which attempt.
+    answered_by: NodeId,
+    answered_attempt: u16,
+
+    /// How many of the puts were acknowledged.
+    pub acked: u32,
+    /// What befell them, a bit for each cause of loss.
+    pub(super) mishaps: u16,
+    /// They replaced or followed a tombstone.
+    pub recreates: bool,
+    pub rare: Option<Box<Rare>>,
+}
+
+const _: () = assert!(size_of::<Write>() <= 104, "there are several for each key");
+
+/// What few writes have, kept apart so that the others take less memory.
+#[derive(Default, Debug)]
+pub struct Rare {
+    /// Copies of the session's last acknowledged write of the key before, and of what it had read of it last, other than
+    /// what this write had seen. Handles would keep their records, and so on back to the first write of the run.
+    pub before: [Vec<Version>; 2],
+    /// Applied somewhere without what its session had written, or read, before.
+    pub out_of_order: [bool; 2],
+    /// Nodes that have ever held the version durably as stand-ins.
+    pub hinted_by: SmallVec<[NodeId; 4]>,
+    stored_by: SmallVec<[NodeId; 4]>,
+    answered: Vec<(NodeId, u16)>,
+    /// Of a write that has failed: the windows that were open when it began, and the group of its client.
+    pub place: Option<(u64, GroupId)>,
+    /// Under last write wins: when the client sent it.
+    pub(super) began: SimTime,
+    /// Under last write wins: when the client heard that it is done.
+    pub(super) acked_at: SimTime,
+    /// What a blind put is to replace, seen or not: all that was acknowledged when it began.
+    pub(super) replaces: Past,
+    /// What the client of such a put had seen.
+    pub(super) context: Option<Past>,
+}
+
+impl Write {
+    /// A put of which no version has been made.
+    #[inline(always)]
+    pub(super) fn new(op: OpId, put: Event) -> Write {
+        Write {
+            version: None,
+            event: put + 1,
+            put,
+            past: Past::default(),
+            op,
+            dot: Dot { actor: ActorId(0), counter: 0 },
+            is_first_value: false,
+            fate: Fate::Open,
+            profile: None,
+            fewest_copies: None,
+            seen: false,
+            dominated: false,
+            appeared: false,
+            stored_by: [NOBODY; 3],
+            remembered_until: 0,
+            ended_well: false,
+            answered_by: NOBODY,
+            answered_attempt: 0,
+            acked: 0,
+            mishaps: 0,
+            recreates: false,
+            rare: None,
+        }
+    }
+
+    #[inline(never)]
+    pub fn rare_mut(&mut self) -> &mut Rare {
+        self.rare.get_or_insert_default()
+    }
+
+    #[inline(always)]
+    pub(super) fn is_of(&self, version: &Version) -> bool {
+        self.version.as_ref().is_some_and(|own| own.is(version))
+    }
+
+    pub(super) fn was_made(&self) -> bool {
+        self.dot.counter > 0
+    }
+
+    /// Whether it is a version of the put, or had seen one.
+    pub(super) fn includes(&self, put: Event) -> bool {
+        self.put == put || self.past.has(put)
+    }
+
+    /// Adds this write and all that it had seen to a set.
+    #[inline(always)]
+    pub(super) fn add_to(&self, set: &mut Past) {
+        set.merge(&self.past);
+        set.add(self.put);
+        // A further version of a put has no use for the event before its own, which would be a gap.
+        set.add(self.event - 1);
+        set.add(self.event);
+    }
+
+    pub(super) fn acked_at(&self) -> SimTime {
+        self.rare.as_ref().map_or(SimTime::ZERO, |rare| rare.acked_at)
+    }
+
+    /// Under last write wins: whether this write was complete, or known to the client, before the other one was sent. Then
+    /// it is the older one, even if its clock says otherwise.
+    pub(super) fn comes_before(&self, other: &Write) -> bool {
+        let rare = other.rare.as_deref();
+        rare.and_then(|rare| rare.context.as_ref()).unwrap_or(&other.past).has(self.event)
+            || self.fate == Fate::Acked && self.acked_at() <= rare.map_or(SimTime::ZERO, |rare| rare.began)
+    }
+
+    /// Nodes that have ever held the version durably as owners.
+    #[inline(always)]
+    pub fn stored_by(&self) -> impl Iterator<Item = NodeId> {
+        let more = self.rare.as_ref().map_or(&[][..], |rare| &rare.stored_by);
+        self.stored_by.iter().filter(|node| **node != NOBODY).chain(more).copied()
+    }
+
+    #[inline(always)]
+    pub fn add_holder(&mut self, node: NodeId) {
+        if let Some(place) = self.stored_by.iter_mut().find(|place| **place == node || **place == NOBODY) {
+            *place = node;
+        } else if !self.rare_mut().stored_by.contains(&node) {
+            self.rare_mut().stored_by.push(node);
+        }
+    }
+
+    /// A coordinator answers an attempt of the request. Returns whether that is its first answer.
+    #[inline]
+    pub(super) fn add_answer(&mut self, answer: (NodeId, u16)) -> bool {
+        if self.answered_by == NOBODY {
+            (self.answered_by, self.answered_attempt) = answer;
+            return true;
+        }
+        let is_first =
+            (self.answered_by, self.answered_attempt) != answer && !self.rare_mut().answered.contains(&answer);
+        self.rare_mut().answered.push(answer);
+        is_first
+    }
+
+    /// Why it is lost, if it is. What a newer version has hidden would be lost without any mishap.
+    pub fn cause(&self) -> LossCause {
+        const CAUSES: [LossCause; 8] = [
+            LossCause::LastWriteWins,
+            LossCause::Tombstone,
+            LossCause::Truncation,
+            LossCause::ClockCollision,
+            LossCause::StandInCrash,
+            LossCause::HintExpired,
+            LossCause::DiskLoss,
+            LossCause::Unflushed,
+        ];
+        let befell = |cause: &LossCause| self.mishaps & 1 << *cause as u16 != 0;
+        CAUSES.into_iter().find(befell).unwrap_or(LossCause::Unexplained)
+    }
+
+    /// Whether a newer version by the clock, which had not seen it, has replaced it.
+    pub fn is_hidden(&self) -> bool {
+        use LossCause::{ClockCollision, LastWriteWins, Tombstone, Truncation};
+        self.mishaps != 0 && matches!(self.cause(), LastWriteWins | Tombstone | Truncation | ClockCollision)
+    }
+}

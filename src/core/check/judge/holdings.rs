@@ -1,0 +1,240 @@
+//! What each node was last known to hold of each key.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use smallvec::SmallVec;
+
+use super::entry_of;
+use super::per_key::PerKey;
+use super::vulnerable::Chain;
+use crate::cluster::config::{Action, RunConfig};
+use crate::cluster::inspector::{Inspected, Inspector};
+use crate::kernel::ids::{KeyId, NodeId, SegmentId};
+use crate::ring::{Directory, Placement};
+use crate::version::siblings::same_versions;
+use crate::version::{Siblings, Version};
+
+/// A node that owns a key or holds versions of it.
+pub(super) struct Holder {
+    pub node: NodeId,
+    is_owner: bool,
+    pub held: Siblings,
+}
+
+/// The replicas of a key.
+#[derive(Default)]
+#[repr(align(64))]
+pub(super) struct Replicated {
+    holders: SmallVec<[Holder; 3]>,
+    /// Acknowledged writes that lack durable copies.
+    pub exposed: Vec<Chain>,
+    /// Whether the key is in `Vulnerable::keys`.
+    pub is_listed: bool,
+    /// Whether the live replicas differ.
+    pub differ: bool,
+}
+
+impl Replicated {
+    /// The versions of each node.
+    #[inline(always)]
+    pub fn held(&self) -> impl Iterator<Item = &[Version]> {
+        self.holders.iter().map(|holder| holder.held.versions())
+    }
+
+    /// The first N of the preference list, in any order.
+    #[inline(always)]
+    pub fn owners(&self) -> impl Iterator<Item = &Holder> {
+        self.holders.iter().filter(|holder| holder.is_owner)
+    }
+
+    /// Replaces the versions of a node, and returns the former ones.
+    #[inline(always)]
+    pub fn set(&mut self, node: NodeId, now: Siblings) -> Siblings {
+        match self.holders.iter_mut().find(|holder| holder.node == node) {
+            Some(holder) => std::mem::replace(&mut holder.held, now),
+            None => {
+                self.holders.push(Holder { node, is_owner: false, held: now });
+                Siblings::new()
+            }
+        }
+    }
+
+    fn set_owners(&mut self, owners: &[NodeId]) {
+        self.holders.retain(|holder| {
+            holder.is_owner = owners.contains(&holder.node);
+            holder.is_owner || !holder.held.is_empty()
+        });
+        for &node in owners {
+            if !self.holders.iter().any(|holder| holder.node == node) {
+                self.holders.push(Holder { node, is_owner: true, held: Siblings::new() });
+            }
+        }
+    }
+}
+
+/// Where keys lie, and what they held before the run began.
+#[derive(Default)]
+struct Origins {
+    placement: Option<Rc<Placement>>,
+    first_placement: Option<Rc<Placement>>,
+    first: Vec<Option<Version>>,
+    segments: Vec<SegmentId>,
+}
+
+fn owners_in(placement: &Option<Rc<Placement>>, segment: SegmentId) -> &[NodeId] {
+    placement.as_ref().map_or(&[], |placement| placement.ring.replicas_of(segment, placement.ring.replicas()))
+}
+
+impl Origins {
+    /// The first value of a key, and the nodes that held it.
+    fn first(&self, key: KeyId) -> (&[Version], &[NodeId]) {
+        match (self.first.get(key.index()), self.segments.get(key.index())) {
+            (Some(first @ Some(_)), Some(&segment)) => (first.as_slice(), owners_in(&self.first_placement, segment)),
+            _ => (&[], &[]),
+        }
+    }
+
+    /// The replicas of a key that nothing has happened to.
+    fn replicated(&self, key: KeyId, keys: &Directory) -> Replicated {
+        let (first, nodes) = self.first(key);
+        let holders = nodes.iter().map(|&node| Holder { node, is_owner: false, held: first.into() }).collect();
+        let mut replicated = Replicated { holders, ..Replicated::default() };
+        replicated.holders.sort_unstable_by_key(|holder| holder.node);
+        replicated.set_owners(owners_in(&self.placement, keys.segment(key)));
+        replicated
+    }
+}
+
+/// The state of all replicas.
+#[derive(Default)]
+pub(super) struct Replicas {
+    origins: Origins,
+    /// Whether no node joins or leaves.
+    pub is_static: bool,
+    /// Keys that anything has happened to.
+    pub keys: PerKey<Replicated>,
+    /// Pending hints by key and stand-in.
+    hints: BTreeMap<(KeyId, NodeId), Vec<Version>>,
+}
+
+impl Replicas {
+    pub fn new(config: &RunConfig) -> Replicas {
+        let is_static = !config.steps.iter().any(|step| matches!(step.action, Action::Admin { .. }));
+        let origins = Origins { first: vec![None; config.keys.preloaded()], ..Origins::default() };
+        Replicas { is_static, origins, ..Replicas::default() }
+    }
+
+    /// The first N of the preference list.
+    pub fn owners(&self, key: KeyId, keys: &Directory) -> &[NodeId] {
+        owners_in(&self.origins.placement, keys.segment(key))
+    }
+
+    /// A key holds this version when the run begins.
+    pub fn first_value(&mut self, key: KeyId, version: &Version) {
+        *entry_of(&mut self.origins.first, key.index()) = Some(version.clone());
+    }
+
+    pub fn placement(&self) -> Option<&Rc<Placement>> {
+        self.origins.placement.as_ref()
+    }
+
+    /// Keys have the owners of this placement from now on.
+    pub fn place(&mut self, placement: &Rc<Placement>, keys: &Directory) {
+        let origins = &mut self.origins;
+        match origins.placement.replace(Rc::clone(placement)) {
+            Some(former) if Rc::ptr_eq(&former, placement) => return,
+            Some(_) => {}
+            None => {
+                origins.first_placement = Some(Rc::clone(placement));
+                origins.segments = (0..origins.first.len() as u32).map(|key| keys.segment(KeyId(key))).collect();
+            }
+        }
+        self.keys
+            .for_each_mut(|key, replicated| replicated.set_owners(owners_in(&origins.placement, keys.segment(key))));
+    }
+
+    #[inline(always)]
+    pub fn of(&mut self, key: KeyId, keys: &Directory) -> &mut Replicated {
+        let origins = &self.origins;
+        self.keys.get_or_insert_with(key, move || origins.replicated(key, keys))
+    }
+
+    /// The exposed writes of each key.
+    pub fn all_exposed(&self) -> impl Iterator<Item = &[Chain]> {
+        self.keys.iter().map(|(_, replicated)| &replicated.exposed[..])
+    }
+
+    /// The keys of which a node no longer has the versions that it was known to have.
+    pub fn changed(&self, node: Inspected<'_>, keys: &Directory) -> Vec<KeyId> {
+        (0..keys.len())
+            .map(KeyId)
+            .filter(|&key| !same_versions(self.held_by(key, node.id()), node.versions(key)))
+            .collect()
+    }
+
+    /// The versions of a key by node. This takes no memory for keys that nothing has happened to.
+    fn holders(&self, key: KeyId) -> impl Iterator<Item = (NodeId, &[Version])> {
+        let (known, (first, nodes)) = match self.keys.get(key) {
+            Some(replicated) => (&replicated.holders[..], Default::default()),
+            None => (&[][..], self.origins.first(key)),
+        };
+        known
+            .iter()
+            .map(|holder| (holder.node, holder.held.versions()))
+            .chain(nodes.iter().map(move |&node| (node, first)))
+    }
+
+    /// All versions of a key at any replica.
+    pub fn held(&self, key: KeyId) -> impl Iterator<Item = &Version> {
+        self.holders(key).flat_map(|(_, held)| held)
+    }
+
+    pub fn held_by(&self, key: KeyId, node: NodeId) -> &[Version] {
+        self.holders(key).find(|(holder, _)| *holder == node).map_or(&[], |(_, held)| held)
+    }
+
+    /// Updates the pending hints of a key at a stand-in, and returns the former ones.
+    pub fn set_hints(&mut self, key: KeyId, stand_in: Inspected<'_>) -> Vec<Version> {
+        let now: Vec<Version> = stand_in.hints().of_key(key).cloned().collect();
+        let place = (key, stand_in.id());
+        let before = if now.is_empty() { self.hints.remove(&place) } else { self.hints.insert(place, now) };
+        before.unwrap_or_default()
+    }
+
+    /// The keys of the hints that a stand-in holds.
+    pub fn hinted_keys(&self, stand_in: NodeId) -> Vec<KeyId> {
+        self.hints.keys().filter(|(_, node)| *node == stand_in).map(|(key, _)| *key).collect()
+    }
+
+    /// All versions of a key that any of these nodes holds, hints included.
+    pub fn anywhere(&self, key: KeyId, of: impl Fn(NodeId) -> bool + Copy) -> impl Iterator<Item = &Version> {
+        let held = self.holders(key).filter(move |(node, _)| of(*node)).flat_map(|(_, held)| held.iter());
+        let hints = self.hints.range((key, NodeId(0))..=(key, NodeId(u32::MAX)));
+        held.chain(hints.filter(move |((_, node), _)| of(*node)).flat_map(|(_, hints)| hints))
+    }
+
+    /// All versions of a key that any node holds. A node in the middle of a step may have changed more than it has said so
+    /// far, and is asked itself.
+    pub fn anywhere_now<'v>(&'v self, key: KeyId, here: Option<Inspected<'v>>) -> impl Iterator<Item = &'v Version> {
+        let own = here.into_iter().flat_map(move |here| here.versions(key).iter().chain(here.hints().of_key(key)));
+        own.chain(self.anywhere(key, move |node| here.is_none_or(|here| here.id() != node)))
+    }
+
+    /// Looks at all that nodes hold of some keys.
+    pub fn take_stock(&mut self, nodes: Inspector<'_>, is_asked_for: impl Fn(KeyId) -> bool) {
+        self.origins.first.clear();
+        self.keys.for_each_mut(|_, replicated| {
+            replicated.holders.iter_mut().for_each(|holder| holder.held = Siblings::new())
+        });
+        self.hints.clear();
+        for node in nodes.iter() {
+            for key in node.table().keys_sorted_where(&is_asked_for) {
+                self.of(key, nodes.keys).set(node.id(), node.table().siblings(key));
+            }
+            for (hint, kept) in node.hints().iter() {
+                self.hints.entry((hint.key, node.id())).or_default().push(kept.version.clone());
+            }
+        }
+    }
+}

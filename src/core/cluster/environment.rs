@@ -6,7 +6,7 @@ use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Ending, Finished, Header, Interest, Observation, Observer, Reception, Totals};
 use crate::kernel::agenda::{Agenda, Due};
 use crate::kernel::digest::Digest;
-use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId};
+use crate::kernel::ids::{Endpoint, NodeId, OpId};
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{Leg, MessageFate};
 use crate::node::Node;
@@ -294,10 +294,6 @@ impl<'a> Environment<'a> {
     /// Passes a message that has arrived to its node.
     #[inline(always)]
     pub fn hand_over(&mut self, script: &mut Script, node: NodeId, delivery: &mut Delivery) {
-        if let Message::Write { key, .. } | Message::Put { key, .. } = delivery.message {
-            self.nodes[node.index()].table().prefetch(key);
-            self.prefetch(key);
-        }
         let state = self.processes.state(node);
         let end = match state {
             State::Up => Reception::Taken,
@@ -360,13 +356,6 @@ impl<'a> Environment<'a> {
     /// The placement of a node's view.
     pub fn placement_of(&mut self, node: NodeId) -> Rc<Placement> {
         self.commons.placement(self.nodes[node.index()].view())
-    }
-
-    #[inline(always)]
-    pub fn prefetch(&self, key: KeyId) {
-        if self.interest.changes {
-            self.observers.iter().for_each(|observer| observer.prefetch(key));
-        }
     }
 
     pub fn observe(&mut self, observation: &Observation<'_>) {

@@ -208,6 +208,4 @@ pub trait Observer {
     /// The observations that it needs.
     fn interest(&self) -> Interest;
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>);
-    /// An observation about this key is likely to follow, and what it needs may be loaded into the processor's caches.
-    fn prefetch(&self, _key: KeyId) {}
 }

@@ -248,7 +248,7 @@ impl Version {
 
     #[inline]
     pub(crate) fn prefetch(&self) {
-        prefetch(counts_of(Rc::as_ptr(&self.0)).cast::<([usize; 2], Body)>());
+        Address::of(Some(self)).prefetch();
     }
 
     /// Where in a list of versions this one was last found. It only saves a search, and must be verified: another list may
@@ -316,6 +316,24 @@ impl WeakVersion {
     /// depend on it, or they would depend on the observers.
     pub fn is_gone(&self) -> bool {
         self.0.strong_count() == 0
+    }
+}
+
+/// Where a version lies in memory. All that can be done with it is a prefetch.
+#[derive(Clone, Copy)]
+pub(crate) struct Address(*const ([usize; 2], Body));
+
+impl Address {
+    /// Without a version it is one that is in the caches: an invalid one would cost a walk through the page tables.
+    #[inline(always)]
+    pub fn of(version: Option<&Version>) -> Address {
+        static NOTHING: [u8; 256] = [0; 256];
+        Address(version.map_or(NOTHING.as_ptr().cast(), |version| counts_of(Rc::as_ptr(&version.0)).cast()))
+    }
+
+    #[inline(always)]
+    pub fn prefetch(self) {
+        prefetch(self.0);
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Judge;
 use crate::check::properties::Property;
 use crate::cluster::config::{Action, Fates, Fault, RunConfig};
-use crate::cluster::inspector::{Inspected, Inspector};
+use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Header, Reception};
 use crate::kernel::ids::{Endpoint, GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::time::{SimTime, Span};
@@ -90,13 +90,15 @@ impl Conditions {
     /// Updates which nodes still wait for their hints. The exact end of the wait is unknown, so it counts as now.
     pub fn look_at_waiting(&mut self, now: SimTime, nodes: Inspector<'_>) {
         let count = self.waiting.len();
-        if count == 0 {
-            return;
-        }
         self.waiting.retain(|&node| nodes.of(node).waits_for_hints());
         if self.waiting.len() < count {
             self.last_fault = Some(now);
         }
+    }
+
+    /// Whether a restarted node may still wait for its hints.
+    pub fn has_waiting(&self) -> bool {
+        !self.waiting.is_empty()
     }
 
     /// Whether the script decides the fates of a client's messages.
@@ -171,22 +173,18 @@ impl Judge<'_> {
         (coordinator, op): (NodeId, OpId),
         key: KeyId,
         (profile, is_write): (ProfileId, bool),
-        nodes: Inspector<'_>,
     ) {
         let config = self.config;
         let is_hidden = coordinator.index() >= config.node_names.len();
         let asker = if is_hidden { Endpoint::client(op.session()) } else { Endpoint::node(coordinator) };
         let only_owners = self.only_owners_count(profile);
         let profile = config.node.profiles[usize::from(profile.0)];
-        let owners = self.replicas.owners(key, nodes.keys);
-        let could_answer = |node: &Inspected<'_>| {
-            let id = node.id();
-            id.index() < config.node_names.len()
-                && (!only_owners || owners.contains(&id))
+        let could_answer = |&id: &NodeId| {
+            (!only_owners || self.replicas.owners(key).contains(&id))
                 && self.conditions.could_answer(config, asker, id, began)
         };
         let needed = if is_write { profile.w } else { profile.r };
-        let count = nodes.iter().filter(could_answer).take(needed.into()).count();
+        let count = (0..config.node_names.len() as u32).map(NodeId).filter(could_answer).take(needed.into()).count();
         if count < usize::from(needed) {
             let (node, key) = (self.node_name(coordinator), self.key_name(key));
             self.violated(Property::AvailableWhenReachable, || {

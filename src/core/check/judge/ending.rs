@@ -25,6 +25,13 @@ impl Judge<'_> {
     /// Judges the final state of the nodes.
     pub(super) fn at_the_end(&mut self, ending: &Ending<'_>) {
         let Ending { nodes, up, .. } = *ending;
+        debug_assert!(
+            self.replicas.keys.iter().all(|(key, _)| self
+                .replicas
+                .holders(key)
+                .all(|(node, held)| same_versions(held, nodes.of(node).versions(key)))),
+            "nodes report every change"
+        );
         // Of a key that nobody wrote there is nothing to say but whether its replicas are equal.
         self.replicas.take_stock(nodes, |key| self.ghost.key(key).is_some());
         self.look_at_messages(ending);
@@ -37,7 +44,7 @@ impl Judge<'_> {
             self.look_for_newest(nodes, up, placement);
         }
         self.look_for_lost_writes(up);
-        self.count_copies_at_the_end(nodes);
+        self.count_copies_at_the_end();
         self.end_vulnerable();
         self.measure_convergence(self.conditions.last_change);
     }

@@ -26,6 +26,7 @@ pub(super) struct SentKeys {
 }
 
 impl SentKeys {
+    #[inline(never)]
     pub fn over(&mut self, now: SimTime, node: NodeId, with: NodeId, op: OpId) {
         for way in [(node, with), (with, node)] {
             if let Some((last, _)) = self.sent.get_mut(&way).filter(|(last, _)| last.op == op) {
@@ -37,6 +38,7 @@ impl SentKeys {
 
 impl Judge<'_> {
     /// A node sends keys to another owner in an exchange, which began at this time.
+    #[inline(never)]
     pub(super) fn on_keys_exchanged(
         &mut self,
         (node, to): (NodeId, NodeId),

@@ -364,12 +364,9 @@ impl Ghost {
         self.keys.prefetch(key);
     }
 
-    /// Prefetches in three stages, one for each of the last three keys.
-    #[inline]
-    pub fn look_ahead(&self, [for_place, for_ghost, for_log]: [KeyId; 3]) {
-        self.keys.prefetch_place(for_place);
-        self.prefetch(for_ghost);
-        if let Some(ghost) = self.key(for_log) {
+    #[inline(always)]
+    pub fn prefetch_log(&self, key: KeyId) {
+        if let Some(ghost) = self.key(key) {
             ghost.log.prefetch();
         }
     }

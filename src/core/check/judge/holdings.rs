@@ -15,6 +15,18 @@ use crate::ring::{Directory, Placement};
 use crate::version::siblings::same_versions;
 use crate::version::{Siblings, Version};
 
+/// The nodes, to ask what is durable; `None` while all that they hold is.
+#[derive(Clone, Copy)]
+pub(super) struct Disks<'a>(pub Option<Inspector<'a>>);
+
+impl<'a> Disks<'a> {
+    /// What a crash leaves of a key at a node that holds these versions.
+    #[inline(always)]
+    pub fn durable(self, node: NodeId, key: KeyId, held: &'a [Version]) -> &'a [Version] {
+        self.0.and_then(|nodes| nodes.of(node).undone_by_crash(key)).unwrap_or(held)
+    }
+}
+
 /// A node that owns a key or holds versions of it.
 pub(super) struct Holder {
     pub node: NodeId,
@@ -87,6 +99,10 @@ fn owners_in(placement: &Option<Rc<Placement>>, segment: SegmentId) -> &[NodeId]
 }
 
 impl Origins {
+    fn owners(&self, key: KeyId) -> &[NodeId] {
+        owners_in(&self.placement, self.segments[key.index()])
+    }
+
     /// The first value of a key, and the nodes that held it.
     fn first(&self, key: KeyId) -> (&[Version], &[NodeId]) {
         match (self.first.get(key.index()), self.segments.get(key.index())) {
@@ -96,12 +112,12 @@ impl Origins {
     }
 
     /// The replicas of a key that nothing has happened to.
-    fn replicated(&self, key: KeyId, keys: &Directory) -> Replicated {
+    fn replicated(&self, key: KeyId) -> Replicated {
         let (first, nodes) = self.first(key);
         let holders = nodes.iter().map(|&node| Holder { node, is_owner: false, held: first.into() }).collect();
         let mut replicated = Replicated { holders, ..Replicated::default() };
         replicated.holders.sort_unstable_by_key(|holder| holder.node);
-        replicated.set_owners(owners_in(&self.placement, keys.segment(key)));
+        replicated.set_owners(self.owners(key));
         replicated
     }
 }
@@ -125,9 +141,26 @@ impl Replicas {
         Replicas { is_static, origins, ..Replicas::default() }
     }
 
+    pub fn key_count(&self) -> u32 {
+        self.origins.segments.len() as u32
+    }
+
+    /// Learns of the keys that are new.
+    #[inline(always)]
+    pub fn meet(&mut self, keys: &Directory) {
+        if self.key_count() < keys.len() {
+            self.add_keys(keys);
+        }
+    }
+
+    #[cold]
+    fn add_keys(&mut self, keys: &Directory) {
+        self.origins.segments.extend((self.key_count()..keys.len()).map(|key| keys.segment(KeyId(key))));
+    }
+
     /// The first N of the preference list.
-    pub fn owners(&self, key: KeyId, keys: &Directory) -> &[NodeId] {
-        owners_in(&self.origins.placement, keys.segment(key))
+    pub fn owners(&self, key: KeyId) -> &[NodeId] {
+        self.origins.owners(key)
     }
 
     /// A key holds this version when the run begins.
@@ -140,24 +173,19 @@ impl Replicas {
     }
 
     /// Keys have the owners of this placement from now on.
-    pub fn place(&mut self, placement: &Rc<Placement>, keys: &Directory) {
+    pub fn place(&mut self, placement: &Rc<Placement>) {
         let origins = &mut self.origins;
-        match origins.placement.replace(Rc::clone(placement)) {
-            Some(former) if Rc::ptr_eq(&former, placement) => return,
-            Some(_) => {}
-            None => {
-                origins.first_placement = Some(Rc::clone(placement));
-                origins.segments = (0..origins.first.len() as u32).map(|key| keys.segment(KeyId(key))).collect();
-            }
+        origins.first_placement.get_or_insert_with(|| Rc::clone(placement));
+        if origins.placement.replace(Rc::clone(placement)).is_some_and(|former| Rc::ptr_eq(&former, placement)) {
+            return;
         }
-        self.keys
-            .for_each_mut(|key, replicated| replicated.set_owners(owners_in(&origins.placement, keys.segment(key))));
+        self.keys.for_each_mut(|key, replicated| replicated.set_owners(origins.owners(key)));
     }
 
     #[inline(always)]
-    pub fn of(&mut self, key: KeyId, keys: &Directory) -> &mut Replicated {
+    pub fn of(&mut self, key: KeyId) -> &mut Replicated {
         let origins = &self.origins;
-        self.keys.get_or_insert_with(key, move || origins.replicated(key, keys))
+        self.keys.get_or_insert_with(key, move || origins.replicated(key))
     }
 
     /// The exposed writes of each key.
@@ -166,15 +194,15 @@ impl Replicas {
     }
 
     /// The keys of which a node no longer has the versions that it was known to have.
-    pub fn changed(&self, node: Inspected<'_>, keys: &Directory) -> Vec<KeyId> {
-        (0..keys.len())
+    pub fn changed(&self, node: Inspected<'_>) -> Vec<KeyId> {
+        (0..self.key_count())
             .map(KeyId)
             .filter(|&key| !same_versions(self.held_by(key, node.id()), node.versions(key)))
             .collect()
     }
 
     /// The versions of a key by node. This takes no memory for keys that nothing has happened to.
-    fn holders(&self, key: KeyId) -> impl Iterator<Item = (NodeId, &[Version])> {
+    pub fn holders(&self, key: KeyId) -> impl Iterator<Item = (NodeId, &[Version])> {
         let (known, (first, nodes)) = match self.keys.get(key) {
             Some(replicated) => (&replicated.holders[..], Default::default()),
             None => (&[][..], self.origins.first(key)),
@@ -202,16 +230,19 @@ impl Replicas {
         before.unwrap_or_default()
     }
 
+    /// The pending hints of a key by stand-in.
+    pub fn hints(&self, key: KeyId) -> impl Iterator<Item = (NodeId, &[Version])> {
+        self.hints.range((key, NodeId(0))..=(key, NodeId(u32::MAX))).map(|((_, node), hints)| (*node, &hints[..]))
+    }
+
     /// The keys of the hints that a stand-in holds.
     pub fn hinted_keys(&self, stand_in: NodeId) -> Vec<KeyId> {
         self.hints.keys().filter(|(_, node)| *node == stand_in).map(|(key, _)| *key).collect()
     }
 
     /// All versions of a key that any of these nodes holds, hints included.
-    pub fn anywhere(&self, key: KeyId, of: impl Fn(NodeId) -> bool + Copy) -> impl Iterator<Item = &Version> {
-        let held = self.holders(key).filter(move |(node, _)| of(*node)).flat_map(|(_, held)| held.iter());
-        let hints = self.hints.range((key, NodeId(0))..=(key, NodeId(u32::MAX)));
-        held.chain(hints.filter(move |((_, node), _)| of(*node)).flat_map(|(_, hints)| hints))
+    pub fn anywhere(&self, key: KeyId, of: impl Fn(NodeId) -> bool) -> impl Iterator<Item = &Version> {
+        self.holders(key).chain(self.hints(key)).filter(move |(node, _)| of(*node)).flat_map(|(_, held)| held)
     }
 
     /// All versions of a key that any node holds. A node in the middle of a step may have changed more than it has said so
@@ -230,7 +261,7 @@ impl Replicas {
         self.hints.clear();
         for node in nodes.iter() {
             for key in node.table().keys_sorted_where(&is_asked_for) {
-                self.of(key, nodes.keys).set(node.id(), node.table().siblings(key));
+                self.of(key).set(node.id(), node.table().siblings(key));
             }
             for (hint, kept) in node.hints().iter() {
                 self.hints.entry((hint.key, node.id())).or_default().push(kept.version.clone());

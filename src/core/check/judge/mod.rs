@@ -4,9 +4,10 @@
 //! these it derives the true causality (`ghost`), what each session has seen (`operations`), what each replica holds
 //! (`holdings`, `replicas`) and which faults are active (`conditions`); at the end it judges the final state (`ending`). It cannot
 //! touch the run. Its memory does not grow with the number of operations, except for histories, which are kept on
-//! request.
+//! request. What happens in every operation is judged in batches (`backlog`).
 
 mod answers;
+mod backlog;
 mod batches;
 mod conditions;
 mod ending;
@@ -30,9 +31,9 @@ mod widening;
 use crate::check::properties::Property;
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspector;
-use crate::cluster::observation::{Interest, Observation, Observer};
-use crate::kernel::ids::{KeyId, NodeId};
-use crate::kernel::prefetch::RecentKeys;
+use crate::cluster::observation::{Ending, Finished, Interest, Observation, Observer};
+use crate::history::OpKind;
+use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
 use crate::measure::judged::Judged;
 use crate::protocol::config::Deletes;
@@ -41,12 +42,13 @@ use crate::protocol::operation::Outcome;
 use crate::version::Scheme;
 
 use answers::Answers;
+use backlog::{Backlog, Fact};
 use batches::Batches;
 use conditions::Conditions;
 use exchanges::SentKeys;
 use ghost::Ghost;
 use holdings::Replicas;
-use linear::Linear;
+use linear::{Linear, call};
 use operations::{Sessions, is_definite};
 use readiness::Readiness;
 use replicas::Divergence;
@@ -101,7 +103,7 @@ pub struct Judge<'a> {
     scheme: Scheme,
     /// Whether tombstones expire.
     tombstones_go: bool,
-    recent_keys: Option<RecentKeys<3>>,
+    backlog: Backlog,
     ghost: Ghost,
     sessions: Sessions,
     replicas: Replicas,
@@ -130,7 +132,7 @@ impl<'a> Judge<'a> {
             now: SimTime::ZERO,
             scheme: config.node.versioning.scheme,
             tombstones_go: config.node.deletes != (Deletes::Tombstone { keep: None }),
-            recent_keys: RecentKeys::new(config.keys.count()),
+            backlog: Backlog::default(),
             ghost: Ghost::new(config.keys.preloaded()),
             sessions: Sessions::default(),
             replicas: Replicas::new(config),
@@ -150,8 +152,15 @@ impl<'a> Judge<'a> {
         }
     }
 
+    /// The same judge without batches. It is slower, and its verdicts are the same.
+    pub fn unbatched(mut self) -> Judge<'a> {
+        self.backlog.batch = 1;
+        self
+    }
+
     /// The violations and the metrics that only the judge can compute.
     pub fn finish(mut self) -> (Violations, Judged) {
+        self.catch_up();
         self.finish_histories();
         (self.found, self.numbers)
     }
@@ -171,31 +180,62 @@ impl<'a> Judge<'a> {
         self.found.add(property, || format!("at {} {}", self.now, example()));
     }
 
+    #[inline(never)]
     fn on_note(&mut self, node: NodeId, note: &Note, nodes: Inspector<'_>) {
         self.is_running(node, note);
+        self.replicas.meet(nodes.keys);
+        match *note {
+            Note::Coordinated { op, key, ref version, ref context } => {
+                if let Some(linear) = &mut self.linear {
+                    linear.wrote(key, op.0, call(version, context));
+                }
+                if let Some(widenings) = &mut self.widenings {
+                    widenings.wrote(self.now, key, op, version);
+                }
+                self.defer(key, Fact::Coordinated { node, op, version: version.clone(), context: context.clone() });
+            }
+            Note::Answered { op, attempt, key, outcome: Outcome::Ok, ref version, profile } => {
+                if version.is_some() || self.conditions.has_faults() {
+                    self.defer(key, Fact::Answered { node, op, attempt, profile, version: version.clone() });
+                }
+            }
+            Note::Applied { key, ref version, by } => {
+                if nodes.of(node).undone_by_crash(key).is_some() {
+                    self.ask_disks();
+                }
+                let (held, key_count) = (nodes.of(node).table().siblings(key), nodes.keys.len());
+                self.defer(key, Fact::Applied { node, version: version.clone(), by, held, key_count });
+            }
+            Note::RepairSent { key, ref version, .. } => {
+                self.defer(key, Fact::RepairSent { node, version: version.clone() })
+            }
+            Note::Replied { to, op, attempt, request } => self.answers.given(node, to, (op, attempt, request)),
+            Note::Counted { op, attempt, request, ref from, need } => {
+                self.on_counted(node, (op, attempt, request), from, need)
+            }
+            Note::KeysExchanged { to, op, begun_at, ref keys } => {
+                self.on_keys_exchanged((node, to), (op, begun_at), keys, nodes);
+            }
+            Note::ExchangeOver { with, op } => self.sent_keys.over(self.now, node, with, op),
+            Note::Waited { .. } | Note::Served { .. } | Note::Gathered { .. } | Note::Reached(_) => {}
+            _ => self.on_rare_note(node, note, nodes),
+        }
+        self.keep_up(nodes);
+    }
+
+    #[inline(never)]
+    fn on_rare_note(&mut self, node: NodeId, note: &Note, nodes: Inspector<'_>) {
+        // Suspicions and facts do not bear on each other.
+        if !matches!(note, Note::Suspected { .. } | Note::Trusted { .. }) {
+            self.catch_up();
+        }
         match note {
-            Note::Coordinated { op, key, version, context } => {
-                self.on_coordinated(node, (*op, *key), version, context, nodes);
-                self.drops_the_oldest(node, *key, version);
-            }
-            Note::Answered { op, attempt, key, outcome: Outcome::Ok, version, profile } => {
-                self.on_answered(node, (*op, *attempt), (*key, *profile), version.as_ref(), nodes);
-            }
             Note::Answered { op, attempt, outcome, .. } if is_definite(*outcome) => self.sessions.refuse(*op, *attempt),
-            Note::Applied { key, version, by } => {
-                self.on_applied(node, *key, (version, *by), nodes);
-            }
             Note::Removed { key } => {
                 self.on_given_up(node, *key);
                 self.on_removed(node, *key, false, nodes);
             }
             Note::Reaped { key } => self.on_removed(node, *key, true, nodes),
-            Note::Replied { to, op, attempt, request } => {
-                self.answers.given(node, *to, (*op, *attempt, *request));
-            }
-            Note::Counted { op, attempt, request, from, need } => {
-                self.on_counted(node, (*op, *attempt, *request), from, *need);
-            }
             Note::ViewChanged => {
                 self.conditions.last_change = self.now;
                 self.on_view(node, nodes);
@@ -211,12 +251,8 @@ impl<'a> Judge<'a> {
             }
             Note::Ready { to } => self.on_ready(node, *to, nodes),
             Note::HandingOver { keys } => self.batches.hands_over(node, keys),
-            Note::KeysExchanged { to, op, begun_at, keys } => {
-                self.on_keys_exchanged((node, *to), (*op, *begun_at), keys, nodes);
-            }
-            Note::ExchangeOver { with, op } => self.sent_keys.over(self.now, node, *with, *op),
             Note::Flushed { key } => self.on_flushed(*key, nodes),
-            Note::RepairSent { key, version, .. } => self.on_repair_sent(node, *key, version),
+
             Note::HintStored { key, version, .. } => self.on_hint_stored(node, *key, version, nodes),
             Note::HintsSent { owner, to, hints } if owner == to => self.batches.sends_hints(node, *owner, hints),
             Note::HintDelivered { owner, key, redirected, version } => {
@@ -224,6 +260,42 @@ impl<'a> Judge<'a> {
                 self.replicas.set_hints(*key, nodes.of(node));
             }
             Note::HintDropped { key, expired: true, .. } => self.on_hint_expired(node, *key, nodes),
+            _ => {}
+        }
+    }
+
+    #[inline(never)]
+    fn on_rare(&mut self, observation: &Observation<'_>) {
+        self.catch_up();
+        if let Observation::Placed { nodes, .. }
+        | Observation::Down { nodes, .. }
+        | Observation::Up { nodes, .. }
+        | Observation::DataLost { nodes, .. }
+        | Observation::Over(&Ending { nodes, .. }) = *observation
+        {
+            self.replicas.meet(nodes.keys);
+        }
+        match *observation {
+            Observation::Placed { placement, nodes } => {
+                self.on_placed(placement, nodes);
+                self.on_step(placement, nodes);
+            }
+            Observation::FaultBegins { step } => self.on_fault(step, true),
+            Observation::FaultEnds { step } => self.on_fault(step, false),
+            Observation::Down { node, crashed, nodes } => {
+                if crashed {
+                    self.known_views.forgets(node);
+                }
+                self.on_view(node, nodes);
+                self.on_process(node, (false, crashed), nodes)
+            }
+            Observation::Up { node, nodes } => {
+                self.on_view(node, nodes);
+                self.on_process(node, (true, false), nodes);
+            }
+            Observation::DataLost { node, crash, nodes } => self.on_data_lost(node, crash, nodes),
+            Observation::Bucket { .. } => self.numbers.divergent_by_bucket.push(self.divergence.keys),
+            Observation::Over(ending) => self.at_the_end(ending),
             _ => {}
         }
     }
@@ -243,48 +315,27 @@ impl Observer for Judge<'_> {
         }
     }
 
-    fn prefetch(&self, key: KeyId) {
-        if self.recent_keys.is_some() {
-            self.ghost.prefetch(key);
-            self.replicas.keys.prefetch(key);
-        }
-    }
-
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         self.now = now;
         match *observation {
-            Observation::FirstValue { key, version } => self.on_first_value(key, version),
+            Observation::Node { node, note, nodes } => self.on_note(node, note, nodes),
+            // The parts of an update are judged.
+            Observation::Started { kind: OpKind::Update, .. }
+            | Observation::Finished(&Finished { kind: OpKind::Update, .. }) => {}
             Observation::Started { op, group, windows, kind, key, part, .. } => {
-                self.on_started((op, kind, part), key, (windows, group));
+                if let Some(linear) = &mut self.linear {
+                    linear.began(key, op.0);
+                }
+                if let Some(widenings) = &mut self.widenings {
+                    widenings.began(now, op);
+                }
+                self.defer(key, Fact::Started { op, kind, part, place: (windows, group) });
             }
             Observation::Finished(finished) => self.on_finished(finished),
-            Observation::Node { node, note, nodes } => self.on_note(node, note, nodes),
-            Observation::Placed { placement, nodes } => {
-                self.on_placed(placement, nodes);
-                self.on_step(placement, nodes);
-            }
+            Observation::FirstValue { key, version } => self.on_first_value(key, version),
             Observation::Sent { header, fate, .. } => self.on_sent(header, fate),
             Observation::Arrived { header, sent_at, end, .. } => self.on_arrived(header, sent_at, end),
-            Observation::FaultBegins { step } => self.on_fault(step, true),
-            Observation::FaultEnds { step } => self.on_fault(step, false),
-            Observation::Down { node, crashed, nodes } => {
-                if crashed {
-                    self.known_views.forgets(node);
-                }
-                self.on_view(node, nodes);
-                self.on_process(node, (false, crashed), nodes)
-            }
-            Observation::Up { node, nodes } => {
-                self.on_view(node, nodes);
-                self.on_process(node, (true, false), nodes);
-            }
-            Observation::DataLost { node, crash, nodes } => self.on_data_lost(node, crash, nodes),
-            Observation::Bucket { .. } => self.numbers.divergent_by_bucket.push(self.divergence.keys),
-            Observation::Over(ending) => self.at_the_end(ending),
-            Observation::StepBegins { .. }
-            | Observation::WindowOpens { .. }
-            | Observation::WindowCloses { .. }
-            | Observation::LoadWindow { .. } => {}
+            _ => self.on_rare(observation),
         }
     }
 }

@@ -4,13 +4,15 @@ use std::collections::{BTreeSet, VecDeque};
 
 use smallvec::SmallVec;
 
+use super::backlog::{Ended, Fact};
 use super::ghost::{Fate, Made, Write, covers};
+use super::holdings::Disks;
 use super::items::Items;
 use super::known::Knowledge;
-use super::linear::call;
+
 use super::{Judge, entry_of};
 use crate::check::properties::Property;
-use crate::cluster::inspector::{Inspected, Inspector};
+
 use crate::cluster::observation::Finished;
 use crate::history::OpKind;
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId};
@@ -51,6 +53,12 @@ impl Opened {
 
     fn remove(&mut self, op: OpId) -> Option<Open> {
         let of_session = self.0.get_mut(op.session().index())?;
+        if let [(only, open)] = of_session[..]
+            && only == op
+        {
+            of_session.pop();
+            return Some(open);
+        }
         let at = of_session.iter().position(|(other, _)| *other == op)?;
         Some(of_session.swap_remove(at).1)
     }
@@ -118,47 +126,25 @@ impl Judge<'_> {
         self.replicas.first_value(key, version);
     }
 
-    #[inline(never)]
     pub(super) fn on_started(&mut self, (op, kind, part): (OpId, OpKind, bool), key: KeyId, place: (u64, GroupId)) {
-        if !part && let Some(recent) = &mut self.recent_keys {
-            let keys = recent.push(key);
-            self.ghost.look_ahead(keys);
-            self.replicas.keys.prefetch_place(key);
+        self.sessions.open.insert(op, Open { place, began: self.now });
+        if kind == OpKind::Get {
             self.sessions.known.prefetch(op.session(), key);
-        }
-        if kind != OpKind::Update {
-            if let Some(linear) = &mut self.linear {
-                linear.began(key, op.0);
-            }
-            if let Some(widenings) = &mut self.widenings {
-                widenings.began(self.now, op);
-            }
-            self.sessions.open.insert(op, Open { place, began: self.now });
-            if kind != OpKind::Get {
-                // The write of an update builds on what that has read.
-                let is_blind = matches!(self.scheme, Scheme::LastWriteWins) && !part;
-                self.replicas.keys.prefetch(key);
-                self.ghost.key_mut(key).began(op, is_blind);
-            }
+        } else {
+            // The write of an update builds on what that has read.
+            let is_blind = matches!(self.scheme, Scheme::LastWriteWins) && !part;
+            self.ghost.key_mut(key).began(op, is_blind);
         }
     }
 
     /// A coordinator has made a version.
-    #[inline(never)]
     pub(super) fn on_coordinated(
         &mut self,
         leader: NodeId,
         (op, key): (OpId, KeyId),
         version: &Version,
         context: &Siblings,
-        nodes: Inspector<'_>,
     ) {
-        if let Some(linear) = &mut self.linear {
-            linear.wrote(key, op.0, call(version, context));
-        }
-        if let Some(widenings) = &mut self.widenings {
-            widenings.wrote(self.now, key, op, version);
-        }
         let session = op.session();
         let attempt = attempt_of(version.write());
         let open = self.sessions.open.get(op);
@@ -185,7 +171,7 @@ impl Judge<'_> {
             }
         }
         let made = Made { op, version, context, fate, began, place, last: last.as_ref(), before };
-        let flaws = self.ghost.key_mut(key).made(&made, self.replicas.of(key, nodes.keys).held(), self.scheme);
+        let flaws = self.ghost.key_mut(key).made(&made, self.replicas.of(key).held(), self.scheme);
         self.sessions.items.made(key, open.map(|_| op), version, context);
         if flaws.reused_dot {
             let (node, key, dot) = (self.node_name(leader), self.key_name(key), self.dot_name(version.dot()));
@@ -214,19 +200,18 @@ impl Judge<'_> {
     }
 
     /// A coordinator answers `ok`.
-    #[inline(never)]
     pub(super) fn on_answered(
         &mut self,
         leader: NodeId,
         (op, attempt): (OpId, u16),
         (key, profile): (KeyId, ProfileId),
         version: Option<&Version>,
-        nodes: Inspector<'_>,
+        disks: Disks<'_>,
     ) {
         if self.conditions.has_faults()
             && let Some(open) = self.sessions.open.get(op)
         {
-            self.had_enough(open.began, (leader, op), key, (profile, version.is_some()), nodes);
+            self.had_enough(open.began, (leader, op), key, (profile, version.is_some()));
         }
         if let Some(version) = version {
             let ghost = self.ghost.key_mut(key);
@@ -237,7 +222,7 @@ impl Judge<'_> {
                 let node = self.node_name(leader);
                 self.violated(Property::OneReplyPerRequest, || format!("{node} answered one request a second time"));
             }
-            self.is_honest(leader, key, version, profile, nodes);
+            self.is_honest(leader, key, version, profile, disks);
         }
     }
 
@@ -254,27 +239,22 @@ impl Judge<'_> {
     }
 
     /// At an ack, W distinct nodes hold the write durably; in a strict quorum as owners.
-    fn is_honest(&mut self, leader: NodeId, key: KeyId, version: &Version, profile: ProfileId, nodes: Inspector<'_>) {
+    fn is_honest(&mut self, leader: NodeId, key: KeyId, version: &Version, profile: ProfileId, disks: Disks<'_>) {
         let (strict, only_owners) = (self.is_strict(profile), self.only_owners_count(profile));
         let profile = self.config.node.profiles[usize::from(profile.0)];
         let Some(write) = self.ghost.key_mut(key).find(version) else { return };
-        let owners = if only_owners { self.replicas.owners(key, nodes.keys) } else { &[] };
-        let stores = |node: &Inspected<'_>| {
-            let id = node.id();
-            if only_owners && !owners.contains(&id) {
-                return false;
-            }
-            let in_table = || node.durable_versions(key).iter().any(|held| covers(held, version, self.scheme));
-            let as_hint = || node.hints().of_key(key).any(|held| covers(held, version, self.scheme));
-            let was_hint = || write.rare.as_ref().is_some_and(|rare| rare.hinted_by.contains(&id));
-            write.stored_by().any(|holder| holder == id) || in_table() || (!strict && (was_hint() || as_hint()))
-        };
-        // Nearly always those that were heard of are enough, and nobody else has to be asked.
+        let owners = if only_owners { self.replicas.owners(key) } else { &[] };
         let counts = |holder: &NodeId| !only_owners || owners.contains(holder);
+        // Nearly always those that have stored this very version are enough.
         if write.stored_by().filter(counts).count() >= usize::from(profile.w) {
             return;
         }
-        let holders = nodes.iter().filter(stores).count();
+        let in_tables = self.replicas.holders(key).map(|(node, held)| (node, disks.durable(node, key, held)));
+        let held = in_tables.chain(self.replicas.hints(key).filter(|_| !strict));
+        let covering = held.filter(|(_, held)| held.iter().any(|held| covers(held, version, self.scheme)));
+        let hinted_by = write.rare.iter().filter(|_| !strict).flat_map(|rare| rare.hinted_by.iter().copied());
+        let holders = write.stored_by().chain(hinted_by).chain(covering.map(|(node, _)| node));
+        let holders = holders.filter(counts).collect::<BTreeSet<_>>().len();
         if holders < usize::from(profile.w) {
             let (node, key) = (self.node_name(leader), self.key_name(key));
             self.violated(Property::AcksAreHonest, || {
@@ -283,115 +263,122 @@ impl Judge<'_> {
         }
     }
 
+    /// An operation other than a whole update has ended.
     #[inline(never)]
     pub(super) fn on_finished(&mut self, finished: &Finished<'_>) {
-        if finished.kind == OpKind::Update {
-            return;
-        }
-        let began = self.sessions.open.remove(finished.op);
-        if began.is_none() {
-            let name = self.session_name(finished.session);
-            self.violated(Property::OneReplyPerRequest, || format!("an operation of {name} ended twice"));
-        }
-        if let Some(open) = began
-            && finished.outcome != Outcome::Ok
-            && finished.kind != OpKind::Get
-        {
-            self.sessions.give_up(finished.op, open);
-        }
+        let &Finished { op, key, kind, outcome, sent_at, windows, group, nodes, .. } = finished;
         if let Some(linear) = &mut self.linear {
             linear.finished(finished);
         }
         if let Some(widenings) = &mut self.widenings {
             widenings.ended(self.now, finished);
         }
-        self.conditions.look_at_waiting(self.now, finished.nodes);
-        if self.conditions.needs_a_fault(finished.outcome)
-            && !self.conditions.is_directed(finished.session)
-            && self.conditions.was_quiet_since(began.map_or(self.now, |open| open.began))
-        {
-            let (name, key) = (self.session_name(finished.session), self.key_name(finished.key));
-            self.violated(Property::AvailableWhenReachable, || {
-                format!("an operation of {name} on {key} failed ({:?}) though nothing was wrong", finished.outcome)
-            });
+        if self.conditions.has_waiting() {
+            self.catch_up();
+            self.conditions.look_at_waiting(self.now, nodes);
         }
-        match finished.kind {
-            OpKind::Get if finished.outcome == Outcome::Ok => self.on_read(finished),
-            OpKind::Get => {}
-            OpKind::Put | OpKind::Delete => self.on_written(finished),
-            OpKind::Update => {}
-        }
-    }
-
-    /// A write has ended for its client.
-    fn on_written(&mut self, finished: &Finished<'_>) {
-        let key = finished.key;
-        let definite = is_definite(finished.outcome);
-        let refused = &self.sessions.refused;
-        let mut refused_led = false;
-        self.ghost.key_mut(key).ended(finished.op, self.now, |version, write| {
-            write.fate = match finished.outcome {
-                Outcome::Ok => Fate::Acked,
-                _ if definite && refused.contains(&(finished.op, attempt_of(version.write()))) => Fate::Refused,
-                _ => Fate::Unknown,
-            };
-            if write.fate != Fate::Acked {
-                refused_led |= write.fate == Fate::Refused;
-                write.rare_mut().place = Some((finished.windows, finished.group));
-            }
-        });
-        let removed = self.sessions.items.ended(finished.op);
-        if refused_led {
-            let (name, key) = (self.session_name(finished.session), self.key_name(key));
-            self.violated(Property::RefusedWritesNeverAppear, || {
-                format!("{name} was told that its write of {key} did not happen; it had been led")
-            });
-        }
-        if finished.outcome != Outcome::Ok {
-            return;
-        }
-        let Some(version) = finished.written else { return };
-        self.numbers.acked += 1;
-        self.conditions.last_change = self.now;
-        self.ghost.key_mut(key).acked(version, self.now);
-        self.look_whether_hidden(key, version);
-        self.sessions.items.acked(self.now, key, removed);
-        let known = self.sessions.known.of(finished.session, key);
-        known.acked = Some(version.clone());
-        known.acked_at = self.now;
-        self.count_copies_at_ack(key, version, finished.nodes);
-        if version.is_tombstone() && self.tombstones_go {
-            // It may have gone before its client heard of it.
-            self.forget_tombstones(key, None, finished.nodes);
-        }
-    }
-
-    /// A read has ended well.
-    fn on_read(&mut self, finished: &Finished<'_>) {
-        let (key, read) = (finished.key, finished.read);
         if let Some(verdict) = finished.verdict.filter(|verdict| verdict.is_stale()) {
             if self.sessions.irregular.insert(key) {
                 self.numbers.irregular_keys += 1;
             }
             let (name, key) = (self.session_name(finished.session), self.key_name(key));
             self.violated(Property::Regular, || {
-                let age = verdict.age(finished.sent_at);
+                let age = verdict.age(sent_at);
                 let missed = verdict.missed;
                 format!("{name} read {key} and missed {missed} acknowledged writes, the oldest for {age}")
             });
         }
-        self.are_real(finished);
-        let known = self.sessions.known.of(finished.session, key);
+        let versions = finished.written.cloned().map_or_else(|| finished.read.clone(), Siblings::one);
+        self.defer(key, Fact::Ended(Ended { op, kind, outcome, sent_at, windows, group, versions }));
+        self.keep_up(nodes);
+    }
+
+    pub(super) fn on_ended(&mut self, key: KeyId, ended: &Ended, disks: Disks<'_>) {
+        let began = self.sessions.open.remove(ended.op);
+        if began.is_none() {
+            let name = self.session_name(ended.op.session());
+            self.violated(Property::OneReplyPerRequest, || format!("an operation of {name} ended twice"));
+        }
+        if let Some(open) = began
+            && ended.outcome != Outcome::Ok
+            && ended.kind != OpKind::Get
+        {
+            self.sessions.give_up(ended.op, open);
+        }
+        if self.conditions.needs_a_fault(ended.outcome)
+            && !self.conditions.is_directed(ended.op.session())
+            && self.conditions.was_quiet_since(began.map_or(self.now, |open| open.began))
+        {
+            let (name, key) = (self.session_name(ended.op.session()), self.key_name(key));
+            self.violated(Property::AvailableWhenReachable, || {
+                format!("an operation of {name} on {key} failed ({:?}) though nothing was wrong", ended.outcome)
+            });
+        }
+        match ended.kind {
+            OpKind::Get if ended.outcome == Outcome::Ok => self.on_read(key, ended),
+            OpKind::Get => {}
+            OpKind::Put | OpKind::Delete => self.on_written(key, ended, disks),
+            OpKind::Update => {}
+        }
+    }
+
+    /// A write has ended for its client.
+    fn on_written(&mut self, key: KeyId, ended: &Ended, disks: Disks<'_>) {
+        let definite = is_definite(ended.outcome);
+        let refused = &self.sessions.refused;
+        let mut refused_led = false;
+        self.ghost.key_mut(key).ended(ended.op, self.now, |version, write| {
+            write.fate = match ended.outcome {
+                Outcome::Ok => Fate::Acked,
+                _ if definite && refused.contains(&(ended.op, attempt_of(version.write()))) => Fate::Refused,
+                _ => Fate::Unknown,
+            };
+            if write.fate != Fate::Acked {
+                refused_led |= write.fate == Fate::Refused;
+                write.rare_mut().place = Some((ended.windows, ended.group));
+            }
+        });
+        let removed = self.sessions.items.ended(ended.op);
+        if refused_led {
+            let (name, key) = (self.session_name(ended.op.session()), self.key_name(key));
+            self.violated(Property::RefusedWritesNeverAppear, || {
+                format!("{name} was told that its write of {key} did not happen; it had been led")
+            });
+        }
+        if ended.outcome != Outcome::Ok {
+            return;
+        }
+        let Some(version) = ended.versions.first() else { return };
+        self.numbers.acked += 1;
+        self.conditions.last_change = self.now;
+        self.ghost.key_mut(key).acked(version, self.now);
+        self.look_whether_hidden(key, version);
+        self.sessions.items.acked(self.now, key, removed);
+        let known = self.sessions.known.of(ended.op.session(), key);
+        known.acked = Some(version.clone());
+        known.acked_at = self.now;
+        self.count_copies_at_ack(key, version, disks);
+        if version.is_tombstone() && self.tombstones_go {
+            // It may have gone before its client heard of it.
+            self.forget_tombstones(key, None);
+        }
+    }
+
+    /// A read has ended well.
+    fn on_read(&mut self, key: KeyId, ended: &Ended) {
+        let read = &ended.versions;
+        self.are_real(key, ended);
+        let known = self.sessions.known.of(ended.op.session(), key);
         // What the session heard while it read does not bind the read.
-        let own = known.acked.as_ref().filter(|_| known.acked_at <= finished.sent_at);
-        let before = if known.read_at <= finished.sent_at { known.read.versions() } else { &[] };
+        let own = known.acked.as_ref().filter(|_| known.acked_at <= ended.sent_at);
+        let before = if known.read_at <= ended.sent_at { known.read.versions() } else { &[] };
         let ghost = self.ghost.key_mut(key);
         let missing = |version: &&Version| !ghost.is_shown(read, version, self.scheme, self.tombstones_go);
         let (own_missing, read_missing) = (own.filter(missing).cloned(), before.iter().find(missing).cloned());
         let false_siblings = if read.len() > 1 { ghost.ordered_pairs(read) } else { 0 };
         let opportunities = [own.is_some(), !before.is_empty()];
         (known.read, known.read_at) = (read.clone(), self.now);
-        self.numbers.each_open((finished.windows, finished.group), |tally| {
+        self.numbers.each_open((ended.windows, ended.group), |tally| {
             for (guarantee, opportunity, violated) in [
                 (SessionGuarantee::ReadYourWrites, opportunities[0], own_missing.is_some()),
                 (SessionGuarantee::MonotonicReads, opportunities[1], read_missing.is_some()),
@@ -406,19 +393,19 @@ impl Judge<'_> {
             (Property::MonotonicReads, read_missing, "what it had read before"),
         ] {
             if let Some(missing) = missing {
-                let (name, key) = (self.session_name(finished.session), self.key_name(key));
+                let (name, key) = (self.session_name(ended.op.session()), self.key_name(key));
                 let dot = self.dot_name(missing.dot());
                 self.violated(property, || format!("{name} read {key} without {what}, {dot}"));
             }
         }
-        self.numbers.resurrected += self.sessions.items.returned(key, finished.sent_at, read);
-        self.deletes_return(finished);
+        self.numbers.resurrected += self.sessions.items.returned(key, ended.sent_at, read);
+        self.deletes_return(key, ended);
     }
 
     /// All that is read was written, and what failed is noted when it appears.
-    fn are_real(&mut self, finished: &Finished<'_>) {
-        for version in finished.read.iter() {
-            let write = self.ghost.key_mut(finished.key).find_mut(version);
+    fn are_real(&mut self, key: KeyId, ended: &Ended) {
+        for version in ended.versions.iter() {
+            let write = self.ghost.key_mut(key).find_mut(version);
             let wrong = match &write {
                 None => Some((Property::NoInventedValues, "what nobody wrote")),
                 Some(write) if write.fate == Fate::Refused => {
@@ -435,15 +422,15 @@ impl Judge<'_> {
                 self.numbers.each_open(place, |tally| tally.phantoms += 1);
             }
             if let Some((property, what)) = wrong {
-                let (name, key) = (self.session_name(finished.session), self.key_name(finished.key));
+                let (name, key) = (self.session_name(ended.op.session()), self.key_name(key));
                 self.violated(property, || format!("{name} read of {key} {what}"));
             }
         }
     }
 
     /// A value that an acknowledged delete had seen is read although no replica holds the tombstone any more.
-    fn deletes_return(&mut self, finished: &Finished<'_>) {
-        let (key, read, sent_at) = (finished.key, finished.read, finished.sent_at);
+    fn deletes_return(&mut self, key: KeyId, ended: &Ended) {
+        let (read, sent_at) = (&ended.versions, ended.sent_at);
         let Some(ghost) = self.ghost.key(key) else { return };
         let returned = ghost.deletes().iter().position(|delete| {
             !delete.undone
@@ -454,7 +441,7 @@ impl Judge<'_> {
         if let Some(place) = returned {
             self.ghost.key_mut(key).deletes_mut()[place].undone = true;
             self.numbers.resurrected += 1;
-            let (name, key) = (self.session_name(finished.session), self.key_name(key));
+            let (name, key) = (self.session_name(ended.op.session()), self.key_name(key));
             self.violated(Property::NoResurrectedDeletes, || format!("{name} read {key}, which had been deleted"));
         }
     }

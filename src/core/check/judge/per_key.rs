@@ -2,7 +2,7 @@
 
 use super::entry_of;
 use crate::kernel::ids::KeyId;
-use crate::kernel::prefetch::{prefetch, prefetch_entry};
+use crate::kernel::prefetch::prefetch;
 
 /// A value for some of the keys. The values lie side by side, on as few pages of memory as possible.
 pub(super) struct PerKey<T> {
@@ -52,11 +52,6 @@ impl<T> PerKey<T> {
         for (key, &place) in self.places.iter().enumerate().filter(|(_, place)| **place > 0) {
             visit(KeyId(key as u32), &mut self.values[place as usize - 1]);
         }
-    }
-
-    #[inline(always)]
-    pub fn prefetch_place(&self, key: KeyId) {
-        prefetch_entry(&self.places, key.index());
     }
 
     #[inline(always)]

@@ -4,7 +4,7 @@
 use std::rc::Rc;
 
 use super::ghost::{Write, covers, is_covered};
-use super::holdings::Replicated;
+use super::holdings::{Disks, Replicated};
 use super::past::Event;
 use super::{Judge, entry_of};
 use crate::check::properties::Property;
@@ -52,15 +52,9 @@ impl Replicated {
     }
 
     /// Whether all owners hold a write or a version that covers it on disk.
-    pub(super) fn has_durable_copies(
-        &self,
-        key: KeyId,
-        version: &Version,
-        scheme: Scheme,
-        nodes: Inspector<'_>,
-    ) -> bool {
+    pub(super) fn has_durable_copies(&self, key: KeyId, version: &Version, scheme: Scheme, disks: Disks<'_>) -> bool {
         self.owners().all(|owner| {
-            let on_disk = nodes.of(owner.node).undone_by_crash(key).unwrap_or(&owner.held);
+            let on_disk = disks.durable(owner.node, key, &owner.held);
             on_disk.iter().any(|held| covers(held, version, scheme))
         })
     }
@@ -69,13 +63,12 @@ impl Replicated {
 impl Judge<'_> {
     /// Compares the live replicas of a key again.
     #[inline(always)]
-    fn compare(&mut self, key: KeyId, nodes: Inspector<'_>) {
-        let replicated = self.replicas.of(key, nodes.keys);
+    pub(super) fn compare(&mut self, key: KeyId, key_count: u32) {
+        let replicated = self.replicas.of(key);
         let live = replicated.owners().filter(|owner| !self.conditions.crashed[owner.node.index()]);
         let differs = differ(live.map(|owner| owner.held.versions()));
         let differed = std::mem::replace(&mut replicated.differ, differs);
-        debug_assert_eq!(differs, self.live_differ(key, nodes));
-        self.note_difference([differed, differs], nodes);
+        self.note_difference([differed, differs], key_count);
     }
 
     pub(super) fn compare_all(&mut self, nodes: Inspector<'_>) {
@@ -84,29 +77,29 @@ impl Judge<'_> {
             let differs = self.live_differ(key, nodes);
             let differed = self.replicas.keys.get(key).is_some_and(|replicated| replicated.differ);
             if differs != differed {
-                self.replicas.of(key, nodes.keys).differ = differs;
+                self.replicas.of(key).differ = differs;
             }
-            self.note_difference([differed, differs], nodes);
+            self.note_difference([differed, differs], nodes.keys.len());
         }
     }
 
     /// Whether the live owners of a key hold different versions, if they are asked.
     fn live_differ(&self, key: KeyId, nodes: Inspector<'_>) -> bool {
-        let live = self.replicas.owners(key, nodes.keys).iter().filter(|owner| !self.conditions.crashed[owner.index()]);
+        let live = self.replicas.owners(key).iter().filter(|owner| !self.conditions.crashed[owner.index()]);
         differ(live.map(|&owner| nodes.of(owner).versions(key)))
     }
 
     #[inline(always)]
-    fn note_difference(&mut self, [differed, differs]: [bool; 2], nodes: Inspector<'_>) {
+    fn note_difference(&mut self, [differed, differs]: [bool; 2], key_count: u32) {
         let divergence = &mut self.divergence;
         if differs != differed {
             (divergence.sum, divergence.since) = (divergence.sum(self.now), self.now);
             divergence.keys = if differs { divergence.keys + 1 } else { divergence.keys - 1 };
             self.numbers.divergent_max = self.numbers.divergent_max.max(divergence.keys);
         }
-        if divergence.tolerated.1 != nodes.keys.len() {
-            let tolerated = (1.0 - self.config.measure.converged_share) * f64::from(nodes.keys.len());
-            divergence.tolerated = (tolerated as u64, nodes.keys.len());
+        if divergence.tolerated.1 != key_count {
+            let tolerated = (1.0 - self.config.measure.converged_share) * f64::from(key_count);
+            divergence.tolerated = (tolerated as u64, key_count);
         }
         if std::mem::replace(&mut divergence.is_beyond_tolerance, divergence.keys > divergence.tolerated.0) {
             divergence.converged_at = self.now;
@@ -123,7 +116,7 @@ impl Judge<'_> {
             return;
         }
         let is_first = self.replicas.placement().is_none();
-        self.replicas.place(placement, nodes.keys);
+        self.replicas.place(placement);
         if !is_first {
             self.compare_all(nodes);
             self.on_flushed(None, nodes);
@@ -133,14 +126,13 @@ impl Judge<'_> {
     /// A replica's copy has changed.
     pub(super) fn on_applied(
         &mut self,
-        node: NodeId,
-        key: KeyId,
+        (node, key): (NodeId, KeyId),
         (version, by): (&Version, AppliedBy),
-        nodes: Inspector<'_>,
+        siblings: &Siblings,
+        disks: Disks<'_>,
     ) {
-        let siblings = nodes.of(node).table().siblings(key);
         let held = siblings.versions();
-        let replicated = self.replicas.of(key, nodes.keys);
+        let replicated = self.replicas.of(key);
         let (before, is_exposed) = (replicated.set(node, siblings.clone()), !replicated.exposed.is_empty());
         let scheme = self.scheme;
         if let Some(lost) = before.iter().find(|old| !held.iter().any(|new| covers(new, old, scheme)))
@@ -154,8 +146,7 @@ impl Judge<'_> {
         if !held.contains(version) {
             self.has_deleted(node, key, version);
         }
-        let durable = nodes.of(node).undone_by_crash(key).unwrap_or(held);
-        let durable = durable.iter().any(|held| covers(held, version, scheme));
+        let durable = disks.durable(node, key, held).iter().any(|held| covers(held, version, scheme));
         match self.ghost.key_mut(key).find_mut(version) {
             None => self.is_invented(node, key, by),
             Some(write) => {
@@ -172,9 +163,8 @@ impl Judge<'_> {
         }
         self.note_newest(key, version);
         if is_exposed {
-            self.settle_vulnerable(key, nodes);
+            self.settle_vulnerable(key, disks);
         }
-        self.compare(key, nodes);
     }
 
     /// A replica has received what no coordinator had made.
@@ -238,14 +228,14 @@ impl Judge<'_> {
     /// A node has deleted a key that moved to others, or, if `dead`, expired tombstones.
     pub(super) fn on_removed(&mut self, node: NodeId, key: KeyId, dead: bool, nodes: Inspector<'_>) {
         let held = nodes.of(node).versions(key);
-        let before = self.replicas.of(key, nodes.keys).set(node, Siblings::from(held));
+        let before = self.replicas.of(key).set(node, Siblings::from(held));
         if dead {
             before.iter().filter(|old| !held.contains(old)).for_each(|old| self.has_deleted(node, key, old));
-            self.forget_tombstones(key, Some(node), nodes);
+            self.forget_tombstones(key, Some(nodes.of(node)));
         } else {
             self.leaves_another(node, key, &before);
         }
-        self.compare(key, nodes);
+        self.compare(key, nodes.keys.len());
     }
 
     /// A replica has deleted a tombstone with all that it covered.
@@ -328,16 +318,19 @@ impl Judge<'_> {
     }
 
     /// Counts the copies of a write at its acknowledgement, and watches it until N owners have it on disk.
-    pub(super) fn count_copies_at_ack(&mut self, key: KeyId, version: &Version, nodes: Inspector<'_>) {
-        let replicated = self.replicas.of(key, nodes.keys);
+    pub(super) fn count_copies_at_ack(&mut self, key: KeyId, version: &Version, disks: Disks<'_>) {
+        let replicated = self.replicas.of(key);
         let copies = replicated.copies(version, self.scheme);
-        let is_durable = replicated.has_durable_copies(key, version, self.scheme, nodes);
+        let is_durable = match disks.0 {
+            None => copies == replicated.owners().count() as u64,
+            Some(_) => replicated.has_durable_copies(key, version, self.scheme, disks),
+        };
         self.numbers.copies_at_ack.record(copies);
         self.note_copies(key, version, copies);
         if is_durable {
             self.numbers.vulnerability.record(0);
         } else {
-            self.is_vulnerable(key, version, false, nodes);
+            self.is_vulnerable(key, version, false);
         }
     }
 
@@ -365,9 +358,9 @@ impl Judge<'_> {
             Some(DiskFate::Kept | DiskFate::TailLost) => LossCause::Unflushed,
         };
         let mut lost_some = Vec::new();
-        for key in self.replicas.changed(here, nodes.keys) {
+        for key in self.replicas.changed(here) {
             let held = here.versions(key);
-            let before = self.replicas.of(key, nodes.keys).set(node, Siblings::from(held));
+            let before = self.replicas.of(key).set(node, Siblings::from(held));
             if before.is_empty() {
                 // The crash has undone a removal.
                 continue;
@@ -387,16 +380,16 @@ impl Judge<'_> {
             }
         }
         for &key in &lost_some {
-            self.recount(key, nodes);
-            self.compare(key, nodes);
+            self.recount(key);
+            self.compare(key, nodes.keys.len());
         }
     }
 
     /// Counts the copies of the current versions of a key again.
-    fn recount(&mut self, key: KeyId, nodes: Inspector<'_>) {
+    fn recount(&mut self, key: KeyId) {
         let Some(ghost) = self.ghost.key(key) else { return };
         for version in ghost.standing_writes().cloned().collect::<Vec<_>>() {
-            let copies = self.replicas.of(key, nodes.keys).copies(&version, self.scheme);
+            let copies = self.replicas.of(key).copies(&version, self.scheme);
             self.note_copies(key, &version, copies);
         }
     }
@@ -415,11 +408,11 @@ impl Judge<'_> {
     }
 
     /// Counts the copies of the current versions at the end.
-    pub(super) fn count_copies_at_the_end(&mut self, nodes: Inspector<'_>) {
+    pub(super) fn count_copies_at_the_end(&mut self) {
         let mut all = [0u64; 2];
         let mut least: Option<u64> = None;
         for (key, ghost) in self.ghost.all_touched() {
-            let n = self.replicas.owners(key, nodes.keys).len() as u64;
+            let n = self.replicas.owners(key).len() as u64;
             let mut count = |writes: u64, copies: u64| {
                 all[0] += writes;
                 all[1] += if copies < n { writes } else { 0 };
@@ -427,7 +420,7 @@ impl Judge<'_> {
             };
             let there = ghost.puts_in(self.replicas.anywhere(key, |_| true));
             for version in ghost.standing_writes().filter(|version| ghost.is_among(&there, version)) {
-                count(1, self.replicas.of(key, nodes.keys).copies(version, self.scheme));
+                count(1, self.replicas.of(key).copies(version, self.scheme));
             }
             let is_deleted = |put: Event| self.tombstones_go && ghost.is_deleted(put);
             for put in ghost

@@ -4,9 +4,9 @@ use std::collections::VecDeque;
 
 use super::Judge;
 use super::ghost::covers;
-use super::holdings::Replicated;
-use crate::cluster::inspector::Inspector;
-use crate::kernel::ids::{KeyId, NodeId};
+use super::holdings::{Disks, Replicated};
+use crate::cluster::inspector::{Inspected, Inspector};
+use crate::kernel::ids::KeyId;
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::judged::Recovery;
 use crate::version::Version;
@@ -71,12 +71,12 @@ pub(super) struct Vulnerable {
 
 impl Judge<'_> {
     /// An acknowledged write lacks durable copies.
-    pub(super) fn is_vulnerable(&mut self, key: KeyId, version: &Version, again: bool, nodes: Inspector<'_>) {
+    pub(super) fn is_vulnerable(&mut self, key: KeyId, version: &Version, again: bool) {
         let vulnerable = &mut self.vulnerable;
         let write = Exposed { version: version.clone(), since: self.now, number: vulnerable.numbered, again };
         vulnerable.numbered += 1;
         vulnerable.count += 1;
-        let Replicated { exposed: chains, is_listed, .. } = self.replicas.of(key, nodes.keys);
+        let Replicated { exposed: chains, is_listed, .. } = self.replicas.of(key);
         if !std::mem::replace(is_listed, true) {
             vulnerable.keys.push(key);
         }
@@ -93,15 +93,16 @@ impl Judge<'_> {
     /// A node has lost data of a key: writes that had N copies may have fewer.
     pub(super) fn lacks_copies_again(&mut self, key: KeyId, nodes: Inspector<'_>) {
         let Some(ghost) = self.ghost.key(key) else { return };
-        let replicated = &*self.replicas.of(key, nodes.keys);
+        let replicated = &*self.replicas.of(key);
         let is_known = |version: &Version| {
             let mut known = replicated.exposed.iter().flat_map(Chain::iter);
             known.any(|write| write.version.dot() == version.dot())
         };
-        let lacks =
-            |version: &&Version| !is_known(version) && !replicated.has_durable_copies(key, version, self.scheme, nodes);
+        let lacks = |version: &&Version| {
+            !is_known(version) && !replicated.has_durable_copies(key, version, self.scheme, Disks(Some(nodes)))
+        };
         let lacking: Vec<Version> = ghost.standing.iter().filter(lacks).cloned().collect();
-        lacking.iter().for_each(|version| self.is_vulnerable(key, version, true, nodes));
+        lacking.iter().for_each(|version| self.is_vulnerable(key, version, true));
     }
 
     /// A write has N durable copies, or can no longer be lost.
@@ -130,10 +131,10 @@ impl Judge<'_> {
     }
 
     /// Writes of a key that now have N durable copies are no longer vulnerable.
-    pub(super) fn settle_vulnerable(&mut self, key: KeyId, nodes: Inspector<'_>) {
-        let mut chains = std::mem::take(&mut self.replicas.of(key, nodes.keys).exposed);
+    pub(super) fn settle_vulnerable(&mut self, key: KeyId, disks: Disks<'_>) {
+        let mut chains = std::mem::take(&mut self.replicas.of(key).exposed);
         chains.retain_mut(|chain| {
-            while self.replicas.of(key, nodes.keys).has_durable_copies(key, &chain.first.version, self.scheme, nodes) {
+            while self.replicas.of(key).has_durable_copies(key, &chain.first.version, self.scheme, disks) {
                 self.is_safe(&chain.first);
                 let Some(next) = chain.later.pop_front() else { return false };
                 chain.first = next;
@@ -142,20 +143,20 @@ impl Judge<'_> {
         });
         // An empty list is freed: the next write of any key finds its memory in the caches.
         if !chains.is_empty() {
-            self.replicas.of(key, nodes.keys).exposed = chains;
+            self.replicas.of(key).exposed = chains;
         }
     }
 
     /// A node has flushed its memory to disk, or the owners have changed.
     pub(super) fn on_flushed(&mut self, key: Option<KeyId>, nodes: Inspector<'_>) {
         if let Some(key) = key {
-            return self.settle_vulnerable(key, nodes);
+            return self.settle_vulnerable(key, Disks(Some(nodes)));
         }
         let mut keys = std::mem::take(&mut self.vulnerable.keys);
         keys.sort_unstable();
         keys.retain(|&key| {
-            self.settle_vulnerable(key, nodes);
-            let replicated = self.replicas.of(key, nodes.keys);
+            self.settle_vulnerable(key, Disks(Some(nodes)));
+            let replicated = self.replicas.of(key);
             replicated.is_listed = !replicated.exposed.is_empty();
             replicated.is_listed
         });
@@ -163,10 +164,9 @@ impl Judge<'_> {
     }
 
     /// Tombstones that have expired everywhere will never have N copies, and can no longer be lost.
-    pub(super) fn forget_tombstones(&mut self, key: KeyId, here: Option<NodeId>, nodes: Inspector<'_>) {
-        let here = here.map(|node| nodes.of(node));
+    pub(super) fn forget_tombstones(&mut self, key: KeyId, here: Option<Inspected<'_>>) {
         self.forget_what_is_nowhere(key, here);
-        if self.replicas.of(key, nodes.keys).exposed.is_empty() {
+        if self.replicas.of(key).exposed.is_empty() {
             return;
         }
         let anywhere: Vec<Version> = self.replicas.anywhere_now(key, here).cloned().collect();
@@ -174,7 +174,7 @@ impl Judge<'_> {
             let is_there = |version: &Version| anywhere.iter().any(|held| covers(held, version, self.scheme));
             chain.last().version.is_tombstone() && !is_there(&chain.last().version)
         };
-        let gone: Vec<Chain> = self.replicas.of(key, nodes.keys).exposed.extract_if(.., is_gone).collect();
+        let gone: Vec<Chain> = self.replicas.of(key).exposed.extract_if(.., is_gone).collect();
         gone.iter().flat_map(Chain::iter).for_each(|write| self.is_safe(write));
     }
 

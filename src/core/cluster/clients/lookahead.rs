@@ -4,12 +4,14 @@ use std::rc::Rc;
 
 use crate::cluster::environment::Environment;
 use crate::kernel::ids::KeyId;
-use crate::kernel::prefetch::{RecentKeys, prefetch_entry};
+use crate::kernel::prefetch::{KEYS_MIN, prefetch_entry};
 use crate::ring::Placement;
 use crate::version::Version;
 
 pub(super) struct Lookahead {
-    keys: RecentKeys<4>,
+    /// Of the last requests, newest first. A pointer can be followed only once it is loaded, so each new request takes the
+    /// keys before it one pointer further.
+    keys: [KeyId; 3],
     /// The initial placement. Most keys stay where they are when nodes join or leave.
     placement: Rc<Placement>,
 }
@@ -17,15 +19,16 @@ pub(super) struct Lookahead {
 impl Lookahead {
     /// `None` if the run has too few keys to gain anything.
     pub fn new(env: &mut Environment<'_>) -> Option<Lookahead> {
-        let keys = RecentKeys::new(env.commons.keys.len())?;
-        Some(Lookahead { keys, placement: env.placement_of(*env.config.ring.initial_members.first()?) })
+        let member = env.config.ring.initial_members.first().filter(|_| env.commons.keys.len() >= KEYS_MIN)?;
+        Some(Lookahead { keys: [KeyId(0); 3], placement: env.placement_of(*member) })
     }
 
     /// An operation on this key begins.
     pub fn begins(&mut self, env: &Environment<'_>, key: KeyId) {
         let (directory, ring) = (&env.commons.keys, &self.placement.ring);
-        let [for_segment, for_list, for_slots, for_versions] = self.keys.push(key);
-        directory.prefetch(for_segment);
+        let [for_list, for_slots, for_versions] = self.keys;
+        self.keys = [key, for_list, for_slots];
+        directory.prefetch(key);
         prefetch_entry(ring.list(directory.segment(for_list)), 0);
         let segment = directory.segment(for_slots);
         for owner in ring.replicas_of(segment, ring.replicas()) {

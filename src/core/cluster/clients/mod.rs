@@ -295,8 +295,7 @@ impl Clients {
     /// The current part was answered or has timed out.
     fn on_answer(&mut self, env: &mut Environment<'_>, script: &mut Script, place: usize, answer: Answer) {
         let op = &mut self.operations[place];
-        self.staleness.iter().for_each(|staleness| staleness.prefetch(op.key));
-        env.prefetch(op.key);
+
         if op.tries_again(answer.outcome) {
             op.attempt += 1;
             self.send_request(env, script, place);

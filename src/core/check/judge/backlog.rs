@@ -1,0 +1,175 @@
+//! What happens in every operation is noted at once, and judged in batches.
+//!
+//! The code of the cluster and that of the judge do not fit the processor's caches together, nor does their state. Within a
+//! batch the judge also knows which keys come next, and can prefetch them.
+//!
+//! Verdicts do not depend on the size of batches. A fact carries all that is needed of the nodes, and the judge catches up
+//! before it looks at anything else that could change a verdict.
+
+use super::Judge;
+use super::holdings::Disks;
+use crate::cluster::inspector::Inspector;
+use crate::history::OpKind;
+use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId};
+use crate::kernel::prefetch::KEYS_MIN;
+use crate::kernel::time::SimTime;
+use crate::protocol::config::ProfileId;
+use crate::protocol::note::AppliedBy;
+use crate::protocol::operation::Outcome;
+use crate::version::{Address, Siblings, Version};
+
+/// Facts of a full batch.
+const BATCH: usize = 2048;
+
+/// Facts between the stages of prefetching.
+const AHEAD: usize = 4;
+
+/// An operation, or a part of an update, that has ended for its client.
+pub(super) struct Ended {
+    pub op: OpId,
+    pub kind: OpKind,
+    pub outcome: Outcome,
+    pub sent_at: SimTime,
+    pub windows: u64,
+    pub group: GroupId,
+    /// What was read, or written.
+    pub versions: Siblings,
+}
+
+/// Something that has happened to a key.
+pub(super) enum Fact {
+    Started {
+        op: OpId,
+        kind: OpKind,
+        part: bool,
+        place: (u64, GroupId),
+    },
+    Coordinated {
+        node: NodeId,
+        op: OpId,
+        version: Version,
+        context: Siblings,
+    },
+    /// A replica holds `held` after it has received `version`. The run has so many keys.
+    Applied {
+        node: NodeId,
+        version: Version,
+        by: AppliedBy,
+        held: Siblings,
+        key_count: u32,
+    },
+    RepairSent {
+        node: NodeId,
+        version: Version,
+    },
+    /// A coordinator answers `ok`.
+    Answered {
+        node: NodeId,
+        op: OpId,
+        attempt: u16,
+        profile: ProfileId,
+        version: Option<Version>,
+    },
+    Ended(Ended),
+}
+
+struct Noted {
+    at: SimTime,
+    key: KeyId,
+    /// Of the fact's version. Looking for it in the fact would take a branch that cannot be predicted.
+    address: Address,
+    fact: Fact,
+}
+
+/// Facts that have not been judged yet.
+pub(super) struct Backlog {
+    facts: Vec<Noted>,
+    pub batch: usize,
+    /// Whether a node has ever held a version that a crash would undo. From then on a verdict may depend on the disk of any
+    /// node, and nothing waits.
+    asks_disks: bool,
+}
+
+impl Default for Backlog {
+    fn default() -> Backlog {
+        Backlog { facts: Vec::new(), batch: BATCH, asks_disks: false }
+    }
+}
+
+impl Judge<'_> {
+    /// Adds a fact of the current time to the backlog.
+    #[inline(always)]
+    pub(super) fn defer(&mut self, key: KeyId, fact: Fact) {
+        let address = Address::of(match &fact {
+            Fact::Started { .. } => None,
+            Fact::Coordinated { version, .. } | Fact::Applied { version, .. } | Fact::RepairSent { version, .. } => {
+                Some(version)
+            }
+            Fact::Answered { version, .. } => version.as_ref(),
+            Fact::Ended(ended) => ended.versions.first(),
+        });
+        self.backlog.facts.push(Noted { at: self.now, key, address, fact });
+    }
+
+    /// Judges the backlog if it may not wait any longer.
+    #[inline(always)]
+    pub(super) fn keep_up(&mut self, nodes: Inspector<'_>) {
+        if self.backlog.facts.len() >= self.backlog.batch {
+            self.judge_backlog(Disks(self.backlog.asks_disks.then_some(nodes)));
+        }
+    }
+
+    /// Judges the backlog. What needs a look at disks has been judged by [`Judge::keep_up`].
+    pub(super) fn catch_up(&mut self) {
+        if !self.backlog.facts.is_empty() {
+            self.judge_backlog(Disks(None));
+        }
+    }
+
+    /// A node holds a version that a crash would undo.
+    pub(super) fn ask_disks(&mut self) {
+        self.catch_up();
+        (self.backlog.batch, self.backlog.asks_disks) = (1, true);
+    }
+
+    #[inline(never)]
+    fn judge_backlog(&mut self, disks: Disks<'_>) {
+        let (now, mut facts) = (self.now, std::mem::take(&mut self.backlog.facts));
+        let prefetches = self.replicas.key_count() >= KEYS_MIN;
+        let mut left = facts.drain(..);
+        while let Some(Noted { at, key, fact, .. }) = left.next() {
+            if prefetches && let Some(next) = left.as_slice().first_chunk() {
+                self.prefetch(next);
+            }
+            self.now = at;
+            match fact {
+                Fact::Started { op, kind, part, place } => self.on_started((op, kind, part), key, place),
+                Fact::Coordinated { node, op, version, context } => {
+                    self.on_coordinated(node, (op, key), &version, &context);
+                    self.drops_the_oldest(node, key, &version);
+                }
+                Fact::Applied { node, version, by, held, key_count } => {
+                    self.on_applied((node, key), (&version, by), &held, disks);
+                    self.compare(key, key_count);
+                }
+                Fact::RepairSent { node, version } => self.on_repair_sent(node, key, &version),
+                Fact::Answered { node, op, attempt, profile, version } => {
+                    self.on_answered(node, (op, attempt), (key, profile), version.as_ref(), disks);
+                }
+                Fact::Ended(ended) => self.on_ended(key, &ended, disks),
+            }
+        }
+        drop(left);
+        (self.now, self.backlog.facts) = (now, facts);
+    }
+
+    /// A pointer can be followed only once it is loaded, so nearer facts are taken one pointer further.
+    #[inline(always)]
+    fn prefetch(&self, next: &[Noted; 2 * AHEAD]) {
+        let Noted { key, address, .. } = &next[2 * AHEAD - 1];
+        self.ghost.prefetch(*key);
+        self.replicas.keys.prefetch(*key);
+        address.prefetch();
+        self.ghost.prefetch_log(next[AHEAD - 1].key);
+    }
+}

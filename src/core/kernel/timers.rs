@@ -12,6 +12,9 @@ use std::collections::VecDeque;
 /// Obsolete timeouts are dropped from lanes that have at least so many.
 const SEARCHED: usize = 32;
 
+/// With so many left they are also dropped from behind a live one: that of a lost message stays until it is due.
+const SIFTED: usize = 1024;
+
 /// All timeouts of one length.
 #[derive(Clone, Debug)]
 struct Lane<T> {
@@ -98,6 +101,9 @@ impl<T> Timers<T> {
         let lane = &mut self.lanes[place];
         while lane.waiting.front().is_some_and(|(_, payload)| !is_live(payload)) {
             lane.waiting.pop_front();
+        }
+        if lane.waiting.len() >= SIFTED {
+            lane.waiting.retain(|(_, payload)| is_live(payload));
         }
         lane.full_at = SEARCHED.max(2 * lane.waiting.len());
         self.find_least();

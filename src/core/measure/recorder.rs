@@ -23,6 +23,9 @@ use crate::protocol::note::Note;
 use crate::protocol::operation::Outcome;
 use crate::protocol::stats::Stats;
 
+/// Operations that are added to the tallies together.
+const BATCH: usize = 128;
+
 /// The observer that measures a run.
 #[derive(Clone, Debug)]
 pub struct Recorder {
@@ -33,6 +36,9 @@ pub struct Recorder {
     capacity: Vec<f64>,
     /// By window, then by group.
     pub(super) tallies: Vec<Tally>,
+    /// Operations that are not in `tallies` yet, with their windows and group. In a batch the cache misses of their histograms
+    /// overlap.
+    untallied: Vec<(u64, usize, EndedOperation)>,
     pub(super) windows: Vec<WindowTotals>,
     /// How long storage tasks waited that had to, by window, then by node.
     pub(super) waits: Vec<Spread<9>>,
@@ -60,6 +66,7 @@ impl Recorder {
             load_tolerance: config.measure.load_tolerance,
             capacity: config.node.capacity.clone(),
             tallies: vec![Tally::default(); windows * groups],
+            untallied: Vec::new(),
             windows: vec![WindowTotals::default(); windows],
             waits: vec![Spread::default(); windows * nodes as usize],
             timeline: Timeline::default(),
@@ -76,6 +83,7 @@ impl Recorder {
 
     /// The metrics of the run; `judged` are the results of its judge, if it had one.
     pub fn finish(mut self, config: &RunConfig, end: &RunEnd, judged: Option<Judged>) -> Measured {
+        self.tally_up();
         for window in &mut self.windows {
             window.closes(end.ended_at, &end.nodes, &self.last_traffic, &self.last_links);
         }
@@ -98,6 +106,16 @@ impl Recorder {
         }
     }
 
+    #[inline(never)]
+    fn tally_up(&mut self) {
+        let mut untallied = std::mem::take(&mut self.untallied);
+        for (windows, group, entry) in &untallied {
+            self.each_open(*windows, *group, |tally| tally.ended(entry));
+        }
+        untallied.clear();
+        self.untallied = untallied;
+    }
+
     fn on_decided(&mut self, decided: &Decided) {
         self.each_open(decided.windows, decided.group, |tally| tally.freshness.tried(decided.threshold, 1));
     }
@@ -115,7 +133,10 @@ impl Recorder {
             ended_at: finished.ended_at,
             session: finished.session.index(),
         };
-        self.each_open(finished.windows, group, |tally| tally.ended(&entry));
+        self.untallied.push((finished.windows, group, entry));
+        if self.untallied.len() == BATCH {
+            self.tally_up();
+        }
         if kind < 2 {
             self.timeline.ended(kind, ok, finished.ended_at.since(finished.intended_at).0);
         }

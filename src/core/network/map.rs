@@ -222,11 +222,12 @@ impl Map {
         &self.terms[class]
     }
 
-    /// Whether no path has losses, duplicates, pipes or FIFO order.
-    pub fn is_plain(&self) -> bool {
-        self.terms
-            .iter()
-            .all(|terms| terms.loss == 0.0 && terms.duplicate == 0.0 && terms.pipes.is_empty() && !terms.fifo)
+    /// The chance of a loss, if it is the same on all paths and nothing else but a delay happens to messages.
+    pub fn plain_loss(&self) -> Option<f64> {
+        let loss = self.terms.first().map_or(0.0, |terms| terms.loss);
+        let mut all = self.terms.iter();
+        all.all(|terms| terms.loss == loss && terms.duplicate == 0.0 && terms.pipes.is_empty() && !terms.fifo)
+            .then_some(loss)
     }
 
     /// By leg, between nodes or between a node and a client: the sampler of its delay, if that is the same on all paths.

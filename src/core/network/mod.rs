@@ -86,7 +86,9 @@ pub struct Network {
     map: Map,
     /// [`Map::uniform`] without and with a client: most messages need no look at their path.
     uniform: [[Option<Sampler>; Leg::COUNT]; 2],
-    /// Whether messages have only a delay: no loss, order, pipes, links between single nodes or faults.
+    /// [`Map::plain_loss`], or 0.
+    loss: f64,
+    /// Whether messages have only a delay and that loss: no order, pipes, links between single nodes or faults.
     is_plain: bool,
     is_plain_without_faults: bool,
     totals: Totals,
@@ -118,12 +120,13 @@ impl Network {
         let topology = Topology::new(config);
         let mut map = Map::new(config, &topology, shared);
         let overrides = overrides(config, &mut map, shared);
-        let is_plain_without_faults = map.is_plain() && overrides.is_empty() && config.bandwidth.is_none();
+        let is_plain_without_faults = map.plain_loss().is_some() && overrides.is_empty() && config.bandwidth.is_none();
         let own = config.bandwidth.map_or(0, |_| config.nodes.len());
         let own_pipes = config.bandwidth.into_iter().flat_map(|bandwidth| vec![Pipe::new(bandwidth); own]);
         Network {
             draws: Keyed::new(seed),
             uniform: [false, true].map(|with_client| map.uniform(with_client)),
+            loss: map.plain_loss().unwrap_or(0.0),
             is_plain: is_plain_without_faults,
             is_plain_without_faults,
             totals: Totals::default(),
@@ -146,7 +149,7 @@ impl Network {
             return MessageFate::Deliver(now);
         }
         self.totals.sent(envelope.leg, envelope.bytes);
-        if !self.is_plain {
+        if !self.is_plain || self.loss > 0.0 && unit(bits(self.draws, Purpose::Loss, envelope)) < self.loss {
             return self.send_over_faults(now, *envelope);
         }
         let &Envelope { from, to, group, leg, .. } = envelope;

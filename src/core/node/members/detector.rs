@@ -62,11 +62,17 @@ struct Record {
     is_suspect: bool,
 }
 
+fn bit_of(peer: NodeId) -> u64 {
+    1 << (peer.0 % u64::BITS)
+}
+
 /// One node's opinion of its peers. Memory: a crash forgets it.
 #[derive(Clone, Debug, Default)]
 pub struct Detector {
     records: BTreeMap<NodeId, Record>,
-    suspects: u32,
+    /// The bits of the peers in `records`, which spare most messages a search.
+    filter: u64,
+
     arrivals: BTreeMap<NodeId, Arrivals>,
     rumoured: BTreeMap<NodeId, Rumoured>,
     /// Whether the next probes are due some time.
@@ -88,13 +94,13 @@ impl Detector {
     /// Whether requests are sent to the peer.
     #[inline]
     pub fn trusts(&self, peer: NodeId) -> bool {
-        self.suspects == 0 || self.records.get(&peer).is_none_or(|r| !r.is_suspect)
+        self.filter & bit_of(peer) == 0 || self.records.get(&peer).is_none_or(|r| !r.is_suspect)
     }
 
     /// Whether no peer has given any cause: then a sign of life is no news.
     #[inline]
     pub fn calm(&self) -> bool {
-        self.records.is_empty()
+        self.filter == 0
     }
 
     /// The suspects, in order.
@@ -109,7 +115,7 @@ impl Detector {
             Config::Phi { .. } => return self.overdue(config, now, peer) && self.suspect(peer),
             Config::Perfect => return false,
         };
-        let record = self.records.entry(peer).or_default();
+        let record = self.record(peer);
         record.failures += 1;
         let is_new = record.failures >= limit && self.suspect(peer);
         if is_new && matches!(config, Config::Gossiped { .. }) {
@@ -181,9 +187,7 @@ impl Detector {
 
     /// The peer is suspect for another reason than a timeout. Returns whether that is new.
     pub fn suspect(&mut self, peer: NodeId) -> bool {
-        let is_new = !std::mem::replace(&mut self.records.entry(peer).or_default().is_suspect, true);
-        self.suspects += u32::from(is_new);
-        is_new
+        !std::mem::replace(&mut self.record(peer).is_suspect, true)
     }
 
     /// Something has come from the peer. Returns whether it was a suspect.
@@ -200,10 +204,21 @@ impl Detector {
         self.clear(peer)
     }
 
+    fn record(&mut self, peer: NodeId) -> &mut Record {
+        self.filter |= bit_of(peer);
+        self.records.entry(peer).or_default()
+    }
+
+    #[inline]
     fn clear(&mut self, peer: NodeId) -> bool {
-        let was_suspect = self.records.remove(&peer).is_some_and(|record| record.is_suspect);
-        self.suspects -= u32::from(was_suspect);
-        was_suspect
+        if self.filter & bit_of(peer) == 0 {
+            return false;
+        }
+        let Some(record) = self.records.remove(&peer) else { return false };
+        if !self.records.keys().any(|&other| bit_of(other) == bit_of(peer)) {
+            self.filter &= !bit_of(peer);
+        }
+        record.is_suspect
     }
 }
 

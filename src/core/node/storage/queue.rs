@@ -143,10 +143,28 @@ impl StorageQueue {
             None if self.background_busy < self.slices.unwrap_or(0) => self.waiting_background.pop_front()?,
             None => return None,
         };
+        Some(self.serve(queued))
+    }
+
+    /// Whether a worker is free and no job waits.
+    #[inline]
+    pub fn is_ready(&self) -> bool {
+        self.slots.len() < self.workers as usize && self.len() == 0
+    }
+
+    /// Gives a request's job to a worker, which [`StorageQueue::is_ready`] has found.
+    #[inline(always)]
+    pub fn start_at_once(&mut self, now: SimTime, job: Job) -> Access<'_> {
+        self.serve(Queued { job, since: now, done: 0 })
+    }
+
+    #[inline(always)]
+    fn serve(&mut self, queued: Queued) -> Access<'_> {
         self.background_busy += u32::from(queued.job.work.is_background());
-        let slot = self.slots.insert(queued);
-        let Queued { job, since, done } = &self.slots[slot];
-        Some(Access { slot: slot as u32, job, number: *done, since: *since })
+        let place = self.slots.vacant_entry();
+        let slot = place.key() as u32;
+        let Queued { job, since, done } = place.insert(queued);
+        Access { slot, job, number: *done, since: *since }
     }
 
     /// An access is over. Takes out the job if that was its last, with the time at which it was pushed; otherwise it

@@ -30,6 +30,14 @@ impl Context<'_> {
             // What waits for storage is written there, also if the buffer has room again by then.
             *durable = true;
         }
+        if self.memory.storage.is_ready() && !job.work.is_background() {
+            self.stats.queue_length_max = self.stats.queue_length_max.max(1);
+            let access = self.memory.storage.start_at_once(self.now, job);
+            let (slot, service) =
+                (access.slot, service_time(self.commons, self.id, &access, &mut self.memory.cache, self.stats));
+            self.serve(slot, service);
+            return None;
+        }
         let awaited = job.work.is_awaited();
         self.memory.storage.push(self.now, job);
         self.stats.queue_length_max = self.stats.queue_length_max.max(self.memory.storage.len() as u64);
@@ -61,20 +69,29 @@ impl Context<'_> {
 
     /// Lets free workers begin what waits.
     pub fn start_jobs(&mut self) {
-        let factor = self.hardware.storage_factor
-            / self.commons.config.capacity.get(self.id.index()).copied().filter(|&c| c > 0.0).unwrap_or(1.0);
-        while let Some(access) = self.memory.storage.start() {
+        while self.memory.storage.len() > 0
+            && let Some(access) = self.memory.storage.start()
+        {
             let waited = self.now.since(access.since);
             self.stats.queue_wait += waited.0;
-            self.stats.queue_tasks += 1;
             if waited > Span::ZERO && self.out.interest.waits {
                 self.out.notify(Note::Waited { waited });
             }
-            let service = service_time(self.commons, self.id, &access, &mut self.memory.cache, self.stats);
-            let service = if factor == 1.0 { service } else { (service as f64 * factor) as u64 };
-            self.stats.storage_busy = self.stats.storage_busy.saturating_add(service);
-            self.out.wake(Span(service), Wake::Storage(access.slot));
+            let (slot, service) =
+                (access.slot, service_time(self.commons, self.id, &access, &mut self.memory.cache, self.stats));
+            self.serve(slot, service);
         }
+    }
+
+    /// A worker begins an access that takes so many nanoseconds on a healthy node of capacity 1.
+    #[inline(always)]
+    fn serve(&mut self, slot: u32, service: u64) {
+        let capacity = self.commons.config.capacity.get(self.id.index()).copied().filter(|&c| c > 0.0).unwrap_or(1.0);
+        let factor = self.hardware.storage_factor;
+        let service = if factor == capacity { service } else { (service as f64 * (factor / capacity)) as u64 };
+        self.stats.queue_tasks += 1;
+        self.stats.storage_busy = self.stats.storage_busy.saturating_add(service);
+        self.out.wake(Span(service), Wake::Storage(slot));
     }
 
     /// An access is over. Whoever calls goes on with what is done and then lets free workers begin what waits.

@@ -96,9 +96,11 @@ pub(super) fn unguarded(cell: &str) -> &str {
 
 /// Numbers are none, nor are quantities such as `-5ms`. An apostrophe counts, so that each text can be read back.
 fn is_formula(cell: &str) -> bool {
-    match cell.strip_prefix(['+', '-']) {
-        Some(rest) => cell.parse::<f64>().is_err() && !rest.chars().all(|c| c.is_alphanumeric() || c == '.'),
-        None => cell.starts_with(['=', '@', '\t', '\r', '\'']),
+    match cell.as_bytes().first() {
+        Some(b'+' | b'-') => {
+            cell.parse::<f64>().is_err() && !cell[1..].chars().all(|c| c.is_alphanumeric() || c == '.')
+        }
+        first => matches!(first, Some(b'=' | b'@' | b'\t' | b'\r' | b'\'')),
     }
 }
 

@@ -61,8 +61,10 @@ pub(super) struct Environment<'a> {
     /// The number of the message that is being handled.
     pub handled: Option<u32>,
     observers: &'a mut [&'a mut dyn Observer],
-    /// What each observer wants, and what some do.
-    interests: Vec<Interest>,
+    /// The indices of the observers that want changes, and of those that want messages.
+    of_changes: Vec<usize>,
+    of_messages: Vec<usize>,
+    /// What any of them wants.
     pub interest: Interest,
 }
 
@@ -107,7 +109,8 @@ impl<'a> Environment<'a> {
             commons,
             nodes,
             observers,
-            interests,
+            of_changes: (0..interests.len()).filter(|&at| interests[at].changes).collect(),
+            of_messages: (0..interests.len()).filter(|&at| interests[at].messages).collect(),
             interest,
             config,
         }
@@ -141,8 +144,8 @@ impl<'a> Environment<'a> {
     /// Handles the outputs of a node's step.
     #[inline(never)]
     fn carry_out(&mut self, script: &mut Script, node: NodeId) {
-        let mut outputs = self.outputs.take();
-        for output in &mut outputs {
+        let (mut outputs, count) = self.outputs.take();
+        for output in &mut outputs[..count] {
             match *output {
                 Output::Send { to, op, attempt, ref mut message } => {
                     if node.index() < self.members {
@@ -165,27 +168,31 @@ impl<'a> Environment<'a> {
         self.outputs.reuse(outputs);
     }
 
-    #[inline(never)]
+    #[inline(always)]
     fn on_note(&mut self, script: &mut Script, node: NodeId, note: &Note) {
+        match note {
+            Note::Coordinated { op, .. } if op.is_scripted() => script.on_coordinated(*op, node),
+            Note::Applied { .. } | Note::Coordinated { .. } | Note::Answered { .. } => {}
+            _ => return self.on_rare_note(script, node, note),
+        }
+        let nodes = Inspector { nodes: &self.nodes[..self.members], keys: &self.commons.keys };
+        for &observer in &self.of_changes {
+            self.observers[observer].observe(self.now, &Observation::Node { node, note, nodes });
+        }
+    }
+
+    #[inline(never)]
+    fn on_rare_note(&mut self, script: &mut Script, node: NodeId, note: &Note) {
         match note {
             Note::ViewChanged => {
                 let hash = self.nodes[node.index()].view().hash();
                 self.views.changed(self.now, node, hash);
             }
             Note::ChangeInPlace { change } => script.on_change_in_place(self, *change),
-            Note::Coordinated { op, .. } if op.is_scripted() => script.on_coordinated(*op, node),
             _ => {}
         }
         if self.interest.notes || self.interest.changes || self.interest.waits || self.interest.marks {
-            let nodes = Inspector { nodes: &self.nodes[..self.members], keys: &self.commons.keys };
-            let observation = Observation::Node { node, note, nodes };
-            let is_of_every_write =
-                matches!(note, Note::Applied { .. } | Note::Coordinated { .. } | Note::Answered { .. });
-            for (observer, interest) in self.observers.iter_mut().zip(&self.interests) {
-                if interest.changes || !is_of_every_write {
-                    observer.observe(self.now, &observation);
-                }
-            }
+            self.observe_nodes(|nodes| Observation::Node { node, note, nodes });
         }
         if self.interest.changes && matches!(note, Note::ViewChanged | Note::ChangeInPlace { .. }) {
             self.notify_placed(node);
@@ -363,8 +370,7 @@ impl<'a> Environment<'a> {
     }
 
     fn observe_message(&mut self, observation: &Observation<'_>) {
-        let wanting = self.observers.iter_mut().zip(&self.interests).filter(|(_, interest)| interest.messages);
-        wanting.for_each(|(observer, _)| observer.observe(self.now, observation));
+        self.of_messages.iter().for_each(|&observer| self.observers[observer].observe(self.now, observation));
     }
 
     /// Notifies the observers with access to the current state of the nodes.

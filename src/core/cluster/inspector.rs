@@ -77,7 +77,7 @@ impl<'a> Inspected<'a> {
         self.0.hints()
     }
 
-    /// The incrementally updated roots of its Merkle trees; `None` if it has not needed any.
+    /// The incrementally updated roots of its Merkle trees; `None` if it has not needed any lately.
     pub fn roots(self) -> Option<&'a Roots> {
         self.0.roots()
     }

@@ -145,11 +145,15 @@ impl Staleness {
 
     /// Makes room for so many keys.
     pub fn reserve(&mut self, keys: usize) {
-        self.newest.resize_with(keys.max(self.newest.len()), || NEVER);
+        self.newest.reserve_exact(keys.saturating_sub(self.newest.len()));
     }
 
     /// The initial value of a key. Reads must return it, but it does not count as a write.
     pub fn first_value(&mut self, key: KeyId, version: &Version) {
+        if key.index() == self.newest.len() && self.scheme != Scheme::LastWriteWins && !version.is_tombstone() {
+            let (dot, put) = (version.dot(), operation_of(version.write()));
+            return self.newest.push(Ack { dot, put, flags: FIRST | PRESENT | ALONE, ..NEVER });
+        }
         self.note([SimTime::ZERO; 2], key, version, FIRST);
     }
 

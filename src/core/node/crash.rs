@@ -17,6 +17,7 @@ impl Node {
     }
 
     /// Puts a version there without any event: what existed before the run began.
+    #[inline]
     pub fn preload(&mut self, commons: &Commons, key: KeyId, version: &Version) {
         let change = self.disk.table.apply(key, version, self.disk.scheme, Whole::Write);
         self.disk.change_root(commons, key, change.old, change.new);

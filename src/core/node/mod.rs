@@ -147,7 +147,7 @@ impl Node {
         undone.map(|held| &held[..])
     }
 
-    /// Sums of the Merkle trees' leaves, as they were kept up to date; `None` if nobody has asked for them.
+    /// Sums of the Merkle trees' leaves, as they were kept up to date; `None` if nobody has asked for them lately.
     pub fn roots(&self) -> Option<&Roots> {
         self.disk.roots.as_ref()
     }

@@ -131,21 +131,32 @@ pub struct Asked {
 /// Where a node puts its outputs: one list, reused for every step. Notes that nobody wants are never built.
 #[derive(Default, Debug)]
 pub struct Outputs {
+    /// From `len` on they own nothing and are overwritten. That builds an output in its place; a push would copy it there.
     items: Vec<Output>,
+    len: usize,
     /// What observers want to know.
     pub interest: Interest,
+}
+
+#[cold]
+fn grow(items: &mut Vec<Output>) -> &mut Output {
+    items.push(Output::Note(Note::ViewChanged));
+    items.last_mut().expect("one was added")
 }
 
 impl Outputs {
     /// An empty list for observers who want to know this.
     pub fn new(interest: Interest) -> Outputs {
-        Outputs { items: Vec::new(), interest }
+        Outputs { items: Vec::new(), len: 0, interest }
     }
 
-    /// Makes room first, so that the output is written in its place and not copied there.
     #[inline(always)]
     fn push(&mut self, output: impl FnOnce() -> Output) {
-        self.items.extend(std::iter::once_with(output));
+        let at = self.len;
+        let place = if at < self.items.len() { &mut self.items[at] } else { grow(&mut self.items) };
+        debug_assert!(place.owns_nothing(), "{place:?} has been taken out");
+        std::mem::forget(std::mem::replace(place, output()));
+        self.len = at.wrapping_add(1);
     }
 
     #[inline(always)]
@@ -229,27 +240,23 @@ impl Outputs {
 
     /// Whether the last step had no output.
     pub fn is_empty(&self) -> bool {
-        self.items.is_empty()
+        self.len == 0
     }
 
     /// Takes all outputs out, in order, keeping the memory.
     pub fn drain(&mut self) -> std::vec::Drain<'_, Output> {
-        self.items.drain(..)
+        self.items.drain(..std::mem::take(&mut self.len))
     }
 
-    /// Takes all outputs out, in order, with the memory: [`Outputs::reuse`] gives it back.
+    /// Takes the list out, and says how many outputs are at its front. [`Outputs::reuse`] gives it back.
     #[inline]
-    pub(crate) fn take(&mut self) -> Vec<Output> {
-        std::mem::take(&mut self.items)
+    pub(crate) fn take(&mut self) -> (Vec<Output>, usize) {
+        (std::mem::take(&mut self.items), std::mem::take(&mut self.len))
     }
 
     /// Gives back the memory of a list whose messages and notes have all been taken out.
     #[inline(always)]
-    pub(crate) fn reuse(&mut self, mut items: Vec<Output>) {
-        while let Some(output) = items.pop() {
-            debug_assert!(output.owns_nothing(), "{output:?} has been taken out");
-            std::mem::forget(output);
-        }
+    pub(crate) fn reuse(&mut self, items: Vec<Output>) {
         debug_assert_eq!(self.items.capacity(), 0, "no node is given an input within a step of another");
         std::mem::forget(std::mem::replace(&mut self.items, items));
     }

@@ -22,6 +22,9 @@ use crate::store::{Hints, Roots, Table};
 use crate::version::siblings::versions_hash;
 use crate::version::{self, Scheme, Siblings, Version, Whole};
 
+/// Roots are kept through at least so many changes without a question.
+const UNASKED_MIN: u32 = 1024;
+
 /// Versions as they were on disk before changes that a crash can still undo.
 pub(crate) type Tail = BTreeMap<KeyId, Siblings>;
 
@@ -46,6 +49,8 @@ pub(crate) struct Disk {
     pub view: View,
     /// Sums of the Merkle trees' leaves, once somebody has asked for one.
     pub roots: Option<Roots>,
+    /// Changes of the roots since somebody asked last.
+    unasked: u32,
     /// When tombstones were made, by their coordinators' clocks: those of the table and those kept for others. Some may
     /// have been replaced since.
     pub tombstones: BTreeSet<(SimTime, KeyId)>,
@@ -65,6 +70,7 @@ impl Disk {
             table: Table::new(),
             hints: Hints::new(commons.config.hints.and_then(|hints| hints.max_per_node)),
             roots: None,
+            unasked: 0,
             unflushed: Tail::default(),
             buffered: Tail::default(),
             tombstones: BTreeSet::new(),
@@ -130,8 +136,10 @@ impl Disk {
         self.change_root(commons, key, old, new);
     }
 
-    /// Sums of the Merkle trees' leaves. They are worked out for whoever asks first, and kept up to date from then on.
+    /// Sums of the Merkle trees' leaves. They are worked out for whoever asks first, and kept up to date while that
+    /// is cheaper than to work them out again.
     pub fn roots(&mut self, commons: &Commons) -> &Roots {
+        self.unasked = 0;
         self.roots.get_or_insert_with(|| {
             let mut roots = Roots::new();
             for key in self.table.keys_sorted() {
@@ -147,6 +155,10 @@ impl Disk {
             && old != new
         {
             roots.change(commons.keys.segment(key), entry_hash(key, old), entry_hash(key, new));
+            self.unasked += 1;
+            if self.unasked > UNASKED_MIN.max(self.table.len()) {
+                self.roots = None;
+            }
         }
     }
 

@@ -59,6 +59,7 @@ impl Table {
     }
 
     /// The versions of a key; empty if there is none.
+    #[inline]
     pub fn get(&self, key: KeyId) -> &[Version] {
         self.find(key).map_or(&[], |at| self.held(at))
     }
@@ -194,9 +195,10 @@ impl Table {
     #[inline(always)]
     fn held(&self, at: usize) -> &[Version] {
         let slot = &self.slots[at];
-        match slot.many_plus_1 {
-            0 => slot.one.as_slice(),
-            many => &self.many[many as usize - 1],
+        match (&slot.one, slot.many_plus_1) {
+            (Some(one), _) => std::slice::from_ref(one),
+            (None, 0) => &[],
+            (None, many) => &self.many[many as usize - 1],
         }
     }
 

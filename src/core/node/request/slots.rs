@@ -14,12 +14,23 @@ fn slot_of(id: RequestId) -> usize {
     (id.0 % (1 << SLOT_BITS)) as usize
 }
 
+#[derive(Debug)]
+#[repr(C)]
+struct Slot<T> {
+    /// Of its value, or of its next one.
+    id: RequestId,
+    /// The slot that was freed before this one.
+    next_free: u32,
+    value: Option<T>,
+}
+
 /// Values under ids that are never used twice.
 #[derive(Debug)]
 pub struct Slots<T> {
-    /// Each with the id of its value, or of its next one.
-    slots: Vec<(RequestId, Option<T>)>,
-    free: Vec<u32>,
+    slots: Vec<Slot<T>>,
+    /// The slot that was freed last; beyond the end if none is free.
+    free: u32,
+    len: u32,
     /// Generation for slots not used before in this life.
     base: u32,
     /// What of the life's number a generation has no room for, in the upper byte.
@@ -33,35 +44,38 @@ impl<T> Slots<T> {
         // retired. Scenarios with more lives are refused.
         assert!(life < LIVES_MAX, "a node restarts fewer than 2^17 times");
         let life = if mutant::is(Mutant::M37) { 0 } else { life };
-        Slots { slots: Vec::new(), free: Vec::new(), base: life << 22, upper: life >> 10 << SLOT_BITS }
+        Slots { slots: Vec::new(), free: u32::MAX, len: 0, base: life << 22, upper: life >> 10 << SLOT_BITS }
     }
 
     /// Adds a value under a new id.
     #[inline(always)]
     pub fn insert(&mut self, value: T) -> RequestId {
-        let slot = self.free.pop().unwrap_or_else(|| self.grow());
-        let (id, place) = &mut self.slots[slot as usize];
+        if self.free as usize >= self.slots.len() {
+            self.grow();
+        }
+        let Slot { id, next_free, value: place } = &mut self.slots[self.free as usize];
+        (self.free, self.len) = (*next_free, self.len + 1);
         // A free slot has nothing to drop.
         std::mem::forget(place.replace(value));
         *id
     }
 
     #[cold]
-    fn grow(&mut self) -> u32 {
+    fn grow(&mut self) {
         assert!(self.slots.len() < 1 << SLOT_BITS, "fewer than 2^24 requests at a time");
-        let slot = self.slots.len() as u32;
-        self.slots.push((RequestId(u64::from(self.base) << 32 | u64::from(self.upper | slot)), None));
-        slot
+        self.free = self.slots.len() as u32;
+        let id = RequestId(u64::from(self.base) << 32 | u64::from(self.upper | self.free));
+        self.slots.push(Slot { id, next_free: u32::MAX, value: None });
     }
 
     #[inline(always)]
     pub(super) fn get_mut(&mut self, id: RequestId) -> Option<&mut T> {
-        self.slots.get_mut(slot_of(id)).filter(|(current, _)| *current == id)?.1.as_mut()
+        self.slots.get_mut(slot_of(id)).filter(|slot| slot.id == id)?.value.as_mut()
     }
 
     #[inline]
     pub(in crate::node) fn contains(&self, id: RequestId) -> bool {
-        self.slots.get(slot_of(id)).is_some_and(|(current, value)| *current == id && value.is_some())
+        self.slots.get(slot_of(id)).is_some_and(|slot| slot.id == id && slot.value.is_some())
     }
 
     /// What it means that an answer comes for an id that is not there.
@@ -88,17 +102,17 @@ impl<T> Slots<T> {
     /// The slot may be used again, under its next generation. One that has used up this life's is retired.
     #[inline(always)]
     fn free(&mut self, id: RequestId) -> Option<&mut Option<T>> {
-        let (current, value) =
-            self.slots.get_mut(slot_of(id)).filter(|(current, value)| *current == id && value.is_some())?;
+        let slot = self.slots.get_mut(slot_of(id)).filter(|slot| slot.id == id && slot.value.is_some())?;
         if ((id.0 >> 32) + 1) >> 22 == u64::from(self.base >> 22) {
-            current.0 += 1 << 32;
-            self.free.push(slot_of(id) as u32);
+            slot.id.0 += 1 << 32;
+            slot.next_free = std::mem::replace(&mut self.free, slot_of(id) as u32);
         }
-        Some(value)
+        self.len -= 1;
+        Some(&mut slot.value)
     }
 
     pub(in crate::node) fn len(&self) -> usize {
-        self.slots.len() - self.free.len()
+        self.len as usize
     }
 }
 

@@ -6,12 +6,12 @@
 //! Verdicts do not depend on the size of batches. A fact carries all that is needed of the nodes, and the judge catches up
 //! before it looks at anything else that could change a verdict.
 
-use super::Judge;
 use super::holdings::Disks;
+use super::{Judge, known};
 use crate::cluster::inspector::Inspector;
 use crate::history::OpKind;
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId};
-use crate::kernel::prefetch::KEYS_MIN;
+use crate::kernel::prefetch::{KEYS_MIN, prefetch_entry};
 use crate::kernel::time::SimTime;
 use crate::protocol::config::ProfileId;
 use crate::protocol::note::AppliedBy;
@@ -78,6 +78,8 @@ struct Noted {
     key: KeyId,
     /// Of the fact's version. Looking for it in the fact would take a branch that cannot be predicted.
     address: Address,
+    /// Where to look for what its session knows, or 0.
+    home: u32,
     fact: Fact,
 }
 
@@ -108,7 +110,13 @@ impl Judge<'_> {
             Fact::Answered { version, .. } => version.as_ref(),
             Fact::Ended(ended) => ended.versions.first(),
         });
-        self.backlog.facts.push(Noted { at: self.now, key, address, fact });
+        let home = match &fact {
+            Fact::Ended(Ended { op, kind: OpKind::Get, .. }) => known::hash((op.session(), key)) as u32,
+            _ => 0,
+        };
+        let facts = &mut self.backlog.facts;
+        prefetch_entry(facts, facts.len() + 2);
+        facts.push(Noted { at: self.now, key, address, home, fact });
     }
 
     /// Judges the backlog if it may not wait any longer.
@@ -165,11 +173,14 @@ impl Judge<'_> {
 
     /// A pointer can be followed only once it is loaded, so nearer facts are taken one pointer further.
     #[inline(always)]
-    fn prefetch(&self, next: &[Noted; 2 * AHEAD]) {
-        let Noted { key, address, .. } = &next[2 * AHEAD - 1];
-        self.ghost.prefetch(*key);
+    fn prefetch(&self, next: &[Noted; 3 * AHEAD]) {
+        self.ghost.keys.prefetch_place(next[3 * AHEAD - 1].key);
+        self.replicas.keys.prefetch_place(next[3 * AHEAD - 1].key);
+        let Noted { key, address, home, .. } = &next[2 * AHEAD - 1];
+        self.ghost.keys.prefetch(*key);
         self.replicas.keys.prefetch(*key);
         address.prefetch();
+        self.sessions.known.prefetch(*home);
         self.ghost.prefetch_log(next[AHEAD - 1].key);
     }
 }

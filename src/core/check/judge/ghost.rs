@@ -334,7 +334,7 @@ pub(super) struct Flaws {
 /// All keys.
 #[derive(Default)]
 pub(super) struct Ghost {
-    keys: PerKey<KeyGhost>,
+    pub keys: PerKey<KeyGhost>,
     /// What each key held before the run began, until something happens to it.
     first: Vec<Option<Version>>,
 }
@@ -357,11 +357,6 @@ impl Ghost {
         self.keys.get_or_insert_with(key, move || {
             first.get_mut(key.index()).and_then(Option::take).map_or_else(KeyGhost::default, KeyGhost::of)
         })
-    }
-
-    #[inline(always)]
-    pub fn prefetch(&self, key: KeyId) {
-        self.keys.prefetch(key);
     }
 
     #[inline(always)]

@@ -29,7 +29,7 @@ const INDEX: u32 = (1 << 15) - 1;
 
 const _: () = assert!(KNOWN <= INDEX as usize);
 
-fn hash((session, key): (SessionId, KeyId)) -> u64 {
+pub(super) fn hash((session, key): (SessionId, KeyId)) -> u64 {
     derive(session.0.into(), key.0.into())
 }
 
@@ -54,9 +54,10 @@ impl Knowledge {
         &mut self.entries[0][at].1
     }
 
+    /// Prefetches the slots for the low bits of a hash.
     #[inline]
-    pub fn prefetch(&self, session: SessionId, key: KeyId) {
-        prefetch_entry(&self.slots, self.slot(hash((session, key)) as usize));
+    pub fn prefetch(&self, home: u32) {
+        prefetch_entry(&self.slots, self.slot(home as usize));
     }
 
     /// The number of slots is a power of two.

@@ -67,7 +67,7 @@ impl Opened {
 /// Everything about clients.
 #[derive(Default)]
 pub(super) struct Sessions {
-    known: Knowledge,
+    pub known: Knowledge,
     open: Opened,
     /// Writes of the last while whose clients gave up: a coordinator may hear of one later.
     given_up: [Map<OpId, Open>; 2],
@@ -128,9 +128,7 @@ impl Judge<'_> {
 
     pub(super) fn on_started(&mut self, (op, kind, part): (OpId, OpKind, bool), key: KeyId, place: (u64, GroupId)) {
         self.sessions.open.insert(op, Open { place, began: self.now });
-        if kind == OpKind::Get {
-            self.sessions.known.prefetch(op.session(), key);
-        } else {
+        if kind != OpKind::Get {
             // The write of an update builds on what that has read.
             let is_blind = matches!(self.scheme, Scheme::LastWriteWins) && !part;
             self.ghost.key_mut(key).began(op, is_blind);

@@ -2,7 +2,7 @@
 
 use super::entry_of;
 use crate::kernel::ids::KeyId;
-use crate::kernel::prefetch::prefetch;
+use crate::kernel::prefetch::prefetch_entry;
 
 /// A value for some of the keys. The values lie side by side, on as few pages of memory as possible.
 pub(super) struct PerKey<T> {
@@ -55,9 +55,12 @@ impl<T> PerKey<T> {
     }
 
     #[inline(always)]
+    pub fn prefetch_place(&self, key: KeyId) {
+        prefetch_entry(&self.places, key.index());
+    }
+
+    #[inline(always)]
     pub fn prefetch(&self, key: KeyId) {
-        if let Some(value) = self.get(key) {
-            prefetch(value);
-        }
+        prefetch_entry(&self.values, self.place(key));
     }
 }

@@ -51,23 +51,22 @@ impl Value {
         self.as_set()?.elements().nth_item(nth).map(|item| item as u32)
     }
 
-    /// The items that this value has and another lacks, and those that only the other has. Takes the time of the
+    /// Whether this is a set with the item.
+    pub fn has_item(&self, item: u32) -> bool {
+        self.as_set().is_some_and(|set| set.elements().of_item(item.into()).next().is_some())
+    }
+
+    /// Whether both are handles of the same set.
+    pub(crate) fn is_same_set(&self, other: &Value) -> bool {
+        matches!((self, other), (Value::Set(one), Value::Set(other)) if Rc::ptr_eq(one, other))
+    }
+
+    /// Visits the item of each addition that only one of two values has, with whether it is this one. Takes the time of the
     /// differences if one has grown from the other.
-    pub fn differences(&self, other: &Value) -> [Vec<u32>; 2] {
-        if matches!((self, other), (Value::Set(one), Value::Set(other)) if Rc::ptr_eq(one, other)) {
-            return Default::default();
-        }
+    pub(crate) fn differences(&self, other: &Value, visit: &mut dyn FnMut(u32, bool)) {
         let none = SharedSet::default();
-        let mut apart = [Vec::new(), Vec::new()];
         let [mine, theirs] = [self, other].map(|value| value.as_set().map_or(&none, SetValue::elements));
-        mine.differences(theirs, |element, is_mine| {
-            let (item, lacks) = (item_of(element), if is_mine { theirs } else { mine });
-            let apart = &mut apart[usize::from(!is_mine)];
-            if apart.last() != Some(&(item as u32)) && lacks.of_item(item).next().is_none() {
-                apart.push(item as u32);
-            }
-        });
-        apart
+        mine.differences(theirs, |element, is_mine| visit(item_of(element) as u32, is_mine));
     }
 
     fn as_set(&self) -> Option<&SetValue> {
@@ -95,16 +94,6 @@ impl Value {
         let mut set = self.to_set(rule);
         set.remove(item);
         Value::Set(Rc::new(set))
-    }
-
-    /// Takes an item out without a record of its removal, for a value that is only compared and never merged.
-    pub fn forget_item(&mut self, item: u32) {
-        let Value::Set(set) = self else { return };
-        let gone: SmallVec<[u128; 2]> = set.elements().of_item(item.into()).collect();
-        for element in gone {
-            let (SetValue::Plain(elements) | SetValue::Tagged(Tags { added: elements, .. })) = Rc::make_mut(set);
-            elements.remove(element);
-        }
     }
 
     /// This counter with `amount` added by `writer`. Anything else counts as 0.
@@ -364,11 +353,49 @@ pub fn merge_values(rule: MergeRule, versions: &[Version]) -> Value {
     }
 }
 
+/// Whether the merge of siblings by [`MergeRule::SetUnion`] has an item. The merge is built only of sets of different kinds.
+pub(crate) fn union_has(versions: &[Version], item: u32) -> bool {
+    let sets = || versions.iter().filter_map(|version| version.value().as_set());
+    let tagged = || sets().filter_map(|set| if let SetValue::Tagged(tags) = set { Some(tags) } else { None });
+    if tagged().next().is_some() && tagged().count() < sets().count() {
+        return merge_values(MergeRule::SetUnion, versions).has_item(item);
+    }
+    let is_removed = |element| tagged().any(|tags| !tags.added.has(element) && tags.removed.has(element));
+    sets().any(|set| set.elements().of_item(item.into()).any(|element| versions.len() == 1 || !is_removed(element)))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::kernel::ids::ActorId;
     use crate::version::{Clock, Dot, Parts, Scheme, WriteId};
+
+    #[test]
+    fn what_a_union_has_is_known_without_it() {
+        let rule = MergeRule::SetOrSet;
+        let first = Value::Set(SetValue::from_items(&[1, 2], 0, rule).into());
+        let (less, twice) = (first.without_item(1, rule), first.with_item(1, 7, rule));
+        let plain = |items: &[u32]| Value::Set(SetValue::from_items(items, 0, MergeRule::SetUnion).into());
+        let values = [
+            less.with_item(1, 8, rule),
+            twice.without_item(1, rule),
+            less.with_item(3, 9, rule),
+            first,
+            less,
+            twice,
+            plain(&[1]),
+            plain(&[3]),
+            Value::Tombstone,
+        ];
+        for chosen in 0..1 << values.len() {
+            let siblings: Vec<Version> = (0..values.len())
+                .filter(|at| chosen >> at & 1 == 1)
+                .map(|at| sibling(at as u64, values[at].clone()))
+                .collect();
+            let items: Vec<u32> = (0..5).filter(|&item| union_has(&siblings, item)).collect();
+            assert_eq!(items, merge_values(MergeRule::SetUnion, &siblings).items(), "{siblings:?}");
+        }
+    }
 
     /// A sibling with a value; its stamp is its number.
     fn sibling(number: u64, value: Value) -> Version {

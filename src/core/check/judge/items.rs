@@ -1,9 +1,12 @@
 //! Items that were removed from sets, and whether they return.
 
+use smallvec::SmallVec;
+
 use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
-use crate::version::{MergeRule, Siblings, Value, Version, merge_values};
+use crate::version::value::union_has;
+use crate::version::{Siblings, Value, Version};
 
 /// At least this many removals are remembered, and at most twice as many.
 const REMEMBERED: usize = 1 << 15;
@@ -15,8 +18,16 @@ pub(super) struct Items {
     pending: Map<OpId, Vec<u32>>,
     /// In two generations: the current one first.
     removed: [Removed; 2],
-    /// For keys of which items were removed: the last value that was read, without what was removed.
-    clean: Map<KeyId, Value>,
+    /// Of keys of which items were removed.
+    last_reads: Map<KeyId, LastRead>,
+}
+
+/// The last read of a key. Of the next one only the differences need a look.
+#[derive(Default)]
+struct LastRead {
+    values: SmallVec<[Value; 1]>,
+    /// Contains all removed items that any of these values has.
+    suspects: SmallVec<[u32; 4]>,
 }
 
 /// When the removal of each item was acknowledged.
@@ -41,11 +52,6 @@ impl Removed {
     }
 }
 
-/// What a client sees in these siblings: the union of their items, without those that an observed-remove set removed.
-fn merged(versions: &[Version]) -> Value {
-    merge_values(MergeRule::SetUnion, versions)
-}
-
 impl Items {
     /// A write was made from a context. Items that it adds are in the set again; items that it lacks are removed once
     /// it is acknowledged. A write without an operation is never acknowledged.
@@ -53,9 +59,18 @@ impl Items {
         if !matches!(version.value(), Value::Set(_)) {
             return;
         }
-        let [removals, additions] = merged(context).differences(version.value());
-        for item in additions {
-            self.removed.iter_mut().for_each(|removed| removed.forget(key, item));
+        let mut changed = SmallVec::<[u32; 16]>::new();
+        let seen = context.iter().map(Version::value).chain(context.is_empty().then_some(&Value::Tombstone));
+        seen.for_each(|seen| seen.differences(version.value(), &mut |item, _| changed.push(item)));
+        changed.sort_unstable();
+        changed.dedup();
+        let mut removals = Vec::new();
+        for item in changed {
+            match (union_has(context, item), version.value().has_item(item)) {
+                (true, false) => removals.push(item),
+                (false, true) => self.removed.iter_mut().for_each(|removed| removed.forget(key, item)),
+                _ => {}
+            }
         }
         if let Some(op) = op
             && !removals.is_empty()
@@ -75,41 +90,59 @@ impl Items {
             if self.removed[0].count == REMEMBERED {
                 self.removed.swap(0, 1);
                 self.removed[0] = Removed::default();
-                self.clean.clear();
+                self.last_reads.clear();
             }
             self.removed[0].add(key, item, now);
-            if let Some(clean) = self.clean.get_mut(&key) {
-                clean.forget_item(item);
+            if let Some(last) = self.last_reads.get_mut(&key) {
+                last.suspects.push(item);
             }
         }
     }
 
     /// How many items a read returns that had been removed before it was sent. Each return counts once.
+    #[inline]
     pub fn returned(&mut self, key: KeyId, sent_at: SimTime, read: &Siblings) -> u64 {
         if self.removed.iter().all(|removed| removed.keys.get(&key).is_none()) {
-            self.clean.remove(&key);
+            self.last_reads.remove(&key);
             return 0;
         }
-        let read = merged(read);
-        // What the last clean value had needs no second look.
-        let [_, news] = self.clean.get(&key).unwrap_or(&Value::Tombstone).differences(&read);
-        let (mut returned, mut clean) = (0, read);
-        for item in news {
-            let mut has_returned = false;
-            for removed in &mut self.removed {
-                match removed.keys.get(&key).and_then(|items| items.get(&item)) {
-                    Some(at) if *at <= sent_at => {
-                        removed.forget(key, item);
-                        has_returned = true;
-                    }
-                    // A later read may count it.
-                    Some(_) => clean.forget_item(item),
-                    None => {}
+        self.count_returns(key, sent_at, read)
+    }
+
+    #[inline(never)]
+    fn count_returns(&mut self, key: KeyId, sent_at: SimTime, read: &Siblings) -> u64 {
+        let LastRead { values, suspects } = self.last_reads.get_or_insert_with(key, LastRead::default);
+        let mut has_changed = values.len() != read.len();
+        for new in read.iter().map(Version::value).filter(|new| !values.iter().any(|old| old.is_same_set(new))) {
+            new.differences(values.first().unwrap_or(&Value::Tombstone), &mut |item, is_new| {
+                if is_new {
+                    suspects.push(item)
                 }
-            }
-            returned += u64::from(has_returned);
+            });
+            has_changed = true;
         }
-        self.clean.insert(key, clean);
+        if has_changed {
+            *values = read.iter().map(Version::value).cloned().collect();
+            suspects.sort_unstable();
+            suspects.dedup();
+        }
+        let mut returned = 0;
+        suspects.retain(|&mut item| {
+            let times = self.removed.each_ref().map(|removed| removed.keys.get(&key)?.get(&item).copied());
+            if times == [None; 2] || !values.iter().any(|value| value.has_item(item)) {
+                return false;
+            }
+            let is_due = times.map(|at| at.is_some_and(|at| at <= sent_at));
+            if is_due.contains(&true) && union_has(read, item) {
+                returned += 1;
+                self.removed
+                    .iter_mut()
+                    .zip(is_due)
+                    .filter(|(_, is_due)| *is_due)
+                    .for_each(|(removed, _)| removed.forget(key, item));
+            }
+            true
+        });
         returned
     }
 }
@@ -118,7 +151,7 @@ impl Items {
 mod tests {
     use super::*;
     use crate::kernel::ids::ActorId;
-    use crate::version::{Scheme, SetValue, Write, WriteId, coordinate, reconcile};
+    use crate::version::{MergeRule, Scheme, SetValue, Write, WriteId, coordinate, reconcile};
 
     const KEY: KeyId = KeyId(3);
     const FIRST: OpId = OpId(1);

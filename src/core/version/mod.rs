@@ -241,6 +241,11 @@ impl Version {
         Rc::ptr_eq(&self.0, &other.0)
     }
 
+    /// A copy with a placeholder for its value.
+    pub(crate) fn outline(&self) -> Version {
+        Version(Rc::new(Body { value: Value::Blob(0), ..(*self.0).clone() }))
+    }
+
     /// An equal version in an object of its own.
     pub fn copy(&self) -> Version {
         Version(Rc::new((*self.0).clone()))

@@ -89,6 +89,15 @@ impl Siblings {
         }
     }
 
+    /// The same versions by other handles.
+    #[inline(always)]
+    pub(crate) fn map(&self, mut handle: impl FnMut(&Version) -> Version) -> Siblings {
+        match &self.0 {
+            Repr::One(version) => Siblings::one(handle(version)),
+            _ => Siblings::from_sorted(self.iter().map(handle).collect()),
+        }
+    }
+
     /// Merges a version: it replaces those that it covers, unless one covers it.
     pub fn apply(&mut self, incoming: &Version, scheme: Scheme, whole: Whole) -> Applied {
         match &mut self.0 {

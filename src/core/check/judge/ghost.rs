@@ -25,7 +25,7 @@ use crate::kernel::ids::{ActorId, GroupId, KeyId, NodeId, OpId};
 use crate::kernel::time::SimTime;
 use crate::measure::metrics::LossCause;
 use crate::protocol::operation::operation_of;
-use crate::version::{Dot, Order, Scheme, Siblings, Version, WeakVersion, order};
+use crate::version::{Dot, Order, Scheme, Siblings, Value, Version, WeakVersion, order};
 use log::{Log, index_of};
 pub(super) use write::{Fate, Write};
 
@@ -94,6 +94,19 @@ impl KeyGhost {
     #[inline(always)]
     pub fn find_mut(&mut self, version: &Version) -> Option<&mut Write> {
         self.log.find_mut(version)
+    }
+
+    /// A handle to keep for long, for which questions have the same answers as for the version. It keeps no set or counter alive,
+    /// except under last write wins, where values break ties.
+    #[inline(always)]
+    pub fn lasting_handle(&mut self, version: &Version, scheme: Scheme) -> Version {
+        if matches!(version.value(), Value::Set(_) | Value::Counter(_))
+            && scheme != Scheme::LastWriteWins
+            && let Some(write) = self.find_mut(version)
+        {
+            return write.outline.get_or_insert_with(|| version.outline()).clone();
+        }
+        version.clone()
     }
 
     /// The last acknowledged deletes.

@@ -11,6 +11,9 @@ use crate::version::{Siblings, Value, Version};
 /// At least this many removals are remembered, and at most twice as many.
 const REMEMBERED: usize = 1 << 15;
 
+/// Writes add to the values of the last read up to so many.
+const VALUES_MAX: usize = 8;
+
 /// Removed items by key.
 #[derive(Default)]
 pub(super) struct Items {
@@ -25,7 +28,8 @@ pub(super) struct Items {
 /// The last read of a key. Of the next one only the differences need a look.
 #[derive(Default)]
 struct LastRead {
-    values: SmallVec<[Value; 1]>,
+    /// What it returned, and what was written from that.
+    values: SmallVec<[Value; 2]>,
     /// Contains all removed items that any of these values has.
     suspects: SmallVec<[u32; 4]>,
 }
@@ -71,6 +75,13 @@ impl Items {
                 (false, true) => self.removed.iter_mut().for_each(|removed| removed.forget(key, item)),
                 _ => {}
             }
+        }
+        // It has no removed item but those of its context, so a read of it will need no comparison.
+        if let Some(LastRead { values, .. }) = self.last_reads.get_mut(&key)
+            && values.len() < VALUES_MAX
+            && context.iter().all(|seen| values.iter().any(|value| value.is_same_set(seen.value())))
+        {
+            values.push(version.value().clone());
         }
         if let Some(op) = op
             && !removals.is_empty()
@@ -128,10 +139,10 @@ impl Items {
         }
         let mut returned = 0;
         suspects.retain(|&mut item| {
-            let times = self.removed.each_ref().map(|removed| removed.keys.get(&key)?.get(&item).copied());
-            if times == [None; 2] || !values.iter().any(|value| value.has_item(item)) {
+            if !values.iter().any(|value| value.has_item(item)) {
                 return false;
             }
+            let times = self.removed.each_ref().map(|removed| removed.keys.get(&key)?.get(&item).copied());
             let is_due = times.map(|at| at.is_some_and(|at| at <= sent_at));
             if is_due.contains(&true) && union_has(read, item) {
                 returned += 1;
@@ -141,7 +152,7 @@ impl Items {
                     .filter(|(_, is_due)| *is_due)
                     .for_each(|(removed, _)| removed.forget(key, item));
             }
-            true
+            times != [None; 2]
         });
         returned
     }

@@ -156,7 +156,7 @@ impl Judge<'_> {
         let place = open.as_ref().or_else(|| self.sessions.given_up.iter().find_map(|ended| ended.get(&op)));
         let place = place.map_or((0, GroupId(0)), |open| open.place);
         let known = self.sessions.known.of(session, key);
-        let last = known.last.replace(version.clone());
+
         // What comes late does not follow what its session did meanwhile.
         let before = if open.is_some() { [known.acked.as_slice(), known.read.versions()] } else { [&[][..]; 2] };
         for (guarantee, earlier) in
@@ -168,8 +168,10 @@ impl Judge<'_> {
                 self.numbers.each_open(open.place, |tally| tally.guarantees[guarantee as usize][0] += 1);
             }
         }
-        let made = Made { op, version, context, fate, began, place, last: last.as_ref(), before };
-        let flaws = self.ghost.key_mut(key).made(&made, self.replicas.of(key).held(), self.scheme);
+        let made = Made { op, version, context, fate, began, place, last: known.last.as_ref(), before };
+        let ghost = self.ghost.key_mut(key);
+        let flaws = ghost.made(&made, self.replicas.of(key).held(), self.scheme);
+        known.last = Some(ghost.lasting_handle(version, self.scheme));
         self.sessions.items.made(key, open.map(|_| op), version, context);
         if flaws.reused_dot {
             let (node, key, dot) = (self.node_name(leader), self.key_name(key), self.dot_name(version.dot()));
@@ -353,7 +355,7 @@ impl Judge<'_> {
         self.look_whether_hidden(key, version);
         self.sessions.items.acked(self.now, key, removed);
         let known = self.sessions.known.of(ended.op.session(), key);
-        known.acked = Some(version.clone());
+        known.acked = Some(self.ghost.key_mut(key).lasting_handle(version, self.scheme));
         known.acked_at = self.now;
         self.count_copies_at_ack(key, version, disks);
         if version.is_tombstone() && self.tombstones_go {
@@ -375,7 +377,7 @@ impl Judge<'_> {
         let (own_missing, read_missing) = (own.filter(missing).cloned(), before.iter().find(missing).cloned());
         let false_siblings = if read.len() > 1 { ghost.ordered_pairs(read) } else { 0 };
         let opportunities = [own.is_some(), !before.is_empty()];
-        (known.read, known.read_at) = (read.clone(), self.now);
+        (known.read, known.read_at) = (read.map(|version| ghost.lasting_handle(version, self.scheme)), self.now);
         self.numbers.each_open((ended.windows, ended.group), |tally| {
             for (guarantee, opportunity, violated) in [
                 (SessionGuarantee::ReadYourWrites, opportunities[0], own_missing.is_some()),

@@ -52,6 +52,7 @@ impl KeyGhost {
             renumber(&mut write.put);
             if let Some(version) = write.version.as_ref().and_then(WeakVersion::get) {
                 version.set_bookmark(at);
+                write.outline.iter().for_each(|outline| outline.set_bookmark(at));
             }
             if write.mishaps != 0 {
                 self.log.befallen.add(own);
@@ -66,7 +67,10 @@ impl KeyGhost {
         let mut is_asked_for: ByRecord<bool> = smallvec![false; writes.len()];
         for (at, write) in writes.iter_mut().enumerate() {
             if write.version.take_if(|version| version.is_gone()).is_some() {
-                write.past = Past::default();
+                write.version = write.outline.take().map(|outline| outline.weak()).filter(|outline| !outline.is_gone());
+                if write.version.is_none() {
+                    write.past = Past::default();
+                }
             }
             if write.version.is_some() || write.remembered_until > *ended {
                 is_asked_for[at] = true;

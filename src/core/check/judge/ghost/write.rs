@@ -31,6 +31,8 @@ pub enum Fate {
 pub struct Write {
     /// `None` until a coordinator has made it, and after it was forgotten.
     pub(super) version: Option<WeakVersion>,
+    /// What sessions remember in its place, see [`super::KeyGhost::lasting_handle`]. It succeeds the version when that is gone.
+    pub(super) outline: Option<Version>,
     /// The event of the version.
     pub event: Event,
     /// The event of the put that made it. If two coordinators handled one put, two versions share it.
@@ -61,7 +63,7 @@ pub struct Write {
     pub(super) ended_well: bool,
     /// The first coordinator that has answered the request with `ok`, and which attempt.
     answered_by: NodeId,
-    answered_attempt: u16,
+    answered_attempt: u8,
 
     /// How many of the puts were acknowledged.
     pub acked: u32,
@@ -104,6 +106,7 @@ impl Write {
     pub(super) fn new(op: OpId, put: Event) -> Write {
         Write {
             version: None,
+            outline: None,
             event: put + 1,
             put,
             past: Past::default(),
@@ -136,6 +139,7 @@ impl Write {
     #[inline(always)]
     pub(super) fn is_of(&self, version: &Version) -> bool {
         self.version.as_ref().is_some_and(|own| own.is(version))
+            || self.outline.as_ref().is_some_and(|own| own.same(version))
     }
 
     pub(super) fn was_made(&self) -> bool {
@@ -188,12 +192,14 @@ impl Write {
     /// A coordinator answers an attempt of the request. Returns whether that is its first answer.
     #[inline]
     pub(super) fn add_answer(&mut self, answer: (NodeId, u16)) -> bool {
-        if self.answered_by == NOBODY {
-            (self.answered_by, self.answered_attempt) = answer;
+        if self.answered_by == NOBODY
+            && let Ok(attempt) = u8::try_from(answer.1)
+        {
+            (self.answered_by, self.answered_attempt) = (answer.0, attempt);
             return true;
         }
         let is_first =
-            (self.answered_by, self.answered_attempt) != answer && !self.rare_mut().answered.contains(&answer);
+            (self.answered_by, self.answered_attempt.into()) != answer && !self.rare_mut().answered.contains(&answer);
         self.rare_mut().answered.push(answer);
         is_first
     }

@@ -551,7 +551,8 @@ fn it_judges_the_same_whoever_else_watches_and_changes_nothing() {
         let alone = cluster::run(&config, &mut []);
         let mut judge = Judge::new(&config, wants);
         let judged = cluster::run(&config, &mut [&mut judge]);
-        let (mut other, mut recorder, mut ears) = (Judge::new(&config, wants), Recorder::new(&config), Ears);
+        let (mut other, mut recorder, mut ears) =
+            (Judge::new(&config, wants).unbatched(), Recorder::new(&config), Ears);
         let crowd = cluster::run(&config, &mut [&mut ears, &mut other, &mut recorder]);
         assert_eq!((alone.digest, alone.digest), (judged.digest, crowd.digest), "seed {seed}");
         let ((found, numbers), (found_too, numbers_too)) = (judge.finish(), other.finish());
@@ -642,7 +643,7 @@ const SHARED_KEYS: &str = r#"{ "version": 1, "duration": "60s", "settle": "40s",
     "mix": { "get": 0.4, "update": 0.3, "put": 0.3 } } ],
   "chaos": {} }"#;
 
-/// Judges runs alone and beside somebody who keeps every version. Returns how many writes were lost.
+/// Judges runs alone, and without batches beside somebody who keeps every version. Returns how many writes were lost.
 fn judged_beside_a_historian(set: &[(&str, &str)], seeds: std::ops::RangeInclusive<u64>) -> u64 {
     let changes: Vec<(String, String)> =
         set.iter().map(|(path, value)| (path.to_string(), value.to_string())).collect();
@@ -651,7 +652,7 @@ fn judged_beside_a_historian(set: &[(&str, &str)], seeds: std::ops::RangeInclusi
     for seed in seeds {
         let config = run_config(&loaded.settings[0].spec, seed, &loaded.files).expect("it makes a run").config;
         let judge = || Judge::new(&config, Wants::default());
-        let (mut alone, mut beside, mut historian) = (judge(), judge(), Historian::of(&config));
+        let (mut alone, mut beside, mut historian) = (judge(), judge().unbatched(), Historian::of(&config));
         cluster::run(&config, &mut [&mut alone]);
         cluster::run(&config, &mut [&mut historian, &mut beside]);
         let ((found, numbers), (found_too, numbers_too)) = (alone.finish(), beside.finish());

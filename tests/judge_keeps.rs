@@ -32,7 +32,7 @@ impl Observer for Watched<'_> {
 fn judged(scenario: &str) -> (Kept, Kept, Judged) {
     let loaded = load(&Memory::new("x.json", scenario), &[]).unwrap_or_else(|errors| panic!("{errors}"));
     let config = run_config(&loaded.settings[0].spec, 1, &loaded.files).expect("it makes a run").config;
-    let mut watched = Watched { judge: Judge::new(&config, Wants::default()), most: Kept::default() };
+    let mut watched = Watched { judge: Judge::new(&config, Wants::default()).unbatched(), most: Kept::default() };
     cluster::run(&config, &mut [&mut watched]);
     let last = watched.judge.kept();
     (watched.most, last, watched.judge.finish().1)

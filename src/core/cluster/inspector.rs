@@ -55,12 +55,6 @@ impl<'a> Inspected<'a> {
         self.0.versions(key)
     }
 
-    /// The versions of a key that are flushed to disk.
-    #[inline]
-    pub fn durable_versions(self, key: KeyId) -> &'a [Version] {
-        self.0.durable_versions(key)
-    }
-
     /// What a crash would put back in the place of the versions of a key, if its disk is kept; `None` if they are durable.
     pub fn undone_by_crash(self, key: KeyId) -> Option<&'a [Version]> {
         self.0.undone_by_crash(key)

@@ -135,12 +135,6 @@ impl Node {
         self.disk.table.get(key)
     }
 
-    /// The versions that a crash leaves it of a key, if its disk is kept: what neither waits in the write buffer nor
-    /// for a flush.
-    pub fn durable_versions(&self, key: KeyId) -> &[Version] {
-        self.undone_by_crash(key).unwrap_or_else(|| self.versions(key))
-    }
-
     /// What a crash would put back in the place of the versions of a key; `None` if they are durable.
     pub fn undone_by_crash(&self, key: KeyId) -> Option<&[Version]> {
         let undone = self.disk.unflushed.get(&key).or_else(|| self.disk.buffered.get(&key));

@@ -140,13 +140,7 @@ impl Disk {
     /// is cheaper than to work them out again.
     pub fn roots(&mut self, commons: &Commons) -> &Roots {
         self.unasked = 0;
-        self.roots.get_or_insert_with(|| {
-            let mut roots = Roots::new();
-            for key in self.table.keys_sorted() {
-                roots.change(commons.keys.segment(key), 0, self.table.hash(key));
-            }
-            roots
-        })
+        self.roots.get_or_insert_with(|| roots_of(&self.table, commons))
     }
 
     /// Updates the root of a key's range after the hash of the key's versions has changed.
@@ -156,10 +150,18 @@ impl Disk {
         {
             roots.change(commons.keys.segment(key), entry_hash(key, old), entry_hash(key, new));
             self.unasked += 1;
-            if self.unasked > UNASKED_MIN.max(self.table.len()) {
-                self.roots = None;
+            if self.unasked > UNASKED_MIN.max(self.table.len().saturating_mul(4)) {
+                self.drop_roots(commons);
             }
         }
+    }
+
+    /// Roots that are wrong stay: working them out again would hide the bug from anti-entropy and from the judge.
+    #[cold]
+    fn drop_roots(&mut self, commons: &Commons) {
+        let right = roots_of(&self.table, commons);
+        self.roots.take_if(|kept| kept.segments().chain(right.segments()).all(|of| kept.root(of) == right.root(of)));
+        self.unasked = 0;
     }
 
     /// Undoes changes. Returns how many keys they were of.
@@ -177,6 +179,14 @@ impl Disk {
             self.actor = ActorId::new(self.actor.node(), self.actor.epoch() + 1);
         }
     }
+}
+
+fn roots_of(table: &Table, commons: &Commons) -> Roots {
+    let mut roots = Roots::new();
+    for key in table.keys_sorted() {
+        roots.change(commons.keys.segment(key), 0, table.hash(key));
+    }
+    roots
 }
 
 /// What a crash forgets, except for the machines' own states.

@@ -8,7 +8,7 @@
 
 use super::holdings::Disks;
 use super::{Judge, known};
-use crate::cluster::inspector::Inspector;
+use crate::cluster::inspector::{Inspected, Inspector};
 use crate::history::OpKind;
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId};
 use crate::kernel::prefetch::{KEYS_MIN, prefetch_entry};
@@ -86,7 +86,7 @@ struct Noted {
 /// Facts that have not been judged yet.
 pub(super) struct Backlog {
     facts: Vec<Noted>,
-    pub batch: usize,
+    batch: usize,
     /// Whether a node has ever held a version that a crash would undo. From then on a verdict may depend on the disk of any
     /// node, and nothing waits.
     asks_disks: bool,
@@ -134,7 +134,16 @@ impl Judge<'_> {
         }
     }
 
-    /// A node holds a version that a crash would undo.
+    /// A node has changed a key, which a crash may undo.
+    #[inline(always)]
+    pub(super) fn mind_disk(&mut self, node: Inspected<'_>, key: KeyId) {
+        if !self.backlog.asks_disks && node.undone_by_crash(key).is_some() {
+            self.ask_disks();
+        }
+    }
+
+    /// From now on nothing waits.
+    #[cold]
     pub(super) fn ask_disks(&mut self) {
         self.catch_up();
         (self.backlog.batch, self.backlog.asks_disks) = (1, true);
@@ -158,7 +167,7 @@ impl Judge<'_> {
                 }
                 Fact::Applied { node, version, by, held, key_count } => {
                     self.on_applied((node, key), (&version, by), &held, disks);
-                    self.compare(key, key_count);
+                    self.compare(key, key_count, disks.0);
                 }
                 Fact::RepairSent { node, version } => self.on_repair_sent(node, key, &version),
                 Fact::Answered { node, op, attempt, profile, version } => {

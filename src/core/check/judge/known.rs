@@ -1,13 +1,11 @@
 //! What sessions know of keys: the versions that session guarantees bind their next operations to.
 
+use super::entry_of;
 use crate::kernel::ids::{KeyId, SessionId};
-use crate::kernel::rng::derive;
-
 use crate::kernel::prefetch::prefetch_entry;
+use crate::kernel::rng::derive;
 use crate::kernel::time::SimTime;
 use crate::version::{Siblings, Version};
-
-use super::entry_of;
 
 /// At least so many keys of sessions are remembered, and at most twice as many; the longest unused are forgotten.
 const KNOWN: usize = 7 << 12;

@@ -1,10 +1,10 @@
 //! The judge: an observer that knows what really happened and compares it with what clients, replicas and clocks say.
 //!
-//! It observes every write with the context that its client sent, every change of every replica and every answer. From
-//! these it derives the true causality (`ghost`), what each session has seen (`operations`), what each replica holds
-//! (`holdings`, `replicas`) and which faults are active (`conditions`); at the end it judges the final state (`ending`). It cannot
-//! touch the run. Its memory does not grow with the number of operations, except for histories, which are kept on
-//! request. What happens in every operation is judged in batches (`backlog`).
+//! It observes every write with the context that its client sent, every change of every replica and every answer, and
+//! judges them in batches (`backlog`). From these it derives the true causality (`ghost`), what each session has seen
+//! (`operations`), what each replica holds (`holdings`, `replicas`) and which faults are active (`conditions`); at the end
+//! it judges the final state (`ending`). It cannot touch the run. Its memory does not grow with the number of operations,
+//! except for histories, which are kept on request.
 
 mod answers;
 mod backlog;
@@ -154,7 +154,7 @@ impl<'a> Judge<'a> {
 
     /// The same judge without batches. It is slower, and its verdicts are the same.
     pub fn unbatched(mut self) -> Judge<'a> {
-        self.backlog.batch = 1;
+        self.ask_disks();
         self
     }
 
@@ -165,7 +165,7 @@ impl<'a> Judge<'a> {
         (self.found, self.numbers)
     }
 
-    /// How much it keeps at the moment.
+    /// How much it keeps after the last batch.
     pub fn kept(&self) -> Kept {
         Kept {
             standing: self.ghost.all_touched().map(|(_, ghost)| ghost.standing.len()).max().unwrap_or(0),
@@ -200,9 +200,7 @@ impl<'a> Judge<'a> {
                 }
             }
             Note::Applied { key, ref version, by } => {
-                if nodes.of(node).undone_by_crash(key).is_some() {
-                    self.ask_disks();
-                }
+                self.mind_disk(nodes.of(node), key);
                 let (held, key_count) = (nodes.of(node).table().siblings(key), nodes.keys.len());
                 self.defer(key, Fact::Applied { node, version: version.clone(), by, held, key_count });
             }
@@ -252,7 +250,6 @@ impl<'a> Judge<'a> {
             Note::Ready { to } => self.on_ready(node, *to, nodes),
             Note::HandingOver { keys } => self.batches.hands_over(node, keys),
             Note::Flushed { key } => self.on_flushed(*key, nodes),
-
             Note::HintStored { key, version, .. } => self.on_hint_stored(node, *key, version, nodes),
             Note::HintsSent { owner, to, hints } if owner == to => self.batches.sends_hints(node, *owner, hints),
             Note::HintDelivered { owner, key, redirected, version } => {

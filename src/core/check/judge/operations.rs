@@ -9,10 +9,8 @@ use super::ghost::{Fate, Made, Write, covers};
 use super::holdings::Disks;
 use super::items::Items;
 use super::known::Knowledge;
-
 use super::{Judge, entry_of};
 use crate::check::properties::Property;
-
 use crate::cluster::observation::Finished;
 use crate::history::OpKind;
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId};

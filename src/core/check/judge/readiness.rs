@@ -43,6 +43,9 @@ impl Judge<'_> {
         for moved in step.moves.iter().filter(|moved| !moved.gainers.is_empty()) {
             let owners = before.replicas_of(moved.segment, before.replicas());
             for &key in nodes.keys.keys_of(moved.segment) {
+                if self.replicas.held(key).next().is_none() {
+                    continue;
+                }
                 let ghost = &*self.ghost.key_mut(key);
                 let all_have = |version: &&Version| {
                     owners.iter().all(|&owner| ghost.is_in(nodes.of(owner).versions(key), version))

@@ -63,11 +63,12 @@ impl Replicated {
 impl Judge<'_> {
     /// Compares the live replicas of a key again.
     #[inline(always)]
-    pub(super) fn compare(&mut self, key: KeyId, key_count: u32) {
+    pub(super) fn compare(&mut self, key: KeyId, key_count: u32, nodes: Option<Inspector<'_>>) {
         let replicated = self.replicas.of(key);
         let live = replicated.owners().filter(|owner| !self.conditions.crashed[owner.node.index()]);
         let differs = differ(live.map(|owner| owner.held.versions()));
         let differed = std::mem::replace(&mut replicated.differ, differs);
+        debug_assert!(nodes.is_none_or(|nodes| differs == self.live_differ(key, nodes)));
         self.note_difference([differed, differs], key_count);
     }
 
@@ -153,7 +154,7 @@ impl Judge<'_> {
                 if durable {
                     write.add_holder(node);
                 }
-                if write.rare.is_some() {
+                if write.rare.as_ref().is_some_and(|rare| rare.before.iter().any(|before| !before.is_empty())) {
                     self.follows(node, key, version, held);
                 }
             }
@@ -227,6 +228,7 @@ impl Judge<'_> {
 
     /// A node has deleted a key that moved to others, or, if `dead`, expired tombstones.
     pub(super) fn on_removed(&mut self, node: NodeId, key: KeyId, dead: bool, nodes: Inspector<'_>) {
+        self.mind_disk(nodes.of(node), key);
         let held = nodes.of(node).versions(key);
         let before = self.replicas.of(key).set(node, Siblings::from(held));
         if dead {
@@ -235,7 +237,7 @@ impl Judge<'_> {
         } else {
             self.leaves_another(node, key, &before);
         }
-        self.compare(key, nodes.keys.len());
+        self.compare(key, nodes.keys.len(), Some(nodes));
     }
 
     /// A replica has deleted a tombstone with all that it covered.
@@ -381,7 +383,7 @@ impl Judge<'_> {
         }
         for &key in &lost_some {
             self.recount(key);
-            self.compare(key, nodes.keys.len());
+            self.compare(key, nodes.keys.len(), Some(nodes));
         }
     }
 

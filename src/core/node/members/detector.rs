@@ -72,7 +72,6 @@ pub struct Detector {
     records: BTreeMap<NodeId, Record>,
     /// The bits of the peers in `records`, which spare most messages a search.
     filter: u64,
-
     arrivals: BTreeMap<NodeId, Arrivals>,
     rumoured: BTreeMap<NodeId, Rumoured>,
     /// Whether the next probes are due some time.

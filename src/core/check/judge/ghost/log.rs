@@ -19,7 +19,7 @@ pub(super) fn index_of(event: Event) -> usize {
 #[derive(Default, Debug)]
 pub(super) struct Log {
     pub writes: Vec<Write>,
-    /// Contains the puts that anything has befallen.
+    /// The puts that anything has befallen, and until the next sweep those that have recovered.
     pub befallen: Past,
     /// How many requests have ended.
     pub ended: u32,

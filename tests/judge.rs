@@ -606,20 +606,22 @@ impl Observer for Historian {
 
     fn observe(&mut self, _: SimTime, observation: &Observation<'_>) {
         match observation {
-            Observation::Started { op, kind, key, part, .. } if *kind != OpKind::Get && !part => {
+            Observation::Started { op, kind, key, part, .. }
+                if self.last_write_wins && *kind != OpKind::Get && !part =>
+            {
                 self.blind.insert(*op, self.done.get(key).cloned().unwrap_or_default());
             }
             Observation::Node { note: Note::Coordinated { op, key, version, context }, .. } => {
                 let mut past = self.seen_by(context.iter());
-                if self.last_write_wins {
-                    past.extend(self.blind.get(op).into_iter().flatten());
-                }
+                past.extend(self.blind.get(op).into_iter().flatten());
                 self.versions.push((*key, version.clone(), *op, past));
             }
             Observation::Finished(finished) if finished.kind != OpKind::Update => {
                 if let Some(version) = finished.written {
-                    let seen = self.seen_by([version].into_iter());
-                    self.done.entry(finished.key).or_default().extend(seen);
+                    if self.last_write_wins {
+                        let seen = self.seen_by([version].into_iter());
+                        self.done.entry(finished.key).or_default().extend(seen);
+                    }
                     self.acked.entry(finished.key).or_default().insert(finished.op);
                 }
             }
@@ -674,6 +676,18 @@ fn what_it_says_does_not_depend_on_who_keeps_versions() {
             let lost = judged_beside_a_historian(&set, 1..=40);
             assert!(lost > 0 || versioning == r#""dotted""#, "{set:?}: nothing was lost");
         }
+    }
+}
+
+#[test]
+fn what_it_says_does_not_depend_on_batches() {
+    for set in [
+        ("cluster.storage.flush", r#""200ms""#),
+        ("cluster.hints.recovered_node", r#""waits""#),
+        ("clients.0.data", r#"{ "set": { "merge": "or_set" } }"#),
+        ("clients.0.keys", r#""new""#),
+    ] {
+        judged_beside_a_historian(&[set], 1..=4);
     }
 }
 

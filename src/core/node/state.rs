@@ -245,3 +245,32 @@ pub struct Hardware {
     /// How many accesses have failed.
     pub disk_errors: u64,
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::node::testing::{World, config};
+    use crate::version::Value;
+
+    #[test]
+    fn roots_that_nobody_asks_for_go_unless_they_are_wrong() {
+        for is_wrong in [false, true] {
+            let mut world = World::new(config(1), 1, 1);
+            let key = world.add_keys(1)[0];
+            let version = world.version(0, &[], Value::Blob(1));
+            world.step(0, |cx| {
+                cx.disk.roots(cx.commons);
+                if is_wrong {
+                    cx.disk.change_root(cx.commons, key, 0, 7);
+                }
+                for _ in 0..UNASKED_MIN {
+                    cx.disk.set_key(cx.commons, key, Siblings::new());
+                    cx.disk.set_key(cx.commons, key, Siblings::one(version.clone()));
+                }
+                assert_eq!(cx.disk.roots.is_some(), is_wrong);
+                let root = cx.disk.roots(cx.commons).root(cx.commons.keys.segment(key));
+                assert_eq!(root != cx.disk.table.hash(key), is_wrong);
+            });
+        }
+    }
+}

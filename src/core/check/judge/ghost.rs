@@ -230,7 +230,7 @@ impl KeyGhost {
         self.make_room();
         let request = self.log.begin(op);
         if is_blind {
-            request.rare_mut().replaces = self.done.clone();
+            request.timing.get_or_insert_default().replaces = self.done.clone();
         }
     }
 
@@ -243,7 +243,7 @@ impl KeyGhost {
     /// The client of an operation has heard how it ended: `settle` gives each of its versions a fate.
     #[inline]
     pub fn ended(&mut self, op: OpId, now: SimTime, mut settle: impl FnMut(&Version, &mut Write)) {
-        let note_time = |write: &mut Write| write.rare.iter_mut().for_each(|rare| rare.acked_at = now);
+        let note_time = |write: &mut Write| write.timing.iter_mut().for_each(|timing| timing.acked_at = now);
         let mut ended_well = false;
         while let Some(at) = self.open.iter().position(|(of, _)| *of == op) {
             let version = take_out(&mut self.open, at).1;
@@ -408,11 +408,12 @@ impl KeyGhost {
         // Another coordinator may have made a version of the same put, even one that its client has long heard of.
         let fate = if request.ended_well { Fate::Acked } else { made.fate };
         if matches!(scheme, Scheme::LastWriteWins) {
-            let replaces = request.rare.as_ref().map(|rare| &rare.replaces).filter(|replaces| !replaces.is_empty());
+            let replaces =
+                request.timing.as_ref().map(|timing| &timing.replaces).filter(|replaces| !replaces.is_empty());
             let (context, acked_at) = (replaces.map(|_| past.clone()), request.acked_at());
             replaces.into_iter().for_each(|replaces| past.merge(replaces));
-            let rare = self.log.writes[at].rare_mut();
-            (rare.context, rare.began, rare.acked_at) = (context, made.began, acked_at);
+            let timing = self.log.writes[at].timing.get_or_insert_default();
+            (timing.context, timing.began, timing.acked_at) = (context, made.began, acked_at);
         }
         if made.last.and_then(|last| self.find(last)).is_none_or(|last| !past.has(last.event)) {
             self.chains += 1;

@@ -33,7 +33,7 @@ use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Ending, Finished, Interest, Observation, Observer};
 use crate::history::OpKind;
-use crate::kernel::ids::NodeId;
+use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::SimTime;
 use crate::measure::judged::Judged;
 use crate::protocol::config::Deletes;
@@ -326,6 +326,8 @@ impl Observer for Judge<'_> {
                 if let Some(widenings) = &mut self.widenings {
                     widenings.began(now, op);
                 }
+                // The start of a read needs nothing of its key, which is not to be prefetched yet.
+                let key = if kind == OpKind::Get { KeyId(0) } else { key };
                 self.defer(key, Fact::Started { op, kind, part, place: (windows, group) });
             }
             Observation::Finished(finished) => self.on_finished(finished),

@@ -154,7 +154,7 @@ impl Judge<'_> {
                 if durable {
                     write.add_holder(node);
                 }
-                if write.rare.as_ref().is_some_and(|rare| rare.before.iter().any(|before| !before.is_empty())) {
+                if write.rare.is_some() {
                     self.follows(node, key, version, held);
                 }
             }

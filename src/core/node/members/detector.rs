@@ -229,6 +229,14 @@ mod tests {
     const PEER: NodeId = NodeId(7);
 
     #[test]
+    fn peers_that_share_a_bit_of_the_filter_are_told_apart() {
+        let (mut detector, other) = (Detector::default(), NodeId(PEER.0 + 64));
+        assert!(detector.suspect(PEER) && detector.trusts(other) && detector.suspect(other));
+        assert!(detector.sign_of_life(SimTime::ZERO, PEER) && !detector.trusts(other) && !detector.calm());
+        assert!(detector.sign_of_life(SimTime::ZERO, other) && detector.calm());
+    }
+
+    #[test]
     fn enough_failures_in_a_row_make_a_suspect_and_a_sign_of_life_clears_it() {
         let config = Config::Local { failures: 2, retry_every: Span::from_secs(1) };
         let mut detector = Detector::default();

@@ -10,7 +10,7 @@ use crate::kernel::rng::derive;
 use crate::version::WeakVersion;
 
 /// Fewer records are not worth a sweep.
-const SWEPT_FROM: usize = 12;
+const SWEPT_FROM: usize = 16;
 
 /// A value for each record of a key.
 type ByRecord<T> = SmallVec<[T; 32]>;
@@ -31,8 +31,8 @@ impl KeyGhost {
             self.sweep();
         }
         let writes = &mut self.log.writes;
-        if 3 * writes.len() >= 2 * room {
-            writes.reserve_exact((2 * room).max(3) - writes.len());
+        if 4 * (room - writes.len()) < room.max(1) {
+            writes.reserve_exact((2 * writes.len()).max(2) - writes.len());
         } else if 8 * writes.len().max(SWEPT_FROM) < room {
             writes.shrink_to(room / 4);
         }
@@ -76,7 +76,7 @@ impl KeyGhost {
                 is_asked_for[at] = true;
                 is_asked_for[index_of(write.put)] = true;
             } else {
-                write.rare = None;
+                (write.timing, write.rare) = (None, None);
             }
         }
         self.deletes().iter().for_each(|delete| is_asked_for[index_of(delete.put)] = true);
@@ -89,9 +89,9 @@ impl KeyGhost {
             if write.version.is_some() {
                 visit(&mut write.past);
             }
-            if let Some(rare) = &mut write.rare {
-                visit(&mut rare.replaces);
-                rare.context.as_mut().map(&mut visit);
+            if let Some(timing) = &mut write.timing {
+                visit(&mut timing.replaces);
+                timing.context.as_mut().map(&mut visit);
             }
         }
         if let Some(deletes) = &mut self.deletes {

@@ -71,10 +71,11 @@ pub struct Write {
     pub(super) mishaps: u16,
     /// They replaced or followed a tombstone.
     pub recreates: bool,
+    pub(super) timing: Option<Box<Timing>>,
     pub rare: Option<Box<Rare>>,
 }
 
-const _: () = assert!(size_of::<Write>() <= 104, "there are several for each key");
+const _: () = assert!(size_of::<Write>() <= 112, "there are several for each key");
 
 /// What few writes have, kept apart so that the others take less memory.
 #[derive(Default, Debug)]
@@ -90,14 +91,19 @@ pub struct Rare {
     answered: Vec<(NodeId, u16)>,
     /// Of a write that has failed: the windows that were open when it began, and the group of its client.
     pub place: Option<(u64, GroupId)>,
-    /// Under last write wins: when the client sent it.
-    pub(super) began: SimTime,
-    /// Under last write wins: when the client heard that it is done.
-    pub(super) acked_at: SimTime,
+}
+
+/// What says under last write wins which of two writes came first.
+#[derive(Default, Debug)]
+pub(super) struct Timing {
+    /// When the client sent it.
+    pub began: SimTime,
+    /// When the client heard that it is done.
+    pub acked_at: SimTime,
     /// What a blind put is to replace, seen or not: all that was acknowledged when it began.
-    pub(super) replaces: Past,
+    pub replaces: Past,
     /// What the client of such a put had seen.
-    pub(super) context: Option<Past>,
+    pub context: Option<Past>,
 }
 
 impl Write {
@@ -127,6 +133,7 @@ impl Write {
             acked: 0,
             mishaps: 0,
             recreates: false,
+            timing: None,
             rare: None,
         }
     }
@@ -162,15 +169,15 @@ impl Write {
     }
 
     pub(super) fn acked_at(&self) -> SimTime {
-        self.rare.as_ref().map_or(SimTime::ZERO, |rare| rare.acked_at)
+        self.timing.as_ref().map_or(SimTime::ZERO, |timing| timing.acked_at)
     }
 
     /// Under last write wins: whether this write was complete, or known to the client, before the other one was sent. Then
     /// it is the older one, even if its clock says otherwise.
     pub(super) fn comes_before(&self, other: &Write) -> bool {
-        let rare = other.rare.as_deref();
-        rare.and_then(|rare| rare.context.as_ref()).unwrap_or(&other.past).has(self.event)
-            || self.fate == Fate::Acked && self.acked_at() <= rare.map_or(SimTime::ZERO, |rare| rare.began)
+        let timing = other.timing.as_deref();
+        timing.and_then(|timing| timing.context.as_ref()).unwrap_or(&other.past).has(self.event)
+            || self.fate == Fate::Acked && self.acked_at() <= timing.map_or(SimTime::ZERO, |timing| timing.began)
     }
 
     /// Nodes that have ever held the version durably as owners.

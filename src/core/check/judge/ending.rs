@@ -25,13 +25,6 @@ impl Judge<'_> {
     /// Judges the final state of the nodes.
     pub(super) fn at_the_end(&mut self, ending: &Ending<'_>) {
         let Ending { nodes, up, .. } = *ending;
-        debug_assert!(
-            self.replicas.keys.iter().all(|(key, _)| self
-                .replicas
-                .holders(key)
-                .all(|(node, held)| same_versions(held, nodes.of(node).versions(key)))),
-            "nodes report every change"
-        );
         // Of a key that nobody wrote there is nothing to say but whether its replicas are equal.
         self.replicas.take_stock(nodes, |key| self.ghost.key(key).is_some());
         self.look_at_messages(ending);

@@ -243,9 +243,10 @@ impl Outputs {
         self.len == 0
     }
 
-    /// Takes all outputs out, in order, keeping the memory.
-    pub fn drain(&mut self) -> std::vec::Drain<'_, Output> {
-        self.items.drain(..std::mem::take(&mut self.len))
+    /// Takes all outputs out, in order, keeping the memory. The iterator must be used up.
+    pub fn drain(&mut self) -> impl Iterator<Item = Output> {
+        let outputs = &mut self.items[..std::mem::take(&mut self.len)];
+        outputs.iter_mut().map(|output| std::mem::replace(output, Output::Note(Note::ViewChanged)))
     }
 
     /// Takes the list out, and says how many outputs are at its front. [`Outputs::reuse`] gives it back.

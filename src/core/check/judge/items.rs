@@ -251,4 +251,16 @@ mod tests {
         items.made(KEY, Some(SECOND), &set(3, &[1, 2]), &Siblings::one(less));
         assert_eq!(items.returned(KEY, SimTime(60), &full), 0);
     }
+
+    #[test]
+    fn an_item_returns_in_a_write_from_a_stale_context() {
+        let (full, less, stale) = (Siblings::one(set(1, &[1, 2])), set(2, &[1]), set(3, &[1, 2, 3]));
+        let mut items = Items::default();
+        items.made(KEY, Some(FIRST), &less, &full);
+        let removals = items.ended(FIRST);
+        items.acked(SimTime(50), KEY, removals);
+        assert_eq!(items.returned(KEY, SimTime(60), &Siblings::one(less)), 0);
+        items.made(KEY, Some(SECOND), &stale, &full);
+        assert_eq!(items.returned(KEY, SimTime(70), &Siblings::one(stale)), 1);
+    }
 }

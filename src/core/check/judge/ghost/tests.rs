@@ -249,3 +249,32 @@ fn a_record_has_room_for_any_number_of_holders_and_answers() {
         [(0, 0), (1, 0), (0, 1), (0, 0), (1, 0)].map(|(node, attempt)| write.add_answer((NodeId(node), attempt)));
     assert_eq!(is_first, [true, true, true, false, false]);
 }
+
+/// So many writes from each other that the log is swept. Returns the last.
+fn many_more(story: &mut Story) -> Version {
+    let first = story.acked(2, &[]);
+    (0..50).fold(first, |last, _| story.acked(2, &[&last]))
+}
+
+#[test]
+fn a_put_outlives_its_first_version_while_a_further_one_exists() {
+    let mut story = Story::new(Scheme::Dotted);
+    story.made(0, &[]);
+    let (other, _) = story.made_again(1, &[]);
+    story.ghost.key_mut(KEY).ended(operation_of(other.write()), SimTime(1), |_, write| write.fate = Fate::Unknown);
+    let (third, _) = story.made_again(1, &[]);
+    many_more(&mut story);
+    assert_eq!(story.put(&other), story.put(&third));
+    assert_eq!(story.key().log.writes[index_of(story.put(&other))].dot, Dot { actor: ActorId(0), counter: 1 });
+}
+
+#[test]
+fn a_write_recovers_from_a_mishap_in_its_successor_also_after_a_sweep() {
+    let mut story = Story::new(Scheme::Dotted);
+    let first = story.acked(0, &[]);
+    story.ghost.key_mut(KEY).befalls(LossCause::DiskLoss, |version| version.is(&first));
+    let last = many_more(&mut story);
+    assert_eq!(story.key().find(&first).map(Write::cause), Some(LossCause::DiskLoss));
+    story.acked(1, &[&first, &last]);
+    assert_eq!(story.key().find(&first).map(Write::cause), Some(LossCause::Unexplained));
+}

@@ -76,7 +76,7 @@ impl Items {
                 _ => {}
             }
         }
-        // It has no removed item but those of its context, so a read of it will need no comparison.
+        // Any removed item in the new value is also in its context, and so is a suspect already.
         if let Some(LastRead { values, .. }) = self.last_reads.get_mut(&key)
             && values.len() < VALUES_MAX
             && context.iter().all(|seen| values.iter().any(|value| value.is_same_set(seen.value())))

@@ -223,7 +223,7 @@ impl<'a> Judge<'a> {
 
     #[inline(never)]
     fn on_rare_note(&mut self, node: NodeId, note: &Note, nodes: Inspector<'_>) {
-        // Suspicions and facts do not bear on each other.
+        // Suspicions do not affect the verdicts on the backlog.
         if !matches!(note, Note::Suspected { .. } | Note::Trusted { .. }) {
             self.catch_up();
         }
@@ -326,7 +326,7 @@ impl Observer for Judge<'_> {
                 if let Some(widenings) = &mut self.widenings {
                     widenings.began(now, op);
                 }
-                // The start of a read needs nothing of its key, which is not to be prefetched yet.
+                // The start of a read does not use its key. A placeholder avoids a useless prefetch.
                 let key = if kind == OpKind::Get { KeyId(0) } else { key };
                 self.defer(key, Fact::Started { op, kind, part, place: (windows, group) });
             }

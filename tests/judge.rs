@@ -129,6 +129,22 @@ fn copies_and_convergence_to_the_millisecond() {
     has(&quick, &[], &[("copies.at_ack.mean", 3.0), ("vulnerability.max", 0.0), ("convergence.time", 0.0)]);
 }
 
+#[test]
+fn a_write_is_vulnerable_until_it_is_on_three_disks_however_it_gets_there() {
+    let put = r#"{ "at": "0ms", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A",
+      "legs": { "write_request": { "C": "30ms" } } }, "expect": { "latency": "4ms" } }"#;
+    // The unflushed tails survive a crash at 100 ms.
+    let crash = r#"{ "at": "100ms", "for": "10ms", "crash": { "nodes": "all", "disk": "kept" } }"#;
+    has(&script(&format!("{put}, {crash}")), &[("cluster.storage.flush", "1000s")], &[("vulnerability.max", 96.0)]);
+    // C has it in its buffer at 31 ms, and writes it out by 81 ms.
+    let buffered =
+        [("cluster.storage", r#"{ "write": "50ms", "workers": 2, "buffer": "on" }"#), ("cluster.read_repair", "on")];
+    has(&script(put), &buffered, &[("vulnerability.max", 77.0)]);
+    // A repair reaches C at 14 ms and is on its disk at 64 ms, when it is no news any more.
+    let get = r#"{ "at": "10ms", "client": "bob", "get": { "key": "K", "via": "A" } }"#;
+    has(&script(&format!("{put}, {get}")), &buffered, &[("vulnerability.max", 60.0)]);
+}
+
 /// C never gets the write, and B loses it.
 const ONE_LEFT: &str = r#"
   { "name": "w", "at": "0ms", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A", "reaches": ["A", "B"] } },

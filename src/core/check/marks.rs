@@ -137,6 +137,7 @@ impl<'a> Marker<'a> {
             | Note::Counted { .. }
             | Note::Ready { .. }
             | Note::Denied { .. }
+            | Note::WrittenOut { .. }
             | Note::Flushed { .. }
             | Note::Served { .. }
             | Note::Gathered { .. }

@@ -237,6 +237,7 @@ impl Recorder {
             | Note::Answered { .. }
             | Note::Removed { .. }
             | Note::Reaped { .. }
+            | Note::WrittenOut { .. }
             | Note::Flushed { .. }
             | Note::RepairSent { .. }
             | Note::Served { .. }

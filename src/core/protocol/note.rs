@@ -98,8 +98,10 @@ pub enum Note {
     Removed { key: KeyId },
     /// The node has deleted expired tombstones of a key; live siblings stay.
     Reaped { key: KeyId },
-    /// The versions of this key, or of all keys, are flushed to disk.
-    Flushed { key: Option<KeyId> },
+    /// The versions of a key have left the write buffer for the disk.
+    WrittenOut { key: KeyId },
+    /// The disk is flushed. These keys had been written since the last flush.
+    Flushed { keys: Vec<KeyId> },
     /// A replica has read the versions for its answer.
     Served { op: OpId, key: KeyId },
     /// A replica answers a coordinator: with its versions, or with an acknowledgement.

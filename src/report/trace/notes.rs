@@ -62,7 +62,8 @@ impl Trace<'_> {
             }
             Note::Removed { key } => self.on_removed(at, *key, ("removed", "removes")),
             Note::Reaped { key } => self.on_removed(at, *key, ("reaped", "removes the tombstone of")),
-            Note::Flushed { key } => self.on_flushed(at, *key),
+            Note::WrittenOut { key } => self.on_flushed(at, Some(*key)),
+            Note::Flushed { .. } => self.on_flushed(at, None),
             Note::RepairSent { to, key, version } => self.on_repair(at, *to, *key, version),
             Note::ViewChanged => self.on_view(at, nodes),
             Note::ChangeInPlace { change } => self.on_change_in_place(at, *change),

@@ -25,6 +25,7 @@ impl Judge<'_> {
     /// Judges the final state of the nodes.
     pub(super) fn at_the_end(&mut self, ending: &Ending<'_>) {
         let Ending { nodes, up, .. } = *ending;
+        debug_assert!(!self.is_any_exposed_in_error(nodes), "a write has become durable unnoticed");
         // Of a key that nobody wrote there is nothing to say but whether its replicas are equal.
         self.replicas.take_stock(nodes, |key| self.ghost.key(key).is_some());
         self.look_at_messages(ending);

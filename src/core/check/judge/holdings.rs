@@ -41,8 +41,6 @@ pub(super) struct Replicated {
     holders: SmallVec<[Holder; 3]>,
     /// Acknowledged writes that lack durable copies.
     pub exposed: Vec<Chain>,
-    /// Whether the key is in `Vulnerable::keys`.
-    pub is_listed: bool,
     /// Whether the live replicas differ.
     pub differ: bool,
 }
@@ -188,9 +186,12 @@ impl Replicas {
         self.keys.get_or_insert_with(key, move || origins.replicated(key))
     }
 
-    /// The exposed writes of each key.
-    pub fn all_exposed(&self) -> impl Iterator<Item = &[Chain]> {
-        self.keys.iter().map(|(_, replicated)| &replicated.exposed[..])
+    /// The keys that have exposed writes, in order.
+    pub fn all_exposed(&self) -> impl Iterator<Item = (KeyId, &[Chain])> {
+        self.keys
+            .iter()
+            .map(|(key, replicated)| (key, &replicated.exposed[..]))
+            .filter(|(_, chains)| !chains.is_empty())
     }
 
     /// The keys of which a node no longer has the versions that it was known to have.

@@ -47,7 +47,7 @@ use batches::Batches;
 use conditions::Conditions;
 use exchanges::SentKeys;
 use ghost::Ghost;
-use holdings::Replicas;
+use holdings::{Disks, Replicas};
 use linear::{Linear, call};
 use operations::{Sessions, is_definite};
 use readiness::Readiness;
@@ -169,7 +169,7 @@ impl<'a> Judge<'a> {
     pub fn kept(&self) -> Kept {
         Kept {
             standing: self.ghost.all_touched().map(|(_, ghost)| ghost.standing.len()).max().unwrap_or(0),
-            vulnerable: self.replicas.all_exposed().map(<[_]>::len).max().unwrap_or(0),
+            vulnerable: self.replicas.all_exposed().map(|(_, chains)| chains.len()).max().unwrap_or(0),
             recovering: self.vulnerable.recovering.len(),
         }
     }
@@ -249,7 +249,8 @@ impl<'a> Judge<'a> {
             }
             Note::Ready { to } => self.on_ready(node, *to, nodes),
             Note::HandingOver { keys } => self.batches.hands_over(node, keys),
-            Note::Flushed { key } => self.on_flushed(*key, nodes),
+            Note::WrittenOut { key } => self.settle_vulnerable(*key, Disks(Some(nodes))),
+            Note::Flushed { keys } => keys.iter().for_each(|&key| self.settle_vulnerable(key, Disks(Some(nodes)))),
             Note::HintStored { key, version, .. } => self.on_hint_stored(node, *key, version, nodes),
             Note::HintsSent { owner, to, hints } if owner == to => self.batches.sends_hints(node, *owner, hints),
             Note::HintDelivered { owner, key, redirected, version } => {

@@ -120,7 +120,7 @@ impl Judge<'_> {
         self.replicas.place(placement);
         if !is_first {
             self.compare_all(nodes);
-            self.on_flushed(None, nodes);
+            self.settle_all_vulnerable(nodes);
         }
     }
 
@@ -385,6 +385,8 @@ impl Judge<'_> {
             self.recount(key);
             self.compare(key, nodes.keys.len(), Some(nodes));
         }
+        // The unflushed tail of a disk is durable once it has survived a crash.
+        self.settle_all_vulnerable(nodes);
     }
 
     /// Counts the copies of the current versions of a key again.

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use super::Judge;
 use super::ghost::covers;
-use super::holdings::{Disks, Replicated};
+use super::holdings::Disks;
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::{SimTime, Span};
@@ -63,8 +63,6 @@ pub(super) struct Vulnerable {
     /// How many there have been, and how many there are.
     numbered: u64,
     count: u64,
-    /// Keys with exposed writes, for flushes of whole nodes. Some may have none any more.
-    keys: Vec<KeyId>,
     /// In the order of their ends. What an earlier fault waits for, a later one waits for too.
     pub recovering: VecDeque<Recovering>,
 }
@@ -76,11 +74,7 @@ impl Judge<'_> {
         let write = Exposed { version: version.clone(), since: self.now, number: vulnerable.numbered, again };
         vulnerable.numbered += 1;
         vulnerable.count += 1;
-        let Replicated { exposed: chains, is_listed, .. } = self.replicas.of(key);
-        if !std::mem::replace(is_listed, true) {
-            vulnerable.keys.push(key);
-        }
-
+        let chains = &mut self.replicas.of(key).exposed;
         match chains.iter_mut().find(|chain| covers(version, &chain.last().version, self.scheme)) {
             Some(chain) => chain.follow(write),
             None => {
@@ -147,20 +141,19 @@ impl Judge<'_> {
         }
     }
 
-    /// A node has flushed its memory to disk, or the owners have changed.
-    pub(super) fn on_flushed(&mut self, key: Option<KeyId>, nodes: Inspector<'_>) {
-        if let Some(key) = key {
-            return self.settle_vulnerable(key, Disks(Some(nodes)));
-        }
-        let mut keys = std::mem::take(&mut self.vulnerable.keys);
-        keys.sort_unstable();
-        keys.retain(|&key| {
+    /// The same for all keys.
+    pub(super) fn settle_all_vulnerable(&mut self, nodes: Inspector<'_>) {
+        for key in self.replicas.all_exposed().map(|(key, _)| key).collect::<Vec<_>>() {
             self.settle_vulnerable(key, Disks(Some(nodes)));
-            let replicated = self.replicas.of(key);
-            replicated.is_listed = !replicated.exposed.is_empty();
-            replicated.is_listed
-        });
-        self.vulnerable.keys = keys;
+        }
+    }
+
+    /// Whether a write counts as vulnerable although it has N durable copies.
+    pub(super) fn is_any_exposed_in_error(&self, nodes: Inspector<'_>) -> bool {
+        self.replicas.keys.iter().any(|(key, replicated)| {
+            let mut oldest = replicated.exposed.iter().map(|chain| &chain.first.version);
+            oldest.any(|version| replicated.has_durable_copies(key, version, self.scheme, Disks(Some(nodes))))
+        })
     }
 
     /// Tombstones that have expired everywhere will never have N copies, and can no longer be lost.
@@ -181,7 +174,7 @@ impl Judge<'_> {
     /// Writes that never had N durable copies were vulnerable until the end.
     pub(super) fn end_vulnerable(&mut self) {
         let first = |write: &&Exposed| !write.again;
-        for write in self.replicas.all_exposed().flatten().flat_map(Chain::iter).filter(first) {
+        for write in self.replicas.all_exposed().flat_map(|(_, chains)| chains).flat_map(Chain::iter).filter(first) {
             self.numbers.vulnerability.record(self.now.since(write.since).0);
         }
     }

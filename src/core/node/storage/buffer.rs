@@ -60,7 +60,7 @@ pub fn on_written(cx: &mut Context) {
             // It was written again meanwhile, and only what was there at the beginning is safe.
             cx.disk.buffered.insert(key, written);
         }
-        cx.out.note_change(|| Note::Flushed { key: Some(key) });
+        cx.out.note_change(|| Note::WrittenOut { key });
     }
     on_time(cx);
 }
@@ -179,7 +179,7 @@ mod tests {
     #[test]
     fn an_object_that_left_the_buffer_for_an_unflushed_disk_goes_with_the_disks_tail() {
         let flushes =
-            |world: &World| world.notes.iter().filter(|(.., note)| matches!(note, Note::Flushed { key: None })).count();
+            |world: &World| world.notes.iter().filter(|(.., note)| matches!(note, Note::Flushed { .. })).count();
         for (fate, expected) in [(DiskFate::Kept, Some(2)), (DiskFate::TailLost, Some(1))] {
             let (mut world, keys) = world(buffered(10, 0, Flush::Every(Span::from_ms(100))), 1);
             put(&mut world, keys[0], 1);

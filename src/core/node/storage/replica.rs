@@ -171,6 +171,9 @@ impl Context<'_> {
         } else if flushes_later || !self.disk.buffered.is_empty() {
             // The whole object is written, and with it what the buffer held of it.
             let before = self.disk.buffered.remove(&key);
+            if before.is_some() {
+                self.out.note_change(|| Note::WrittenOut { key });
+            }
             if flushes_later {
                 let held = || Siblings::from(self.disk.table.get(key));
                 self.disk.unflushed.entry(key).or_insert_with(|| before.unwrap_or_else(held));
@@ -197,8 +200,8 @@ impl Context<'_> {
 
 /// The periodic flush of the disk.
 pub fn on_flush_time(cx: &mut Context) {
+    cx.out.note_change(|| Note::Flushed { keys: cx.disk.unflushed.keys().copied().collect() });
     cx.disk.unflushed.clear();
-    cx.out.note_change(|| Note::Flushed { key: None });
     if let Flush::Every(period) = cx.commons.config.storage.flush {
         cx.out.wake(period, Wake::Flush);
     }

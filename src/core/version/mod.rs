@@ -312,6 +312,10 @@ impl WeakVersion {
         prefetch(counts_of(self.0.as_ptr()));
     }
 
+    pub(crate) fn address(&self) -> Address {
+        Address(counts_of(self.0.as_ptr()).cast())
+    }
+
     /// The version, if a handle exists.
     pub fn get(&self) -> Option<Version> {
         self.0.upgrade().map(Version)

@@ -9,7 +9,7 @@
 use super::holdings::Disks;
 use super::{Judge, known};
 use crate::cluster::inspector::{Inspected, Inspector};
-use crate::history::OpKind;
+
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId};
 use crate::kernel::prefetch::{KEYS_MIN, prefetch_entry};
 use crate::kernel::time::SimTime;
@@ -19,7 +19,7 @@ use crate::protocol::operation::Outcome;
 use crate::version::{Address, Siblings, Version};
 
 /// Facts of a full batch.
-const BATCH: usize = 2048;
+const BATCH: usize = 8192;
 
 /// Facts between the stages of prefetching.
 const AHEAD: usize = 4;
@@ -27,32 +27,39 @@ const AHEAD: usize = 4;
 /// An operation, or a part of an update, that has ended for its client.
 pub(super) struct Ended {
     pub op: OpId,
-    pub kind: OpKind,
+    pub key: KeyId,
     pub outcome: Outcome,
     pub sent_at: SimTime,
     pub windows: u64,
     pub group: GroupId,
-    /// What was read, or written.
-    pub versions: Siblings,
 }
 
-/// Something that has happened to a key.
+/// Something that has happened.
 pub(super) enum Fact {
-    Started {
+    ReadBegan {
         op: OpId,
-        kind: OpKind,
+        windows: u64,
+        group: GroupId,
+    },
+    /// `part` says whether it is the write of an update.
+    WriteBegan {
+        op: OpId,
+        key: KeyId,
         part: bool,
-        place: (u64, GroupId),
+        windows: u64,
+        group: GroupId,
     },
     Coordinated {
         node: NodeId,
         op: OpId,
+        key: KeyId,
         version: Version,
         context: Siblings,
     },
     /// A replica holds `held` after it has received `version`. The run has so many keys.
     Applied {
         node: NodeId,
+        key: KeyId,
         version: Version,
         by: AppliedBy,
         held: Siblings,
@@ -60,26 +67,54 @@ pub(super) enum Fact {
     },
     RepairSent {
         node: NodeId,
+        key: KeyId,
         version: Version,
     },
     /// A coordinator answers `ok`.
     Answered {
         node: NodeId,
         op: OpId,
+        key: KeyId,
         attempt: u16,
         profile: ProfileId,
         version: Option<Version>,
     },
-    Ended(Ended),
+    ReadEnded(Ended, Siblings),
+    WriteEnded(Ended, Option<Version>),
+}
+
+/// What to prefetch for a fact. Looking for it in the fact would take a branch that cannot be predicted.
+struct Lead {
+    key: KeyId,
+    /// Where to look for what its session knows.
+    home: u32,
+    address: Address,
+}
+
+impl Fact {
+    /// What a fact does not need is the first of its kind, which stays in the caches.
+    #[inline(always)]
+    fn lead(&self) -> Lead {
+        let lead = |key: &KeyId, version| Lead { key: *key, home: 0, address: Address::of(version) };
+        match self {
+            Fact::ReadBegan { .. } => lead(&KeyId(0), None),
+            Fact::WriteBegan { key, .. } => lead(key, None),
+            Fact::Coordinated { key, version, .. }
+            | Fact::Applied { key, version, .. }
+            | Fact::RepairSent { key, version, .. } => lead(key, Some(version)),
+            Fact::Answered { key, version, .. } | Fact::WriteEnded(Ended { key, .. }, version) => {
+                lead(key, version.as_ref())
+            }
+            Fact::ReadEnded(Ended { op, key, .. }, read) => {
+                Lead { home: known::hash((op.session(), *key)) as u32, ..lead(key, read.first()) }
+            }
+        }
+    }
 }
 
 struct Noted {
     at: SimTime,
-    key: KeyId,
-    /// Of the fact's version. Looking for it in the fact would take a branch that cannot be predicted.
-    address: Address,
-    /// Where to look for what its session knows, or 0.
-    home: u32,
+    lead: Lead,
     fact: Fact,
 }
 
@@ -101,22 +136,14 @@ impl Default for Backlog {
 impl Judge<'_> {
     /// Adds a fact of the current time to the backlog.
     #[inline(always)]
-    pub(super) fn defer(&mut self, key: KeyId, fact: Fact) {
-        let address = Address::of(match &fact {
-            Fact::Started { .. } => None,
-            Fact::Coordinated { version, .. } | Fact::Applied { version, .. } | Fact::RepairSent { version, .. } => {
-                Some(version)
-            }
-            Fact::Answered { version, .. } => version.as_ref(),
-            Fact::Ended(ended) => ended.versions.first(),
-        });
-        let home = match &fact {
-            Fact::Ended(Ended { op, kind: OpKind::Get, .. }) => known::hash((op.session(), key)) as u32,
-            _ => 0,
-        };
-        let facts = &mut self.backlog.facts;
-        prefetch_entry(facts, facts.len() + 2);
-        facts.push(Noted { at: self.now, key, address, home, fact });
+    pub(super) fn defer(&mut self, fact: impl FnOnce() -> Fact) {
+        let (facts, at) = (&mut self.backlog.facts, self.now);
+        prefetch_entry(facts, facts.len() + 3);
+        // This builds the entry in its place; a push would copy it there.
+        facts.extend(std::iter::once_with(move || {
+            let fact = fact();
+            Noted { at, lead: fact.lead(), fact }
+        }));
     }
 
     /// Judges the backlog if it may not wait any longer.
@@ -154,26 +181,31 @@ impl Judge<'_> {
         let (now, mut facts) = (self.now, std::mem::take(&mut self.backlog.facts));
         let prefetches = self.replicas.key_count() >= KEYS_MIN;
         let mut left = facts.drain(..);
-        while let Some(Noted { at, key, fact, .. }) = left.next() {
+        while let Some(Noted { at, fact, .. }) = left.next() {
             if prefetches && let Some(next) = left.as_slice().first_chunk() {
                 self.prefetch(next);
             }
             self.now = at;
             match fact {
-                Fact::Started { op, kind, part, place } => self.on_started((op, kind, part), key, place),
-                Fact::Coordinated { node, op, version, context } => {
+                Fact::ReadBegan { op, windows, group } => self.on_began(op, (windows, group)),
+                Fact::WriteBegan { op, key, part, windows, group } => {
+                    self.on_began(op, (windows, group));
+                    self.on_write_began(op, key, part);
+                }
+                Fact::Coordinated { node, op, key, version, context } => {
                     self.on_coordinated(node, (op, key), &version, &context);
                     self.drops_the_oldest(node, key, &version);
                 }
-                Fact::Applied { node, version, by, held, key_count } => {
+                Fact::Applied { node, key, version, by, held, key_count } => {
                     self.on_applied((node, key), (&version, by), &held, disks);
                     self.compare(key, key_count, disks.0);
                 }
-                Fact::RepairSent { node, version } => self.on_repair_sent(node, key, &version),
-                Fact::Answered { node, op, attempt, profile, version } => {
+                Fact::RepairSent { node, key, version } => self.on_repair_sent(node, key, &version),
+                Fact::Answered { node, op, key, attempt, profile, version } => {
                     self.on_answered(node, (op, attempt), (key, profile), version.as_ref(), disks);
                 }
-                Fact::Ended(ended) => self.on_ended(key, &ended, disks),
+                Fact::ReadEnded(ended, read) => self.on_read(&ended, &read),
+                Fact::WriteEnded(ended, version) => self.on_written(&ended, version.as_ref(), disks),
             }
         }
         drop(left);
@@ -183,13 +215,13 @@ impl Judge<'_> {
     /// A pointer can be followed only once it is loaded, so nearer facts are taken one pointer further.
     #[inline(always)]
     fn prefetch(&self, next: &[Noted; 3 * AHEAD]) {
-        self.ghost.keys.prefetch_place(next[3 * AHEAD - 1].key);
-        self.replicas.keys.prefetch_place(next[3 * AHEAD - 1].key);
-        let Noted { key, address, home, .. } = &next[2 * AHEAD - 1];
-        self.ghost.keys.prefetch(*key);
-        self.replicas.keys.prefetch(*key);
+        self.ghost.keys.prefetch_place(next[3 * AHEAD - 1].lead.key);
+        self.replicas.keys.prefetch_place(next[3 * AHEAD - 1].lead.key);
+        let Lead { key, home, address } = next[2 * AHEAD - 1].lead;
+        self.ghost.keys.prefetch(key);
+        self.replicas.keys.prefetch(key);
         address.prefetch();
-        self.sessions.known.prefetch(*home);
-        self.ghost.prefetch_log(next[AHEAD - 1].key);
+        self.sessions.known.prefetch(home);
+        self.ghost.prefetch_log(next[AHEAD - 1].lead.key);
     }
 }

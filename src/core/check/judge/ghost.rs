@@ -26,6 +26,7 @@ use crate::kernel::time::SimTime;
 use crate::measure::metrics::LossCause;
 use crate::protocol::operation::operation_of;
 use crate::version::{Dot, Order, Scheme, Siblings, Value, Version, WeakVersion, order};
+pub(super) use forgetting::Spent;
 use log::{Log, index_of};
 pub(super) use write::{Fate, Write};
 
@@ -77,7 +78,7 @@ impl KeyGhost {
     fn of(first: Version) -> KeyGhost {
         let mut ghost = KeyGhost { chains: 1, ..KeyGhost::default() };
         ghost.take_dot(first.dot());
-        ghost.make_room();
+        ghost.log.writes.reserve_exact(2);
         let at = ghost.log.push(operation_of(first.write()));
         let write = ghost.log.set_version(at, &first);
         (write.is_first_value, write.fate) = (true, Fate::Acked);
@@ -226,8 +227,8 @@ impl KeyGhost {
     }
 
     /// A client sends a write. A blind one replaces what is there without having read it.
-    pub fn began(&mut self, op: OpId, is_blind: bool) {
-        self.make_room();
+    pub fn began(&mut self, op: OpId, is_blind: bool, spent: &mut Spent) {
+        self.make_room(spent);
         let request = self.log.begin(op);
         if is_blind {
             request.timing.get_or_insert_default().replaces = self.done.clone();
@@ -451,7 +452,7 @@ impl KeyGhost {
     /// Adds the record for a further version of a request, or for one whose request is not known. Returns its index.
     #[cold]
     fn add_further(&mut self, op: OpId) -> usize {
-        self.make_room();
+        self.make_room(&mut Spent::default());
         let at = self.log.push(op);
         if let Some(request) = self.log.request(op) {
             self.log.writes[at].put = self.log.writes[request].put;

@@ -110,7 +110,13 @@ impl Knowledge {
     #[cold]
     fn forget_former(&mut self) {
         self.entries.swap(0, 1);
-        self.entries[0].clear();
+        let mut left = self.entries[0].drain(..);
+        while left.next().is_some() {
+            if let Some((_, soon)) = left.as_slice().get(8) {
+                soon.last.iter().chain(soon.read.first()).for_each(Version::prefetch);
+            }
+        }
+        drop(left);
         self.slots.iter_mut().for_each(|slot| *slot = [0, slot[0]]);
     }
 }

@@ -33,7 +33,7 @@ use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Ending, Finished, Interest, Observation, Observer};
 use crate::history::OpKind;
-use crate::kernel::ids::{KeyId, NodeId};
+use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
 use crate::measure::judged::Judged;
 use crate::protocol::config::Deletes;
@@ -46,7 +46,7 @@ use backlog::{Backlog, Fact};
 use batches::Batches;
 use conditions::Conditions;
 use exchanges::SentKeys;
-use ghost::Ghost;
+use ghost::{Ghost, Spent};
 use holdings::{Disks, Replicas};
 use linear::{Linear, call};
 use operations::{Sessions, is_definite};
@@ -105,6 +105,7 @@ pub struct Judge<'a> {
     tombstones_go: bool,
     backlog: Backlog,
     ghost: Ghost,
+    spent: Spent,
     sessions: Sessions,
     replicas: Replicas,
     divergence: Divergence,
@@ -134,6 +135,7 @@ impl<'a> Judge<'a> {
             tombstones_go: config.node.deletes != (Deletes::Tombstone { keep: None }),
             backlog: Backlog::default(),
             ghost: Ghost::new(config.keys.preloaded()),
+            spent: Spent::default(),
             sessions: Sessions::default(),
             replicas: Replicas::new(config),
             divergence: Divergence::default(),
@@ -192,20 +194,27 @@ impl<'a> Judge<'a> {
                 if let Some(widenings) = &mut self.widenings {
                     widenings.wrote(self.now, key, op, version);
                 }
-                self.defer(key, Fact::Coordinated { node, op, version: version.clone(), context: context.clone() });
+                self.spent.free_one();
+                self.defer(move || Fact::Coordinated {
+                    node,
+                    op,
+                    key,
+                    version: version.clone(),
+                    context: context.clone(),
+                });
             }
             Note::Answered { op, attempt, key, outcome: Outcome::Ok, ref version, profile } => {
                 if version.is_some() || self.conditions.has_faults() {
-                    self.defer(key, Fact::Answered { node, op, attempt, profile, version: version.clone() });
+                    self.defer(move || Fact::Answered { node, op, key, attempt, profile, version: version.clone() });
                 }
             }
             Note::Applied { key, ref version, by } => {
                 self.mind_disk(nodes.of(node), key);
                 let (held, key_count) = (nodes.of(node).table().siblings(key), nodes.keys.len());
-                self.defer(key, Fact::Applied { node, version: version.clone(), by, held, key_count });
+                self.defer(move || Fact::Applied { node, key, version: version.clone(), by, held, key_count });
             }
             Note::RepairSent { key, ref version, .. } => {
-                self.defer(key, Fact::RepairSent { node, version: version.clone() })
+                self.defer(move || Fact::RepairSent { node, key, version: version.clone() })
             }
             Note::Replied { to, op, attempt, request } => self.answers.given(node, to, (op, attempt, request)),
             Note::Counted { op, attempt, request, ref from, need } => {
@@ -327,9 +336,10 @@ impl Observer for Judge<'_> {
                 if let Some(widenings) = &mut self.widenings {
                     widenings.began(now, op);
                 }
-                // The start of a read does not use its key. A placeholder avoids a useless prefetch.
-                let key = if kind == OpKind::Get { KeyId(0) } else { key };
-                self.defer(key, Fact::Started { op, kind, part, place: (windows, group) });
+                match kind {
+                    OpKind::Get => self.defer(move || Fact::ReadBegan { op, windows, group }),
+                    _ => self.defer(move || Fact::WriteBegan { op, key, part, windows, group }),
+                }
             }
             Observation::Finished(finished) => self.on_finished(finished),
             Observation::FirstValue { key, version } => self.on_first_value(key, version),

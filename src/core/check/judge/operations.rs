@@ -124,13 +124,15 @@ impl Judge<'_> {
         self.replicas.first_value(key, version);
     }
 
-    pub(super) fn on_started(&mut self, (op, kind, part): (OpId, OpKind, bool), key: KeyId, place: (u64, GroupId)) {
+    #[inline(always)]
+    pub(super) fn on_began(&mut self, op: OpId, place: (u64, GroupId)) {
         self.sessions.open.insert(op, Open { place, began: self.now });
-        if kind != OpKind::Get {
-            // The write of an update builds on what that has read.
-            let is_blind = matches!(self.scheme, Scheme::LastWriteWins) && !part;
-            self.ghost.key_mut(key).began(op, is_blind);
-        }
+    }
+
+    pub(super) fn on_write_began(&mut self, op: OpId, key: KeyId, part: bool) {
+        // The write of an update builds on what that has read.
+        let is_blind = matches!(self.scheme, Scheme::LastWriteWins) && !part;
+        self.ghost.key_mut(key).began(op, is_blind, &mut self.spent);
     }
 
     /// A coordinator has made a version.
@@ -286,22 +288,22 @@ impl Judge<'_> {
                 format!("{name} read {key} and missed {missed} acknowledged writes, the oldest for {age}")
             });
         }
-        let versions = finished.written.cloned().map_or_else(|| finished.read.clone(), Siblings::one);
-        self.defer(key, Fact::Ended(Ended { op, kind, outcome, sent_at, windows, group, versions }));
+        let ended = Ended { op, key, outcome, sent_at, windows, group };
+        match kind {
+            OpKind::Get => self.defer(move || Fact::ReadEnded(ended, finished.read.clone())),
+            _ => self.defer(move || Fact::WriteEnded(ended, finished.written.cloned())),
+        }
         self.keep_up(nodes);
     }
 
-    pub(super) fn on_ended(&mut self, key: KeyId, ended: &Ended, disks: Disks<'_>) {
+    /// An operation ends once, and fails only for a reason.
+    #[inline(always)]
+    fn close(&mut self, ended: &Ended) -> Option<Open> {
+        let key = ended.key;
         let began = self.sessions.open.remove(ended.op);
         if began.is_none() {
             let name = self.session_name(ended.op.session());
             self.violated(Property::OneReplyPerRequest, || format!("an operation of {name} ended twice"));
-        }
-        if let Some(open) = began
-            && ended.outcome != Outcome::Ok
-            && ended.kind != OpKind::Get
-        {
-            self.sessions.give_up(ended.op, open);
         }
         if self.conditions.needs_a_fault(ended.outcome)
             && !self.conditions.is_directed(ended.op.session())
@@ -312,16 +314,17 @@ impl Judge<'_> {
                 format!("an operation of {name} on {key} failed ({:?}) though nothing was wrong", ended.outcome)
             });
         }
-        match ended.kind {
-            OpKind::Get if ended.outcome == Outcome::Ok => self.on_read(key, ended),
-            OpKind::Get => {}
-            OpKind::Put | OpKind::Delete => self.on_written(key, ended, disks),
-            OpKind::Update => {}
-        }
+        began
     }
 
     /// A write has ended for its client.
-    fn on_written(&mut self, key: KeyId, ended: &Ended, disks: Disks<'_>) {
+    pub(super) fn on_written(&mut self, ended: &Ended, version: Option<&Version>, disks: Disks<'_>) {
+        if let Some(open) = self.close(ended)
+            && ended.outcome != Outcome::Ok
+        {
+            self.sessions.give_up(ended.op, open);
+        }
+        let key = ended.key;
         let definite = is_definite(ended.outcome);
         let refused = &self.sessions.refused;
         let mut refused_led = false;
@@ -346,7 +349,7 @@ impl Judge<'_> {
         if ended.outcome != Outcome::Ok {
             return;
         }
-        let Some(version) = ended.versions.first() else { return };
+        let Some(version) = version else { return };
         self.numbers.acked += 1;
         self.conditions.last_change = self.now;
         self.ghost.key_mut(key).acked(version, self.now);
@@ -362,10 +365,14 @@ impl Judge<'_> {
         }
     }
 
-    /// A read has ended well.
-    fn on_read(&mut self, key: KeyId, ended: &Ended) {
-        let read = &ended.versions;
-        self.are_real(key, ended);
+    /// A read has ended for its client.
+    pub(super) fn on_read(&mut self, ended: &Ended, read: &Siblings) {
+        self.close(ended);
+        if ended.outcome != Outcome::Ok {
+            return;
+        }
+        let key = ended.key;
+        self.are_real(ended, read);
         let known = self.sessions.known.of(ended.op.session(), key);
         // What the session heard while it read does not bind the read.
         let own = known.acked.as_ref().filter(|_| known.acked_at <= ended.sent_at);
@@ -397,12 +404,13 @@ impl Judge<'_> {
             }
         }
         self.numbers.resurrected += self.sessions.items.returned(key, ended.sent_at, read);
-        self.deletes_return(key, ended);
+        self.deletes_return(ended, read);
     }
 
     /// All that is read was written, and what failed is noted when it appears.
-    fn are_real(&mut self, key: KeyId, ended: &Ended) {
-        for version in ended.versions.iter() {
+    fn are_real(&mut self, ended: &Ended, read: &[Version]) {
+        let key = ended.key;
+        for version in read {
             let write = self.ghost.key_mut(key).find_mut(version);
             let wrong = match &write {
                 None => Some((Property::NoInventedValues, "what nobody wrote")),
@@ -427,8 +435,8 @@ impl Judge<'_> {
     }
 
     /// A value that an acknowledged delete had seen is read although no replica holds the tombstone any more.
-    fn deletes_return(&mut self, key: KeyId, ended: &Ended) {
-        let (read, sent_at) = (&ended.versions, ended.sent_at);
+    fn deletes_return(&mut self, ended: &Ended, read: &[Version]) {
+        let Ended { key, sent_at, .. } = *ended;
         let Some(ghost) = self.ghost.key(key) else { return };
         let returned = ghost.deletes().iter().position(|delete| {
             !delete.undone

@@ -6,6 +6,7 @@ use super::KeyGhost;
 use super::log::{Log, index_of};
 use crate::check::judge::past::{Event, Past};
 use crate::kernel::map::Map;
+use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::rng::derive;
 use crate::version::WeakVersion;
 
@@ -15,20 +16,43 @@ const SWEPT_FROM: usize = 16;
 /// A value for each record of a key.
 type ByRecord<T> = SmallVec<[T; 32]>;
 
+/// The most versions whose memory waits to be freed.
+const SPENT_MAX: usize = 4096;
+
+/// The last handles of versions that are gone, which keep their memory. Allocators are fastest where freeing and allocating
+/// alternate, so one is freed for each new version.
+#[derive(Default)]
+pub struct Spent(Vec<WeakVersion>);
+
+impl Spent {
+    fn add(&mut self, gone: WeakVersion) {
+        if self.0.len() < SPENT_MAX {
+            self.0.push(gone);
+        }
+    }
+
+    /// Frees one, and prefetches the next: a new version is likely to get its memory.
+    #[inline]
+    pub fn free_one(&mut self) {
+        self.0.pop();
+        self.0.last().inspect(|next| next.address().prefetch());
+    }
+}
+
 impl KeyGhost {
     /// Makes room for another record. Events may be numbered anew.
     #[inline(always)]
-    pub(super) fn make_room(&mut self) {
+    pub(super) fn make_room(&mut self, spent: &mut Spent) {
         if self.log.writes.len() == self.log.writes.capacity() {
-            self.sweep_or_grow();
+            self.sweep_or_grow(spent);
         }
     }
 
     #[inline(never)]
-    fn sweep_or_grow(&mut self) {
+    fn sweep_or_grow(&mut self, spent: &mut Spent) {
         let room = self.log.writes.len();
         if room >= SWEPT_FROM {
-            self.sweep();
+            self.sweep(spent);
         }
         let writes = &mut self.log.writes;
         if 4 * (room - writes.len()) < room.max(1) {
@@ -38,8 +62,8 @@ impl KeyGhost {
         }
     }
 
-    fn sweep(&mut self) {
-        let is_asked_for = self.forget_versions();
+    fn sweep(&mut self, spent: &mut Spent) {
+        let is_asked_for = self.forget_versions(spent);
         let in_sets = self.sets_of_each();
         let kept_before = self.log.unite(&is_asked_for, &in_sets);
         let renumber = |event: &mut Event| *event = kept_before[*event as usize];
@@ -61,12 +85,14 @@ impl KeyGhost {
     }
 
     /// Forgets the versions that no longer exist. Returns for each record whether a question may still name its events.
-    fn forget_versions(&mut self) -> ByRecord<bool> {
+    fn forget_versions(&mut self, spent: &mut Spent) -> ByRecord<bool> {
         let Log { writes, ended, .. } = &mut self.log;
+        (0..writes.len()).for_each(|at| prefetch_entry(writes, at));
         writes.iter().filter_map(|write| write.version.as_ref()).for_each(WeakVersion::prefetch);
         let mut is_asked_for: ByRecord<bool> = smallvec![false; writes.len()];
         for (at, write) in writes.iter_mut().enumerate() {
-            if write.version.take_if(|version| version.is_gone()).is_some() {
+            if let Some(gone) = write.version.take_if(|version| version.is_gone()) {
+                spent.add(gone);
                 write.version = write.outline.take().map(|outline| outline.weak()).filter(|outline| !outline.is_gone());
                 if write.version.is_none() {
                     write.past = Past::default();

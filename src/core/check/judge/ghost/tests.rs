@@ -33,7 +33,7 @@ impl Story {
         let op = OpId::of_session(SessionId(0), self.writes);
         let key = self.ghost.key_mut(KEY);
         if key.log.request(op).is_none() {
-            key.began(op, false);
+            key.began(op, false, &mut Spent::default());
         }
         let issued = &mut self.issued[node as usize];
         let made = Coordinated {
@@ -151,7 +151,7 @@ fn two_versions_of_one_put_stand_for_each_other_and_have_not_seen_each_other() {
 fn a_blind_write_replaces_what_was_acknowledged_when_it_began() {
     let mut story = Story::new(Scheme::LastWriteWins);
     let before = story.acked(0, &[]);
-    story.ghost.key_mut(KEY).began(OpId::of_session(SessionId(0), story.writes + 2), true);
+    story.ghost.key_mut(KEY).began(OpId::of_session(SessionId(0), story.writes + 2), true, &mut Spent::default());
     let meanwhile = story.acked(1, &[]);
     let (blind, _) = story.made(2, &[]);
     story.ack(&blind);
@@ -218,9 +218,9 @@ fn the_last_requests_that_ended_are_remembered_beside_those_under_way() {
     let op = |number| OpId::of_session(SessionId(1), number);
     let mut key = KeyGhost::default();
     let late = op(1_000);
-    key.began(late, false);
+    key.began(late, false, &mut Spent::default());
     for number in 0..40 {
-        key.began(op(number), false);
+        key.began(op(number), false, &mut Spent::default());
         key.log.end(op(number));
         let known: Vec<u32> = (0..40).filter(|&other| key.log.request(op(other)).is_some()).collect();
         assert_eq!(known, ((number + 1).saturating_sub(6)..=number).collect::<Vec<_>>());

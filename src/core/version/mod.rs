@@ -312,6 +312,7 @@ impl WeakVersion {
         prefetch(counts_of(self.0.as_ptr()));
     }
 
+    /// For a prefetch of all its memory, not just of the counts of its handles.
     pub(crate) fn address(&self) -> Address {
         Address(counts_of(self.0.as_ptr()).cast())
     }

@@ -108,8 +108,8 @@ impl Trace<'_> {
         let mut about = About::new(Kind::Storage, "flushed").detail(true);
         about.keys.extend(key);
         self.say_of(at, about, |names| {
-            let what = key.map_or("all its data".into(), |key| names.key(key));
-            (format!("has flushed {what} to disk"), Vec::new())
+            let written_out = |key| format!("has written {} from its buffer to disk", names.key(key));
+            (key.map_or("has flushed all its data to disk".into(), written_out), Vec::new())
         });
     }
 

@@ -9,7 +9,6 @@
 use super::holdings::Disks;
 use super::{Judge, known};
 use crate::cluster::inspector::{Inspected, Inspector};
-
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId};
 use crate::kernel::prefetch::{KEYS_MIN, prefetch_entry};
 use crate::kernel::time::SimTime;

@@ -35,7 +35,9 @@ impl Spent {
     #[inline]
     pub fn free_one(&mut self) {
         self.0.pop();
-        self.0.last().inspect(|next| next.address().prefetch());
+        if let Some(next) = self.0.last() {
+            next.address().prefetch();
+        }
     }
 }
 

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use super::play::{Kept, KeptRuns, Played, Wanted};
 use crate::cluster::config::{Action, RunConfig, WindowSpan};
+use crate::kernel::sort;
 use crate::measure::freshness::Freshness;
 use crate::measure::histogram::{self, Histogram};
 use crate::measure::metrics::{HintCount, MessageClass, MetricOp, Stat};
@@ -283,7 +284,7 @@ fn note(known: &mut Vec<Metric>, values: &Values) {
     let mut rest = known.iter();
     if !values.iter().all(|(metric, _)| rest.any(|known| known == metric)) {
         known.extend(values.iter().map(|(metric, _)| metric.clone()));
-        known.sort_unstable();
+        sort::ascending(known);
         known.dedup();
     }
 }
@@ -358,7 +359,7 @@ impl Folded {
     pub fn windows(&self, setting: u32) -> Vec<(&str, Window)> {
         let all = self.windows.range((setting, String::new())..(setting + 1, String::new()));
         let mut windows: Vec<(&str, Window)> = all.map(|((_, name), window)| (name.as_str(), *window)).collect();
-        windows.sort_by_key(|(_, window)| window.first);
+        sort::by_key(&mut windows, |(_, window)| window.first);
         windows
     }
 

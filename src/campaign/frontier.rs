@@ -9,6 +9,7 @@
 use super::fold::{Folded, Numbers};
 use super::statistics::{level, middle, paired};
 use crate::check::expectation::shown;
+use crate::kernel::sort;
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, Stat, Unit};
 use crate::measure::share::percent;
@@ -146,8 +147,8 @@ pub fn frontier(loaded: &Loaded, folded: &Folded) -> Result<Option<Frontier>, St
             found.dominated.push(Dominated { setting: number(&place), by: by.iter().map(number).collect(), text });
         }
     }
-    found.best.sort_unstable();
-    found.dominated.sort_by_key(|one| one.setting);
+    sort::ascending(&mut found.best);
+    sort::by_key(&mut found.dominated, |one| one.setting);
     let count = folded.seeds().len();
     notes.push(match count {
         1 => "compared by one seed: differences may be chance".into(),

@@ -14,6 +14,7 @@ use crate::cluster::config::RunConfig;
 use crate::cluster::observation::Observer;
 use crate::cluster::outcome::RunEnd;
 use crate::kernel::ids::{GroupId, NodeId};
+use crate::kernel::sort;
 use crate::kernel::time::SimTime;
 use crate::measure::{Measured, Metric, MetricValue, Recorder, Scope};
 use crate::protocol::marks::Marks;
@@ -292,7 +293,7 @@ impl KeptRuns {
     /// Of these runs, in any order, of each of which the same was wanted.
     pub fn new(wanted: &Wanted, runs: impl IntoIterator<Item = impl Into<Arc<Kept>>>) -> KeptRuns {
         let mut runs: Vec<Arc<Kept>> = runs.into_iter().map(Into::into).collect();
-        runs.sort_by_key(|run| (run.setting, run.seed));
+        sort::by_key(&mut runs, |run| (run.setting, run.seed));
         let (queries, properties) = (wanted.queries.iter().cloned(), wanted.properties.iter().copied());
         KeptRuns { queries: queries.collect(), properties: properties.collect(), runs }
     }

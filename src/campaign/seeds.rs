@@ -14,6 +14,7 @@ use crate::check::{Finding, Judgement, Property, Runs, Verdict, evaluate};
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::outcome::RunEnd;
 use crate::kernel::ids::NodeId;
+use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::measure::MetricValue;
 use crate::protocol::marks::{Mark, Marks};
@@ -328,7 +329,7 @@ fn has_healed_core(config: &RunConfig, end: &RunEnd) -> bool {
             stopped.extend(nodes);
         }
     }
-    stopped.sort_unstable();
+    sort::ascending(&mut stopped);
     stopped.dedup();
     let needed = config.node.profiles.iter().map(|profile| profile.r.max(profile.w)).max().unwrap_or(1);
     let members = &config.ring.initial_members;

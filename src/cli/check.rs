@@ -4,12 +4,10 @@
 
 use std::io::Write;
 
-use rayon::prelude::*;
-
 use super::load::{affordable, open};
 use super::out::{Stop, about, is_heard_by_a_person, print_data, say};
 use super::panics::caught;
-use super::plan::pool;
+use super::plan::{parallel_map, pool};
 use super::{CheckArguments, CheckFormat};
 use crate::campaign::play;
 use crate::campaign::seeds::{Check, SEEDS, Seeds, Seen};
@@ -40,7 +38,7 @@ pub(super) fn check(arguments: &CheckArguments) -> Result<u8, Stop> {
             // An error before or after the run is the result of the seed.
             let failed = |seed, why| Ok(vec![Seen::failed(seed, 0, String::new(), why)]);
             let one = |seed: &u64| caught(|| one(*seed)).unwrap_or_else(|why| failed(*seed, why));
-            pool.install(|| batch.par_iter().map(one).collect())
+            parallel_map(&pool, batch, one)
         },
         &mut |seeds, is_broken| {
             if is_broken && arguments.format == CheckFormat::Text {

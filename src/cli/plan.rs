@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use rayon::prelude::*;
+use rayon_core::{ThreadPool, ThreadPoolBuilder};
 
 use super::Common;
 use super::load::{load_drawn, open};
@@ -91,9 +91,24 @@ impl<'a> Plan<'a> {
 ///
 /// # Errors
 /// If no threads can be created.
-pub(super) fn pool(threads: Option<u16>) -> Result<rayon::ThreadPool, String> {
-    let pool = rayon::ThreadPoolBuilder::new().num_threads(threads.map_or(0, usize::from));
+pub(super) fn pool(threads: Option<u16>) -> Result<ThreadPool, String> {
+    let pool = ThreadPoolBuilder::new().num_threads(threads.map_or(0, usize::from));
     pool.build().map_err(|error| error.to_string())
+}
+
+/// Does the work for each item as a task of the pool. The results are in the order of the items.
+pub(super) fn parallel_map<T: Sync, R: Send, C: FromIterator<R>>(
+    pool: &ThreadPool,
+    items: &[T],
+    work: impl Fn(&T) -> R + Sync,
+) -> C {
+    let mut results: Vec<Option<R>> = items.iter().map(|_| None).collect();
+    pool.in_place_scope(|scope| {
+        for (item, result) in items.iter().zip(&mut results) {
+            scope.spawn(|_| *result = Some(work(item)));
+        }
+    });
+    results.into_iter().map(|result| result.expect("a scope waits for its tasks")).collect()
 }
 
 /// Plays runs, each under the number of a setting, and hands them out in the order of the list.
@@ -106,5 +121,5 @@ pub(super) fn play_each(
     threads: Option<u16>,
 ) -> Result<Vec<Played>, String> {
     let one = |(setting, config): &(u32, RunConfig)| play(config, *setting, wanted, false);
-    Ok(pool(threads)?.install(|| configs.par_iter().map(one).collect()))
+    Ok(parallel_map(&pool(threads)?, configs, one))
 }

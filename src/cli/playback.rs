@@ -1,10 +1,9 @@
 //! `trace --format html`: a page that plays a run, or the runs of a few settings side by side.
 
-use rayon::prelude::*;
 use serde_json::Value as Json;
 
 use super::out::{Stop, about, print_data, say};
-use super::plan::pool;
+use super::plan::{parallel_map, pool};
 use super::trace::{TraceArguments, Which};
 use crate::campaign::Campaign;
 use crate::kernel::time::SimTime;
@@ -59,11 +58,12 @@ pub(super) fn write(arguments: &TraceArguments) -> Result<u8, Stop> {
     }
     let campaign = &chosen.campaign;
     let played = |seed: &u64| played(campaign, &settings, *seed, &opening);
-    let (runs, visibility) = pool(None)?.install(|| {
-        let runs = seeds.par_iter().map(played).collect::<Result<Vec<Json>, String>>().map_err(about(source))?;
-        let asked = settings.par_iter().filter(|_| is_asked).map(|at| visibility(campaign, *at));
-        Ok::<_, Stop>((runs, asked.collect::<Result<Vec<Json>, String>>().map_err(about(source))?))
-    })?;
+    let pool = pool(None)?;
+    let runs: Result<Vec<Json>, String> = parallel_map(&pool, &seeds, played);
+    let runs = runs.map_err(about(source))?;
+    let asked = if is_asked { &settings[..] } else { &[] };
+    let visibility: Result<Vec<Json>, String> = parallel_map(&pool, asked, |at| visibility(campaign, *at));
+    let visibility = visibility.map_err(about(source))?;
     // The page opens with the setting that the file has without its sweep.
     let own = settings.iter().position(|at| loaded.settings[*at].spec.cluster == loaded.base.cluster);
     let values = settings.iter().map(|at| &loaded.settings[*at].values[..]).collect();

@@ -2,12 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use rayon::prelude::*;
-
 use super::HELD;
 use super::export;
 use super::out::{Stop, about, is_heard_by_a_person, may_write, say, say_again};
-use super::plan::pool;
+use super::plan::{parallel_map, pool};
 use super::trace::{Chosen, Which};
 use crate::campaign::shrink::search::judge_by;
 use crate::campaign::shrink::{self, Case, Shrunk, Size, script};
@@ -65,7 +63,7 @@ pub(super) fn shrink(arguments: &ShrinkArguments) -> Result<u8, Stop> {
     let pool = pool(arguments.jobs).map_err(about(source.name()))?;
     let mut judge = |candidates: &[String]| {
         let one = |text: &String| case.verdict(text);
-        judge_by(pool.current_num_threads(), candidates, |some| pool.install(|| some.par_iter().map(one).collect()))
+        judge_by(pool.current_num_threads(), candidates, |some| parallel_map(&pool, some, one))
     };
     let heard = is_heard_by_a_person();
     let mut progress = |runs: u64, best: &Spec| {

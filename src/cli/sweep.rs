@@ -16,6 +16,7 @@ use super::stop::Listening;
 use super::{BROKEN, Common, FAILED, Format, HELD, INTERRUPTED, NOT_JUDGED};
 use crate::campaign::MAX_RUNS;
 use crate::campaign::fold::{Folded, Record};
+use crate::kernel::sort;
 use crate::report::journal::{self, Header};
 use crate::report::ongoing::{self, Ongoing, REPORT, Refusal};
 use crate::report::run_dir::{Written, write_new};
@@ -159,7 +160,7 @@ impl UnderWay<'_> {
     /// # Errors
     /// If a run is invalid, or cannot be written.
     fn play(&mut self, mut jobs: Vec<(usize, u64)>, threads: Option<u16>) -> Result<(), Stop> {
-        jobs.sort_by_key(|(setting, seed)| (*seed, *setting));
+        sort::by_key(&mut jobs, |(setting, seed)| (*seed, *setting));
         let plan = self.plan;
         let pool = pool(threads).map_err(about(plan.file))?;
         let is_over = AtomicBool::new(false);

@@ -4,7 +4,6 @@
 //! Versions and operations get numbers in the order in which they are first heard of, so that a file is easy to read by
 //! eye and equal for equal runs. What it keeps in memory grows with the run: the numbers of its versions.
 
-use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use serde_json::{Value as Json, json};
@@ -18,6 +17,7 @@ use crate::cluster::config::RunConfig;
 use crate::cluster::observation::{Finished, Interest, Observation, Observer};
 use crate::history::OpKind;
 use crate::kernel::ids::{GroupId, KeyId, OpId, SessionId};
+use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::protocol::note::Note;
 use crate::protocol::operation::Outcome;
@@ -31,8 +31,8 @@ pub struct HistoryLog<'a, W> {
     config: &'a RunConfig,
     groups: Vec<&'a str>,
     /// A write's name alone is not enough: one try may be led twice, and each leader makes a version of it.
-    versions: BTreeMap<(u64, Dot, u64), u64>,
-    operations: BTreeMap<OpId, u64>,
+    versions: Map<(u64, Dot, u64), u64>,
+    operations: Map<OpId, u64>,
 }
 
 impl<'a, W: Write> HistoryLog<'a, W> {
@@ -44,7 +44,7 @@ impl<'a, W: Write> HistoryLog<'a, W> {
         };
         let groups = group_names(config).collect();
         let mut log =
-            HistoryLog { out, failed: None, config, groups, versions: BTreeMap::new(), operations: BTreeMap::new() };
+            HistoryLog { out, failed: None, config, groups, versions: Map::default(), operations: Map::default() };
         log.put(&header(object));
         log
     }

@@ -20,6 +20,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 use crate::campaign::fold::{Record, Row, Rows};
 use crate::campaign::play::Kept;
+use crate::kernel::sort;
 use crate::report::run_dir::{OutputError, program};
 pub use codec::Codec;
 use codec::{Vocabulary, row_of};
@@ -303,7 +304,7 @@ impl Journal {
     /// What the operating system says, or which line is damaged.
     pub fn sorted(&self, out: &mut dyn Write) -> std::io::Result<()> {
         let mut runs = self.lines.runs.clone();
-        runs.sort_unstable();
+        sort::ascending(&mut runs);
         let mut file = File::open(&self.path)?;
         // Lines stand behind others now, so they are sealed anew, if they are still those that were written.
         let mut seal = Seal::default();

@@ -12,6 +12,7 @@ use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use super::journal::{self, Header};
+use crate::kernel::sort;
 
 /// Why results could not be written.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -176,7 +177,7 @@ impl RunDir {
     /// # Errors
     /// As [`RunDir::write`].
     pub fn finish(&mut self, manifest: &Manifest<'_>) -> Result<(), OutputError> {
-        self.written.sort();
+        sort::ascending(&mut self.written);
         let mut json = manifest.json();
         json["files"] = self.written.iter().map(|(name, hash)| (name.clone(), format!("{hash:032x}"))).collect();
         self.write(MANIFEST, sealed(&json).as_bytes())
@@ -379,7 +380,7 @@ pub fn sorted_entries(path: &Path) -> std::io::Result<Vec<String>> {
     for entry in fs::read_dir(path)? {
         names.push(entry?.file_name().to_string_lossy().into_owned());
     }
-    names.sort();
+    sort::ascending(&mut names);
     Ok(names)
 }
 

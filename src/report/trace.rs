@@ -31,6 +31,7 @@ use crate::cluster::outcome::RunEnd;
 use crate::history::OpKind;
 use crate::history::staleness::Staleness;
 use crate::kernel::ids::{KeyId, NodeId, OpId, SessionId};
+use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::protocol::admin::Admin;
 use crate::protocol::operation::Outcome;
@@ -56,7 +57,7 @@ pub struct Trace<'a> {
     judge: Staleness,
     recent: Recent,
     /// The step that a scripted client's next operation is.
-    next_step: BTreeMap<SessionId, u32>,
+    next_step: Map<SessionId, u32>,
     /// A put or a get that has just begun: its request says the same and more.
     held: Option<(OpId, Line)>,
     /// Peers that one node suspects or trusts, one after the other: a line for all of them.
@@ -138,7 +139,7 @@ impl<'a> Trace<'a> {
             lines: lines.clone(),
             judge: Staleness::new(config.node.versioning.scheme),
             recent: Recent::default(),
-            next_step: BTreeMap::new(),
+            next_step: Map::default(),
             held: None,
             gathered: None,
             waiting: BTreeSet::new(),

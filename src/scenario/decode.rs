@@ -48,35 +48,25 @@ pub struct Definitions {
 
 impl Definitions {
     /// A reference to the type `name`, described by `make` when it is first met.
-    pub fn define(&mut self, name: &str, make: impl FnOnce(&mut Definitions) -> Json) -> Json {
+    pub fn define(&mut self, name: &str, make: &dyn Fn(&mut Definitions) -> Json) -> Json {
         if !self.map.contains_key(name) {
             // A type may contain itself, so its name is known before its description is.
-            self.set(name, Json::Null);
+            self.map.insert(name.to_string(), Json::Null);
             let schema = make(self);
-            self.set(name, schema);
+            self.map.insert(name.to_string(), schema);
         }
-        reference(name)
-    }
-
-    #[inline(never)]
-    fn set(&mut self, name: &str, schema: Json) {
-        self.map.insert(name.to_string(), schema);
+        json!({ "$ref": format!("#/$defs/{name}") })
     }
 
     /// A reference to a type that is a text of this pattern.
     pub fn text(&mut self, name: &str, pattern: &str, about: &str) -> Json {
-        self.define(name, |_| json!({ "type": "string", "pattern": pattern, "description": about }))
+        self.define(name, &|_| json!({ "type": "string", "pattern": pattern, "description": about }))
     }
 
     /// All of them, as the value of `$defs`.
     pub fn into_json(self) -> Json {
         Json::Object(self.map.into_iter().collect())
     }
-}
-
-#[inline(never)]
-fn reference(name: &str) -> Json {
-    json!({ "$ref": format!("#/$defs/{name}") })
 }
 
 /// Complains of a value with `got X, allowed Y`, the middle of most messages; there is no value then.
@@ -133,7 +123,7 @@ impl<'a> Fields<'a> {
     }
 
     /// The field's value, or its default, or nothing with an error.
-    pub fn get<T: Decode>(&self, name: &str, default: Option<&Json>, cx: &mut Errors) -> Option<T> {
+    pub fn get<T: Decode>(&self, name: &str, default: Option<&str>, cx: &mut Errors) -> Option<T> {
         if let Some(node) = self.node(name, default) {
             return cx.within(name, |cx| T::decode(&node, cx));
         }
@@ -146,8 +136,8 @@ impl<'a> Fields<'a> {
 
     /// What is there of a field, or would be by default.
     #[inline(never)]
-    fn node(&self, name: &str, default: Option<&Json>) -> Option<Cow<'a, Node>> {
-        let default = || default.map(|default| Cow::Owned(Node::from_json(default, &Origin::Nowhere)));
+    fn node(&self, name: &str, default: Option<&str>) -> Option<Cow<'a, Node>> {
+        let default = || default.map(|default| Cow::Owned(Node::from_json(&parse_default(default), &Origin::Nowhere)));
         self.find(name).map(Cow::Borrowed).or_else(default)
     }
 
@@ -169,6 +159,12 @@ impl<'a> Fields<'a> {
     }
 }
 
+/// The default of a field, from its text in the declaration. Making the schema parses them all.
+#[inline(never)]
+fn parse_default(text: &str) -> Json {
+    serde_json::from_str(text).expect("a default is JSON")
+}
+
 /// The value that a JSON value spells, if it spells one.
 pub fn decoded<T: Decode>(json: &Json) -> Option<T> {
     let mut cx = Errors::default();
@@ -184,8 +180,8 @@ pub fn defaults<T: Decode>() -> T {
 }
 
 /// Writes a field, unless leaving it out means the same.
-pub fn put<T: Decode>(fields: &mut JsonMap<String, Json>, name: &str, value: &T, default: Option<&Json>) {
-    let implied = default.map_or_else(T::absent, decoded);
+pub fn put<T: Decode>(fields: &mut JsonMap<String, Json>, name: &str, value: &T, default: Option<&str>) {
+    let implied = default.map_or_else(T::absent, |default| decoded(&parse_default(default)));
     if implied.as_ref() != Some(value) {
         fields.insert(name.to_string(), value.encode());
     }
@@ -237,19 +233,24 @@ pub fn field_schema(mut schema: Json, doc: &[&str], default: Option<&Json>) -> J
     schema
 }
 
-/// Describes one field of an object: what it means, its default, and whether it is required.
-pub fn describe<'a, T: Decode>(
-    name: &'a str,
-    doc: &[&str],
-    default: Option<Json>,
-    defs: &mut Definitions,
-    properties: &mut JsonMap<String, Json>,
-    required: &mut Vec<&'a str>,
-) {
-    if default.is_none() && T::absent().is_none() {
-        required.push(name);
+/// What the schema says of a field.
+pub struct Field {
+    name: &'static str,
+    doc: &'static [&'static str],
+    default: Option<&'static str>,
+    schema: fn(&mut Definitions) -> Json,
+    is_optional: fn() -> bool,
+}
+
+impl Field {
+    /// A field of type `T`, with the lines of its doc comment and its default as JSON text.
+    pub const fn of<T: Decode>(
+        name: &'static str,
+        doc: &'static [&'static str],
+        default: Option<&'static str>,
+    ) -> Field {
+        Field { name, doc, default, schema: T::schema, is_optional: || T::absent().is_some() }
     }
-    properties.insert(name.into(), field_schema(T::schema(defs), doc, default.as_ref()));
 }
 
 /// The lines of a doc comment as one text.
@@ -257,8 +258,16 @@ pub fn doc_text(lines: &[&str]) -> String {
     lines.iter().map(|line| line.trim()).collect::<Vec<_>>().join(" ")
 }
 
-/// The schema of an object.
-pub fn object_schema(doc: &[&str], properties: JsonMap<String, Json>, required: Vec<&str>, groups: Vec<Json>) -> Json {
+/// The schema of an object. Of each group one field is given: exactly one if its flag is set, otherwise at most one.
+pub fn object_schema(doc: &[&str], fields: &[&[Field]], groups: &[(&[&str], bool)], defs: &mut Definitions) -> Json {
+    let (mut properties, mut required) = (JsonMap::new(), Vec::new());
+    for field in fields.iter().copied().flatten() {
+        if field.default.is_none() && !(field.is_optional)() {
+            required.push(field.name);
+        }
+        let default = field.default.map(parse_default);
+        properties.insert(field.name.into(), field_schema((field.schema)(defs), field.doc, default.as_ref()));
+    }
     let mut schema = json!({
         "type": "object", "description": doc_text(doc), "additionalProperties": false, "properties": properties,
     });
@@ -266,13 +275,13 @@ pub fn object_schema(doc: &[&str], properties: JsonMap<String, Json>, required: 
         schema["required"] = json!(required);
     }
     if !groups.is_empty() {
-        schema["allOf"] = Json::Array(groups);
+        schema["allOf"] = groups.iter().map(|&(names, at_least_one)| group_schema(names, at_least_one)).collect();
     }
     schema
 }
 
 /// The schema of a group of fields of which one is given.
-pub fn group_schema(names: &[&str], at_least_one: bool) -> Json {
+fn group_schema(names: &[&str], at_least_one: bool) -> Json {
     let mut cases: Vec<Json> = names.iter().map(|name| json!({ "required": [name] })).collect();
     if !at_least_one {
         let any = cases.clone();
@@ -296,7 +305,7 @@ macro_rules! default_value {
         None
     };
     ($default:tt) => {
-        Some(serde_json::json!($default))
+        Some(stringify!($default))
     };
 }
 
@@ -371,7 +380,7 @@ macro_rules! impl_object {
                 $( groups = groups.and(fields.one_of(<$forms>::NAMES, true, cx)); )?
                 $(
                     let $field = fields.get::<written_type!($ty $(, $written $(<$of>)?)?)>(
-                        field_name!($field $($json)?), (default_value!($($default)?) as Option<serde_json::Value>).as_ref(), cx);
+                        field_name!($field $($json)?), default_value!($($default)?), cx);
                     $( let $field = $field.map(|$written(value)| value); )?
                 )*
                 $( let $form = <$forms>::decode_form(&fields, cx); )?
@@ -389,8 +398,7 @@ macro_rules! impl_object {
                 $(
                     let value = &self.$field;
                     $( let value = &$written(value.clone()); )?
-                    let default: Option<serde_json::Value> = default_value!($($default)?);
-                    put(&mut fields, field_name!($field $($json)?), value, default.as_ref());
+                    put(&mut fields, field_name!($field $($json)?), value, default_value!($($default)?));
                 )*
                 $( self.$form.encode_form(&mut fields); )?
                 serde_json::Value::Object(fields)
@@ -398,26 +406,15 @@ macro_rules! impl_object {
 
             fn schema(defs: &mut $crate::scenario::decode::Definitions) -> serde_json::Value {
                 use $crate::scenario::decode::*;
-                #[allow(unused_mut, reason = "only a generic type has a suffix")]
-                let mut title = String::from(stringify!($name));
-                $( title.push_str(<$g as $bound>::TITLE); )?
-                #[allow(unused_variables, unused_mut, reason = "an object may have no fields or groups")]
-                defs.define(&title, |defs| {
-                    let mut properties = serde_json::Map::new();
-                    let mut required: Vec<&str> = Vec::new();
-                    $({
-                        let default: Option<serde_json::Value> = default_value!($($default)?);
-                        describe::<written_type!($ty $(, $written $(<$of>)?)?)>(
-                            field_name!($field $($json)?), &[$($field_doc),+], default, defs, &mut properties, &mut required);
-                    })*
-                    $( <$forms>::form_properties(defs, &mut properties); )?
-                    let groups: Vec<serde_json::Value> = vec![
-                        $( group_schema(&[$($exact),+], true), )*
-                        $( group_schema(&[$($most),+], false), )*
-                        $( group_schema(<$forms>::NAMES, true), )?
-                    ];
-                    object_schema(&[$($doc),+], properties, required, groups)
-                })
+                let fields: &[&[Field]] = const { &[
+                    &[$( Field::of::<written_type!($ty $(, $written $(<$of>)?)?)>(
+                        field_name!($field $($json)?), &[$($field_doc),+], default_value!($($default)?)), )*],
+                    $( <$forms>::FIELDS )?
+                ] };
+                let groups: &[(&[&str], bool)] =
+                    &[$( (&[$($exact),+], true), )* $( (&[$($most),+], false), )* $( (<$forms>::NAMES, true) )?];
+                let title = [stringify!($name), $(<$g as $bound>::TITLE)?].concat();
+                defs.define(&title, &|defs| object_schema(&[$($doc),+], fields, groups, defs))
             }
         }
     };
@@ -520,10 +517,8 @@ macro_rules! choice {
 
             fn schema(defs: &mut $crate::scenario::decode::Definitions) -> serde_json::Value {
                 use $crate::scenario::decode::*;
-                #[allow(unused_mut, reason = "only a generic type has a suffix")]
-                let mut title = String::from(stringify!($name));
-                $( title.push_str(<$g as $bound>::TITLE); )?
-                defs.define(&title, |defs| {
+                let title = [stringify!($name), $(<$g as $bound>::TITLE)?].concat();
+                defs.define(&title, &|defs| {
                     let mut cases: Vec<serde_json::Value> = Vec::new();
                     let mut bare: Vec<&str> = Vec::new();
                     $( cases.push(field_schema(<$plain_ty as Decode>::schema(defs), &[$plain_doc], None)); )?
@@ -553,7 +548,7 @@ macro_rules! choice {
     };
     (@encode $value:ident, $name:ident $variant:ident, $form:expr) => {
         if let $name::$variant = $value {
-            return serde_json::json!($form);
+            return $form.into();
         }
     };
     (@schema ($ty:ty), $defs:ident) => {{
@@ -562,7 +557,7 @@ macro_rules! choice {
         (schema, $crate::scenario::decode::decoded::<$ty>(&serde_json::json!({})).is_some())
     }};
     (@schema, $defs:ident) => {
-        (serde_json::json!({ "type": "object", "additionalProperties": false, "properties": {} }), true)
+        ($crate::scenario::decode::empty_schema(), true)
     };
 }
 
@@ -574,6 +569,11 @@ pub fn is_plain(node: &Node, forms: &[&str]) -> bool {
         Value::Map(_) => false,
         _ => true,
     }
+}
+
+/// The schema of an object without fields.
+pub fn empty_schema() -> Json {
+    json!({ "type": "object", "additionalProperties": false, "properties": {} })
 }
 
 /// The schema of one form of a choice.
@@ -611,10 +611,10 @@ macro_rules! words {
                 $crate::scenario::decode::decode_word(node, &[$(($word, $name::$variant)),+], cx)
             }
             fn encode(&self) -> serde_json::Value {
-                serde_json::json!(match self { $( $name::$variant => $word, )+ })
+                serde_json::Value::from(match self { $( $name::$variant => $word, )+ })
             }
             fn schema(_: &mut $crate::scenario::decode::Definitions) -> serde_json::Value {
-                serde_json::json!({ "enum": [$($word),+] })
+                $crate::scenario::decode::words_schema(&[$($word),+])
             }
         }
     )+ };
@@ -623,13 +623,22 @@ pub(crate) use {choice, declare_object, default_value, field_name, impl_object, 
 
 /// The value of one of several texts.
 pub fn decode_word<T: Copy>(node: &Node, words: &[(&str, T)], cx: &mut Errors) -> Option<T> {
-    let allowed = words.iter().map(|(word, _)| format!("{word:?}")).collect::<Vec<_>>().join(", ");
+    which_word(node, words.len(), &|at| words[at].0, cx).map(|at| words[at].1)
+}
+
+fn which_word<'a>(node: &Node, count: usize, word: &dyn Fn(usize) -> &'a str, cx: &mut Errors) -> Option<usize> {
+    let words: Vec<&str> = (0..count).map(word).collect();
+    let allowed = words.iter().map(|word| format!("{word:?}")).collect::<Vec<_>>().join(", ");
     from_text(node, cx, "not a text", &allowed, |text| {
-        let found = words.iter().find(|(word, _)| *word == text).map(|(_, value)| *value);
-        found.ok_or_else(|| {
-            let near = nearest(text, words.iter().map(|(word, _)| *word));
+        words.iter().position(|word| *word == text).ok_or_else(|| {
+            let near = nearest(text, words.iter().copied());
             let hint = near.map_or(String::new(), |near| format!("; did you mean {near:?}?"));
             format!("unknown value (got {text:?}, allowed {allowed}){hint}")
         })
     })
+}
+
+/// The schema of one of several texts.
+pub fn words_schema(words: &[&str]) -> Json {
+    json!({ "enum": words })
 }

@@ -232,6 +232,10 @@ fn brief(text: String, longest: usize) -> String {
 
 /// The known name nearest to `name`, if it is near enough to be meant.
 pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+    nearest_of(name, &mut known.into_iter())
+}
+
+fn nearest_of<'a>(name: &str, known: &mut dyn Iterator<Item = &'a str>) -> Option<&'a str> {
     // To compare megabytes takes minutes, and no known name is as long.
     if name.len() > LONGEST_PATH {
         return None;
@@ -249,17 +253,17 @@ pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
 }
 
 /// `; did you mean X?` when a known name is near, otherwise the list of what is known.
-pub fn suggestion<'a>(name: &str, known: impl IntoIterator<Item = &'a str> + Clone) -> String {
-    match nearest(name, known.clone()) {
-        Some(near) => format!("; did you mean `{near}`?"),
-        None => {
-            let all: Vec<&str> = known.into_iter().collect();
-            match all.len() {
-                0 => "; none are known".to_string(),
-                1..=24 => format!("; known: {}", all.join(", ")),
-                many => format!("; known: {} … {} ({many})", all[..3].join(", "), all[many - 1]),
-            }
-        }
+pub fn suggestion<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> String {
+    suggestion_of(name, &mut known.into_iter())
+}
+
+fn suggestion_of(name: &str, known: &mut dyn Iterator<Item = &str>) -> String {
+    let all: Vec<&str> = known.collect();
+    match (nearest(name, all.iter().copied()), all.len()) {
+        (Some(near), _) => format!("; did you mean `{near}`?"),
+        (None, 0) => "; none are known".to_string(),
+        (None, 1..=24) => format!("; known: {}", all.join(", ")),
+        (None, many) => format!("; known: {} … {} ({many})", all[..3].join(", "), all[many - 1]),
     }
 }
 

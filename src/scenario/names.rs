@@ -145,7 +145,7 @@ impl Decode for Selector {
         }
     }
     fn schema(defs: &mut Definitions) -> Json {
-        defs.define("Selector", |_| {
+        defs.define("Selector", &|_| {
             json!({ "description": "Which nodes or clients, or a list of such.",
                 "oneOf": [{ "type": "string" }, { "type": "array", "items": { "type": "string" } }] })
         })

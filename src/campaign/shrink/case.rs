@@ -10,6 +10,7 @@ use crate::cluster::config::{Action, When};
 use crate::cluster::outcome::StepResult;
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::SessionId;
+use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::scenario::build::{Built, run_config};
 use crate::scenario::source::{Edited, Source};
@@ -263,7 +264,7 @@ fn overlaps(ran: &Ran) -> bool {
             asked.push((operation.session, began, began + latency));
         }
     }
-    asked.sort_unstable();
+    sort::ascending(&mut asked);
     asked.windows(2).any(|pair| pair[0].0 == pair[1].0 && pair[1].1 < pair[0].2)
 }
 

@@ -6,6 +6,7 @@ use super::Search;
 use super::case::{Case, restarts};
 use super::nodes::{self, Orphans};
 use super::script::{self, numbers_of, without_steps};
+use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::decode::defaults;
 use crate::scenario::spec::{
@@ -159,7 +160,7 @@ pub(super) fn fewer_nodes(search: &mut Search<'_>, case: &Case<'_>) {
         return;
     }
     let mut keys = script::keys(&search.best);
-    keys.sort_by_key(|(_, numbers)| std::cmp::Reverse(numbers.len()));
+    sort::by_key(&mut keys, |(_, numbers)| std::cmp::Reverse(numbers.len()));
     let names: Vec<String> = keys.into_iter().map(|(key, _)| key).collect();
     let Some(ready) = case.ready(&search.best) else { return };
     let best = search.best.clone();
@@ -309,7 +310,7 @@ pub(super) fn plainer_config(search: &mut Search<'_>, case: &Case<'_>) {
 fn leave_out_some(search: &mut Search<'_>, test: impl Fn(&str) -> bool) {
     let mut fields: Vec<String> = search.best.said().into_iter().filter(|path| test(path)).collect();
     // Outer ones first: with them the inner ones go.
-    fields.sort_by_key(|path| path.matches('/').count());
+    sort::by_key(&mut fields, |path| path.matches('/').count());
     search.take_away(fields.len(), |whole, gone| whole.without(gone.iter().map(|field| &fields[*field])));
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::cluster::observation::{Interest, Observation, Observer};
 use crate::history::OpKind;
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
+use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{Leg, MessageFate};
 use crate::node::message::Message;
@@ -45,7 +46,7 @@ pub struct Recorder {
     pub requests: Vec<Request>,
     /// The operation that each step of the script began.
     pub(super) of_steps: BTreeMap<u32, OpId>,
-    places: BTreeMap<OpId, usize>,
+    places: Map<OpId, usize>,
     step: Option<u32>,
 }
 

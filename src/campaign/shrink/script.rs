@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::spec::{
     Action, Crash, Cut, Delete, DiskError, LinkFault, Name, NodesOnly, Put, PutContext, Select, Selector, Skew, Slow,
@@ -175,7 +176,7 @@ pub(super) fn sorted(spec: &Spec) -> Spec {
         places.extend(step.name.as_ref().map(|name| (name, place)));
         order.push((place, number));
     }
-    order.sort();
+    sort::ascending(&mut order);
     let script = order.into_iter().map(|(_, number)| spec.script[number].clone()).collect();
     Spec { script, ..spec.clone() }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::slice::from_ref;
 
 use crate::kernel::ids::{KeyId, NodeId};
+use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
 use crate::version::{Scheme, Siblings, Value, Version};
@@ -22,7 +23,7 @@ fn text_of(config: &RunConfig, value: &Value) -> String {
         Value::Set(_) => {
             let name = |item: u32| config.texts.get(item as usize).cloned().unwrap_or_else(|| format!("#{item}"));
             let mut items: Vec<String> = value.items().iter().map(|&item| name(item)).collect();
-            items.sort();
+            sort::ascending(&mut items);
             format!("[{}]", items.join(", "))
         }
         Value::Counter(_) => value.total().to_string(),
@@ -34,7 +35,7 @@ fn literal_text(config: &RunConfig, literal: &Literal) -> String {
         Literal::Text(text) => config.texts[*text as usize].clone(),
         Literal::Set(items) => {
             let mut items: Vec<&str> = items.iter().map(|&item| config.texts[item as usize].as_str()).collect();
-            items.sort_unstable();
+            sort::ascending(&mut items);
             format!("[{}]", items.join(", "))
         }
     }
@@ -43,7 +44,7 @@ fn literal_text(config: &RunConfig, literal: &Literal) -> String {
 /// Values as a script writes them, sorted.
 fn literal_texts(config: &RunConfig, literals: &[Literal]) -> Vec<String> {
     let mut texts: Vec<String> = literals.iter().map(|literal| literal_text(config, literal)).collect();
-    texts.sort();
+    sort::ascending(&mut texts);
     texts
 }
 
@@ -54,7 +55,7 @@ fn texts(config: &RunConfig, versions: &[Version]) -> Vec<String> {
         .filter(|version| *version.value() != Value::Tombstone)
         .map(|version| text_of(config, version.value()))
         .collect();
-    texts.sort();
+    sort::ascending(&mut texts);
     texts
 }
 

@@ -1,8 +1,7 @@
 //! The processes of the nodes: their states, the faults that stop them, and the inboxes of paused ones.
 
-use std::collections::BTreeMap;
-
 use crate::kernel::ids::NodeId;
+use crate::kernel::map::Map;
 use crate::node::outputs::{Timer, Wake};
 
 use super::event::Delivery;
@@ -47,13 +46,13 @@ pub(super) struct Processes {
     states: Vec<State>,
     all: Vec<Process>,
     /// The hits of each fault: messages to processes that it has stopped, and requests that skipped their nodes.
-    hits: BTreeMap<u32, u64>,
+    hits: Map<u32, u64>,
 }
 
 impl Processes {
     pub fn new(count: usize) -> Processes {
         let process = |_| Process { life: 0, inbox: Vec::new(), stops: Vec::new() };
-        Processes { states: vec![State::Up; count], all: (0..count).map(process).collect(), hits: BTreeMap::new() }
+        Processes { states: vec![State::Up; count], all: (0..count).map(process).collect(), hits: Map::default() }
     }
 
     #[inline]

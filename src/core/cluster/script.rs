@@ -1,11 +1,12 @@
 //! The script: the progress of its steps and their results. It carries out only commands of administrators; clients and
 //! faults do the rest.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use crate::cluster::observation::Observation;
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::{NodeId, OpId};
+use crate::kernel::map::Map;
 use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::outputs::Input;
@@ -35,13 +36,13 @@ pub(super) struct Script {
     /// When the run ends, once that is known.
     pub end_at: Option<SimTime>,
     /// The versions in the answer to each step's operation, for later steps that use its context.
-    answers: BTreeMap<u32, Siblings>,
+    answers: Map<u32, Siblings>,
     /// The coordinator of each scripted write.
-    coordinators: BTreeMap<OpId, NodeId>,
+    coordinators: Map<OpId, NodeId>,
     pub results: Vec<StepResult>,
     pub moves: Vec<MoveResult>,
     /// Membership changes in progress: number, index in `moves`.
-    changes: BTreeMap<u32, usize>,
+    changes: Map<u32, usize>,
     pub notices: Vec<String>,
 }
 
@@ -58,11 +59,11 @@ impl Script {
                 Some(duration) => Some(duration + config.settle),
                 None => config.steps.is_empty().then_some(SimTime::ZERO + config.settle),
             },
-            answers: BTreeMap::new(),
-            coordinators: BTreeMap::new(),
+            answers: Map::default(),
+            coordinators: Map::default(),
             results: Vec::new(),
             moves: Vec::new(),
-            changes: BTreeMap::new(),
+            changes: Map::default(),
             notices: Vec::new(),
         }
     }

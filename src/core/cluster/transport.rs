@@ -1,9 +1,10 @@
 //! The transport of messages: their leg and client, and whether the script or the network decides their fate.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use crate::cluster::observation::Header;
 use crate::kernel::ids::{Endpoint, GroupId, NodeId, OpId, SessionId};
+use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::network::{DropReason, Envelope, Leg, MessageFate, Network};
 use crate::node::message::Message;
@@ -20,7 +21,7 @@ pub(super) struct Transport {
     coordinators: Vec<Option<(NodeId, SessionId)>>,
     /// Fates of the messages of scripted operations. They are kept after the end of the operation, since its
     /// coordinator may still send messages. With the step that gave them.
-    scripted: BTreeMap<OpId, (u32, Fates)>,
+    scripted: Map<OpId, (u32, Fates)>,
     /// Fates that have applied to a message, by step and place.
     pub fates_applied: BTreeSet<(u32, usize)>,
 }
@@ -35,7 +36,7 @@ impl Transport {
             network: Network::sharing(&config.network, config.seed, &config.precomputed.delays),
             group_of: group_of.collect(),
             coordinators: coordinators.into_iter().zip(first).map(|(node, first)| Some((node?, first))).collect(),
-            scripted: BTreeMap::new(),
+            scripted: Map::default(),
             fates_applied: BTreeSet::new(),
         }
     }

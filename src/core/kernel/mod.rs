@@ -14,5 +14,6 @@ pub(crate) mod prefetch;
 pub mod queue;
 pub mod rng;
 pub(crate) mod sampler;
+pub mod sort;
 pub mod time;
 pub(crate) mod timers;

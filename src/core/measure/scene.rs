@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::wars::{CoordinatorPlace, Deployment, Legs, Seat};
 use crate::cluster::config::{Action, RunConfig, ScriptedKind, ScriptedOp};
 use crate::kernel::ids::{Endpoint, GroupId, NodeId, SegmentId, SessionId};
+use crate::kernel::map::Map;
 use crate::network::{Leg, Network, Site};
 use crate::protocol::config::WriteCoordinator;
 use crate::ring::Layout;
@@ -88,7 +89,7 @@ fn reads(group: &GroupConfig) -> bool {
 /// Why there are none.
 pub fn trial_setup(config: &RunConfig, question: &Question) -> Result<TrialSetup, String> {
     let network = Network::new(&config.network, config.seed);
-    let mut places = Places { network: &network, config, spots: Vec::new(), numbers: BTreeMap::new() };
+    let mut places = Places { network: &network, config, spots: Vec::new(), numbers: Map::default() };
     // A node's spot has its number.
     for node in 0..config.node_names.len() as u32 {
         places.spot(Endpoint::node(NodeId(node)), GroupId(0));
@@ -132,7 +133,7 @@ struct Places<'a> {
     network: &'a Network,
     config: &'a RunConfig,
     spots: Vec<(Endpoint, GroupId)>,
-    numbers: BTreeMap<(Endpoint, GroupId), u32>,
+    numbers: Map<(Endpoint, GroupId), u32>,
 }
 
 impl Places<'_> {

@@ -11,10 +11,9 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-use std::collections::BTreeMap;
-
 use crate::kernel::math;
 use crate::kernel::rng::{Purpose, Stream};
+use crate::kernel::sort;
 use crate::network::DelaySampler;
 
 /// The legs between a coordinator and a replica.
@@ -128,9 +127,20 @@ impl Sample {
 /// The results of the trials.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Prediction {
-    reads: BTreeMap<usize, Sample>,
-    writes: BTreeMap<usize, Sample>,
-    waits: BTreeMap<(usize, usize), Sample>,
+    reads: Vec<(usize, Sample)>,
+    writes: Vec<(usize, Sample)>,
+    waits: Vec<((usize, usize), Sample)>,
+}
+
+fn sample_of<K: PartialEq>(samples: &[(K, Sample)], quorum: K) -> &Sample {
+    &samples.iter().find(|(of, _)| *of == quorum).expect("it was asked for").1
+}
+
+/// An empty column for each different quorum.
+fn columns<K: Ord>(mut quorums: Vec<K>, trials: usize) -> Vec<(K, Vec<u64>)> {
+    sort::ascending(&mut quorums);
+    quorums.dedup();
+    quorums.into_iter().map(|quorum| (quorum, Vec::with_capacity(trials))).collect()
 }
 
 impl Prediction {
@@ -139,7 +149,7 @@ impl Prediction {
     /// # Panics
     /// If no pair with that R was asked for.
     pub fn reads(&self, r: usize) -> &Sample {
-        &self.reads[&r]
+        sample_of(&self.reads, r)
     }
 
     /// The latency of writes that wait for `w` acks.
@@ -147,7 +157,7 @@ impl Prediction {
     /// # Panics
     /// If no pair with that W was asked for.
     pub fn writes(&self, w: usize) -> &Sample {
-        &self.writes[&w]
+        sample_of(&self.writes, w)
     }
 
     /// The delay after the acknowledgement from which on a read is fresh.
@@ -155,7 +165,7 @@ impl Prediction {
     /// # Panics
     /// If this pair of R and W was not asked for.
     pub fn waits(&self, r: usize, w: usize) -> &Sample {
-        &self.waits[&(r, w)]
+        sample_of(&self.waits, (r, w))
     }
 }
 
@@ -172,10 +182,9 @@ pub fn play(deployment: &Deployment, pairs: &[(usize, usize)], trials: usize, se
     let n = deployment.n;
     assert!(trials > 0, "without trials nothing is known");
     assert!(pairs.iter().all(|&(r, w)| (1..=n).contains(&r) && (1..=n).contains(&w)), "R and W are 1 to N");
-    let column = || Vec::with_capacity(trials);
-    let mut reads: BTreeMap<usize, Vec<u64>> = pairs.iter().map(|&(r, _)| (r, column())).collect();
-    let mut writes: BTreeMap<usize, Vec<u64>> = pairs.iter().map(|&(_, w)| (w, column())).collect();
-    let mut waits: BTreeMap<(usize, usize), Vec<u64>> = pairs.iter().map(|&pair| (pair, column())).collect();
+    let (rs, ws) = pairs.iter().copied().unzip::<_, _, Vec<usize>, Vec<usize>>();
+    let (mut reads, mut writes, mut waits) =
+        (columns(rs, trials), columns(ws, trials), columns(pairs.to_vec(), trials));
     let mut random = Stream::new(seed, Purpose::Prediction, 0);
     let cast = Cast::of(deployment);
     let (mut written, mut acks) = (vec![0; n], vec![0; n]);
@@ -203,14 +212,14 @@ pub fn play(deployment: &Deployment, pairs: &[(usize, usize)], trials: usize, se
             least = least.min(answer.1);
             answer.1 = least;
         }
-        reads.iter_mut().for_each(|(r, column)| column.push(answers[r - 1].0));
-        writes.iter_mut().for_each(|(w, column)| column.push(acks[w - 1]));
+        reads.iter_mut().for_each(|(r, column)| column.push(answers[*r - 1].0));
+        writes.iter_mut().for_each(|(w, column)| column.push(acks[*w - 1]));
         waits.iter_mut().for_each(|((r, w), column)| {
-            let wait = answers[r - 1].1 - acks[w - 1] as i64;
+            let wait = answers[*r - 1].1 - acks[*w - 1] as i64;
             column.push(wait.max(0) as u64);
         });
     }
-    fn sorted<K: Ord>(columns: BTreeMap<K, Vec<u64>>) -> BTreeMap<K, Sample> {
+    fn sorted<K>(columns: Vec<(K, Vec<u64>)>) -> Vec<(K, Sample)> {
         columns.into_iter().map(|(key, column)| (key, Sample::new(column))).collect()
     }
     Prediction { reads: sorted(reads), writes: sorted(writes), waits: sorted(waits) }

@@ -29,6 +29,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SegmentId};
+use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
@@ -69,7 +70,7 @@ pub(crate) struct Exchanges {
     conversations: BTreeMap<u32, Conversation>,
     next: u32,
     /// What storage is doing for them.
-    tasks: BTreeMap<u32, Task>,
+    tasks: Map<u32, Task>,
     next_task: u32,
     /// Rounds begun in this life.
     rounds: u32,

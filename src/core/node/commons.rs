@@ -3,11 +3,11 @@
 //!
 //! A real node would hold a copy. Here the copies are equal by construction, so they are one.
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::{NodeId, OpId};
+use crate::kernel::map::Map;
 use crate::kernel::rng::Keyed;
 use crate::kernel::sampler::Sampler;
 use crate::node::anti_entropy::OwnedRanges;
@@ -28,7 +28,7 @@ pub struct Commons {
     /// Keyed draws of the run.
     pub draws: Keyed,
     /// Scripted operations that have the luck of another one, and whose.
-    pub borrowed_luck: BTreeMap<OpId, OpId>,
+    pub borrowed_luck: Map<OpId, OpId>,
     /// Service time of a read.
     pub read_time: Sampler,
     /// Service time of a write.
@@ -59,7 +59,7 @@ impl Commons {
             && config.storage.buffer.is_none();
         Commons {
             draws: Keyed::new(config.seed),
-            borrowed_luck: BTreeMap::new(),
+            borrowed_luck: Map::default(),
             certain: config.detector == Detector::Perfect,
             changes: ChangeLog::new(members),
             passed_over: vec![0; layout.config().nodes.len()],

@@ -11,7 +11,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use smallvec::SmallVec;
 
-use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SegmentId};
+use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId};
+use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
@@ -61,9 +62,9 @@ pub(super) struct Handoff {
     /// When the throttle lets the next batch go.
     free_at: SimTime,
     /// Of hints whose owner has left: which of today's owners have it.
-    taken: BTreeMap<HintKey, SmallVec<[NodeId; 3]>>,
+    taken: Map<HintKey, SmallVec<[NodeId; 3]>>,
     /// Owners that wait for their hints, and the number of their last call.
-    callers: BTreeMap<NodeId, (OpId, u32)>,
+    callers: Map<NodeId, (OpId, u32)>,
 }
 
 /// Whether an owner is known to have left the ring. One that this node does not know yet has not.
@@ -106,7 +107,7 @@ impl Handoff {
             cx.stats.hints_age_max = cx.stats.hints_age_max.max(cx.now.since(oldest).0);
         }
         let hints = &cx.disk.hints;
-        self.taken.retain(|at, _| hints.get(*at).is_some());
+        self.taken.retain(|at| hints.get(*at).is_some());
         for owner in cx.disk.hints.owners() {
             self.hand_over(cx, owner);
         }
@@ -161,9 +162,10 @@ impl Handoff {
         let placement = cx.placement();
         let ring = &placement.ring;
         let kept: Vec<HintKey> = cx.disk.hints.of_owner(owner).map(|(at, _)| *at).collect();
-        let segments: BTreeSet<SegmentId> = kept.iter().map(|at| cx.commons.keys.segment(at.key)).collect();
-        let heirs: BTreeSet<NodeId> =
-            segments.iter().flat_map(|&segment| ring.replicas_of(segment, ring.replicas())).copied().collect();
+        let mut heirs = BTreeSet::<NodeId>::new();
+        for at in &kept {
+            heirs.extend(ring.replicas_of(cx.commons.keys.segment(at.key), ring.replicas()));
+        }
         // Who lacked a hint may have lost its range meanwhile.
         for at in kept {
             self.forget_if_taken(cx, at, None);

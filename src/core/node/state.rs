@@ -111,7 +111,7 @@ impl Disk {
         }
         let counter = version::last_counter(self.table.get(key), me);
         if counter > 0 {
-            let issued = self.issued.get_or_insert_with(key, || 0);
+            let issued = self.issued.entry(key).or_insert(0);
             *issued = counter.max(*issued);
         }
     }
@@ -122,7 +122,7 @@ impl Disk {
         let counter = version::last_counter(self.table.get(key), self.actor);
         if counter > 0 && self.scheme != Scheme::LastWriteWins {
             // It may have coordinated later writes that it did not store.
-            let issued = self.issued.get_or_insert_with(key, || 0);
+            let issued = self.issued.entry(key).or_insert(0);
             *issued = counter.max(*issued);
         }
         self.set_key(commons, key, left);

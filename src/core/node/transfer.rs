@@ -133,7 +133,7 @@ impl Transfers {
         }
         self.receiver.forget(cx.now);
         self.source.forget_streams();
-        self.source.handed_over.retain(|segment, _| cx.memory.ranges.leftovers.segments.contains_key(segment));
+        self.source.handed_over.retain(|segment| cx.memory.ranges.leftovers.segments.contains_key(segment));
         self.step.clone_from(&step);
         let Some(step) = step else { return };
         let is_announced = cx.commons.changes.ready(step.to, cx.id).is_some_and(|number| cx.disk.view.contains(number));

@@ -5,7 +5,6 @@
 
 use std::hash::Hasher;
 
-use md5::{Digest, Md5};
 use siphasher::sip128::{Hasher128, SipHasher13};
 
 /// The hash function of keys.
@@ -23,7 +22,7 @@ pub enum HashKind {
 /// The position of a key on the circle of 2^128 positions.
 pub fn position(kind: HashKind, key: &[u8]) -> u128 {
     match kind {
-        HashKind::Md5 => u128::from_be_bytes(Md5::digest(key).into()),
+        HashKind::Md5 => u128::from_be_bytes(md5::compute(key).0),
         HashKind::Murmur3 => {
             let (first, second) = murmur3(key);
             u128::from(first) << 64 | u128::from(second)

@@ -17,6 +17,7 @@ use std::rc::Rc;
 use smallvec::SmallVec;
 
 use crate::kernel::ids::{NodeId, SegmentId};
+use crate::kernel::map::Map;
 
 use super::directory::Directory;
 use super::layout::{Layout, RingKind};
@@ -108,7 +109,7 @@ pub struct Rings {
     steps: VecDeque<((u128, u32), Rc<Step>)>,
     placements: VecDeque<(u128, Rc<Placement>)>,
     /// The latest step of each change, for measurement.
-    by_change: BTreeMap<u32, StepSize>,
+    by_change: Map<u32, StepSize>,
 }
 
 /// The size of a change.

@@ -87,7 +87,7 @@ impl Hints {
         let bytes = version.wire_bytes();
         self.bytes += bytes;
         self.by_age.insert(at.seq, at);
-        let of_key = self.by_key.get_or_insert_with(key, SmallVec::new);
+        let of_key = self.by_key.entry(key).or_default();
         of_key.insert(of_key.partition_point(|other| *other < at), at);
         self.hints.insert(at, Hint { version: version.clone(), created_at: now, bytes });
         Added::Stored { replaced: covered.len() as u32 }

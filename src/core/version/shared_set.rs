@@ -266,8 +266,7 @@ fn half(element: u128, bit: u32) -> usize {
 
 /// Two nodes whose elements have no half in common.
 fn joined(one: &Node, other: &Node) -> Node {
-    let mut halves = [one.clone(), other.clone()];
-    halves.sort_by_key(|half| half.first());
+    let halves = if one.first() < other.first() { [one, other] } else { [other, one] }.map(Node::clone);
     Node::two(highest(one.first() ^ other.first()), halves)
 }
 

@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::kernel::ids::{Endpoint, KeyId, NodeId};
+use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::report::recording::{Made, Message, Recording, What};
 use crate::report::trace::names::Names;
@@ -431,7 +432,7 @@ impl Diagram {
 fn longest_step(times: &[SimTime]) -> Span {
     // Not in order: a message may begin before the row above it.
     let mut steps: Vec<Span> = times.windows(2).map(|pair| pair[1].since(pair[0])).filter(|step| step.0 > 0).collect();
-    steps.sort_unstable();
+    sort::ascending(&mut steps);
     let median = steps.get(steps.len() / 2).map_or(Span::MAX, |median| *median * PAUSE);
     let shorter = steps.len().checked_sub(2 + times.len() / ROWS_A_PAUSE).map_or(Span::ZERO, |place| steps[place]);
     median.max(shorter)

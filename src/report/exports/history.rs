@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::Observer;
+use crate::kernel::sort;
 use crate::report::histories::export::{Nemesis, to_edn_with};
 use crate::report::histories::{Format, parse};
 use crate::report::history_log::HistoryLog;
@@ -35,6 +36,6 @@ pub(crate) fn edn(recording: &Recording, config: &RunConfig, chosen: &BTreeSet<u
         .flat_map(|(span, what)| [(span.from, true), (span.to, false)].map(|(at, begins)| (at.0, begins, what.clone())))
         .map(|(at_ns, begins, what)| Nemesis { at_ns, begins, what })
         .collect();
-    faults.sort_by_key(|fault| fault.at_ns);
+    sort::by_key(&mut faults, |fault| fault.at_ns);
     Ok(to_edn_with(&history, &faults))
 }

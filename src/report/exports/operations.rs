@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::cluster::config::RunConfig;
 use crate::history::OpKind;
+use crate::kernel::sort;
 use crate::measure::number::plain;
 use crate::report::recording::Recording;
 use crate::report::tables::{csv, texts};
@@ -31,7 +32,7 @@ pub(crate) fn operations(recording: &Recording, config: &RunConfig, chosen: &BTr
     ])];
     let mut chosen: Vec<usize> = chosen.iter().map(|index| *index as usize).collect();
     // An operation may have waited for its client, and rows of a trace are in the order of time.
-    chosen.sort_by_key(|index| recording.operations[*index].intended);
+    sort::by_key(&mut chosen, |index| recording.operations[*index].intended);
     for index in chosen {
         let operation = &recording.operations[index];
         // Of an update the get and the put follow it, and know more.

@@ -4,6 +4,7 @@ use serde_json::Value as Json;
 
 use super::common::{self, MOST_PANELS, MOST_SERIES, Setting, Settings, axes, axis, distinct, listed, lower};
 use super::common::{metric_axis, metric_label, not_drawn, series, value_label, with_interval};
+use crate::kernel::sort;
 use crate::report::plot::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale};
 use crate::report::results::{Row, SweepFiles};
 use crate::scenario::errors::nearest;
@@ -149,7 +150,7 @@ fn figure(sweep: &SweepFiles, settings: &Settings, y: &str, x: &Horizontal, by: 
                 continue;
             }
             if is_line {
-                points.sort_by(|a, b| a.x.total_cmp(&b.x));
+                sort::by(&mut points, |a, b| a.x.total_cmp(&b.x));
             }
             let name = if by.is_empty() { String::new() } else { value_label(&by, value) };
             drawn.push(series(name, color, if is_line { Mark::Line } else { Mark::Dots }, points));

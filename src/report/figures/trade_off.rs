@@ -4,6 +4,7 @@ use serde_json::Value as Json;
 
 use super::common::{MOST_SERIES, OPERATIONS, Setting, Settings, as_text, axis, distinct, finite, metric_axis};
 use super::common::{metric_words, rows_of, series, value_label, with_interval};
+use crate::kernel::sort;
 use crate::report::plot::figure::{self, Axis, Figure, Form, Mark, Panel, Point, Scale, Series};
 use crate::report::results::{Row, SweepFiles};
 
@@ -153,7 +154,7 @@ fn measures(sweep: &SweepFiles) -> String {
 /// first.
 pub fn frontier(points: &[(f64, f64)]) -> Vec<usize> {
     let mut order: Vec<usize> = (0..points.len()).collect();
-    order.sort_by(|a, b| {
+    sort::by(&mut order, |a, b| {
         let (a, b) = (points[*a], points[*b]);
         a.0.total_cmp(&b.0).then(a.1.total_cmp(&b.1))
     });

@@ -1,6 +1,7 @@
 //! How soon a write is seen: the share of reads that are fresh, against the time since the acknowledgement.
 
 use super::common::{MOST_PANELS, Setting, Settings, about_run, axis, finite, listed, rows_of, series};
+use crate::kernel::sort;
 use crate::measure::number::plain;
 use crate::measure::share::percent;
 use crate::report::plot::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale};
@@ -100,7 +101,7 @@ pub fn of_sweep(sweep: &SweepFiles) -> Option<Figure> {
         // Those that are furthest from fresh tell most.
         let least = |points: &[Point]| points.iter().map(|point| point.y).fold(f64::INFINITY, f64::min);
         let mut order: Vec<usize> = (0..curves.len()).collect();
-        order.sort_by(|a, b| least(&curves[*a].1).total_cmp(&least(&curves[*b].1)));
+        sort::by(&mut order, |a, b| least(&curves[*a].1).total_cmp(&least(&curves[*b].1)));
         let (drawn, left) = order.split_at(curves.len().min(MOST_PANELS));
         if !left.is_empty() {
             let left: Vec<String> = left.iter().map(|at| settings.label(curves[*at].0)).collect();

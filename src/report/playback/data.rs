@@ -12,6 +12,7 @@ use super::thin::Kept;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::observation::Reception;
 use crate::kernel::ids::{ActorId, KeyId, NodeId};
+use crate::kernel::sort;
 use crate::kernel::time::SimTime;
 use crate::network::{DropReason, Leg, TrafficClass};
 use crate::protocol::config::StampClock;
@@ -50,7 +51,7 @@ impl<'a> Numbers<'a> {
             *key = number as i64;
         }
         let mut made: Vec<usize> = (0..recording.versions.len()).collect();
-        made.sort_by_key(|at| recording.versions[*at].key);
+        sort::by_key(&mut made, |at| recording.versions[*at].key);
         let identity = |made: &Made| (made.key, made.version.write(), made.version.hash());
         let versions = made.iter().enumerate().map(|(number, at)| (identity(&recording.versions[*at]), number as i64));
         let dots = recording.versions.iter().flat_map(|made| {
@@ -246,7 +247,7 @@ impl<'a> Numbers<'a> {
 
     fn stored(&self) -> Json {
         let mut all: Vec<&Stored> = self.recording.stored.iter().collect();
-        all.sort_by_key(|one| (one.key, one.at));
+        sort::by_key(&mut all, |one| (one.key, one.at));
         let rows = all.iter().map(|one| {
             [self.keys[&one.key], self.at(one.at), self.lanes.node(one.node), one.by.map_or(0, |by| 1 + by_number(by))]
         });
@@ -257,7 +258,7 @@ impl<'a> Numbers<'a> {
 
     fn hints(&self) -> Json {
         let mut all: Vec<&Hint> = self.recording.hints.iter().filter(|one| self.keys.contains_key(&one.key)).collect();
-        all.sort_by_key(|one| (one.key, one.at));
+        sort::by_key(&mut all, |one| (one.key, one.at));
         let rows = all.iter().map(|one| {
             let end = match one.ends.map(|(_, how)| how) {
                 None => 0,
@@ -291,7 +292,7 @@ impl<'a> Numbers<'a> {
 
     fn lists(&self) -> Json {
         let mut all: Vec<_> = self.recording.lists.iter().filter(|one| self.keys.contains_key(&one.key)).collect();
-        all.sort_by_key(|one| (one.key, one.at));
+        sort::by_key(&mut all, |one| (one.key, one.at));
         let rows = all.iter().map(|one| [self.keys[&one.key], self.at(one.at), i64::from(one.owners)]);
         let mut json = table([("key", Rising), ("at", Walking), ("owners", Plain)], rows);
         let nodes = all.iter().map(|one| one.nodes.iter().map(|node| self.lanes.node(*node)).collect::<Vec<_>>());

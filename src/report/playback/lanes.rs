@@ -6,6 +6,7 @@ use serde_json::{Value as Json, json};
 
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::kernel::ids::{Endpoint, GroupId, NodeId, SessionId};
+use crate::kernel::sort;
 use crate::network::{CutSpec, EndSet, Site};
 use crate::report::recording::Operation;
 use crate::report::trace::names::Names;
@@ -46,7 +47,7 @@ impl<'a> Lanes<'a> {
             Some(side) => side + 1,
             None => 1,
         };
-        nodes.sort_by_key(|node| (config.network.nodes[node.index()].region, side(*node), *node));
+        sort::by_key(&mut nodes, |node| (config.network.nodes[node.index()].region, side(*node), *node));
         let mut places = vec![0; nodes.len()];
         for (place, node) in nodes.iter().enumerate() {
             places[node.index()] = place;
@@ -64,7 +65,7 @@ impl<'a> Lanes<'a> {
             most.map_or(0, |(place, _)| *place)
         };
         let mut clients: Vec<(usize, Who)> = served.iter().map(|(who, counts)| (home(counts), *who)).collect();
-        clients.sort_unstable();
+        sort::ascending(&mut clients);
         // A crowd stands above all nodes, as does whoever is served by one of the upper half.
         let is_above = |(home, who): &(usize, Who)| lanes.count(*who) > 1 || 2 * home < nodes.len();
         let (above, below): (Vec<_>, Vec<_>) = clients.into_iter().partition(is_above);

@@ -6,6 +6,7 @@ use serde_json::{Value as Json, json};
 
 use crate::history::OpKind;
 use crate::kernel::ids::{KeyId, NodeId};
+use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::operation::Outcome;
 use crate::report::recording::Recording;
@@ -90,7 +91,7 @@ fn divergent(recording: &Recording, buckets: &Buckets) -> Vec<i64> {
         lists.entry(list.key).or_default().push((list.at, owners));
     }
     for (key, mut changes) in changes {
-        changes.sort_by_key(|(at, _, _)| *at);
+        sort::by_key(&mut changes, |(at, _, _)| *at);
         let lists = lists.get(&key).map_or(&[][..], |lists| lists);
         let mut copies: BTreeMap<NodeId, u64> = BTreeMap::new();
         for (place, (at, node, versions)) in changes.iter().enumerate() {

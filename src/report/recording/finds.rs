@@ -9,6 +9,7 @@ use crate::cluster::config::RunConfig;
 use crate::history::OpKind;
 use crate::history::staleness::{MISSED_SHOWN, ReadVerdict};
 use crate::kernel::map::Map;
+use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::config::Deletes;
 use crate::protocol::operation::Outcome;
@@ -30,7 +31,7 @@ impl Recording {
         let is_done = |of: &Operation| !of.part && of.outcome == Some(Outcome::Ok) && is_asked(of);
         let done = (0..).zip(&self.operations).filter(|(_, of)| is_done(of));
         let mut all: Vec<u32> = done.map(|(at, _)| at).collect();
-        all.sort_by_key(|at| std::cmp::Reverse(self.operations[*at as usize].latency()));
+        sort::by_key(&mut all, |at| std::cmp::Reverse(self.operations[*at as usize].latency()));
         all.truncate(count);
         all.into_iter().map(|operation| self.find(FindKind::Slowest, operation, None)).collect()
     }
@@ -71,7 +72,7 @@ impl Recording {
         let lost = self.versions.iter().filter_map(|made| Some((made.operation?, made.lost?)));
         let lost = lost.map(|(operation, at)| self.find(FindKind::LostWrite, operation, Some(at)));
         let mut finds: Vec<Find> = ended.chain(lost).chain(self.conflicts()).collect();
-        finds.sort_by_key(|find| (find.at, find.kind, find.operation));
+        sort::by_key(&mut finds, |find| (find.at, find.kind, find.operation));
         // Two coordinators may have made two versions of one lost put.
         finds.dedup();
         finds.extend(self.slowest(SLOWEST, |_| true));
@@ -87,7 +88,7 @@ impl Recording {
     fn find_missed(&mut self, stale: &[(u32, ReadVerdict)]) {
         let acked = (0..).zip(&self.versions).filter_map(|(index, made)| Some(((made.key, made.acked?), index)));
         let mut acked: Vec<_> = acked.collect();
-        acked.sort_unstable();
+        sort::ascending(&mut acked);
         for (operation, verdict) in stale {
             let operation = &mut self.operations[*operation as usize];
             let shown = &verdict.oldest_missed[..MISSED_SHOWN.min(verdict.missed as usize)];

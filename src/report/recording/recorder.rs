@@ -41,14 +41,14 @@ pub(crate) struct Recorder<'a> {
     /// Indices of operations, by id and whether it is the whole of an update.
     operations: Map<(OpId, bool), u32>,
     /// The step that a scripted client's next operation is.
-    next_step: BTreeMap<SessionId, u32>,
+    next_step: Map<SessionId, u32>,
     /// Indices of the latest state of each copy.
     held: BTreeMap<(NodeId, KeyId), u32>,
     /// Indices of the hints that are there.
     hints: BTreeMap<(NodeId, HintKey), u32>,
     /// Indices of stretches that last: faults by step, nodes that are down or paused, suspicions.
     faults: Vec<(u32, u32)>,
-    down: BTreeMap<NodeId, u32>,
+    down: Map<NodeId, u32>,
     suspicions: BTreeMap<(NodeId, NodeId), u32>,
     /// The ring that the most changes have made.
     placement: Option<Rc<Placement>>,
@@ -81,11 +81,11 @@ impl<'a> Recorder<'a> {
             config,
             recording: Recording::default(),
             operations: Map::default(),
-            next_step: BTreeMap::new(),
+            next_step: Map::default(),
             held: BTreeMap::new(),
             hints: BTreeMap::new(),
             faults: Vec::new(),
-            down: BTreeMap::new(),
+            down: Map::default(),
             suspicions: BTreeMap::new(),
             placement: None,
             lists: Vec::new(),
@@ -175,7 +175,7 @@ impl<'a> Recorder<'a> {
         if self.config.node.versioning.scheme == Scheme::LastWriteWins {
             let parents = &self.recording.versions[index as usize].parents;
             let follows = self.follows.by.get(&index);
-            let acked = self.follows.acked.get_or_insert_with(key, Frontier::default);
+            let acked = self.follows.acked.entry(key).or_default();
             acked.retain(|older| {
                 let write = self.recording.versions[*older as usize].version.write();
                 !parents.contains(&write) && !follows.is_some_and(|follows| follows.contains(older))

@@ -1,18 +1,19 @@
 //! Operations that messages may still speak of: their keys and steps, which most messages do not repeat.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use smallvec::SmallVec;
 
 use super::names::whole;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
+use crate::kernel::map::Map;
 
 /// How many operations are remembered, so that memory does not grow with the run.
 const REMEMBERED: usize = 1 << 16;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Recent {
-    ops: BTreeMap<OpId, Op>,
+    ops: Map<OpId, Op>,
     order: VecDeque<OpId>,
 }
 

@@ -9,6 +9,7 @@ use super::Builder;
 use crate::cluster::known_keys::Place;
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::kernel::rng::{Purpose, Stream};
+use crate::kernel::sort;
 use crate::network::EndSet;
 use crate::scenario::names::{Select, Selector};
 use crate::scenario::spec::Location;
@@ -108,13 +109,13 @@ impl Builder<'_> {
                 self.draws += 1;
                 let mut among = self.select(path, of, taken);
                 among.retain(|end| !taken.contains(end));
-                among.sort_unstable();
+                sort::ascending(&mut among);
                 if among.len() < *count as usize {
                     self.fail(path, format!("{count} of {} are needed (there are {})", of, among.len()));
                 }
                 Stream::new(self.seed, Purpose::Selector, number).shuffle(&mut among);
                 among.truncate(*count as usize);
-                among.sort_unstable();
+                sort::ascending(&mut among);
                 among
             }
         }

@@ -1,6 +1,7 @@
 //! Rules about nodes, ring, quorums, network and distributions.
 
 use super::Rules;
+use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::network::Leg;
 use crate::protocol::config::{Counting, Flush};
@@ -47,7 +48,7 @@ fn nodes(rules: &mut Rules<'_>) {
         }
     }
     let mut names: Vec<&str> = world.node_names().collect();
-    names.sort_unstable();
+    sort::ascending(&mut names);
     for pair in names.windows(2).filter(|pair| pair[0] == pair[1]) {
         rules.fail("cluster.nodes", format!("two nodes have the name {:?}", pair[0]));
     }
@@ -117,7 +118,7 @@ fn explicit_tokens(rules: &mut Rules<'_>, tokens: &Map<Vec<Token>>) {
         owner_is_member(rules, &path, name);
         all.extend(positions.iter().map(|token| (token.0, name)));
     }
-    all.sort_unstable();
+    sort::ascending(&mut all);
     for pair in all.windows(2).filter(|pair| pair[0].0 == pair[1].0) {
         rules.fail(
             format!("cluster.ring.tokens.{}", pair[1].1),

@@ -1,6 +1,7 @@
 //! Rules about time: what happens when, and to whom it can happen then.
 
 use super::Rules;
+use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::spec::*;
 
@@ -117,7 +118,7 @@ fn lives(rules: &mut Rules<'_>) {
             _ => touched(rules, step).into_iter().for_each(|node| lives[node].uncertain = true),
         }
     }
-    order.sort_by_key(|(at, _)| *at);
+    sort::by_key(&mut order, |(at, _)| *at);
     let mut leaves: Vec<usize> = Vec::new();
     for (at, number) in order {
         for life in &mut lives {

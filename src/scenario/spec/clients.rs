@@ -323,7 +323,7 @@ impl Decode for Data {
         }
     }
     fn schema(defs: &mut Definitions) -> Json {
-        defs.define("Data", |_| {
+        defs.define("Data", &|_| {
             let kinds = DATA.map(|(form, doc, _, rules)| {
                 let words: Vec<&str> = rules.iter().map(|(word, _)| *word).collect();
                 let merge = json!({ "enum": words, "default": words[0], "description": "How siblings become one." });

@@ -3,7 +3,7 @@
 use serde_json::{Value as Json, json};
 
 use super::super::containers::{Map, OrNever};
-use super::super::decode::{Decode, Definitions, Fields, decoded, field_schema, from_text, object, words};
+use super::super::decode::{Decode, Definitions, Field, Fields, decoded, from_text, object, words};
 use super::super::errors::Errors;
 use super::super::json::Node;
 use super::super::names::{Name, parse_name};
@@ -79,9 +79,7 @@ macro_rules! actions {
                 fields.insert(self.name().to_string(), value);
             }
 
-            fn form_properties(defs: &mut Definitions, properties: &mut serde_json::Map<String, Json>) {
-                $( properties.insert(stringify!($field).into(), field_schema(<$ty>::schema(defs), &[$($doc),+], None)); )+
-            }
+            const FIELDS: &[Field] = &[$( Field::of::<Option<$ty>>(stringify!($field), &[$($doc),+], None) ),+];
 
             /// The field's name.
             pub fn name(&self) -> &'static str {

@@ -3,14 +3,13 @@
 //!
 //! The judge compares a deletion with the last batch that was sent.
 
-use std::collections::BTreeMap;
-
 use smallvec::SmallVec;
 
 use super::Judge;
 use crate::check::properties::Property;
 use crate::cluster::inspector::Inspector;
 use crate::kernel::ids::{KeyId, NodeId};
+use crate::kernel::map::Map;
 use crate::store::merkle::entry_hash;
 use crate::version::siblings::versions_hash;
 use crate::version::{Dot, Version, WriteId};
@@ -31,9 +30,9 @@ fn name_of(key: KeyId, version: &Version) -> Hint {
 #[derive(Default)]
 pub(super) struct Batches {
     /// The batch in flight, by stand-in and owner.
-    hints: BTreeMap<(NodeId, NodeId), Vec<Hint>>,
+    hints: Map<(NodeId, NodeId), Vec<Hint>>,
     /// By node and key: hashes of the versions that owners were last sent or shown.
-    handed_over: BTreeMap<(NodeId, KeyId), SmallVec<[u64; 4]>>,
+    handed_over: Map<(NodeId, KeyId), SmallVec<[u64; 4]>>,
 }
 
 impl Batches {

@@ -1,6 +1,6 @@
 //! The conditions of a run: processes, faults and suspicions. Crashed nodes do nothing, and no message crosses a cut.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::Judge;
 use crate::check::properties::Property;
@@ -8,6 +8,7 @@ use crate::cluster::config::{Action, Fates, Fault, RunConfig};
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Header, Reception};
 use crate::kernel::ids::{Endpoint, GroupId, KeyId, NodeId, OpId, SessionId};
+use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::config::{Delay, EndSet, Site};
 use crate::network::{CutSpec, MessageFate};
@@ -46,9 +47,9 @@ pub(super) struct Conditions {
     pub last_change: SimTime,
     pub last_heal: Option<SimTime>,
     /// Since when an observer suspects a peer.
-    pub suspected: BTreeMap<(NodeId, NodeId), SimTime>,
+    pub suspected: Map<(NodeId, NodeId), SimTime>,
     /// Messages that arrived at a paused process.
-    paused: BTreeMap<(Endpoint, Endpoint, OpId, u16, usize, SimTime), u32>,
+    paused: Map<(Endpoint, Endpoint, OpId, u16, usize, SimTime), u32>,
     /// Under last write wins: the greatest version of each key that any replica has stored.
     pub newest: Vec<Option<Version>>,
 }
@@ -159,7 +160,7 @@ impl Judge<'_> {
         }
         if !up && crashed {
             // A crashed node forgets its suspicions.
-            self.conditions.suspected.retain(|(observer, _), _| *observer != node);
+            self.conditions.suspected.retain(|(observer, _)| *observer != node);
         }
         if crashed != had_crashed {
             self.compare_all(nodes);

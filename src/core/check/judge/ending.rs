@@ -10,6 +10,7 @@ use crate::check::properties::Property;
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::Ending;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
+use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::metrics::LossCause;
 use crate::protocol::stats::Stats;
@@ -135,7 +136,7 @@ impl Judge<'_> {
         // Nodes that are not members learn of changes late or never.
         let members = nodes.iter().filter(|node| up[node.id().index()] && placement.ring.is_member(node.id()));
         let mut views: Vec<u128> = members.map(|node| node.view().hash()).collect();
-        views.sort_unstable();
+        sort::ascending(&mut views);
         views.dedup();
         if views.len() > 1 {
             self.found.add(Property::ViewsConverge, || {

@@ -8,6 +8,7 @@ use super::Judge;
 use crate::check::properties::Property;
 use crate::cluster::inspector::Inspector;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
+use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::version::siblings::versions_hash;
 
@@ -22,7 +23,7 @@ struct Sent {
 /// By sender and receiver: the last exchange in which keys were sent, and the one before it.
 #[derive(Default)]
 pub(super) struct SentKeys {
-    sent: BTreeMap<(NodeId, NodeId), (Sent, Option<Sent>)>,
+    sent: Map<(NodeId, NodeId), (Sent, Option<Sent>)>,
 }
 
 impl SentKeys {

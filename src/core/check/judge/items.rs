@@ -43,7 +43,7 @@ struct Removed {
 
 impl Removed {
     fn add(&mut self, key: KeyId, item: u32, at: SimTime) {
-        let items = self.keys.get_or_insert_with(key, Map::default);
+        let items = self.keys.entry(key).or_default();
         self.count += usize::from(items.insert(item, at).is_none());
     }
 
@@ -122,7 +122,7 @@ impl Items {
 
     #[inline(never)]
     fn count_returns(&mut self, key: KeyId, sent_at: SimTime, read: &Siblings) -> u64 {
-        let LastRead { values, suspects } = self.last_reads.get_or_insert_with(key, LastRead::default);
+        let LastRead { values, suspects } = self.last_reads.entry(key).or_default();
         let mut has_changed = values.len() != read.len();
         for new in read.iter().map(Version::value).filter(|new| !values.iter().any(|old| old.is_same_set(new))) {
             new.differences(values.first().unwrap_or(&Value::Tombstone), &mut |item, is_new| {

@@ -2,13 +2,12 @@
 //! number with which a node refutes a suspicion, and the number of the last rumour about a peer. Views and a node's own
 //! number survive a crash.
 
-use std::collections::BTreeMap;
-
 use super::Judge;
 use crate::check::properties::Property;
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::NodeId;
+use crate::kernel::map::Map;
 use crate::ring::View;
 
 /// The last state that each node was in.
@@ -18,18 +17,18 @@ pub(super) struct KnownViews {
     /// The number of each node's last refutation.
     denied: Vec<Option<u32>>,
     /// The number of the last rumour, by observer and peer.
-    rumours: BTreeMap<(NodeId, NodeId), u32>,
+    rumours: Map<(NodeId, NodeId), u32>,
 }
 
 impl KnownViews {
     pub fn new(config: &RunConfig) -> KnownViews {
         let nodes = config.node_names.len();
-        KnownViews { views: vec![View::empty(); nodes], denied: vec![None; nodes], rumours: BTreeMap::new() }
+        KnownViews { views: vec![View::empty(); nodes], denied: vec![None; nodes], rumours: Map::default() }
     }
 
     /// A crashed process loses its opinions of peers.
     pub fn forgets(&mut self, node: NodeId) {
-        self.rumours.retain(|(observer, _), _| *observer != node);
+        self.rumours.retain(|(observer, _)| *observer != node);
     }
 }
 

@@ -8,6 +8,7 @@ use crate::check::linear::widening::{Widening, least_widening};
 use crate::cluster::observation::Finished;
 use crate::history::OpKind;
 use crate::kernel::ids::{KeyId, OpId};
+use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::measure::tally::Spread;
 use crate::protocol::operation::Outcome;
@@ -18,7 +19,7 @@ use crate::version::{Siblings, Version, WriteId};
 struct RegisterHistory {
     holds_first: bool,
     was_deleted: bool,
-    numbers: BTreeMap<WriteId, i64>,
+    numbers: Map<WriteId, i64>,
     /// Instants in nanoseconds.
     history: Vec<Operation<RegisterCall>>,
     /// The index in `history` of each write, by its number less one.
@@ -34,7 +35,7 @@ struct RegisterHistory {
 pub(super) struct Widenings {
     keys: BTreeMap<KeyId, RegisterHistory>,
     /// When operations began: reads until they end, writes permanently, since an attempt may be coordinated late.
-    began: BTreeMap<OpId, SimTime>,
+    began: Map<OpId, SimTime>,
 }
 
 impl Widenings {

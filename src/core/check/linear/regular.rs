@@ -11,6 +11,7 @@ use petgraph::graph::{Graph, NodeIndex};
 
 use super::Operation;
 use super::models::RegisterCall;
+use crate::kernel::sort;
 
 /// Whether the history of one register is regular. `None` if that cannot be told from the values: two writes wrote the
 /// same one, or there are exchanges.
@@ -25,14 +26,14 @@ pub fn is_regular(initial: Option<i64>, history: &[Operation<RegisterCall>]) -> 
             RegisterCall::Cas { .. } => return None,
         }
     }
-    writes.sort_by_key(|(value, operation)| (*value, operation.is_some()));
+    sort::by_key(&mut writes, |(value, operation)| (*value, operation.is_some()));
     if writes.windows(2).any(|pair| pair[0].0 == pair[1].0) {
         return None;
     }
     let mut order: Graph<(), ()> = Graph::with_capacity(writes.len(), writes.len());
     let nodes: Vec<NodeIndex> = writes.iter().map(|_| order.add_node(())).collect();
     let mut by_return: Vec<usize> = (0..writes.len()).collect();
-    by_return.sort_by_key(|&write| writes[write].1.map_or((0, 0), |w| (1, w.returned.unwrap_or(u64::MAX))));
+    sort::by_key(&mut by_return, |&write| writes[write].1.map_or((0, 0), |w| (1, w.returned.unwrap_or(u64::MAX))));
     let is_over = |write: usize, at: u64| writes[write].1.is_none_or(|w| w.returned.is_some_and(|end| end < at));
     // Chains instead of all pairs: a write over before another begins is over before the one that ended last of these,
     // or overlaps it. A gate for each prefix of `by_return` says "all of these", and each gate holds the one before.

@@ -15,6 +15,7 @@ use smallvec::{SmallVec, smallvec};
 use super::seen::Seen;
 use super::{HistoryVerdict, Model, Operation};
 use crate::kernel::mutant::{self, Mutant};
+use crate::kernel::sort;
 
 /// How many related operations are reported beside the witness.
 const INVOLVED: usize = 8;
@@ -109,8 +110,8 @@ impl<'a, M: Model> Search<'a, M> {
         if mutant::is(Mutant::M32) {
             open.clear();
         }
-        closed.sort_by_key(|&i| (history[i].invoked, i));
-        open.sort_by_key(|&i| (history[i].invoked, i));
+        sort::by_key(&mut closed, |&i| (history[i].invoked, i));
+        sort::by_key(&mut open, |&i| (history[i].invoked, i));
         let now = Current {
             placed: vec![0; closed.len().div_ceil(64)],
             low: 0,
@@ -149,7 +150,7 @@ impl<'a, M: Model> Search<'a, M> {
                 return None;
             }
         }
-        ends.sort();
+        sort::ascending(&mut ends);
         let covered = |one: &Configuration<M::State>, other: &Configuration<M::State>| {
             one != other
                 && one.state == other.state

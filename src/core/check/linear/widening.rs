@@ -9,6 +9,7 @@
 
 use super::Operation;
 use super::models::RegisterCall;
+use crate::kernel::sort;
 
 /// The write of a value and its reads.
 #[derive(Clone, Copy, Debug)]
@@ -52,7 +53,7 @@ pub fn least_widening(initial: Option<i64>, history: &[Operation<RegisterCall>])
             RegisterCall::Cas { .. } => return Widening::CannotTell,
         }
     }
-    zones.sort_by_key(|(value, _)| *value);
+    sort::by_key(&mut zones, |(value, _)| *value);
     if zones.windows(2).any(|pair| pair[0].0 == pair[1].0) {
         return Widening::CannotTell;
     }
@@ -69,7 +70,7 @@ pub fn least_widening(initial: Option<i64>, history: &[Operation<RegisterCall>])
     }
     // Only zones that overlap can conflict: sweep over their beginnings.
     let mut zones: Vec<Zone> = zones.into_iter().map(|(_, zone)| zone).collect();
-    zones.sort_by_key(|zone| zone.first.min(zone.last));
+    sort::by_key(&mut zones, |zone| zone.first.min(zone.last));
     let mut under_way: Vec<Zone> = Vec::new();
     let mut least = 0;
     for zone in zones {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::kernel::dist::{Dist, VALUE_MAX};
 use crate::kernel::ids::NodeId;
 use crate::kernel::rng::{Purpose, Stream};
+use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{CutSpec, EndSet};
 use crate::protocol::admin::Admin;
@@ -34,7 +35,7 @@ pub fn draw(config: &ChaosConfig, seed: u64, nodes: &Candidates) -> Option<Vec<S
     }
     let mut steps = plan.steps;
     // Stable: at one time, classes keep their order.
-    steps.sort_by_key(|&(at, _)| at);
+    sort::by_key(&mut steps, |&(at, _)| at);
     Some(steps.into_iter().map(|(_, step)| step).collect())
 }
 
@@ -252,7 +253,7 @@ impl Plan<'_> {
     fn members_at(&self, at: SimTime) -> Vec<NodeId> {
         let mut members = self.nodes.members.clone();
         let mut changes: Vec<_> = self.membership.iter().filter(|&&(when, ..)| when <= at).collect();
-        changes.sort_by_key(|&&(when, ..)| when);
+        sort::by_key(&mut changes, |&&(when, ..)| when);
         for &&(_, node, joins) in &changes {
             if joins {
                 members.push(node);

@@ -57,7 +57,7 @@ impl SessionMemory {
 
     /// Updates the context after an answer.
     pub fn remember(&mut self, op: &PendingOperation, answer: &Answer) {
-        let seen = self.seen.get_or_insert_with((op.session(), op.key), Seen::default);
+        let seen = self.seen.entry((op.session(), op.key)).or_default();
         seen.fastest = op.fastest.or(seen.fastest);
         if op.reads() {
             seen.last = answer.read.clone();
@@ -83,7 +83,7 @@ impl SessionMemory {
     /// Updates the session's totals of a counter. Returns the former ones.
     fn count(&mut self, session: SessionId, key: KeyId, takes: bool) -> Part {
         let start = Part { writer: u64::from(session.0), added: 0, taken: 0 };
-        let counted = self.counted.get_or_insert_with((session, key), || start);
+        let counted = self.counted.entry((session, key)).or_insert(start);
         let before = *counted;
         counted.added += u64::from(!takes);
         counted.taken += u64::from(takes);

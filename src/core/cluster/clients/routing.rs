@@ -1,7 +1,6 @@
 //! Routing of requests: to a node that a load balancer chooses, to a replica that a ring-aware client knows, or to the
 //! coordinator within a client of a client-driven group (Dynamo §5, §6.4).
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use smallvec::SmallVec;
@@ -9,6 +8,7 @@ use smallvec::SmallVec;
 use crate::cluster::config::RunConfig;
 use crate::cluster::environment::Environment;
 use crate::kernel::ids::{Endpoint, GroupId, NodeId};
+use crate::kernel::map::Map;
 use crate::kernel::rng::{Purpose, tag};
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::config::WriteCoordinator;
@@ -30,7 +30,7 @@ pub(super) struct Router {
     known: Vec<Option<Known>>,
     turns: Vec<u64>,
     /// The available nodes by (group, region), as of `connections`.
-    available: BTreeMap<(GroupId, u32), Vec<NodeId>>,
+    available: Map<(GroupId, u32), Vec<NodeId>>,
     connections: u64,
     /// How often ring-aware clients refreshed a stale ring.
     pub redirects: u64,
@@ -41,7 +41,7 @@ impl Router {
         Router {
             known: config.groups.iter().map(|_| None).collect(),
             turns: vec![0; config.groups.len() + config.scripted.len()],
-            available: BTreeMap::new(),
+            available: Map::default(),
             connections: 0,
             redirects: 0,
         }

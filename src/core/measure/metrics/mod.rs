@@ -84,11 +84,9 @@ macro_rules! metrics {
 
             /// The rows of the vocabulary as the reference writes them, with unit and meaning.
             pub fn rows() -> Vec<(String, Unit, &'static str)> {
-                vec![$( (
-                    filled($pattern, &[$($(<$ty as PathPart>::PLACE.to_string()),+)?]),
-                    Unit::$unit,
-                    concat!($($doc),+).trim_start(),
-                ) ),+]
+                const ROWS: &[(&str, &[&str], Unit, &str)] =
+                    &[$( ($pattern, &[$($(<$ty as PathPart>::PLACE),+)?], Unit::$unit, concat!($($doc),+)) ),+];
+                ROWS.iter().map(|&(pattern, places, unit, doc)| (filled(pattern, places), unit, doc.trim_start())).collect()
             }
         }
     };
@@ -111,8 +109,8 @@ macro_rules! metrics {
 }
 
 /// A pattern with these parts in the place of each `{}`.
-fn filled(pattern: &str, parts: &[String]) -> String {
-    parts.iter().fold(pattern.to_string(), |text, part| text.replacen("{}", part, 1))
+fn filled(pattern: &str, parts: &[impl AsRef<str>]) -> String {
+    parts.iter().fold(pattern.to_string(), |text, part| text.replacen("{}", part.as_ref(), 1))
 }
 
 metrics! {

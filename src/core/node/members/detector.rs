@@ -9,6 +9,7 @@
 use std::collections::BTreeMap;
 
 use crate::kernel::ids::NodeId;
+use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::SimTime;
 use crate::node::members::phi::Arrivals;
@@ -72,7 +73,7 @@ pub struct Detector {
     records: BTreeMap<NodeId, Record>,
     /// The bits of the peers in `records`, which spare most messages a search.
     filter: u64,
-    arrivals: BTreeMap<NodeId, Arrivals>,
+    arrivals: Map<NodeId, Arrivals>,
     rumoured: BTreeMap<NodeId, Rumoured>,
     /// Whether the next probes are due some time.
     pub is_probing: bool,
@@ -82,7 +83,11 @@ impl Detector {
     /// The opinion of node `me` at the start of its process, which has denied suspicions before up to this number.
     pub fn after(me: NodeId, denied: u32) -> Detector {
         let latest = Rumoured { number: denied, suspected: false, disproved: false };
-        Detector { rumoured: (denied > 0).then_some((me, latest)).into_iter().collect(), ..Detector::default() }
+        let mut detector = Detector::default();
+        if denied > 0 {
+            detector.rumoured.insert(me, latest);
+        }
+        detector
     }
 
     /// The number of the latest rumour about a node, if there was any.

@@ -3,9 +3,8 @@
 //! it is still at work, several times within the time after which a sender gives up. A lost batch is missed as soon as
 //! before, and none is sent twice because a disk is slow.
 
-use std::collections::BTreeSet;
-
 use crate::kernel::ids::{NodeId, OpId};
+use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::node::Context;
 use crate::node::machines::Machines;
@@ -18,7 +17,9 @@ const REPORT_EVERY: Span = Span::from_ms(250);
 impl Machines {
     /// Reports to everyone whose batch lies with storage.
     pub(crate) fn on_report_time(&mut self, cx: &mut Context) {
-        let awaited: BTreeSet<(NodeId, OpId)> = cx.memory.storage.awaited().collect();
+        let mut awaited: Vec<(NodeId, OpId)> = cx.memory.storage.awaited().collect();
+        sort::ascending(&mut awaited);
+        awaited.dedup();
         cx.memory.is_reporting = false;
         if !awaited.is_empty() {
             cx.begin_reporting();

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use smallvec::SmallVec;
 
 use crate::kernel::ids::{KeyId, NodeId, OpId, SegmentId};
+use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
@@ -72,7 +73,7 @@ pub(super) struct Receiver {
     /// Segments that have not arrived.
     pub missing: u32,
     /// The index that is expected next, by source and stream.
-    expected: BTreeMap<(NodeId, u32), u32>,
+    expected: Map<(NodeId, u32), u32>,
 }
 
 impl Receiver {

@@ -5,6 +5,8 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::kernel::ids::{KeyId, NodeId, OpId, SegmentId};
+use crate::kernel::map::Map;
+use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
 use crate::node::commons::Commons;
@@ -126,7 +128,7 @@ impl Stream {
 pub(super) struct Source {
     streams: BTreeMap<u32, Stream>,
     /// By segment that this node gives up: the hash of each key when a receiver acknowledged it.
-    pub handed_over: BTreeMap<SegmentId, BTreeMap<KeyId, u64>>,
+    pub handed_over: Map<SegmentId, BTreeMap<KeyId, u64>>,
     /// When the throttle lets the next batch go.
     free_at: SimTime,
 }
@@ -177,7 +179,7 @@ impl Source {
         for (receiver, mut segments) in offers(cx, step) {
             let streams = self.streams.values().filter(|stream| stream.receiver == receiver);
             let mut on_the_way: Vec<SegmentId> = streams.flat_map(Stream::unfinished).collect();
-            on_the_way.sort_unstable();
+            sort::ascending(&mut on_the_way);
             segments.retain(|(segment, _)| on_the_way.binary_search(segment).is_err());
             if !segments.is_empty() {
                 send(cx, receiver, TransferMessage::Offer { to, segments });

@@ -167,7 +167,7 @@ impl Log {
             let first = match () {
                 () if is_asked_for[at] => Some(kept),
                 () if acked == 0 => None,
-                () => Some(*united.get_or_insert_with((in_sets[at], write.mishaps, write.recreates), || kept)),
+                () => Some(*united.entry((in_sets[at], write.mishaps, write.recreates)).or_insert(kept)),
             };
             match first {
                 Some(first) if first < kept => writes[first].acked += acked,

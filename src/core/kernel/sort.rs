@@ -1,0 +1,62 @@
+//! A stable sort that is compiled once, for code outside the event loop.
+//!
+//! The standard sorts are compiled anew for each type and each closure, which adds up to several seconds of the build. These
+//! sort indices by a dynamic comparison, so they allocate and are a few times slower.
+
+use std::cmp::Ordering;
+
+/// Sorts as [`slice::sort`] does.
+pub fn ascending<T: Ord>(items: &mut [T]) {
+    by(items, T::cmp);
+}
+
+/// Sorts as [`slice::sort_by_key`] does.
+pub fn by_key<T, K: Ord>(items: &mut [T], key: impl Fn(&T) -> K) {
+    by(items, |one, other| key(one).cmp(&key(other)));
+}
+
+/// Sorts as [`slice::sort_by`] does.
+pub fn by<T>(items: &mut [T], compare: impl Fn(&T, &T) -> Ordering) {
+    let order = sorted_indices(items.len(), &|one, other| compare(&items[one], &items[other]));
+    permute(order, &mut |one, other| items.swap(one, other));
+}
+
+#[inline(never)]
+fn sorted_indices(count: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<usize> {
+    let mut order: Vec<usize> = (0..count).collect();
+    order.sort_by(|&one, &other| compare(one, other));
+    order
+}
+
+/// Moves item `order[i]` to place `i`, cycle by cycle.
+#[inline(never)]
+fn permute(mut order: Vec<usize>, swap: &mut dyn FnMut(usize, usize)) {
+    for first in 0..order.len() {
+        let mut place = first;
+        loop {
+            let from = std::mem::replace(&mut order[place], place);
+            if from == first {
+                break;
+            }
+            swap(place, from);
+            place = from;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    proptest! {
+        #[test]
+        fn it_agrees_with_the_standard_stable_sort(mut ours in prop::collection::vec((0u8..8, any::<u8>()), 0..100)) {
+            let mut theirs = ours.clone();
+            super::by_key(&mut ours, |pair| pair.0);
+            theirs.sort_by_key(|pair| pair.0);
+            prop_assert_eq!(&ours, &theirs);
+            super::ascending(&mut ours);
+            prop_assert!(ours.is_sorted());
+        }
+    }
+}

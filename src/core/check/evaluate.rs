@@ -7,7 +7,6 @@
 use super::expectation::{Bound, BoundKind, Comparison, Expectation, Over, Query, Subject, Within, shown};
 use super::properties::{Finding, Property};
 use crate::kernel::math::sqrt;
-use crate::kernel::sort;
 use crate::measure::MetricValue;
 use crate::measure::metrics::Unit;
 use crate::measure::share;
@@ -336,7 +335,7 @@ fn holds(
 /// The middle one, or the mean of the middle two.
 pub fn median(values: &[f64]) -> f64 {
     let mut sorted = values.to_vec();
-    sort::by(&mut sorted, f64::total_cmp);
+    sorted.sort_unstable_by(f64::total_cmp);
     match sorted.len() {
         0 => f64::NAN,
         odd if odd % 2 == 1 => sorted[odd / 2],

@@ -11,8 +11,8 @@ use std::rc::Rc;
 
 use smallvec::SmallVec;
 
-/// The most elements in one list.
-const FEW: usize = 12;
+/// The most elements in one list. Unit tests have fewer, so that small sets make deep tries.
+const FEW: usize = if cfg!(test) { 12 } else { 40 };
 
 /// A set of pairs: an item in the upper half of the bits, a tag in the lower.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -77,7 +77,13 @@ impl SharedSet {
 
     /// Whether it has an element.
     pub fn has(&self, element: u128) -> bool {
-        self.from(element) == Some(element)
+        let Some(mut at) = self.0.as_ref() else { return false };
+        loop {
+            match at {
+                Few(few) => return few.contains(&element),
+                Many(fork) => at = &fork.halves[half(element, fork.bit)],
+            }
+        }
     }
 
     /// The least element that is not less than this one.

@@ -196,14 +196,13 @@ impl SetValue {
             (SetValue::Tagged(mine), SetValue::Tagged(theirs)) => {
                 mine.removed.merge(&theirs.removed);
                 // An addition that both sets still have was removed by neither.
-                let mut gone: SmallVec<[u128; 4]> = SmallVec::new();
-                mine.added.differences(&theirs.added, |element, _| {
-                    if mine.removed.has(element) {
-                        gone.push(element);
+                mine.added.clone().differences(&theirs.added, |element, is_mine| {
+                    match (is_mine, mine.removed.has(element)) {
+                        (true, true) => mine.added.remove(element),
+                        (false, false) => mine.added.add(element),
+                        _ => {}
                     }
                 });
-                mine.added.merge(&theirs.added);
-                gone.into_iter().for_each(|element| mine.added.remove(element));
             }
             (SetValue::Plain(mine), SetValue::Plain(theirs)) => mine.merge(theirs),
             (mine, theirs) => {

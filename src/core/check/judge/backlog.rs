@@ -10,7 +10,7 @@ use super::holdings::Disks;
 use super::{Judge, known};
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId};
-use crate::kernel::prefetch::{KEYS_MIN, prefetch_entry};
+use crate::kernel::prefetch::{KEYS_MIN, prefetch, prefetch_entry};
 use crate::kernel::time::SimTime;
 use crate::protocol::config::ProfileId;
 use crate::protocol::note::AppliedBy;
@@ -85,16 +85,14 @@ pub(super) enum Fact {
 /// What to prefetch for a fact. Looking for it in the fact would take a branch that cannot be predicted.
 struct Lead {
     key: KeyId,
-    /// Where to look for what its session knows.
-    home: u32,
     address: Address,
 }
 
 impl Fact {
-    /// What a fact does not need is the first of its kind, which stays in the caches.
+    /// A fact that needs no key names key 0, which then stays in the caches.
     #[inline(always)]
     fn lead(&self) -> Lead {
-        let lead = |key: &KeyId, version| Lead { key: *key, home: 0, address: Address::of(version) };
+        let lead = |key: &KeyId, version| Lead { key: *key, address: Address::of(version) };
         match self {
             Fact::ReadBegan { .. } => lead(&KeyId(0), None),
             Fact::WriteBegan { key, .. } => lead(key, None),
@@ -104,9 +102,7 @@ impl Fact {
             Fact::Answered { key, version, .. } | Fact::WriteEnded(Ended { key, .. }, version) => {
                 lead(key, version.as_ref())
             }
-            Fact::ReadEnded(Ended { op, key, .. }, read) => {
-                Lead { home: known::hash((op.session(), *key)) as u32, ..lead(key, read.first()) }
-            }
+            Fact::ReadEnded(Ended { key, .. }, read) => lead(key, read.first()),
         }
     }
 }
@@ -120,6 +116,8 @@ struct Noted {
 /// Facts that have not been judged yet.
 pub(super) struct Backlog {
     facts: Vec<Noted>,
+    /// For each [`Fact::ReadEnded`], the hash of its session and key.
+    readers: Vec<u64>,
     batch: usize,
     /// Whether a node has ever held a version that a crash would undo. From then on a verdict may depend on the disk of any
     /// node, and nothing waits.
@@ -128,7 +126,7 @@ pub(super) struct Backlog {
 
 impl Default for Backlog {
     fn default() -> Backlog {
-        Backlog { facts: Vec::new(), batch: BATCH, asks_disks: false }
+        Backlog { facts: Vec::new(), readers: Vec::new(), batch: BATCH, asks_disks: false }
     }
 }
 
@@ -143,6 +141,13 @@ impl Judge<'_> {
             let fact = fact();
             Noted { at, lead: fact.lead(), fact }
         }));
+    }
+
+    /// Adds the end of a read to the backlog.
+    #[inline(always)]
+    pub(super) fn defer_read(&mut self, ended: Ended, read: &Siblings) {
+        self.backlog.readers.push(known::hash((ended.op.session(), ended.key)));
+        self.defer(move || Fact::ReadEnded(ended, read.clone()));
     }
 
     /// Judges the backlog if it may not wait any longer.
@@ -179,7 +184,7 @@ impl Judge<'_> {
     fn judge_backlog(&mut self, disks: Disks<'_>) {
         let (now, mut facts) = (self.now, std::mem::take(&mut self.backlog.facts));
         let prefetches = self.replicas.key_count() >= KEYS_MIN;
-        let mut left = facts.drain(..);
+        let (mut left, mut reads) = (facts.drain(..), 0);
         while let Some(Noted { at, fact, .. }) = left.next() {
             if prefetches && let Some(next) = left.as_slice().first_chunk() {
                 self.prefetch(next);
@@ -203,11 +208,18 @@ impl Judge<'_> {
                 Fact::Answered { node, op, key, attempt, profile, version } => {
                     self.on_answered(node, (op, attempt), (key, profile), version.as_ref(), disks);
                 }
-                Fact::ReadEnded(ended, read) => self.on_read(&ended, &read),
+                Fact::ReadEnded(ended, read) => {
+                    reads += 1;
+                    if let Some(next) = self.backlog.readers[reads..].first_chunk() {
+                        self.prefetch_known(next);
+                    }
+                    self.on_read(&ended, &read);
+                }
                 Fact::WriteEnded(ended, version) => self.on_written(&ended, version.as_ref(), disks),
             }
         }
         drop(left);
+        self.backlog.readers.clear();
         (self.now, self.backlog.facts) = (now, facts);
     }
 
@@ -216,11 +228,29 @@ impl Judge<'_> {
     fn prefetch(&self, next: &[Noted; 3 * AHEAD]) {
         self.ghost.keys.prefetch_place(next[3 * AHEAD - 1].lead.key);
         self.replicas.keys.prefetch_place(next[3 * AHEAD - 1].lead.key);
-        let Lead { key, home, address } = next[2 * AHEAD - 1].lead;
+        let Lead { key, address } = next[2 * AHEAD - 1].lead;
         self.ghost.keys.prefetch(key);
         self.replicas.keys.prefetch(key);
         address.prefetch();
-        self.sessions.known.prefetch(home);
+
         self.ghost.prefetch_log(next[AHEAD - 1].lead.key);
+    }
+
+    /// The same for what the next readers know of their keys: slot, entry, versions, and the records of those.
+    #[inline(always)]
+    fn prefetch_known(&self, next: &[u64; 4]) {
+        let knowledge = &self.sessions.known;
+        knowledge.prefetch(next[3]);
+        if let Some(entry) = knowledge.guess(next[2]) {
+            prefetch(entry);
+        }
+        if let Some((_, known)) = knowledge.guess(next[1]) {
+            known.versions().for_each(Version::prefetch);
+        }
+        if let Some(((_, key), known)) = knowledge.guess(next[0])
+            && let Some(ghost) = self.ghost.key(*key)
+        {
+            known.versions().for_each(|version| ghost.prefetch_record(version));
+        }
     }
 }

@@ -22,6 +22,7 @@ use super::entry_of;
 use super::past::{Event, Past};
 use super::per_key::PerKey;
 use crate::kernel::ids::{ActorId, GroupId, KeyId, NodeId, OpId};
+use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::time::SimTime;
 use crate::measure::metrics::LossCause;
 use crate::protocol::operation::operation_of;
@@ -95,6 +96,12 @@ impl KeyGhost {
     #[inline(always)]
     pub fn find_mut(&mut self, version: &Version) -> Option<&mut Write> {
         self.log.find_mut(version)
+    }
+
+    /// Prefetches what [`KeyGhost::find`] will look at.
+    #[inline(always)]
+    pub fn prefetch_record(&self, version: &Version) {
+        prefetch_entry(&self.log.writes, version.bookmark());
     }
 
     /// A handle to keep for long, for which questions have the same answers as for the version. It keeps no set or counter alive,
@@ -287,11 +294,15 @@ fn take_out<A: smallvec::Array>(list: &mut SmallVec<A>, at: usize) -> A::Item {
 
 /// Whether one version is another or replaces it, by the order of the store. A truncated one still stands for the
 /// entries that did not fit into it.
-#[inline]
+#[inline(always)]
 pub(super) fn covers(newer: &Version, older: &Version, scheme: Scheme) -> bool {
     // Nearly always it is the very same.
-    newer.same(older)
-        || matches!(order(newer, older, scheme), Order::Equal | Order::After)
+    newer.same(older) || covers_other(newer, older, scheme)
+}
+
+#[inline(never)]
+fn covers_other(newer: &Version, older: &Version, scheme: Scheme) -> bool {
+    matches!(order(newer, older, scheme), Order::Equal | Order::After)
         || (!newer.evicted().is_empty() && newer.whole_clock_covers(older.clock()) && !newer.keeps(older))
 }
 

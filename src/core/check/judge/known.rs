@@ -22,6 +22,14 @@ pub(super) struct Known {
     pub read_at: SimTime,
 }
 
+impl Known {
+    /// Its versions, for prefetching. The acknowledged write is nearly always the last one.
+    #[inline(always)]
+    pub fn versions(&self) -> impl Iterator<Item = &Version> {
+        self.last.iter().chain(self.read.versions())
+    }
+}
+
 /// The low bits of a slot are the index of an entry plus 1, and 0 if it is free; the others are from the entry's hash.
 const INDEX: u32 = (1 << 15) - 1;
 
@@ -29,6 +37,11 @@ const _: () = assert!(KNOWN <= INDEX as usize);
 
 pub(super) fn hash((session, key): (SessionId, KeyId)) -> u64 {
     derive(session.0.into(), key.0.into())
+}
+
+/// The bits of a hash that a slot holds.
+fn tag(hash: u64) -> u32 {
+    (hash >> 32) as u32 & !INDEX
 }
 
 /// What all sessions know, in two generations: the current one first.
@@ -52,10 +65,18 @@ impl Knowledge {
         &mut self.entries[0][at].1
     }
 
-    /// Prefetches the slots for the low bits of a hash.
-    #[inline]
-    pub fn prefetch(&self, home: u32) {
-        prefetch_entry(&self.slots, self.slot(home as usize));
+    /// Prefetches the slots for a hash.
+    #[inline(always)]
+    pub fn prefetch(&self, hash: u64) {
+        prefetch_entry(&self.slots, self.slot(hash as usize));
+    }
+
+    /// The entry that a hash probably belongs to, for prefetching. Looks at its first slots only.
+    #[inline(always)]
+    pub fn guess(&self, hash: u64) -> Option<&((SessionId, KeyId), Known)> {
+        let slots = self.slots.get(self.slot(hash as usize))?;
+        let generation = slots.iter().position(|slot| slot & !INDEX == tag(hash))?;
+        self.entries[generation].get(((slots[generation] & INDEX) as usize).checked_sub(1)?)
     }
 
     /// The number of slots is a power of two.
@@ -86,7 +107,7 @@ impl Knowledge {
     /// The index of an entry in a generation, or else the free slot where it belongs and its bits for that.
     #[inline(always)]
     fn search(&self, generation: usize, of: (SessionId, KeyId)) -> Result<usize, (usize, u32)> {
-        let (mut slot, tag) = (self.slot(hash(of) as usize), (hash(of) >> 32) as u32 & !INDEX);
+        let (mut slot, tag) = (self.slot(hash(of) as usize), tag(hash(of)));
         loop {
             let found = self.slots[slot][generation];
             let at = ((found & INDEX) as usize).checked_sub(1).ok_or((slot, tag))?;

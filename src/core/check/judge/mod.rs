@@ -182,7 +182,7 @@ impl<'a> Judge<'a> {
         self.found.add(property, || format!("at {} {}", self.now, example()));
     }
 
-    #[inline(never)]
+    #[inline(always)]
     fn on_note(&mut self, node: NodeId, note: &Note, nodes: Inspector<'_>) {
         self.is_running(node, note);
         self.replicas.meet(nodes.keys);

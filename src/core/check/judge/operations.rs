@@ -40,6 +40,7 @@ struct Open {
 struct Opened(Vec<SmallVec<[(OpId, Open); 1]>>);
 
 impl Opened {
+    #[inline(always)]
     fn insert(&mut self, op: OpId, open: Open) {
         entry_of(&mut self.0, op.session().index()).push((op, open));
     }
@@ -290,7 +291,7 @@ impl Judge<'_> {
         }
         let ended = Ended { op, key, outcome, sent_at, windows, group };
         match kind {
-            OpKind::Get => self.defer(move || Fact::ReadEnded(ended, finished.read.clone())),
+            OpKind::Get => self.defer_read(ended, finished.read),
             _ => self.defer(move || Fact::WriteEnded(ended, finished.written.cloned())),
         }
         self.keep_up(nodes);

@@ -284,7 +284,7 @@ fn note(known: &mut Vec<Metric>, values: &Values) {
     let mut rest = known.iter();
     if !values.iter().all(|(metric, _)| rest.any(|known| known == metric)) {
         known.extend(values.iter().map(|(metric, _)| metric.clone()));
-        sort::ascending(known);
+        known.sort_unstable();
         known.dedup();
     }
 }

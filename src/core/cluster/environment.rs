@@ -127,6 +127,7 @@ impl<'a> Environment<'a> {
         self.agenda.schedule(self.now + after, event);
     }
 
+    #[inline(always)]
     pub fn set_timer(&mut self, after: Span, timer: RunTimer) {
         let (nodes, waits) = (&self.nodes, &self.waits);
         self.agenda.set_timer(self.now, after, timer, |timer| match *timer {
@@ -380,6 +381,7 @@ impl<'a> Environment<'a> {
     }
 
     /// Notifies the observers of the end of an operation, or of a part of one.
+    #[inline(always)]
     pub fn observe_finished<'t>(&'t mut self, build: impl FnOnce(Inspector<'t>) -> Finished<'t>) {
         let finished = build(Inspector { nodes: &self.nodes[..self.members], keys: &self.commons.keys });
         tell(self.observers, self.now, &Observation::Finished(&finished));

@@ -33,6 +33,7 @@ impl Waits {
     }
 
     /// Ends a wait, and returns the index of the operation if there was one.
+    #[inline(always)]
     pub fn end(&mut self, op: OpId, attempt: u16) -> Option<u32> {
         let at = self.find(op, attempt)?;
         Some(self.by_session[op.session().index()].swap_remove(at).place)

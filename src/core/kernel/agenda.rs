@@ -77,7 +77,7 @@ impl<E, T> Agenda<E, T> {
     ///
     /// # Panics
     /// If `now` is in the past.
-    #[inline]
+    #[inline(always)]
     pub fn set_timer(&mut self, now: SimTime, after: Span, timer: T, is_live: impl Fn(&T) -> bool) -> u64 {
         assert!(now >= self.now, "no timer is set in the past");
         let seq = self.number();

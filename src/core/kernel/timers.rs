@@ -55,7 +55,7 @@ impl<T> Timers<T> {
     ///
     /// # Panics
     /// If `now` goes backwards.
-    #[inline]
+    #[inline(always)]
     pub fn set(&mut self, now: SimTime, after: Span, seq: u64, payload: T, is_live: impl Fn(&T) -> bool) {
         let place = self.lanes.iter().position(|lane| lane.after == after).unwrap_or_else(|| {
             self.lanes.push(Lane { after, waiting: VecDeque::new(), full_at: SEARCHED });

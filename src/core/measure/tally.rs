@@ -223,7 +223,7 @@ impl Tally {
     }
 
     /// An operation has ended.
-    #[inline]
+    #[inline(always)]
     pub fn ended(&mut self, entry: &EndedOperation) {
         if entry.session >= self.sessions.len() {
             self.sessions.resize(entry.session + 1, [[0; 2]; KINDS + 1]);

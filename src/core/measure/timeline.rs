@@ -54,7 +54,7 @@ impl Timeline {
     }
 
     /// A get (0) or a put (1) has ended.
-    #[inline]
+    #[inline(always)]
     pub fn ended(&mut self, kind: usize, ok: bool, ns: u64) {
         self.current.ended[kind][0] += 1;
         self.current.ended[kind][1] += u64::from(ok);

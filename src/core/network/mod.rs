@@ -318,6 +318,7 @@ impl Network {
     }
 
     /// The region of an endpoint; `None` for a client in no region.
+    #[inline(always)]
     pub fn region_of(&self, end: Endpoint, group: GroupId) -> Option<u32> {
         self.map.region(self.map.spot(end, group))
     }

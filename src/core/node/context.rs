@@ -32,16 +32,17 @@ impl Context<'_> {
     }
 
     /// The rings that follow from this node's view.
-    #[inline]
+    #[inline(always)]
     pub fn placement(&mut self) -> Rc<Placement> {
         match &self.memory.placement {
             Some(placement) if placement.view == self.disk.view.hash() => Rc::clone(placement),
-            _ => {
-                let placement = self.commons.placement(&self.disk.view);
-                self.memory.placement = Some(Rc::clone(&placement));
-                placement
-            }
+            _ => self.renew_placement(),
         }
+    }
+
+    #[cold]
+    fn renew_placement(&mut self) -> Rc<Placement> {
+        Rc::clone(self.memory.placement.insert(self.commons.placement(&self.disk.view)))
     }
 
     /// Counts the first `n` of a list that a request coordinated here passes over.

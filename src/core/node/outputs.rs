@@ -223,7 +223,7 @@ impl Outputs {
     }
 
     /// Notes which answers are given and counted.
-    #[inline]
+    #[inline(always)]
     pub(super) fn note_answer(&mut self, note: impl FnOnce() -> Note) {
         if self.interest.answers {
             self.notify(note());

@@ -85,7 +85,7 @@ impl Disk {
     }
 
     /// What this node would answer to a read: its own copy, and what it holds for others.
-    #[inline]
+    #[inline(always)]
     pub fn held(&self, key: KeyId) -> Siblings {
         let mut held = self.table.siblings(key);
         if !self.hints.is_empty() {
@@ -144,6 +144,7 @@ impl Disk {
     }
 
     /// Updates the root of a key's range after the hash of the key's versions has changed.
+    #[inline(always)]
     pub fn change_root(&mut self, commons: &Commons, key: KeyId, old: u64, new: u64) {
         if let Some(roots) = &mut self.roots
             && old != new

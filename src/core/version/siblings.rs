@@ -55,6 +55,7 @@ pub(crate) enum Effect {
     Obsolete,
 }
 
+#[inline(always)]
 pub(crate) fn effect(held: &Version, incoming: &Version, scheme: Scheme, whole: Whole) -> Effect {
     match order(held, incoming, scheme) {
         Order::Equal => Effect::AlreadyThere,

@@ -76,6 +76,7 @@ impl Router {
     }
 
     /// The load balancer's choice among the reachable nodes.
+    #[inline(always)]
     fn balance(
         &mut self,
         env: &Environment<'_>,

@@ -25,6 +25,7 @@ pub(crate) struct Ranges {
 impl Ranges {
     /// Whether a copy of this range does not get lost here: by the ring that this node goes by it owns the range, or it
     /// still hands over what it is given of it.
+    #[inline]
     pub fn answers_for(&self, me: NodeId, segment: SegmentId) -> bool {
         // A process that has just started looks through all that it holds.
         self.ring.as_ref().is_none_or(|ring| ring.holds(me, segment)) || self.leftovers.segments.contains_key(&segment)
@@ -76,6 +77,7 @@ pub(super) fn on_new_ring(cx: &mut Context, ring: &Rc<Ring>) {
 
 impl Context<'_> {
     /// A coordinator with an old ring may send a copy to a node that no longer owns the range. Today's owners are shown it.
+    #[inline(always)]
     pub fn watch_if_lost(&mut self, key: KeyId, stands_in_for: Option<NodeId>) {
         if stands_in_for.is_none() && !self.memory.ranges.answers_for(self.id, self.commons.keys.segment(key)) {
             self.watch_stray(key);

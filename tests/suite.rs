@@ -18,6 +18,7 @@ mod intervals;
 mod invariants;
 mod judge;
 mod judge_keeps;
+mod judge_watched;
 mod layers;
 mod ledger;
 mod mechanisms;

@@ -1,0 +1,199 @@
+//! Verdicts do not depend on other observers or on batches, and agree with an observer that forgets nothing.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use dynamo_sim::check::Property;
+use dynamo_sim::check::judge::{Judge, Wants};
+use dynamo_sim::cluster;
+use dynamo_sim::cluster::config::RunConfig;
+use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim::history::OpKind;
+use dynamo_sim::kernel::ids::{KeyId, OpId};
+use dynamo_sim::kernel::time::SimTime;
+use dynamo_sim::measure::Recorder;
+use dynamo_sim::protocol::note::Note;
+use dynamo_sim::scenario::build::run_config;
+use dynamo_sim::scenario::load;
+use dynamo_sim::scenario::source::Memory;
+use dynamo_sim::version::{Scheme, Version};
+
+/// Listens to everything and does nothing.
+struct Ears;
+
+impl Observer for Ears {
+    fn interest(&self) -> Interest {
+        Interest {
+            operations: true,
+            notes: true,
+            changes: true,
+            faults: true,
+            totals: true,
+            messages: true,
+            ..Interest::default()
+        }
+    }
+    fn observe(&mut self, _: SimTime, _: &Observation<'_>) {}
+}
+
+const CHAOS: &str = r#"{ "version": 1, "duration": "4s", "settle": "1s",
+  "cluster": { "nodes": 5, "hints": { "scan_every": "300ms" }, "anti_entropy": { "every": "500ms" } },
+  "clients": [ { "name": "users", "count": 4, "arrival": { "open": { "rate": "40/s" } }, "keys": { "uniform": { "count": 6 } },
+    "mix": { "get": 0.5, "update": 0.2, "put": 0.25, "delete": 0.05 }, "timeout": "300ms" } ],
+  "chaos": { "crash": { "every": "1s", "for": "500ms", "disk": { "kept": 1, "lost": 1 } }, "cut": { "every": "1s", "for": "300ms" } } }"#;
+
+#[test]
+fn it_judges_the_same_whoever_else_watches_and_changes_nothing() {
+    let loaded = load(&Memory::new("x.json", CHAOS), &[]).unwrap_or_else(|errors| panic!("{errors}"));
+    let wants = Wants { messages: true, histories: true, widening: true, answers: true };
+    let mut violated = 0;
+    for seed in 1..=30 {
+        let config = run_config(&loaded.settings[0].spec, seed, &loaded.files).expect("it makes a run").config;
+        let alone = cluster::run(&config, &mut []);
+        let mut judge = Judge::new(&config, wants);
+        let judged = cluster::run(&config, &mut [&mut judge]);
+        let (mut other, mut recorder, mut ears) =
+            (Judge::new(&config, wants).unbatched(), Recorder::new(&config), Ears);
+        let crowd = cluster::run(&config, &mut [&mut ears, &mut other, &mut recorder]);
+        assert_eq!((alone.digest, alone.digest), (judged.digest, crowd.digest), "seed {seed}");
+        let ((found, numbers), (found_too, numbers_too)) = (judge.finish(), other.finish());
+        assert_eq!(found, found_too, "seed {seed}");
+        assert_eq!(format!("{numbers:?}"), format!("{numbers_too:?}"), "seed {seed}");
+        assert_eq!(numbers.lost[dynamo_sim::measure::metrics::LossCause::Unexplained as usize], 0, "seed {seed}");
+        violated += Property::ALL.iter().filter(|property| found.of(**property).is_some()).count();
+    }
+    assert!(violated > 30, "crashes that lose disks break something: {violated}");
+}
+
+/// Keeps every version of a run, and counts from all of them which acknowledged writes are lost in the end: a second
+/// opinion that forgets nothing.
+#[derive(Default)]
+struct Historian {
+    last_write_wins: bool,
+    /// Every version: its key, its operation, and the operations whose writes it had seen.
+    versions: Vec<(KeyId, Version, OpId, BTreeSet<OpId>)>,
+    /// Blind writes, and what was done to their keys when they began.
+    blind: BTreeMap<OpId, BTreeSet<OpId>>,
+    acked: BTreeMap<KeyId, BTreeSet<OpId>>,
+    /// The same and what those writes had seen.
+    done: BTreeMap<KeyId, BTreeSet<OpId>>,
+    lost: u64,
+}
+
+impl Historian {
+    fn of(config: &RunConfig) -> Historian {
+        let last_write_wins = config.node.versioning.scheme == Scheme::LastWriteWins;
+        Historian { last_write_wins, ..Historian::default() }
+    }
+
+    /// The operations whose writes these versions are or had seen.
+    fn seen_by<'a>(&self, versions: impl Iterator<Item = &'a Version>) -> BTreeSet<OpId> {
+        let mut seen = BTreeSet::new();
+        for version in versions {
+            let found = self.versions.iter().rev().find(|(_, known, ..)| known.same(version));
+            if let Some((_, _, op, past)) = found {
+                seen.extend(past);
+                seen.insert(*op);
+            }
+        }
+        seen
+    }
+}
+
+impl Observer for Historian {
+    fn interest(&self) -> Interest {
+        Interest { operations: true, changes: true, faults: true, ..Interest::default() }
+    }
+
+    fn observe(&mut self, _: SimTime, observation: &Observation<'_>) {
+        match observation {
+            Observation::Started { op, kind, key, part, .. }
+                if self.last_write_wins && *kind != OpKind::Get && !part =>
+            {
+                self.blind.insert(*op, self.done.get(key).cloned().unwrap_or_default());
+            }
+            Observation::Node { note: Note::Coordinated { op, key, version, context }, .. } => {
+                let mut past = self.seen_by(context.iter());
+                past.extend(self.blind.get(op).into_iter().flatten());
+                self.versions.push((*key, version.clone(), *op, past));
+            }
+            Observation::Finished(finished) if finished.kind != OpKind::Update => {
+                if let Some(version) = finished.written {
+                    if self.last_write_wins {
+                        let seen = self.seen_by([version].into_iter());
+                        self.done.entry(finished.key).or_default().extend(seen);
+                    }
+                    self.acked.entry(finished.key).or_default().insert(finished.op);
+                }
+            }
+            Observation::Over(ending) => {
+                for (key, acked) in &self.acked {
+                    let live = ending.nodes.iter().filter(|node| ending.up[node.id().index()]);
+                    let left = live.flat_map(|node| node.versions(*key).iter().chain(node.hints().of_key(*key)));
+                    self.lost += acked.difference(&self.seen_by(left)).count() as u64;
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Updates and blind puts of twenty keys while nodes fail.
+const SHARED_KEYS: &str = r#"{ "version": 1, "duration": "60s", "settle": "40s",
+  "cluster": { "nodes": 6, "anti_entropy": { "every": "2s" }, "hints": { "scan_every": "1s" } },
+  "clients": [ { "name": "users", "count": 6, "operations": 200, "keys": { "uniform": { "count": 20 } },
+    "arrival": { "closed": { "think": { "exponential": { "mean": "300ms" } } } },
+    "mix": { "get": 0.4, "update": 0.3, "put": 0.3 } } ],
+  "chaos": {} }"#;
+
+/// Judges runs alone, and without batches beside somebody who keeps every version. Returns how many writes were lost.
+fn judged_beside_a_historian(set: &[(&str, &str)], seeds: std::ops::RangeInclusive<u64>) -> u64 {
+    let changes: Vec<(String, String)> =
+        set.iter().map(|(path, value)| (path.to_string(), value.to_string())).collect();
+    let loaded = load(&Memory::new("x.json", SHARED_KEYS), &changes).unwrap_or_else(|errors| panic!("{errors}"));
+    let mut lost = 0;
+    for seed in seeds {
+        let config = run_config(&loaded.settings[0].spec, seed, &loaded.files).expect("it makes a run").config;
+        let judge = || Judge::new(&config, Wants::default());
+        let (mut alone, mut beside, mut historian) = (judge(), judge().unbatched(), Historian::of(&config));
+        cluster::run(&config, &mut [&mut alone]);
+        cluster::run(&config, &mut [&mut historian, &mut beside]);
+        let ((found, numbers), (found_too, numbers_too)) = (alone.finish(), beside.finish());
+        assert_eq!(found, found_too, "{set:?}, seed {seed}");
+        assert_eq!(format!("{numbers:?}"), format!("{numbers_too:?}"), "{set:?}, seed {seed}");
+        assert_eq!(numbers.lost.iter().sum::<u64>(), historian.lost, "{set:?}, seed {seed}: {:?}", numbers.lost);
+        lost += historian.lost;
+    }
+    lost
+}
+
+const DISKS: [&str; 2] = [r#"{}"#, r#"{ "disk": { "kept": 1, "lost": 1 } }"#];
+
+#[test]
+fn what_it_says_does_not_depend_on_who_keeps_versions() {
+    for versioning in [r#""vector_clock""#, r#""dotted""#, r#""last_write_wins""#] {
+        for crash in DISKS {
+            let set = [("cluster.versioning", versioning), ("chaos.crash", crash)];
+            let lost = judged_beside_a_historian(&set, 1..=40);
+            assert!(lost > 0 || versioning == r#""dotted""#, "{set:?}: nothing was lost");
+        }
+    }
+}
+
+#[test]
+fn what_it_says_does_not_depend_on_batches() {
+    for set in [
+        ("cluster.storage.flush", r#""200ms""#),
+        ("cluster.hints.recovered_node", r#""waits""#),
+        ("clients.0.data", r#"{ "set": { "merge": "or_set" } }"#),
+        ("clients.0.keys", r#""new""#),
+    ] {
+        judged_beside_a_historian(&[set], 1..=4);
+    }
+}
+
+#[test]
+#[ignore = "takes five minutes; see scripts/campaign.sh"]
+fn the_last_write_wins_over_as_many_writes_as_a_whole_history_says() {
+    let lost = judged_beside_a_historian(&[("cluster.versioning", r#""last_write_wins""#)], 1..=5_000);
+    assert!(lost > 5_000, "{lost}");
+}

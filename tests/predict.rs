@@ -147,7 +147,8 @@ enum Wiring {
 fn brute_force(four: &Four, wiring: Wiring, trials: usize) -> Numbers {
     let [write, ack, read, response] = four.each_ref().map(Dist::compile);
     let mut random = Stream::new(5, Purpose::Prediction, 99);
-    let mut columns: BTreeMap<String, Vec<f64>> = BTreeMap::new();
+    // By R and W: the latencies of writes have R = 0, those of reads W = 0.
+    let mut columns: [[Vec<f64>; 4]; 4] = Default::default();
     for _ in 0..trials {
         let (leads_write, leads_read) = (random.below(3) as usize, random.below(3) as usize);
         let mut draw = |sampler: &dynamo_sim::kernel::dist::Sampler, at: usize, lead: usize| {
@@ -162,14 +163,14 @@ fn brute_force(four: &Four, wiring: Wiring, trials: usize) -> Numbers {
         let mut acks: Vec<f64> = (0..3).map(|at| w[at] + a[at]).collect();
         acks.sort_by(f64::total_cmp);
         for k in 1..=3 {
-            columns.entry(format!("w{k}")).or_default().push(acks[k - 1]);
+            columns[0][k].push(acks[k - 1]);
         }
         let mut order: Vec<usize> = (0..3).collect();
         random.shuffle(&mut order);
         for k in 1..=3 {
             let mut asked = if wiring == Wiring::AsksOnlyR { order[..k].to_vec() } else { order.clone() };
             asked.sort_by(|x, y| (r[*x] + s[*x]).total_cmp(&(r[*y] + s[*y])));
-            columns.entry(format!("r{k}")).or_default().push(r[asked[k - 1]] + s[asked[k - 1]]);
+            columns[k][0].push(r[asked[k - 1]] + s[asked[k - 1]]);
             for w_count in 1..=3 - k.min(2) {
                 let lacks = asked[..k].iter().map(|&at| {
                     let seen_at = if wiring == Wiring::JudgedAtReply { r[at] + s[at] } else { r[at] };
@@ -179,12 +180,17 @@ fn brute_force(four: &Four, wiring: Wiring, trials: usize) -> Numbers {
                     }
                 });
                 let wait = lacks.fold(f64::INFINITY, f64::min).max(0.0);
-                columns.entry(format!("{k},{w_count}")).or_default().push(wait);
+                columns[k][w_count].push(wait);
             }
         }
     }
     let mut all = Numbers::new();
-    for (name, mut column) in columns {
+    for (at, mut column) in columns.into_iter().flatten().enumerate().filter(|(_, column)| !column.is_empty()) {
+        let name = match (at / 4, at % 4) {
+            (0, w) => format!("w{w}"),
+            (r, 0) => format!("r{r}"),
+            (r, w) => format!("{r},{w}"),
+        };
         column.sort_by(f64::total_cmp);
         let at = |q: f64| column[((q * trials as f64).ceil() - 1.0) as usize];
         if name.contains(',') {

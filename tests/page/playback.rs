@@ -97,6 +97,7 @@ fn each_counterexample_is_shown() {
 }
 
 #[test]
+#[ignore = "takes fifteen seconds; .ci/run calls it"]
 fn a_run_of_half_a_million_messages_fits_on_a_page() {
     let Some(browser) = browser() else { return };
     let html = page(&["quickstart"]);

@@ -72,9 +72,11 @@ mod tests {
     use crate::kernel::time::SimTime;
     use crate::kernel::time::Span;
     use crate::node::message::Message;
+    use crate::node::outputs::Output;
     use crate::node::testing::{World, config};
-    use crate::protocol::config::{Buffer, Config, ProfileId, Storage};
+    use crate::protocol::config::{Buffer, Config, Deletes, ProfileId, Storage};
     use crate::protocol::disk::DiskFate;
+    use crate::protocol::note::AppliedBy;
     use crate::version::Value;
 
     fn buffered(count: u32, durable_copies: u8, flush: Flush) -> Config {
@@ -198,6 +200,22 @@ mod tests {
         world.run_for(Span::from_ms(9));
         world.crash(0, DiskFate::Kept);
         assert_eq!(value(&world, keys[0]), None);
+    }
+
+    #[test]
+    fn a_buffered_write_that_an_expired_tombstone_removes_is_not_reported_as_on_disk() {
+        let deletes = Deletes::Tombstone { keep: Some(Span::from_ms(1)) };
+        let (mut world, keys) = world(Config { deletes, ..buffered(10, 0, Flush::BeforeAck) }, 1);
+        put(&mut world, keys[0], 1);
+        world.run_for(Span::from_ms(5));
+        let expired = world.version(0, &world.held(0, keys[0]), Value::Tombstone);
+        let outputs = world.outputs(0, |cx| {
+            cx.out.interest.changes = true;
+            cx.apply_by(keys[0], &expired, AppliedBy::ReadRepair);
+        });
+        let is_reaped_first =
+            matches!(outputs[..], [Output::Note(Note::Reaped { .. }), Output::Note(Note::WrittenOut { .. }), ..]);
+        assert!(is_reaped_first, "{outputs:?}");
     }
 
     #[test]

@@ -162,6 +162,7 @@ impl Context<'_> {
     pub fn apply(&mut self, key: KeyId, version: &Version, whole: Whole, durable: bool) -> Applied {
         let storage = &self.commons.config.storage;
         let flushes_later = matches!(storage.flush, Flush::Every(_)) || mutant::is(Mutant::M27);
+        let mut leaves_buffer = false;
         if !durable && storage.buffer.is_some_and(|buffer| buffer::takes(&self.disk.buffered, key, buffer.count)) {
             self.disk.buffered.entry(key).or_insert_with(|| Siblings::from(self.disk.table.get(key)));
             self.stats.buffered_writes += 1;
@@ -171,9 +172,7 @@ impl Context<'_> {
         } else if flushes_later || !self.disk.buffered.is_empty() {
             // The whole object is written, and with it what the buffer held of it.
             let before = self.disk.buffered.remove(&key);
-            if before.is_some() {
-                self.out.note_change(|| Note::WrittenOut { key });
-            }
+            leaves_buffer = before.is_some();
             if flushes_later {
                 let held = || Siblings::from(self.disk.table.get(key));
                 self.disk.unflushed.entry(key).or_insert_with(|| before.unwrap_or_else(held));
@@ -193,6 +192,10 @@ impl Context<'_> {
                 self.disk.note_tombstones(self.commons, key, std::slice::from_ref(version));
                 self.await_tombstones();
             }
+        }
+        // After reaping: what an expired tombstone has removed never reached the disk.
+        if leaves_buffer {
+            self.out.note_change(|| Note::WrittenOut { key });
         }
         change.applied
     }

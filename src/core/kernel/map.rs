@@ -1,7 +1,7 @@
 //! A hash map with a fixed hash, and without any way to learn its order.
 //!
 //! The standard map is seeded by the system, so results that depend on its order differ between runs. This map offers no
-//! iteration: values are found by key. It also compiles in a quarter of the time of a `BTreeMap`, which is for maps that are
+//! iteration: values are found by key. It also compiles faster than a `BTreeMap`, which is for maps that are
 //! iterated.
 
 #![expect(clippy::disallowed_types, reason = "its order cannot leak")]
@@ -102,7 +102,7 @@ impl<K: Eq + Hash, V> Map<K, V> {
         if self.is_empty() { None } else { self.0.remove(key) }
     }
 
-    /// Removes the keys that fail a test.
+    /// Removes the keys that fail a test. The test is an `Fn`, so that it cannot record the order.
     pub fn retain(&mut self, stays: impl Fn(&K) -> bool) {
         self.0.retain(|key, _| stays(key));
     }

@@ -1,4 +1,4 @@
-//! A stable sort that is compiled once, for code outside the event loop.
+//! A stable sort that is compiled once, for code that is not hot.
 //!
 //! The standard sorts are compiled anew for each type and each closure, which adds up to several seconds of the build. These
 //! sort indices by a dynamic comparison, so they allocate and are a few times slower.

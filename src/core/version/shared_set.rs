@@ -11,8 +11,8 @@ use std::rc::Rc;
 
 use smallvec::SmallVec;
 
-/// The most elements in one list. Unit tests have fewer, so that small sets make deep tries.
-const FEW: usize = if cfg!(test) { 12 } else { 40 };
+/// The most elements in one list.
+const FEW: usize = 40;
 
 /// A set of pairs: an item in the upper half of the bits, a tag in the lower.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -415,7 +415,7 @@ mod tests {
             (0..3u128, 0..90u128).prop_map(|(high, low)| high << 64 | low)
         ];
         prop_oneof![
-            proptest::collection::btree_set(element.clone(), 0..24),
+            proptest::collection::btree_set(element.clone(), 0..2 * FEW),
             proptest::collection::btree_set(element, 0..200)
         ]
     }
@@ -453,7 +453,7 @@ mod tests {
 
     #[test]
     fn what_has_all_is_not_built_again() {
-        for (len, new) in [(1_000, 5_000), (1_000, 1_000), (20, 21)] {
+        for (len, new) in [(1_000, 5_000), (1_000, 1_000), (20, 21), (60, 61)] {
             let less = shared(&BTreeSet::from_iter(0..len));
             let mut more = less.clone();
             more.add(new);
@@ -466,7 +466,7 @@ mod tests {
 
     #[test]
     fn the_next_element_is_found_from_before_between_and_behind_all_others() {
-        let all: Vec<u128> = [70..100, 300..305, 600..660].into_iter().flatten().step_by(2).collect();
+        let all: Vec<u128> = [70..170, 300..305, 600..800].into_iter().flatten().step_by(2).collect();
         let mut set = SharedSet::default();
         all.iter().for_each(|&element| set.add(element));
         for from in 0..1_100 {

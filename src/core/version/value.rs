@@ -195,9 +195,14 @@ impl SetValue {
         match (self, other) {
             (SetValue::Tagged(mine), SetValue::Tagged(theirs)) => {
                 mine.removed.merge(&theirs.removed);
+                // The result grows from the larger set, and shares most of it.
+                let mut other = theirs.added.clone();
+                if other.len() > mine.added.len() {
+                    std::mem::swap(&mut other, &mut mine.added);
+                }
                 // An addition that both sets still have was removed by neither.
-                mine.added.clone().differences(&theirs.added, |element, is_mine| {
-                    match (is_mine, mine.removed.has(element)) {
+                mine.added.clone().differences(&other, |element, is_there| {
+                    match (is_there, mine.removed.has(element)) {
                         (true, true) => mine.added.remove(element),
                         (false, false) => mine.added.add(element),
                         _ => {}
@@ -507,5 +512,26 @@ mod tests {
         assert_eq!(set(&[1, 2], 0, MergeRule::SetUnion).bytes(), Some(8));
         assert_eq!(Value::Counter(Rc::new(CounterValue::starting_at(7, 1))).bytes(), Some(20));
         assert_eq!(Value::Blob(1).bytes(), None);
+    }
+
+    #[test]
+    fn large_carts_merge_to_all_additions_without_all_removals() {
+        // Both begin with 0..300; each adds its own items and removes the multiples of a number.
+        let cart = |own: std::ops::Range<u32>, removes: u32| {
+            let items: Vec<u32> = (0..300).chain(own).collect();
+            let mut cart = SetValue::from_items(&items, 1, MergeRule::SetOrSet);
+            items.iter().filter(|item| item.is_multiple_of(removes)).for_each(|&item| cart.remove(item));
+            cart
+        };
+        let (small, large) = (cart(300..350, 3), cart(350..900, 7));
+        let is_left = |item: &u32| match item {
+            0..300 => !item.is_multiple_of(3) && !item.is_multiple_of(7),
+            300..350 => !item.is_multiple_of(3),
+            _ => !item.is_multiple_of(7),
+        };
+        for (mut merged, other) in [(small.clone(), &large), (large.clone(), &small)] {
+            merged.merge(other);
+            assert_eq!(merged.items(), Vec::from_iter((0..900).filter(is_left)));
+        }
     }
 }

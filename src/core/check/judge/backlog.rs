@@ -232,11 +232,11 @@ impl Judge<'_> {
         self.ghost.keys.prefetch(key);
         self.replicas.keys.prefetch(key);
         address.prefetch();
-
         self.ghost.prefetch_log(next[AHEAD - 1].lead.key);
     }
 
-    /// The same for what the next readers know of their keys: slot, entry, versions, and the records of those.
+    /// The same for what the next readers know of their keys: slot, entry, versions, and the records of those. With many
+    /// sessions that is too much for the caches even where keys are few.
     #[inline(always)]
     fn prefetch_known(&self, next: &[u64; 4]) {
         let knowledge = &self.sessions.known;

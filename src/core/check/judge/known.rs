@@ -23,7 +23,7 @@ pub(super) struct Known {
 }
 
 impl Known {
-    /// Its versions, for prefetching. The acknowledged write is nearly always the last one.
+    /// Its versions, for prefetching. The acknowledged write is left out: it is nearly always the last one.
     #[inline(always)]
     pub fn versions(&self) -> impl Iterator<Item = &Version> {
         self.last.iter().chain(self.read.versions())

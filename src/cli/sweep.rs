@@ -27,6 +27,9 @@ use crate::report::{May, RunDir};
 /// The interval at which a sweep checks for interruptions.
 const GLANCE: Duration = Duration::from_millis(50);
 
+/// How long finished runs gather before they are written. Waking the writer for each short run would cost two system calls.
+const GATHERING: Duration = Duration::from_millis(5);
+
 #[derive(Debug, Default, clap::Args)]
 pub(super) struct SweepArguments {
     /// Scenario file or name of an example; `-` is standard input
@@ -178,7 +181,11 @@ impl UnderWay<'_> {
             }
             drop(sender);
             let ended = loop {
-                let kept = match receiver.recv_timeout(GLANCE) {
+                let next = receiver.try_recv().or_else(|_| {
+                    std::thread::park_timeout(GATHERING);
+                    receiver.recv_timeout(GLANCE)
+                });
+                let kept = match next {
                     Ok(record) => record.map_err(about(plan.file)).and_then(|record| self.keep(record)),
                     Err(RecvTimeoutError::Timeout) => Ok(()),
                     Err(RecvTimeoutError::Disconnected) => break Ok(()),

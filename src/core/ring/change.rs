@@ -8,7 +8,6 @@
 use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::rng::{Purpose, Stream};
-use crate::kernel::sort;
 
 use super::layout::{Assignment, Layout, RingKind};
 use super::place::Ring;
@@ -220,7 +219,7 @@ pub(super) fn assign(layout: &Layout, members: &[NodeId], assignment: Assignment
         let count = u64::from(counts[member.index()]);
         wishes.extend((0..count).map(|j| (2 * j + 1, count, member)));
     }
-    sort::by(&mut wishes, |a, b| (a.0 * b.1).cmp(&(b.0 * a.1)).then(a.2.cmp(&b.2)));
+    wishes.sort_by(|a, b| (a.0 * b.1).cmp(&(b.0 * a.1)).then(a.2.cmp(&b.2)));
     let mut owners: Vec<NodeId> = wishes.into_iter().map(|(_, _, member)| member).collect();
     if assignment == Assignment::Random {
         Stream::new(layout.config.seed, Purpose::Placement, WHOLE_RING).shuffle(&mut owners);

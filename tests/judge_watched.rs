@@ -17,7 +17,7 @@ use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::version::{Scheme, Version};
 
-/// Listens to everything and does nothing.
+/// Asks for most kinds of observations, and ignores them.
 struct Ears;
 
 impl Observer for Ears {

@@ -13,6 +13,7 @@ pub mod errors;
 pub mod examples;
 pub mod expectations;
 pub mod files;
+mod identity;
 pub mod json;
 mod layout;
 pub mod metrics;
@@ -36,6 +37,8 @@ use serde_json::{Value as Json, json};
 use decode::{Decode, Definitions};
 use errors::{Errors, Problem};
 use files::Files;
+pub use identity::Identity;
+use identity::Overrides;
 use json::{Node, Origin};
 use needs::Needs;
 use source::Source;
@@ -52,7 +55,7 @@ pub struct Loaded {
     pub name: String,
     /// One line about it.
     pub about: String,
-    /// xxh3 of the text and of the overrides.
+    /// xxh3 of the text, with LF line ends, and of the overrides. [`Loaded::identity`] covers data files too.
     pub hash: u128,
     /// The scenario without any axis.
     pub base: Spec,
@@ -66,6 +69,19 @@ pub struct Loaded {
     pub skipped: Vec<Skipped>,
     /// The text as it was given.
     pub text: String,
+    overrides: Overrides,
+}
+
+impl Loaded {
+    /// What its runs are made from: the text, the overrides and the data files.
+    pub fn identity(&self) -> Identity {
+        Identity { scenario: self.hash, data: self.files.hashes.clone() }
+    }
+
+    /// Whether a hash that any version has stored is that of this text and these overrides.
+    pub fn has_hash(&self, stored: u128) -> bool {
+        stored == self.hash || self.overrides.hashes_verbatim(&self.text).contains(&stored)
+    }
 }
 
 /// A combination of points that makes no setting.
@@ -106,7 +122,7 @@ pub struct Draft<'a> {
     source: &'a dyn Source,
     tree: Node,
     schema: Arc<Json>,
-    hasher: xxhash_rust::xxh3::Xxh3,
+    overrides: Overrides,
 }
 
 impl<'a> Draft<'a> {
@@ -117,15 +133,13 @@ impl<'a> Draft<'a> {
     pub fn read(source: &'a dyn Source, overrides: &[(String, String)]) -> Result<Draft<'a>, Errors> {
         let mut cx = Errors::new(source.name(), source.text());
         let Some(tree) = json::parse(source.text(), source.comments(), &mut cx) else { return Err(cx) };
-        let mut hasher = xxhash_rust::xxh3::Xxh3::new();
-        hasher.update(source.text().as_bytes());
-        let mut draft = Draft { source, tree, schema: Arc::new(schema()), hasher };
+        let mut draft = Draft { source, tree, schema: Arc::new(schema()), overrides: Overrides::default() };
         for (path, value) in overrides {
             let origin = Origin::Command(format!("{path}={value}").into());
             if let Err(message) = paths::set(&mut draft.tree, path, command_value(value, &origin), &draft.schema) {
                 cx.error_at(path.clone(), &origin, message);
             }
-            draft.hash(path, value);
+            draft.overrides.push(path, value);
         }
         if cx.is_empty() {
             return Ok(draft);
@@ -133,13 +147,6 @@ impl<'a> Draft<'a> {
         // What else is wrong is said with it.
         let _ = Spec::decode(&draft.tree, &mut cx);
         Err(cx)
-    }
-
-    fn hash(&mut self, path: &str, value: &str) {
-        for part in [path, value] {
-            self.hasher.update(&(part.len() as u64).to_le_bytes());
-            self.hasher.update(part.as_bytes());
-        }
     }
 
     /// Whether a value stands at a path.
@@ -153,7 +160,7 @@ impl<'a> Draft<'a> {
     /// The path leads nowhere.
     pub fn set(&mut self, path: &str, value: &Node, why: &str) -> Result<(), Errors> {
         let origin = Origin::Point { axis: "check".into(), point: why.into() };
-        self.hash(path, &value.to_json().to_string());
+        self.overrides.push(path, &value.to_json().to_string());
         paths::set(&mut self.tree, path, value.clone().moved_to(&origin), &self.schema).map_err(|message| {
             let mut cx = Errors::new(self.source.name(), self.source.text());
             cx.error_at(path.to_string(), &origin, message);
@@ -164,7 +171,7 @@ impl<'a> Draft<'a> {
     /// Adds a member to a list of the scenario.
     pub fn append(&mut self, list: &str, member: &impl Decode) {
         let member = member.encode_node();
-        self.hash(list, &member.to_json().to_string());
+        self.overrides.push(list, &member.to_json().to_string());
         let json::Value::Map(entries) = &mut self.tree.value else { return };
         match entries.iter_mut().find(|entry| entry.name == list).map(|entry| &mut entry.node) {
             Some(Node { value: json::Value::List(members), .. }) => members.push(member),
@@ -190,7 +197,7 @@ impl<'a> Draft<'a> {
     }
 
     fn understand_into(&self, cx: &mut Errors) -> Option<Loaded> {
-        let Draft { source, tree, schema, hasher } = self;
+        let Draft { source, tree, schema, overrides } = self;
         let base = Spec::decode(tree, cx).filter(|_| cx.is_empty())?;
         sweep::check_axes(&base, tree, cx);
         if !cx.is_empty() {
@@ -202,8 +209,8 @@ impl<'a> Draft<'a> {
         let notices = cx.notices().to_vec();
         // It is printed, and a terminal would obey control characters.
         let about = base.about.replace(char::is_control, " ");
-        let (hash, text) = (hasher.digest128(), source.text().to_string());
-        Some(Loaded { name, about, hash, base, settings, files, notices, skipped, text })
+        let (hash, text) = (overrides.hash(source.text()), source.text().to_string());
+        Some(Loaded { name, about, hash, base, settings, files, notices, skipped, text, overrides: overrides.clone() })
     }
 }
 

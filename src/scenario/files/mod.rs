@@ -14,6 +14,7 @@ use table::{Wrong, text_of};
 use trace::Trace;
 
 use super::errors::Errors;
+use super::identity;
 use super::json::Node;
 use super::paths;
 use super::scalars::Size;
@@ -31,7 +32,7 @@ pub struct Files {
     /// Traces of operations.
     pub traces: BTreeMap<String, Trace>,
     pub(super) round_trips: BTreeMap<String, RoundTrips>,
-    /// xxh3 of each file's bytes, for the manifest.
+    /// xxh3 of each file's text, with LF line ends, for the manifest.
     pub hashes: BTreeMap<String, u128>,
 }
 
@@ -102,8 +103,9 @@ impl Reader<'_> {
             return;
         }
         let rows = self.source.file(file).map_err(|reason| format!(": {reason}").into()).and_then(|bytes| {
-            self.hashes.insert(file.to_string(), xxhash_rust::xxh3::xxh3_128(&bytes));
-            read(&text_of(bytes)?)
+            let text = text_of(bytes)?;
+            self.hashes.insert(file.to_string(), identity::of_data(&text));
+            read(&text)
         });
         match rows {
             Ok(rows) => _ = known.insert(file.to_string(), rows),

@@ -1,0 +1,106 @@
+//! What runs are made from: the scenario's text, its overrides and the data files that it names.
+//!
+//! Line ends make no difference, so that a checkout on Windows has the identity of one on Linux.
+
+use std::collections::BTreeMap;
+
+use xxhash_rust::xxh3::{Xxh3, xxh3_128};
+
+/// The input of a scenario's runs. With equal identities and seeds, one build produces equal runs.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Identity {
+    /// The hash of the text and the overrides.
+    pub scenario: u128,
+    /// The hash of each data file's text, by the name that the scenario gives it.
+    pub data: BTreeMap<String, u128>,
+}
+
+impl Identity {
+    /// One hash of everything, for the key of a cache.
+    pub fn hash(&self) -> u128 {
+        let mut bytes = self.scenario.to_le_bytes().to_vec();
+        for (name, hash) in &self.data {
+            push_text(&mut bytes, name);
+            bytes.extend(hash.to_le_bytes());
+        }
+        xxh3_128(&bytes)
+    }
+}
+
+/// The hash of a data file's text.
+pub(super) fn of_data(text: &str) -> u128 {
+    xxh3_128(with_lf(text).as_bytes())
+}
+
+/// The overrides of a scenario in the form in which they are hashed.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(super) struct Overrides(Vec<u8>);
+
+impl Overrides {
+    pub fn push(&mut self, path: &str, value: &str) {
+        push_text(&mut self.0, path);
+        push_text(&mut self.0, value);
+    }
+
+    /// The hash of a scenario's text with these overrides.
+    pub fn hash(&self, text: &str) -> u128 {
+        self.hash_verbatim(&with_lf(text))
+    }
+
+    /// The hashes that version 0.1.0 may have stored for this text, since it hashed line ends as they were.
+    pub fn hashes_verbatim(&self, text: &str) -> [u128; 2] {
+        [self.hash_verbatim(text), self.hash_verbatim(&with_lf(text).replace('\n', "\r\n"))]
+    }
+
+    fn hash_verbatim(&self, text: &str) -> u128 {
+        let mut hasher = Xxh3::new();
+        hasher.update(text.as_bytes());
+        hasher.update(&self.0);
+        hasher.digest128()
+    }
+}
+
+fn with_lf(text: &str) -> String {
+    text.replace("\r\n", "\n")
+}
+
+/// The length keeps neighbouring texts apart.
+fn push_text(bytes: &mut Vec<u8>, text: &str) {
+    bytes.extend((text.len() as u64).to_le_bytes());
+    bytes.extend(text.as_bytes());
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenario::source::Memory;
+    use crate::scenario::{Loaded, load};
+
+    const SCENARIO: &str = r#"{ "version": 1, "duration": "1s", "cluster": { "nodes": 3 },
+        "network": { "within_region": { "samples": { "file": "delays.csv" } } } }"#;
+
+    fn loaded(text: &str, delays: &str) -> Loaded {
+        let mut source = Memory::new("a.json", text);
+        source.files.insert("delays.csv".into(), delays.into());
+        load(&source, &[]).unwrap_or_else(|errors| panic!("{errors}"))
+    }
+
+    #[test]
+    fn another_data_file_is_another_identity() {
+        let [fast, slow] = ["1ms\n2ms\n", "10ms\n20ms\n"].map(|delays| loaded(SCENARIO, delays).identity());
+        assert_eq!(fast.scenario, slow.scenario);
+        assert_ne!(fast.data["delays.csv"], slow.data["delays.csv"]);
+        assert_ne!(fast.hash(), slow.hash());
+    }
+
+    #[test]
+    fn line_ends_make_no_other_identity() {
+        let crlf = SCENARIO.replace('\n', "\r\n");
+        let (unix, windows) = (loaded(SCENARIO, "1ms\n2ms\n"), loaded(&crlf, "1ms\r\n2ms\r\n"));
+        assert_eq!(unix.identity(), windows.identity());
+        for stored in [SCENARIO, &crlf].map(|text| xxh3_128(text.as_bytes())) {
+            assert!(unix.has_hash(stored) && windows.has_hash(stored));
+        }
+        assert!(!unix.has_hash(xxh3_128(b"{}")));
+    }
+}

@@ -153,73 +153,12 @@ fn the_schema_has_the_names_and_values_that_shipped_files_use() {
     assert_eq!(fields["equals"]["oneOf"][1]["items"]["oneOf"][1]["type"], "null");
 }
 
-const REFERENCE: &str = include_str!("../docs/scenarios.md");
-
-/// The first cells of a table of the reference: the fields it documents.
-fn documented(section: &str) -> Vec<String> {
-    let section = REFERENCE.split(section).nth(1).expect("the section is there");
-    let table = section.split_once("|---|").expect("the section has a table").1;
-    let rows = table.lines().skip(1).take_while(|line| line.starts_with('|'));
-    let cells = rows.flat_map(|row| {
-        row.split('|').nth(1).unwrap_or("").split([',', ' ']).map(str::trim).map(String::from).collect::<Vec<_>>()
-    });
-    cells.filter_map(|cell| Some(cell.strip_prefix('`')?.strip_suffix('`')?.to_string())).collect()
-}
-
-#[test]
-fn the_fields_of_the_schema_are_those_of_the_reference() {
-    let tables = [
-        ("## 2. The file", "Spec"),
-        ("## 3. `cluster`", "Cluster"),
-        ("## 4. `network` and distributions", "Network"),
-        ("## 5. `keys` and `clients`", "ClientGroup"),
-        ("## 9. `sweep`", "Sweep"),
-    ];
-    let schema = schema();
-    for (section, title) in tables {
-        let mut expected = documented(section);
-        let fields = schema["$defs"][title]["properties"].as_object().expect("an object of the schema");
-        let mut fields: Vec<String> = fields.keys().cloned().collect();
-        fields.sort();
-        expected.sort();
-        assert_eq!(fields, expected, "{section} is {title}");
-    }
-    let mut step = documented("## 6. `script`");
-    let actions = [
-        "get",
-        "put",
-        "delete",
-        "update",
-        "inspect",
-        "crash",
-        "restart",
-        "wipe",
-        "pause",
-        "slow",
-        "disk_error",
-        "skew",
-        "cut",
-        "link",
-        "join",
-        "leave",
-        "replace",
-        "run",
-    ];
-    step.extend(actions.map(String::from));
-    step.sort();
-    let mut fields: Vec<String> =
-        schema["$defs"]["Step"]["properties"].as_object().expect("a step").keys().cloned().collect();
-    fields.sort();
-    assert_eq!(fields, step);
-}
-
 #[test]
 fn metrics_are_those_of_the_reference() {
-    let section = REFERENCE.split("## 10. Metrics").nth(1).and_then(|rest| rest.split("## 11.").next());
-    let section = section.expect("the section is there");
+    let page = include_str!("../docs/reference/metrics.md");
     let rows: Vec<String> = dynamo_sim::measure::Metric::rows().into_iter().map(|(row, ..)| row).collect();
     let mut documented = Vec::new();
-    for line in section.lines().filter(|line| line.starts_with("| `")) {
+    for line in page.lines().filter(|line| line.starts_with("| `")) {
         let cell = line.split('|').nth(1).expect("a first cell");
         let mut first: Option<String> = None;
         for path in cell.split('`').skip(1).step_by(2) {
@@ -235,8 +174,7 @@ fn metrics_are_those_of_the_reference() {
     let missing: Vec<&String> = documented.iter().filter(|path| !rows.contains(path)).collect();
     assert!(missing.is_empty(), "the table lacks {missing:?}");
     let extra: Vec<&String> = rows.iter().filter(|row| !documented.contains(row)).collect();
-    // It stands in the text of another row's meaning.
-    assert_eq!(extra, ["<op>.success_worst"], "the reference lacks them");
+    assert!(extra.is_empty(), "the reference lacks {extra:?}");
 }
 
 #[test]
@@ -253,8 +191,8 @@ fn ten_kilobytes_are_read_at_once() {
 
 #[test]
 fn properties_are_those_of_the_reference() {
-    let rest = REFERENCE.split("### Properties").nth(1).expect("the section is there");
-    let rows = rest.lines().skip_while(|line| !line.starts_with("| `")).take_while(|line| line.starts_with("| `"));
+    let page = include_str!("../docs/reference/properties.md");
+    let rows = page.lines().skip_while(|line| !line.starts_with("| `")).take_while(|line| line.starts_with("| `"));
     let documented: Vec<&str> = rows.filter_map(|row| row.split('`').nth(1)).collect();
     let known: Vec<&str> = dynamo_sim::check::Property::ALL.iter().map(|property| property.name()).collect();
     assert_eq!(known, documented);

@@ -13,6 +13,7 @@ use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
 
+mod fields;
 mod sessions;
 use sessions::{blocks, differences};
 
@@ -28,10 +29,23 @@ fn pages() -> Vec<String> {
         let names = entries.map(|entry| format!("{folder}{}", entry.expect("an entry").file_name().display()));
         names.filter(|name| name.ends_with(".md")).collect::<Vec<String>>()
     };
-    let mut pages = [listed(""), listed("docs/")].concat();
+    let mut pages = [listed(""), listed("docs/"), listed("docs/reference/")].concat();
     pages.sort();
     assert!(pages.len() > 10, "{pages:?}");
     pages
+}
+
+/// The text of all pages of the reference.
+fn reference() -> String {
+    pages().iter().filter(|name| name.starts_with("docs/reference/")).map(|name| page(name)).collect()
+}
+
+#[test]
+fn the_index_links_to_every_page_of_the_reference() {
+    let index = page("docs/scenarios.md");
+    for name in pages().iter().filter_map(|name| name.strip_prefix("docs/reference/")) {
+        assert!(index.contains(&format!("](reference/{name})")), "docs/scenarios.md links to {name}");
+    }
 }
 
 #[test]
@@ -151,12 +165,12 @@ fn vocabulary(schema: &serde_json::Value, words: &mut std::collections::BTreeSet
 
 #[test]
 fn the_reference_has_every_field_and_every_word_of_the_format() {
-    let reference = page("docs/scenarios.md");
+    let reference = reference();
     let mut words = std::collections::BTreeSet::new();
     vocabulary(&dynamo_sim::scenario::schema(), &mut words);
     assert!(words.len() > 200, "the schema has a vocabulary: {}", words.len());
     let known: std::collections::BTreeSet<&str> =
         reference.split(|c: char| !c.is_ascii_alphanumeric() && c != '_' && c != '$').collect();
     let missing: Vec<&String> = words.iter().filter(|word| !known.contains(word.as_str())).collect();
-    assert!(missing.is_empty(), "docs/scenarios.md does not say what these are: {missing:?}");
+    assert!(missing.is_empty(), "docs/reference/ does not say what these are: {missing:?}");
 }

@@ -1,4 +1,4 @@
-//! Windows: named stretches of time to measure in (the format's section 8).
+//! Windows: named stretches of time to measure in (`docs/reference/expectations.md`).
 
 use super::Builder;
 use crate::cluster::config::{Action, Fault, Step, Window, WindowSpan};

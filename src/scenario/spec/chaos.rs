@@ -1,4 +1,4 @@
-//! Faults drawn from the seed (the format's section 7).
+//! Faults drawn from the seed (`docs/reference/chaos.md`).
 
 use super::super::containers::Mechanism;
 use super::super::decode::object;

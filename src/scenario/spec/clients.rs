@@ -1,4 +1,4 @@
-//! Groups of like sessions that work by chance (the format's section 5).
+//! Groups of like sessions that work by chance (`docs/reference/clients.md`).
 
 use serde_json::{Value as Json, json};
 

@@ -1,4 +1,4 @@
-//! The nodes, the ring, and what is kept where (the format's section 3, first half).
+//! The nodes, the ring, and what is kept where (`docs/reference/cluster.md`).
 
 use super::super::containers::{Map, OneOrMany, OrUnlimited};
 use super::super::decode::{Decode, Definitions, choice, object, words, wrong};

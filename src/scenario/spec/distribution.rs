@@ -1,4 +1,4 @@
-//! Durations and sizes by chance (the format's section 4, second half).
+//! Durations and sizes by chance (`docs/reference/distributions.md`).
 
 use std::fmt::Debug;
 

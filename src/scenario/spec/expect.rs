@@ -1,4 +1,4 @@
-//! Expectations, measuring, and the axes of a sweep (the format's sections 8 and 9).
+//! Expectations, measuring, and the axes of a sweep (`docs/reference/expectations.md`, `sweep.md`).
 
 use serde_json::{Value as Json, json};
 

@@ -1,4 +1,4 @@
-//! Faults and administrators' commands (the format's section 6, second half of the actions).
+//! Faults and administrators' commands (`docs/reference/script.md`).
 
 use serde_json::{Value as Json, json};
 

@@ -1,4 +1,4 @@
-//! How nodes coordinate, repair, gossip and store (the format's section 3, second half).
+//! How nodes coordinate, repair, gossip and store (`docs/reference/mechanisms.md`).
 
 use super::super::containers::{Mechanism, OrForever, OrNever, OrUnlimited};
 use super::super::decode::{Decode, Definitions, choice, object, words};

@@ -1,4 +1,4 @@
-//! Delays and losses between nodes and clients (the format's section 4, first half).
+//! Delays and losses between nodes and clients (`docs/reference/network.md`).
 
 use super::super::containers::OrUnlimited;
 use super::super::decode::object;

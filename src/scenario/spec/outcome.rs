@@ -1,4 +1,4 @@
-//! What must come out of a step (the format's section 6, the table of `expect`).
+//! What must come out of a step (`docs/reference/script.md`).
 
 use serde_json::{Value as Json, json};
 

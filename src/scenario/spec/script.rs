@@ -1,4 +1,4 @@
-//! Steps: what happens at a set time (the format's section 6).
+//! Steps: what happens at a set time (`docs/reference/script.md`).
 
 use serde_json::{Value as Json, json};
 

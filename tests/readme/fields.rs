@@ -1,0 +1,90 @@
+//! The field tables of `docs/reference/` agree with the schema.
+//!
+//! A comment `<!-- fields: Get Put -->` above a table names definitions of the schema. The first cell of each row is a
+//! path below at least one of them, and the third cell has the default.
+
+use serde_json::Value;
+
+use super::reference;
+
+struct Row<'a> {
+    definitions: &'a str,
+    path: &'a str,
+    default: &'a str,
+}
+
+fn rows(text: &str) -> Vec<Row<'_>> {
+    let mut rows = Vec::new();
+    for table in text.split("<!-- fields: ").skip(1) {
+        let (definitions, table) = table.split_once(" -->\n").expect("the comment ends");
+        for line in table.lines().take_while(|line| line.starts_with('|')).skip(2) {
+            let cells: Vec<&str> = line.split('|').map(str::trim).collect();
+            let ["", path, kind, default, meaning, ""] = cells[..] else { panic!("a row has four cells: {line}") };
+            assert!(!kind.is_empty() && !meaning.is_empty(), "a row has a type and a meaning: {line}");
+            rows.push(Row { definitions, path: path.trim_matches('`'), default });
+        }
+    }
+    rows
+}
+
+/// The field `name` of a type, looking through references, alternatives and lists.
+fn field<'a>(definitions: &'a Value, of: &'a Value, name: &str) -> Option<&'a Value> {
+    let referred = of["$ref"].as_str().map(|target| &definitions[target.trim_start_matches("#/$defs/")]);
+    let alternatives = of["oneOf"].as_array().into_iter().flatten();
+    let mut inner = referred.into_iter().chain(alternatives).chain(of.get("items"));
+    of["properties"].get(name).or_else(|| inner.find_map(|inner| field(definitions, inner, name)))
+}
+
+/// The fields that a row describes.
+fn described<'a>(definitions: &'a Value, row: &Row<'_>) -> Vec<&'a Value> {
+    let below =
+        |title: &str| row.path.split('.').try_fold(&definitions[title], |of, name| field(definitions, of, name));
+    row.definitions.split(' ').filter_map(below).collect()
+}
+
+/// Every field that is declared in `schema`, with its path.
+fn declared<'a>(schema: &'a Value, path: &str, found: &mut Vec<(String, &'a Value)>) {
+    for (name, field) in schema["properties"].as_object().into_iter().flatten() {
+        let path = format!("{path}.{name}");
+        declared(field, &path, found);
+        found.push((path, field));
+    }
+    for inner in schema["oneOf"].as_array().into_iter().flatten().chain(schema.get("items")) {
+        declared(inner, path, found);
+    }
+}
+
+#[test]
+fn every_field_of_the_schema_has_a_row() {
+    let (schema, text) = (dynamo_sim::scenario::schema(), reference());
+    let definitions = &schema["$defs"];
+    let documented: Vec<&Value> = rows(&text).iter().flat_map(|row| described(definitions, row)).collect();
+    let mut fields = Vec::new();
+    for (title, definition) in definitions.as_object().expect("the schema has definitions") {
+        declared(definition, title, &mut fields);
+    }
+    assert!(fields.len() > 400, "the schema has {} fields", fields.len());
+    // By address, because different fields can have equal descriptions.
+    fields.retain(|(_, field)| !documented.iter().any(|known| std::ptr::eq(*known, *field)));
+    let missing: Vec<String> = fields.into_iter().map(|(path, _)| path).collect();
+    assert!(missing.is_empty(), "docs/reference/ has no row for {missing:?}");
+}
+
+#[test]
+fn every_row_names_a_field_and_gives_its_default() {
+    let (schema, text) = (dynamo_sim::scenario::schema(), reference());
+    let mut wrong = Vec::new();
+    for row in rows(&text) {
+        let fields = described(&schema["$defs"], &row);
+        if fields.is_empty() {
+            wrong.push(format!("{} is no field of {}", row.path, row.definitions));
+        }
+        let shown = row.default.split('`').nth(1).and_then(|code| serde_json::from_str::<Value>(code).ok());
+        for default in fields.iter().filter_map(|field| field.get("default")) {
+            if shown.as_ref() != Some(default) {
+                wrong.push(format!("{} of {} defaults to {default}, not {}", row.path, row.definitions, row.default));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}

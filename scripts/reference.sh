@@ -55,7 +55,7 @@ for page in "$@"; do
         {
           printf '# The same bytes on other machines\n\n'
           printf 'Digests and all files of results, compared by `scripts/reference.sh machines`, which writes this page: every scenario that took the program less\n'
-          printf 'than 0.7 s. In WebAssembly the module of the [playground](../../docs/playground.md) played them, without files that only the command line writes.\n\n'
+          printf 'than 0.7 s. In WebAssembly the module of the [playground](../../docs/playback.md#playground) played them, without files that only the command line writes.\n\n'
           cat "$work/table"
         } >results/reference/machines.md
       fi

@@ -509,13 +509,6 @@ fn an_error_in_a_sweep_names_axis_and_point() {
     let both = load(&Memory::new("x.json", &swept), &[("cluster.replication.w".into(), "3".into())]);
     let said = both.expect_err("one of them would have no effect").to_string();
     assert_eq!(said.matches("the axis \"w\" of the sweep sets this field, so --set would have no effect").count(), 1);
-    says(
-        errors(&scenario(
-            r#""nodes": 5"#,
-            r#""sweep": { "axes": [{ "name": "seeds", "path": "seed", "values": [1] }] }"#,
-        )),
-        "x.json:4:31: sweep.axes.seeds.name: results have a column \"seeds\" of their own; give the axis another name",
-    );
     // If every combination is skipped, the reasons are errors.
     says(
         sweep("[4, 5]"),

@@ -612,7 +612,7 @@ fn large_numbers_are_refused_or_run() {
             "at most 1048576",
         ),
         ("tokens", vec![("cluster.ring", "{\"random_tokens\":{\"per_node\":4294967295}}".into())], "at most 1048576"),
-        ("gamma", vec![("network.within_region", "{\"gamma\":{\"mean\":\"1ms\",\"shape\":1e15}}".into())], "so narrow"),
+        ("gamma", vec![("network.within_region", "{\"gamma\":{\"mean\":\"1ms\",\"shape\":1e15}}".into())], ""),
     ];
     let text = base().to_string();
     for (name, set, says) in cases {

@@ -134,14 +134,19 @@ fn metric(loaded: &Loaded, expectation: &spec::Expectation, settings: &[&Setting
             let there =
                 |setting: &&Setting| counterpart(&setting.values, versus, &loaded.settings).map(|other| other.number);
             Some(Box::new(Versus {
-                query: Query { metric, narrow },
+                query: without_ignored_window(Query { metric, narrow }),
                 settings: settings.iter().map(there).collect(),
                 comparison: versus.as_,
             }))
         }
     };
     let bounds = bounds.into_iter().map(|bound| Bound { kind: bound.kind, values: bound.values.as_slice().to_vec() });
-    Ok(Subject::Metric { query, versus, bounds: bounds.collect(), within })
+    Ok(Subject::Metric { query: without_ignored_window(query), versus, bounds: bounds.collect(), within })
+}
+
+fn without_ignored_window(mut query: Query) -> Query {
+    query.narrow.window.take_if(|window| written::is_ignored(window, &query.metric));
+    query
 }
 
 /// Names of the nodes that a selector selects.

@@ -23,6 +23,7 @@ use crate::report::trace::{Asked, Kind, Lines, Style, Trace};
 use crate::scenario::errors::suggestion;
 use crate::scenario::scalars::parse_duration;
 use crate::scenario::source::Source;
+use crate::scenario::sweep::{AxisValue, axis_called};
 use crate::scenario::{Loaded, Setting, numbers};
 
 /// One run of a scenario.
@@ -191,11 +192,11 @@ impl Which {
         }
         for (axis, value) in &self.place {
             let axes = settings[0].values.iter().map(|value| value.axis.as_str());
-            if !axes.clone().any(|known| known == axis) {
+            if axis_called(axis, axes.clone()).is_none() {
                 return Err(format!("unknown axis {axis:?}{}", suggestion(axis, axes)));
             }
             if !settings.iter().any(|setting| is_at(setting, axis, value)) {
-                let of_axis = settings.iter().flat_map(|setting| &setting.values).filter(|value| value.axis == *axis);
+                let of_axis = settings.iter().filter_map(|setting| value_on(setting, axis));
                 let mut labels: Vec<String> = Vec::new();
                 for value in of_axis {
                     if !labels.contains(&value.value.label()) {
@@ -220,7 +221,12 @@ impl Which {
 
 /// Whether a setting is at this point of an axis.
 fn is_at(setting: &Setting, axis: &str, value: &str) -> bool {
-    setting.values.iter().any(|at| at.axis == axis && at.value.label() == value)
+    value_on(setting, axis).is_some_and(|at| at.value.label() == value)
+}
+
+fn value_on<'a>(setting: &'a Setting, axis: &str) -> Option<&'a AxisValue> {
+    let axis = axis_called(axis, setting.values.iter().map(|value| value.axis.as_str()))?;
+    setting.values.iter().find(|value| value.axis == axis)
 }
 
 /// Prints a run event by event.

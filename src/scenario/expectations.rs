@@ -212,6 +212,11 @@ fn check_needs_no_judge(checker: &mut Checker<'_>, expectation: &Expectation) {
     }
 }
 
+/// Whether a window means nothing for a metric.
+pub(crate) fn is_ignored(window: &str, metric: &Metric) -> bool {
+    window != "all" && metric.is_of_the_whole_run()
+}
+
 fn check_narrowing(checker: &mut Checker<'_>, expectation: &Expectation) {
     if expectation.must.is_some() {
         checker.fail("must", "goes with `property`".into());
@@ -235,8 +240,9 @@ fn check_narrowing(checker: &mut Checker<'_>, expectation: &Expectation) {
         ("versus.window", &versus.and_then(|versus| versus.window.clone()), other.as_ref().unwrap_or(&metric)),
     ];
     for (field, window, metric) in windows {
-        if window.as_ref().is_some_and(|window| window.0 != "all") && metric.is_of_the_whole_run() {
-            checker.fail(field, format!("`{metric}` is of the whole run, and not of a window"));
+        if let Some(window) = window.as_ref().filter(|window| is_ignored(window, metric)) {
+            let path = format!("expect.{}.{field}", checker.number);
+            checker.cx.notice(format!("{path}: \"{window}\" is ignored: `{metric}` is measured over the whole run"));
         }
     }
     if metric.needs_node() && expectation.node.is_none() {

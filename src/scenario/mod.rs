@@ -198,13 +198,14 @@ impl<'a> Draft<'a> {
 
     fn understand_into(&self, cx: &mut Errors) -> Option<Loaded> {
         let Draft { source, tree, schema, overrides } = self;
-        let base = Spec::decode(tree, cx).filter(|_| cx.is_empty())?;
+        let mut base = Spec::decode(tree, cx).filter(|_| cx.is_empty())?;
         sweep::check_axes(&base, tree, cx);
         if !cx.is_empty() {
             return None;
         }
         let mut files = Files::default();
-        let (settings, skipped) = expand(&base, tree, schema, *source, &mut files, cx)?;
+        let (mut settings, mut skipped) = expand(&base, tree, schema, *source, &mut files, cx)?;
+        sweep::rename_clashing_axes(&mut base, &mut settings, &mut skipped, cx);
         let name = base.name.as_ref().map_or_else(|| source.stem().to_string(), |name| name.to_string());
         let notices = cx.notices().to_vec();
         // It is printed, and a terminal would obey control characters.

@@ -1,13 +1,15 @@
 //! The settings of a sweep: all points of all axes crossed, the last axis fastest.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use serde_json::Value as Json;
 
 use super::errors::Errors;
 use super::json::{Node, Origin, Value};
 use super::paths;
-use super::spec::{Axis, Scalar, Spec, Sweep};
+use super::spec::{Axis, Expectation, Scalar, Spec, Sweep};
+use super::{Setting, Skipped};
+use crate::measure::Metric;
 
 /// More settings than anyone means.
 pub const MAX_SETTINGS: u64 = 10_000;
@@ -21,11 +23,59 @@ pub struct AxisValue {
     pub value: Scalar,
 }
 
-/// Whether files of results have a column of this name beside those of the axes.
+/// Whether result tables have a column of this name beside those of the axes.
 pub fn is_column(name: &str) -> bool {
+    static METRICS: LazyLock<Vec<String>> = LazyLock::new(|| Metric::all().iter().map(Metric::column).collect());
     let columns = "setting seed seeds digest status broken op outcome quantile latency_ms samples after_ms fresh low high \
                    level independent reads window metric unit value";
-    columns.split(' ').any(|column| column == name)
+    columns.split(' ').chain(METRICS.iter().map(String::as_str)).any(|column| column == name)
+}
+
+/// The name in results of an axis that is called like another column, so that a new column never invalidates a scenario.
+fn renamed(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
+    let mut name = format!("{name}_axis");
+    while is_column(&name) || is_taken(&name) {
+        name.push_str("_axis");
+    }
+    name
+}
+
+/// The axis among those of results that a user means by `name`, which may be its name in the scenario file.
+pub fn axis_called<'a>(name: &str, axes: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+    let is_meant = |axis: &&str| *axis == name || is_column(name) && axis.trim_end_matches("_axis") == name;
+    // A renamed axis has more suffixes than one that the user called so.
+    axes.into_iter().filter(is_meant).max_by_key(|axis| (*axis == name, axis.len()))
+}
+
+/// Renames the axes that are called like other columns, wherever the scenario refers to them.
+pub(super) fn rename_clashing_axes(
+    base: &mut Spec,
+    settings: &mut [Setting],
+    skipped: &mut [Skipped],
+    cx: &mut Errors,
+) {
+    for number in 0..base.sweep.axes.len() {
+        let old = base.sweep.axes[number].name.0.clone();
+        if !is_column(&old) {
+            continue;
+        }
+        let new = renamed(&old, |name| base.sweep.axes.iter().any(|axis| axis.name.0 == name));
+        cx.notice(format!(
+            "sweep.axes.{old}: results have a column {old:?} of their own, so they call this axis {new:?}"
+        ));
+        base.sweep.axes[number].name.0.clone_from(&new);
+        let values = settings.iter_mut().map(|setting| &mut setting.values);
+        for values in values.chain(skipped.iter_mut().map(|skipped| &mut skipped.values)) {
+            values[number].axis.clone_from(&new);
+        }
+        for Expectation { where_, versus, along, .. } in &mut base.expect {
+            let conditions = where_.iter_mut().chain(versus.iter_mut().flat_map(|versus| &mut versus.where_));
+            let names = conditions.flat_map(|condition| &mut condition.0).map(|(name, _)| name);
+            for name in names.chain(along.as_mut().map(|along| &mut along.0)).filter(|name| **name == old) {
+                name.clone_from(&new);
+            }
+        }
+    }
 }
 
 /// One combination of points.
@@ -63,10 +113,6 @@ pub fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
         let path = format!("sweep.axes.{}", axis.name);
         if axes[..number].iter().any(|earlier| earlier.name == axis.name) {
             cx.error_in(tree, &path, format!("two axes have the name {:?}", axis.name.0));
-        }
-        if is_column(&axis.name) {
-            let message = format!("results have a column {:?} of their own; give the axis another name", axis.name.0);
-            cx.error_in(tree, &format!("{path}.name"), message);
         }
         let points = points_of(axis);
         for (at, point) in points.iter().enumerate() {

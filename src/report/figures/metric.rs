@@ -8,6 +8,7 @@ use crate::kernel::sort;
 use crate::report::plot::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale};
 use crate::report::results::{Row, SweepFiles};
 use crate::scenario::errors::nearest;
+use crate::scenario::sweep::axis_called;
 
 /// Figures of single metrics that are made without being asked for.
 const MOST_OF_EXPECTATIONS: usize = 6;
@@ -20,6 +21,8 @@ const MOST_OF_EXPECTATIONS: usize = 6;
 pub fn against(sweep: &SweepFiles, y: &str, x: &str, by: Option<&str>) -> Result<Figure, String> {
     let settings = Settings::of(sweep);
     let all_axes = axes(sweep);
+    let called = |name| axis_called(name, all_axes.iter().map(String::as_str)).unwrap_or(name);
+    let (x, by) = (called(x), by.map(called));
     let metrics = metrics(sweep);
     let find_metric = |name: &str| column(&metrics, name);
     let near = |name: &str, known: &[String]| match nearest(name, known.iter().map(String::as_str)) {

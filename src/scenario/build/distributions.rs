@@ -57,6 +57,9 @@ fn dist<T: InFiles>(spec: &DistSpec<T>, leg: Option<Leg>, files: &Files) -> Resu
         DistSpec::Pareto(pareto) => Dist::Pareto { scale: float(pareto.scale), shape: pareto.shape },
         DistSpec::Weibull(weibull) => Dist::Weibull { scale: float(weibull.scale), shape: weibull.shape },
         DistSpec::Gamma(gamma) if gamma.mean.amount() == 0 => Dist::Constant(0),
+        DistSpec::Gamma(gamma) if gamma.is_nearly_normal() => {
+            Dist::Normal { mean: float(gamma.mean), sd: float(gamma.mean) / gamma.shape.sqrt() }
+        }
         DistSpec::Gamma(gamma) => Dist::Gamma { shape: gamma.shape, mean: float(gamma.mean) },
         DistSpec::Mixture(parts) => {
             let part = |part: &crate::scenario::spec::Part<T>| Ok((part.weight, dist(&part.of, leg, files)?));

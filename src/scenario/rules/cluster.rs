@@ -348,6 +348,12 @@ fn shape<T: Quantity>(rules: &mut Rules<'_>, path: &str, dist: &DistSpec<T>) {
             rules.fail(path, "all weights are 0");
         }
         DistSpec::Mixture(parts) => finite(rules, path, parts.iter().map(|part| part.weight)),
+        DistSpec::Gamma(gamma) if gamma.is_nearly_normal() => {
+            rules.notice(
+                path,
+                "a gamma distribution this narrow is drawn as a normal one of the same mean and variance",
+            );
+        }
         DistSpec::Pareto(pareto) if pareto.shape <= 1.0 => {
             rules.notice(path, format!("shape {} ≤ 1: infinite mean", pareto.shape));
         }

@@ -192,15 +192,16 @@ object! {
     check check_gamma;
 }
 
-fn check_gamma<T: Quantity>(value: &Gamma<T>, node: &Node, cx: &mut Errors) {
-    /// Its quantiles take terms by the root of the shape; at this one the deviation is a hundredth of the mean.
-    const SHAPE_MAX: f64 = 10_000.0;
-    positive_shape(value.shape, node, cx);
-    if value.shape > SHAPE_MAX {
-        let origin = node.get("shape").map_or(&node.origin, |shape| &shape.origin);
-        let message = format!("{} is so narrow that it is a constant (allowed at most {SHAPE_MAX})", value.shape);
-        cx.within("shape", |cx| cx.error(origin, message));
+impl<T: Quantity> Gamma<T> {
+    /// Whether it is drawn as a normal distribution of the same mean and variance. The cost of a gamma quantile grows with
+    /// the root of the shape, and at this shape the skewness is down to 0.02.
+    pub(in crate::scenario) fn is_nearly_normal(&self) -> bool {
+        self.shape > 10_000.0
     }
+}
+
+fn check_gamma<T: Quantity>(value: &Gamma<T>, node: &Node, cx: &mut Errors) {
+    positive_shape(value.shape, node, cx);
 }
 
 object! {

@@ -22,6 +22,7 @@ mod judge_watched;
 mod layers;
 mod ledger;
 mod mechanisms;
+mod old_scenarios;
 mod order_statistics;
 mod page;
 mod pbs;

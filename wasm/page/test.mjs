@@ -1,6 +1,7 @@
 // Uses the playground as a person would, in Chromium without a network. Usage: node test.mjs PAGE [FOLDER for pictures]
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { chromium } from "playwright-core";
 
@@ -127,6 +128,13 @@ const tests = {
     await write(page, `{ "version": 1, "duration": "1s", "cluster": { "nodes": 3 }, "network": { "round_trips": { "file": "rtt.csv" } },
       "clients": [ { "name": "u", "arrival": "closed" } ] }`);
     await page.locator("#errors", { hasText: "a page reads no files" }).waitFor();
+    await close();
+  },
+
+  async "a link of a released version opens"() {
+    const link = readFileSync(new URL("../../tests/released/1b82a3f/playground-link.txt", import.meta.url), "utf8");
+    const { state, close } = await open(link.trim());
+    assert.match(await state(/the link/), /^held · seed 2 · digest/);
     await close();
   },
 

@@ -181,7 +181,7 @@ fn a_client_of_a_trace_waits_for_its_answers() {
     let text = String::from_utf8(log.finish().expect("memory")).expect("a history is text");
     let history = parse(&text, None).unwrap_or_else(|problems| panic!("{}", problems.text("history")));
     let of = |client: &str| history.operations.iter().filter(|one| one.client == client).collect::<Vec<_>>();
-    let (ann, bob) = (of("users/0"), of("users/1"));
+    let (ann, bob) = (of("users/1"), of("users/2"));
     assert_eq!((ann.len(), bob.len()), (3, 1));
     assert!(ann[0].operation.returned < Some(ann[1].operation.invoked), "{ann:?}");
     assert!(Some(bob[0].operation.invoked) < ann[0].operation.returned, "others do not wait for her");

@@ -12,11 +12,10 @@ use super::histories::Object;
 use super::histories::export::header;
 use super::trace::names::Names;
 use super::trace::verb;
-use crate::campaign::play::group_names;
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::{Finished, Interest, Observation, Observer};
 use crate::history::OpKind;
-use crate::kernel::ids::{GroupId, KeyId, OpId, SessionId};
+use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::protocol::note::Note;
@@ -29,7 +28,6 @@ pub struct HistoryLog<'a, W> {
     /// The first thing that went wrong; nothing is written after it.
     failed: Option<io::Error>,
     config: &'a RunConfig,
-    groups: Vec<&'a str>,
     /// A write's name alone is not enough: one try may be led twice, and each leader makes a version of it.
     versions: Map<(u64, Dot, u64), u64>,
     operations: Map<OpId, u64>,
@@ -42,9 +40,8 @@ impl<'a, W: Write> HistoryLog<'a, W> {
             Scheme::LastWriteWins => Object::Register,
             Scheme::VectorClock { .. } | Scheme::Dotted => Object::Siblings,
         };
-        let groups = group_names(config).collect();
         let mut log =
-            HistoryLog { out, failed: None, config, groups, versions: Map::default(), operations: Map::default() };
+            HistoryLog { out, failed: None, config, versions: Map::default(), operations: Map::default() };
         log.put(&header(object));
         log
     }
@@ -88,14 +85,6 @@ impl<'a, W: Write> HistoryLog<'a, W> {
         Names { config: self.config }.plain_key(key)
     }
 
-    fn client(&self, group: GroupId, session: SessionId) -> String {
-        let name = self.groups[group.index()];
-        match self.config.groups.get(group.index()) {
-            Some(config) => format!("{name}/{}", session.0 - config.first_session.0),
-            None => name.to_string(),
-        }
-    }
-
     fn started(&mut self, now: SimTime, op: OpId, kind: OpKind, client: &str, key: KeyId) {
         let op = self.operation(op);
         // Of an update its get and its put are recorded instead.
@@ -136,8 +125,8 @@ impl<W: Write> Observer for HistoryLog<'_, W> {
                 let write = self.version(version);
                 self.line(&json!({ "at_ns": now.0, "event": "first", "key": self.key(key), "write": write }));
             }
-            Observation::Started { op, kind, group, session, key, .. } => {
-                let client = self.client(group, session);
+            Observation::Started { op, kind, session, key, .. } => {
+                let client = Names { config: self.config }.session(session);
                 self.started(now, op, kind, &client, key);
             }
             Observation::Node { note: Note::Coordinated { op, version, context, .. }, .. } => {

@@ -14,11 +14,14 @@ use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 
 /// What the first line says, but for the object.
 pub const FORMAT: &str = "dynamo-sim history";
-/// The version of the format.
-pub const VERSION: u64 = 1;
+/// The version that is written. Version 1 differs only in that it numbers the sessions of a group from 0.
+pub const VERSION: u64 = 2;
 
 /// Who wrote what a key held at the beginning.
 pub const FIRST: &str = "first value";
+
+const RENUMBERED: &str =
+    "this file of version 1 numbers sessions from 0; they are shown from 1, as in traces (`NAME/0` is `NAME/1`)";
 
 /// The place of an event in the file and in time.
 #[derive(Clone, Copy)]
@@ -86,6 +89,8 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
 #[derive(Default)]
 struct Reader {
     object: Option<Object>,
+    counts_sessions_from_zero: bool,
+    has_renumbered: bool,
     begun: BTreeMap<u64, Begun>,
     /// First values: line, key, write.
     first: Vec<(u32, String, i64, u64)>,
@@ -152,9 +157,10 @@ impl Reader {
         if event["format"] != FORMAT {
             return Err(("format", format!("is not `{FORMAT}`")));
         }
-        if event.get("version").and_then(Json::as_u64) != Some(VERSION) {
-            return Err(("version", format!("this program reads version {VERSION}")));
-        }
+        let Some(version @ 1..=VERSION) = event.get("version").and_then(Json::as_u64) else {
+            return Err(("version", format!("this program reads versions 1 to {VERSION}")));
+        };
+        self.counts_sessions_from_zero = version == 1;
         let object = Object::from_name(text(event, "object")?);
         self.object = Some(object.ok_or(("object", "is none of register, text, siblings".to_string()))?);
         Ok(())
@@ -192,12 +198,24 @@ impl Reader {
             (other, _) => return Err(("kind", format!("`{other}` is nothing that a {} can do", object.name()))),
         };
         let key = text(event, "key")?.to_string();
-        let client = event.get("client").and_then(Json::as_str).unwrap_or("").to_string();
+        let client = self.client(event.get("client").and_then(Json::as_str).unwrap_or(""));
         if let Some(before) = self.begun.get(&number) {
             return Err(("op", format!("operation {number} was invoked in line {} already", before.at.line)));
         }
         self.begun.insert(number, Begun { at, client, key, kind, writes: Vec::new(), returned: None });
         Ok(())
+    }
+
+    /// The name that traces and violations give this client.
+    fn client(&mut self, written: &str) -> String {
+        let session = written.rsplit_once('/').and_then(|(group, number)| Some((group, number.parse::<u32>().ok()?)));
+        match session {
+            Some((group, number)) if self.counts_sessions_from_zero => {
+                self.has_renumbered = true;
+                format!("{group}/{}", u64::from(number) + 1)
+            }
+            _ => written.to_string(),
+        }
     }
 
     fn ends(&mut self, at: At, event: &Map<String, Json>, object: Object) -> Result<(), Wrong> {
@@ -258,7 +276,8 @@ impl Reader {
             begun.become_operations(object, &deleted, &mut operations, problems);
         }
         operations.sort_by_key(|recorded| recorded.operation.invoked);
-        History { object, operations, notices: Vec::new(), texts: Vec::new() }
+        let notices = self.has_renumbered.then(|| RENUMBERED.to_string()).into_iter().collect();
+        History { object, operations, notices, texts: Vec::new() }
     }
 }
 

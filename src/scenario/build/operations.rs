@@ -80,7 +80,7 @@ impl Builder<'_> {
         Fates { reaches: operation.reaches.as_ref().map(|nodes| self.node_ids(nodes)), legs }
     }
 
-    /// `users/2#17`: operation 17 of the second session of `users`, counted from 0 as histories do. Where the
+    /// `users/2#17`: operation 17 of the second session of `users`; operations count from 0. Where the
     /// group is no longer in the file, `session 7#17`: that of the seventh session of all groups that were.
     fn draws(&mut self, path: &str, text: &str) -> Option<OpId> {
         let parsed = parse_draws(text).and_then(|Luck { of, session, number }| {

@@ -148,11 +148,33 @@ fn a_ci_system_reads_each_property_as_a_test_case() {
         from.split("<testcase").next().expect("a text has a beginning")
     };
     assert!(case("ops.count above 0").starts_with("/>") && case("lists_are_distinct").starts_with("/>"), "{xml}");
-    assert!(case("get.latency.p9999 below 3600s").contains("<skipped message=\"not judged in 3 runs: "), "{xml}");
+    assert!(case("get.latency.p9999 below 3600s").contains("<error message=\"inconclusive in 3 runs: "), "{xml}");
     let failure = case("faults.hits equals 0");
     assert!(failure.contains("<failure message=\"seed 1: it is "), "{xml}");
     let command = "\n  dynamo-sim run own.json --chaos --seed 1 --set 'expect=[{&quot;metric&quot;:";
     assert!(failure.contains(command), "{xml}");
+}
+
+#[test]
+fn a_junit_report_is_green_only_with_exit_status_0() {
+    let directory = folder(&[("own.json", OWN), ("dead.json", DEAD), ("step.json", STEP), ("bad.json", "{ <")]);
+    let report = |arguments: &[&str]| {
+        let output = run(&[&["check", "--format", "junit"], arguments].concat(), directory.path());
+        let xml = text(&output.stdout);
+        let (failures, errors) = (xml.matches("<failure ").count(), xml.matches("<error ").count());
+        let totals = format!("failures=\"{failures}\" errors=\"{errors}\" skipped=\"0\">");
+        assert!(xml.matches(&totals).count() == 2 && xml.ends_with("</testsuites>\n"), "{xml}");
+        (status(&output), failures > 0, errors > 0)
+    };
+    let healthy = ["own.json", "--as-is", "--seeds", "5..5", "--set", r#"expect=[{"metric":"ops.count","above":0}]"#];
+    assert_eq!(report(&healthy), (0, false, false));
+    assert_eq!(report(&["step.json", "--seeds", "1"]), (1, true, false));
+    assert_eq!(report(&["bad.json"]), (2, false, true));
+    assert_eq!(report(&["dead.json", "--seeds", "1"]), (3, false, true));
+    if cfg!(debug_assertions) {
+        let panics = ["--mutant", "P01", "--set", r#"cluster.replication={"n":1,"r":1,"w":1}"#];
+        assert_eq!(report(&[&healthy[..], &panics].concat()), (70, true, false));
+    }
 }
 
 #[test]

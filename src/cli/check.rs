@@ -13,13 +13,22 @@ use crate::campaign::play;
 use crate::campaign::seeds::{Check, SEEDS, Seeds, Seen};
 use crate::campaign::swarm::{Additions, BUILT_IN, Swarm};
 use crate::report::command;
-use crate::report::junit::junit;
+use crate::report::junit::{junit, junit_of_error};
 use crate::report::run_dir::pretty;
 use crate::report::seeds as report;
 
 /// Checks a scenario, or the built-in profile.
 pub(super) fn check(arguments: &CheckArguments) -> Result<u8, Stop> {
     let file = arguments.file.as_deref().unwrap_or(BUILT_IN);
+    check_file(file, arguments).inspect_err(|stop| {
+        // A CI system ignores an empty report. If this one cannot be printed either, the first error is the one to tell.
+        if arguments.format == CheckFormat::Junit {
+            let _ = print_data(junit_of_error(file, &anstream::adapter::strip_str(&stop.why).to_string()).as_bytes());
+        }
+    })
+}
+
+fn check_file(file: &str, arguments: &CheckArguments) -> Result<u8, Stop> {
     let source = open(file)?;
     let additions = if arguments.as_is { Additions::Expectation } else { Additions::Chaos };
     let swarm = Swarm::read(&*source, &arguments.set, additions)?;

@@ -2,6 +2,9 @@
 //!
 //! A test case is a property, an expectation or a step: its name stays the same from build to build, so that a CI system
 //! can say since when it fails. The seeds that broke it stand in the text of the failure, each with its command.
+//!
+//! The report has a failure or an error exactly if the exit status is not 0. An inconclusive case is therefore an error:
+//! CI systems show a skipped one as green.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -32,14 +35,22 @@ pub fn junit(
     outcome: &Outcome,
     replay: impl Fn(u64) -> String,
 ) -> String {
-    let cases = cases(seeds, expectations, outcome, replay);
+    xml(scenario, &cases(seeds, expectations, outcome, replay))
+}
+
+/// The report of a check that could not be carried out.
+pub fn junit_of_error(scenario: &str, why: &str) -> String {
+    xml(scenario, &BTreeMap::from([("check".into(), Case { broken: Vec::new(), open: Some(why.into()) })]))
+}
+
+fn xml(scenario: &str, cases: &BTreeMap<String, Case>) -> String {
     let count = |is: fn(&Case) -> bool| cases.values().filter(|case| is(case)).count();
-    let (failures, skipped) = (count(|case| !case.broken.is_empty()), count(Case::is_skipped));
+    let (failures, errors) = (count(|case| !case.broken.is_empty()), count(Case::is_error));
     let (suite, all) = (escaped(scenario), cases.len());
-    let totals = format!("tests=\"{all}\" failures=\"{failures}\" errors=\"0\" skipped=\"{skipped}\"");
+    let totals = format!("tests=\"{all}\" failures=\"{failures}\" errors=\"{errors}\" skipped=\"0\"");
     let mut out = format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites {totals}>\n");
     let _ = writeln!(out, "  <testsuite name=\"{suite}\" {totals}>");
-    for (name, case) in &cases {
+    for (name, case) in cases {
         let _ = write!(out, "    <testcase classname=\"{suite}\" name=\"{}\"", escaped(name));
         if let Some(first) = case.broken.first() {
             let (first, more) = (escaped(first.lines().next().unwrap_or("")), case.broken.len().saturating_sub(SHOWN));
@@ -50,7 +61,8 @@ pub fn junit(
             }
             out.push_str("</failure>\n    </testcase>\n");
         } else if let Some(because) = &case.open {
-            let _ = write!(out, ">\n      <skipped message=\"{}\"/>\n    </testcase>\n", escaped(because));
+            let (first, all) = (escaped(because.lines().next().unwrap_or("")), escaped(because));
+            let _ = write!(out, ">\n      <error message=\"{first}\">{all}</error>\n    </testcase>\n");
         } else {
             out.push_str("/>\n");
         }
@@ -59,7 +71,7 @@ pub fn junit(
 }
 
 impl Case {
-    fn is_skipped(&self) -> bool {
+    fn is_error(&self) -> bool {
         self.broken.is_empty() && self.open.is_some()
     }
 }
@@ -79,7 +91,7 @@ fn cases(
         (0..expectation.settings.len()).for_each(|place| _ = cases.entry(expectation.text(place)).or_default());
     }
     for (what, (runs, because)) in &seeds.unjudged {
-        cases.entry(what.clone()).or_default().open = Some(format!("not judged in {runs} runs: {because}"));
+        cases.entry(what.clone()).or_default().open = Some(format!("inconclusive in {runs} runs: {because}"));
     }
     for failure in &seeds.failures {
         let setting = if failure.setting.is_empty() { String::new() } else { format!(" ({})", failure.setting) };
@@ -93,7 +105,7 @@ fn cases(
         match judgement.verdict {
             Verdict::Held => {}
             Verdict::Broken => case.broken.push(format!("setting {}: {}", judgement.setting, judgement.because)),
-            Verdict::NotJudged => case.open = Some(judgement.because.clone()),
+            Verdict::NotJudged => case.open = Some(format!("inconclusive: {}", judgement.because)),
         }
     }
     let never = |mark: &Mark| format!("{} was never reached: {}", mark.name(), mark.about());

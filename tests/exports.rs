@@ -57,6 +57,9 @@ fn a_stale_read_is_found_with_the_write_that_it_missed() {
 /// What Mermaid's grammar has of the lines that are written; everything else is refused.
 fn is_mermaid(line: &str, known: &mut BTreeSet<String>) -> bool {
     let Some(line) = line.strip_prefix("    ") else { return false };
+    if line == "end" || (line.starts_with("rect rgba(") && line.ends_with(')')) {
+        return true;
+    }
     // `;` ends a statement except in an entity, and `#` begins one.
     let is_text = |text: &str| {
         let parts: Vec<&str> = text.split('#').collect();
@@ -92,6 +95,7 @@ fn mermaid_gets_what_its_grammar_has() {
         for line in lines {
             assert!(is_mermaid(line, &mut known), "{line:?} of\n{text}");
         }
+        assert_eq!(text.matches("    rect ").count(), text.matches("    end\n").count(), "{text}");
         assert!(known.len() > 2 && text.contains("-->>"), "{text}");
     }
 }

@@ -9,6 +9,7 @@ mod claims;
 mod command_line;
 mod completions;
 mod determinism;
+mod diagrams;
 mod examples;
 mod exports;
 mod fuzz;

@@ -1,11 +1,13 @@
 //! `trace` where the whole run has to be known: operations that a reader looks for, figures, and files for other programs.
 
+use std::collections::BTreeSet;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
 use super::out::{Stop, about, print_data, say};
 use super::plot::SheetArguments;
 use super::trace::{Chosen, TraceFormat, Which};
+use crate::check::expectation::Subject;
 use crate::report::diagram::Diagram;
 use crate::report::exports::{edn, operations, perfetto};
 use crate::report::plot::Sheet;
@@ -64,9 +66,7 @@ impl LookArguments {
 /// Draws the run of a scenario, and says where it is or why there is none.
 pub(super) fn draw(scenario: &Path, picture: &Path) -> Result<String, Stop> {
     let chosen = Which::first(scenario).choose()?;
-    let Recorded { recording, .. } = Recorded::of(&chosen);
-    let messages = Asked::default().messages(&recording, &chosen.config)?;
-    let drawn = Diagram::of(&recording, &chosen.config, &messages).and_then(|diagram| {
+    let drawn = Recorded::of(&chosen).diagram(&Asked::default()).and_then(|diagram| {
         diagram.svg(&chosen.campaign.loaded.name, &Sheet { width: diagram.width(), ..Sheet::default() })
     });
     match drawn {
@@ -113,10 +113,25 @@ impl Recorded<'_> {
         }
     }
 
+    /// The diagram marks violations of the properties that the scenario has expectations about in this setting.
+    fn diagram(&self, asked: &Asked) -> Result<Diagram, String> {
+        let Chosen { campaign, at, config, .. } = self.chosen;
+        let number = campaign.loaded.settings[*at].number;
+        let mut named = BTreeSet::new();
+        for expectation in &campaign.expectations {
+            if let Subject::Property { properties, .. } = &expectation.subject
+                && let Some(place) = expectation.settings.iter().position(|setting| *setting == number)
+            {
+                named.extend(&properties[place]);
+            }
+        }
+        Diagram::of(&self.recording, config, asked, named)
+    }
+
     fn bytes(&self, arguments: &ExportArguments, asked: &Asked, format: TraceFormat) -> Result<Vec<u8>, String> {
         let (recording, config) = (&self.recording, &self.chosen.config);
         let messages = || asked.messages(recording, config);
-        let diagram = || Diagram::of(recording, config, &messages()?);
+        let diagram = || self.diagram(asked);
         let sheet = |diagram: &Diagram| arguments.sheet.sheet(diagram.width(), None);
         let title = &self.chosen.campaign.loaded.name;
         Ok(match format {

@@ -16,6 +16,8 @@ const COLUMN: f64 = 36.0;
 const BRACKET: f64 = 9.0;
 const DASHED: plot::Dashes = (5, 3);
 const DOTTED: plot::Dashes = (1, 4);
+/// The frame of a violation. It is also heavier than others, for print without colour.
+const ALARM: plot::Ink = plot::Ink::solid("c1", (213, 94, 0));
 
 /// Where everything is.
 struct Layout<'a> {
@@ -58,7 +60,9 @@ impl Diagram {
 
     /// How wide it would like to be on a screen, in pixels.
     pub fn width(&self) -> f64 {
-        let longest = self.rows.iter().map(|row| plot::width(&row.text(), SMALL)).fold(0.0, f64::max);
+        // The sentence of a violation is wrapped instead.
+        let rows = self.rows.iter().filter(|row| !matches!(row, Row::Violation(None, _)));
+        let longest = rows.map(|row| plot::width(&row.text(), SMALL)).fold(0.0, f64::max);
         (self.participants.len() as f64 * 130.0).max(longest + 40.0).clamp(360.0, 960.0)
     }
 }
@@ -67,7 +71,7 @@ impl Row {
     fn text(&self) -> String {
         match self {
             Row::Time(at) => length(at.since(SimTime::ZERO)),
-            Row::Rule(text) | Row::Note(_, text) => text.clone(),
+            Row::Rule(text) | Row::Note(_, text) | Row::Violation(_, text) => text.clone(),
             Row::Message(arrow) => arrow.text.clone(),
             Row::Arrival(..) => String::new(),
         }
@@ -98,6 +102,7 @@ impl<'a> Layout<'a> {
                 Row::Time(_) => (8.0, 16.0),
                 Row::Rule(_) => (text / 2.0 + 3.0, text + 6.0),
                 Row::Note(..) => (text / 2.0 + 4.0, text + 8.0),
+                Row::Violation(..) => (text / 2.0 + 7.0, text + 14.0),
                 Row::Message(_) => (text + 3.0, text + 6.0),
                 Row::Arrival(..) => (5.0, 10.0),
             };
@@ -111,6 +116,10 @@ impl<'a> Layout<'a> {
 
     fn draw(&self, canvas: &mut dyn Canvas) {
         self.draw_columns(canvas);
+        for outage in &self.diagram.outages {
+            let (x, to) = (self.columns[outage.column], outage.to.map_or(self.height - MARGIN, |to| self.rows[to].at));
+            canvas.line(&[(x, self.rows[outage.from].at), (x, to)], GRID, 7.0, WHOLE);
+        }
         // Texts stand on their lines, and so come after all of them.
         for (row, place) in self.diagram.rows.iter().zip(&self.rows) {
             match row {
@@ -194,6 +203,14 @@ impl<'a> Layout<'a> {
                 boxed((middle, place.at), (half, high / 2.0 + 1.5), PAPER, GRAY, canvas);
                 (middle, place.at - high / 2.0, BLACK)
             }
+            Row::Violation(at, _) => {
+                let across = ((MARGIN + right) / 2.0, (right - MARGIN) / 2.0);
+                let (middle, half) = at.map_or(across, |at| (within(self.columns[at]), half));
+                let corners = corners((middle, place.at), (half, high / 2.0 + 3.0));
+                canvas.area(&corners, PAPER);
+                canvas.line(&corners, ALARM, 2.0, WHOLE);
+                (middle, place.at - high / 2.0, BLACK)
+            }
             Row::Message(arrow) => {
                 let (from, to) = (self.columns[arrow.from], self.columns[arrow.to]);
                 // A slanted arrow is named where it begins.
@@ -203,7 +220,7 @@ impl<'a> Layout<'a> {
             }
             Row::Arrival(..) => return,
         };
-        if !matches!(row, Row::Note(..)) {
+        if !matches!(row, Row::Note(..) | Row::Violation(..)) {
             // Not down to the arrow below it.
             boxed((middle, top + high / 2.0 - 1.0), (half - 2.0, high / 2.0 - 1.0), PAPER, PAPER, canvas);
         }
@@ -214,12 +231,16 @@ impl<'a> Layout<'a> {
     }
 }
 
-/// A rectangle around a place.
-fn boxed((x, y): At, (half, high): At, fill: plot::Ink, edge: plot::Ink, canvas: &mut dyn Canvas) {
-    let corners = [(x - half, y - high), (x + half, y - high), (x + half, y + high), (x - half, y + high)];
-    canvas.area(&corners, fill);
+/// The closed outline of a rectangle around a place.
+fn corners((x, y): At, (half, high): At) -> [At; 5] {
+    let first = (x - half, y - high);
+    [first, (x + half, y - high), (x + half, y + high), (x - half, y + high), first]
+}
+
+fn boxed(middle: At, half: At, fill: plot::Ink, edge: plot::Ink, canvas: &mut dyn Canvas) {
+    let corners = corners(middle, half);
+    canvas.area(&corners[..4], fill);
     if edge != fill {
-        let [first, ..] = corners;
-        canvas.line(&[&corners[..], &[first]].concat(), edge, 0.9, WHOLE);
+        canvas.line(&corners, edge, 0.9, WHOLE);
     }
 }

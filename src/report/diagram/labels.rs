@@ -1,11 +1,14 @@
 //! What is written at the arrows and columns of a diagram: shorter than the lines of a trace, since the drawing says who.
 
+use std::collections::BTreeSet;
+
 use crate::cluster::observation::Reception;
 use crate::history::OpKind;
+use crate::kernel::ids::KeyId;
 use crate::network::Leg;
 use crate::protocol::operation::Outcome;
 use crate::report::plot::{SMALL, fitting};
-use crate::report::recording::{Message, MessageEnd, Operation, Recording};
+use crate::report::recording::{Message, MessageEnd, Operation, Purpose, Recording};
 use crate::report::trace::names::Names;
 use crate::report::trace::verb;
 use crate::report::trace::words::{cause, listed, outcome, things};
@@ -33,34 +36,61 @@ pub fn is_answer(recording: &Recording, message: &Message) -> bool {
 }
 
 /// What a message says. Versions are called by what tells them apart; their values stand where they are made and read.
-pub fn message(recording: &Recording, names: Names<'_>, message: &Message) -> String {
+pub fn message(recording: &Recording, names: Names<'_>, message: &Message, keys: &BTreeSet<KeyId>) -> String {
     let operation = message.operation.map(|at| &recording.operations[at as usize]);
     let carries = || identities(names, &message.carries);
     let text = match message.leg {
         Leg::ClientRequest => operation.map_or(String::new(), |operation| request(recording, names, operation)),
-        Leg::Forward if is_answer(recording, message) => "takes over".into(),
-        Leg::Forward => "passes on".into(),
+        Leg::Forward if is_answer(recording, message) => "coordinates".into(),
+        Leg::Forward => "forwards".into(),
         Leg::ClientResponse => operation.map_or_else(carries, |operation| answer(names, operation.kind, message)),
         Leg::ReadRequest => "read".into(),
         Leg::ReadResponse | Leg::WriteRequest => carries(),
+        Leg::Hint | Leg::AntiEntropy | Leg::Transfer if message.key.is_some() => batch(names, message, keys),
         _ if is_answer(recording, message) && message.leg != Leg::AntiEntropy => "ack".into(),
+        Leg::Hint => "hinted handoff".into(),
         leg if message.carries.is_empty() => leg.name().replace('_', " "),
         leg => format!("{} {}", leg.name().replace('_', " "), carries()),
     };
     let again = if message.attempt > 0 && message.leg == Leg::ClientRequest { ", again" } else { "" };
-    let further = message.further.as_ref();
-    let further = further.map_or(String::new(), |further| format!(" and {}", things(further.len(), "more key")));
     let owner = match message.hint_for {
         Some(owner) if message.leg != Leg::Hint => format!(", for {}", names.node(owner)),
         _ => String::new(),
     };
     let lost = loss(message).map_or(String::new(), |why| format!(" (lost: {why})"));
-    format!("{text}{further}{owner}{again}{lost}")
+    format!("{text}{owner}{again}{lost}")
+}
+
+/// A background message, by those of its keys that the diagram is about.
+fn batch(names: Names<'_>, message: &Message, keys: &BTreeSet<KeyId>) -> String {
+    let all: BTreeSet<KeyId> = message.keys().collect();
+    let mut shown: Vec<KeyId> = all.intersection(keys).copied().take(2).collect();
+    if shown.is_empty() {
+        shown.extend(message.key);
+    }
+    let each = shown.iter().map(|&key| {
+        let versions: Vec<Version> = message.versions_of(key).cloned().collect();
+        if versions.is_empty() {
+            names.key(key)
+        } else {
+            format!("{} {}", names.key(key), identities(names, &versions))
+        }
+    });
+    let verb = match message.listing.as_ref().map(|listing| listing.purpose) {
+        Some(Purpose::Compare) => "hash of ",
+        Some(Purpose::Request) => "requests ",
+        None => "",
+    };
+    let more = match all.len() - shown.len() {
+        0 => String::new(),
+        count => format!(" and {}", things(count, "more key")),
+    };
+    format!("{}: {verb}{}{more}", message.leg.name().replace('_', "-"), listed(each, ", "))
 }
 
 pub fn identities(names: Names<'_>, versions: &[Version]) -> String {
     if versions.is_empty() {
-        return "nothing".into();
+        return "not found".into();
     }
     listed(versions.iter().map(|version| names.identity(version)), " | ")
 }
@@ -83,7 +113,7 @@ fn answer(names: Names<'_>, kind: OpKind, message: &Message) -> String {
     match (kind, message.outcome) {
         (OpKind::Get, _) if !carries.is_empty() => listed(carries.iter().map(|carried| version(names, carried)), " | "),
         (_, _) if !carries.is_empty() => format!("ok {}", identities(names, carries)),
-        (OpKind::Get, Some(Outcome::Ok)) => "nothing".into(),
+        (OpKind::Get, Some(Outcome::Ok)) => "not found".into(),
         (_, Some(how)) => outcome(how),
         (_, None) => "answer".into(),
     }

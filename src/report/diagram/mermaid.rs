@@ -39,6 +39,12 @@ impl Diagram {
                 Row::Time(at) => line(format!("Note over {all}: {}", length(at.since(SimTime::ZERO)))),
                 Row::Rule(said) => line(format!("Note over {all}: {}", escaped(said))),
                 Row::Note(at, said) => line(format!("Note over p{at}: {}", escaped(said))),
+                Row::Violation(at, said) => {
+                    let over = at.map_or(all.clone(), |at| format!("p{at}"));
+                    line("rect rgba(213, 94, 0, 0.3)".into());
+                    line(format!("Note over {over}: {}", escaped(said)));
+                    line("end".into());
+                }
                 Row::Message(arrow) if arrow.fate == Fate::ArrivesLater => {
                     line(format!("Note over p{}: sends {}", arrow.from, escaped(&arrow.text)));
                 }

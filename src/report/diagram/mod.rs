@@ -4,22 +4,27 @@
 //! it is slanted. So the order of events on each column is that of the run.
 
 mod draw;
+mod faults;
 mod labels;
 mod mermaid;
+mod scope;
+mod violations;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::cluster::config::{Action, Fault, RunConfig};
+use crate::campaign::play::{Wanted, play};
+use crate::check::Property;
+use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{Endpoint, KeyId, NodeId};
 use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
-use crate::report::recording::{Made, Message, Recording, What};
+use crate::report::recording::{Made, Message, Recording};
+use crate::report::trace::Asked;
 use crate::report::trace::names::Names;
-use crate::report::trace::words::length;
+use crate::report::trace::words::things;
 use crate::version::{Scheme, Version};
-
-/// Messages that a reader can follow; with more, a figure is a wall.
-const MOST: usize = 40;
+use faults::{Incident, IncidentKind};
+use scope::Scope;
 
 /// A pause is longer than this many median steps.
 const PAUSE: u64 = 6;
@@ -30,11 +35,21 @@ const ROWS_A_PAUSE: usize = 8;
 /// A sequence diagram before it is drawn.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(crate) struct Diagram {
-    /// Columns in the order in which they first take part.
+    /// Columns in the order of their first messages.
     participants: Vec<Participant>,
     /// From the top down.
     rows: Vec<Row>,
     brackets: Vec<Bracket>,
+    outages: Vec<Outage>,
+}
+
+/// The rows in which a node is crashed or paused.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct Outage {
+    column: usize,
+    from: usize,
+    /// `None` if it lasts beyond the last row.
+    to: Option<usize>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -51,6 +66,8 @@ enum Row {
     Rule(String),
     /// Something at one column.
     Note(usize, String),
+    /// What went wrong: at one column, or across all.
+    Violation(Option<usize>, String),
     Message(Arrow),
     /// The arrival of a message that was sent in this row.
     Arrival(usize, Arrow),
@@ -97,6 +114,7 @@ const ARRIVALS: u8 = 1;
 const NOTES: u8 = 2;
 const VERDICTS: u8 = 3;
 const SENDS: u8 = 4;
+const VIOLATIONS: u8 = 5;
 
 /// A message with its place.
 struct Flight<'a> {
@@ -125,6 +143,7 @@ impl Flight<'_> {
 enum Item {
     Rule(String),
     Note(Endpoint, String),
+    Violation(Option<Endpoint>, String),
     Sending(usize),
     Arrival(usize),
 }
@@ -134,66 +153,51 @@ struct Draft<'a> {
     recording: &'a Recording,
     names: Names<'a>,
     flights: Vec<Flight<'a>>,
-    /// Indices of the operations that the messages serve.
-    operations: BTreeSet<u32>,
+    scope: &'a Scope,
     items: BTreeMap<Slot, Item>,
     /// Slots of the versions that are made.
     made: BTreeMap<u32, Slot>,
     brackets: Vec<(Slot, Slot, Why)>,
+    /// The notes at which nodes go down and come up.
+    outages: Vec<(Slot, Option<Slot>)>,
 }
 
 impl Diagram {
-    /// The diagram of some messages of a run, by their indices.
+    /// The diagram of what the filters select, with the violations of these properties.
     ///
     /// # Errors
-    /// If there are none, or more than a figure has room for.
-    pub fn of(recording: &Recording, config: &RunConfig, messages: &[u32]) -> Result<Diagram, String> {
-        let names = Names { config };
-        let shown = messages.iter().map(|index| &recording.messages[*index as usize]);
-        let shown: Vec<&Message> = shown.filter(|message| message.from != message.to).collect();
-        let operations: BTreeSet<u32> = shown.iter().filter_map(|message| message.operation).collect();
-        if shown.len() > MOST {
-            return Err(too_many(recording, names, shown.len(), &operations));
-        }
-        if shown.is_empty() {
-            return Err("there is no message to draw".into());
-        }
+    /// If the filters name something that the run does not have, or select nothing or more than a figure has room for.
+    pub fn of(
+        recording: &Recording,
+        config: &RunConfig,
+        asked: &Asked,
+        properties: BTreeSet<Property>,
+    ) -> Result<Diagram, String> {
+        let run = play(config, 0, &Wanted { properties, ..Wanted::default() }, false);
+        let scope = Scope::of(recording, config, asked, &run)?;
+        let shown = scope.messages.iter().map(|index| &recording.messages[*index as usize]);
         let flight = |(number, message)| Flight { message, number, is_late: false };
         let mut draft = Draft {
             recording,
-            names,
-            flights: shown.into_iter().enumerate().map(flight).collect(),
-            operations,
+            names: Names { config },
+            flights: shown.enumerate().map(flight).collect(),
+            scope: &scope,
             items: BTreeMap::new(),
             made: BTreeMap::new(),
             brackets: Vec::new(),
+            outages: Vec::new(),
         };
         draft.add_versions();
         draft.add_verdicts();
         draft.add_siblings();
-        draft.add_faults();
+        draft.add_incidents(faults::incidents(recording, config, &run.end.moves, &scope));
+        draft.add_violations();
         draft.add_messages();
         Ok(draft.finish())
     }
 }
 
-/// What to ask for instead.
-fn too_many(recording: &Recording, names: Names<'_>, count: usize, operations: &BTreeSet<u32>) -> String {
-    let wholes = operations.iter().map(|at| &recording.operations[*at as usize]);
-    let first = wholes.map(|operation| names.op(operation.id, operation.step)).next();
-    let example = first.map_or(String::new(), |name| format!(", like --op {name}"));
-    format!(
-        "{count} messages, and a diagram has room for {MOST}: choose with --op, --key, --node, --kind, --from and --to{example}"
-    )
-}
-
 impl<'a> Draft<'a> {
-    fn window(&self) -> (SimTime, SimTime) {
-        let first = self.flights.iter().map(|flight| flight.message.sent).min();
-        let last = self.flights.iter().map(|flight| flight.arrival().0).max();
-        (first.unwrap_or_default(), last.unwrap_or_default())
-    }
-
     fn takes_part(&self, end: Endpoint) -> bool {
         self.flights.iter().any(|flight| flight.message.from == end || flight.message.to == end)
     }
@@ -214,7 +218,7 @@ impl<'a> Draft<'a> {
     }
 
     fn add_versions(&mut self) {
-        let made = self.operations.iter().flat_map(|of| &self.recording.operations[*of as usize].made);
+        let made = self.scope.operations.iter().flat_map(|of| &self.recording.operations[*of as usize].made);
         let made: BTreeSet<u32> = made.copied().collect();
         for index in made {
             let made = &self.recording.versions[index as usize];
@@ -228,7 +232,7 @@ impl<'a> Draft<'a> {
             self.brackets.extend(unseen.map(|(_, earlier)| (earlier, slot, Why::Concurrent)));
             self.made.insert(index, slot);
             if let Some(lost) = made.lost {
-                self.add(lost, VERDICTS, Item::Rule(format!("{version} is LOST")));
+                self.add(lost, VIOLATIONS, Item::Violation(None, format!("{version} is LOST")));
             }
         }
     }
@@ -246,12 +250,14 @@ impl<'a> Draft<'a> {
 
     /// What clients learnt other than by an answer: failures, and what their reads missed.
     fn add_verdicts(&mut self) {
-        for of in self.operations.clone() {
+        for &of in &self.scope.operations {
             let operation = &self.recording.operations[of as usize];
             let Some(ends) = operation.ends else { continue };
             let client = Endpoint::client(operation.session);
             if let Some(text) = labels::verdict(self.recording, self.names, operation) {
-                let slot = self.add(ends, VERDICTS, Item::Note(client, text));
+                let item =
+                    if operation.missed > 0 { Item::Violation(Some(client), text) } else { Item::Note(client, text) };
+                let slot = self.add(ends, VERDICTS, item);
                 let missed = operation.missed_versions.iter().filter_map(|missed| self.made.get(missed));
                 self.brackets.extend(missed.map(|missed| (*missed, slot, Why::Missed)));
             }
@@ -260,10 +266,9 @@ impl<'a> Draft<'a> {
 
     /// Replicas that come to keep a version of these operations beside others.
     fn add_siblings(&mut self) {
-        let (first, last) = self.window();
+        let Scope { from: first, to: last, ref keys, .. } = *self.scope;
         let made =
             |version: &Version| self.recording.index_of(version).is_some_and(|index| self.made.contains_key(&index));
-        let keys: BTreeSet<_> = self.operations.iter().map(|of| self.recording.operations[*of as usize].key).collect();
         let mut before: BTreeMap<(NodeId, KeyId), &[Version]> = BTreeMap::new();
         let mut shown = Vec::new();
         for stored in self.recording.stored.iter().filter(|stored| stored.at <= last && keys.contains(&stored.key)) {
@@ -282,42 +287,30 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Faults that were on meanwhile. Nodes that go down say so themselves.
-    fn add_faults(&mut self) {
-        let (first, last) = self.window();
-        for span in self.recording.spans.iter().filter(|span| span.from <= last && span.to >= first) {
-            let (begins, ends) = (span.from, span.to);
-            match &span.what {
-                What::Fault(step) => {
-                    let action = &self.names.config.steps[*step as usize].action;
-                    if matches!(action, Action::Fault(Fault::Crash { .. } | Fault::Pause { .. })) {
-                        continue;
-                    }
-                    let text = self.names.action(action);
-                    let begin = if begins < first {
-                        format!("since {}", length(begins.since(SimTime::ZERO)))
-                    } else {
-                        "begins".into()
-                    };
-                    self.add(begins.max(first), RULES, Item::Rule(format!("{begin}: {text}")));
-                    if ends <= last {
-                        self.add(ends, RULES, Item::Rule(format!("ends: {text}")));
-                    }
-                }
-                What::Crashed(node, _) => self.add_stop((begins.max(first), ends), *node, ["down", "up again"]),
-                What::Paused(node) => self.add_stop((begins.max(first), ends), *node, ["paused", "goes on"]),
-                What::Suspects(..) => {}
+    fn add_incidents(&mut self, incidents: Vec<Incident>) {
+        let mut down: BTreeMap<NodeId, Slot> = BTreeMap::new();
+        for Incident { at, node, text, kind } in incidents {
+            let Some(node) = node else {
+                self.add(at, RULES, Item::Rule(text));
+                continue;
+            };
+            let rank = if kind == IncidentKind::Deletion { NOTES } else { RULES };
+            // A long note covers other columns too.
+            let text = format!("{} {text}", self.names.node(node));
+            let slot = self.add(at, rank, Item::Note(Endpoint::node(node), text));
+            match kind {
+                IncidentKind::Down => _ = down.entry(node).or_insert(slot),
+                IncidentKind::Up => self.outages.extend(down.remove(&node).map(|from| (from, Some(slot)))),
+                IncidentKind::Deletion | IncidentKind::Other => {}
             }
         }
+        self.outages.extend(down.into_values().map(|from| (from, None)));
     }
 
-    fn add_stop(&mut self, (begins, ends): (SimTime, SimTime), node: NodeId, [down, up]: [&str; 2]) {
-        let end = Endpoint::node(node);
-        if self.takes_part(end) {
-            self.add(begins, RULES, Item::Note(end, down.into()));
-            if ends <= self.window().1 {
-                self.add(ends, RULES, Item::Note(end, up.into()));
-            }
+    fn add_violations(&mut self) {
+        for violation in &self.scope.violations {
+            let text = format!("VIOLATED {}: {}", violation.subject, violation.example);
+            self.add(violation.at, VIOLATIONS, Item::Violation(None, text));
         }
     }
 
@@ -347,7 +340,7 @@ impl<'a> Draft<'a> {
             [Some(sending), (!other.is_lost()).then_some(arrival)].into_iter().flatten()
         });
         let notes = self.items.iter().filter_map(|(slot, item)| match item {
-            Item::Note(at, _) => Some((*at, slot.0, *slot)),
+            Item::Note(at, _) | Item::Violation(Some(at), _) => Some((*at, slot.0, *slot)),
             _ => None,
         });
         ends.chain(notes).any(|(at, when, place)| at == sender && when > sent && place < slot)
@@ -355,19 +348,30 @@ impl<'a> Draft<'a> {
 
     fn finish(self) -> Diagram {
         let mut diagram = Diagram::default();
+        for end in self.flights.iter().flat_map(|flight| [flight.message.from, flight.message.to]) {
+            diagram.column(end, self.names);
+        }
         // A level arrow stands where it arrives, and begins before.
         let begins = |slot: &Slot, item: &Item| match item {
             Item::Sending(number) => self.flights[*number].message.sent,
             _ => slot.0,
         };
-        let times: Vec<SimTime> = self.items.iter().map(|(slot, item)| begins(slot, item)).collect();
-        let pause = longest_step(&times);
+        let is_dated = |slot: &Slot| matches!(slot.1, RULES | VIOLATIONS);
+        let times: Vec<SimTime> =
+            self.items.iter().filter(|(slot, _)| !is_dated(slot)).map(|(slot, item)| begins(slot, item)).collect();
+        let steps = Steps::of(&times);
         let mut row_of: BTreeMap<Slot, usize> = BTreeMap::new();
         let mut sent_in = vec![0; self.flights.len()];
         let mut before = None;
         for (slot, item) in &self.items {
             let begin = begins(slot, item);
-            if before.is_none_or(|before| begin.since(before) > pause) {
+            let longest = match item {
+                // A reader looks up faults and violations by their times.
+                _ if is_dated(slot) => Span::ZERO,
+                Item::Sending(number) if self.flights[*number].message.operation.is_none() => steps.usual,
+                _ => steps.unmarked,
+            };
+            if before.is_none_or(|before| begin.since(before) > longest) {
                 diagram.rows.push(Row::Time(begin));
             }
             let is_same_instant = before.replace(slot.0) == Some(begin);
@@ -375,6 +379,7 @@ impl<'a> Draft<'a> {
             let row = match item {
                 Item::Rule(text) => Row::Rule(text.clone()),
                 Item::Note(at, text) => Row::Note(diagram.column(*at, self.names), text.clone()),
+                Item::Violation(at, text) => Row::Violation(at.map(|at| diagram.column(at, self.names)), text.clone()),
                 Item::Arrival(number) => {
                     Row::Arrival(sent_in[*number], self.arrow(&self.flights[*number], &mut diagram))
                 }
@@ -397,6 +402,18 @@ impl<'a> Draft<'a> {
         }
         let bracket = |(one, other, why): &(Slot, Slot, Why)| Bracket { rows: (row_of[one], row_of[other]), why: *why };
         diagram.brackets = self.brackets.iter().map(bracket).collect();
+        for (from, to) in &self.outages {
+            let Row::Note(column, _) = diagram.rows[row_of[from]] else { unreachable!("an outage begins at a note") };
+            diagram.outages.push(Outage { column, from: row_of[from], to: to.map(|to| row_of[&to]) });
+        }
+        if self.flights.is_empty() {
+            self.scope.nodes.iter().for_each(|node| _ = diagram.column(Endpoint::node(*node), self.names));
+        }
+        if self.scope.omitted_count > 0 {
+            diagram
+                .rows
+                .push(Row::Rule(format!("not shown: {}", things(self.scope.omitted_count, "background message"))));
+        }
         diagram
     }
 
@@ -410,7 +427,7 @@ impl<'a> Draft<'a> {
         Arrow {
             from: diagram.column(message.from, self.names),
             to: diagram.column(message.to, self.names),
-            text: labels::message(self.recording, self.names, message),
+            text: labels::message(self.recording, self.names, message, &self.scope.keys),
             is_answer: labels::is_answer(self.recording, message),
             fate,
         }
@@ -428,12 +445,22 @@ impl Diagram {
     }
 }
 
-/// The longest step between rows that is no pause.
-fn longest_step(times: &[SimTime]) -> Span {
-    // Not in order: a message may begin before the row above it.
-    let mut steps: Vec<Span> = times.windows(2).map(|pair| pair[1].since(pair[0])).filter(|step| step.0 > 0).collect();
-    sort::ascending(&mut steps);
-    let median = steps.get(steps.len() / 2).map_or(Span::MAX, |median| *median * PAUSE);
-    let shorter = steps.len().checked_sub(2 + times.len() / ROWS_A_PAUSE).map_or(Span::ZERO, |place| steps[place]);
-    median.max(shorter)
+/// Limits on the step of time from one row to the next.
+struct Steps {
+    /// A longer step is a pause.
+    usual: Span,
+    /// Where operations have many pauses, only those longer than this get a row.
+    unmarked: Span,
+}
+
+impl Steps {
+    fn of(times: &[SimTime]) -> Steps {
+        // Not in order: a message may begin before the row above it.
+        let steps = times.windows(2).map(|pair| pair[1].since(pair[0]));
+        let mut steps: Vec<Span> = steps.filter(|step| step.0 > 0).collect();
+        sort::ascending(&mut steps);
+        let usual = steps.get(steps.len() / 2).map_or(Span::MAX, |median| *median * PAUSE);
+        let shorter = steps.len().checked_sub(2 + times.len() / ROWS_A_PAUSE).map_or(Span::ZERO, |place| steps[place]);
+        Steps { usual, unmarked: usual.max(shorter) }
+    }
 }

@@ -77,6 +77,11 @@ impl Recording {
         self.places.get(&(version.write(), version.hash())).copied()
     }
 
+    /// The keys that were ever stored or operated on.
+    pub fn keys(&self) -> BTreeSet<KeyId> {
+        self.stored.iter().map(|stored| stored.key).chain(self.operations.iter().map(|of| of.key)).collect()
+    }
+
     /// The index of a version that a write made.
     pub fn index_of_write(&self, write: WriteId) -> Option<u32> {
         self.by_write.get(&write).copied()
@@ -124,10 +129,41 @@ pub struct Message {
     pub carries: Siblings,
     /// The further keys of a batch, with the versions that it carries.
     pub further: Option<Batch>,
+    /// The keys that it names without carrying versions of them.
+    pub listing: Option<Box<Listing>>,
     /// The owner, if it asks a stand-in to keep a hint or hands one over.
     pub hint_for: Option<NodeId>,
     /// Index of the message that made its sender send it; `None` for timers, scripts and clients' own wishes.
     pub cause: Option<u32>,
+}
+
+impl Message {
+    /// Every key that it is about. A key may occur more than once.
+    pub fn keys(&self) -> impl Iterator<Item = KeyId> {
+        let further = self.further.iter().flatten().map(|(key, _)| *key);
+        self.key.into_iter().chain(further).chain(self.listing.iter().flat_map(|listing| listing.keys.iter().copied()))
+    }
+
+    /// The versions of a key that it carries.
+    pub fn versions_of(&self, key: KeyId) -> impl Iterator<Item = &Version> {
+        let further = self.further.iter().flatten().filter(move |(of, _)| *of == key).map(|(_, versions)| versions);
+        (self.key == Some(key)).then_some(&self.carries).into_iter().chain(further).flat_map(|versions| versions.iter())
+    }
+}
+
+/// The keys in a message of anti-entropy or of a transfer that carries no versions.
+#[derive(Clone, Debug)]
+pub struct Listing {
+    pub purpose: Purpose,
+    pub keys: Vec<KeyId>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Purpose {
+    /// The sender gives the hashes of its copies.
+    Compare,
+    /// The sender asks for the receiver's copies.
+    Request,
 }
 
 /// What became of a message.
@@ -241,6 +277,7 @@ pub struct Stretch {
     pub from: SimTime,
     /// The end of the run if it never ended.
     pub to: SimTime,
+    pub has_ended: bool,
     pub what: What,
 }
 

@@ -6,7 +6,8 @@ use std::rc::Rc;
 use smallvec::SmallVec;
 
 use super::{
-    Batch, Hint, HintEnd, Made, Message, MessageEnd, Operation, PreferenceList, Recording, Stored, Stretch, What,
+    Batch, Hint, HintEnd, Listing, Made, Message, MessageEnd, Operation, PreferenceList, Purpose, Recording, Stored,
+    Stretch, What,
 };
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspector;
@@ -99,8 +100,10 @@ impl<'a> Recorder<'a> {
     /// The recording of a run that is over, or that somebody cut short at this time.
     pub fn finish(mut self, end: SimTime) -> Recording {
         self.recording.end = end;
-        let lasting = self.recording.spans.iter_mut().filter(|span| span.to == SimTime::MAX);
-        lasting.for_each(|span| span.to = end);
+        for span in &mut self.recording.spans {
+            span.has_ended = span.to != SimTime::MAX;
+            span.to = span.to.min(end);
+        }
         self.recording.look_back(self.config, &self.stale, &self.follows.by);
         self.recording
     }
@@ -304,7 +307,7 @@ impl<'a> Recorder<'a> {
     }
 
     fn begin(&mut self, now: SimTime, what: What) -> u32 {
-        self.recording.spans.push(Stretch { from: now, to: SimTime::MAX, what });
+        self.recording.spans.push(Stretch { from: now, to: SimTime::MAX, has_ended: false, what });
         self.recording.spans.len() as u32 - 1
     }
 
@@ -405,6 +408,7 @@ impl<'a> Recorder<'a> {
             },
             carries,
             further,
+            listing: purpose(message).map(|purpose| Box::new(Listing { purpose, keys: keys.to_vec() })),
             hint_for: self.hint_for(header, message),
             cause: self.cause(header, cause),
         };
@@ -474,6 +478,23 @@ struct Started {
     group: GroupId,
     session: SessionId,
     key: KeyId,
+}
+
+/// Why a message lists keys without their versions, if it does.
+fn purpose(message: &Sent) -> Option<Purpose> {
+    match message {
+        Sent::Exchange(exchange) => match **exchange {
+            ExchangeMessage::Leaves { .. } => Some(Purpose::Compare),
+            ExchangeMessage::Want(_) => Some(Purpose::Request),
+            _ => None,
+        },
+        Sent::Transfer(transfer) => match **transfer {
+            TransferMessage::Leftover(LeftoverMessage::Show { .. }) => Some(Purpose::Compare),
+            TransferMessage::Leftover(LeftoverMessage::Want { .. }) => Some(Purpose::Request),
+            _ => None,
+        },
+        _ => None,
+    }
 }
 
 /// The versions of a key that a message carries, and those of the other keys of a batch.

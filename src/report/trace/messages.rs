@@ -12,7 +12,7 @@ use crate::kernel::time::SimTime;
 use crate::network::{Leg, MessageFate, TrafficClass};
 use crate::node::anti_entropy::ExchangeMessage;
 use crate::node::message::Message;
-use crate::node::transfer::TransferMessage;
+use crate::node::transfer::{LeftoverMessage, TransferMessage};
 
 /// Names one message on its way.
 pub(super) type Waiting = (u32, u32, OpId, u16, Leg, SimTime);
@@ -49,7 +49,11 @@ pub(in crate::report) fn keys_of(message: &Message) -> SmallVec<[KeyId; 2]> {
             _ => SmallVec::new(),
         },
         Message::Transfer(transfer) => match &**transfer {
-            TransferMessage::Batch { keys, .. } => keys.iter().map(|(key, _)| *key).collect(),
+            TransferMessage::Batch { keys, .. } | TransferMessage::Leftover(LeftoverMessage::Give { keys, .. }) => {
+                keys.iter().map(|(key, _)| *key).collect()
+            }
+            TransferMessage::Leftover(LeftoverMessage::Show { keys, .. }) => keys.iter().map(|(key, _)| *key).collect(),
+            TransferMessage::Leftover(LeftoverMessage::Want { keys, .. }) => SmallVec::from_slice(keys),
             _ => SmallVec::new(),
         },
         _ => SmallVec::new(),

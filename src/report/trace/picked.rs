@@ -119,8 +119,7 @@ fn about(recording: &Recording, message: &Message) -> About {
     let op = message.operation.map(|at| recording.operations[at as usize].id);
     let made_by = || -> Option<OpId> { message.carries.iter().find_map(op_of) };
     let mut about = About::new(kind_of(message.leg), "sent").detail(message.from == message.to).op(op.or_else(made_by));
-    about.keys.extend(message.key);
-    about.keys.extend(message.further.iter().flatten().map(|(key, _)| *key));
+    about.keys.extend(message.keys());
     about.nodes.extend([message.from, message.to].into_iter().filter_map(|end| end.as_node()));
     about
 }

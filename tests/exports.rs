@@ -6,7 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use dynamo_sim::report::histories::{self, History, judge::judge};
+use dynamo_sim::check::linear::HistoryVerdict;
+use dynamo_sim::report::histories::judge::{KeyReport, judge};
+use dynamo_sim::report::histories::{self, History};
 use serde_json::Value as Json;
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
@@ -14,6 +16,8 @@ const CART: &[&str] = &["scenarios/cart-split-brain.json", "--where", "variant=b
 const CE3: &[&str] = &["scenarios/ce-3-sloppy-stale-after-ack.json"];
 /// Crashes, cuts, hints and several clients, in four seconds.
 const CHAOS: &[&str] = &["--chaos", "--seed", "3", "--set", "duration=4s"];
+/// Three of five nodes crash, and hundreds of operations time out.
+const TIMEOUTS: &[&str] = &["tests/field/runs/perfetto-flows.json"];
 
 /// Runs the program: status, standard output, standard error.
 fn run(arguments: &[&str]) -> (i32, String, String) {
@@ -128,7 +132,7 @@ fn trace_events_have_their_documented_fields() {
     let text = traced(CHAOS, &["--format", "perfetto", "--all"]);
     let trace: Json = serde_json::from_str(&text).expect("it is JSON");
     let events = trace["traceEvents"].as_array().expect("there are events");
-    let (mut named, mut flows, mut last) = (BTreeSet::new(), BTreeMap::new(), 0.0);
+    let (mut named, mut last) = (BTreeSet::new(), 0.0);
     let mut open: BTreeMap<(u64, u64), Vec<f64>> = BTreeMap::new();
     let mut phases: BTreeMap<&str, usize> = BTreeMap::new();
     for event in events {
@@ -149,23 +153,92 @@ fn trace_events_have_their_documented_fields() {
                 assert!(open.last().is_none_or(|end| ends <= end + 1e-6), "{event} ends after what it lies in");
                 open.push(ends);
             }
-            "s" => assert!(flows.insert(event["id"].as_u64(), at).is_none(), "a flow begins once: {event}"),
-            "f" => {
-                let began = flows.remove(&event["id"].as_u64()).unwrap_or_else(|| panic!("{event} has not begun"));
-                assert!(event["bp"] == "e" && began < at, "{event}");
-            }
             "C" => assert!(number(&event["args"], "value") >= 0.0, "{event}"),
             _ => panic!("an unknown phase: {event}"),
         }
         assert!(named.contains(&process), "nobody has named the process of {event}");
     }
-    assert!(flows.is_empty(), "flows without an end: {flows:?}");
-    assert!(phases["s"] > 1_000 && phases["C"] > 10 && phases["X"] > 2_000, "{phases:?}");
+    assert!(phases["C"] > 10 && phases["X"] > 2_000, "{phases:?}");
 }
 
+#[test]
+fn a_flow_joins_the_two_slices_of_one_message() {
+    let client_driven = [TIMEOUTS, &["--set", "clients.app.routing=client_driven"]].concat();
+    for which in [TIMEOUTS, &client_driven] {
+        let trace: Json = serde_json::from_str(&traced(which, &["--format", "perfetto"])).expect("it is JSON");
+        let events = trace["traceEvents"].as_array().expect("there are events");
+        let (mut open, mut ids) = (BTreeMap::new(), BTreeSet::new());
+        for event in events {
+            let id = event["bind_id"].as_str();
+            match event["args"]["fate"].as_str() {
+                Some("sent") => {
+                    assert!(event["flow_out"] == true && ids.insert(id.expect("an id")), "{event}");
+                    open.insert(id, event);
+                }
+                Some("taken") => {
+                    let sent = open.remove(&id).unwrap_or_else(|| panic!("{event} was not sent"));
+                    assert!(event["flow_in"] == true && number(sent, "ts") < number(event, "ts"), "{event}");
+                    assert_eq!(sent["args"]["message"], event["args"]["message"]);
+                }
+                _ => assert_eq!(id, None, "{event}"),
+            }
+        }
+        assert!(open.is_empty() && ids.len() > 1_000, "{} flows, {} without an end", ids.len(), open.len());
+        // Perfetto merges a thread into its process if its id is 0 or that of the process.
+        let named = |name: &'static str| events.iter().filter(move |event| event["name"] == name);
+        let threads: BTreeMap<_, _> = named("thread_name").map(|one| (one["tid"].as_u64(), &one["pid"])).collect();
+        let processes = named("process_name").map(|process| process["pid"].as_u64());
+        let mut all: Vec<_> = named("thread_name").map(|thread| thread["tid"].as_u64()).chain(processes).collect();
+        all.sort_unstable();
+        assert!(all[0] > Some(0) && all.windows(2).all(|pair| pair[0] < pair[1]), "{all:?}");
+        for slice in events.iter().filter(|event| event["ph"] == "X") {
+            assert_eq!(threads.get(&slice["tid"].as_u64()), Some(&&slice["pid"]), "{slice}");
+        }
+    }
+}
+
+/// The value of a field in a line of EDN, if it has no comma.
+fn field<'a>(line: &'a str, name: &str) -> &'a str {
+    line.split_once(&format!(":{name} ")).and_then(|(_, rest)| rest.split([',', '}']).next()).unwrap_or("")
+}
+
+#[test]
+fn jepsen_gets_every_timeout_as_a_failed_read_or_a_write_of_unknown_outcome() {
+    let edn = traced(TIMEOUTS, &["--format", "edn"]);
+    let (mut busy, mut retired) = (BTreeSet::new(), BTreeSet::new());
+    let mut timeouts: BTreeMap<(&str, &str), usize> = BTreeMap::new();
+    for line in edn.lines().filter(|line| field(line, "process") != ":nemesis") {
+        let (process, kind) = (field(line, "process"), field(line, "type"));
+        assert!(!retired.contains(process), "a process goes on after :info: {line}");
+        assert!(if kind == ":invoke" { busy.insert(process) } else { busy.remove(process) }, "{line}");
+        if kind == ":info" {
+            retired.insert(process);
+        }
+        if field(line, "error") == ":timeout" {
+            *timeouts.entry((field(line, "f"), kind)).or_default() += 1;
+        }
+    }
+    assert!(busy.is_empty(), "never completed: {busy:?}");
+    assert_eq!(Vec::from_iter(timeouts.keys()), [&(":read", ":fail"), &(":write", ":info")]);
+    let in_csv = traced(TIMEOUTS, &["--format", "csv"]).matches(",timeout,").count();
+    assert_eq!(timeouts.values().sum::<usize>(), in_csv);
+}
+
+#[test]
+fn a_fault_that_never_ends_is_not_stopped_by_the_nemesis() {
+    let forever = r#"script=[{"at":"1s","crash":{"nodes":"n1"}},{"at":"0s","for":"1s","pause":{"nodes":"n2"}}]"#;
+    let edn = traced(TIMEOUTS, &["--format", "edn", "--set", forever]);
+    assert_eq!((edn.matches(":f :start").count(), edn.matches(":f :stop").count()), (2, 1));
+}
+
+/// Key, operations that returned, and whether they are linearizable.
 fn verdicts(history: &History) -> Vec<(String, usize, bool)> {
-    let reports = judge(history, None, 1_000_000);
-    reports.into_iter().map(|report| (report.key.clone(), report.operations, report.verdict.is_legal())).collect()
+    let returned = || history.operations.iter().filter(|one| one.operation.returned.is_some());
+    let verdict = |report: KeyReport| {
+        assert!(!matches!(report.verdict, HistoryVerdict::Undecided { .. }), "{report:?}");
+        (report.key.clone(), returned().filter(|one| one.key == report.key).count(), report.verdict.is_legal())
+    };
+    judge(history, None, 1_000_000).into_iter().map(verdict).collect()
 }
 
 #[test]
@@ -208,4 +281,20 @@ fn operations_can_be_replayed_from_their_csv() {
     let (status, _, said) =
         run(&["run", file.to_str().expect("a path"), "--force", "--out", out.to_str().expect("a path")]);
     assert_eq!(status, 0, "{said}");
+}
+
+#[test]
+fn every_export_numbers_the_sessions_of_a_group_from_1() {
+    let which = &["tests/field/runs/session-names.json"];
+    let out = folder("sessions").join("run");
+    let (status, _, said) =
+        run(&["run", which[0], "--history", "-q", "--force", "--out", out.to_str().expect("a path")]);
+    assert_eq!(status, 0, "{said}");
+    let history = std::fs::read_to_string(out.join("history.jsonl")).expect("the history is there");
+    assert!(history.starts_with(r#"{"format":"dynamo-sim history","version":2,"#), "{history}");
+    let exports = ["text", "json", "csv", "edn", "perfetto"].map(|format| traced(which, &["--format", format]));
+    for text in exports.iter().chain([&history]) {
+        let sessions: BTreeSet<&str> = text.split("users/").skip(1).map(|rest| &rest[..1]).collect();
+        assert_eq!(sessions, BTreeSet::from(["1", "2"]), "{}", &text[..400]);
+    }
 }

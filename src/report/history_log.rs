@@ -40,8 +40,7 @@ impl<'a, W: Write> HistoryLog<'a, W> {
             Scheme::LastWriteWins => Object::Register,
             Scheme::VectorClock { .. } | Scheme::Dotted => Object::Siblings,
         };
-        let mut log =
-            HistoryLog { out, failed: None, config, versions: Map::default(), operations: Map::default() };
+        let mut log = HistoryLog { out, failed: None, config, versions: Map::default(), operations: Map::default() };
         log.put(&header(object));
         log
     }

@@ -29,5 +29,7 @@ try {
 const history = parseEDNString(`[${traced("chaos", "edn")}]`, { mapAs: "object", keywordAs: "string" });
 const types = new Set(history.map((event) => event.type));
 assert.ok(history.length > 100 && ["invoke", "ok", "info"].every((type) => types.has(type)), [...types].join());
+const ofClients = history.filter((event) => event.process !== "nemesis");
+assert.equal(2 * ofClients.filter((event) => event.type === "invoke").length, ofClients.length, "every operation is completed");
 assert.ok(history.some((event) => event.process === "nemesis"), "faults are in it");
 console.log(`a history of ${history.length} events: an EDN reader reads it`);

@@ -28,13 +28,16 @@ pub(crate) fn edn(recording: &Recording, config: &RunConfig, chosen: &BTreeSet<u
     let keys: BTreeSet<String> =
         chosen.iter().map(|index| names.plain_key(recording.operations[*index as usize].key)).collect();
     history.operations.retain(|recorded| keys.contains(&recorded.key));
+    history.void.retain(|recorded| keys.contains(&recorded.key));
     let faults = recording.spans.iter().filter_map(|span| match span.what {
         What::Fault(step) => Some((span, names.action(&config.steps[step as usize].action))),
         _ => None,
     });
     let mut faults: Vec<Nemesis> = faults
-        .flat_map(|(span, what)| [(span.from, true), (span.to, false)].map(|(at, begins)| (at.0, begins, what.clone())))
-        .map(|(at_ns, begins, what)| Nemesis { at_ns, begins, what })
+        .flat_map(|(span, what)| {
+            let stop = span.has_ended.then(|| Nemesis { at_ns: span.to.0, begins: false, what: what.clone() });
+            std::iter::once(Nemesis { at_ns: span.from.0, begins: true, what }).chain(stop)
+        })
         .collect();
     sort::by_key(&mut faults, |fault| fault.at_ns);
     Ok(to_edn_with(&history, &faults))

@@ -2,6 +2,9 @@
 //!
 //! Nodes and groups of clients are processes; operations are slices on the threads of their sessions; a message is a
 //! flow from a slice at its sender to one at its receiver. Source: "Trace Event Format", Google, 2016.
+//!
+//! A flow is bound to its two slices by `bind_id`. Separate flow events are bound by time, which joins the wrong slices
+//! whenever a node handles several messages at one instant.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -14,6 +17,7 @@ use crate::report::recording::{MessageEnd, Recording, What};
 use crate::report::trace::names::{Names, whole};
 use crate::report::trace::verb;
 use crate::report::trace::words::cause;
+use crate::workload::config::Routing;
 
 /// A message takes no time at its ends, and a flow needs a slice to hold on to.
 const INSTANT: Span = Span(1);
@@ -37,8 +41,30 @@ enum Counter {
     Suspects,
 }
 
-/// A process and a thread.
-type Track = (u32, u32);
+/// The process of faults. Nodes follow, then groups of clients. Perfetto takes process 0 for the kernel's idle task.
+const FAULTS: u32 = 1;
+
+/// A thread of a process.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Track {
+    /// The occurrences of the fault of a step.
+    Fault(u32),
+    Messages(NodeId),
+    /// When a node is crashed or paused.
+    State(NodeId),
+    /// A session has further lanes for operations that overlap. Its messages are on the first.
+    Session(SessionId, u32),
+}
+
+impl Track {
+    fn of(end: Endpoint) -> Track {
+        match (end.as_node(), end.as_client()) {
+            (Some(node), _) => Track::Messages(node),
+            (None, Some(session)) => Track::Session(session, 0),
+            (None, None) => unreachable!("an end is a node or a client"),
+        }
+    }
+}
 
 struct Slice {
     track: Track,
@@ -55,8 +81,8 @@ struct Writer<'a> {
     events: Vec<(SimTime, Event)>,
     /// Of each track that operations of a session are on: the last one, and when it ends.
     lanes: BTreeMap<SessionId, Vec<(OpId, SimTime)>>,
-    /// Names of threads.
-    threads: BTreeMap<Track, String>,
+    /// The `tid` of each track in use.
+    threads: BTreeMap<Track, u32>,
 }
 
 /// The trace events of these messages and operations, by their indices, and of all else that happened.
@@ -79,6 +105,7 @@ pub(crate) fn perfetto(
     writer.add_counts();
     for &index in messages {
         let message = &recording.messages[index as usize];
+        writer.threads.extend([message.from, message.to].map(|end| (Track::of(end), 0)));
         writer.events.push((message.sent, Event::Sent(index)));
         if matches!(message.end, MessageEnd::Arrived(Reception::Taken)) {
             writer.events.push((message.arrives.max(message.sent + INSTANT), Event::Arrived(index)));
@@ -98,13 +125,22 @@ fn us(ns: u64) -> String {
 }
 
 impl Writer<'_> {
-    /// Faults are process 0; nodes follow, and behind them groups of clients.
-    fn track(&self, end: Endpoint) -> Track {
-        match (end.as_node(), end.as_client()) {
-            (Some(node), _) => (node.0 + 1, 0),
-            (None, Some(session)) => (self.process_of(session), session.0 << 8),
-            (None, None) => unreachable!("an end is a node or a client"),
-        }
+    /// The `pid` and `tid` of a track.
+    fn ids(&self, track: Track) -> (u32, u32) {
+        let process = match track {
+            Track::Fault(_) => FAULTS,
+            Track::Messages(node) | Track::State(node) => self.process_of_node(node),
+            Track::Session(session, _) => self.process_of(session),
+        };
+        (process, self.threads[&track])
+    }
+
+    /// A coordinator that clients carry in themselves belongs to the process of their group.
+    fn process_of_node(&self, node: NodeId) -> u32 {
+        let config = self.names.config;
+        let Some(hidden) = node.index().checked_sub(config.node_names.len()) else { return FAULTS + 1 + node.0 };
+        let mut groups = config.groups.iter().filter(|group| matches!(group.routing, Routing::ClientDriven { .. }));
+        self.process_of(groups.nth(hidden).expect("a hidden node belongs to a group").first_session)
     }
 
     fn process_of(&self, session: SessionId) -> u32 {
@@ -112,12 +148,13 @@ impl Writer<'_> {
         let group = config.groups.partition_point(|group| group.first_session.0 + group.sessions <= session.0);
         let scripted = config.groups.last().map_or(0, |group| group.first_session.0 + group.sessions);
         let place = if session.0 < scripted { group as u32 } else { config.groups.len() as u32 + session.0 - scripted };
-        config.node_names.len() as u32 + 1 + place
+        FAULTS + 1 + config.node_names.len() as u32 + place
     }
 
     fn add_slice(&mut self, at: SimTime, slice: Slice) {
         let order = std::cmp::Reverse(slice.length);
         self.events.push((at, Event::Slice(order, self.slices.len() as u32)));
+        self.threads.insert(slice.track, 0);
         self.slices.push(slice);
     }
 
@@ -127,8 +164,6 @@ impl Writer<'_> {
         let chosen: BTreeSet<OpId> = chosen.iter().map(|at| whole(recording.operations[*at as usize].id)).collect();
         for operation in recording.operations.iter().filter(|operation| chosen.contains(&whole(operation.id))) {
             let ends = operation.ends.unwrap_or(recording.end).max(operation.begins + INSTANT);
-            let session = Endpoint::client(operation.session);
-            let (process, first) = self.track(session);
             // A script may begin an operation before the last one of its client is over.
             let lanes = self.lanes.entry(operation.session).or_default();
             let of = whole(operation.id);
@@ -138,7 +173,7 @@ impl Writer<'_> {
                 lanes.push((of, ends));
             }
             lanes[lane] = (of, ends.max(lanes[lane].1));
-            let track = (process, first + (lane as u32).min(255));
+            let track = Track::Session(operation.session, lane as u32);
             let outcome = operation.outcome.map_or("under way", |outcome| outcome.word());
             let name = self.names.op(operation.id, operation.step);
             let arguments = format!(
@@ -147,7 +182,6 @@ impl Writer<'_> {
                 operation.missed
             );
             let name = format!("{} {}", verb(operation.kind), self.names.key(operation.key));
-            self.threads.entry(track).or_insert_with(|| self.names.session(operation.session));
             self.add_slice(operation.begins, Slice { track, name, length: ends.since(operation.begins), arguments });
         }
     }
@@ -158,22 +192,17 @@ impl Writer<'_> {
         for (number, span) in recording.spans.iter().enumerate() {
             let (track, name) = match &span.what {
                 What::Fault(step) => {
-                    let step_name = self.names.step(*step);
-                    self.threads.insert((0, *step), step_name);
                     let action: &Action = &self.names.config.steps[*step as usize].action;
-                    ((0, *step), self.names.action(action))
+                    (Track::Fault(*step), self.names.action(action))
                 }
-                What::Crashed(node, _) => ((node.0 + 1, 1), "crashed".to_string()),
-                What::Paused(node) => ((node.0 + 1, 1), "paused".to_string()),
+                What::Crashed(node, _) => (Track::State(*node), "crashed".to_string()),
+                What::Paused(node) => (Track::State(*node), "paused".to_string()),
                 What::Suspects(node, _) => {
                     self.events.push((span.from, Event::Count(Counter::Suspects, *node, 1)));
                     self.events.push((span.to, Event::Count(Counter::Suspects, *node, -1)));
                     continue;
                 }
             };
-            if track.0 > 0 {
-                self.threads.insert(track, "process".into());
-            }
             let length = span.to.since(span.from).max(INSTANT);
             self.add_slice(span.from, Slice { track, name, length, arguments: format!("\"stretch\":{number}") });
         }
@@ -194,7 +223,8 @@ impl Writer<'_> {
         while let Some((at, event)) = events.next() {
             match event {
                 Event::Slice(_, number) => {
-                    let Slice { track: (process, thread), name, length, arguments } = &self.slices[number as usize];
+                    let Slice { track, name, length, arguments } = &self.slices[number as usize];
+                    let (process, thread) = self.ids(*track);
                     let _ = writeln!(
                         self.text,
                         "{{\"ph\":\"X\",\"pid\":{process},\"tid\":{thread},\"ts\":{},\"dur\":{},\"name\":{},\"args\":{{{arguments}}}}},",
@@ -229,7 +259,7 @@ impl Writer<'_> {
     }
 
     fn write_counter(&mut self, at: SimTime, node: NodeId, name: &str, value: f64) {
-        let (process, at) = (node.0 + 1, us(at.0));
+        let (process, at) = (self.process_of_node(node), us(at.0));
         let _ = writeln!(
             self.text,
             "{{\"ph\":\"C\",\"pid\":{process},\"ts\":{at},\"name\":\"{name}\",\"args\":{{\"value\":{value}}}}},"
@@ -239,7 +269,7 @@ impl Writer<'_> {
     /// One end of a message: a slice, and a flow if it arrives.
     fn write_end(&mut self, at: SimTime, index: u32, is_sender: bool) {
         let message = &self.recording.messages[index as usize];
-        let (process, thread) = self.track(if is_sender { message.from } else { message.to });
+        let (process, thread) = self.ids(Track::of(if is_sender { message.from } else { message.to }));
         let (at, length, leg) = (us(at.0), us(INSTANT.0), message.leg.name());
         let arrives = matches!(message.end, MessageEnd::Arrived(Reception::Taken));
         let fate = match message.end {
@@ -252,34 +282,40 @@ impl Writer<'_> {
             MessageEnd::Arrived(Reception::ReceiverPaused) => "receiver paused",
         };
         let lost = if is_sender && message.end.is_lost() { "LOST " } else { "" };
+        let direction = if is_sender { "flow_out" } else { "flow_in" };
+        let flow =
+            if arrives { format!("\"bind_id\":\"{:#x}\",\"{direction}\":true,", index + 1) } else { String::new() };
         let _ = writeln!(
             self.text,
-            "{{\"ph\":\"X\",\"pid\":{process},\"tid\":{thread},\"ts\":{at},\"dur\":{length},\"name\":\"{lost}{leg}\",\
-             \"args\":{{\"message\":{index},\"fate\":\"{fate}\"}}}},"
+            "{{\"ph\":\"X\",\"pid\":{process},\"tid\":{thread},\"ts\":{at},\"dur\":{length},\"cat\":\"message\",\
+             \"name\":\"{lost}{leg}\",{flow}\"args\":{{\"message\":{index},\"fate\":\"{fate}\"}}}},"
         );
-        if arrives {
-            let phase = if is_sender { "\"ph\":\"s\"" } else { "\"ph\":\"f\",\"bp\":\"e\"" };
-            let _ = writeln!(
-                self.text,
-                "{{{phase},\"id\":{index},\"cat\":\"message\",\"pid\":{process},\"tid\":{thread},\"ts\":{at},\"name\":\"{leg}\"}},"
-            );
-        }
     }
 
+    /// Names processes and threads, and gives the threads their numbers.
     fn write_names(&mut self) {
         let config = self.names.config;
         let clients = crate::campaign::play::group_names(config);
         let processes = std::iter::once("faults").chain(config.node_names.iter().map(String::as_str)).chain(clients);
-        for (process, name) in processes.enumerate() {
+        let mut ids = FAULTS..;
+        for (name, process) in processes.zip(&mut ids) {
             let name = quoted(name);
             let _ = writeln!(
                 self.text,
-                "{{\"ph\":\"M\",\"pid\":{process},\"tid\":0,\"ts\":0,\"name\":\"process_name\",\"args\":{{\"name\":{name}}}}},\n\
-                 {{\"ph\":\"M\",\"pid\":{process},\"tid\":0,\"ts\":0,\"name\":\"process_sort_index\",\"args\":{{\"sort_index\":{process}}}}},"
+                "{{\"ph\":\"M\",\"pid\":{process},\"ts\":0,\"name\":\"process_name\",\"args\":{{\"name\":{name}}}}},\n\
+                 {{\"ph\":\"M\",\"pid\":{process},\"ts\":0,\"name\":\"process_sort_index\",\"args\":{{\"sort_index\":{process}}}}},"
             );
         }
-        for ((process, thread), name) in &self.threads {
-            let name = quoted(name);
+        // As in Linux, threads and processes share one range of ids: a thread with the id of a process is its main thread.
+        self.threads.values_mut().zip(ids).for_each(|(thread, id)| *thread = id);
+        for &track in self.threads.keys() {
+            let (process, thread) = self.ids(track);
+            let name = quoted(&match track {
+                Track::Fault(step) => self.names.step(step),
+                Track::Messages(_) => "messages".into(),
+                Track::State(_) => "process".into(),
+                Track::Session(session, _) => self.names.session(session),
+            });
             let _ = writeln!(
                 self.text,
                 "{{\"ph\":\"M\",\"pid\":{process},\"tid\":{thread},\"ts\":0,\"name\":\"thread_name\",\"args\":{{\"name\":{name}}}}},"

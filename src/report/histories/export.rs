@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::edn::quoted;
+pub use super::edn_export::{Nemesis, to_edn, to_edn_with};
 use super::jsonl::{FORMAT, VERSION};
 use super::{Call, History, Object, Recorded};
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
@@ -87,85 +87,7 @@ fn answer(op: u64, call: &Call) -> serde_json::Value {
     answer
 }
 
-/// A fault that begins or ends.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Nemesis {
-    pub at_ns: u64,
-    pub begins: bool,
-    pub what: String,
-}
-
-/// EDN. A process does one thing at a time, so an operation gets the first process that is free, for good if it never
-/// returned; its client stands beside it.
-pub fn to_edn(history: &History) -> String {
-    to_edn_with(history, &[])
-}
-
-/// The same with faults between the operations, in the order of time: events of Jepsen's nemesis.
-pub fn to_edn_with(history: &History, faults: &[Nemesis]) -> String {
-    let mut faults = faults.iter().peekable();
-    let mut busy: Vec<bool> = Vec::new();
-    let mut process: Vec<usize> = vec![0; history.operations.len()];
-    let mut text = String::new();
-    for (place, ends) in events(history) {
-        let recorded = &history.operations[place];
-        let at = time(recorded, ends).unwrap_or(0);
-        while let Some(fault) = faults.next_if(|fault| fault.at_ns <= at) {
-            text.push_str(&edn_fault(fault));
-        }
-        if ends {
-            busy[process[place]] = false;
-        } else {
-            let free = busy.iter().position(|busy| !busy).unwrap_or(busy.len());
-            if free == busy.len() {
-                busy.push(true);
-            }
-            busy[free] = true;
-            process[place] = free;
-        }
-        text.push_str(&edn_event(history, recorded, process[place], ends));
-    }
-    text.extend(faults.map(edn_fault));
-    text
-}
-
 /// When an operation began or ended.
 fn time(recorded: &Recorded, ends: bool) -> Option<u64> {
     recorded.at_ns.and_then(|(from, to)| if ends { to } else { Some(from) })
-}
-
-fn edn_fault(Nemesis { at_ns, begins, what }: &Nemesis) -> String {
-    let f = if *begins { "start" } else { "stop" };
-    format!("{{:process :nemesis, :type :info, :f :{f}, :value {}, :time {at_ns}}}\n", quoted(what))
-}
-
-fn edn_event(history: &History, recorded: &Recorded, process: usize, ends: bool) -> String {
-    let call = &recorded.operation.input;
-    let value = |value: Option<i64>| value.map_or("nil".into(), |value| history.written(value));
-    let list = |ids: &[u64]| ids.iter().map(u64::to_string).collect::<Vec<_>>().join(" ");
-    let (f, argument) = match call {
-        _ if call.is_read() && !ends => (if matches!(call, Call::Text(_)) { "get" } else { "read" }, "nil".into()),
-        Call::Register(RegisterCall::Read(read)) => ("read", value(*read)),
-        Call::Register(RegisterCall::Write(written)) => ("write", value(*written)),
-        Call::Register(RegisterCall::Cas { from, to, .. }) => ("cas", format!("[{} {}]", value(*from), value(*to))),
-        Call::Text(TextCall::Get(text)) => ("get", quoted(text)),
-        Call::Text(TextCall::Put(text)) => ("put", quoted(text)),
-        Call::Text(TextCall::Append(text)) => ("append", quoted(text)),
-        Call::Siblings(MultiValueCall::Read(ids)) => ("read", format!("[{}]", list(ids))),
-        Call::Siblings(MultiValueCall::Write { id, replaces, deletes }) => {
-            let deletes = if *deletes { ", :deletes true" } else { "" };
-            ("write", format!("{{:id {id}, :replaces [{}]{deletes}}}", list(replaces)))
-        }
-    };
-    let is_mismatch = matches!(call, Call::Register(RegisterCall::Cas { done: false, .. }));
-    let (kind, error) = match (ends, is_mismatch) {
-        (false, _) => ("invoke", ""),
-        (true, false) => ("ok", ""),
-        (true, true) => ("fail", ", :error :mismatch"),
-    };
-    // Histories of many objects have the key in the value, as `jepsen.independent` writes them.
-    let argument = if recorded.key.is_empty() { argument } else { format!("[{} {argument}]", quoted(&recorded.key)) };
-    let time = time(recorded, ends).map_or(String::new(), |at| format!(", :time {at}"));
-    let client = quoted(&recorded.client);
-    format!("{{:process {process}, :type :{kind}, :f :{f}, :value {argument}{error}{time}, :client {client}}}\n")
 }

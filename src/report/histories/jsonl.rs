@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value as Json};
 
 use super::export::header;
-use super::{Call, History, Object, Problems, Recorded, Wrong};
+use super::{Call, Effect, Failure, History, Object, Problems, Recorded, Wrong};
 use crate::check::linear::Operation;
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 
@@ -22,6 +22,9 @@ pub const FIRST: &str = "first value";
 
 const RENUMBERED: &str =
     "this file of version 1 numbers sessions from 0; they are shown from 1, as in traces (`NAME/0` is `NAME/1`)";
+
+const TIMEOUT: &str = "timeout";
+const FAILURES: [&str; 4] = [TIMEOUT, "too_few_replicas", "no_coordinator", "refused"];
 
 /// The place of an event in the file and in time.
 #[derive(Clone, Copy)]
@@ -63,7 +66,8 @@ enum Answer {
     /// The write that the client heard of, if it was told.
     Wrote(Option<Option<i64>>),
     Mismatch,
-    Nothing,
+    /// The outcome, one of [`FAILURES`].
+    Failed(&'static str),
 }
 
 pub fn parse(text: &str, problems: &mut Problems) -> History {
@@ -243,11 +247,28 @@ impl Reader {
             }
             ("ok", _) => Answer::Wrote(None),
             ("mismatch", Kind::Whole(Call::Register(_))) => Answer::Mismatch,
-            ("timeout" | "too_few_replicas" | "no_coordinator" | "refused", _) => Answer::Nothing,
-            _ => return Err(("outcome", format!("`{outcome}` is no outcome of this operation"))),
+            _ => match FAILURES.into_iter().find(|known| *known == outcome) {
+                Some(known) => Answer::Failed(known),
+                None => return Err(("outcome", format!("`{outcome}` is no outcome of this operation"))),
+            },
         };
         begun.returned = Some((at, answer));
         Ok(())
+    }
+
+    /// The largest number of a write, or value of a register, in the file.
+    fn largest_number(&self) -> i64 {
+        let of_operations = self.begun.values().flat_map(|begun| {
+            let mut numbers: Vec<i64> = begun.writes.iter().filter_map(|write| write.id).collect();
+            if let Kind::Whole(Call::Register(RegisterCall::Cas { from, to, .. })) = &begun.kind {
+                numbers.extend(from.iter().chain(to));
+            }
+            if let Some((_, Answer::Values(values))) = &begun.returned {
+                numbers.extend(values);
+            }
+            numbers
+        });
+        of_operations.chain(self.first.iter().map(|(_, _, write, _)| *write)).fold(0, i64::max)
     }
 
     fn finish(self, problems: &mut Problems) -> History {
@@ -256,7 +277,8 @@ impl Reader {
         let deletes = self.begun.values().filter(|begun| begun.kind == Kind::Delete);
         let deleted: BTreeSet<i64> =
             deletes.flat_map(|begun| begun.writes.iter().filter_map(|write| write.id)).collect();
-        let mut operations = Vec::new();
+        let mut unused = self.largest_number();
+        let (mut operations, mut void) = (Vec::new(), Vec::new());
         for (line, key, write, instant) in self.first {
             let call = match object {
                 Object::Siblings => {
@@ -270,18 +292,67 @@ impl Reader {
                 lines: (line, Some(line)),
                 at_ns: Some((0, Some(0))),
                 operation: Operation::new(instant, instant, call),
+                failure: None,
             });
         }
         for begun in self.begun.into_values() {
-            begun.become_operations(object, &deleted, &mut operations, problems);
+            if begun.is_void() {
+                void.push(begun.into_void(object, &mut unused));
+            } else {
+                begun.become_operations(object, &deleted, &mut operations, problems);
+            }
         }
         operations.sort_by_key(|recorded| recorded.operation.invoked);
         let notices = self.has_renumbered.then(|| RENUMBERED.to_string()).into_iter().collect();
-        History { object, operations, notices, texts: Vec::new() }
+        History { object, operations, void, notices, texts: Vec::new() }
     }
 }
 
 impl Begun {
+    /// Whether it is a read without a result, or a write for which no coordinator made a version.
+    fn is_void(&self) -> bool {
+        let has_failed = matches!(self.returned, None | Some((_, Answer::Failed(_))));
+        has_failed && self.writes.is_empty() && !matches!(self.kind, Kind::Whole(_))
+    }
+
+    /// A write without a version has no number, so it takes the one after `unused`, which no read returns.
+    fn into_void(self, object: Object, unused: &mut i64) -> Recorded {
+        let mut number = || {
+            *unused = unused.saturating_add(1);
+            *unused
+        };
+        let deletes = self.kind == Kind::Delete;
+        let call = match (&self.kind, object) {
+            (Kind::Get, Object::Register) => Call::Register(RegisterCall::Read(None)),
+            (Kind::Get, Object::Text) => Call::Text(TextCall::Get(String::new())),
+            (Kind::Get, Object::Siblings) => Call::Siblings(MultiValueCall::Read(Vec::new())),
+            (_, Object::Siblings) => {
+                Call::Siblings(MultiValueCall::Write { id: number() as u64, replaces: Vec::new(), deletes })
+            }
+            _ => Call::Register(RegisterCall::Write((!deletes).then(number))),
+        };
+        // A client cannot know that a write which timed out did not happen. The delete of a register is the exception:
+        // it writes nil, so a checker could use it to excuse a read that found nothing.
+        let is_harmless_write = !call.is_read() && call != Call::Register(RegisterCall::Write(None));
+        let is_timeout = matches!(self.returned, Some((_, Answer::Failed(TIMEOUT))));
+        let effect = if is_timeout && is_harmless_write { Effect::Unknown } else { Effect::None };
+        Recorded {
+            failure: self.failure(effect),
+            key: self.key,
+            client: self.client,
+            lines: (self.at.line, None),
+            at_ns: self.at.ns.map(|from| (from, None)),
+            operation: Operation::open(self.at.instant, call),
+        }
+    }
+
+    /// How it ended for a call that did not return. If it succeeded, that call is a version its client never heard of.
+    fn failure(&self, effect: Effect) -> Option<Failure> {
+        let (end, answer) = self.returned.as_ref()?;
+        let error = if let Answer::Failed(outcome) = answer { outcome } else { "duplicate" };
+        Some(Failure { instant: end.instant, at_ns: end.ns, effect, error: Some(error) })
+    }
+
     fn become_operations(
         self,
         object: Object,
@@ -289,6 +360,7 @@ impl Begun {
         operations: &mut Vec<Recorded>,
         problems: &mut Problems,
     ) {
+        let failure = self.failure(Effect::Unknown);
         let Begun { at, client, key, kind, writes, returned } = self;
         let (returned, answer) = returned.unzip();
         let mut push = |call: Call, returned: Option<At>| {
@@ -298,6 +370,7 @@ impl Begun {
                 lines: (at.line, returned.map(|end| end.line)),
                 at_ns: at.ns.map(|from| (from, returned.and_then(|end| end.ns))),
                 operation: Operation { invoked: at.instant, returned: returned.map(|end| end.instant), input: call },
+                failure: failure.clone().filter(|_| returned.is_none()),
             });
         };
         match (kind, answer) {

@@ -2,6 +2,8 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use std::collections::BTreeSet;
+
 use super::{Call, History, Object};
 use crate::check::linear::models::{MultiValueCall, MultiValueRegister, Register, RegisterCall, Text, TextCall};
 use crate::check::linear::regular::is_regular;
@@ -35,6 +37,8 @@ pub fn judge(history: &History, initial: Option<i64>, budget: u64) -> Vec<KeyRep
 }
 
 fn judge_key(history: &History, key: String, places: Vec<usize>, initial: Option<i64>, budget: u64) -> KeyReport {
+    let count = places.len();
+    let places = without_unseen_writes(history, places);
     let operations = places.iter().map(|&place| &history.operations[place].operation);
     let calls: Vec<Operation<&Call>> = operations.map(|operation| with(operation, &operation.input)).collect();
     let verdict = match history.object {
@@ -55,7 +59,32 @@ fn judge_key(history: &History, key: String, places: Vec<usize>, initial: Option
     let is_register = history.object == Object::Register;
     let regular = is_register.then(|| is_regular(initial, &each(&calls, register))).flatten();
     let widening_ns = is_register.then(|| widening(history, &places, initial)).flatten();
-    KeyReport { key, operations: places.len(), verdict, begins_with, regular, widening_ns }
+    KeyReport { key, operations: count, verdict, begins_with, regular, widening_ns }
+}
+
+/// Leaves out writes of unknown outcome that cannot explain any answer: nobody read their value, and they remove no
+/// sibling. The verdict is the same without them, and each could double the search.
+fn without_unseen_writes(history: &History, mut places: Vec<usize>) -> Vec<usize> {
+    let (mut values, mut siblings) = (BTreeSet::new(), BTreeSet::new());
+    for &place in &places {
+        match &history.operations[place].operation.input {
+            Call::Register(RegisterCall::Read(value)) => _ = values.insert(*value),
+            Call::Siblings(MultiValueCall::Read(ids)) => siblings.extend(ids.iter().copied()),
+            // A compare and set observes a value without naming it.
+            Call::Register(RegisterCall::Cas { .. }) | Call::Text(_) => return places,
+            Call::Register(RegisterCall::Write(_)) | Call::Siblings(MultiValueCall::Write { .. }) => {}
+        }
+    }
+    places.retain(|&place| {
+        let operation = &history.operations[place].operation;
+        let is_unseen = match &operation.input {
+            Call::Register(RegisterCall::Write(value)) => !values.contains(value),
+            Call::Siblings(MultiValueCall::Write { id, replaces, .. }) => replaces.is_empty() && !siblings.contains(id),
+            _ => false,
+        };
+        operation.returned.is_some() || !is_unseen
+    });
+    places
 }
 
 /// The value that a register must have begun with: the one that is found in it and never written, if that makes the history

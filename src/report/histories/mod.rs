@@ -5,6 +5,7 @@
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 pub(crate) mod edn;
+mod edn_export;
 pub(crate) mod etcd;
 pub mod export;
 pub(crate) mod jepsen;
@@ -82,6 +83,28 @@ pub struct Recorded {
     pub at_ns: Option<(u64, Option<u64>)>,
     /// What it did, and when: places in the order of events.
     pub operation: Operation<Call>,
+    /// Set if its client stopped waiting without a result.
+    pub failure: Option<Failure>,
+}
+
+/// The end of an operation that did not succeed.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Failure {
+    /// Its place in the order of events.
+    pub instant: u64,
+    pub at_ns: Option<u64>,
+    pub effect: Effect,
+    /// The reason in one word, if the file gives one.
+    pub error: Option<&'static str>,
+}
+
+/// Whether a failed operation may have changed the object.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Effect {
+    /// Jepsen's `:fail`.
+    None,
+    /// Jepsen's `:info`.
+    Unknown,
 }
 
 /// Recorded operations on objects of one kind.
@@ -91,6 +114,8 @@ pub struct History {
     pub object: Object,
     /// What was done, in the order of invocation.
     pub operations: Vec<Recorded>,
+    /// Operations that no verdict depends on: reads without a result, and writes that did not happen. Exports keep them.
+    pub void: Vec<Recorded>,
     /// What is worth saying of the file.
     pub notices: Vec<String>,
     /// The values of registers as the file writes them, if they are not all numbers: value i stands for the ith.

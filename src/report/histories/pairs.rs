@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Call, History, Object, Problems, Recorded, Wrong};
+use super::{Call, Effect, Failure, History, Object, Problems, Recorded, Wrong};
 use crate::check::linear::Operation;
 
 /// How an operation ended, once its format's meaning is known.
@@ -37,6 +37,7 @@ pub struct Pairs {
     under_way: BTreeMap<i64, Begun>,
     /// Operations by their beginning; what came to nothing stays empty.
     operations: Vec<Option<Recorded>>,
+    void: Vec<Recorded>,
     instant: u64,
     /// How many invocations of each process were refused. Their answers have no beginning, and are no mistakes.
     refused: BTreeMap<i64, u32>,
@@ -65,6 +66,7 @@ impl Pairs {
             lines: (line, None),
             at_ns: at_ns.map(|at| (at, None)),
             operation: Operation::open(self.instant, call),
+            failure: None,
         }));
     }
 
@@ -96,14 +98,19 @@ impl Pairs {
             problems.add(line, field, wrong);
             End::Void
         });
+        let failure = |effect| Some(Failure { instant: self.instant, at_ns, effect, error: None });
         match ended {
             End::Ok(call) => {
                 recorded.lines.1 = Some(line);
                 recorded.at_ns = recorded.at_ns.map(|(from, _)| (from, at_ns));
                 recorded.operation = Operation::new(recorded.operation.invoked, self.instant, call);
             }
-            End::Void => self.operations[begun.place] = None,
+            End::Void => {
+                recorded.failure = failure(Effect::None);
+                self.void.extend(self.operations[begun.place].take());
+            }
             End::Unknown => {
+                recorded.failure = failure(Effect::Unknown);
                 begun.given_up = true;
                 return;
             }
@@ -113,7 +120,8 @@ impl Pairs {
 
     pub fn finish(self, object: Object, notices: Vec<String>) -> History {
         let tells = |one: &Recorded| one.operation.returned.is_some() || !one.operation.input.is_read();
-        let operations = self.operations.into_iter().flatten().filter(tells).collect();
-        History { object, operations, notices, texts: Vec::new() }
+        let (operations, mut void): (Vec<_>, Vec<_>) = self.operations.into_iter().flatten().partition(tells);
+        void.extend(self.void);
+        History { object, operations, void, notices, texts: Vec::new() }
     }
 }

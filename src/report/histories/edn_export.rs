@@ -1,0 +1,149 @@
+//! A history in EDN, as Jepsen writes it: every `:invoke` is completed by `:ok`, `:fail` or `:info`.
+
+use std::collections::BTreeMap;
+
+use super::edn::quoted;
+use super::{Call, Effect, History, Recorded};
+use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
+
+/// A fault that begins or ends.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Nemesis {
+    pub at_ns: u64,
+    pub begins: bool,
+    pub what: String,
+}
+
+/// Jepsen's `:type`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Type {
+    Invoke,
+    Ok,
+    Fail,
+    Info,
+}
+
+struct Event<'a> {
+    recorded: &'a Recorded,
+    /// The same for the invocation and the completion of an operation.
+    operation: usize,
+    instant: u64,
+    at_ns: Option<u64>,
+    kind: Type,
+    error: Option<&'static str>,
+}
+
+/// The history in EDN. Each client is a process, and its name is in `:client`. After an `:info` the process is gone, and
+/// the client continues under a new number.
+pub fn to_edn(history: &History) -> String {
+    to_edn_with(history, &[])
+}
+
+/// The same with faults between the operations, in the order of time: events of Jepsen's nemesis.
+pub fn to_edn_with(history: &History, faults: &[Nemesis]) -> String {
+    let events = events(history, faults.last().map_or(0, |fault| fault.at_ns));
+    let (threads, concurrency) = threads(&events);
+    let mut processes: Vec<usize> = (0..concurrency).collect();
+    let mut faults = faults.iter().peekable();
+    let mut text = String::new();
+    for event in &events {
+        while let Some(fault) = faults.next_if(|fault| fault.at_ns <= event.at_ns.unwrap_or(0)) {
+            text.push_str(&fault_line(fault));
+        }
+        let process = &mut processes[threads[event.operation]];
+        text.push_str(&event_line(history, event, *process));
+        if event.kind == Type::Info {
+            // Jepsen's rule: the process modulo the concurrency is the thread.
+            *process += concurrency;
+        }
+    }
+    text.extend(faults.map(fault_line));
+    text
+}
+
+/// Invocations and completions in their order. Operations that never ended are completed last, at `end_ns` or later.
+fn events(history: &History, end_ns: u64) -> Vec<Event<'_>> {
+    let mut events = Vec::new();
+    for (operation, recorded) in history.operations.iter().chain(&history.void).enumerate() {
+        let event = |instant, at_ns, kind, error| Event { recorded, operation, instant, at_ns, kind, error };
+        let (invoked_ns, returned_ns) = recorded.at_ns.unzip();
+        events.push(event(recorded.operation.invoked, invoked_ns, Type::Invoke, None));
+        let is_mismatch = matches!(recorded.operation.input, Call::Register(RegisterCall::Cas { done: false, .. }));
+        events.push(match (recorded.operation.returned, &recorded.failure) {
+            (Some(instant), _) if is_mismatch => event(instant, returned_ns.flatten(), Type::Fail, Some("mismatch")),
+            (Some(instant), _) => event(instant, returned_ns.flatten(), Type::Ok, None),
+            (None, Some(failure)) => {
+                let kind = if failure.effect == Effect::None { Type::Fail } else { Type::Info };
+                event(failure.instant, failure.at_ns, kind, failure.error)
+            }
+            (None, None) => event(u64::MAX, invoked_ns, Type::Info, Some("unfinished")),
+        });
+    }
+    let end_ns = events.iter().filter_map(|event| event.at_ns).fold(end_ns, u64::max);
+    for event in events.iter_mut().filter(|event| event.instant == u64::MAX) {
+        event.at_ns = event.at_ns.and(Some(end_ns));
+    }
+    // Invocations come first within an instant: operations that touch overlap.
+    events.sort_by_key(|event| (event.instant, event.kind != Type::Invoke, event.operation));
+    events
+}
+
+/// The thread of each operation, and the number of threads. A thread does one thing at a time, so a client whose
+/// operations overlap has several.
+fn threads(events: &[Event<'_>]) -> (Vec<usize>, usize) {
+    let mut threads = vec![0; events.len() / 2];
+    let mut idle: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+    let mut count = 0;
+    for event in events {
+        let idle = idle.entry(&event.recorded.client).or_default();
+        if event.kind == Type::Invoke {
+            threads[event.operation] = idle.pop().unwrap_or_else(|| {
+                count += 1;
+                count - 1
+            });
+        } else {
+            idle.push(threads[event.operation]);
+        }
+    }
+    (threads, count)
+}
+
+fn fault_line(Nemesis { at_ns, begins, what }: &Nemesis) -> String {
+    let f = if *begins { "start" } else { "stop" };
+    format!("{{:process :nemesis, :type :info, :f :{f}, :value {}, :time {at_ns}}}\n", quoted(what))
+}
+
+fn event_line(history: &History, event: &Event<'_>, process: usize) -> String {
+    let recorded = event.recorded;
+    let call = &recorded.operation.input;
+    let value = |value: Option<i64>| value.map_or("nil".into(), |value| history.written(value));
+    let list = |ids: &[u64]| ids.iter().map(u64::to_string).collect::<Vec<_>>().join(" ");
+    let (f, argument) = match call {
+        _ if call.is_read() && event.kind != Type::Ok => {
+            (if matches!(call, Call::Text(_)) { "get" } else { "read" }, "nil".into())
+        }
+        Call::Register(RegisterCall::Read(read)) => ("read", value(*read)),
+        Call::Register(RegisterCall::Write(written)) => ("write", value(*written)),
+        Call::Register(RegisterCall::Cas { from, to, .. }) => ("cas", format!("[{} {}]", value(*from), value(*to))),
+        Call::Text(TextCall::Get(text)) => ("get", quoted(text)),
+        Call::Text(TextCall::Put(text)) => ("put", quoted(text)),
+        Call::Text(TextCall::Append(text)) => ("append", quoted(text)),
+        Call::Siblings(MultiValueCall::Read(ids)) => ("read", format!("[{}]", list(ids))),
+        Call::Siblings(MultiValueCall::Write { id, replaces, deletes }) => {
+            let deletes = if *deletes { ", :deletes true" } else { "" };
+            ("write", format!("{{:id {id}, :replaces [{}]{deletes}}}", list(replaces)))
+        }
+    };
+    let kind = match event.kind {
+        Type::Invoke => "invoke",
+        Type::Ok => "ok",
+        Type::Fail => "fail",
+        Type::Info => "info",
+    };
+    let error = event.error.map_or(String::new(), |error| format!(", :error :{}", error.replace('_', "-")));
+    // Histories of many objects have the key in the value, as `jepsen.independent` writes them.
+    let argument = if recorded.key.is_empty() { argument } else { format!("[{} {argument}]", quoted(&recorded.key)) };
+    let time = event.at_ns.map_or(String::new(), |at| format!(", :time {at}"));
+    let client = quoted(&recorded.client);
+    format!("{{:process {process}, :type :{kind}, :f :{f}, :value {argument}{error}{time}, :client {client}}}\n")
+}

@@ -99,6 +99,14 @@ fn anti_entropy_is_drawn_by_the_key_of_the_diagram_wherever_it_is_in_a_batch() {
 }
 
 #[test]
+fn a_write_is_drawn_with_the_read_repair_that_restores_it() {
+    let steps = r#"{ "at": "1s", "wipe": { "nodes": "B" } }, { "at": "2s", "client": "bob", "get": { "key": "K", "via": "A" } }"#;
+    let diagram = scripted(steps, &["--op", "p", "--set", "cluster.read_repair={}"]);
+    assert_in_order(&diagram, &["ok ", "B is wiped", "read repair A:2"]);
+    assert!(!diagram.contains("bob"), "{diagram}");
+}
+
+#[test]
 fn a_hint_is_drawn_when_it_is_handed_over() {
     let diagram = traced("ce-3-sloppy-stale-after-ack", "mermaid", &[]);
     assert_in_order(&diagram, &[", for ", MARK, "STALE", "hint: "]);

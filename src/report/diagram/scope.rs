@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::labels::is_answer;
 use super::violations::{Violation, mentions, violations};
 use crate::campaign::play::Played;
 use crate::cluster::config::RunConfig;
@@ -113,9 +114,11 @@ impl Scope {
         self.violations = violations;
     }
 
-    /// Adds transfers, anti-entropy and hints. Messages that carry a version come first, then those nearest to the violation.
+    /// Adds transfers, anti-entropy, hints, and the read repair of other operations. Messages that carry a version come
+    /// first, then those nearest to the violation.
     fn add_background(&mut self, recording: &Recording, config: &RunConfig, asked: &Asked) -> Result<(), String> {
-        let background = Asked { kinds: vec![Kind::Background, Kind::Hints], ops: Vec::new(), ..asked.clone() };
+        let kinds = vec![Kind::Background, Kind::Hints, Kind::Repair];
+        let background = Asked { kinds, ops: Vec::new(), ..asked.clone() };
         let key_of = |message: &Message| message.keys().find(|key| self.keys.contains(key));
         let carries_own_write = |message: &Message| {
             self.versions(recording).any(|made| message.versions_of(made.key).any(|one| one.same(&made.version)))
@@ -123,7 +126,8 @@ impl Scope {
         let mut candidates: Vec<(u32, &Message, KeyId)> = Vec::new();
         for index in background.messages(recording, config)? {
             let message = &recording.messages[index as usize];
-            if matches!(message.leg, Leg::AntiEntropy | Leg::Transfer | Leg::Hint)
+            let is_repair = message.leg == Leg::ReadRepair && !is_answer(recording, message);
+            if (is_repair || matches!(message.leg, Leg::AntiEntropy | Leg::Transfer | Leg::Hint))
                 && message.from != message.to
                 && !self.messages.contains(&index)
                 && let Some(key) = key_of(message)

@@ -85,9 +85,9 @@ fn sweep(directory: &Path) {
             ),
             (
                 "staleness.csv",
-                "setting,n,r,w,after_ms,fresh,low,high,reads\n\
-                 0,3,1,1,0,0.5,0.4,0.6,100\n0,3,1,1,10,1,0.9,1,100\n1,3,2,2,0,1,0.9,1,100\n\
-                 2,3,3,3,0,1,0.9,1,100\n",
+                "setting,n,r,w,after_ms,fresh,low,high,level,independent,reads\n\
+                 0,3,1,1,0,0.5,0.4,0.6,0.95,seeds,100\n0,3,1,1,10,1,0.9,1,0.95,seeds,100\n\
+                 1,3,2,2,0,1,0.9,1,0.95,seeds,100\n2,3,3,3,0,1,0.9,1,0.95,seeds,100\n",
             ),
             ("differences.csv", "setting,versus,axis,metric,difference,low,high,seeds\n"),
         ],
@@ -495,11 +495,11 @@ fn bad_results_are_refused_with_their_place() {
             "manifest.json: was damaged or edited",
         ),
         (
-            "other version",
-            |at| write(&at.join("r"), &[("manifest.json", r#"{ "program": "dynamo-sim 0.0.0" }"#)]),
+            "later format",
+            |at| write(&at.join("r"), &[("manifest.json", r#"{ "format": 9, "program": "dynamo-sim 9.0.0" }"#)]),
             &["r"],
             2,
-            "results of dynamo-sim 0.0.0",
+            "results of dynamo-sim 9.0.0",
         ),
         ("no figure", |_| {}, &["r", "--figure", "timelin"], 2, "did you mean `timeline`?"),
         ("no metric", |_| {}, &["s", "--y", "stale.fraktion", "--x", "r"], 2, "did you mean `stale.fraction`?"),

@@ -33,5 +33,6 @@ mod predict;
 mod readme;
 mod scenario_format;
 mod shrink;
+mod stored;
 mod sweep;
 mod trace;

@@ -232,7 +232,7 @@ fn a_tiny_run_takes_less_than_a_kilobyte_of_a_shard() {
     let place = Place::new();
     place.write("tiny.json", include_str!("../benches/tiny.json"));
     place.ok("sweep tiny.json --seeds 20 --shard 1/1 -q -o tiny");
-    let bytes = place.files("tiny")["runs.jsonl"].len();
+    let bytes: usize = text(&place.files("tiny")["runs.jsonl"]).lines().skip(1).map(str::len).sum();
     assert!(bytes < 20 * 1_000, "{} bytes a run", bytes / 20);
 }
 

@@ -11,8 +11,9 @@ use dynamo_sim::campaign::play::play_watched;
 use dynamo_sim::campaign::{Campaign, Kept, Replication};
 use dynamo_sim::cluster::observation::Observer;
 use dynamo_sim::report::history_log::HistoryLog;
-use dynamo_sim::report::journal::{Codec, Header};
-use dynamo_sim::report::ongoing::{self, Refusal};
+use dynamo_sim::report::journal::{Codec, Damage, Header};
+use dynamo_sim::report::ongoing::{self, Refusal, Resumption};
+use dynamo_sim::report::provenance::Provenance;
 use dynamo_sim::report::single::Single;
 use dynamo_sim::report::sweep::Sweep;
 use dynamo_sim::report::{Manifest, May, OutputError, RunDir};
@@ -124,7 +125,9 @@ impl Plan {
     fn begin(&self, py: Python<'_>, directory: &str, force: bool) -> PyResult<Ongoing> {
         let (path, header) = (Path::new(directory), Header::new(self.hash(), self.campaign.seeds, None));
         let begun = py.detach(|| {
-            let resumed = if force { None } else { ongoing::Ongoing::resume(path, &self.campaign, &header)? };
+            let how = Resumption { damage: Damage::Refuse, file: "SCENARIO", set: &self.set };
+            let resumed =
+                if force { None } else { ongoing::Ongoing::resume_with(path, &self.campaign, &header, &how)? };
             let may = if force { May::Overwrite } else { May::Begin };
             resumed.map_or_else(|| Ok(ongoing::Ongoing::begin(path, &self.campaign, &header, may)?), Ok)
         });
@@ -195,9 +198,9 @@ impl Plan {
     ) -> PyResult<()> {
         let (first, last) = self.campaign.seeds;
         let written = py.detach(|| {
-            let header = Header::new(self.hash(), self.campaign.seeds, None);
+            let runs = Provenance::of(&self.campaign, None);
             let may = if force { May::Overwrite } else { May::Begin };
-            let mut directory = RunDir::prepare(Path::new(directory), &header, may)?;
+            let mut directory = RunDir::prepare_for(Path::new(directory), &runs, may)?;
             files.iter().try_for_each(|(name, bytes)| directory.write(name, bytes))?;
             let seeds: Vec<u64> = (first..=last).collect();
             let hash = self.hash();

@@ -74,6 +74,9 @@ impl Cells {
 /// Metrics of some scope, in the order of the vocabulary.
 pub type Values = Vec<(Metric, MetricValue)>;
 
+/// Values that another build has stored and this one has no metric for, by the name of their column.
+pub type UnknownValues = Vec<(String, MetricValue)>;
+
 /// The numbers of a run.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Row {
@@ -132,6 +135,14 @@ pub trait Rows: fmt::Debug + Send + Sync {
     /// # Errors
     /// Why it cannot be read.
     fn row(&self, at: u64) -> Result<Row, String>;
+
+    /// What is stored at that place besides the row.
+    ///
+    /// # Errors
+    /// Why it cannot be read.
+    fn unknown(&self, _at: u64) -> Result<UnknownValues, String> {
+        Ok(Vec::new())
+    }
 }
 
 /// Where the row of one run lies.
@@ -276,6 +287,7 @@ pub struct Folded {
     columns: Vec<Metric>,
     headline: Vec<Metric>,
     windows: BTreeMap<(u32, String), Window>,
+    unknown: BTreeSet<String>,
 }
 
 /// Adds the metrics of these values.
@@ -353,6 +365,34 @@ impl Folded {
     /// The metrics that any window of a run has, in the order of the vocabulary.
     pub fn window_metrics(&self) -> Vec<Metric> {
         self.headline.clone()
+    }
+
+    /// Notes columns that stored runs have and this build has no metric for.
+    pub fn note_unknown_columns(&mut self, names: impl IntoIterator<Item = String>) {
+        self.unknown.extend(names);
+    }
+
+    /// Their names, sorted.
+    pub fn unknown_columns(&self) -> impl Iterator<Item = &str> {
+        self.unknown.iter().map(String::as_str)
+    }
+
+    /// The numbers of a run in these columns.
+    ///
+    /// # Errors
+    /// Its row cannot be read.
+    pub fn unknown_numbers(&self, run: &Kept) -> Result<Vec<Option<f64>>, String> {
+        let values = match self.runs.get(&(run.setting, run.seed)) {
+            Some((_, Place::There(rows, at))) if !self.unknown.is_empty() => rows.unknown(*at)?,
+            _ => Vec::new(),
+        };
+        let number = |name: &String| values.iter().find(|(known, _)| known == name)?.1.number();
+        Ok(self.unknown.iter().map(number).collect())
+    }
+
+    /// Gives a setting its place in columns even if it has no run.
+    pub fn add_setting(&mut self, setting: u32) {
+        self.settings.entry(setting).or_default();
     }
 
     /// The windows of a setting, in the order in which runs have them.

@@ -30,6 +30,7 @@ mod trace;
 mod verify;
 
 use std::process::ExitCode;
+use std::sync::LazyLock;
 
 #[cfg(debug_assertions)]
 use clap::builder::PossibleValue;
@@ -37,6 +38,7 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 
 #[cfg(debug_assertions)]
 use crate::kernel::mutant::{self, Mutant};
+use crate::report::provenance::BUILD;
 use crate::scenario;
 use out::{Stop, print_data, say};
 
@@ -55,9 +57,11 @@ const FAILED: u8 = 70;
 /// The program was interrupted.
 const INTERRUPTED: i32 = 130;
 
+static VERSION: LazyLock<String> = LazyLock::new(|| format!("{} (build {BUILD})", env!("CARGO_PKG_VERSION")));
+
 /// A deterministic discrete-event simulator of a Dynamo-style key-value cluster.
 #[derive(Debug, Parser)]
-#[command(name = "dynamo-sim", version, max_term_width = 100)]
+#[command(name = "dynamo-sim", version = VERSION.as_str(), max_term_width = 100)]
 struct Arguments {
     #[command(subcommand)]
     command: Command,

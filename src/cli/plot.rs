@@ -133,6 +133,9 @@ pub(super) fn plot(arguments: &PlotArguments) -> Result<u8, Stop> {
                 say(&format!("{}: {}. {} {}", figure.name, figure.title, figure.about, figure.notes.join(" ")));
             }
         }
+        if let Some(omissions) = results.omissions() {
+            say(&format!("{}: {omissions}", results.path().display()));
+        }
         if arguments.figure.is_empty() && arguments.y.is_none() {
             say_absent(results, figures);
         }

@@ -13,8 +13,9 @@ use crate::campaign::{Campaign, Kept, Played, expect};
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::Observer;
 use crate::report::history_log::HistoryLog;
-use crate::report::journal::{self, Header};
+use crate::report::journal;
 use crate::report::ongoing::REPORT;
+use crate::report::provenance::Provenance;
 use crate::report::single::Single;
 use crate::report::tables;
 use crate::report::terminal;
@@ -58,7 +59,7 @@ fn single(plan: &Plan<'_>, common: &Common, wants_history: bool) -> Result<u8, S
     let path = common.out.clone().unwrap_or_else(|| plan.results(&format!("run-{}", plan.campaign.seeds.0)));
     let may = if common.force { May::Overwrite } else { May::Begin };
     let (config, _) = plan.campaign.config(0, plan.campaign.seeds.0).expect("it was made before");
-    let mut directory = RunDir::prepare(&path, &Header::new(plan.hash(), plan.campaign.seeds, None), may)?;
+    let mut directory = RunDir::prepare_for(&path, &Provenance::of(&plan.campaign, None), may)?;
     let wants_history = wants_history || config.measure.history;
     let run = match caught(|| play_one(plan, &config, &mut directory, wants_history, common.quiet)) {
         Ok(run) => run?,

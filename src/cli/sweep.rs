@@ -17,8 +17,10 @@ use super::{BROKEN, Common, FAILED, Format, HELD, INTERRUPTED, NOT_JUDGED};
 use crate::campaign::MAX_RUNS;
 use crate::campaign::fold::{Folded, Record};
 use crate::kernel::sort;
-use crate::report::journal::{self, Header};
-use crate::report::ongoing::{self, Ongoing, REPORT, Refusal};
+use crate::report::journal::{self, Damage, Header};
+use crate::report::merge::withdraw_unpaired;
+use crate::report::ongoing::{self, Ongoing, REPORT, Refusal, Resumption, SET_ASIDE};
+use crate::report::provenance::Provenance;
 use crate::report::run_dir::{Written, write_new};
 use crate::report::sweep::{Sweep, unfinished};
 use crate::report::terminal;
@@ -89,18 +91,26 @@ pub(super) fn play(plan: &mut Plan<'_>, common: &Common, how: &How, wants_histor
     if how.dry_run {
         return dry_run(plan, common, &jobs, how.shard, &path);
     }
-    let header = Header::new(plan.hash(), plan.campaign.seeds, how.shard);
+    let runs = Provenance::of(&plan.campaign, how.shard);
+    let header = &runs.header;
+    if how.resume && how.shard.is_some() && ongoing::set_aside_headless(&path, &runs)? {
+        let place = path.join(journal::NAME);
+        say(&format!(
+            "{}:1: note: the line is damaged; the file is now {SET_ASIDE}, and all runs are repeated",
+            place.display()
+        ));
+    }
     // A batch system starts a shard by the same command whatever has become of the last try.
     let is_fresh = how.shard.is_some() && !path.join(journal::NAME).is_file();
-    let complete = if how.resume && is_fresh { Written::of(&path, &header) } else { None };
+    let complete = if how.resume && is_fresh { Written::of_runs(&path, &runs) } else { None };
     if let Some(written) = complete {
         return Ok(leave_complete(&written, &path, jobs.len(), common.quiet));
     }
     let ongoing = if how.resume && !is_fresh {
-        resume(plan, &path, &header)?
+        resume(plan, &common.set, &path, header)?
     } else {
         let may = if common.force { May::Overwrite } else { May::Begin };
-        Ongoing::begin(&path, &plan.campaign, &header, may)?
+        Ongoing::begin(&path, &plan.campaign, header, may)?
     };
     let folded = &ongoing.folded;
     folded.runs().for_each(|run| plan.say_failed(run, &common.set));
@@ -137,13 +147,21 @@ fn leave_complete(written: &Written, path: &Path, runs: usize, quiet: bool) -> u
     HELD
 }
 
-fn resume(plan: &Plan<'_>, path: &Path, header: &Header) -> Result<Ongoing, Stop> {
-    let resumed = Ongoing::resume(path, &plan.campaign, header).map_err(|refusal| match refusal {
+fn resume(plan: &Plan<'_>, set: &[(String, String)], path: &Path, header: &Header) -> Result<Ongoing, Stop> {
+    // A batch system can only retry the same command, so a shard repairs its journal.
+    let damage = if header.shard.is_some() { Damage::Drop } else { Damage::Refuse };
+    let how = Resumption { damage, file: plan.file, set };
+    let resumed = Ongoing::resume_with(path, &plan.campaign, header, &how).map_err(|refusal| match refusal {
         Refusal::Output(error) => Stop::from(error),
         Refusal::Journal(why) => about(plan.file)(why),
     });
     let nothing = || about(plan.file)(format!("nothing to resume: {} holds no interrupted sweep", path.display()));
-    resumed?.ok_or_else(nothing)
+    let ongoing = resumed?.ok_or_else(nothing)?;
+    if let Some(line) = ongoing.journal.lines().damaged_line() {
+        let place = path.join(journal::NAME);
+        say(&format!("{}:{line}: note: the line is damaged; the runs from there on are repeated", place.display()));
+    }
+    Ok(ongoing)
 }
 
 /// A sweep in progress.
@@ -231,7 +249,7 @@ impl UnderWay<'_> {
     }
 }
 
-/// Judges a complete sweep, writes its files and prints the results.
+/// Judges the runs of a sweep, writes its files and prints the results.
 pub(super) fn finish(
     plan: &Plan<'_>,
     common: &Common,
@@ -241,7 +259,8 @@ pub(super) fn finish(
 ) -> Result<u8, Stop> {
     let campaign = &plan.campaign;
     let unread = |why: String| about(plan.file)(why);
-    let results = campaign.judge(folded).map_err(unread)?;
+    let mut results = campaign.judge(folded).map_err(unread)?;
+    withdraw_unpaired(campaign, &mut results);
     let failed: Vec<(u32, u64, String, String)> = results
         .kept
         .failed()
@@ -259,7 +278,8 @@ pub(super) fn finish(
     let (replication, notices) = (&plan.replication, &plan.notices);
     let sweep = Sweep { campaign, results: &results, replication, failed: &failed, notices };
     sweep.write(&mut directory, long)?;
-    ongoing::close(&mut directory, campaign, &common.set, None, &results.kept.digests())?;
+    let seeds: Vec<u64> = results.folded.seeds().into_iter().collect();
+    ongoing::close_with_seeds(&mut directory, campaign, &common.set, None, &seeds, &results.kept.digests())?;
     if common.quiet {
         return Ok(status);
     }

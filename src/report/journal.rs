@@ -1,29 +1,34 @@
 //! The journal of a sweep: a line a finished run, so that an interrupted sweep goes on and shards can be joined.
 //!
-//! The first line says of what it is: scenario, program, seeds, shard. A line that was cut by a crash has no end and is
-//! dropped. Each line ends with a checksum of itself and of the one before, so that a byte that has changed and a line
-//! that is missing, doubled or moved are refused. Numbers are packed in the order of the vocabulary,
-//! without their names, and read back as the same bits, so files made from a journal are those that the runs would have
-//! made.
+//! The first line says where the runs came from and names the values of the other lines. A line that was cut by a crash
+//! has no end and is dropped. Each line ends with a checksum of itself and of the one before, so that a byte that has
+//! changed and a line that is missing, doubled or moved are detected. Numbers are packed and read back as the same bits,
+//! so files made from a journal are those that the runs would have made. Every released format is read.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 mod codec;
+mod format1;
+mod head;
+mod layout;
 
 use std::fs::{File, OpenOptions};
 use std::io::{BufRead, BufReader, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 use xxhash_rust::xxh3::Xxh3;
 
-use crate::campaign::fold::{Record, Row, Rows};
+use crate::campaign::fold::{Record, Row, Rows, UnknownValues};
 use crate::campaign::play::Kept;
 use crate::kernel::sort;
+use crate::report::provenance::{Build, Provenance};
 use crate::report::run_dir::{OutputError, program};
 pub use codec::Codec;
-use codec::{Vocabulary, row_of};
+use codec::{StoredRow, row_of};
+use head::{Format, Head, Schema};
+use layout::Layout;
 
 /// The name while the sweep goes on: no result is called so.
 pub const NAME: &str = "journal.partial";
@@ -31,10 +36,10 @@ pub const NAME: &str = "journal.partial";
 /// The name in the directory of a shard that is complete.
 pub const COMPLETE: &str = "runs.jsonl";
 
-/// Version of the format.
-const FORMAT: u64 = 5;
+/// The limit of the first line in bytes: a file without a line end that early is no journal, however long it is.
+const LONGEST_HEAD: u64 = 1 << 22;
 
-/// Of what a journal is.
+/// Of what a journal is. [`Provenance`] adds the build and the data files.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Header {
     /// Hash of the scenario and of what was set, as 32 hexadecimal digits.
@@ -50,34 +55,6 @@ impl Header {
     /// Of runs of this program.
     pub fn new(scenario_hash: String, seeds: (u64, u64), shard: Option<(u32, u32)>) -> Header {
         Header { scenario_hash, program: program(), seeds, shard }
-    }
-
-    fn json(&self) -> Json {
-        json!({
-            "journal": FORMAT,
-            "scenario_hash": self.scenario_hash,
-            "program": self.program,
-            "metrics": Vocabulary::new().hash(),
-            "seeds": [self.seeds.0, self.seeds.1],
-            "shard": self.shard.map(|(number, of)| [number, of]),
-        })
-    }
-
-    fn parse(json: &Json) -> Option<Header> {
-        let pair = |json: &Json| Some((json.get(0)?.as_u64()?, json.get(1)?.as_u64()?));
-        let shard = match &json["shard"] {
-            Json::Null => None,
-            shard => {
-                let (number, of) = pair(shard)?;
-                Some((u32::try_from(number).ok()?, u32::try_from(of).ok()?))
-            }
-        };
-        Some(Header {
-            scenario_hash: json["scenario_hash"].as_str()?.to_string(),
-            program: json["program"].as_str()?.to_string(),
-            seeds: pair(&json["seeds"])?,
-            shard,
-        })
     }
 
     /// Why runs of `self` cannot be joined with runs of another, apart from their shards.
@@ -149,6 +126,31 @@ pub struct Lines {
     /// Where the last whole line ends.
     whole: u64,
     seal: Seal,
+    /// The first line as it is stored.
+    first: Vec<u8>,
+    build: Build,
+    damaged_line: Option<usize>,
+}
+
+impl Lines {
+    fn new(provenance: &Provenance, first: Vec<u8>) -> Lines {
+        let (header, build, whole) = (provenance.header.clone(), provenance.build(), first.len() as u64);
+        Lines { header, runs: Vec::new(), whole, seal: Seal::default(), first, build, damaged_line: None }
+    }
+
+    /// The number of the line, from 1, at which [`Damage::Drop`] has ended the reading.
+    pub fn damaged_line(&self) -> Option<usize> {
+        self.damaged_line
+    }
+}
+
+/// What happens at a damaged line.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Damage {
+    /// The journal is refused.
+    Refuse,
+    /// The line and all that follow are dropped.
+    Drop,
 }
 
 /// Of what a journal is.
@@ -156,35 +158,45 @@ pub struct Lines {
 /// # Errors
 /// Why it cannot be read.
 pub fn header(path: &Path) -> Result<Header, String> {
-    let (_, first) = open(path)?;
-    let (header, ..) = first.ok_or_else(|| format!("{}: is no journal of a sweep", path.display()))?;
-    Ok(header)
+    provenance(path).map(|provenance| provenance.header)
 }
 
-/// A journal behind its first line: that, its length, and its checksum if it is the one that was written.
-type Opened = (BufReader<File>, Option<(Header, u64, Option<Seal>)>);
+/// Where the runs of a journal came from.
+///
+/// # Errors
+/// Why it cannot be read.
+pub fn provenance(path: &Path) -> Result<Provenance, String> {
+    let opened = open(path)?.ok_or_else(|| format!("{}: is no journal of a sweep", path.display()))?;
+    Ok(opened.head.provenance)
+}
+
+/// A journal whose first line was read.
+struct Opened {
+    reader: BufReader<File>,
+    first: Vec<u8>,
+    head: Head,
+}
+
+fn first_line(path: &Path) -> std::io::Result<(BufReader<File>, Vec<u8>)> {
+    let (mut reader, mut line) = (BufReader::new(File::open(path)?), Vec::new());
+    reader.by_ref().take(LONGEST_HEAD).read_until(b'\n', &mut line)?;
+    Ok((reader, line))
+}
 
 /// Opens a journal; `None` if not even its first line is whole.
-fn open(path: &Path) -> Result<Opened, String> {
-    /// A first line is short: what has none is no journal, however long it is.
-    const LONGEST: u64 = 4_096;
-    let fail = |error: std::io::Error| format!("{}: {error}", path.display());
-    let mut reader = BufReader::new(File::open(path).map_err(fail)?);
-    let mut line = Vec::new();
-    reader.by_ref().take(LONGEST).read_until(b'\n', &mut line).map_err(fail)?;
-    if (line.len() as u64) < LONGEST && !line.ends_with(b"\n") {
-        return Ok((reader, None));
+fn open(path: &Path) -> Result<Option<Opened>, String> {
+    let (reader, first) = first_line(path).map_err(|error| format!("{}: {error}", path.display()))?;
+    if (first.len() as u64) < LONGEST_HEAD && !first.ends_with(b"\n") {
+        return Ok(None);
     }
-    let wrong = |reason: &str| format!("{}:1: {reason}", path.display());
-    let json = serde_json::from_slice::<Json>(&line).unwrap_or_default();
-    if json["journal"].as_u64().is_some_and(|format| format != FORMAT || json["metrics"] != Vocabulary::new().hash()) {
-        return Err(wrong("is the journal of another version of the program; play the sweep again"));
-    }
-    let header = Header::parse(&json).filter(|_| json["journal"] == FORMAT);
-    let header = header.ok_or_else(|| wrong("is no journal of a sweep"))?;
-    let mut seal = Seal::default();
-    let seal = seal.fits(&line).then_some(seal);
-    Ok((reader, Some((header, line.len() as u64, seal))))
+    let json = serde_json::from_slice::<Json>(&first).unwrap_or_default();
+    let head = Head::parse(&json).map_err(|why| format!("{}:1: {why}", path.display()))?;
+    Ok(Some(Opened { reader, first, head }))
+}
+
+/// Whether the first line has zero bytes, which a lost machine leaves where a page never reached the disk.
+pub(super) fn has_lost_its_head(path: &Path) -> bool {
+    first_line(path).is_ok_and(|(_, line)| line.contains(&0))
 }
 
 /// Reads a journal and hands out its runs, each with the place where its line begins. `None` if not even the first line
@@ -196,45 +208,63 @@ pub fn read(
     path: &Path,
     check: impl FnOnce(&Header) -> Result<(), String>,
     codec: &mut Codec,
+    each: impl FnMut(Record, u64) -> bool,
+) -> Result<Option<Lines>, String> {
+    read_with(path, |found| check(&found.header), Damage::Refuse, codec, each)
+}
+
+/// As [`read`], with a check of the whole provenance and a choice of what happens at a damaged line.
+pub(super) fn read_with(
+    path: &Path,
+    check: impl FnOnce(&Provenance) -> Result<(), String>,
+    damage: Damage,
+    codec: &mut Codec,
     mut each: impl FnMut(Record, u64) -> bool,
 ) -> Result<Option<Lines>, String> {
     let place = path.display();
-    let fail = |error: std::io::Error| format!("{place}: {error}");
-    let (mut reader, Some((header, begins, seal))) = open(path)? else { return Ok(None) };
-    check(&header).map_err(|why| format!("{place}: {why}"))?;
-    let seal = seal.ok_or_else(|| format!("{place}:1: the line is damaged"))?;
-    let mut lines = Lines { header, runs: Vec::new(), whole: begins, seal };
+    let Some(Opened { mut reader, first, head: Head { provenance, schema } }) = open(path)? else { return Ok(None) };
+    check(&provenance).map_err(|why| format!("{place}: {why}"))?;
+    let has_seals = schema.format != Format::One;
+    let mut lines = Lines::new(&provenance, first);
+    if has_seals && !lines.seal.fits(&lines.first) {
+        return Err(format!("{place}:1: the line is damaged"));
+    }
+    let layout = codec.open(schema);
     let mut line = Vec::new();
     loop {
         line.clear();
-        let length = reader.read_until(b'\n', &mut line).map_err(fail)?;
+        let length = reader.read_until(b'\n', &mut line).map_err(|error| format!("{place}: {error}"))?;
+        let number = lines.runs.len() + 2;
         if !line.ends_with(b"\n") {
+            // A cut line is the usual end of a killed sweep, but zero bytes may hide many runs.
+            lines.damaged_line = (damage == Damage::Drop && line.contains(&0)).then_some(number);
             return Ok(Some(lines));
         }
-        let damaged = || format!("{place}:{}: the line is damaged", lines.runs.len() + 2);
-        if !lines.seal.fits(&line) {
-            return Err(damaged());
-        }
-        let record = codec.record(&line).ok_or_else(damaged)?;
+        let mut seal = lines.seal;
+        let is_intact = !has_seals || seal.fits(&line);
+        let Some(record) = is_intact.then(|| codec.decode(&line, &layout)).flatten() else {
+            return match damage {
+                Damage::Refuse => Err(format!("{place}:{number}: the line is damaged")),
+                Damage::Drop => Ok(Some(Lines { damaged_line: Some(number), ..lines })),
+            };
+        };
         let (setting, seed) = (record.kept.setting, record.kept.seed);
         if !each(record, lines.whole) {
-            return Err(format!("{place}:{}: the run is there already", lines.runs.len() + 2));
+            return Err(format!("{place}:{number}: the run is there already"));
         }
         lines.runs.push((setting, seed, lines.whole, length));
         lines.whole += length as u64;
+        lines.seal = seal;
     }
 }
 
 /// Whether there is a journal that has runs, or what may be one: nothing of that is overwritten unasked.
 pub fn has_runs(path: &Path) -> bool {
-    let Ok(file) = File::open(path) else { return path.exists() };
-    if !file.metadata().is_ok_and(|of| of.is_file()) {
-        return true;
+    if !path.is_file() {
+        return path.exists();
     }
     // A second line has at least begun.
-    let (mut reader, mut line) = (BufReader::new(file), Vec::new());
-    let first = reader.by_ref().take(4_096).read_until(b'\n', &mut line);
-    !matches!((first, reader.fill_buf()), (Ok(_), Ok([])))
+    !first_line(path).is_ok_and(|(mut reader, _)| matches!(reader.fill_buf(), Ok([])))
 }
 
 /// A journal that is written to.
@@ -246,26 +276,49 @@ pub struct Journal {
 }
 
 impl Journal {
-    /// Begins an empty one.
+    /// Begins an empty one that does not record data files.
     ///
     /// # Errors
     /// What the operating system says.
     pub fn begin(path: &Path, header: &Header) -> Result<Journal, OutputError> {
-        let lines = Lines { header: header.clone(), runs: Vec::new(), whole: 0, seal: Seal::default() };
+        Journal::create(path, &Head { provenance: header.clone().into(), schema: Schema::current(None) })
+    }
+
+    /// Begins an empty one for the runs of a codec.
+    ///
+    /// # Errors
+    /// What the operating system says.
+    pub fn begin_for(path: &Path, runs: &Provenance, codec: &Codec) -> Result<Journal, OutputError> {
+        Journal::create(path, &Head { provenance: runs.clone(), schema: codec.own.schema.clone() })
+    }
+
+    fn create(path: &Path, head: &Head) -> Result<Journal, OutputError> {
+        let mut seal = Seal::default();
+        let first = seal.line(own(&head.json()));
+        let lines = Lines { seal, ..Lines::new(&head.provenance, first) };
         let mut journal = Journal::opened(path, OpenOptions::new().write(true).create(true).truncate(true), lines)?;
-        journal.write(own(&header.json()))?;
+        journal.file.write_all(&journal.lines.first).map_err(|error| journal.failed(error))?;
         Ok(journal)
     }
 
     /// Goes on with one that was read, behind its last whole line.
     ///
     /// # Errors
-    /// What the operating system says.
+    /// It is of another build, or what the operating system says.
     pub fn go_on(path: &Path, lines: Lines) -> Result<Journal, OutputError> {
+        if lines.build != Build::current() {
+            let reason = format!("it is of {}, and this is {}", lines.build, Build::current());
+            return Err(OutputError { path: path.to_path_buf(), reason });
+        }
         let mut journal = Journal::opened(path, OpenOptions::new().write(true), lines)?;
         let cut = journal.file.set_len(journal.lines.whole).and_then(|()| journal.file.seek(SeekFrom::End(0)));
         cut.map_err(|error| journal.failed(error))?;
         Ok(journal)
+    }
+
+    /// What was read of it and written since.
+    pub fn lines(&self) -> &Lines {
+        &self.lines
     }
 
     fn opened(path: &Path, how: &OpenOptions, lines: Lines) -> Result<Journal, OutputError> {
@@ -308,7 +361,8 @@ impl Journal {
         let mut file = File::open(&self.path)?;
         // Lines stand behind others now, so they are sealed anew, if they are still those that were written.
         let mut seal = Seal::default();
-        out.write_all(&seal.line(own(&self.lines.header.json())))?;
+        let first = &self.lines.first;
+        out.write_all(&seal.line(first[..first.len() - SEAL].to_vec()))?;
         for (_, _, at, length) in runs {
             let mut bytes = vec![0; SEAL + length];
             file.seek(SeekFrom::Start(at - SEAL as u64))?;
@@ -330,7 +384,7 @@ pub struct Shelf {
     path: PathBuf,
     /// `None`: it is opened for each row.
     file: Option<File>,
-    vocabulary: Arc<Vocabulary>,
+    layout: Arc<Layout>,
 }
 
 impl Shelf {
@@ -341,7 +395,17 @@ impl Shelf {
     pub fn open(path: &Path, codec: &Codec, stays_open: bool) -> Result<Arc<Shelf>, OutputError> {
         let fail = |error: std::io::Error| OutputError { path: path.to_path_buf(), reason: error.to_string() };
         let file = stays_open.then(|| File::open(path)).transpose().map_err(fail)?;
-        Ok(Arc::new(Shelf { path: path.to_path_buf(), file, vocabulary: Arc::clone(&codec.vocabulary) }))
+        // A journal without a readable first line has no rows, and reading it says why.
+        let schema = open(path).ok().flatten().map(|opened| opened.head.schema);
+        let layout = schema.map_or_else(|| Arc::clone(&codec.own), |schema| codec.layout(schema));
+        Ok(Arc::new(Shelf { path: path.to_path_buf(), file, layout }))
+    }
+
+    fn stored(&self, at: u64) -> Result<StoredRow, String> {
+        let fail = |reason: String| format!("{}: {reason}", self.path.display());
+        let line = self.line(at).map_err(|error| fail(error.to_string()))?;
+        let row = serde_json::from_slice(&line).ok().and_then(|json| row_of(&json, &self.layout));
+        row.ok_or_else(|| fail("was changed while it was read".into()))
     }
 
     fn line(&self, at: u64) -> std::io::Result<Vec<u8>> {
@@ -362,10 +426,11 @@ fn line_of(mut file: &File, at: u64) -> std::io::Result<Vec<u8>> {
 
 impl Rows for Shelf {
     fn row(&self, at: u64) -> Result<Row, String> {
-        let fail = |reason: String| format!("{}: {reason}", self.path.display());
-        let line = self.line(at).map_err(|error| fail(error.to_string()))?;
-        let row = serde_json::from_slice(&line).ok().and_then(|json| row_of(&json, &self.vocabulary));
-        row.ok_or_else(|| fail("was changed while it was read".into()))
+        self.stored(at).map(|stored| stored.row)
+    }
+
+    fn unknown(&self, at: u64) -> Result<UnknownValues, String> {
+        self.stored(at).map(|stored| stored.unknown)
     }
 }
 

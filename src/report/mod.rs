@@ -13,6 +13,8 @@ pub mod history_log;
 mod html;
 pub mod journal;
 pub mod junit;
+mod manifest;
+pub mod merge;
 mod numbers;
 pub mod ongoing;
 mod packed;
@@ -24,6 +26,7 @@ pub mod page;
 pub mod playback;
 #[cfg(feature = "cli")]
 pub mod predict;
+pub mod provenance;
 #[cfg_attr(not(feature = "cli"), allow(dead_code, reason = "what exports need is the command line's"))]
 pub(crate) mod recording;
 pub mod results;

@@ -4,16 +4,46 @@
 //! only what is folded.
 
 use std::fmt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::journal::{self, Codec, Header, Journal, Lines, Shelf};
+use super::command::{assignments, quoted};
+use super::journal::{self, Codec, Damage, Header, Journal, Lines, Shelf};
+use super::provenance::{Build, Provenance};
 use super::run_dir::{Manifest, May, OutputError, RunDir};
 use crate::campaign::Campaign;
 use crate::campaign::fold::{Folded, Record, Rows};
 
 /// The intermediate report of an interrupted sweep.
 pub const REPORT: &str = "report.partial";
+
+/// Where a journal is set aside whose first line was lost.
+pub const SET_ASIDE: &str = "journal.damaged.partial";
+
+/// How a sweep is resumed.
+#[derive(Clone, Copy, Debug)]
+pub struct Resumption<'a> {
+    /// What happens at a damaged line.
+    pub damage: Damage,
+    /// The scenario file, for the command that a refusal suggests.
+    pub file: &'a str,
+    /// The overrides, for the same command.
+    pub set: &'a [(String, String)],
+}
+
+impl Resumption<'_> {
+    /// The command that writes the finished runs in a directory as results.
+    fn salvage(&self, directory: &Path) -> String {
+        // The results go beside the directory, and `.` has no name to extend.
+        let directory: PathBuf = match directory.file_name() {
+            Some(_) => directory.components().collect(),
+            None => directory.canonicalize().unwrap_or_else(|_| directory.into()),
+        };
+        let directory = directory.display().to_string();
+        let (file, out) = (quoted(self.file), quoted(&format!("{directory}-partial")));
+        format!("dynamo-sim merge {file} {} --partial --out {out}{}", quoted(&directory), assignments(self.set))
+    }
+}
 
 /// A sweep that goes on.
 #[derive(Debug)]
@@ -58,11 +88,12 @@ impl Ongoing {
     /// # Errors
     /// As [`RunDir::prepare`].
     pub fn begin(path: &Path, campaign: &Campaign, header: &Header, may: May) -> Result<Ongoing, OutputError> {
-        let directory = RunDir::prepare(path, header, may)?;
+        let runs = Provenance::with_data(header.clone(), campaign);
+        let directory = RunDir::prepare_for(path, &runs, may)?;
         directory.remove(REPORT)?;
         let place = path.join(journal::NAME);
-        let journal = Journal::begin(&place, header)?;
         let codec = Codec::new(campaign);
+        let journal = Journal::begin_for(&place, &runs, &codec)?;
         Ok(Ongoing { directory, journal, rows: Shelf::open(&place, &codec, true)?, codec, folded: Folded::default() })
     }
 
@@ -71,18 +102,41 @@ impl Ongoing {
     /// # Errors
     /// The directory cannot be written, or the journal is damaged or of other runs. Nothing is changed then.
     pub fn resume(path: &Path, campaign: &Campaign, header: &Header) -> Result<Option<Ongoing>, Refusal> {
+        Ongoing::resume_with(path, campaign, header, &Resumption { damage: Damage::Refuse, file: "SCENARIO", set: &[] })
+    }
+
+    /// The same with options. [`Lines::damaged_line`] of its journal tells whether runs were dropped.
+    ///
+    /// # Errors
+    /// As [`Ongoing::resume`].
+    pub fn resume_with(
+        path: &Path,
+        campaign: &Campaign,
+        header: &Header,
+        how: &Resumption<'_>,
+    ) -> Result<Option<Ongoing>, Refusal> {
         let place = path.join(journal::NAME);
         if !place.is_file() {
             return Ok(None);
         }
+        let runs = Provenance::with_data(header.clone(), campaign);
         // Nothing is overwritten before the journal is known to belong to the same runs.
-        let directory = RunDir::prepare(path, header, May::Overwrite)?;
+        let directory = RunDir::prepare_for(path, &runs, May::Overwrite)?;
         let (mut codec, mut folded) = (Codec::new(campaign), Folded::default());
-        let lines = read(&place, &mut codec, header, &mut folded, true).map_err(Refusal::Journal)?;
+        let check = |found: &Provenance| {
+            same_runs(found, &runs).map_err(|why| match found.build() == Build::current() {
+                true => why,
+                false => format!(
+                    "{why}; only that build can add runs. `{}` writes the finished runs as results",
+                    how.salvage(path)
+                ),
+            })
+        };
+        let lines = fold(&place, &mut codec, check, how.damage, &mut folded, true).map_err(Refusal::Journal)?;
         directory.remove(REPORT)?;
         let journal = match lines {
             Some(lines) => Journal::go_on(&place, lines),
-            None => Journal::begin(&place, header),
+            None => Journal::begin_for(&place, &runs, &codec),
         };
         Ok(Some(Ongoing { directory, journal: journal?, rows: Shelf::open(&place, &codec, true)?, codec, folded }))
     }
@@ -128,19 +182,50 @@ pub fn read(
     folded: &mut Folded,
     stays_open: bool,
 ) -> Result<Option<Lines>, String> {
-    let check = |found: &Header| match found.differs(wanted) {
-        Some(why) => Err(why),
-        None if found.shard != wanted.shard => {
-            let of = |header: &Header| match header.shard {
-                Some((number, of)) => format!("shard {number}/{of}"),
-                None => "a whole sweep".into(),
-            };
-            Err(format!("it is of {}, and not of {}", of(found), of(wanted)))
-        }
-        None => Ok(()),
+    fold(place, codec, |found| same_runs(found, &wanted.clone().into()), Damage::Refuse, folded, stays_open)
+}
+
+fn same_runs(found: &Provenance, wanted: &Provenance) -> Result<(), String> {
+    let of = |runs: &Provenance| match runs.header.shard {
+        Some((number, of)) => format!("shard {number}/{of}"),
+        None => "a whole sweep".into(),
     };
+    match found.differs(wanted) {
+        Some(why) => Err(why),
+        None if of(found) != of(wanted) => Err(format!("it is of {}, and not of {}", of(found), of(wanted))),
+        None => Ok(()),
+    }
+}
+
+/// Folds the runs of a journal that passes a check.
+pub(super) fn fold(
+    place: &Path,
+    codec: &mut Codec,
+    check: impl FnOnce(&Provenance) -> Result<(), String>,
+    damage: Damage,
+    folded: &mut Folded,
+    stays_open: bool,
+) -> Result<Option<Lines>, String> {
     let rows = Shelf::open(place, codec, stays_open).map_err(|error| error.to_string())?;
-    journal::read(place, check, codec, |record, at| folded.add_stored(record, Arc::clone(&rows) as Arc<dyn Rows>, at))
+    let each = |record, at| folded.add_stored(record, Arc::clone(&rows) as Arc<dyn Rows>, at);
+    let lines = journal::read_with(place, check, damage, codec, each)?;
+    folded.note_unknown_columns(codec.unknown_columns());
+    Ok(lines)
+}
+
+/// Renames a journal whose first line was lost to [`SET_ASIDE`]: its runs cannot be read, and nothing says whose they are.
+/// Returns whether there was one.
+///
+/// # Errors
+/// As [`RunDir::prepare_for`], or the journal cannot be renamed.
+pub fn set_aside_headless(path: &Path, runs: &Provenance) -> Result<bool, OutputError> {
+    let place = path.join(journal::NAME);
+    if !place.is_file() || !journal::has_lost_its_head(&place) {
+        return Ok(false);
+    }
+    let _lock = RunDir::prepare_for(path, runs, May::Overwrite)?;
+    let renamed = std::fs::rename(&place, path.join(SET_ASIDE));
+    renamed.map(|()| true).map_err(|error| OutputError { path: place, reason: error.to_string() })
 }
 
 /// Writes the scenario and the manifest of a sweep whose other files are there, and takes away what was temporary.
@@ -154,10 +239,25 @@ pub fn close(
     shard: Option<(u32, u32)>,
     digests: &[String],
 ) -> Result<(), OutputError> {
-    directory.write("scenario.json", campaign.loaded.text.as_bytes())?;
     let seeds: Vec<u64> = (campaign.seeds.0..=campaign.seeds.1).collect();
+    close_with_seeds(directory, campaign, set, shard, &seeds, digests)
+}
+
+/// The same for results that may lack some of the campaign's seeds.
+///
+/// # Errors
+/// As [`RunDir::write`].
+pub fn close_with_seeds(
+    directory: &mut RunDir,
+    campaign: &Campaign,
+    set: &[(String, String)],
+    shard: Option<(u32, u32)>,
+    seeds: &[u64],
+    digests: &[String],
+) -> Result<(), OutputError> {
+    directory.write("scenario.json", campaign.loaded.text.as_bytes())?;
     let scenario_hash = &format!("{:032x}", campaign.loaded.hash);
-    directory.finish(&Manifest { scenario_hash, set, shard, seeds: &seeds, digests })?;
+    directory.finish(&Manifest { scenario_hash, set, shard, seeds, digests })?;
     directory.remove(journal::NAME)?;
     directory.remove(REPORT)
 }

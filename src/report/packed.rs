@@ -223,8 +223,8 @@ impl<'a> Unpacker<'a> {
         self.value_of(kind, number)
     }
 
-    /// Values of some of these metrics, to the end of the text.
-    pub fn values(mut self, vocabulary: &[Metric]) -> Option<Vec<(Metric, MetricValue)>> {
+    /// Values of some of these columns, to the end of the text.
+    pub fn values<C: Clone>(mut self, vocabulary: &[C]) -> Option<Vec<(C, MetricValue)>> {
         let mut values = Vec::with_capacity(vocabulary.len());
         let mut rest = vocabulary;
         while !rest.is_empty() {

@@ -9,6 +9,8 @@ use csv::{Position, StringRecord};
 use serde_json::Value as Json;
 
 use super::journal::COMPLETE;
+use super::manifest;
+use super::provenance::Build;
 use super::run_dir::{Manifest, Written, sorted_entries};
 use super::tables::unguarded;
 
@@ -138,10 +140,33 @@ impl Results {
         }
     }
 
+    fn manifest(&self) -> &Json {
+        match self {
+            Results::Run(run) => &run.manifest,
+            Results::Sweep(sweep) => &sweep.manifest,
+        }
+    }
+
+    /// The build that simulated the runs.
+    pub fn build(&self) -> Build {
+        manifest::build(self.manifest())
+    }
+
+    /// What pages and figures leave out because the format of these results lacks it, as a sentence.
+    pub fn omissions(&self) -> Option<String> {
+        let missing = match self {
+            Results::Run(_) => "a valid interval of P(fresh), and the failed operations and recovery time of faults",
+            Results::Sweep(_) => "a valid interval of P(fresh), the levels of intervals in tables, and recovery times",
+        };
+        let build = self.build();
+        (manifest::format(self.manifest()) == 1)
+            .then(|| format!("Left out, because results of {build} lack them: {missing}."))
+    }
+
     /// Reads one directory: of a run or of a sweep.
     ///
     /// # Errors
-    /// What is missing, damaged, edited or of another version of the program, and in which file.
+    /// What is missing, damaged, edited or in a later format, and in which file.
     pub fn read(path: &Path) -> Result<Results, String> {
         let written = Written::open(path)?;
         if !written.manifest["shard"].is_null() {

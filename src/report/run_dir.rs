@@ -12,6 +12,8 @@ use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use super::journal::{self, Header};
+use super::manifest::{self, FORMAT, other_runs};
+use super::provenance::{BUILD, Build, Provenance};
 use crate::kernel::sort;
 
 /// Why results could not be written.
@@ -39,6 +41,7 @@ const MANIFEST: &str = "manifest.json";
 pub struct RunDir {
     path: PathBuf,
     _lock: Option<fs::File>,
+    runs: Provenance,
     written: Vec<(String, u128)>,
     /// Files of earlier results, the manifest first. They stay until the first new one is whole: a run that is
     /// stopped takes nothing away.
@@ -55,12 +58,20 @@ pub enum May {
 }
 
 impl RunDir {
+    /// As [`RunDir::prepare_for`], without comparing or recording data files.
+    ///
+    /// # Errors
+    /// As [`RunDir::prepare_for`].
+    pub fn prepare(path: &Path, runs: &Header, may: May) -> Result<RunDir, OutputError> {
+        RunDir::prepare_for(path, &runs.clone().into(), may)
+    }
+
     /// Makes the directory if it is missing and makes sure that it can be written. One that holds anything but
     /// earlier results of the same runs is refused, unless it may be overwritten.
     ///
     /// # Errors
     /// If it is a file, cannot be made or written, holds something else, or another process writes there.
-    pub fn prepare(path: &Path, runs: &Header, may: May) -> Result<RunDir, OutputError> {
+    pub fn prepare_for(path: &Path, runs: &Provenance, may: May) -> Result<RunDir, OutputError> {
         let fail = |reason: String| OutputError { path: path.to_path_buf(), reason };
         let system = |error: std::io::Error| fail(error.to_string());
         if path.exists() && !path.is_dir() {
@@ -74,12 +85,19 @@ impl RunDir {
         let entries = sorted_entries(path).map_err(system)?;
         let names: Vec<String> = entries.into_iter().filter(|name| !name.ends_with(".partial")).collect();
         let manifest = fs::read(path.join(MANIFEST)).ok().and_then(|bytes| serde_json::from_slice::<Json>(&bytes).ok());
-        let other = manifest.as_ref().map_or(Some("other files"), |manifest| other_runs(manifest, runs));
+        let other = manifest.as_ref().map_or(Some("other files".into()), |manifest| other_runs(manifest, runs));
         if let Some(other) = other.filter(|_| !names.is_empty() && may == May::Begin) {
             return Err(fail(format!("holds {other}; --force overwrites them, --out names another directory")));
         }
         if may == May::Begin && journal::has_runs(&path.join(journal::NAME)) {
-            return Err(fail("holds an interrupted sweep; sweep --resume goes on with it, --force begins anew".into()));
+            let build = journal::provenance(&path.join(journal::NAME)).map(|found| found.build());
+            return Err(fail(match build.ok().filter(|build| *build != Build::current()) {
+                Some(build) => format!(
+                    "holds an interrupted sweep of {build}; merge --partial writes its finished runs as results, \
+                     --force discards them"
+                ),
+                None => "holds an interrupted sweep; sweep --resume goes on with it, --force begins anew".into(),
+            }));
         }
         let probe = path.join("writable.partial");
         fs::write(&probe, b"").and_then(|()| fs::remove_file(&probe)).map_err(system)?;
@@ -87,7 +105,7 @@ impl RunDir {
         let old = manifest.as_ref().and_then(|manifest| manifest["files"].as_object());
         let old = old.into_iter().flat_map(|files| files.keys()).filter(|name| !name.contains(['/', '\\'])).cloned();
         let earlier = manifest.is_some().then(|| MANIFEST.to_string()).into_iter().chain(old).collect();
-        Ok(RunDir { path: path.to_path_buf(), _lock: lock, written: Vec::new(), earlier })
+        Ok(RunDir { path: path.to_path_buf(), _lock: lock, runs: runs.clone(), written: Vec::new(), earlier })
     }
 
     /// Takes away what earlier results are there.
@@ -179,23 +197,9 @@ impl RunDir {
     pub fn finish(&mut self, manifest: &Manifest<'_>) -> Result<(), OutputError> {
         sort::ascending(&mut self.written);
         let mut json = manifest.json();
+        manifest::record(&mut json, &self.runs);
         json["files"] = self.written.iter().map(|(name, hash)| (name.clone(), format!("{hash:032x}"))).collect();
         self.write(MANIFEST, sealed(&json).as_bytes())
-    }
-}
-
-/// What a manifest is of, unless it is of these runs.
-fn other_runs(manifest: &Json, runs: &Header) -> Option<&'static str> {
-    let seeds =
-        manifest["seeds"].as_array().and_then(|seeds| Some((seeds.first()?.as_u64()?, seeds.last()?.as_u64()?)));
-    if manifest["scenario_hash"] != runs.scenario_hash {
-        Some("results of another scenario, or of other values of --set")
-    } else if seeds != Some(runs.seeds) {
-        Some("results of other seeds")
-    } else if manifest["shard"] != json!(runs.shard.map(|(number, of)| [number, of])) {
-        Some("results of another shard")
-    } else {
-        None
     }
 }
 
@@ -233,20 +237,24 @@ pub struct Written {
 }
 
 impl Written {
-    /// Reads the manifest of results of this program.
+    /// Reads a manifest of any build, in the current format or an earlier one.
     ///
     /// # Errors
-    /// It is missing, damaged, or of another program.
+    /// It is missing, damaged, or in a later format.
     pub fn open(path: &Path) -> Result<Written, String> {
         let place = path.join(MANIFEST);
         let wrong = |reason: &str| format!("{}: {reason}", place.display());
         let text = fs::read_to_string(&place).map_err(|error| wrong(&error.to_string()))?;
         let manifest: Json = serde_json::from_str(&text).map_err(|error| wrong(&error.to_string()))?;
-        let (of, this) = (manifest["program"].as_str().unwrap_or("an unknown program"), program());
-        if of != this {
-            return Err(wrong(&format!("results of {of}; this is {this} – run the scenario again")));
+        let format = manifest::format(&manifest);
+        if format > FORMAT {
+            let build = manifest::build(&manifest);
+            return Err(wrong(&format!(
+                "results of {build} in format {format}; this program reads formats 1 to {FORMAT}"
+            )));
         }
-        if !is_sealed(&text) {
+        let predates_seals = format == 1 && manifest.get("format").is_none();
+        if !predates_seals && !is_sealed(&text) {
             return Err(wrong("was damaged or edited: its own hash is another – run the scenario again"));
         }
         Ok(Written { path: path.to_path_buf(), manifest })
@@ -254,6 +262,11 @@ impl Written {
 
     /// The complete results of these runs, if a directory has them as they were written.
     pub fn of(path: &Path, runs: &Header) -> Option<Written> {
+        Written::of_runs(path, &runs.clone().into())
+    }
+
+    /// The same, where the data files must match too.
+    pub fn of_runs(path: &Path, runs: &Provenance) -> Option<Written> {
         let is_whole = |written: &Written| {
             let files = written.manifest["files"].as_object();
             let mut names = files.into_iter().flat_map(|files| files.keys());
@@ -306,7 +319,8 @@ pub struct Manifest<'a> {
 impl Manifest<'_> {
     /// What it says, and which program says it.
     pub fn json(&self) -> Json {
-        let mut json = json!({ "scenario_hash": self.scenario_hash, "program": program() });
+        let mut json =
+            json!({ "format": FORMAT, "scenario_hash": self.scenario_hash, "program": program(), "build": BUILD });
         if !self.set.is_empty() {
             json["set"] = self.set.iter().cloned().collect();
         }

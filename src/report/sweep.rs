@@ -108,13 +108,14 @@ impl Sweep<'_> {
         });
         let skipped = self.campaign.loaded.skipped.iter();
         let skipped = skipped.map(|one| json!({ "values": by_axis(&one.values), "because": one.because }));
+        let seeds = self.results.folded.seeds();
         let mut json = json!({
             "format": 1,
             "scenario": self.campaign.loaded.name,
             "about": self.campaign.loaded.about,
             "status": self.results.status(),
-            "seeds": (self.campaign.seeds.0..=self.campaign.seeds.1).collect::<Vec<u64>>(),
-            "level": number(level((self.campaign.seeds.1 - self.campaign.seeds.0 + 1) as usize), Unit::Fraction),
+            "seeds": seeds,
+            "level": number(level(seeds.len()), Unit::Fraction),
             "axes": axes.collect::<Vec<_>>(),
             "settings": settings.collect::<Vec<_>>(),
             "skipped": skipped.collect::<Vec<_>>(),

@@ -245,16 +245,22 @@ pub fn runs(
     let columns = folded.metrics();
     let mut header = header(loaded, &["seed", "digest", "status"]);
     header.extend(columns.iter().map(Metric::column));
+    header.extend(folded.unknown_columns().map(String::from));
     let formats: Vec<_> = columns.iter().map(|metric| if metric.is_whole() { plain } else { decimal }).collect();
     let mut lines = Lines::new(out, header);
+    let mut unread = None;
     folded.each(|run, row| {
         let mut cells = of_setting(&loaded.settings[run.setting as usize]);
         let digest = if run.failed.is_some() { String::new() } else { format!("{:032x}", run.digest) };
         cells.extend([run.seed.to_string(), digest, kept.status(run, judgements).to_string()]);
         cells.extend(row.numbers(&columns).zip(&formats).map(|(number, format)| number.map_or(String::new(), format)));
+        match folded.unknown_numbers(run) {
+            Ok(numbers) => cells.extend(numbers.into_iter().map(|number| number.map_or(String::new(), decimal))),
+            Err(why) => return unread = Some(why),
+        }
         lines.write(cells);
     })?;
-    lines.finish()
+    unread.map_or_else(|| lines.finish(), Err)
 }
 
 /// `summary.csv`: one row a setting, each metric's median over the seeds, and the interval of the median with its level.

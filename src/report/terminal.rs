@@ -466,9 +466,10 @@ pub fn sweep(title: &Title<'_>, loaded: &Loaded, results: &Results, asked: &[Met
     let settings = &loaded.settings;
     let mut out = String::new();
     head(&mut out, title);
-    let seeds = settings.first().map_or(0, |setting| kept.of(setting.number).len() as u64);
+    let seeds = settings.iter().map(|setting| kept.of(setting.number).len() as u64).max().unwrap_or(0);
+    let up_to = if seeds * settings.len() as u64 > kept.runs().len() as u64 { "up to " } else { "" };
     let about = format!(
-        "{}, {} each, {}",
+        "{}, {up_to}{} each, {}",
         things(settings.len() as u64, "setting"),
         things(seeds, "seed"),
         things(kept.runs().len() as u64, "run")

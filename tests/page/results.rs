@@ -201,7 +201,7 @@ fn what_cannot_be_read_or_written_is_said_and_leaves_nothing() {
     damage("windows.csv", "\n0,", "\n0,0,", "windows.csv:2:");
     damage("summary.json", "\"settings\"", "\"wettings\"", "summary.json: was damaged or edited");
     damage("summary.json", "{", "", "summary.json:");
-    damage("manifest.json", "dynamo-sim ", "dynamo-sim 9", "manifest.json: results of dynamo-sim 9");
+    damage("manifest.json", "dynamo-sim ", "dynamo-sim 9", "manifest.json: was damaged or edited");
     page(folder.path());
 }
 

@@ -12,7 +12,7 @@ const MOST_BANDS: usize = 3;
 
 fn points<'a>(rows: impl Iterator<Item = Row<'a>>) -> Vec<Point> {
     let point = |row: Row<'_>| {
-        let interval = Option::zip(finite(&row, "low"), finite(&row, "high"));
+        let interval = Option::zip(finite(&row, "low"), finite(&row, "high")).filter(|_| has_band(&row));
         Some(Point {
             x: finite(&row, "after_ms")?,
             y: finite(&row, "fresh")?,
@@ -23,9 +23,14 @@ fn points<'a>(rows: impl Iterator<Item = Row<'a>>) -> Vec<Point> {
     rows.filter_map(point).collect()
 }
 
+/// The intervals of results format 1 take correlated reads as independent, so they are too narrow to be shown.
+fn has_band(row: &Row<'_>) -> bool {
+    !row.text("independent").is_empty()
+}
+
 /// What the band is.
 fn band<'a>(mut rows: impl Iterator<Item = Row<'a>>) -> String {
-    let Some(row) = rows.find(|row| row.number("level").is_some()) else { return String::new() };
+    let Some(row) = rows.find(has_band) else { return String::new() };
     let level = percent(row.number("level").unwrap_or_default());
     match row.text("independent") {
         "pairs" => format!("Band: {level}, exact."),

@@ -4,12 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::{Map, Value as Json, json};
-use xxhash_rust::xxh3::xxh3_64;
 
+use super::format1;
+use super::head::{Format, Schema};
+use super::layout::{Column, Layout, split};
 use crate::campaign::Campaign;
-use crate::campaign::fold::{Cells, Distributions, OUTCOMES, Record, Row, Values, headline};
+use crate::campaign::fold::{Cells, Distributions, OUTCOMES, Record, Row, UnknownValues, Values, headline};
 use crate::campaign::play::{Kept, Wanted};
-use crate::check::Finding;
+use crate::check::{Finding, Property};
 use crate::kernel::time::Span;
 use crate::measure::freshness::{Freshness, Threshold};
 use crate::measure::histogram::{Histogram, LARGEST};
@@ -17,29 +19,48 @@ use crate::measure::metrics::MetricOp;
 use crate::measure::{Metric, MetricValue};
 use crate::report::packed::{Packer, Unpacker};
 
-/// The metrics of lines, which stand there without their names.
+/// The metrics of the lines that this build writes.
 #[derive(Clone, Debug)]
-pub(super) struct Vocabulary {
+struct Vocabulary {
     all: Vec<Metric>,
     headline: Vec<Metric>,
 }
 
-impl Vocabulary {
-    pub fn new() -> Vocabulary {
-        Vocabulary { all: Metric::all(), headline: headline() }
-    }
+/// The numbers of a stored run, with those that this build has no metric for.
+#[derive(Debug)]
+pub(super) struct StoredRow {
+    pub row: Row,
+    pub unknown: UnknownValues,
+    unknown_in_windows: UnknownValues,
+}
 
-    /// Says whether two programs have the same.
-    pub fn hash(&self) -> String {
-        let names: Vec<String> = self.all.iter().chain(&self.headline).map(Metric::to_string).collect();
-        format!("{:016x}", xxh3_64(names.join(" ").as_bytes()))
+type StoredValues = Vec<(Column, MetricValue)>;
+
+impl StoredRow {
+    pub fn new(columns: StoredValues, windows: Vec<(String, StoredValues)>, unavailability: Option<f64>) -> StoredRow {
+        let (columns, unknown) = split(columns);
+        let mut unknown_in_windows = Vec::new();
+        let window = |(name, values)| {
+            let (known, unknown) = split(values);
+            unknown_in_windows.extend(unknown);
+            (name, known)
+        };
+        let windows = windows.into_iter().map(window).collect();
+        StoredRow { row: Row { columns, windows, unavailability }, unknown, unknown_in_windows }
     }
 }
 
 /// How the runs of a campaign are written and read.
 #[derive(Clone, Debug)]
 pub struct Codec {
-    pub(super) vocabulary: Arc<Vocabulary>,
+    vocabulary: Arc<Vocabulary>,
+    /// Of the lines that this build writes.
+    pub(super) own: Arc<Layout>,
+    /// Of the journal that was opened last. The shards of a sweep share it.
+    last: Arc<Layout>,
+    /// The names that were met and that this build has no metric for.
+    unknown: BTreeSet<String>,
+    unknown_in_windows: BTreeSet<String>,
     wanted: Wanted,
     settings: usize,
     seeds: (u64, u64),
@@ -50,14 +71,54 @@ pub struct Codec {
 impl Codec {
     /// For the runs of a campaign.
     pub fn new(campaign: &Campaign) -> Codec {
-        let Campaign { wanted, loaded, seeds, .. } = campaign;
+        Codec::of(campaign.wanted.clone(), campaign.loaded.settings.len(), campaign.seeds)
+    }
+
+    fn of(wanted: Wanted, settings: usize, seeds: (u64, u64)) -> Codec {
+        let own = Arc::new(Layout::new(Schema::current(Some(&wanted))));
         Codec {
-            vocabulary: Arc::new(Vocabulary::new()),
-            wanted: wanted.clone(),
-            settings: loaded.settings.len(),
-            seeds: *seeds,
+            vocabulary: Arc::new(Vocabulary { all: Metric::all(), headline: headline() }),
+            last: Arc::clone(&own),
+            own,
+            unknown: BTreeSet::new(),
+            unknown_in_windows: BTreeSet::new(),
+            wanted,
+            settings,
+            seeds,
             reasons: BTreeSet::new(),
         }
+    }
+
+    /// The layout of a journal with this schema.
+    pub(super) fn layout(&self, schema: Schema) -> Arc<Layout> {
+        if self.last.schema == schema { Arc::clone(&self.last) } else { Arc::new(Layout::new(schema)) }
+    }
+
+    /// The same, for a journal whose runs are about to be read.
+    pub(super) fn open(&mut self, schema: Schema) -> Arc<Layout> {
+        self.last = self.layout(schema);
+        Arc::clone(&self.last)
+    }
+
+    /// Whether the build that wrote the last journal may have checked a property.
+    pub(in crate::report) fn may_have(&self, property: Property) -> bool {
+        self.last.may_have(property)
+    }
+
+    /// The properties in the last journal that this build does not know.
+    pub(in crate::report) fn unknown_properties(&self) -> Vec<String> {
+        let names = self.last.schema.findings.iter().flatten();
+        names.filter(|name| Property::from_name(name).is_none()).cloned().collect()
+    }
+
+    /// The columns of the runs read so far that this build has no metric for.
+    pub(in crate::report) fn unknown_columns(&self) -> Vec<String> {
+        self.unknown.iter().cloned().collect()
+    }
+
+    /// The same of their windows.
+    pub(in crate::report) fn unknown_window_columns(&self) -> Vec<String> {
+        self.unknown_in_windows.iter().cloned().collect()
     }
 
     /// A run as a line of a journal without its checksum. What a run has not is left out.
@@ -97,43 +158,58 @@ impl Codec {
 
     /// The run of such a text; `None` if it is none of this campaign.
     pub fn record(&mut self, text: &[u8]) -> Option<Record> {
+        self.decode(text, &Arc::clone(&self.own))
+    }
+
+    /// The run in a line of a journal with this layout.
+    pub(super) fn decode(&mut self, text: &[u8], layout: &Layout) -> Option<Record> {
         let json: Json = serde_json::from_slice(text).ok()?;
         let setting = u32::try_from(json["setting"].as_u64()?).ok()?;
         let seed = json["seed"].as_u64().filter(|seed| (self.seeds.0..=self.seeds.1).contains(seed))?;
-        let mut answers = Unpacker::new(json["answers"].as_str().unwrap_or_default());
+        let StoredRow { row, unknown, unknown_in_windows } = row_of(&json, layout)?;
+        let text = |field: &str| json[field].as_str().unwrap_or_default();
+        let (answers, broken_step, distributions) = match layout.schema.format {
+            Format::One => (format1::answers(&json)?, format1::broken_step(&json), format1::distributions(&json)?),
+            Format::Five | Format::Six => (
+                unpack_answers(text("answers"))?,
+                json["broken_step"].as_str().map(String::from),
+                Distributions {
+                    latency: unpack_latency(text("latency"))?,
+                    freshness: unpack_freshness(text("fresh"))?,
+                },
+            ),
+        };
+        let findings = json["findings"].as_array().map_or(&[][..], Vec::as_slice);
+        let findings = findings.iter().map(|json| self.finding(json, layout.schema.format)).collect::<Option<_>>()?;
         let kept = Kept {
             setting: Some(setting).filter(|setting| (*setting as usize) < self.settings)?,
             seed,
             digest: u128::from_str_radix(json["digest"].as_str()?, 16).ok()?,
-            broken_step: json["broken_step"].as_str().map(String::from),
-            answers: self.wanted.queries.iter().map(|_| answers.value()).collect::<Option<_>>()?,
-            findings: self.findings(&json["findings"])?,
+            broken_step,
+            answers: layout.answers(&self.wanted, answers, &row)?,
+            findings: layout.findings(&self.wanted, findings)?,
             failed: json["failed"].as_str().map(String::from),
         };
-        let distributions = Distributions {
-            latency: unpack_latency(json["latency"].as_str().unwrap_or_default())?,
-            freshness: unpack_freshness(json["fresh"].as_str().unwrap_or_default())?,
-        };
-        answers.is_over().then_some(Record { kept, row: row_of(&json, &self.vocabulary)?, distributions })
-    }
-
-    fn findings(&mut self, json: &Json) -> Option<Vec<Finding>> {
-        let findings = json.as_array().map_or(&[][..], Vec::as_slice);
-        let findings: Option<Vec<Finding>> = findings.iter().map(|json| self.finding(json)).collect();
-        findings.filter(|findings| findings.len() == self.wanted.properties.len())
+        self.unknown.extend(unknown.into_iter().map(|(name, _)| name));
+        self.unknown_in_windows.extend(unknown_in_windows.into_iter().map(|(name, _)| name));
+        Some(Record { kept, row, distributions })
     }
 
     /// Reasons are texts of the program: there are few, and each is kept once.
-    fn finding(&mut self, json: &Json) -> Option<Finding> {
-        if json == 0 {
+    fn finding(&mut self, json: &Json, format: Format) -> Option<Finding> {
+        let (is_held, because, violations, example) = match format {
+            Format::One => (json == "held", &json["open"], &json["violations"], &json["example"]),
+            Format::Five | Format::Six => (json == 0, json, &json[0], &json[1]),
+        };
+        if is_held {
             return Some(Finding::Held);
         }
-        if let Some(because) = json.as_str() {
+        if let Some(because) = because.as_str() {
             let known = self.reasons.get(because).copied().unwrap_or_else(|| String::from(because).leak());
             self.reasons.insert(known);
             return Some(Finding::NotJudged(known));
         }
-        Some(Finding::Violated { violations: json[0].as_u64()?, example: json[1].as_str()?.to_string() })
+        Some(Finding::Violated { violations: violations.as_u64()?, example: example.as_str()?.to_string() })
     }
 }
 
@@ -145,17 +221,25 @@ fn finding(finding: &Finding) -> Json {
     }
 }
 
-pub(super) fn row_of(json: &Json, vocabulary: &Vocabulary) -> Option<Row> {
-    let columns = json["columns"].as_str().map_or(Some(Vec::new()), |text| Unpacker::new(text).values(&vocabulary.all));
+pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
+    if layout.schema.format == Format::One {
+        return format1::row(json, layout);
+    }
+    let columns = json["columns"].as_str().map_or(Some(Vec::new()), |text| Unpacker::new(text).values(&layout.columns));
     let windows = json["windows"].as_array().map_or(&[][..], Vec::as_slice);
     let window = |window: &Json| {
-        Some((window[0].as_str()?.to_string(), Unpacker::new(window[1].as_str()?).values(&vocabulary.headline)?))
+        Some((window[0].as_str()?.to_string(), Unpacker::new(window[1].as_str()?).values(&layout.window_columns)?))
     };
     let unavailability = match json["unavailability"].as_str() {
         None => None,
         Some(share) => Some(Unpacker::new(share).value()?.number()?),
     };
-    Some(Row { columns: columns?, windows: windows.iter().map(window).collect::<Option<_>>()?, unavailability })
+    Some(StoredRow::new(columns?, windows.iter().map(window).collect::<Option<_>>()?, unavailability))
+}
+
+fn unpack_answers(text: &str) -> Option<Vec<MetricValue>> {
+    let mut from = Unpacker::new(text);
+    std::iter::from_fn(|| (!from.is_over()).then(|| from.value())).collect()
 }
 
 /// Steps between cells, and counts that are not one.
@@ -173,7 +257,7 @@ fn pack_latency(to: &mut Packer, ((kind, outcome), cells): (&(usize, usize), &Ce
 }
 
 /// More than the operations of one run.
-fn is_count(count: u64) -> bool {
+pub(super) fn is_count(count: u64) -> bool {
     u32::try_from(count).is_ok()
 }
 
@@ -253,7 +337,6 @@ fn unpack_freshness(text: &str) -> Option<Freshness> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::Property;
     use crate::check::expectation::{Narrow, Query};
     use crate::kernel::time::SimTime;
     use crate::measure::tally::Spread;
@@ -297,8 +380,7 @@ mod tests {
         let distributions = Distributions { latency: [((1, 0), Cells::of(&spread))].into(), freshness };
         let record = Record { kept, row: Row { columns, windows, unavailability: Some(0.1) }, distributions };
 
-        let vocabulary = Arc::new(Vocabulary::new());
-        let plan = Codec { vocabulary, wanted, settings: 3, seeds: (5, 5), reasons: BTreeSet::new() };
+        let plan = Codec::of(wanted, 3, (5, 5));
         let line = plan.text(&record);
         let read = |line: &str, codec: &Codec| codec.clone().record(line.as_bytes());
         let again = read(&line, &plan).expect("it is a run of this plan");
@@ -317,7 +399,7 @@ mod tests {
         // Runs that are none of the plan: another setting, another seed, other questions.
         assert!(read(&line, &Codec { settings: 2, ..plan.clone() }).is_none());
         assert!(read(&line, &Codec { seeds: (1, 4), ..plan.clone() }).is_none());
-        assert!(read(&line, &Codec { wanted: Wanted::default(), ..plan.clone() }).is_none());
+        assert!(read(&line, &Codec::of(Wanted::default(), 3, (5, 5))).is_none());
         // Half a line, or a line of something else.
         assert!(read(&line[..line.len() / 2], &plan).is_none() && read("{}\n", &plan).is_none());
         // Damaged numbers are told, and nothing is indexed by them.

@@ -18,7 +18,7 @@ class Sweep {
     this.settings = summary.settings.map((setting) => ({ ...setting, row: rows.get(setting.setting) || {} }));
     this.frontier = summary.frontier || null;
     // A number that some seeds lack has an interval of another level: it is in the tables.
-    this.spread = `interval of the median over ${summary.seeds.length} seeds, level ${plain(Math.round(summary.level * 1000) / 10)} %`;
+    this.spread = `interval of the median over ${summary.seeds.length} seeds${isNumber(summary.level) ? `, level ${plain(Math.round(summary.level * 1000) / 10)} %` : ""}`;
     this.calm = new Map(this.windows.filter((row) => row.window === "before").map((row) => [Number(row.setting), row]));
     this.latencies = Object.keys(LATENCIES).filter((one) => one !== "before" || this.calm.size > 0);
     // As the frontier and the trade-off have it.
@@ -53,7 +53,7 @@ class Sweep {
 
   fresh(setting, after) {
     const row = this.staleness.find((one) => Number(one.setting) === setting.setting && Number(one.after_ms) === after);
-    return row ? { value: toNumber(row.fresh), low: toNumber(row.low), high: toNumber(row.high), note: `${plain(toNumber(row.reads))} reads` } : { value: null };
+    return row ? { value: toNumber(row.fresh), ...(row.independent && { low: toNumber(row.low), high: toNumber(row.high) }), note: `${plain(toNumber(row.reads))} reads` } : { value: null };
   }
 
   /** The least success of an operation in a window of a fault or phase. */
@@ -362,6 +362,6 @@ class Chooser {
       el("thead", {}, el("tr", {}, el("th", { scope: "col" }, "What a read and a write meet"), el("th", { scope: "col" }, "● chosen"),
         versus && el("th", { scope: "col" }, this.pinned ? "◇ pinned" : "◇ before"), versus && el("th", { scope: "col" }, "difference"), el("th", { scope: "col", class: "strip-cell" }, "among all settings"))),
       el("tbody", {}, body))),
-    el("p", { class: "small-print" }, `${sweep.inBrackets("in brackets")}. P(fresh) is of the reads of all seeds, with its 95 % interval by the spread over seeds (exact where each pair of a write and a read has a key of its own). Latency of operations that succeeded is of all seeds together; of all operations, it has timeouts too. `, hasUnpaired ? "* Not paired by seed: the difference of the two numbers." : ""));
+    el("p", { class: "small-print" }, `${sweep.inBrackets("in brackets")}. P(fresh) is of the reads of all seeds${DATA.tables.staleness.header.includes("independent") ? ", with its 95 % interval by the spread over seeds (exact where each pair of a write and a read has a key of its own)" : ""}. Latency of operations that succeeded is of all seeds together; of all operations, it has timeouts too. `, hasUnpaired ? "* Not paired by seed: the difference of the two numbers." : ""));
   }
 }

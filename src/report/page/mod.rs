@@ -8,6 +8,7 @@ use super::html::{Page, filled};
 use super::plot::figure::Figure;
 use super::plot::{element, escaped, marks};
 use super::results::Results;
+use super::run_dir::program;
 
 const BODY: &str = include_str!("body.html");
 const STYLE: &str = include_str!("page.css");
@@ -29,6 +30,9 @@ pub fn page(results: &Results, figures: &[Figure]) -> Result<String, String> {
 /// As [`page`].
 pub fn page_beside(results: &Results, figures: &[Figure], playback: Option<&str>) -> Result<String, String> {
     let mut data = data::of(results)?;
+    data["build"] = results.build().to_string().into();
+    data["made_by"] = program().into();
+    data["omissions"] = results.omissions().into();
     data["playback"] = playback.into();
     let title = format!("{} – {}", data["name"].as_str().unwrap_or("results"), data["title"].as_str().unwrap_or(""));
     let body = filled(BODY, &[("marks", marks()), ("figures", figures.iter().map(chart).collect())]);

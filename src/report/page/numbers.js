@@ -65,5 +65,6 @@ const rowsOf = ({ header, rows }) => rows.map((cells) => Object.fromEntries(head
 /** A number of a row with its interval, which has columns of its own beside it; that of one seed has the level 0 and says nothing. */
 function ranged(row, column) {
   const [value, low, high, level] = ["", ".low", ".high", ".level"].map((part) => toNumber(row[column + part]));
-  return level > 0 ? { value, low, high } : { value };
+  const hasInterval = `${column}.level` in row ? level > 0 : low < high;
+  return hasInterval ? { value, low, high } : { value };
 }

@@ -28,7 +28,7 @@ function header(sweep) {
     fact("settings", plain(sweep.settings.length));
     if (sweep.axes.length) fact("axes", sweep.axes.map(({ name, values }) => `${name}: ${values.join(", ")}`).join("; "));
     fact("seeds", ranges(summary.seeds));
-    fact("runs", plain(DATA.runs));
+    fact("runs", manifest.partial ? `${plain(DATA.runs)} of ${plain(manifest.partial.of)} (partial)` : plain(DATA.runs));
   } else {
     fact("seed", plain(summary.seed));
     for (const [axis, value] of Object.entries(summary.setting || {})) fact(axis, String(value));
@@ -36,12 +36,13 @@ function header(sweep) {
     fact("events", isNumber(summary.metrics["run.events"]) ? plain(summary.metrics["run.events"]) : null);
     fact("digest", el("code", {}, summary.digest));
   }
-  fact("program", manifest.program);
+  fact("program", DATA.build);
   fill(document.getElementById("head"), {}, [
     el("p", { class: "kind" }, isSweep ? "Sweep" : "Run", el("span", { class: `status ${word}`, title: meaning }, `${sign} ${word}`)),
     el("h1", {}, DATA.name),
     DATA.about && el("p", { class: "lead" }, DATA.about),
     el("dl", { class: "facts" }, facts),
+    DATA.omissions && el("p", { class: "hint", id: "omissions" }, DATA.omissions),
   ]);
 }
 
@@ -277,7 +278,7 @@ function start() {
   document.getElementById("main").replaceChildren(...sections);
   if (DATA.playback) document.getElementById("nav").append(el("a", { href: encodeURIComponent(DATA.playback), class: "play" }, "▶ Play this run"));
   document.getElementById("nav").append(...sections.map((one) => el("a", { href: `#${one.id}` }, one.firstChild.textContent)));
-  document.getElementById("foot").textContent = `Made by ${manifest.program} from its files of results.`;
+  document.getElementById("foot").textContent = `Made by ${DATA.made_by} from the files of results.`;
   addEventListener("beforeprint", () => document.querySelectorAll("details#scenario").forEach((one) => { one.open = true; }));
 }
 

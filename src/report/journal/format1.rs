@@ -1,0 +1,86 @@
+//! Reads the lines of format 1, which name their metrics and spell out their numbers.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value as Json;
+
+use super::codec::{StoredRow, is_count};
+use super::layout::Layout;
+use crate::campaign::fold::{Cells, Distributions, OUTCOMES};
+use crate::kernel::time::Span;
+use crate::measure::MetricValue;
+use crate::measure::freshness::{Freshness, Threshold};
+use crate::measure::histogram::{Histogram, LARGEST};
+use crate::measure::metrics::MetricOp;
+
+fn value(json: &Json) -> Option<MetricValue> {
+    Some(match json.as_str()? {
+        "few" => MetricValue::TooFewSamples,
+        "never" => MetricValue::Never,
+        "unjudged" => MetricValue::NotJudged,
+        "nothing" => MetricValue::NothingToMeasure,
+        number => MetricValue::Number(number.parse().ok()?),
+    })
+}
+
+pub(super) fn row(json: &Json, layout: &Layout) -> Option<StoredRow> {
+    let values = |json: &Json| -> Option<Vec<_>> {
+        json.as_object()?.iter().map(|(name, text)| Some((layout.column(name), value(text)?))).collect()
+    };
+    let window = |window: &Json| Some((window[0].as_str()?.to_string(), values(&window[1])?));
+    let windows = json["windows"].as_array()?.iter().map(window).collect::<Option<_>>()?;
+    let unavailability = match &json["unavailability"] {
+        Json::Null => None,
+        share => value(share)?.number(),
+    };
+    Some(StoredRow::new(values(&json["columns"])?, windows, unavailability))
+}
+
+pub(super) fn answers(json: &Json) -> Option<Vec<MetricValue>> {
+    json["answers"].as_array()?.iter().map(value).collect()
+}
+
+/// The format records whether the expectation of a step was violated, but not the step.
+pub(super) fn broken_step(json: &Json) -> Option<String> {
+    (json["broken_step"] == true).then(|| "(not recorded)".into())
+}
+
+pub(super) fn distributions(json: &Json) -> Option<Distributions> {
+    let latency: Option<BTreeMap<_, _>> = json["latency"].as_array()?.iter().map(latency).collect();
+    Some(Distributions { latency: latency?, freshness: freshness(json)? })
+}
+
+/// A flat list of numbers in groups of `N`. The last of each group is a count, and all counts are of one run.
+fn groups<const N: usize>(json: &Json) -> Option<Vec<[u64; N]>> {
+    let numbers: Vec<u64> = json.as_array()?.iter().map(Json::as_u64).collect::<Option<_>>()?;
+    let (groups, []) = numbers.as_chunks::<N>() else { return None };
+    let count = groups.iter().try_fold(0u64, |sum, group| sum.checked_add(group[N - 1]))?;
+    is_count(count).then(|| groups.to_vec())
+}
+
+/// A cell is stored as its greatest value. The least value of all is not stored, so that of its cell stands for it.
+fn latency(json: &Json) -> Option<((usize, usize), Cells)> {
+    let (kind, outcome) = (json["kind"].as_u64()? as usize, json["outcome"].as_u64()? as usize);
+    let cell = |[greatest, count]: [u64; 2]| (Histogram::<11>::cell(greatest.min(LARGEST)), count);
+    let cells: Vec<(usize, u64)> = groups(&json["cells"])?.into_iter().map(cell).collect();
+    let max = json["max"].as_u64()?;
+    let min = Histogram::<11>::least(cells.first()?.0).min(max);
+    let count = cells.iter().map(|(_, count)| count).sum();
+    let is_sound = kind < MetricOp::ALL.len() && outcome < OUTCOMES && cells.is_sorted_by(|a, b| a.0 < b.0);
+    is_sound.then_some(((kind, outcome), Cells { cells, count, min, max }))
+}
+
+fn freshness(json: &Json) -> Option<Freshness> {
+    let mut freshness = Freshness::default();
+    for [cell, fresh, reads] in groups(&json["fresh"])? {
+        if cell > Freshness::last_cell() as u64 || fresh > reads {
+            return None;
+        }
+        freshness.add_cell(cell as usize, [fresh, reads]);
+    }
+    for [after, pairs] in groups(&json["pairs"])? {
+        freshness.tried(Threshold::From(Span(after)), pairs);
+    }
+    freshness.tried(Threshold::Never, json["never"].as_u64().filter(|pairs| is_count(*pairs))?);
+    Some(freshness)
+}

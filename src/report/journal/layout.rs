@@ -1,0 +1,150 @@
+//! Maps the values that a journal stores to the metrics and properties of this build, which may have others.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use super::head::{Schema, query_name};
+use crate::campaign::fold::{Row, UnknownValues, Values};
+use crate::campaign::play::Wanted;
+use crate::check::expectation::{Narrow, Query};
+use crate::check::{Finding, Property};
+use crate::measure::{Metric, MetricValue};
+
+const NOT_CHECKED: Finding = Finding::NotJudged("the build that simulated the run did not check it");
+const NOT_NAMED: Finding = Finding::NotJudged("a property did not pass, and the journal does not record which");
+
+/// A stored column.
+#[derive(Clone, Debug)]
+pub(super) enum Column {
+    Known(Metric),
+    Unknown(Arc<str>),
+}
+
+/// A journal's schema as this build understands it.
+#[derive(Clone, Debug)]
+pub(super) struct Layout {
+    pub schema: Schema,
+    pub columns: Vec<Column>,
+    pub window_columns: Vec<Column>,
+    /// By path and by the name of the column.
+    metrics: BTreeMap<String, Metric>,
+    released_properties: Option<Vec<String>>,
+}
+
+impl Layout {
+    pub fn new(schema: Schema) -> Layout {
+        let names = |metric: Metric| [(metric.to_string(), metric.clone()), (metric.column(), metric)];
+        let metrics = Metric::all().into_iter().flat_map(names).collect();
+        let released_properties = schema.released_properties();
+        let mut layout =
+            Layout { schema, columns: Vec::new(), window_columns: Vec::new(), metrics, released_properties };
+        layout.columns = layout.schema.columns.iter().map(|name| layout.column(name)).collect();
+        layout.window_columns = layout.schema.window_columns.iter().map(|name| layout.column(name)).collect();
+        layout
+    }
+
+    pub fn column(&self, name: &str) -> Column {
+        self.metrics.get(name).cloned().map_or_else(|| Column::Unknown(name.into()), Column::Known)
+    }
+
+    /// The stored answers in the order of `wanted`; `None` if they cannot be those of this journal.
+    pub fn answers(&self, wanted: &Wanted, stored: Vec<MetricValue>, row: &Row) -> Option<Vec<MetricValue>> {
+        let of_row = |query: &Query| {
+            let found = row.columns.iter().find(|(metric, _)| *metric == query.metric);
+            found.filter(|_| query.narrow == Narrow::default()).map_or(MetricValue::NotJudged, |(_, value)| *value)
+        };
+        match &self.schema.answers {
+            Some(names) => {
+                let answer = |query: &Query| {
+                    let name = query_name(query);
+                    names.iter().position(|known| *known == name).map_or_else(|| of_row(query), |at| stored[at])
+                };
+                (names.len() == stored.len()).then(|| wanted.queries.iter().map(answer).collect())
+            }
+            // Queries are sorted, and the metrics of the releases keep their order.
+            None if stored.len() == wanted.queries.len() => Some(stored),
+            None => self.released_properties.is_some().then(|| wanted.queries.iter().map(of_row).collect()),
+        }
+    }
+
+    /// The stored findings in the order of `wanted`; `None` if they cannot be those of this journal.
+    pub fn findings(&self, wanted: &Wanted, stored: Vec<Finding>) -> Option<Vec<Finding>> {
+        match (&self.schema.findings, &self.released_properties) {
+            (Some(names), _) => {
+                let at = |property: &Property| names.iter().position(|name| name == property.name());
+                let finding = |property| at(property).map_or(NOT_CHECKED, |at| stored[at].clone());
+                (names.len() == stored.len()).then(|| wanted.properties.iter().map(finding).collect())
+            }
+            (None, Some(all)) => {
+                let wanted: Vec<&str> = wanted.properties.iter().map(|property| property.name()).collect();
+                Some(unnamed_findings(all, &wanted, &stored))
+            }
+            (None, None) => (stored.len() == wanted.properties.len()).then_some(stored),
+        }
+    }
+
+    /// Whether the build that wrote the journal may have checked a property.
+    pub fn may_have(&self, property: Property) -> bool {
+        let names = self.schema.findings.as_ref().or(self.released_properties.as_ref());
+        names.is_none_or(|names| names.iter().any(|name| name == property.name()))
+    }
+}
+
+/// Separates the values of this build's metrics, in its order, from the others.
+pub(super) fn split(stored: Vec<(Column, MetricValue)>) -> (Values, UnknownValues) {
+    let (mut known, mut unknown) = (Vec::with_capacity(stored.len()), Vec::new());
+    for (column, value) in stored {
+        match column {
+            Column::Known(metric) => known.push((metric, value)),
+            Column::Unknown(name) => unknown.push((name.to_string(), value)),
+        }
+    }
+    if !known.is_sorted_by(|a, b| a.0 < b.0) {
+        known = known.into_iter().collect::<BTreeMap<_, _>>().into_iter().collect();
+    }
+    (known, unknown)
+}
+
+/// Names the findings of a release that stored them by position. Of `all` its properties it checked those that the scenario
+/// asked for, but under `"all"` it may have held more or fewer of them to be guaranteed than this build does. A property
+/// then has several possible positions, and gets a finding only if they agree.
+fn unnamed_findings(all: &[String], wanted: &[&str], stored: &[Finding]) -> Vec<Finding> {
+    let shared: Vec<usize> = (0..all.len()).filter(|at| wanted.contains(&all[*at].as_str())).collect();
+    let positions = |rank: usize| -> RangeInclusive<usize> {
+        let (more, fewer) = (stored.len().saturating_sub(shared.len()), shared.len().saturating_sub(stored.len()));
+        let others_before = shared[rank] - rank;
+        let others_after = (all.len() - shared.len()) - others_before;
+        (rank + more.saturating_sub(others_after)).saturating_sub(fewer)..=rank + more.min(others_before)
+    };
+    let finding = |name: &&str| {
+        let Some(rank) = shared.iter().position(|at| all[*at] == *name) else { return NOT_CHECKED };
+        let candidates: Vec<&Finding> = positions(rank).filter_map(|at| stored.get(at)).collect();
+        match candidates[..] {
+            [] => NOT_CHECKED,
+            [only] if stored.len() >= shared.len() => only.clone(),
+            _ if candidates.iter().all(|finding| **finding == Finding::Held) => Finding::Held,
+            _ => NOT_NAMED,
+        }
+    };
+    wanted.iter().map(finding).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::check::Finding::Held;
+
+    #[test]
+    fn a_finding_whose_position_is_uncertain_is_inconclusive() {
+        let all = ["a", "b", "c", "d", "e"].map(String::from);
+        let bad = || Finding::Violated { violations: 1, example: String::new() };
+        // The same properties, and one that the release did not have.
+        assert_eq!(unnamed_findings(&all, &["a", "new", "d"], &[Held, bad()]), [Held, NOT_CHECKED, bad()]);
+        // The release checked one more, which lies between the first and the last.
+        assert_eq!(unnamed_findings(&all, &["a", "c", "e"], &[Held, bad(), Held, Held]), [Held, NOT_NAMED, Held]);
+        assert_eq!(unnamed_findings(&all, &["a", "c", "e"], &[bad(), Held, Held, Held]), [bad(), Held, Held]);
+        // It checked one fewer.
+        assert_eq!(unnamed_findings(&all, &["a", "c", "e"], &[Held, bad()]), [Held, NOT_NAMED, NOT_NAMED]);
+    }
+}

@@ -1,0 +1,80 @@
+//! The formats of a directory of results, which its manifest tells, and what the manifest says of their origin.
+
+use serde_json::{Value as Json, json};
+
+use super::provenance::{Build, DataHashes, FIRST_RELEASE, Provenance, SECOND_RELEASE, changed_files, data_of};
+
+/// The format that this program writes. Format 1 has no hash of the manifest and no confidence levels. Format 2 has both.
+/// Format 3 is the first to state its number, the build and the data files.
+pub(super) const FORMAT: u64 = 3;
+
+/// All fields of format 1.
+const FIRST_FIELDS: [&str; 7] = ["scenario_hash", "program", "set", "shard", "seeds", "digests", "files"];
+
+/// The number of a manifest's format. Any field that format 1 lacks rules it out, so damage to the name of the
+/// manifest's own hash cannot switch that check off.
+pub(super) fn format(manifest: &Json) -> u64 {
+    let is_first = |fields: &serde_json::Map<String, Json>| {
+        fields.contains_key("files") && fields.keys().all(|field| FIRST_FIELDS.contains(&field.as_str()))
+    };
+    manifest["format"].as_u64().unwrap_or(if manifest.as_object().is_some_and(is_first) { 1 } else { 2 })
+}
+
+/// The build that simulated the runs.
+pub(super) fn build(manifest: &Json) -> Build {
+    let unmarked = match format(manifest) {
+        1 => FIRST_RELEASE,
+        2 => SECOND_RELEASE,
+        _ => "unknown",
+    };
+    Build {
+        program: manifest["program"].as_str().unwrap_or("an unknown program").into(),
+        mark: manifest["build"].as_str().unwrap_or(unmarked).into(),
+    }
+}
+
+/// The data files; `None` if they were not recorded.
+fn data(manifest: &Json) -> Option<DataHashes> {
+    match manifest.get("data") {
+        None if format(manifest) >= 3 => Some(DataHashes::new()),
+        data => data_of(data?),
+    }
+}
+
+/// Records the origin of the runs in a manifest of this program.
+pub(super) fn record(manifest: &mut Json, runs: &Provenance) {
+    manifest["program"] = json!(runs.header.program);
+    manifest["build"] = json!(runs.mark);
+    if runs.build() != Build::current() {
+        manifest["merged_by"] = json!(Build::current().to_string());
+    }
+    if runs.data.as_ref().is_none_or(|data| !data.is_empty()) {
+        manifest["data"] = json!(runs.data);
+    }
+    if let Some((finished, planned)) = runs.partial {
+        manifest["partial"] = json!({ "runs": finished, "of": planned });
+    }
+}
+
+/// What a manifest is of, unless it is of these runs.
+pub(super) fn other_runs(manifest: &Json, runs: &Provenance) -> Option<String> {
+    let header = &runs.header;
+    let seeds =
+        manifest["seeds"].as_array().and_then(|seeds| Some((seeds.first()?.as_u64()?, seeds.last()?.as_u64()?)));
+    let finished = manifest["partial"]["runs"].as_u64().unwrap_or(u64::MAX);
+    Some(if build(manifest) != runs.build() {
+        format!("results of {}, not of {}", build(manifest), runs.build())
+    } else if manifest["scenario_hash"] != header.scenario_hash {
+        "results of another scenario, or of other values of --set".into()
+    } else if let Some(files) = changed_files(data(manifest).as_ref(), runs.data.as_ref()) {
+        format!("results that were run with other data in {files}")
+    } else if seeds != Some(header.seeds) {
+        "results of other seeds".into()
+    } else if manifest["shard"] != json!(header.shard.map(|(number, of)| [number, of])) {
+        "results of another shard".into()
+    } else if runs.partial.is_some_and(|(new, _)| new < finished) {
+        "results of more runs".into()
+    } else {
+        return None;
+    })
+}

@@ -1,0 +1,233 @@
+//! Joins the journals of a sweep. Any one build may have written them, since nothing is simulated.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use super::journal::{self, Codec, Damage};
+use super::ongoing;
+use super::provenance::{Build, Provenance, printable};
+use super::run_dir::Written;
+use crate::campaign::fold::Folded;
+use crate::campaign::{Campaign, MAX_RUNS, Results};
+use crate::check::Verdict;
+use crate::check::expectation::Subject;
+
+/// Up to so many shards have their files open at once: some systems allow a process no more than 256.
+const OPEN: usize = 100;
+
+/// Which runs must be there.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Coverage {
+    /// All shards, each complete.
+    Complete,
+    /// Any runs of an interrupted sweep or of some shards.
+    Partial,
+}
+
+/// The runs of joined journals.
+#[derive(Debug)]
+pub struct Merged {
+    /// The runs.
+    pub folded: Folded,
+    /// Where they came from.
+    pub provenance: Provenance,
+    /// What a reader of the results must know about their origin.
+    pub notices: Vec<String>,
+}
+
+/// The journal in one directory.
+struct Part<'a> {
+    directory: &'a Path,
+    path: PathBuf,
+    is_complete: bool,
+    provenance: Provenance,
+}
+
+/// Joins the journals in some directories. The campaign takes their seeds, and `"all"` in its expectations is narrowed to
+/// the properties that their build checked.
+///
+/// # Errors
+/// Which journal is missing, damaged, or of another scenario, other data, other seeds or another build than the rest.
+pub fn join(campaign: &mut Campaign, directories: &[PathBuf], coverage: Coverage) -> Result<Merged, String> {
+    let parts: Result<Vec<Part<'_>>, String> = directories.iter().map(|one| part(campaign, one, coverage)).collect();
+    let parts = parts?;
+    let first = parts.first().ok_or("no directory was given")?;
+    let (from, to) = first.provenance.header.seeds;
+    let settings = campaign.loaded.settings.len() as u64;
+    let planned = to.checked_sub(from).map(|more| more.saturating_add(1).saturating_mul(settings));
+    let Some(planned) = planned.filter(|runs| *runs <= MAX_RUNS) else {
+        return Err(format!("{}: is of the seeds {from}..{to}, which no sweep has", first.path.display()));
+    };
+    campaign.seeds = (from, to);
+    let mut provenance = Provenance::of(campaign, None);
+    let build = common_build(&parts)?;
+    (provenance.header.program, provenance.mark) = (build.program, build.mark);
+    belong_together(&parts, &provenance)?;
+    if coverage == Coverage::Complete {
+        all_shards_are_there(&parts)?;
+    }
+    let (mut codec, mut folded, mut notices) = (Codec::new(campaign), Folded::default(), Vec::new());
+    for part in &parts {
+        notices.extend(part.read(campaign, &mut codec, &mut folded, parts.len() <= OPEN)?);
+    }
+    campaign.loaded.settings.iter().for_each(|setting| folded.add_setting(setting.number));
+    let seeds = folded.seeds();
+    let (Some(least), Some(greatest)) = (seeds.first(), seeds.last()) else {
+        return Err(format!("{}: holds no finished run", first.path.display()));
+    };
+    if (folded.count() as u64) < planned {
+        provenance.header.seeds = (*least, *greatest);
+        provenance.partial = Some((folded.count() as u64, planned));
+        notices.push(format!("these results are partial: {} of the sweep's {planned} runs", folded.count()));
+    }
+    if provenance.build() != Build::current() {
+        notices.push(format!("{} simulated these runs; {} merged them", provenance.build(), Build::current()));
+    }
+    if first.provenance.data.is_none() && !campaign.loaded.files.hashes.is_empty() {
+        provenance.data = None;
+        notices
+            .push("the journals do not record their data files, so a mix of different data cannot be ruled out".into());
+    }
+    notices.extend(unknown(&codec, &folded));
+    for expectation in &mut campaign.expectations {
+        if let Subject::Property { properties, is_all: true, .. } = &mut expectation.subject {
+            properties.iter_mut().for_each(|asserted| asserted.retain(|property| codec.may_have(*property)));
+        }
+    }
+    Ok(Merged { folded, provenance, notices })
+}
+
+fn part<'a>(campaign: &Campaign, directory: &'a Path, coverage: Coverage) -> Result<Part<'a>, String> {
+    let (complete, interrupted) = (directory.join(journal::COMPLETE), directory.join(journal::NAME));
+    let (path, is_complete) = match (complete.is_file(), interrupted.is_file(), coverage) {
+        // A shard that was killed before its manifest was written still has its journal.
+        (true, true, Coverage::Partial) if !directory.join("manifest.json").is_file() => (interrupted, false),
+        (true, ..) => (complete, true),
+        (false, true, Coverage::Partial) => (interrupted, false),
+        (false, true, Coverage::Complete) => {
+            let why =
+                "the shard is not complete; sweep --resume goes on with it, merge --partial takes its finished runs";
+            return Err(format!("{}: {why}", directory.display()));
+        }
+        (false, false, _) => return Err(format!("{}: holds no shard of a sweep", directory.display())),
+    };
+    let mut provenance = journal::provenance(&path)?;
+    let hash = &mut provenance.header.scenario_hash;
+    if u128::from_str_radix(hash, 16).is_ok_and(|stored| campaign.loaded.has_hash(stored)) {
+        *hash = format!("{:032x}", campaign.loaded.hash);
+    }
+    Ok(Part { directory, path, is_complete, provenance })
+}
+
+impl Part<'_> {
+    /// Folds its runs. Returns a notice if damaged lines were dropped.
+    fn read(
+        &self,
+        campaign: &Campaign,
+        codec: &mut Codec,
+        folded: &mut Folded,
+        stays_open: bool,
+    ) -> Result<Option<String>, String> {
+        let before = folded.count();
+        let damage = if self.is_complete { Damage::Refuse } else { Damage::Drop };
+        let lines = ongoing::fold(&self.path, codec, |_| Ok(()), damage, folded, stays_open)?;
+        if !self.is_complete {
+            // Results hold no path.
+            let of =
+                self.provenance.header.shard.map_or(String::new(), |(number, of)| format!(" of shard {number}/{of}"));
+            let dropped =
+                |line| format!("line {line} of the journal{of} is damaged; the runs from there on are left out");
+            return Ok(lines.and_then(|lines| lines.damaged_line()).map(dropped));
+        }
+        let (number, of) = self.provenance.header.shard.unwrap_or((1, 1));
+        let jobs = campaign.jobs().into_iter().skip(number as usize - 1).step_by(of as usize);
+        let (mut all, mut missing) = (0, 0);
+        for (setting, seed) in jobs {
+            all += 1;
+            missing += usize::from(!folded.has(campaign.loaded.settings[setting].number, seed));
+        }
+        if missing > 0 || folded.count() - before != all {
+            return Err(format!("{}: {missing} of {all} runs are missing", self.path.display()));
+        }
+        let written = Written::open(self.directory)?;
+        [journal::COMPLETE, "scenario.json"].iter().try_for_each(|name| written.verify(name))?;
+        Ok(None)
+    }
+}
+
+fn common_build(parts: &[Part<'_>]) -> Result<Build, String> {
+    let build = parts[0].provenance.build();
+    match parts.iter().find(|part| part.provenance.build() != build) {
+        Some(other) => Err(format!(
+            "{}: it is of {}, and {} is of {build}; runs of different builds cannot be joined",
+            other.path.display(),
+            other.provenance.build(),
+            parts[0].path.display()
+        )),
+        None => Ok(build),
+    }
+}
+
+/// Checks that all parts are of the wanted runs, and are different shards of one division.
+fn belong_together(parts: &[Part<'_>], wanted: &Provenance) -> Result<(), String> {
+    let division = |part: &Part<'_>| part.provenance.header.shard.map(|(_, of)| of);
+    for (at, part) in parts.iter().enumerate() {
+        let (place, shard) = (part.path.display(), part.provenance.header.shard);
+        if let Some(why) = part.provenance.differs(wanted) {
+            return Err(format!("{place}: {why}"));
+        }
+        match (division(part), division(&parts[0])) {
+            (Some(own), Some(first)) if own != first => {
+                return Err(format!("{place}: it is one of {own} shards, and the first is of {first}"));
+            }
+            (None, _) if parts.len() > 1 || part.is_complete => return Err(format!("{place}: is no shard")),
+            _ => {}
+        }
+        if let Some(twice) = parts[..at].iter().find(|other| other.provenance.header.shard == shard) {
+            return Err(format!("{place}: the same shard as {}", twice.path.display()));
+        }
+    }
+    Ok(())
+}
+
+fn all_shards_are_there(parts: &[Part<'_>]) -> Result<(), String> {
+    let there: BTreeSet<(u32, u32)> = parts.iter().filter_map(|part| part.provenance.header.shard).collect();
+    let of = there.first().map_or(0, |(_, of)| *of);
+    let missing = (1..=of).filter(|number| !there.contains(&(*number, of))).take(MAX_RUNS as usize);
+    let missing: Vec<String> = missing.map(|number| format!("{number}/{of}")).collect();
+    if missing.is_empty() { Ok(()) } else { Err(format!("shards are missing: {}", missing.join(", "))) }
+}
+
+/// Notices that name what the journals hold and this build does not know.
+fn unknown(codec: &Codec, folded: &Folded) -> Vec<String> {
+    let lists = [
+        ("metrics", folded.unknown_columns().map(String::from).collect(), "they are in runs.csv only"),
+        ("metrics of windows", codec.unknown_window_columns(), "they are left out of windows.csv"),
+        ("properties", codec.unknown_properties(), "they are left out of the verdicts"),
+    ];
+    let notice = |(what, names, fate): (&str, Vec<String>, &str)| {
+        printable(&format!("this build does not know these {what}, so {fate}: {}", names.join(", ")))
+    };
+    lists.into_iter().filter(|(_, names, _)| !names.is_empty()).map(notice).collect()
+}
+
+/// Withdraws the comparisons that partial results cannot support: of settings that lack runs, or have different seeds.
+pub fn withdraw_unpaired(campaign: &Campaign, results: &mut Results) {
+    let Results { kept, judgements, frontier, .. } = results;
+    let seeds = |setting: u32| kept.of(setting).iter().map(|run| run.seed);
+    if campaign.loaded.settings.iter().any(|setting| kept.of(setting.number).is_empty()) {
+        *frontier = None;
+    }
+    for judgement in judgements {
+        let expectation = &campaign.expectations[judgement.expectation as usize];
+        let Subject::Metric { versus: Some(versus), .. } = &expectation.subject else { continue };
+        let place = expectation.settings.iter().position(|setting| *setting == judgement.setting);
+        if place
+            .and_then(|place| versus.settings[place])
+            .is_some_and(|other| !seeds(other).eq(seeds(judgement.setting)))
+        {
+            (judgement.verdict, judgement.value, judgement.broken_by) = (Verdict::NotJudged, None, None);
+            judgement.because = "the two settings have finished different seeds".into();
+        }
+    }
+}

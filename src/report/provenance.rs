@@ -1,0 +1,112 @@
+//! What stored runs came from: the scenario with its overrides, the data files, the seeds and the build.
+//!
+//! Reading results needs none of these to match. Joining runs, adding runs and overwriting them does.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde_json::Value as Json;
+
+use super::journal::Header;
+use super::run_dir::program;
+use crate::campaign::Campaign;
+
+/// Marks what this source simulates and measures: a hash of the golden digests and the metrics. A test in
+/// `tests/stored.rs` prints the new value when either changes.
+pub const BUILD: &str = "5d32d9f69e29";
+
+/// The releases of version 0.1.0 stored no mark. Their formats tell them apart, and their commits name them.
+pub(super) const FIRST_RELEASE: &str = "be0eea6";
+pub(super) const SECOND_RELEASE: &str = "1b82a3f";
+
+/// A program that simulates runs. Programs compiled from one source are the same build on every machine.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Build {
+    /// Name and version.
+    pub program: String,
+    /// Its [`BUILD`].
+    pub mark: String,
+}
+
+impl Build {
+    /// This program.
+    pub fn current() -> Build {
+        Build { program: program(), mark: BUILD.into() }
+    }
+}
+
+impl fmt::Display for Build {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&printable(&format!("{} (build {})", self.program, self.mark)))
+    }
+}
+
+/// Text from a stored file without the control characters that a terminal would obey.
+pub(super) fn printable(text: &str) -> String {
+    text.replace(char::is_control, " ")
+}
+
+/// The hash of each data file as 32 hexadecimal digits, by the name that the scenario gives it.
+pub type DataHashes = BTreeMap<String, String>;
+
+/// The origin of the runs in a journal or a directory of results.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Provenance {
+    /// Scenario, program, seeds and shard.
+    pub header: Header,
+    /// The program's [`BUILD`].
+    pub mark: String,
+    /// `None` if the data files were not recorded.
+    pub data: Option<DataHashes>,
+    /// If only some runs of the sweep are there: how many, and of how many.
+    pub partial: Option<(u64, u64)>,
+}
+
+impl Provenance {
+    /// Of the runs of a campaign, or of one of its shards, in this build.
+    pub fn of(campaign: &Campaign, shard: Option<(u32, u32)>) -> Provenance {
+        let header = Header::new(format!("{:032x}", campaign.loaded.hash), campaign.seeds, shard);
+        Provenance::with_data(header, campaign)
+    }
+
+    /// Of runs in this build with the data files of a campaign.
+    pub(super) fn with_data(header: Header, campaign: &Campaign) -> Provenance {
+        let data = campaign.loaded.identity().data.into_iter().map(|(name, hash)| (name, format!("{hash:032x}")));
+        Provenance { data: Some(data.collect()), ..Provenance::from(header) }
+    }
+
+    /// The build that simulated the runs.
+    pub fn build(&self) -> Build {
+        Build { program: self.header.program.clone(), mark: self.mark.clone() }
+    }
+
+    /// Why these runs cannot be joined with the wanted ones, apart from their shards.
+    pub fn differs(&self, wanted: &Provenance) -> Option<String> {
+        if self.build() != wanted.build() {
+            return Some(format!("it is of {}, and this is {}", self.build(), wanted.build()));
+        }
+        let files = || changed_files(self.data.as_ref(), wanted.data.as_ref());
+        self.header.differs(&wanted.header).or_else(|| Some(format!("it was run with other data in {}", files()?)))
+    }
+}
+
+/// Of runs in this build whose data files are not known.
+impl From<Header> for Provenance {
+    fn from(header: Header) -> Provenance {
+        Provenance { header, mark: BUILD.into(), data: None, partial: None }
+    }
+}
+
+/// The names of the data files that differ, if both sides have recorded theirs and any does.
+pub(super) fn changed_files(one: Option<&DataHashes>, other: Option<&DataHashes>) -> Option<String> {
+    let (one, other) = (one?, other?);
+    let names = one.keys().chain(other.keys().filter(|name| !one.contains_key(*name)));
+    let changed: Vec<&str> = names.filter(|name| one.get(*name) != other.get(*name)).map(String::as_str).collect();
+    (!changed.is_empty()).then(|| printable(&changed.join(", ")))
+}
+
+/// The field `data` of a manifest or a journal; `None` if it is no map of hashes.
+pub(super) fn data_of(json: &Json) -> Option<DataHashes> {
+    json.as_object()?.iter().map(|(name, hash)| Some((name.clone(), hash.as_str()?.to_string()))).collect()
+}

@@ -19,7 +19,7 @@ use dynamo_sim::scenario::build::{Built, run_config};
 use dynamo_sim::scenario::decode::{Decode, decoded};
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
-use dynamo_sim::scenario::spec::{Nodes, Spec};
+use dynamo_sim::scenario::spec::{Nodes, Seed, Spec};
 use serde_json::{Value as Json, json};
 
 fn build(spec: &Spec) -> Built {
@@ -393,6 +393,99 @@ fn clients_that_cannot_be_written_out_are_shrunk_as_clients() {
     let run = program(&["run", "out.json", "-q"], path);
     assert_eq!(status(&run), 0, "{}\n{shrunk}", said(&run));
     assert!(script::counts(&shrunk).1 <= 1, "{shrunk}");
+}
+
+/// Shrinks a read that overtakes the session's own write, which takes unlucky delays. Returns the directory of `small.json`.
+fn shrunk_race(cluster: &Json, network: &Json) -> tempfile::TempDir {
+    let tree = json!({
+        "version": 1, "duration": "2s", "cluster": cluster, "network": network,
+        "clients": [ { "name": "app", "arrival": { "closed": {} }, "operations": 200, "timeout": "20ms",
+            "keys": { "uniform": { "count": 2 } }, "mix": { "get": 1, "put": 1 } } ],
+        "expect": [ { "metric": "stale.reads", "equals": 0 } ]
+    });
+    let directory = folder("race.json", &tree);
+    let output = program(&["shrink", "race.json", "-o", "small.json"], directory.path());
+    assert_eq!(status(&output), 0, "{}", said(&output));
+    directory
+}
+
+/// Status and output of a run, in one line.
+fn verdict(file: &str, more: &[&str], directory: &Path) -> (i32, String) {
+    let output = program(&[&["run", file, "--force", "-o", "out"], more].concat(), directory);
+    (status(&output), String::from_utf8_lossy(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" "))
+}
+
+#[test]
+fn a_failure_that_needs_its_delays_has_them_written_out_and_survives_other_draws() {
+    let cluster = json!({ "nodes": 3, "replication": { "r": 1, "w": 1 } });
+    let delay = json!({ "exponential": { "mean": "3ms" } });
+    for network in [json!({ "within_region": delay }), json!({ "within_region": "1ms", "loss": 0.15 })] {
+        let directory = shrunk_race(&cluster, &network);
+        let small = read(&directory.path().join("small.json"));
+        assert!(small.digest.is_none() && small.script.iter().all(|step| step.draws.is_none()), "{small}");
+        assert_eq!(small.to_string().matches("\"legs\"").count(), 1, "only the write needs any: {small}");
+        // Other seeds stand for a build that draws other numbers.
+        let (status, printed) = verdict("small.json", &["--seeds", "1000..1099"], directory.path());
+        assert_eq!(status, 0, "{small}\n{printed}");
+        let (status, printed) = verdict("small.json", &["--set", "cluster.replication.w=3"], directory.path());
+        assert!(status != 0 && !printed.contains("another build"), "{printed}");
+    }
+}
+
+#[test]
+fn a_failure_that_needs_other_draws_names_its_digest() {
+    // A step cannot set how long a disk takes.
+    let storage = json!({ "write": { "exponential": { "mean": "5ms" } }, "workers": "unlimited" });
+    let cluster = json!({ "nodes": 3, "replication": { "r": 1, "w": 1 }, "storage": storage });
+    let directory = shrunk_race(&cluster, &json!({ "within_region": "1ms" }));
+    let path = directory.path();
+    let small = read(&path.join("small.json"));
+    let digest = small.digest.unwrap_or_else(|| panic!("it depends on its seed: {small}"));
+    let (status, printed) = verdict("small.json", &[], path);
+    assert!(status == 0 && printed.contains(&digest.to_string()), "{small}\n{printed}");
+
+    // Another seed in the file stands for a build that draws other numbers.
+    let mut printed = (2..100).filter_map(|seed| {
+        std::fs::write(path.join("later.json"), Spec { seed: Seed(seed), ..small.clone() }.to_string())
+            .expect("writable");
+        Some(verdict("later.json", &[], path)).filter(|(status, _)| *status == 1)
+    });
+    let (_, printed) = printed.next().expect("some draws miss the failure");
+    assert!(printed.contains("another build drew this") && printed.contains(&digest.to_string()), "{printed}");
+}
+
+#[test]
+fn a_step_that_comes_out_differently_under_another_digest_says_so() {
+    let mut tree = json!({ "version": 1, "digest": "0".repeat(32), "cluster": { "nodes": 3 },
+        "script": [ { "at": "0s", "client": "ann", "get": { "key": "K" }, "expect": { "values": ["v"] } } ] });
+    let blames_the_build = |tree: &Json, more: &[&str]| {
+        let (status, printed) = verdict("x.json", more, folder("x.json", tree).path());
+        assert_eq!(status, 1, "{printed}");
+        printed.contains("another build drew this")
+    };
+    assert!(blames_the_build(&tree, &[]));
+    assert!(!blames_the_build(&tree, &["--seed", "2"]) && !blames_the_build(&tree, &["--set", "cluster.nodes=4"]));
+    tree["digest"] = json!(format!("{:032x}", played(&build(&spec(&tree))).0));
+    assert!(!blames_the_build(&tree, &[]), "it is the same run");
+    tree["digest"] = json!("12");
+    let refused = program(&["validate", "x.json"], folder("x.json", &tree).path());
+    assert!(status(&refused) == 2 && said(&refused).contains("not a digest"), "{}", said(&refused));
+}
+
+#[test]
+fn a_file_that_an_earlier_release_shrank_is_not_called_fixed() {
+    let mut tree: Json = serde_json::from_str(include_str!("field/stored/old-shrunk.json")).expect("it is JSON");
+    let doubts = |tree: &Json| {
+        let (status, printed) = verdict("x.json", &[], folder("x.json", tree).path());
+        assert!(status == 1 && printed.contains("no violation was found"), "{printed}");
+        printed.contains("if another build drew this")
+    };
+    assert!(doubts(&tree));
+    tree["script"][0]["draws"] = Json::Null;
+    tree["script"][1]["at"] = json!("500ms");
+    assert!(doubts(&tree), "its delays are still drawn");
+    tree["network"]["within_region"] = json!("1ms");
+    assert!(!doubts(&tree));
 }
 
 #[test]

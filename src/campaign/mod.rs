@@ -34,13 +34,14 @@ pub mod play;
 pub mod predict;
 pub mod seeds;
 pub mod shrink;
+mod shrunk;
 pub mod statistics;
 pub mod swarm;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::check::{Expectation, Judgement, evaluate, exit_status};
+use crate::check::{Expectation, Judgement, exit_status};
 use crate::cluster::config::RunConfig;
 use crate::cluster::precomputed::Precomputed;
 use crate::kernel::mutant;
@@ -173,7 +174,7 @@ impl Campaign {
     /// Numbers that lie outside of memory cannot be read.
     pub fn judge(&self, folded: Folded) -> Result<Results, String> {
         let kept = folded.kept(&self.wanted);
-        let judgements = evaluate(&self.expectations, &kept);
+        let judgements = self.evaluate(&kept);
         let notices = outlook::of_settings(&self.loaded, &folded)?;
         Ok(Results { frontier: frontier(&self.loaded, &folded)?, folded, kept, judgements, notices })
     }

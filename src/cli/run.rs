@@ -61,7 +61,7 @@ fn single(plan: &Plan<'_>, common: &Common, wants_history: bool) -> Result<u8, S
     let (config, _) = plan.campaign.config(0, plan.campaign.seeds.0).expect("it was made before");
     let mut directory = RunDir::prepare_for(&path, &Provenance::of(&plan.campaign, None), may)?;
     let wants_history = wants_history || config.measure.history;
-    let run = match caught(|| play_one(plan, &config, &mut directory, wants_history, common.quiet)) {
+    let mut run = match caught(|| play_one(plan, &config, &mut directory, wants_history, common.quiet)) {
         Ok(run) => run?,
         Err(why) => {
             let setting = plan.campaign.loaded.settings[0].number;
@@ -71,6 +71,7 @@ fn single(plan: &Plan<'_>, common: &Common, wants_history: bool) -> Result<u8, S
             return Ok(FAILED);
         }
     };
+    plan.campaign.explain_steps(&mut run);
     let single = Single::new(&plan.campaign, &plan.notices, &config, &run);
     write_single(plan, common, directory, &single)?;
     let status = single.exit_status();

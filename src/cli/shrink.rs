@@ -102,6 +102,11 @@ fn summary(shrunk: &Shrunk, path: &Path) -> String {
     text.push_str(&row("operations", |size| size.operations.to_string()));
     text.push_str(&row("faults", |size| size.faults.to_string()));
     text.push_str(&row("duration", |size| crate::scenario::scalars::duration_text(size.duration)));
+    if shrunk.spec.digest.is_some() {
+        text.push_str(
+            "the failure depends on random draws, which another build may not repeat; the file names its digest\n",
+        );
+    }
     let end = if *is_smallest { "nothing more could go" } else { "the budget is spent" };
     text.push_str(&format!("{runs} runs, {end}; written to {}", path.display()));
     text

@@ -13,7 +13,7 @@ use super::verify::{self, Twin};
 use super::{BROKEN, HELD, assignment};
 use crate::campaign::swarm;
 use crate::campaign::{Campaign, KeptRuns, expect, play};
-use crate::check::{evaluate, exit_status};
+use crate::check::exit_status;
 use crate::cluster::config::RunConfig;
 use crate::kernel::time::SimTime;
 use crate::report::command::choices;
@@ -309,8 +309,9 @@ pub(super) fn replay(arguments: &ReplayArguments) -> Result<u8, Stop> {
     }
     let Campaign { loaded, expectations, wanted, .. } = &chosen.campaign;
     let setting = loaded.settings[chosen.at].number;
-    let run = play(&chosen.config, setting, wanted, true);
-    let mut judgements = evaluate(expectations, &KeptRuns::new(wanted, [run.kept()]));
+    let mut run = play(&chosen.config, setting, wanted, true);
+    chosen.campaign.explain_steps(&mut run);
+    let mut judgements = chosen.campaign.evaluate(&KeptRuns::new(wanted, [run.kept()]));
     judgements.retain(|judgement| judgement.setting == setting);
     let properties = expect::looked_at(loaded, expectations, &run);
     let title = title(loaded, &chosen.notices);

@@ -1,7 +1,7 @@
 //! A single run that is over, judged, and its files.
 
 use crate::campaign::{Campaign, KeptRuns, Played, expect};
-use crate::check::{Judgement, evaluate, exit_status};
+use crate::check::{Judgement, exit_status};
 use crate::cluster::config::RunConfig;
 use crate::report::run_dir::pretty;
 use crate::report::summary::{About, summary};
@@ -28,7 +28,7 @@ impl<'a> Single<'a> {
     /// Judges the run.
     pub fn new(campaign: &'a Campaign, notices: &'a [String], config: &'a RunConfig, run: &'a Played) -> Single<'a> {
         let kept = KeptRuns::new(&campaign.wanted, [run.kept()]);
-        let judgements = evaluate(&campaign.expectations, &kept);
+        let judgements = campaign.evaluate(&kept);
         Single { campaign, notices, config, run, kept, judgements }
     }
 

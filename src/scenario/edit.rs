@@ -8,10 +8,10 @@ use super::decode::{Decode, decoded};
 use super::spec::{Map, Seed, Seeds, Spec, Sweep};
 
 impl Spec {
-    /// One run of this setting as a scenario of its own: without axes, claims and the name of the file.
+    /// One run of this setting as a scenario of its own: without axes, claims, digest and the name of the file.
     pub fn single(&self, seed: u64) -> Spec {
         let sweep = Sweep { seeds: Seeds::Count(1), axes: Vec::new() };
-        Spec { seed: Seed(seed), sweep, name: None, claims: Map(Vec::new()), ..self.clone() }
+        Spec { seed: Seed(seed), sweep, name: None, digest: None, claims: Map(Vec::new()), ..self.clone() }
     }
 
     /// The fields that its file says, as JSON pointers: `/cluster/replication/r`.

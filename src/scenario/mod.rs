@@ -73,6 +73,11 @@ pub struct Loaded {
 }
 
 impl Loaded {
+    /// Whether anything was set beside the text.
+    pub(crate) fn is_overridden(&self) -> bool {
+        self.overrides != Overrides::default()
+    }
+
     /// What its runs are made from: the text, the overrides and the data files.
     pub fn identity(&self) -> Identity {
         Identity { scenario: self.hash, data: self.files.hashes.clone() }

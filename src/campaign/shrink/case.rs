@@ -164,6 +164,11 @@ impl<'a> Case<'a> {
         matches!(self.target, Target::Property(property) if property.group() != PropertyGroup::Repair)
     }
 
+    /// Whether a candidate guarantees the property that is broken.
+    pub(super) fn standing_in(&self, spec: &Spec) -> Option<Guarantee> {
+        standing(&self.target, &self.ready(spec)?)
+    }
+
     fn promises_the_same(&self, ready: &Ready) -> bool {
         match (self.standing, standing(&self.target, ready)) {
             (None, _) | (_, None) | (_, Some(Guarantee::Guaranteed)) | (Some(Guarantee::CannotHold(_)), _) => true,

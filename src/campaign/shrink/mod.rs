@@ -2,9 +2,10 @@
 //!
 //! First chance is written out: drawn faults and the requests of clients become steps. Then steps, clients, keys, nodes
 //! and times are taken away as long as it fails. Candidates are typed specifications; each is written, read as any
-//! scenario is read, and played.
+//! scenario is read, and played. At last the delays that the failure needs are written out.
 
 pub mod case;
+mod delays;
 pub mod faults;
 mod nodes;
 mod passes;
@@ -21,7 +22,7 @@ use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
 use crate::scenario::decode::defaults;
 use crate::scenario::source::Source;
-use crate::scenario::spec::{self, Action, ItemValue, LatencyBound, Name, OneOrMany, Spec, Step, StepExpect};
+use crate::scenario::spec::{self, Action, Digest, ItemValue, LatencyBound, Name, OneOrMany, Spec, Step, StepExpect};
 use record::Recorder;
 
 pub use case::{Case, Target};
@@ -35,6 +36,9 @@ const MOST_REQUESTS: usize = 2_000;
 
 /// Runs of the budget that are kept for what makes the result fit to be read.
 const LAST_RUNS: u64 = 8;
+
+/// Runs of the budget that are kept for writing delays out.
+const DELAY_RUNS: u64 = 2;
 
 /// How large a scenario is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -80,7 +84,7 @@ pub fn shrink(
     progress: &mut dyn FnMut(u64, &Spec),
 ) -> Result<Shrunk, String> {
     let before = size(case, start);
-    let mut search = Search::new(start.clone(), budget.saturating_sub(LAST_RUNS), judge, progress);
+    let mut search = Search::new(start.clone(), budget.saturating_sub(DELAY_RUNS + LAST_RUNS), judge, progress);
     if case.is_seen_on_the_way() {
         passes::shorter_settle(&mut search);
     }
@@ -107,6 +111,8 @@ pub fn shrink(
         passes::rounder_times(&mut search);
         is_smallest = search.best == last;
     }
+    search.allow(budget.saturating_sub(search.runs + LAST_RUNS));
+    delays::write_out(&mut search, case);
     search.allow(LAST_RUNS.min(budget));
     passes::shorter_settle(&mut search);
     search.take(script::without_unused_keys(&search.best));
@@ -117,6 +123,8 @@ pub fn shrink(
     let (broken, example) = case.words(&ran);
     let about = if example.is_empty() { format!("Broken: {broken}.") } else { format!("Broken: {broken}: {example}") };
     let spec = Spec { about: one_line(&about), ..with_failure(case, &spec, &ran)? };
+    let digest = delays::depends_on_seed(case, &spec).then_some(Digest(ran.played.end.digest));
+    let spec = Spec { digest, ..spec };
     let after = size(case, &spec);
     Ok(Shrunk { spec, broken, example, before, after, runs, is_smallest })
 }

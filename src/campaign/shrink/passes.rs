@@ -183,7 +183,7 @@ fn one_rack(search: &mut Search<'_>) {
 }
 
 /// Leaves out all fields that pass, if it still fails then.
-fn leave_out(search: &mut Search<'_>, test: impl Fn(&str) -> bool) {
+pub(super) fn leave_out(search: &mut Search<'_>, test: impl Fn(&str) -> bool) {
     let fields: Vec<String> = search.best.said().into_iter().filter(|path| test(path)).collect();
     search.take(search.best.without(&fields));
 }
@@ -259,7 +259,7 @@ pub(super) fn plain_network(search: &mut Search<'_>) {
     search.take(without_draws(search.best.clone()));
 }
 
-fn without_draws(mut spec: Spec) -> Spec {
+pub(super) fn without_draws(mut spec: Spec) -> Spec {
     spec.script.iter_mut().for_each(|step| step.draws = None);
     spec
 }

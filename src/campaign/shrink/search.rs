@@ -102,6 +102,12 @@ impl<'a, T: Clone + Display> Search<'a, T> {
         None
     }
 
+    /// Returns to an earlier best candidate.
+    pub(super) fn go_back(&mut self, earlier: T) {
+        self.best_hash = xxh3_128(earlier.to_string().as_bytes());
+        self.best = earlier;
+    }
+
     /// Takes a candidate if it fails.
     pub fn take(&mut self, candidate: impl Into<Option<T>>) -> bool {
         self.take_first([candidate]).is_some()

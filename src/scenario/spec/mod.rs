@@ -26,7 +26,7 @@ pub use outcome::*;
 pub use script::*;
 
 pub use super::containers::{Map, Mechanism, OneOrMany, OrForever, OrNever, OrUnlimited};
-use super::decode::{Decode, Definitions, object, words};
+use super::decode::{Decode, Definitions, from_text, object, words};
 use super::errors::Errors;
 use super::json::{Node, Value};
 pub use super::names::{Name, Select, Selector};
@@ -49,6 +49,8 @@ object! {
         claims: Map<Claim> = {},
         /// The seed of all chance.
         seed: Seed = 1,
+        /// The digest of the run that `shrink` saw, where its failure depends on random draws.
+        digest: Option<Digest>,
         /// The default window starts here.
         warmup: Span = "0s",
         /// Clients start at 0 and stop here; chaos heals everything it did. Required with `clients` or `chaos`.
@@ -94,6 +96,33 @@ impl Decode for Version {
     }
     fn schema(_: &mut Definitions) -> serde_json::Value {
         serde_json::json!({ "const": 1 })
+    }
+}
+
+/// The digest of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Digest(pub u128);
+
+impl std::fmt::Display for Digest {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{:032x}", self.0)
+    }
+}
+
+impl Decode for Digest {
+    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+        const ALLOWED: &str = "32 hexadecimal digits in quotes";
+        from_text(node, cx, "not a digest", ALLOWED, |text| {
+            let is_whole = text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+            let digest = u128::from_str_radix(text, 16).ok().filter(|_| is_whole);
+            digest.map(Digest).ok_or_else(|| format!("not a digest (got {}, allowed {ALLOWED})", node.brief()))
+        })
+    }
+    fn encode(&self) -> serde_json::Value {
+        serde_json::json!(self.to_string())
+    }
+    fn schema(defs: &mut Definitions) -> serde_json::Value {
+        defs.text("Digest", "^[0-9a-fA-F]{32}$", "The digest of a run.")
     }
 }
 

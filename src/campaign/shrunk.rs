@@ -1,0 +1,60 @@
+//! What it means when a shrunk scenario does not fail as it says: a fix, or only other random draws.
+
+use super::{Campaign, KeptRuns, Played};
+use crate::check::{Judgement, Verdict, evaluate};
+use crate::scenario::spec::{DistSpec, Spec};
+
+impl Campaign {
+    /// Judges the expectations. Where a shrunk failure is gone and other draws may be the cause, the verdict says so.
+    pub fn evaluate(&self, kept: &KeptRuns) -> Vec<Judgement> {
+        let mut judgements = evaluate(&self.expectations, kept);
+        for judgement in judgements.iter_mut().filter(|judgement| judgement.verdict != Verdict::Held) {
+            if let [run] = kept.of(judgement.setting)
+                && run.failed.is_none()
+                && let Some(caveat) = self.caveat(run.seed, run.digest)
+            {
+                judgement.because = format!("{}; {caveat}", judgement.because);
+            }
+        }
+        judgements
+    }
+
+    /// Adds the same caveat to the steps of a run that did not come out as they expect.
+    pub fn explain_steps(&self, run: &mut Played) {
+        let Some(caveat) = self.caveat(run.seed, run.end.digest) else { return };
+        let broken = run.end.steps.iter_mut().filter_map(|step| step.broken.as_mut());
+        broken.filter(|reasons| !reasons.is_empty()).for_each(|reasons| reasons.push(caveat.clone()));
+    }
+
+    /// Why this run may not be the one that `shrink` saw.
+    fn caveat(&self, seed: u64, digest: u128) -> Option<String> {
+        const ADVICE: &str =
+            "so this does not show that the failure is fixed: look for it with `check` on the original scenario";
+        let spec = &self.loaded.base;
+        // Whoever sets a field or a seed has asked for another run.
+        if seed != spec.seed.0 || self.loaded.is_overridden() || !spec.sweep.axes.is_empty() {
+            return None;
+        }
+        match spec.digest {
+            Some(shrunk) if shrunk.0 == digest => None,
+            Some(shrunk) => Some(format!(
+                "another build drew this, or the scenario was edited since (it was shrunk with digest {shrunk}, this run has \
+                 {digest:032x}), {ADVICE}"
+            )),
+            None if is_shrunk_with_chance(spec) => Some(format!(
+                "the file relies on random draws and names no digest; if another build drew this, they mean something else \
+                 here, {ADVICE}"
+            )),
+            None => None,
+        }
+    }
+}
+
+/// Recognises the files that version 0.1.0 shrank, which name no digest even where they depend on the seed.
+fn is_shrunk_with_chance(spec: &Spec) -> bool {
+    let borrows = |draws: &str| draws.starts_with("session ") || draws.starts_with("scripted ");
+    let has_draws = spec.script.iter().filter_map(|step| step.draws.as_deref()).any(borrows);
+    let has_own_delays = spec.script.iter().filter_map(|step| step.action.operation()).all(|op| op.legs.is_some());
+    let draws_delays = !matches!(spec.network.within_region, DistSpec::Constant(_)) && !has_own_delays;
+    has_draws || spec.about.starts_with("Broken: ") && (draws_delays || !spec.clients.is_empty())
+}

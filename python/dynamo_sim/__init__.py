@@ -11,7 +11,7 @@ A scenario is a path, JSON text, or a dict. The same scenario, overrides and see
 
 from . import _native
 from ._build import build
-from ._errors import ExpectationError, OutputError, Problem, ScenarioError
+from ._errors import ClusterError, ExpectationError, OutputError, Problem, ScenarioError, WorkerMismatchError
 from ._play import Source, check, predict, run, schema, shrink, sweep, trace, validate
 from ._results import Check, Figure, Prediction, Result, Run, Shrunk, Size, Sweep
 from ._table import Table
@@ -19,6 +19,7 @@ from ._table import Table
 __version__ = _native.program().split()[1]
 __all__ = [
     "Check",
+    "ClusterError",
     "ExpectationError",
     "Figure",
     "OutputError",
@@ -32,6 +33,7 @@ __all__ = [
     "Source",
     "Sweep",
     "Table",
+    "WorkerMismatchError",
     "build",
     "check",
     "predict",

@@ -29,5 +29,13 @@ class OutputError(OSError):
     """Results that cannot be written or read."""
 
 
+class ClusterError(RuntimeError):
+    """A Dask cluster that could not finish a sweep."""
+
+
+class WorkerMismatchError(ClusterError):
+    """A worker with another build or other data files than the client."""
+
+
 class ExpectationError(AssertionError):
     """A scenario's expectations were not met."""

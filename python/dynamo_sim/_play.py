@@ -73,7 +73,11 @@ def _stoppable(act: Callable[[_native.Stop], T | None]) -> T:
 
 
 def _jobs(jobs: int | None) -> int:
-    return jobs or os.cpu_count() or 1
+    if jobs:
+        return jobs
+    # Slurm enforces an allocation only where it is configured to.
+    allocated = os.environ.get("SLURM_CPUS_PER_TASK", "")
+    return min(_native.cpus(), int(allocated)) if allocated.isdecimal() and int(allocated) else _native.cpus()
 
 
 def validate(scenario: Source, *, overrides: Mapping[str, Any] | None = None) -> list[str]:
@@ -123,12 +127,13 @@ def sweep(
 ) -> Sweep:
     """Plays all settings of a scenario with all seeds.
 
-    `seeds` is how many, a range, or a text like "1..20". `jobs` is the number of threads, by default one a core; with a
-    Dask `client` its workers play the runs instead. `progress` shows a bar if tqdm is installed. The results do not
-    depend on who plays how much.
+    `seeds` is how many, a range, or a text like "1..20". `jobs` is the number of threads, by default one for each CPU
+    that the process may use; with a Dask `client` its workers play the runs instead. `progress` shows a bar if tqdm is
+    installed. The results do not depend on who plays how much.
 
     Runs are written into the directory `out` as they end, by default a temporary one. A sweep that was interrupted there
-    goes on; `force` begins anew, over whatever the directory holds. Raises `ScenarioError` and `OutputError`.
+    goes on; `force` begins anew, over whatever the directory holds. Raises `ScenarioError`, `OutputError` and
+    `ClusterError`.
     """
     what = _what(scenario, overrides, _seeds(seeds), max_memory)
     planned = _native.Plan(what)
@@ -143,7 +148,7 @@ def sweep(
         if client is not None:
             from ._cluster import played_by
 
-            runs = played_by(client, what, left)
+            runs = played_by(client, what, planned, left)
         else:
             runs = _played_here(planned, left, _jobs(jobs))
         with closing(runs):

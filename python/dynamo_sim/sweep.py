@@ -9,6 +9,7 @@ import argparse
 import contextlib
 import importlib.util
 import sys
+import traceback
 from pathlib import Path
 
 if __name__ == "dynamo_sim.sweep":
@@ -21,6 +22,8 @@ from dynamo_sim._play import _what
 
 # The exit status is that of `dynamo-sim sweep`.
 STATUS = {"held": 0, "broken": 1, "inconclusive": 3, "failed": 70}
+# The cluster failed, and the same command may succeed later.
+CLUSTER_FAILED = 5
 
 
 def assignment(text: str) -> tuple[str, str]:
@@ -44,14 +47,24 @@ def main() -> int:
     given = parser.parse_args()
     if given.parquet and importlib.util.find_spec("pyarrow") is None:
         parser.error("--parquet needs pyarrow: pip install './python[parquet]'")
+    if importlib.util.find_spec("distributed") is None:
+        parser.error("a cluster needs Dask: pip install './python[dask]'")
+    if given.local is not None and given.local < 1:
+        parser.error("--local needs at least 1 process")
     try:
         sweep = play(given)
-    except (ds.ScenarioError, OSError, RuntimeError) as wrong:
+        if given.parquet:
+            # Beside the results, which are the files that the manifest names.
+            sweep.to_parquet(sweep.directory.parent / f"{sweep.directory.name}-runs.parquet")
+    except (ValueError, OSError, RuntimeError) as wrong:
         print(wrong, file=sys.stderr)
+        if isinstance(wrong, ds.ClusterError) and not isinstance(wrong, ds.WorkerMismatchError):
+            return CLUSTER_FAILED
         return 4 if isinstance(wrong, ds.OutputError) else 2
-    if given.parquet:
-        # Beside the results, which are the files that the manifest names.
-        sweep.to_parquet(sweep.directory.parent / f"{sweep.directory.name}-runs.parquet")
+    except Exception:
+        # Python's own status 1 would say that an expectation is violated.
+        traceback.print_exc()
+        return STATUS["failed"]
     print(f"{sweep!r}\nresults in {sweep.directory}")
     return STATUS[sweep.status]
 
@@ -64,14 +77,18 @@ def play(given: argparse.Namespace) -> ds.Sweep:
     name = Plan(_what(given.file, overrides, given.seeds)).name
     with contextlib.ExitStack() as entered:
         address = given.scheduler
-        if given.local:
-            local = LocalCluster(n_workers=given.local, threads_per_worker=1, dashboard_address=":0")
-            address = entered.enter_context(local)
+        try:
+            if given.local:
+                local = LocalCluster(n_workers=given.local, threads_per_worker=1, dashboard_address=None)
+                address = entered.enter_context(local)
+            client = entered.enter_context(Client(address))
+        except (OSError, RuntimeError) as wrong:
+            raise ds.ClusterError(f"no connection to the Dask scheduler: {wrong}") from wrong
         return ds.sweep(
             given.file,
             seeds=given.seeds,
             overrides=overrides,
-            client=entered.enter_context(Client(address)),
+            client=client,
             progress=sys.stderr.isatty(),
             out=given.out or Path("results") / name / "sweep",
             force=given.force,

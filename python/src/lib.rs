@@ -49,6 +49,12 @@ mod _native {
         program()
     }
 
+    /// The CPUs that this process may use, within its affinity mask and the quota of its control group.
+    #[pyfunction]
+    fn cpus() -> usize {
+        std::thread::available_parallelism().map_or(1, usize::from)
+    }
+
     /// The JSON Schema of scenarios.
     #[pyfunction]
     fn schema() -> String {

@@ -103,6 +103,12 @@ impl Plan {
         format!("{:032x}", self.campaign.loaded.hash)
     }
 
+    /// Name and hash of each data file.
+    #[getter]
+    fn data(&self) -> Vec<(String, String)> {
+        self.campaign.loaded.identity().data.into_iter().map(|(name, hash)| (name, format!("{hash:032x}"))).collect()
+    }
+
     /// Plays one run of many, and returns what [`Ongoing::add`] needs of it; nothing if it was stopped.
     fn play(&self, py: Python<'_>, place: usize, seed: u64, stop: &Stop) -> PyResult<Option<String>> {
         let Campaign { loaded, wanted, .. } = &self.campaign;
@@ -170,11 +176,12 @@ impl Plan {
                 watchers.extend(log.as_mut().map(|log| log as &mut dyn Observer));
                 play_watched(&config, number, &campaign.wanted, true, watchers)
             });
-            let run = match run {
+            let mut run = match run {
                 End::Over(run) => run,
                 End::Stopped => return Ok(None),
                 End::Failed(why) => return Err(format!("a bug of the program: {why}")),
             };
+            campaign.explain_steps(&mut run);
             let single = Single::new(&campaign, &self.notices, &config, &run);
             let mut files = single.files();
             if let Some(log) = log {

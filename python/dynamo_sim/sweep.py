@@ -61,7 +61,7 @@ def main() -> int:
         if isinstance(wrong, ds.ClusterError) and not isinstance(wrong, ds.WorkerMismatchError):
             return CLUSTER_FAILED
         return 4 if isinstance(wrong, ds.OutputError) else 2
-    except Exception:
+    except Exception:  # noqa: BLE001
         # Python's own status 1 would say that an expectation is violated.
         traceback.print_exc()
         return STATUS["failed"]
@@ -79,7 +79,9 @@ def play(given: argparse.Namespace) -> ds.Sweep:
         address = given.scheduler
         try:
             if given.local:
-                local = LocalCluster(n_workers=given.local, threads_per_worker=1, dashboard_address=None)
+                # Any free port, so that two sweeps on one machine do not compete for the default one.
+                http = {"dashboard": False, "dashboard_address": "127.0.0.1:0"}
+                local = LocalCluster(n_workers=given.local, threads_per_worker=1, scheduler_kwargs=http)
                 address = entered.enter_context(local)
             client = entered.enter_context(Client(address))
         except (OSError, RuntimeError) as wrong:

@@ -30,7 +30,6 @@ mod trace;
 mod verify;
 
 use std::process::ExitCode;
-use std::sync::LazyLock;
 
 #[cfg(debug_assertions)]
 use clap::builder::PossibleValue;
@@ -57,11 +56,9 @@ const FAILED: u8 = 70;
 /// The program was interrupted.
 const INTERRUPTED: i32 = 130;
 
-static VERSION: LazyLock<String> = LazyLock::new(|| format!("{} (build {BUILD})", env!("CARGO_PKG_VERSION")));
-
 /// A deterministic discrete-event simulator of a Dynamo-style key-value cluster.
 #[derive(Debug, Parser)]
-#[command(name = "dynamo-sim", version = VERSION.as_str(), max_term_width = 100)]
+#[command(name = "dynamo-sim", version = version(), max_term_width = 100)]
 struct Arguments {
     #[command(subcommand)]
     command: Command,
@@ -227,6 +224,11 @@ struct Common {
     /// Print only errors
     #[arg(short, long)]
     quiet: bool,
+}
+
+/// The version with the mark of the build. clap needs a text that lives as long as the program.
+fn version() -> &'static str {
+    format!("{} (build {BUILD})", env!("CARGO_PKG_VERSION")).leak()
 }
 
 /// `path=value` of `--set`.

@@ -1,6 +1,6 @@
 //! The settings of a sweep: all points of all axes crossed, the last axis fastest.
 
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use serde_json::Value as Json;
 
@@ -25,10 +25,9 @@ pub struct AxisValue {
 
 /// Whether result tables have a column of this name beside those of the axes.
 pub fn is_column(name: &str) -> bool {
-    static METRICS: LazyLock<Vec<String>> = LazyLock::new(|| Metric::all().iter().map(Metric::column).collect());
     let columns = "setting seed seeds digest status broken op outcome quantile latency_ms samples after_ms fresh low high \
                    level independent reads window metric unit value";
-    columns.split(' ').chain(METRICS.iter().map(String::as_str)).any(|column| column == name)
+    columns.split(' ').any(|column| column == name) || Metric::all().iter().any(|metric| metric.column() == name)
 }
 
 /// The name in results of an axis that is called like another column, so that a new column never invalidates a scenario.
@@ -42,7 +41,7 @@ fn renamed(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
 
 /// The axis among those of results that a user means by `name`, which may be its name in the scenario file.
 pub fn axis_called<'a>(name: &str, axes: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    let is_meant = |axis: &&str| *axis == name || is_column(name) && axis.trim_end_matches("_axis") == name;
+    let is_meant = |axis: &&str| *axis == name || axis.trim_end_matches("_axis") == name && is_column(name);
     // A renamed axis has more suffixes than one that the user called so.
     axes.into_iter().filter(is_meant).max_by_key(|axis| (*axis == name, axis.len()))
 }

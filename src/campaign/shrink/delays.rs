@@ -79,7 +79,7 @@ fn with_legs(spec: &Spec, config: &RunConfig) -> Spec {
         let Some((via, legs)) = via_and_legs(&mut spec.script[*step as usize]) else { continue };
         let contacted = recorder.requests.iter().find(|request| request.op == *op).and_then(|request| request.via);
         *via = via.take().or(contacted.map(|node| Name(name(node))));
-        let of_leg = |(leg, fates): (Leg, BTreeMap<NodeId, LegFate>)| {
+        let of_leg = |(leg, fates): (Leg, FatesByNode)| {
             let by_node = fates.into_iter().map(|(node, fate)| (name(node), fate)).collect();
             (leg.name().to_string(), LegFates::ByNode(Map(by_node)))
         };
@@ -97,9 +97,11 @@ fn via_and_legs(step: &mut Step) -> Option<(&mut Option<Name>, &mut Option<Map<L
     }
 }
 
+type FatesByNode = BTreeMap<NodeId, LegFate>;
+
 /// The fate of the first message of each operation by leg and replica. Legs are in the order in which they were first used.
 #[derive(Default)]
-struct FateLog(BTreeMap<OpId, Vec<(Leg, BTreeMap<NodeId, LegFate>)>>);
+struct FateLog(BTreeMap<OpId, Vec<(Leg, FatesByNode)>>);
 
 impl Observer for FateLog {
     fn interest(&self) -> Interest {

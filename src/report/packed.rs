@@ -43,6 +43,9 @@ const KINDS: [Kind; 8] = [
 const OTHERS: [MetricValue; 4] =
     [MetricValue::TooFewSamples, MetricValue::Never, MetricValue::NotJudged, MetricValue::NothingToMeasure];
 
+/// The other kind of value that a number follows: a lower bound.
+const AT_LEAST: u64 = OTHERS.len() as u64;
+
 /// Writes numbers.
 #[derive(Clone, Debug, Default)]
 pub struct Packer(String);
@@ -67,6 +70,10 @@ impl Packer {
 
     /// A value.
     pub fn value(&mut self, value: MetricValue) {
+        if let MetricValue::AtLeast(least) = value {
+            self.of(Kind::Other, AT_LEAST);
+            return self.value(MetricValue::Number(least));
+        }
         let MetricValue::Number(number) = value else {
             let place = OTHERS.iter().position(|other| *other == value);
             return self.of(Kind::Other, place.expect("it is no number") as u64);
@@ -212,6 +219,10 @@ impl<'a> Unpacker<'a> {
                     bits |= self.digit()? << from;
                 }
                 f64::from_bits(bits)
+            }
+            Kind::Other if number == AT_LEAST => {
+                let (kind, number) = self.of().filter(|(kind, _)| *kind != Kind::Other)?;
+                return self.value_of(kind, number)?.number().map(MetricValue::AtLeast);
             }
             Kind::Other => return OTHERS.get(usize::try_from(number).ok()?).copied(),
         }))

@@ -186,17 +186,32 @@ impl Evaluation<'_> {
                 self.judgement(value, unit, verdict, None)
             }
             over => {
-                let judge = |number: &Result<f64, String>| match number {
+                let judge = |(number, seed): (&Result<f64, String>, u32)| match number {
                     Ok(value) => holds(*value, bounds, within, None, unit),
-                    Err(because) => (Verdict::NotJudged, because.clone()),
+                    Err(because) => self
+                        .by_lower_bound(seed, bounds, within)
+                        .unwrap_or_else(|| (Verdict::NotJudged, because.clone())),
                 };
-                let (verdict, by) = over_seeds(&numbers.iter().map(judge).collect::<Vec<_>>(), over);
+                let (verdict, by) = over_seeds(&numbers.iter().zip(0..).map(judge).collect::<Vec<_>>(), over);
                 let known: Vec<f64> = numbers.iter().flatten().copied().collect();
                 let middle = (!known.is_empty()).then(|| median(&known));
                 let value = by.and_then(|by| numbers[by as usize].as_ref().ok().copied()).or(middle);
                 self.judgement(value, unit, verdict, by)
             }
         }
+    }
+
+    /// The verdict on a value of which only a lower bound is known, if every greater value has the same verdict.
+    fn by_lower_bound(&self, seed: u32, bounds: &[(BoundKind, f64)], within: Option<Within>) -> Option<SeedVerdict> {
+        let Subject::Metric { query, versus: None, .. } = &self.expectation.subject else { return None };
+        let MetricValue::AtLeast(least) = self.runs.value(self.setting(), seed, query) else { return None };
+        let unit = self.unit();
+        let verdict = |value, bound: &(BoundKind, f64)| holds(value, &[*bound], within, None, unit).0;
+        let always = |wanted, bound: &_| verdict(least, bound) == wanted && verdict(f64::INFINITY, bound) == wanted;
+        if bounds.iter().any(|bound| least >= bound.1 && always(Verdict::Broken, bound)) {
+            return Some((Verdict::Broken, format!("it is at least {}", shown(least, unit))));
+        }
+        bounds.iter().all(|bound| always(Verdict::Held, bound)).then_some(HELD)
     }
 
     /// Mean or median of the seeds, and the standard error of the mean.
@@ -290,6 +305,9 @@ fn known(value: MetricValue, query: &Query) -> Result<f64, String> {
         MetricValue::Number(number) => Ok(number),
         MetricValue::TooFewSamples => Err(format!("too few samples: it needs {}", query.metric.samples_needed())),
         MetricValue::Never => Ok(f64::INFINITY),
+        MetricValue::AtLeast(least) => {
+            Err(format!("operations that never ended decide it; of the others it is {}", shown(least, Unit::Ms)))
+        }
         MetricValue::NotJudged => Err("nobody has judged it".into()),
         MetricValue::NothingToMeasure => Err("there was nothing to measure it of".into()),
     }

@@ -140,6 +140,8 @@ properties! {
     CutsHold = "cuts_hold", World;
     /// A crashed node does nothing.
     CrashesHold = "crashes_hold", World;
+    /// Every operation that began has succeeded, has failed, or is counted as unfinished.
+    OperationsConserved = "operations_conserved", World;
 }
 
 /// The finding on a property in one run.

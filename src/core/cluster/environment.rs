@@ -21,6 +21,7 @@ use crate::workload::config::Routing;
 
 use super::config::RunConfig;
 use super::event::{Delivery, Event, RunTimer, content_hash, wake_code};
+use super::outcome::UnfinishedOperation;
 use super::processes::{Processes, State, Waiting};
 use super::reach::Reachability;
 use super::script::Script;
@@ -412,7 +413,7 @@ impl<'a> Environment<'a> {
     }
 
     /// Notifies the observers of the final state.
-    pub fn notify_over(&mut self) {
+    pub fn notify_over(&mut self, unfinished: &[UnfinishedOperation]) {
         if !self.interest.changes {
             return;
         }
@@ -432,6 +433,7 @@ impl<'a> Environment<'a> {
             network: self.transport.network.totals(),
             arrived,
             under_way,
+            unfinished,
         };
         tell(self.observers, self.now, &Observation::Over(&ending));
     }

@@ -161,6 +161,11 @@ impl Faults {
         }
     }
 
+    /// Whether a fault that has begun is a pause, at whose end a process handles what has arrived meanwhile.
+    pub fn is_pause(&self, config: &RunConfig, number: u32) -> bool {
+        matches!(fault_of(config, self.begun[number as usize].step), Fault::Pause { .. })
+    }
+
     /// The active faults of a node, in the order of their beginning.
     fn active_at<'c>(&self, config: &'c RunConfig, node: NodeId) -> impl Iterator<Item = &'c Fault> {
         let active = self.begun.iter().filter(|fault| fault.to.is_none());

@@ -4,6 +4,7 @@
 pub mod chaos;
 mod clients;
 pub mod config;
+mod drain;
 mod environment;
 mod event;
 mod faults;

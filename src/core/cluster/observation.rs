@@ -7,6 +7,7 @@
 use std::rc::Rc;
 
 use super::inspector::Inspector;
+use super::outcome::UnfinishedOperation;
 use crate::history::OpKind;
 use crate::history::staleness::ReadVerdict;
 use crate::kernel::ids::{Endpoint, GroupId, KeyId, NodeId, OpId, SessionId};
@@ -163,6 +164,7 @@ pub struct Ending<'a> {
     pub arrived: u64,
     /// Messages in flight.
     pub under_way: u64,
+    pub unfinished: &'a [UnfinishedOperation],
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

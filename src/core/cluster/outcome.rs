@@ -2,7 +2,8 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-use crate::kernel::ids::NodeId;
+use crate::history::OpKind;
+use crate::kernel::ids::{GroupId, NodeId, SessionId};
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::operation::Outcome;
 use crate::protocol::stats::Stats;
@@ -50,6 +51,20 @@ pub struct MoveResult {
     pub nodes_affected: u64,
 }
 
+/// An operation, or a part of an update, that had neither an answer nor a timeout when the run ended.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct UnfinishedOperation {
+    pub kind: OpKind,
+    /// Whether it is a part of an update, which is listed as a whole as well.
+    pub is_part: bool,
+    /// Whether observers saw it start. Otherwise it waited for an earlier part, or for its group's lock.
+    pub has_started: bool,
+    pub group: GroupId,
+    pub session: SessionId,
+    /// A bit for each window that was open when it was due.
+    pub windows: u64,
+}
+
 /// The results of a run.
 #[derive(Clone, PartialEq, Debug)]
 pub struct RunEnd {
@@ -80,4 +95,5 @@ pub struct RunEnd {
     /// Rounds of gossip and time from the last change until all views were equal, if they ever were.
     pub gossip_convergence: Option<(u64, Span)>,
     pub notices: Vec<String>,
+    pub unfinished: Vec<UnfinishedOperation>,
 }

@@ -24,6 +24,8 @@ use super::windows::Windows;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Progress {
     ToCome,
+    /// The step that it waits for is over.
+    Scheduled,
     UnderWay,
     Over,
 }
@@ -115,7 +117,7 @@ impl Script {
                 && *awaited == number
                 && self.progress[later] == Progress::ToCome
             {
-                self.progress[later] = Progress::UnderWay;
+                self.progress[later] = Progress::Scheduled;
                 let plus = draw(env.config, later as u32, u32::MAX, plus);
                 env.schedule(plus, Event::Step { step: later as u32, round: 0 });
             }
@@ -204,11 +206,22 @@ impl Script {
         self.answers.get(&step).cloned().unwrap_or_default()
     }
 
-    /// Adds a notice for each step that never ended.
+    /// Reports the steps that never began and the operations that were never answered. What such a step expects has not
+    /// come about.
     pub fn notice_unfinished(&mut self, config: &RunConfig) {
-        let to_come = self.progress.iter().enumerate().filter(|(_, progress)| **progress == Progress::ToCome);
-        let names = to_come.map(|(number, _)| step_name(config, number as u32));
-        self.notices.extend(names.map(|step| format!("{step} did not come to its end within the run")));
+        for (step, number) in config.steps.iter().zip(0..) {
+            let what = match (self.progress[number as usize], &step.action) {
+                (Progress::ToCome | Progress::Scheduled, _) => "did not begin before the run ended",
+                (Progress::UnderWay, Action::Operation(_)) => "got no answer before the run ended",
+                _ => continue,
+            };
+            if step.expect.is_some() {
+                let broken = Some(vec![format!("it {what}")]);
+                self.results.push(StepResult { step: number, broken, ..StepResult::default() });
+            } else {
+                self.notices.push(format!("{} {what}", step_name(config, number)));
+            }
+        }
     }
 
     /// Adds a notice for each fate of a message that was never sent.

@@ -14,6 +14,7 @@ use crate::ring::{Layout, View};
 
 use super::clients::Clients;
 use super::config::{Action, RunConfig};
+use super::drain::Drain;
 use super::environment::Environment;
 use super::event::{Delivery, Event, RunTimer, timer_code};
 use super::faults::Faults;
@@ -29,6 +30,8 @@ pub struct Simulation<'a> {
     script: Script,
     clients: Clients,
     faults: Faults,
+    /// Begins when the planned end is reached.
+    drain: Option<Drain>,
 }
 
 /// Plays a run to its end. The result is a function of the configuration alone, whatever the observers.
@@ -56,6 +59,7 @@ impl<'a> Simulation<'a> {
             clients: Clients::new(config, first, env.interest.operations),
             env,
             faults: Faults::new(config),
+            drain: None,
         };
         simulation.begin();
         simulation
@@ -104,8 +108,7 @@ impl<'a> Simulation<'a> {
     #[inline(always)]
     fn play_next(&mut self, latest: SimTime) -> bool {
         let end = self.script.end_at;
-        let Some(next) = self.env.agenda.advance(end.unwrap_or(latest)) else {
-            self.env.now = self.env.now.max(end.unwrap_or(SimTime::ZERO));
+        let Some(next) = self.env.agenda.advance(end.unwrap_or(latest)).or_else(|| self.advance_after_the_end()) else {
             return false;
         };
         self.env.now = self.env.agenda.now();
@@ -134,10 +137,19 @@ impl<'a> Simulation<'a> {
         true
     }
 
+    /// After the planned end, advances to the next event as long as operations are in progress that can still end.
+    #[cold]
+    fn advance_after_the_end(&mut self) -> Option<Next> {
+        let Simulation { env, script, clients, faults, drain } = self;
+        env.now = env.now.max(script.end_at.unwrap_or(SimTime::ZERO));
+        let drain = drain.get_or_insert_with(|| Drain::new(script.end_at.unwrap_or_else(|| latest_end(env.config))));
+        if clients.are_idle() { None } else { drain.advance(env, faults) }
+    }
+
     // Handlers borrow a message and take it when they need it, so that it is not copied on its way.
     #[inline(always)]
     fn on_event(&mut self) {
-        let Simulation { env, script, clients, faults } = self;
+        let Simulation { env, script, clients, faults, drain } = self;
         env.events += 1;
         match env.agenda.take_event() {
             None => unreachable!("there is an event"),
@@ -147,6 +159,7 @@ impl<'a> Simulation<'a> {
             Some(Event::Session(session)) => clients.on_session(env, script, session),
             Some(Event::ReadBack(place)) => clients.on_read_back(env, script, place),
             Some(Event::NoCoordinator(op, attempt)) => clients.on_no_coordinator(env, script, op, attempt),
+            Some(Event::Step { .. }) if drain.is_some() => env.events -= 1,
             Some(Event::Step { step, round }) => self.on_step(step, round),
             Some(Event::FaultEnds { fault }) => faults.end(env, script, fault),
             Some(Event::Measure(event)) => {
@@ -178,7 +191,7 @@ impl<'a> Simulation<'a> {
 
     #[inline(never)]
     fn on_step(&mut self, number: u32, round: u32) {
-        let Simulation { env, script, clients, faults } = self;
+        let Simulation { env, script, clients, faults, .. } = self;
         let lasts = script.begin_step(env, number, round);
         match &env.config.steps[number as usize].action {
             Action::Operation(operation) => return clients.begin_scripted(env, script, number, operation),
@@ -244,8 +257,9 @@ impl<'a> Simulation<'a> {
 
     /// The results of the run.
     pub fn finish(self) -> RunEnd {
-        let Simulation { mut env, mut script, clients, faults } = self;
-        env.notify_over();
+        let Simulation { mut env, mut script, mut clients, faults, .. } = self;
+        let unfinished = clients.unfinished(&env);
+        env.notify_over(&unfinished);
         script.windows.close_all(&mut env, |_| true);
         script.notice_unfinished(env.config);
         script.notice_unused_fates(env.config, &env.transport.fates_applied);
@@ -266,6 +280,7 @@ impl<'a> Simulation<'a> {
             agreement_end: env.views.agreement(),
             gossip_convergence: env.views.convergence(env.config.node.membership.gossip_every),
             notices: script.notices,
+            unfinished,
         }
     }
 }

@@ -85,6 +85,13 @@ impl<E, T> Agenda<E, T> {
         seq
     }
 
+    /// The time of the earliest event or timer that `is_wanted` accepts. It looks at all of them.
+    pub fn earliest(&self, is_wanted: impl Fn(Due<&E, &T>) -> bool) -> Option<SimTime> {
+        let events = self.events.iter().filter(|(_, event)| is_wanted(Due::Event(event))).map(|(at, _)| at);
+        let timers = self.timers.iter().filter(|(_, timer)| is_wanted(Due::Timer(timer))).map(|(at, _)| at);
+        events.chain(timers).min()
+    }
+
     /// The time of the next event or timer.
     #[cfg(test)]
     fn peek_time(&mut self) -> Option<SimTime> {

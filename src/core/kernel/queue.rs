@@ -155,6 +155,11 @@ impl<T> Queue<T> {
         Some((at, seq, self.take_least()?))
     }
 
+    /// All events with their times, in no particular order.
+    pub(super) fn iter(&self) -> impl Iterator<Item = (SimTime, &T)> {
+        self.cells.iter().filter_map(|cell| Some((time_of(cell.key), cell.payload.as_ref()?)))
+    }
+
     /// The key of the earliest event; it may be [`NEVER`] instead if that is later than `bound`. The wheel must not run far
     /// ahead of a timer, or all that follows from the timer would be sorted into `current`.
     #[inline(always)]

@@ -5,7 +5,7 @@
 //! has grown to twice its length. In a general queue they would halve the speed of a run. Timers of random lengths belong in the event queue,
 //! since each length opens a lane.
 
-use super::queue::{Key, NEVER, key};
+use super::queue::{Key, NEVER, key, time_of};
 use super::time::{SimTime, Span};
 use std::collections::VecDeque;
 
@@ -88,6 +88,11 @@ impl<T> Timers<T> {
             self.lanes[self.least.1].waiting.pop_front().expect("the lane with the least head has a head");
         self.find_least();
         payload
+    }
+
+    /// All timers with their times, obsolete ones included, in no particular order.
+    pub(super) fn iter(&self) -> impl Iterator<Item = (SimTime, &T)> {
+        self.lanes.iter().flat_map(|lane| &lane.waiting).map(|(key, payload)| (time_of(*key), payload))
     }
 
     /// Obsolete timers included.

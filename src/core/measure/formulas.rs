@@ -45,9 +45,10 @@ impl<'a> At<'a> {
             Metric::Count(op) => count(tally.started_and_ok(op as usize)[0]),
             Metric::Rate(op) => ratio(tally.started_and_ok(op as usize)[0] as f64, seconds),
             Metric::Success(op) => {
-                let [ended, ok] = tally.ended_and_ok(op as usize);
-                ratio(ok as f64, ended as f64)
+                let [started, ok] = tally.started_and_ok(op as usize);
+                ratio(ok as f64, started as f64)
             }
+            Metric::Unfinished(op) => count(tally.unfinished(op as usize)),
             Metric::SuccessWorst(op) => option(tally.worst_session(op as usize)),
             Metric::Failures(op, reason) => {
                 let kinds =
@@ -61,8 +62,12 @@ impl<'a> At<'a> {
                 let stale = if matches!(op, MetricOp::Get | MetricOp::Ops) { tally.stale } else { 0 };
                 ratio(tally.started_and_ok(op as usize)[1].saturating_sub(stale) as f64, seconds)
             }
-            Metric::Latency(op, stat) => of_spread(&self.latency(op, false), stat, needed, 1e-6),
-            Metric::LatencySent(op, stat) => of_spread(&self.latency(op, true), stat, needed, 1e-6),
+            Metric::Latency(op, stat) => {
+                of_latencies(&self.latency(op, false), tally.unfinished(op as usize), stat, needed)
+            }
+            Metric::LatencySent(op, stat) => {
+                of_latencies(&self.latency(op, true), tally.unfinished(op as usize), stat, needed)
+            }
 
             Metric::StaleReads => when(reads > 0.0, count(tally.stale)),
             Metric::StaleFraction => ratio(tally.stale as f64, reads),
@@ -390,6 +395,19 @@ fn of_spread<const B: u32, const MOST: u64>(
         (_, Some(q)) => MetricValue::Number(spread.quantile(q) as f64 * scale),
         (Stat::Mean, None) => MetricValue::Number(spread.mean() * scale),
         (_, None) => MetricValue::Number(spread.max() as f64 * scale),
+    }
+}
+
+/// A statistic of latencies in which unfinished operations rank last. It is known if it falls among those that ended.
+fn of_latencies(ended: &Spread, unfinished: u64, stat: Stat, needed: u64) -> MetricValue {
+    if unfinished == 0 {
+        return of_spread(ended, stat, needed, 1e-6);
+    }
+    let all = ended.count() + unfinished;
+    match quantile(stat).map(|q| q * all as f64 / ended.count() as f64) {
+        Some(_) if all < needed => MetricValue::TooFewSamples,
+        Some(among_ended) if among_ended <= 1.0 => MetricValue::Number(ended.quantile(among_ended) as f64 * 1e-6),
+        _ => MetricValue::AtLeast(of_spread(ended, stat, 1, 1e-6).number().unwrap_or(0.0)),
     }
 }
 

@@ -32,6 +32,8 @@ pub enum MetricValue {
     NotJudged,
     /// There was nothing to measure.
     NothingToMeasure,
+    /// A latency that unfinished operations decide. It is at least this, the value of those that ended.
+    AtLeast(f64),
 }
 
 impl MetricValue {
@@ -40,7 +42,10 @@ impl MetricValue {
         match self {
             MetricValue::Number(number) => Some(number),
             MetricValue::Never => Some(f64::INFINITY),
-            MetricValue::TooFewSamples | MetricValue::NotJudged | MetricValue::NothingToMeasure => None,
+            MetricValue::TooFewSamples
+            | MetricValue::NotJudged
+            | MetricValue::NothingToMeasure
+            | MetricValue::AtLeast(_) => None,
         }
     }
 }
@@ -178,6 +183,7 @@ impl Measured {
         let kind = match metric {
             Metric::Count(op) | Metric::Rate(op) | Metric::Success(op) | Metric::SuccessWorst(op) => *op,
             Metric::Failures(op, _) | Metric::Goodput(op) | Metric::Latency(op, _) | Metric::LatencySent(op, _) => *op,
+            Metric::Unfinished(op) => *op,
             metric if metric.needs_node() => return scope.nodes.is_some(),
             // Expectations may use metrics of a mechanism that is off; files omit them.
             Metric::Hints(_) | Metric::HintsHeldMax | Metric::HintsBytesMax => return self.has_hints,

@@ -84,6 +84,9 @@ impl Recorder {
     /// The metrics of the run; `judged` are the results of its judge, if it had one.
     pub fn finish(mut self, config: &RunConfig, end: &RunEnd, judged: Option<Judged>) -> Measured {
         self.tally_up();
+        for op in &end.unfinished {
+            self.each_open(op.windows, op.group.index(), |tally| tally.never_ended(op));
+        }
         for window in &mut self.windows {
             window.closes(end.ended_at, &end.nodes, &self.last_traffic, &self.last_links);
         }

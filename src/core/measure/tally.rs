@@ -11,6 +11,7 @@ use super::freshness::Freshness;
 use super::histogram::{Histogram, LARGEST};
 use super::metrics::{FailureReason, MessageClass, MetricOp};
 use crate::cluster::observation::Finished;
+use crate::cluster::outcome::UnfinishedOperation;
 use crate::history::OpKind;
 use crate::history::staleness::{MISSED_SHOWN, ReadVerdict};
 use crate::kernel::time::SimTime;
@@ -150,6 +151,8 @@ pub struct Operations {
     /// Answered `ok`.
     pub ok: u64,
     pub failed: [u64; FAILURES],
+    /// Without an answer or a timeout when the run ended: whole operations, then parts of updates.
+    pub unfinished: [u64; 2],
     /// Latencies of successes and failures, first of whole operations, then of parts of updates.
     pub latency: [[Latencies; 2]; 2],
 }
@@ -162,6 +165,7 @@ impl Operations {
     fn add(&mut self, other: &Operations) {
         self.started += other.started;
         self.ok += other.ok;
+        self.unfinished.iter_mut().zip(&other.unfinished).for_each(|(mine, theirs)| *mine += theirs);
         self.failed.iter_mut().zip(&other.failed).for_each(|(mine, theirs)| *mine += theirs);
         let latencies = self.latency.iter_mut().flatten().zip(other.latency.iter().flatten());
         latencies.for_each(|(mine, theirs)| mine.add(theirs));
@@ -184,6 +188,8 @@ pub struct EndedOperation {
     pub session: usize,
 }
 
+type SessionCounts = [[u32; 2]; KINDS + 1];
+
 /// The statistics of a group in a window.
 #[derive(Clone, Debug, Default)]
 pub struct Tally {
@@ -193,8 +199,8 @@ pub struct Tally {
     pub parts: [[u64; 2]; KINDS],
     /// Failures among those, by kind and reason.
     pub part_failures: [[u64; FAILURES]; KINDS],
-    /// Ended and answered `ok`, by session and kind; the last column is `ops`.
-    pub sessions: Vec<[[u32; 2]; KINDS + 1]>,
+    /// Begun and answered `ok`, by session and kind; the last column is `ops`.
+    pub sessions: Vec<SessionCounts>,
     /// Successful reads that missed an acknowledged write.
     pub stale: u64,
     /// Of those, reads of which more may have been missed than is known.
@@ -222,16 +228,33 @@ impl Tally {
         self.parts[kind][0] += u64::from(part);
     }
 
+    /// Counts an operation for its session, and returns the session's counts.
+    #[inline(always)]
+    fn count_for(sessions: &mut Vec<SessionCounts>, session: usize, kind: usize, part: bool) -> &mut SessionCounts {
+        if session >= sessions.len() {
+            sessions.resize(session + 1, [[0; 2]; KINDS + 1]);
+        }
+        let counts = &mut sessions[session];
+        counts[kind][0] += 1;
+        counts[KINDS][0] += u32::from(!part);
+        counts
+    }
+
+    /// The run has ended before an operation.
+    pub fn never_ended(&mut self, op: &UnfinishedOperation) {
+        let kind = op.kind as usize;
+        if !op.has_started {
+            self.started(kind, op.is_part);
+        }
+        self.kinds[kind].unfinished[usize::from(op.is_part)] += 1;
+        Tally::count_for(&mut self.sessions, op.session.index(), kind, op.is_part);
+    }
+
     /// An operation has ended.
     #[inline(always)]
     pub fn ended(&mut self, entry: &EndedOperation) {
-        if entry.session >= self.sessions.len() {
-            self.sessions.resize(entry.session + 1, [[0; 2]; KINDS + 1]);
-        }
-        let session = &mut self.sessions[entry.session];
         let kind = entry.kind as usize;
-        session[kind][0] += 1;
-        session[KINDS][0] += u32::from(!entry.part);
+        let session = Tally::count_for(&mut self.sessions, entry.session, kind, entry.part);
         let operations = &mut self.kinds[kind];
         // Reasons of failures are in the order of outcomes, after `Ok`.
         let failed = (entry.outcome as usize).checked_sub(1);
@@ -321,8 +344,7 @@ impl Tally {
         all
     }
 
-    /// Operations of one kind that ended, and of them those answered `ok`; of `ops` for [`KINDS`]. What the end of the
-    /// run has cut off is neither a success nor a failure.
+    /// Operations of one kind that ended, and of them those answered `ok`; of `ops` for [`KINDS`].
     pub fn ended_and_ok(&self, kind: usize) -> [u64; 2] {
         if kind < KINDS {
             return [self.kinds[kind].ok + self.kinds[kind].failures(), self.kinds[kind].ok];
@@ -332,6 +354,14 @@ impl Tally {
             let [all, all_ok] = self.ended_and_ok(kind);
             [ended + all - inside, ok + all_ok - self.parts[kind][1]]
         })
+    }
+
+    /// Operations of one kind that never ended; of `ops` for [`KINDS`].
+    pub fn unfinished(&self, kind: usize) -> u64 {
+        match self.kinds.get(kind) {
+            Some(operations) => operations.unfinished.iter().sum(),
+            None => self.kinds.iter().map(|operations| operations.unfinished[0]).sum(),
+        }
     }
 
     /// Operations of one kind that began, and those answered `ok`; of `ops` for [`KINDS`].

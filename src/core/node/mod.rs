@@ -125,6 +125,11 @@ impl Node {
         self.machines.requests.open.contains(timer.request())
     }
 
+    /// The operations and attempts whose jobs are in its storage queue.
+    pub fn operations_in_storage(&self) -> impl Iterator<Item = (OpId, u16)> {
+        self.memory.storage.jobs().map(|job| (job.op, job.attempt))
+    }
+
     /// This node.
     pub fn id(&self) -> NodeId {
         self.id

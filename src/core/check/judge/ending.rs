@@ -29,6 +29,7 @@ impl Judge<'_> {
         debug_assert!(!self.is_any_exposed_in_error(nodes), "a write has become durable unnoticed");
         // Of a key that nobody wrote there is nothing to say but whether its replicas are equal.
         self.replicas.take_stock(nodes, |key| self.ghost.key(key).is_some());
+        self.look_at_operations(ending);
         self.look_at_messages(ending);
         self.look_at_hints(nodes);
         self.look_at_trees(nodes);
@@ -62,6 +63,16 @@ impl Judge<'_> {
                     format!("operation {} of {session} on {name} fits into no order", op.number())
                 });
             }
+        }
+    }
+
+    fn look_at_operations(&mut self, ending: &Ending<'_>) {
+        let unfinished = ending.unfinished.iter().filter(|op| op.has_started).count() as i64;
+        let open = self.sessions.open_count();
+        if open != unfinished {
+            self.found.add(Property::OperationsConserved, || {
+                format!("{open} began and never ended; {unfinished} are counted as unfinished")
+            });
         }
     }
 

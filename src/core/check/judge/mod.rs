@@ -327,8 +327,8 @@ impl Observer for Judge<'_> {
         match *observation {
             Observation::Node { node, note, nodes } => self.on_note(node, note, nodes),
             // The parts of an update are judged.
-            Observation::Started { kind: OpKind::Update, .. }
-            | Observation::Finished(&Finished { kind: OpKind::Update, .. }) => {}
+            Observation::Started { kind: OpKind::Update, .. } => self.sessions.updates_open += 1,
+            Observation::Finished(&Finished { kind: OpKind::Update, .. }) => self.sessions.updates_open -= 1,
             Observation::Started { op, group, windows, kind, key, part, .. } => {
                 if let Some(linear) = &mut self.linear {
                     linear.began(key, op.0);

@@ -68,6 +68,8 @@ impl Opened {
 pub(super) struct Sessions {
     pub known: Knowledge,
     open: Opened,
+    /// Whole updates that have begun, less those that have ended.
+    pub updates_open: i64,
     /// Writes of the last while whose clients gave up: a coordinator may hear of one later.
     given_up: [Map<OpId, Open>; 2],
     /// Tries that a coordinator has refused.
@@ -78,6 +80,11 @@ pub(super) struct Sessions {
 }
 
 impl Sessions {
+    /// The operations that have begun and not ended, updates and their parts alike.
+    pub fn open_count(&self) -> i64 {
+        self.open.0.iter().map(|of_session| of_session.len() as i64).sum::<i64>() + self.updates_open
+    }
+
     /// The windows and the group of a write that has failed or is under way.
     pub fn place_of_unacked(&self, write: &Write) -> Option<(u64, GroupId)> {
         write.rare.as_ref().and_then(|rare| rare.place).or_else(|| Some(self.open.get(write.op)?.place))

@@ -14,6 +14,8 @@ pub(super) struct Intent {
     pub session: SessionId,
     pub at: SimTime,
     pub trace_row: Option<u32>,
+    /// A bit for each window that was open at that time.
+    pub windows: u64,
 }
 
 pub(super) struct Group {
@@ -64,10 +66,17 @@ impl Group {
     }
 
     /// The arrival that [`Group::next_arrival`] announced.
-    pub fn take_arrival(&mut self) -> Intent {
+    pub fn take_arrival(&mut self, windows: u64) -> Intent {
         let Arriving { at, session_index, trace_row, .. } =
             self.next.take().expect("an arrival is known before it comes");
-        Intent { session: SessionId(self.first_session.0 + session_index), at, trace_row }
+        Intent { session: SessionId(self.first_session.0 + session_index), at, trace_row, windows }
+    }
+
+    /// The operations that wait for a lock.
+    pub fn waiting(&self) -> impl Iterator<Item = Intent> {
+        let queues =
+            self.locks.iter().filter_map(|lock| if let Lock::Held(waiting) = lock { Some(waiting) } else { None });
+        queues.flatten().copied()
     }
 }
 
@@ -112,7 +121,7 @@ mod tests {
 
     #[test]
     fn a_lock_goes_to_whoever_has_waited_longest() {
-        let intent = |session| Intent { session: SessionId(session), at: SimTime::ZERO, trace_row: None };
+        let intent = |session| Intent { session: SessionId(session), at: SimTime::ZERO, trace_row: None, windows: 0 };
         let mut lock = Lock::Free;
         assert!(lock.enter(intent(1)) && !lock.enter(intent(2)) && !lock.enter(intent(3)));
         assert_eq!(lock.leave(), Some(intent(2)));

@@ -7,6 +7,7 @@ mod lookahead;
 mod memory;
 mod operation;
 mod routing;
+mod unfinished;
 
 use slab::Slab;
 
@@ -21,7 +22,7 @@ use crate::protocol::operation::{Outcome, write_id};
 use crate::version::{MergeRule, Siblings, Value, Version, merge_values};
 use crate::workload::config::{Arrival, OperationKind};
 use crate::workload::keys::Picked;
-use crate::workload::session::Session;
+use crate::workload::session::{Planned, Session};
 
 use super::config::{Action, ContextSource, RunConfig, ScriptedKind, ScriptedOp};
 use super::environment::Environment;
@@ -107,7 +108,7 @@ impl Clients {
     }
 
     pub fn on_arrival(&mut self, env: &mut Environment<'_>, script: &mut Script, id: GroupId) {
-        let intent = self.groups[id.index()].take_arrival();
+        let intent = self.groups[id.index()].take_arrival(script.windows.open_now());
         env.record(u64::from(intent.session.0), 0, 7 << 56);
         self.schedule_arrival(env, id);
         self.want(env, script, intent);
@@ -116,7 +117,8 @@ impl Clients {
     /// A closed session begins its next operation.
     pub fn on_session(&mut self, env: &mut Environment<'_>, script: &mut Script, session: SessionId) {
         env.record(u64::from(session.0), 1, 7 << 56);
-        self.want(env, script, Intent { session, at: env.now, trace_row: None });
+        let windows = script.windows.open_now();
+        self.want(env, script, Intent { session, at: env.now, trace_row: None, windows });
     }
 
     /// A session begins its next operation, or waits for its lock.
@@ -127,17 +129,23 @@ impl Clients {
         }
     }
 
+    /// Draws the kind, key and size of an operation.
+    #[inline(always)]
+    fn plan(&mut self, env: &Environment<'_>, Intent { session, trace_row, .. }: Intent) -> Planned {
+        let id = env.transport.group(session);
+        let (session, state) = (&mut self.sessions[session.index()], &mut self.groups[id.index()].state);
+        match (&env.config.groups[id.index()].arrival, trace_row) {
+            (Arrival::Trace(trace), Some(row)) => session.traced_operation(trace, row, id, state),
+            _ => session.next_operation(state),
+        }
+    }
+
     fn begin_operation(&mut self, env: &mut Environment<'_>, script: &mut Script, intent: Intent) {
-        let Intent { session, at, trace_row } = intent;
+        let Intent { session, at, windows, .. } = intent;
+        let planned = self.plan(env, intent);
         let id = env.transport.group(session);
         let config = &env.config.groups[id.index()];
         let group = &mut self.groups[id.index()];
-        let planned = match (&config.arrival, trace_row) {
-            (Arrival::Trace(trace), Some(row)) => {
-                self.sessions[session.index()].traced_operation(trace, row, id, &group.state)
-            }
-            _ => self.sessions[session.index()].next_operation(&mut group.state),
-        };
         let key = match planned.key {
             Picked::Key(key) => key,
             Picked::NewKey => {
@@ -158,6 +166,7 @@ impl Clients {
             retries: config.retries,
             intended_at: at,
             stage_at: at,
+            windows,
             size: planned.size,
             item: planned.item,
             ..PendingOperation::new(name, id, planned.kind, key, env.now)
@@ -191,6 +200,7 @@ impl Clients {
             timeout,
             via,
             step: Some(step),
+            windows: script.windows.open_now(),
             ..PendingOperation::new(name, env.transport.group(session), kind, key, env.now)
         };
         if let ScriptedKind::Put { context, .. } | ScriptedKind::Delete { context } = &scripted.kind {
@@ -208,7 +218,6 @@ impl Clients {
 
     /// Begins an operation whose request is ready.
     fn start(&mut self, env: &mut Environment<'_>, script: &mut Script, mut op: PendingOperation) {
-        op.windows = script.windows.open_now();
         if !op.reads() {
             op.fastest = self.memory.fastest(op.session(), op.key);
         }

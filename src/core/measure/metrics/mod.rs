@@ -1,6 +1,7 @@
 //! The closed vocabulary of metrics: one table of paths, with units, in the order of results.
 //!
-//! Expectations, `summary.json`, CSV columns and plots use these paths. How a metric is measured is not known here.
+//! Expectations, `summary.json`, CSV columns and plots use these paths. How a metric is measured is not known here. A new
+//! metric goes to the end of the table, so that existing columns keep their places.
 
 mod parts;
 mod unit;
@@ -314,6 +315,8 @@ metrics! {
     Marks(mark: Mark) = "marks.{}", Count, Run;
     /// Events of the run.
     RunEvents = "run.events", Count, Run;
+    /// Begun, and without an answer or a timeout when the run ended.
+    Unfinished(op: MetricOp) = "{}.unfinished", Count, Client;
 }
 
 impl Metric {

@@ -188,6 +188,11 @@ impl StorageQueue {
         queued.filter(|queued| queued.job.work.is_awaited()).map(|queued| (queued.job.from, queued.job.op))
     }
 
+    /// The jobs that are served or wait ahead of background work.
+    pub fn jobs(&self) -> impl Iterator<Item = &Job> {
+        self.slots.iter().map(|(_, queued)| queued).chain(&self.waiting).map(|queued| &queued.job)
+    }
+
     /// Versions of a key that are being written or wait for it, first come first.
     pub fn writes_of(&self, key: KeyId) -> impl Iterator<Item = &Version> {
         let all = self.slots.iter().map(|(_, queued)| queued).chain(&self.waiting);

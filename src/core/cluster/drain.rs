@@ -1,0 +1,59 @@
+//! The end of a run: operations that have begun go on to their answer or timeout.
+//!
+//! The operations that are in progress when the time is up are the slow and the failing ones, so cutting them off would
+//! flatter success and latency. Faults stay as they are meanwhile, and no step of the script begins.
+
+use crate::kernel::agenda::{Due, Next};
+use crate::kernel::time::{SimTime, Span};
+use crate::node::outputs::Wake;
+
+use super::environment::Environment;
+use super::event::{Event, RunTimer};
+use super::faults::Faults;
+
+/// How long a run goes on after its planned end, at most.
+const LIMIT: Span = Span::from_secs(3_600);
+
+/// The part of a run after its planned end.
+pub(super) struct Drain {
+    from: SimTime,
+    /// Events up to this time run without another search of the agenda.
+    until: SimTime,
+}
+
+impl Drain {
+    pub fn new(from: SimTime) -> Drain {
+        Drain { from, until: from }
+    }
+
+    /// Advances to the next event, unless nothing is left that could end an operation in progress.
+    pub fn advance(&mut self, env: &mut Environment<'_>, faults: &Faults) -> Option<Next> {
+        if let Some(next) = env.agenda.advance(self.until) {
+            return Some(next);
+        }
+        let at = env.agenda.earliest(|due| can_end_an_operation(env, faults, due))?;
+        // A search looks at the whole agenda, so the distance between two searches grows with the time.
+        let ahead = at.0.saturating_add(at.since(self.from).0 / 8);
+        self.until = SimTime(ahead.min(self.from.0.saturating_add(LIMIT.0)));
+        (at <= self.until).then(|| env.agenda.advance(self.until)).flatten()
+    }
+}
+
+fn can_end_an_operation(env: &Environment<'_>, faults: &Faults, due: Due<&Event, &RunTimer>) -> bool {
+    let is_awaited = |(op, attempt)| env.waits.has(op, attempt);
+    match due {
+        Due::Timer(&RunTimer::Client(op, attempt)) => is_awaited((op, attempt)),
+        Due::Timer(&RunTimer::Node(node, timer)) => env.nodes[node.index()].timer_is_live(timer),
+        Due::Event(Event::Deliver(delivery)) => {
+            !delivery.header.op.is_background() && is_awaited((delivery.header.op, delivery.header.attempt))
+        }
+        Due::Event(Event::Wake { node, wake: Wake::Storage(_), .. }) => {
+            env.nodes[node.index()].operations_in_storage().filter(|(op, _)| !op.is_background()).any(is_awaited)
+        }
+        Due::Event(Event::ReadBack(_) | Event::NoCoordinator(..)) => true,
+        Due::Event(&Event::FaultEnds { fault }) => faults.is_pause(env.config, fault),
+        Due::Event(
+            Event::Wake { .. } | Event::Arrival(_) | Event::Session(_) | Event::Step { .. } | Event::Measure(_),
+        ) => false,
+    }
+}

@@ -2,10 +2,12 @@
 //! pending.
 
 use crate::cluster::observation::Header;
-use crate::kernel::ids::{GroupId, NodeId, OpId, SessionId};
+use crate::kernel::ids::{ActorId, GroupId, NodeId, OpId, SessionId};
 use crate::kernel::time::SimTime;
 use crate::node::message::Message;
 use crate::node::outputs::{Timer, Wake};
+use crate::protocol::operation::Outcome;
+use crate::version::Version;
 
 /// An event.
 #[derive(Debug)]
@@ -98,13 +100,58 @@ pub(super) fn wake_code(wake: Wake) -> u64 {
     }
 }
 
-/// The hash of a message's contents for the digest.
+/// The hash of a message's contents for the digest. Of a reply it covers all that the client is told.
 #[inline(always)]
 pub(super) fn content_hash(message: &Message) -> u64 {
     match message {
         Message::Write { version, .. } | Message::Repair { version, .. } => version.hash(),
-        Message::ReadReply { siblings: Some(siblings), .. } | Message::GetReply { siblings, .. } => siblings.hash(),
-        Message::PutReply { version: Some(version), .. } => version.hash(),
+        Message::ReadReply { siblings: Some(siblings), .. } => siblings.hash(),
+        Message::GetReply { outcome, fastest, siblings } => reply_hash(*outcome, fastest.0, siblings),
+        Message::PutReply { outcome, version } => reply_hash(*outcome, 0, version.as_slice()),
         _ => 0,
+    }
+}
+
+/// [`Version::hash`] is the identity in the store, which two values with one clock share, and which leaves out the past of
+/// a dotted version. So the write, the stamp and the clock are added.
+fn reply_hash(outcome: Outcome, fastest: u32, versions: &[Version]) -> u64 {
+    let mix = |hash: u64, word: u64| (hash ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(31);
+    let of_dot = |actor: ActorId, counter: u32| u64::from(actor.0) << 32 | u64::from(counter);
+    let mut hash = mix(1 + outcome as u64, u64::from(fastest) << 8);
+    for version in versions {
+        hash = [version.hash(), version.write().0, version.stamp(), version.wire_bytes()].into_iter().fold(hash, mix);
+        hash = version.clock().entries().iter().fold(hash, |hash, entry| mix(hash, of_dot(entry.actor, entry.counter)));
+        hash = version.scattered().iter().fold(hash, |hash, dot| mix(hash, of_dot(dot.actor, dot.counter)));
+    }
+    hash
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::version::{NextCounter, Scheme, Siblings, Value, Write, WriteId, coordinate};
+
+    #[test]
+    fn replies_that_tell_a_client_different_things_have_different_hashes() {
+        let version = |scheme, write, context: &[Version]| {
+            let (actor, value) = (ActorId::new(NodeId(write as u32 / 10), 0), Value::Blob(write));
+            let write = Write { actor, now_ms: 0, stamp: 1, value, size: 1, write: WriteId(write), issued: 0 };
+            coordinate(scheme, &[], context, write)
+        };
+        let colliding = Scheme::VectorClock { next: NextCounter::Context, max_entries: None };
+        let after = |seen| version(Scheme::Dotted, 1, &[version(Scheme::Dotted, seen, &[])]);
+        let versions = [version(colliding, 1, &[]), version(colliding, 2, &[]), after(10), after(20)];
+        assert!(versions[0].hash() == versions[1].hash() && versions[2].hash() == versions[3].hash());
+        let get = |outcome, siblings| Message::GetReply { outcome, fastest: NodeId(0), siblings };
+        let outcomes = [Outcome::Ok, Outcome::Timeout, Outcome::TooFewReplicas, Outcome::NoCoordinator];
+        let gets = versions.iter().map(|version| get(Outcome::Ok, Siblings::one(version.clone())));
+        let gets = gets.chain(outcomes.map(|outcome| get(outcome, Siblings::new())));
+        let puts = outcomes.map(|outcome| Message::PutReply { outcome, version: None });
+        // The digest keeps the upper 48 bits.
+        let count =
+            |replies: &[Message]| replies.iter().map(|one| content_hash(one) >> 16).collect::<BTreeSet<_>>().len();
+        assert_eq!((count(&gets.collect::<Vec<_>>()), count(&puts)), (8, 4));
     }
 }

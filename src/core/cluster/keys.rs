@@ -61,7 +61,7 @@ pub(super) fn new_key(config: &RunConfig, commons: &mut Commons) -> KeyId {
 
 /// The initial version of a key, as if coordinated by this node. `sizes` are those of values by group.
 fn first_version(config: &RunConfig, sizes: &[Sampler], key: KeyId, first: &FirstValue, writer: NodeId) -> Version {
-    let write = WriteId(1 << 63 | u64::from(key.0));
+    let write = WriteId::of_initial_value(key);
     let (value, size) = match first {
         FirstValue::Literal(literal) => {
             let value = literal_value(literal, write.0, MergeRule::SetUnion);

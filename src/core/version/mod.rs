@@ -25,6 +25,7 @@ use std::rc::{Rc, Weak};
 use smallvec::SmallVec;
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::kernel::ids::KeyId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::prefetch::prefetch;
 use crate::kernel::time::SimTime;
@@ -47,6 +48,16 @@ pub const VALUE_BYTES_MAX: u64 = 1 << 31;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct WriteId(pub u64);
 
+impl WriteId {
+    /// No client's operation has this bit.
+    const INITIAL: u64 = 1 << 63;
+
+    /// The id of the value that a key holds before the run begins.
+    pub const fn of_initial_value(key: KeyId) -> WriteId {
+        WriteId(WriteId::INITIAL | key.0 as u64)
+    }
+}
+
 /// How versions are identified and ordered.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Scheme {
@@ -64,7 +75,7 @@ pub enum Scheme {
     ///
     /// Source: Preguiça, Baquero, Almeida, Fonte, Gonçalves, "Dotted Version Vectors", 2010.
     Dotted,
-    /// One version for each key: the greatest by [`Version::rank`].
+    /// One version for each key: the greatest by [`Version::cmp_by_age`].
     LastWriteWins,
 }
 
@@ -217,6 +228,16 @@ impl Version {
     /// as in Cassandra, so that a tie does not depend on the coordinator; then by writer.
     pub fn rank(&self) -> (u64, &Value, Dot, WriteId) {
         (self.0.stamp, &self.0.value, self.0.dot, self.0.write)
+    }
+
+    /// Whether the key held it before the run began.
+    pub fn is_initial(&self) -> bool {
+        self.0.write.0 & WriteId::INITIAL != 0
+    }
+
+    /// Compares by [`Version::rank`]. An initial value is older than every write, also than one with the stamp 0.
+    pub fn cmp_by_age(&self, other: &Version) -> std::cmp::Ordering {
+        other.is_initial().cmp(&self.is_initial()).then_with(|| self.rank().cmp(&other.rank()))
     }
 
     /// Size of the value in bytes.
@@ -396,7 +417,7 @@ pub fn order(a: &Version, b: &Version, scheme: Scheme) -> Order {
             if mutant::is(Mutant::M12) && a.0.stamp == b.0.stamp {
                 return Order::Equal;
             }
-            match a.rank().cmp(&b.rank()) {
+            match a.cmp_by_age(b) {
                 std::cmp::Ordering::Less => Order::Before,
                 std::cmp::Ordering::Equal => Order::Equal,
                 std::cmp::Ordering::Greater => Order::After,

@@ -319,12 +319,12 @@ pub enum MergeRule {
 
 /// Merges the versions of a read into one value. No versions, or only tombstones, give a tombstone.
 ///
-/// First and last are by [`Version::rank`], as under last write wins. A tombstone adds nothing to a union or a sum.
+/// First and last are by [`Version::cmp_by_age`], as under last write wins. A tombstone adds nothing to a union or a sum.
 pub fn merge_values(rule: MergeRule, versions: &[Version]) -> Value {
     if let [one] = versions {
         return one.value().clone();
     }
-    let by_age = |one: &&Version, other: &&Version| one.rank().cmp(&other.rank());
+    let by_age = |one: &&Version, other: &&Version| one.cmp_by_age(other);
     match rule {
         MergeRule::BlobNewest | MergeRule::SetNewest | MergeRule::CounterNewest => {
             versions.iter().max_by(by_age).map_or(Value::Tombstone, |version| version.value().clone())

@@ -55,7 +55,12 @@ pub fn plan(ask: Ask<'_>, healthy: impl Fn(NodeId) -> bool) -> Option<(SmallVec<
         // Each unreachable owner gets the next healthy node outside the top N as its stand-in.
         for owner in owners_down {
             if let Some(offset) = ask.list[next..].iter().position(|&node| healthy(node)) {
-                targets.push(target(ask, ask.list[next + offset], Some(owner)));
+                let stand_in = target(ask, ask.list[next + offset], Some(owner));
+                // A stand-in whose answer does not count cannot take the suspect's place in the quorum.
+                if !stand_in.counts && !ask.certain {
+                    targets.push(target(ask, owner, None));
+                }
+                targets.push(stand_in);
                 next += offset + 1;
                 continue;
             }

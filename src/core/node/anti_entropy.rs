@@ -33,7 +33,6 @@ use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
-use crate::node::commons::Commons;
 use crate::node::message::{KEY_BYTES, Message};
 use crate::node::outputs::Wake;
 use crate::node::storage::queue::{BackgroundTask, Job, JobWork};
@@ -45,11 +44,13 @@ use crate::version::{self, Siblings};
 pub use message::ExchangeMessage;
 pub use ranges::OwnedRanges;
 
-use conversation::{BATCH_BYTES, Conversation, Last, Next, TAKEN_ATTEMPTS, Turn};
+use conversation::{Conversation, Last, Next, TAKEN_ATTEMPTS, Turn};
 use message::{Branches, HASH_BYTES, LeafKeys, RangeRoot, item_bytes};
 
 /// A conversation in which nothing comes for so long is given up.
 const PATIENCE: Span = Span::from_secs(5);
+/// How often a side that waits for its throttle tells the other that it is still there.
+const REPORT_EVERY: Span = Span::from_ms(1_250);
 /// Conversations that one node answers at a time; what is begun beyond that is turned down.
 const ANSWERED_MAX: usize = 8;
 
@@ -78,10 +79,10 @@ pub(crate) struct Exchanges {
     free_at: SimTime,
 }
 
-/// How long to wait for a message. A throttle makes the other slow without being gone.
-fn patience(commons: &Commons) -> Span {
-    let throttle = commons.config.anti_entropy.and_then(|config| config.throttle);
-    throttle.map_or(PATIENCE, |rate| PATIENCE + Span((BATCH_BYTES / rate * 1e9) as u64))
+/// Sets the timer of a conversation that waits for the throttle: for the end of the wait, or for its next report.
+fn pause(cx: &mut Context, number: u32, conversation: &mut Conversation, until: SimTime) {
+    conversation.report_at = cx.now + REPORT_EVERY;
+    cx.out.wake(until.min(conversation.report_at).since(cx.now), Wake::Exchange(number));
 }
 
 impl Exchanges {
@@ -139,9 +140,8 @@ impl Exchanges {
     fn open_conversation(&mut self, cx: &mut Context, op: OpId, peer: NodeId, is_begun_here: bool) -> u32 {
         let number = self.next;
         self.next += 1;
-        let patience = patience(cx.commons);
-        cx.out.wake(patience, Wake::Exchange(number));
-        self.conversations.insert(number, Conversation::new(op, peer, is_begun_here, cx.now, patience));
+        cx.out.wake(PATIENCE, Wake::Exchange(number));
+        self.conversations.insert(number, Conversation::new(op, peer, is_begun_here, cx.now, PATIENCE));
         number
     }
 
@@ -288,7 +288,7 @@ impl Exchanges {
             let bytes_of = |key: KeyId| item_bytes(&Siblings::from(cx.disk.table.get(key)));
             match conversation.next(cx.now, throttle.map(|rate| (rate, self.free_at)), bytes_of) {
                 Next::Wait => return,
-                Next::Pause(until) => return cx.out.wake(until.since(cx.now), Wake::Exchange(number)),
+                Next::Pause(until) => return pause(cx, number, conversation, until),
                 Next::Read { keys, bytes } => {
                     let with = (conversation.peer, conversation.op);
                     if let Some(rate) = throttle {
@@ -342,12 +342,24 @@ impl Exchanges {
         let Some(conversation) = self.get_mut(number) else { return };
         if conversation.paused_until.is_some_and(|until| until <= cx.now) {
             conversation.paused_until = None;
+            // The other side had nothing to answer meanwhile.
+            conversation.news_at = cx.now;
             self.send_keys(cx, number);
+            // Another conversation may have taken the turn.
+            if let Some(waiting) = self.get_mut(number).filter(|conversation| conversation.paused_until.is_some())
+                && waiting.jobs == 0
+                && waiting.in_the_air.is_empty()
+            {
+                cx.report_progress(waiting.peer, waiting.op);
+            }
+        } else if let Some(until) = conversation.paused_until.filter(|_| conversation.report_at <= cx.now) {
+            cx.report_progress(conversation.peer, conversation.op);
+            pause(cx, number, conversation, until);
         }
         let Some(conversation) = self.get_mut(number).filter(|conversation| cx.now >= conversation.check_at) else {
             return;
         };
-        if let Some(next) = conversation.check(cx.now, patience(cx.commons)) {
+        if let Some(next) = conversation.check(cx.now, PATIENCE) {
             cx.out.wake(next.since(cx.now), Wake::Exchange(number));
             return;
         }
@@ -416,6 +428,7 @@ impl Exchanges {
         let batch = conversation.next_batch;
         conversation.next_batch += 1;
         conversation.in_the_air.insert(batch);
+        conversation.news_at = cx.now;
         cx.out.note_change(|| Note::KeysExchanged {
             to: conversation.peer,
             op: conversation.op,

@@ -98,7 +98,7 @@ pub enum Message {
     Probe { sent_at: SimTime },
     /// I am.
     ProbeAck,
-    /// Storage is still at work on a batch that the receiver has sent or waits for, named by the operation that brought it.
+    /// A batch that the receiver has sent or waits for is held up by storage or a throttle. Its operation names it.
     InProgress { batch: OpId },
     /// Phi accrual's heartbeat, with the number of its sender's life.
     Heartbeat { life: u32 },

@@ -306,6 +306,8 @@ impl Transfers {
         let step = self.step.clone();
         if let Some(step) = step.as_ref().filter(|_| cx.commons.config.transfer.confirm) {
             self.source.offer(cx, step);
+        } else {
+            self.source.report_waits(cx);
         }
         self.source.resend(cx);
         if let Some(step) = step {

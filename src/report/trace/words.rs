@@ -205,7 +205,7 @@ impl Names<'_> {
             Message::Gossip(gossip) => format!("gossip: {}", self.gossip(gossip)),
             Message::Probe { .. } => "probe: are you there?".into(),
             Message::ProbeAck => "probe: I am".into(),
-            Message::InProgress { .. } => "storage is still at work on the batch".into(),
+            Message::InProgress { .. } => "is still at work on the batch".into(),
             Message::Heartbeat { .. } => "heartbeat".into(),
         }
     }

@@ -16,7 +16,7 @@ use super::message::{Branches, ExchangeMessage, LeafKeys};
 /// Keys in one batch. Names and hashes of as many lie side by side on disk, and one read brings them.
 pub(super) const BATCH: usize = 64;
 /// Bytes after which a batch is full.
-pub(super) const BATCH_BYTES: f64 = 1e6;
+const BATCH_BYTES: f64 = 1e6;
 /// Batches that are read or under way at a time.
 const WINDOW: u32 = 16;
 /// Names the draws of receipts apart from those of other messages of the conversation.
@@ -92,7 +92,9 @@ pub(super) struct Conversation {
     pub batches_seen: BTreeSet<u32>,
     /// When the throttle lets the next batch go.
     pub paused_until: Option<SimTime>,
-    /// When it began or something last came from the other side.
+    /// When the other side is next told that this one only waits for its throttle.
+    pub report_at: SimTime,
+    /// Since when the other side's silence counts: from its last message, or from the last batch that it was sent.
     pub news_at: SimTime,
     /// When to look whether it is still alive.
     pub check_at: SimTime,
@@ -118,6 +120,7 @@ impl Conversation {
             next_batch: 0,
             batches_seen: BTreeSet::new(),
             paused_until: None,
+            report_at: now,
             news_at: now,
             check_at: now + patience,
             sent: 0,

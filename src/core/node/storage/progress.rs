@@ -1,7 +1,7 @@
 //! Signs of life from long work. A batch of hints, of a transfer or of an exchange can take storage a minute, and its
 //! sender cannot tell a slow disk from a lost message. So a node reports to everyone whose batch lies with its storage that
 //! it is still at work, several times within the time after which a sender gives up. A lost batch is missed as soon as
-//! before, and none is sent twice because a disk is slow.
+//! before, and none is sent twice because a disk is slow. A sender that waits for its throttle reports in the same way.
 
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::sort;
@@ -28,9 +28,7 @@ impl Machines {
             if peer == cx.id {
                 self.on_progress(cx, peer, batch);
             } else {
-                // Under a name of its own: one that is lost must not stand for all.
-                let op = cx.conversation();
-                cx.out.send_node(peer, op, Message::InProgress { batch });
+                cx.report_progress(peer, batch);
             }
         }
     }
@@ -50,6 +48,13 @@ impl Machines {
 }
 
 impl Context<'_> {
+    /// Tells a peer that what it waits for is slow, and not lost.
+    pub(crate) fn report_progress(&mut self, peer: NodeId, batch: OpId) {
+        // Under a name of its own: one that is lost must not stand for all.
+        let op = self.conversation();
+        self.out.send_node(peer, op, Message::InProgress { batch });
+    }
+
     /// Storage has a batch that somebody waits for.
     pub(crate) fn begin_reporting(&mut self) {
         if !std::mem::replace(&mut self.memory.is_reporting, true) {

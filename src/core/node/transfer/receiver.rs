@@ -186,9 +186,7 @@ impl Receiver {
             self.on_progress(cx.now, from);
         }
         let config = cx.commons.config.transfer;
-        let batch_time = config.throttle.map_or(0, |throttle| (config.batch as f64 / throttle * 1e9) as u64);
-        let patience = Span(SOURCE_TIMEOUT.0 + 4 * batch_time);
-        let is_late = |i: &Incoming| !i.has_arrived && cx.now.since(i.seen_at) >= patience;
+        let is_late = |i: &Incoming| !i.has_arrived && cx.now.since(i.seen_at) >= SOURCE_TIMEOUT;
         for (&segment, incoming) in self.incoming.iter_mut().filter(|(_, incoming)| is_late(incoming)) {
             let given_up = incoming.source.take();
             if given_up.is_some() {

@@ -44,6 +44,7 @@ struct Flight {
 pub(super) struct Cut {
     pub keys: Vec<KeyId>,
     done: Vec<SegmentId>,
+    bytes: u64,
 }
 
 /// Segments on their way from this node to one receiver.
@@ -78,16 +79,15 @@ impl Stream {
 
     /// Takes the keys of the next batch, as many as fill it now.
     fn cut(&mut self, commons: &Commons, table: &Table) -> Cut {
-        let mut cut = Cut { keys: Vec::new(), done: Vec::new() };
-        let mut bytes = 0;
+        let mut cut = Cut { keys: Vec::new(), done: Vec::new(), bytes: 0 };
         while let Some(&segment) = self.segments.front() {
             let left = self.keys.get_or_insert_with(|| commons.keys.keys_of(segment).iter().copied().collect());
-            while bytes < commons.config.transfer.batch
+            while cut.bytes < commons.config.transfer.batch
                 && let Some(key) = left.pop_front()
             {
                 let held = table.get(key);
                 if !held.is_empty() {
-                    bytes += KEY_BYTES + held.iter().map(Version::wire_bytes).sum::<u64>();
+                    cut.bytes += KEY_BYTES + held.iter().map(Version::wire_bytes).sum::<u64>();
                     cut.keys.push(key);
                 }
             }
@@ -190,6 +190,16 @@ impl Source {
         }
     }
 
+    /// Tells the receivers whose streams wait for the throttle that this node is still there. Offers do that where
+    /// transfers are confirmed.
+    pub fn report_waits(&self, cx: &mut Context) {
+        for (&number, stream) in &self.streams {
+            if stream.reading.is_none() && stream.flight.is_none() {
+                cx.report_progress(stream.receiver, OpId::background(cx.id, number));
+            }
+        }
+    }
+
     /// Begins to send these segments, unless that request is being met already.
     pub fn begin(
         &mut self,
@@ -234,12 +244,11 @@ impl Source {
             cx.out.wake(self.free_at - cx.now, Wake::TransferBatch(number));
             return None;
         }
+        let cut = stream.cut(cx.commons, &cx.disk.table);
         if let Some(throttle) = cx.commons.config.transfer.throttle {
             // Streams share the throttle: the place is taken before the batch is read.
-            let bytes = cx.commons.config.transfer.batch as f64;
-            self.free_at = cx.now + Span((bytes / throttle * 1e9) as u64);
+            self.free_at = cx.now + Span((cut.bytes as f64 / throttle * 1e9) as u64);
         }
-        let cut = stream.cut(cx.commons, &cx.disk.table);
         stream.reading = Some(cut.done.clone());
         Some(Task::Read { receiver: stream.receiver, stream: number, cut })
     }

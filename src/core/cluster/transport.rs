@@ -153,9 +153,9 @@ pub(super) fn leg_of(from: Endpoint, message: &Message) -> Leg {
         Message::Put { .. } | Message::ForwardAck { .. } => Leg::Forward,
         Message::GetReply { .. } | Message::PutReply { .. } => Leg::ClientResponse,
         Message::Read { .. } => Leg::ReadRequest,
-        Message::ReadReply { .. } => Leg::ReadResponse,
+        Message::ReadReply { .. } | Message::NotOwner { of_write: false, .. } => Leg::ReadResponse,
         Message::Write { .. } => Leg::WriteRequest,
-        Message::WriteAck { .. } => Leg::WriteAck,
+        Message::WriteAck { .. } | Message::NotOwner { of_write: true, .. } => Leg::WriteAck,
         Message::Repair { .. } | Message::RepairAck { .. } => Leg::ReadRepair,
         Message::Hints { .. }
         | Message::HintsOffer { .. }

@@ -91,16 +91,14 @@ impl Machines {
                 self.requests.on_put(cx, from, Arrival { asked, forwarded, began_at: cx.now, again, put });
             }
             Message::ForwardAck { request, refused } => self.requests.on_forward_ack(cx, request, refused),
-            Message::Read { request, key } if cx.stores_at_once() => {
-                let siblings = cx.read_for(sender(), (op, attempt), (request, key), false);
-                cx.out.send(from, op, attempt, Message::ReadReply { request, siblings });
+            Message::Read { request, key, as_owner } if cx.stores_at_once() => {
+                let answer = cx.answer_read(sender(), (op, attempt), (request, key), as_owner, false);
+                cx.out.send(from, op, attempt, answer);
             }
             Message::Write { request, key, owner, durable, ref version } if cx.stores_at_once() => {
                 let stored = cx.store_write(key, owner, durable, version);
-                if stored {
-                    cx.out.note_answer(|| Note::Replied { to: sender(), op, attempt, request });
-                }
-                cx.out.send(from, op, attempt, Message::WriteAck { request, stored });
+                let answer = cx.answer_write(sender(), (op, attempt), (request, key), owner, stored);
+                cx.out.send(from, op, attempt, answer);
             }
             // Another node is answered by a message: nothing is left to do here when such a job is done.
             Message::Read { .. } | Message::Write { .. } | Message::Repair { .. } => {
@@ -159,6 +157,7 @@ impl Machines {
                 }
                 cx.submit(Job { from: sender, op, attempt, work: JobWork::Asked(message) });
             }
+            Message::NotOwner { request, view, .. } => self.requests.on_not_owner(cx, sender, request, &view),
             Message::RepairAck { request, version } => self.requests.on_repair_ack(cx, sender, request, &version),
             Message::HintsAck { batch } => self.handoff.on_ack(cx, batch),
             Message::HintsCall { call } => self.handoff.on_call(cx, sender, op, call),
@@ -278,6 +277,8 @@ impl Machines {
     /// If transfers have found that all which this node gains by the pending change is here, everybody is to know.
     fn announce_ready(&mut self, cx: &mut Context) {
         if let Some(step) = self.transfers.ready.take() {
+            let gained = step.moves.iter().filter(|moved| moved.gainers.contains(&cx.id));
+            cx.disk.former_segments.extend(gained.map(|moved| moved.segment));
             self.gossip.announce_ready(cx, &step);
             self.on_view_changed(cx);
         }

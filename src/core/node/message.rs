@@ -10,10 +10,11 @@ use std::rc::Rc;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::SimTime;
 use crate::node::anti_entropy::ExchangeMessage;
-use crate::node::members::gossip::GossipMessage;
+use crate::node::members::gossip::{DIGEST_BYTES, GossipMessage};
 use crate::node::transfer::TransferMessage;
 use crate::protocol::config::ProfileId;
 use crate::protocol::operation::{Outcome, RequestId};
+use crate::ring::View;
 use crate::version::{Siblings, Value, Version};
 
 /// A client's write.
@@ -56,8 +57,8 @@ pub enum Message {
     GetReply { outcome: Outcome, fastest: NodeId, siblings: Siblings },
     /// Answer to a client's write: the version written is the context to go on with.
     PutReply { outcome: Outcome, version: Option<Version> },
-    /// A coordinator reads one replica.
-    Read { request: RequestId, key: KeyId },
+    /// A coordinator reads one replica, which it takes for an owner or asks as a stand-in.
+    Read { request: RequestId, key: KeyId, as_owner: bool },
     /// What a replica holds; `None` if its disk failed.
     ReadReply { request: RequestId, siblings: Option<Siblings> },
     /// A coordinator writes one replica.
@@ -72,6 +73,9 @@ pub enum Message {
     },
     /// A replica's answer; not `stored` if its disk failed.
     WriteAck { request: RequestId, stored: bool },
+    /// The answer to a read or a write of a node that was taken for an owner, and has given up the range. Its view says
+    /// who the owners are. It has stored a write all the same, and hands it over.
+    NotOwner { request: RequestId, of_write: bool, view: Box<View> },
     /// Read repair of one replica, or of a stand-in for an owner. Answered only if the read is waiting.
     Repair { request: RequestId, key: KeyId, owner: Option<NodeId>, version: Version },
     /// A replica has taken a repair. On the wire the name of the version in the header would do.
@@ -149,6 +153,7 @@ impl Message {
                 }
                 Message::HintsWanted { wanted, .. } => 4 * wanted.len() as u64,
                 Message::Hints { hints, .. } => hints.iter().map(|(_, version)| KEY_BYTES + version.wire_bytes()).sum(),
+                Message::NotOwner { .. } => DIGEST_BYTES,
                 Message::Exchange(exchange) => exchange.bytes(),
                 Message::Transfer(transfer) => transfer.bytes(),
                 Message::Gossip(gossip) => gossip.bytes(),

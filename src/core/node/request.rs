@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `get`, `put` | one operation from the client's question to the reply |
 //! | `forward` | who may coordinate a write, and passing it on to them |
+//! | `redirect` | a replica that has given up the range |
 //! | `repair` | read repair |
 //! | `tally` | the state of one request: pure counting |
 //! | `quorum` | whom a request goes to: pure decisions |
@@ -16,6 +17,7 @@ mod forward;
 mod get;
 mod put;
 mod quorum;
+mod redirect;
 mod repair;
 pub mod slots;
 mod tally;
@@ -78,7 +80,7 @@ fn question(id: RequestId, request: &Request, target: &Target, durable: bool) ->
     let (key, owner) = (request.asked.key, target.owner);
     match &request.work {
         Work::Put { version } => Message::Write { request: id, key, owner, durable, version: version.clone() },
-        Work::Get { .. } | Work::Forward { .. } => Message::Read { request: id, key },
+        Work::Get { .. } | Work::Forward { .. } => Message::Read { request: id, key, as_owner: owner.is_none() },
     }
 }
 
@@ -119,6 +121,7 @@ impl Requests {
         match answer {
             Message::ReadReply { request, siblings } => self.on_read_reply(cx, cx.id, request, siblings),
             Message::WriteAck { request, stored } => self.on_write_ack(cx, cx.id, request, stored),
+            Message::NotOwner { request, view, .. } => self.on_not_owner(cx, cx.id, request, &view),
             Message::RepairAck { request, version } => self.on_repair_ack(cx, cx.id, request, &version),
             other => unreachable!("{other:?} answers no request"),
         }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use crate::kernel::ids::{ActorId, KeyId, NodeId};
+use crate::kernel::ids::{ActorId, KeyId, NodeId, SegmentId};
 use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::SimTime;
@@ -37,6 +37,8 @@ pub(crate) struct Disk {
     /// The last stamp given.
     pub last_stamp: u64,
     pub table: Table,
+    /// Segments that this node has owned, or was ready to own, and that an older ring may still give to it.
+    pub former_segments: BTreeSet<SegmentId>,
     /// Changes that are not flushed yet.
     pub unflushed: Tail,
     /// Changes that only the write buffer holds.
@@ -68,6 +70,7 @@ impl Disk {
         Disk {
             scheme: commons.config.versioning.scheme,
             table: Table::new(),
+            former_segments: BTreeSet::new(),
             hints: Hints::new(commons.config.hints.and_then(|hints| hints.max_per_node)),
             roots: None,
             unasked: 0,

@@ -136,7 +136,7 @@ impl Transfers {
         self.source.handed_over.retain(|segment| cx.memory.ranges.leftovers.segments.contains_key(segment));
         self.step.clone_from(&step);
         let Some(step) = step else { return };
-        let is_announced = cx.commons.changes.ready(step.to, cx.id).is_some_and(|number| cx.disk.view.contains(number));
+        let is_announced = cx.commons.changes.is_ready(&cx.disk.view, step.to, cx.id);
         if step.gainers.binary_search(&cx.id).is_ok() && !is_announced {
             self.receiver.begin(cx, &step);
             if self.receiver.missing == 0 {

@@ -133,6 +133,11 @@ impl ChangeLog {
         self.ready.get(&(to, by)).copied()
     }
 
+    /// Whether a view knows that a node is ready for this target.
+    pub fn is_ready(&self, view: &View, to: u128, node: NodeId) -> bool {
+        self.ready(to, node).is_some_and(|number| view.contains(number))
+    }
+
     /// Whether any node has announced its readiness for this target.
     pub fn anybody_ready(&self, to: u128) -> bool {
         self.ready.range((to, NodeId(0))..=(to, NodeId(u32::MAX))).next().is_some()

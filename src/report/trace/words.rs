@@ -186,6 +186,7 @@ impl Names<'_> {
             }
             Message::WriteAck { stored: true, .. } => format!("write ack{of}"),
             Message::WriteAck { stored: false, .. } => format!("write ack{of}: not stored, the disk failed"),
+            Message::NotOwner { .. } => format!("not an owner{of} any more"),
             Message::Repair { key, owner, version, .. } => {
                 let owner = owner.map_or(String::new(), |owner| format!(", as a hint for {}", self.node(owner)));
                 format!("read repair {}{owner}", self.is_version(*key, version))

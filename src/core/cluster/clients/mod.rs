@@ -273,7 +273,11 @@ impl Clients {
             Message::PutReply { outcome, version } => Answer { written: version, ..Answer::without_data(outcome) },
             message => {
                 let session = to.as_client().expect("it came to a client");
-                if let Some(coordinator) = env.transport.coordinator_of(env.transport.group(session)) {
+                let group = env.transport.group(session);
+                if let Message::NotOwner { view, .. } = &message {
+                    self.router.learn(env, group, view);
+                }
+                if let Some(coordinator) = env.transport.coordinator_of(group) {
                     env.give(script, coordinator, Input::Message { from, op, attempt, message });
                 }
                 return;

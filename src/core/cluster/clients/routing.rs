@@ -149,11 +149,26 @@ impl Router {
             return;
         };
         let view = env.nodes[node.index()].view().clone();
+        self.adopt(env, op.group, view);
+    }
+
+    /// A replica has told a client that coordinates that it has given up a range, and has sent its view.
+    pub fn learn(&mut self, env: &mut Environment<'_>, group: GroupId, theirs: &View) {
+        let Some(mut view) = self.known[group.index()].as_ref().map(|known| known.view.clone()) else { return };
+        let difference = view.difference(theirs);
+        if difference.theirs > 0 {
+            view.merge_known(theirs, difference);
+            self.redirects += 1;
+            self.adopt(env, group, view);
+        }
+    }
+
+    fn adopt(&mut self, env: &mut Environment<'_>, group: GroupId, view: View) {
         let placement = env.commons.placement(&view);
-        if let Some(coordinator) = env.transport.coordinator_of(op.group) {
+        if let Some(coordinator) = env.transport.coordinator_of(group) {
             env.nodes[coordinator.index()].set_view(view.clone());
         }
-        self.known[op.group.index()] = Some(Known { placement, view, polled_at: env.now });
+        self.known[group.index()] = Some(Known { placement, view, polled_at: env.now });
     }
 
     /// A replica of the key, as far as the client knows the ring.

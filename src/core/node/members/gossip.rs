@@ -28,7 +28,7 @@ use crate::protocol::note::Note;
 use crate::ring::{ChangeKind, Difference, Standing, Step, View};
 
 /// Bytes of the digest of a view: its hash, its length, the hashes of its newest chunks.
-const DIGEST_BYTES: u64 = 96;
+pub(in crate::node) const DIGEST_BYTES: u64 = 96;
 /// Bytes of one change: its time of issue, its kind, a node or two.
 const ENTRY_BYTES: u64 = 24;
 /// A push has the changes of the last so many rounds. All of 10 000 nodes know a change after 25.

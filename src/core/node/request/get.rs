@@ -12,7 +12,7 @@ use crate::node::message::Message;
 use crate::node::outputs::{Asked, Timer};
 use crate::node::request::quorum::{self, Access};
 use crate::node::request::repair::plan_repairs;
-use crate::node::request::tally::{Repairing, Request, Standing, Work};
+use crate::node::request::tally::{Repairing, Request, Standing, Target, Work};
 use crate::node::request::{Requests, ask, profile, set_first_timer};
 use crate::protocol::config::RepairMode;
 use crate::protocol::marks::Mark;
@@ -47,15 +47,17 @@ impl Requests {
             let bits = || cx.commons.draws.bits(Purpose::ReadRepair, cx.commons.luck(op), tag(0, 0, attempt));
             repair.chance >= 1.0 || unit(bits()) < repair.chance
         });
-        let count = targets.len();
+        let (count, owners) = (targets.len(), &list[..list.len().min(placement.ring.replicas() as usize)]);
         let work = Work::Get { replies: SmallVec::new(), repairing: None, repairs };
         let id = self.open.insert(Request::new(asked, profile.r, cx.now, (targets, next), work));
         set_first_timer(cx, id, profile.timeout);
         for index in 0..count {
             // This node's own answer may come at once, and be all that was waited for.
             let Some(request) = self.open.get_mut(id) else { break };
-            let to = request.targets[index].node;
-            self.send(cx, to, (op, attempt), Message::Read { request: id, key });
+            let Target { node, owner, .. } = request.targets[index];
+            // An operation with a larger N of its own also asks nodes that no ring makes owners.
+            let as_owner = owner.is_none() && (usize::from(profile.n) <= owners.len() || owners.contains(&node));
+            self.send(cx, node, (op, attempt), Message::Read { request: id, key, as_owner });
         }
     }
 

@@ -96,7 +96,7 @@ pub fn next_in_place_of(
     may_try.then(|| (target(ask, owner, None), next))
 }
 
-fn target(ask: Ask<'_>, node: NodeId, owner: Option<NodeId>) -> Target {
+pub fn target(ask: Ask<'_>, node: NodeId, owner: Option<NodeId>) -> Target {
     let counts =
         (owner.is_none() || ask.stand_ins == Some(Counting::Count)) && (node != ask.me || ask.own == Counting::Count);
     Target { node, owner, counts, standing: Standing::Waiting }

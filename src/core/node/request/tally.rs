@@ -21,6 +21,8 @@ pub enum Standing {
     Answered,
     /// It has answered that its disk failed.
     Failed,
+    /// It has given up the range, and a new owner is asked in its place.
+    Replaced,
 }
 
 /// One node that a request was sent to.

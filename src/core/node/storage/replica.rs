@@ -29,16 +29,13 @@ impl Context<'_> {
             JobWork::Background { task, .. } => return Some(Done::Task(task)),
         };
         let answer = match message {
-            Message::Read { request, key } => {
-                let siblings = self.read_for(from, (op, attempt), (request, key), fails);
-                Message::ReadReply { request, siblings }
+            Message::Read { request, key, as_owner } => {
+                self.answer_read(from, (op, attempt), (request, key), as_owner, fails)
             }
+            Message::Write { request, .. } if fails => Message::WriteAck { request, stored: false },
             Message::Write { request, key, owner, durable, version } => {
-                let stored = !fails && self.store_write(key, owner, durable, &version);
-                if stored {
-                    self.out.note_answer(|| Note::Replied { to: from, op, attempt, request });
-                }
-                Message::WriteAck { request, stored }
+                let stored = self.store_write(key, owner, durable, &version);
+                self.answer_write(from, (op, attempt), (request, key), owner, stored)
             }
             // Whoever waits for a repair or a hint must not believe that it is stored.
             Message::Repair { .. } | Message::Hints { .. } if fails => return None,
@@ -92,16 +89,20 @@ impl Context<'_> {
         }
     }
 
-    /// What a coordinator gets that reads a key here: nothing if the disk fails, or if this node waits for its hints.
+    /// What a coordinator gets that reads a key here: no versions if the disk fails, or if this node waits for its hints.
     #[inline(always)]
-    pub fn read_for(
+    pub fn answer_read(
         &mut self,
         coordinator: NodeId,
         (op, attempt): (OpId, u16),
         (request, key): (RequestId, KeyId),
+        as_owner: bool,
         fails: bool,
-    ) -> Option<Siblings> {
+    ) -> Message {
         self.stats.reads += 1;
+        if as_owner && self.has_given_up(key) {
+            return self.not_owner(request, false);
+        }
         if self.memory.waits_for_hints {
             self.out.reach(Mark::ReadWhileRecovering);
         }
@@ -110,7 +111,32 @@ impl Context<'_> {
         if siblings.is_some() {
             self.out.note_answer(|| Note::Replied { to: coordinator, op, attempt, request });
         }
-        siblings
+        Message::ReadReply { request, siblings }
+    }
+
+    /// What a coordinator gets whose write was stored here, or was not. `owner` is the node that this one stands in for.
+    #[inline(always)]
+    pub fn answer_write(
+        &mut self,
+        coordinator: NodeId,
+        (op, attempt): (OpId, u16),
+        (request, key): (RequestId, KeyId),
+        owner: Option<NodeId>,
+        stored: bool,
+    ) -> Message {
+        if stored {
+            self.out.note_answer(|| Note::Replied { to: coordinator, op, attempt, request });
+        }
+        if owner.is_none() && self.has_given_up(key) {
+            return self.not_owner(request, true);
+        }
+        Message::WriteAck { request, stored }
+    }
+
+    #[cold]
+    fn not_owner(&mut self, request: RequestId, of_write: bool) -> Message {
+        self.stats.misrouted += 1;
+        Message::NotOwner { request, of_write, view: Box::new(self.disk.view.clone()) }
     }
 
     /// Stores what a coordinator sent, here or as a hint. Returns whether it did.

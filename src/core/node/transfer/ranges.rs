@@ -7,7 +7,7 @@ use crate::kernel::time::Span;
 use crate::node::Context;
 use crate::node::outputs::Wake;
 use crate::node::transfer::leftovers::Leftovers;
-use crate::ring::{Ring, View, trees_rebuilt};
+use crate::ring::{Ring, Step, View, trees_rebuilt};
 
 /// Period of the review of what is still to be done.
 const REVIEW: Span = Span::from_secs(1);
@@ -54,7 +54,10 @@ pub(super) fn on_new_ring(cx: &mut Context, ring: &Rc<Ring>) {
             cx.stats.trees_rebuilt += u64::from(rebuilt);
             for segment in (0..ring.segments()).map(SegmentId) {
                 match (before.holds(cx.id, segment), ring.holds(cx.id, segment)) {
-                    (true, false) => leftovers.add(segment, cx.now),
+                    (true, false) => {
+                        leftovers.add(segment, cx.now);
+                        cx.disk.former_segments.insert(segment);
+                    }
                     (false, true) => _ = leftovers.segments.remove(&segment),
                     // It was about to gain the segment when another change took it away again, or got a write
                     // for it by somebody's older ring.
@@ -76,6 +79,25 @@ pub(super) fn on_new_ring(cx: &mut Context, ring: &Rc<Ring>) {
 }
 
 impl Context<'_> {
+    /// Whether this node has given up the range of a key. It may have dropped its copy, so its answer must not count as an
+    /// owner's.
+    #[inline(always)]
+    pub fn has_given_up(&mut self, key: KeyId) -> bool {
+        !self.disk.former_segments.is_empty() && self.is_former_owner(self.commons.keys.segment(key))
+    }
+
+    #[inline(never)]
+    fn is_former_owner(&mut self, segment: SegmentId) -> bool {
+        if !self.disk.former_segments.contains(&segment) {
+            return false;
+        }
+        let placement = self.placement();
+        // Others may know before this node that the change for which it is ready has come into force.
+        let is_gaining = placement.gaining.get(&segment).is_some_and(|gainers| gainers.contains(&self.id));
+        let is_ready = |step: &Rc<Step>| self.commons.changes.is_ready(&self.disk.view, step.to, self.id);
+        !(placement.ring.holds(self.id, segment) || is_gaining && placement.step.as_ref().is_some_and(is_ready))
+    }
+
     /// A coordinator with an old ring may send a copy to a node that no longer owns the range. Today's owners are shown it.
     #[inline(always)]
     pub fn watch_if_lost(&mut self, key: KeyId, stands_in_for: Option<NodeId>) {

@@ -138,8 +138,7 @@ pub(super) struct Source {
 pub(super) fn offers(cx: &Context, step: &Step) -> BTreeMap<NodeId, Vec<(SegmentId, bool)>> {
     let mut offers: BTreeMap<NodeId, Vec<(SegmentId, bool)>> = BTreeMap::new();
     let Some(before) = step.before.as_ref().filter(|before| before.is_member(cx.id)) else { return offers };
-    let view = &cx.disk.view;
-    let is_ready = |node: NodeId| cx.commons.changes.ready(step.to, node).is_some_and(|number| view.contains(number));
+    let is_ready = |node: NodeId| cx.commons.changes.is_ready(&cx.disk.view, step.to, node);
     let waiting: Vec<NodeId> =
         step.gainers.iter().copied().filter(|&gainer| gainer != cx.id && !is_ready(gainer)).collect();
     if waiting.is_empty() {

@@ -1,0 +1,40 @@
+//! A coordinator with an old ring asks a node that has given up the range. That answer does not count: "not found" from
+//! it says nothing about the key, and a write that it holds is on no owner. The new owner is asked in its place.
+
+use crate::kernel::ids::NodeId;
+use crate::node::Context;
+use crate::node::outputs::Asked;
+use crate::node::request::quorum::{self, Access};
+use crate::node::request::tally::{Standing, Work};
+use crate::node::request::{Requests, ask, profile, question};
+use crate::protocol::operation::RequestId;
+use crate::ring::View;
+
+impl Requests {
+    /// A replica says that by this view it is no owner.
+    pub(in crate::node) fn on_not_owner(&mut self, cx: &mut Context, from: NodeId, id: RequestId, view: &View) {
+        let Some(request) = self.open.get_mut(id) else { return };
+        let Asked { op, attempt, key, .. } = request.asked;
+        let access = if matches!(request.work, Work::Get { .. }) { Access::Read } else { Access::Write };
+        let (placement, profile) = (cx.commons.placement(view), profile(cx, request.asked.profile));
+        let owners = placement.ring.replicas_of(cx.commons.keys.segment(key), profile.n.into());
+        if access == Access::Write && owners.contains(&from) {
+            // An operation with a larger N of its own reaches beyond the owners.
+            return self.on_write_ack(cx, from, id, true);
+        }
+        let is_needed = access == Access::Write || !request.replied;
+        let may_ask = |node: &&NodeId| !request.has_tried(**node) && (cx.trusts(**node) || !cx.commons.certain);
+        let Some(&new_owner) = owners.iter().find(may_ask).filter(|_| is_needed) else {
+            return match access {
+                Access::Read => self.on_read_reply(cx, from, id, None),
+                Access::Write => self.on_write_ack(cx, from, id, false),
+            };
+        };
+        let Some(index) = request.add(from, false) else { return };
+        request.targets[index].standing = Standing::Replaced;
+        let target = quorum::target(ask(cx, owners, profile, access), new_owner, None);
+        request.targets.push(target);
+        let message = question(id, request, &target, false);
+        self.send(cx, new_owner, (op, attempt), message);
+    }
+}

@@ -22,7 +22,6 @@ use crate::node::storage::queue::{Job, JobWork};
 use crate::protocol::config::Deliver;
 use crate::protocol::marks::Mark;
 use crate::protocol::note::Note;
-use crate::ring::Standing;
 use crate::store::{Added, HintKey};
 use crate::version::{Applied, Siblings, Version, Whole};
 
@@ -69,8 +68,7 @@ pub(super) struct Handoff {
 
 /// Whether an owner is known to have left the ring. One that this node does not know yet has not.
 fn has_left(cx: &mut Context, owner: NodeId) -> bool {
-    !cx.placement().ring.is_member(owner)
-        && matches!(cx.commons.changes.standing(&cx.disk.view, owner), Standing::Left(_) | Standing::Replaced(_))
+    !cx.placement().ring.is_member(owner) && cx.commons.changes.is_removed(&cx.disk.view, owner)
 }
 
 /// Whether hints go out as soon as somebody can take them; otherwise they wait for the scan.

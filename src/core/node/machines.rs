@@ -198,6 +198,7 @@ impl Machines {
                 cx.memory.ranges.is_review_due = false;
                 self.review_ranges(cx);
                 self.transfers.on_time(cx);
+                self.announce_ready(cx);
             }
             Wake::TransferBatch(stream) => self.transfers.go_on(cx, stream),
             Wake::AntiEntropy => self.exchanges.on_round_time(cx),

@@ -316,6 +316,9 @@ impl Transfers {
                 _ => None,
             });
             self.receiver.replace_sources(cx, &step, at_work.collect());
+            if self.receiver.give_up_on_removed(cx, &step) {
+                self.ready = Some(step);
+            }
         }
         self.arm_review(cx);
     }

@@ -72,6 +72,8 @@ pub struct ChangeLog {
     ready: BTreeMap<(u128, NodeId), u32>,
     /// Joins, leaves and replacements after the initial joins, in order.
     structural: Vec<u32>,
+    /// Steps of several changes for which a node is ready: the name of the changes in force before, and theirs.
+    joint: Vec<(u128, Vec<u32>)>,
 }
 
 impl ChangeLog {
@@ -83,6 +85,7 @@ impl ChangeLog {
             about: Vec::new(),
             ready: BTreeMap::new(),
             structural: Vec::new(),
+            joint: Vec::new(),
         };
         for &node in members {
             log.announce(SimTime::ZERO, ChangeKind::Join(node), true);
@@ -143,6 +146,23 @@ impl ChangeLog {
         self.ready.range((to, NodeId(0))..=(to, NodeId(u32::MAX))).next().is_some()
     }
 
+    /// Remembers the changes of a step for which a node is about to announce its readiness, if there are several.
+    pub fn note_step(&mut self, from: u128, changes: &[u32]) {
+        if changes.len() > 1 && !self.joint_steps(from).any(|known| known == changes) {
+            self.joint.push((from, changes.to_vec()));
+        }
+    }
+
+    /// The steps of several changes from these changes in force for which any node is ready.
+    pub fn joint_steps(&self, from: u128) -> impl Iterator<Item = &[u32]> {
+        self.joint.iter().filter(move |(name, _)| *name == from).map(|(_, changes)| &changes[..])
+    }
+
+    /// Whether a view knows that a node has left or was replaced, or is about to.
+    pub fn is_removed(&self, view: &View, node: NodeId) -> bool {
+        matches!(self.standing(view, node), Standing::Left(_) | Standing::Replaced(_))
+    }
+
     /// Joins, leaves and replacements after the beginning, in order.
     pub fn structural(&self) -> &[u32] {
         &self.structural
@@ -175,6 +195,14 @@ impl ChangeLog {
 }
 
 impl ChangeKind {
+    /// The node that is taken out of the ring.
+    pub fn removes(self) -> Option<NodeId> {
+        match self {
+            ChangeKind::Leave(node) | ChangeKind::Replace { old: node, .. } => Some(node),
+            ChangeKind::Join(_) | ChangeKind::Ready { .. } => None,
+        }
+    }
+
     /// The nodes that join or leave.
     pub fn nodes(self) -> SmallVec<[NodeId; 2]> {
         match self {

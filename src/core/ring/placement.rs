@@ -5,7 +5,8 @@
 //! initial members, a change comes into force when all nodes that receive a range by it are ready for exactly this
 //! step: from the changes in force to those and the new one. So readiness that was announced without knowledge of an
 //! earlier change does not count for it, and a completed change stays in force when its nodes learn of an earlier one.
-//! Only the first pending change is in progress, since the ranges that move depend on the changes before it.
+//! Only the first pending change is in progress, since the ranges that move depend on the changes before it. If it gives
+//! ranges to a node whose removal is pending too, both are one step: that node may be dead, and would never be ready.
 //!
 //! A ring is computed on demand, once for all nodes, from the preceding ring.
 
@@ -33,12 +34,16 @@ const RINGS: std::ops::RangeInclusive<usize> = 3..=64;
 const STEPS_MAX: usize = 128;
 const PLACEMENTS_MAX: usize = 64;
 
-/// The step from the changes in force to those with one more.
+/// The step from the changes in force to those with one more, or with a few that come into force together.
 #[derive(Debug)]
 pub struct Step {
-    /// Number of the change.
+    /// Number of the first change.
     pub change: u32,
-    /// Identifies the changes in force after the step.
+    /// Numbers of all changes, ascending.
+    pub changes: Vec<u32>,
+    /// Identifies the changes in force before the step.
+    pub from: u128,
+    /// What nodes announce their readiness for. With one change it identifies the changes in force after the step.
     pub to: u128,
     /// The ring before; `None` if there was no member.
     pub before: Option<Rc<Ring>>,
@@ -59,6 +64,10 @@ impl Step {
     /// The number of nodes that receive or give up a range.
     pub fn nodes_affected(&self) -> usize {
         self.gainers.len() + self.losers.iter().filter(|node| self.gainers.binary_search(node).is_err()).count()
+    }
+
+    fn size(&self) -> StepSize {
+        StepSize { copies: self.copies, nodes_affected: self.nodes_affected() as u32 }
     }
 
     pub fn move_of(&self, segment: SegmentId) -> Option<&Move> {
@@ -92,6 +101,8 @@ pub struct Placement {
     pub step: Option<Rc<Step>>,
     /// All pending changes, in order.
     pub pending: Vec<u32>,
+    /// The nodes that pending changes remove.
+    pub leaving: Vec<NodeId>,
 }
 
 impl Placement {
@@ -106,19 +117,34 @@ impl Placement {
 #[derive(Debug, Default)]
 pub struct Rings {
     rings: VecDeque<(u128, Option<Rc<Ring>>)>,
-    steps: VecDeque<((u128, u32), Rc<Step>)>,
+    steps: VecDeque<Rc<Step>>,
     placements: VecDeque<(u128, Rc<Placement>)>,
-    /// The latest step of each change, for measurement.
+    /// For measurement.
     by_change: Map<u32, StepSize>,
 }
 
 /// The size of a change.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct StepSize {
     /// See [`Step::copies`].
     pub copies: u64,
     /// See [`Step::nodes_affected`].
     pub nodes_affected: u32,
+}
+
+/// What a placement is computed from.
+#[derive(Clone, Copy)]
+struct Sources<'a> {
+    layout: &'a Layout,
+    changes: &'a ChangeLog,
+    keys: &'a Directory,
+    view: &'a View,
+}
+
+impl Sources<'_> {
+    fn is_complete(self, step: &Step) -> bool {
+        step.gainers.iter().all(|&node| self.changes.is_ready(self.view, step.to, node))
+    }
 }
 
 impl Rings {
@@ -135,7 +161,8 @@ impl Rings {
         placement
     }
 
-    /// The size of a change, from its latest computed step.
+    /// The size of a change, from the step that completed it, else from the first that was in progress. Of changes that come
+    /// into force together the first has the size of all.
     pub fn size_of(&self, change: u32) -> Option<StepSize> {
         self.by_change.get(&change).copied()
     }
@@ -144,51 +171,20 @@ impl Rings {
         let mut force = Force::new(layout, changes, view);
         let mut pending: Vec<u32> =
             changes.structural().iter().copied().filter(|&number| view.contains(number)).collect();
-        let mut in_progress = None;
-        let mut at = 0;
-        while at < pending.len() {
-            let number = pending[at];
-            let kind = changes.get(number).kind;
-            if pending[..at]
-                .iter()
-                .any(|&earlier| kind.nodes().iter().any(|n| changes.get(earlier).kind.nodes().contains(n)))
-            {
-                at += 1;
-                continue;
-            }
-            if !force.is_possible(kind) {
-                // The change has no effect, or would remove the last member.
-                pending.remove(at);
-                continue;
-            }
-            let to = force.name ^ hash_of(number);
-            let completed = if changes.get(number).moves_nothing {
-                true
-            } else if in_progress.is_none() || changes.anybody_ready(to) {
-                let step = self.step(layout, changes, keys, &force, number);
-                let ready = |&node: &NodeId| changes.ready(to, node).is_some_and(|ready| view.contains(ready));
-                let completed = step.gainers.iter().all(ready);
-                if !completed {
-                    in_progress.get_or_insert(step);
+        let sources = Sources { layout, changes, keys, view };
+        let in_progress = loop {
+            match self.next_step(sources, &mut force, &mut pending) {
+                Some(step) if sources.is_complete(&step) => {
+                    step.changes.iter().for_each(|&number| force.add(changes, number));
+                    pending.retain(|number| !step.changes.contains(number));
+                    self.by_change.insert(step.change, step.size());
+                    step.changes[1..].iter().for_each(|&number| _ = self.by_change.insert(number, StepSize::default()));
                 }
-                completed
-            } else {
-                false
-            };
-            if completed {
-                force.add(changes, number);
-                pending.remove(at);
-                in_progress = None;
-                at = 0;
-            } else if let Some(leave) = is_withdrawn(changes, &pending[at..], kind) {
-                // A node whose leave is announced before its join is complete never had any data.
-                pending.remove(at + leave);
-                pending.remove(at);
-                in_progress = None;
-                at = 0;
-            } else {
-                at += 1;
+                step => break step,
             }
+        };
+        if let Some(step) = &in_progress {
+            self.by_change.entry(step.change).or_insert_with(|| step.size());
         }
         // A node that knows no member with data uses the initial ring.
         let ring = self
@@ -207,16 +203,92 @@ impl Rings {
             in_force: force.numbers,
             name: force.name,
             step: in_progress,
+            leaving: pending.iter().filter_map(|&number| changes.get(number).kind.removes()).collect(),
             pending,
         }
     }
 
-    fn step(&mut self, layout: &Layout, changes: &ChangeLog, keys: &Directory, from: &Force, number: u32) -> Rc<Step> {
-        if let Some((_, step)) = self.steps.iter().rev().find(|(at, _)| *at == (from.name, number)) {
+    /// A step that is complete, or else the one to work on. Changes that need no step are settled on the way.
+    fn next_step(&mut self, sources: Sources<'_>, force: &mut Force, pending: &mut Vec<u32>) -> Option<Rc<Step>> {
+        let changes = sources.changes;
+        let mut in_progress = None;
+        let mut at = 0;
+        while at < pending.len() {
+            if at == 0
+                && let Some(step) = self.complete_joint_step(sources, force, pending)
+            {
+                return Some(step);
+            }
+            let number = pending[at];
+            let kind = changes.get(number).kind;
+            if waits_for_any(changes, number, pending[..at].iter().copied()) {
+                at += 1;
+                continue;
+            }
+            if !force.is_possible(kind) {
+                // The change has no effect, or would remove the last member.
+                pending.remove(at);
+                continue;
+            }
+            if changes.get(number).moves_nothing {
+                force.add(changes, number);
+                pending.remove(at);
+                (in_progress, at) = (None, 0);
+                continue;
+            }
+            if in_progress.is_none() || changes.anybody_ready(force.name ^ hash_of(number)) {
+                let step = self.step(sources, force, &[number]);
+                if sources.is_complete(&step) {
+                    return Some(step);
+                }
+                in_progress.get_or_insert(step);
+            }
+            if let Some(leave) = is_withdrawn(changes, &pending[at..], kind) {
+                // A node whose leave is announced before its join is complete never had any data.
+                pending.remove(at + leave);
+                pending.remove(at);
+                (in_progress, at) = (None, 0);
+            } else {
+                at += 1;
+            }
+        }
+        in_progress.map(|step| self.with_removals(sources, force, pending, step))
+    }
+
+    /// A step of several changes that all its receivers are ready for. It stays complete whatever else a node learns.
+    fn complete_joint_step(&mut self, sources: Sources<'_>, force: &Force, pending: &[u32]) -> Option<Rc<Step>> {
+        let candidates = sources.changes.joint_steps(force.name);
+        let candidates = candidates.filter(|numbers| numbers.iter().all(|number| pending.contains(number)));
+        candidates.map(|numbers| self.step(sources, force, numbers)).find(|step| sources.is_complete(step))
+    }
+
+    /// Extends a step by the pending removals of the nodes that it gives ranges to.
+    fn with_removals(&mut self, sources: Sources<'_>, force: &Force, pending: &[u32], mut step: Rc<Step>) -> Rc<Step> {
+        let changes = sources.changes;
+        while !sources.is_complete(&step) {
+            let others = || pending.iter().copied().filter(|number| !step.changes.contains(number));
+            let mut after = force.clone();
+            step.changes.iter().for_each(|&number| after.add(changes, number));
+            let removes_a_receiver = |&number: &u32| {
+                let kind = changes.get(number).kind;
+                kind.removes().is_some_and(|node| step.gainers.contains(&node))
+                    && after.is_possible(kind)
+                    && !waits_for_any(changes, number, others().take_while(|&other| other < number))
+            };
+            let Some(removal) = others().find(removes_a_receiver) else { break };
+            let mut numbers = step.changes.clone();
+            numbers.insert(numbers.partition_point(|&number| number < removal), removal);
+            step = self.step(sources, force, &numbers);
+        }
+        step
+    }
+
+    fn step(&mut self, Sources { layout, changes, keys, .. }: Sources<'_>, from: &Force, numbers: &[u32]) -> Rc<Step> {
+        if let Some(step) = self.steps.iter().rev().find(|step| step.from == from.name && step.changes == numbers) {
             return Rc::clone(step);
         }
         let mut with = from.clone();
-        with.add(changes, number);
+        numbers.iter().for_each(|&number| with.add(changes, number));
         let (before, after) = (self.ring(layout, changes, from), self.ring(layout, changes, &with));
         let moves = match (&before, &after) {
             (Some(before), Some(after)) => movement(before, after, before.replicas()),
@@ -229,8 +301,11 @@ impl Rings {
             nodes
         };
         let mut step = Step {
-            change: number,
-            to: with.name,
+            change: numbers[0],
+            changes: numbers.to_vec(),
+            from: from.name,
+            // Readiness for a joint step must not count for the last of its changes alone, which moves other ranges.
+            to: if numbers.len() == 1 { with.name } else { with.name ^ !from.name.rotate_left(1) },
             before,
             after,
             gainers: sorted(&mut moves.iter().flat_map(|m| m.gainers.iter().copied())),
@@ -239,13 +314,11 @@ impl Rings {
             copies: 0,
         };
         step.copies = step.copies_of(keys);
-        let size = StepSize { copies: step.copies, nodes_affected: step.nodes_affected() as u32 };
-        self.by_change.insert(number, size);
         let step = Rc::new(step);
         if self.steps.len() == STEPS_MAX {
             self.steps.pop_front();
         }
-        self.steps.push_back(((from.name, number), Rc::clone(&step)));
+        self.steps.push_back(Rc::clone(&step));
         step
     }
 
@@ -288,6 +361,12 @@ impl Rings {
         }
         self.rings.push_back((name, ring.clone()));
     }
+}
+
+/// Whether a change is about a node that one of some earlier changes is about.
+fn waits_for_any(changes: &ChangeLog, number: u32, mut earlier: impl Iterator<Item = u32>) -> bool {
+    let nodes = changes.get(number).kind.nodes();
+    earlier.any(|other| changes.get(other).kind.nodes().iter().any(|node| nodes.contains(node)))
 }
 
 /// The index, relative to a pending join, of a leave that withdraws it.

@@ -112,6 +112,11 @@ impl Conditions {
         !self.faults.is_empty()
     }
 
+    /// Whether a fault has begun at any time.
+    pub fn has_had_faults(&self) -> bool {
+        self.last_fault.is_some()
+    }
+
     pub fn is_up(&self, node: NodeId) -> bool {
         self.down_since.get(node.index()).is_none_or(Option::is_none)
     }

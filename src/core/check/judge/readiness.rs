@@ -23,6 +23,8 @@ struct Owed {
     key: KeyId,
     version: Version,
     gainers: SmallVec<[NodeId; 2]>,
+    /// Whether all former owners are being removed. A receiver stops waiting for them if a fault keeps them silent.
+    has_only_leavers: bool,
 }
 
 /// By change: the writes that the receivers of its ranges must have.
@@ -42,6 +44,8 @@ impl Judge<'_> {
         let mut due = Vec::new();
         for moved in step.moves.iter().filter(|moved| !moved.gainers.is_empty()) {
             let owners = before.replicas_of(moved.segment, before.replicas());
+            let is_leaving = |owner: &NodeId| placement.leaving.contains(owner);
+            let has_only_leavers = owners.iter().all(is_leaving);
             for &key in nodes.keys.keys_of(moved.segment) {
                 if self.replicas.held(key).next().is_none() {
                     continue;
@@ -54,6 +58,7 @@ impl Judge<'_> {
                     key,
                     version: version.clone(),
                     gainers: moved.gainers.iter().copied().collect(),
+                    has_only_leavers,
                 }));
             }
         }
@@ -73,7 +78,7 @@ impl Judge<'_> {
             let is_here = ghost.find(&due.version).is_none_or(|write| ghost.replaced.has(write.event))
                 || ghost.is_in(held, &due.version)
                 || is_covered(held, &due.version, self.scheme, self.tombstones_go);
-            !is_here
+            !(is_here || due.has_only_leavers && self.conditions.has_had_faults())
         };
         let lacking: Vec<KeyId> =
             due.iter().filter(|due| due.gainers.contains(&node)).filter(lacks).map(|due| due.key).collect();

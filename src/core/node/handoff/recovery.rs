@@ -2,7 +2,7 @@
 //!
 //! It calls the others of the ring: each hands over what it keeps for it, and says once none is left. Who has not said
 //! so is called again, so nothing depends on a message that may be lost or on a process that may crash. A node that is
-//! down is waited for as well, since nobody knows what it keeps; but not for ever, and not if another has replaced it.
+//! down is waited for as well, since nobody knows what it keeps; but not for ever, and not if it is being removed.
 //!
 //! Others may take new hints for the node until they trust it again. Where the last answer was long in coming, the
 //! first ones say little by then: everybody is called once more.
@@ -57,15 +57,19 @@ impl Recovery {
     }
 
     /// Who may still keep hints for this node and has not said otherwise: the others of today's ring, and who has left it
-    /// since the first call.
+    /// since the first call. A node that is being removed may be dead, so it has one period to answer.
     fn waits_for(&self, cx: &mut Context) -> Vec<NodeId> {
         let placement = cx.placement();
         let holders = placement.ring.holders();
-        // One that was replaced is dead as a rule, and nobody need wait for it.
-        let is_leaver = |node: NodeId| matches!(cx.commons.changes.standing(&cx.disk.view, node), Standing::Left(_));
-        let leavers = self.called.iter().filter(|node| !holders.contains(node) && is_leaver(**node));
-        let may_keep = |node: &NodeId| *node != cx.id && !self.free.contains(node);
-        holders.iter().chain(leavers).copied().filter(may_keep).collect()
+        let is_early = cx.now.since(self.called_at) < CALL_EVERY;
+        let is_awaited = |node: &NodeId| match cx.commons.changes.standing(&cx.disk.view, *node) {
+            Standing::Left(_) => is_early,
+            Standing::Replaced(_) => is_early && holders.contains(node),
+            Standing::Member | Standing::Stranger => holders.contains(node),
+        };
+        let former = self.called.iter().filter(|node| !holders.contains(node));
+        let may_keep = |node: &NodeId| *node != cx.id && !self.free.contains(node) && is_awaited(node);
+        holders.iter().chain(former).copied().filter(may_keep).collect()
     }
 
     /// Calls those again that have not answered, or ends the wait if it has lasted as long as it may.

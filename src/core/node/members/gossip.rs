@@ -135,6 +135,7 @@ impl Gossip {
             }
             None => {
                 cx.out.note(|| Note::Ready { to: step.to });
+                cx.commons.changes.note_step(step.from, &step.changes);
                 self.announce(cx, ChangeKind::Ready { change: step.change, by: cx.id, to: step.to });
             }
         }

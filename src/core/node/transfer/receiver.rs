@@ -22,6 +22,9 @@ const BEST_SOURCE_WAIT: Span = Span::from_ms(1_500);
 /// A source that sends nothing for so long is replaced.
 const SOURCE_TIMEOUT: Span = Span::from_secs(4);
 
+/// A segment whose owners are all being removed, and silent for so long, is taken over empty. Cassandra's ring delay.
+const REMOVED_SOURCE_TIMEOUT: Span = Span::from_secs(30);
+
 /// A batch as it came.
 #[derive(Debug)]
 pub(super) struct Batch {
@@ -41,7 +44,7 @@ pub(super) struct Incoming {
     /// Who was confirmed, and under which number.
     pub source: Option<NodeId>,
     request: u32,
-    /// When something of it was last seen.
+    /// When something of it was last seen, or asked for.
     seen_at: SimTime,
     /// Who has offered it, and whether it gives it up.
     offers: SmallVec<[(NodeId, bool); 3]>,
@@ -74,6 +77,8 @@ pub(super) struct Receiver {
     pub missing: u32,
     /// The index that is expected next, by source and stream.
     expected: Map<(NodeId, u32), u32>,
+    /// When each source last sent anything about a transfer.
+    heard_at: Map<NodeId, SimTime>,
 }
 
 impl Receiver {
@@ -95,6 +100,7 @@ impl Receiver {
 
     /// A source is at work, or this node on what came from it. Where nobody is asked, each may be the one.
     pub fn on_progress(&mut self, now: SimTime, from: NodeId) {
+        self.heard_at.insert(from, now);
         for incoming in self.incoming.values_mut().filter(|i| i.source.is_none_or(|source| source == from)) {
             incoming.seen_at = now;
         }
@@ -105,6 +111,7 @@ impl Receiver {
     }
 
     pub fn on_offer(&mut self, cx: &mut Context, step: &Step, from: NodeId, segments: &[(SegmentId, bool)]) {
+        self.heard_at.insert(from, cx.now);
         let mut unconfirmed: BTreeMap<u32, Vec<SegmentId>> = BTreeMap::new();
         for &(segment, gives_up) in segments {
             let Some(incoming) = self.waiting_for(segment) else { continue };
@@ -121,6 +128,7 @@ impl Receiver {
     }
 
     pub fn on_the_way(&mut self, cx: &mut Context, step: &Step, from: NodeId, segments: &[SegmentId]) {
+        self.heard_at.insert(from, cx.now);
         for &segment in segments {
             let Some(incoming) = self.waiting_for(segment) else { continue };
             match incoming.source {
@@ -177,6 +185,24 @@ impl Receiver {
             cx.out.note(|| Note::RangeArrived { keys, bytes });
         }
         self.missing < before && (self.missing == 0 || mutant::is(Mutant::M42))
+    }
+
+    /// Stops waiting for segments that only silent nodes hold which are being removed. Should one come back, it hands
+    /// over its keys as leftovers. Returns whether that was all that was missing.
+    pub fn give_up_on_removed(&mut self, cx: &Context, step: &Step) -> bool {
+        let Some(before) = &step.before else { return false };
+        let is_gone = |node: &NodeId| {
+            let heard_at = self.heard_at.get(node).map_or(self.since, |&at| at.max(self.since));
+            cx.now.since(heard_at) >= REMOVED_SOURCE_TIMEOUT && cx.commons.changes.is_removed(&cx.disk.view, *node)
+        };
+        let missing = self.missing;
+        for (&segment, incoming) in self.incoming.iter_mut().filter(|(_, incoming)| !incoming.has_arrived) {
+            if before.replicas_of(segment, before.replicas()).iter().all(is_gone) {
+                incoming.has_arrived = true;
+                self.missing -= 1;
+            }
+        }
+        missing > 0 && self.missing == 0
     }
 
     /// Replaces sources that have timed out. Those in `at_work` have sent what storage is busy

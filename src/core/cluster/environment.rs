@@ -189,6 +189,7 @@ impl<'a> Environment<'a> {
             Note::ViewChanged => {
                 let hash = self.nodes[node.index()].view().hash();
                 self.views.changed(self.now, node, hash);
+                script.on_view_changed(self, node);
             }
             Note::ChangeInPlace { change } => script.on_change_in_place(self, *change),
             _ => {}
@@ -367,6 +368,15 @@ impl<'a> Environment<'a> {
         self.commons.placement(self.nodes[node.index()].view())
     }
 
+    /// The placement of the view with the most changes; `None` if no node was ever a member.
+    pub fn newest_placement(&mut self) -> Option<Rc<Placement>> {
+        if self.config.ring.initial_members.is_empty() {
+            return None;
+        }
+        let placements = (0..self.members as u32).map(|node| self.placement_of(NodeId(node)));
+        placements.max_by_key(|placement| (placement.in_force.len(), placement.pending.len()))
+    }
+
     pub fn observe(&mut self, observation: &Observation<'_>) {
         tell(self.observers, self.now, observation);
     }
@@ -418,18 +428,12 @@ impl<'a> Environment<'a> {
             return;
         }
         let (arrived, under_way) = self.arrived_and_under_way();
-        let nodes = (0..self.members as u32).map(NodeId);
-        let up: Vec<bool> = nodes.clone().map(|node| self.processes.is_up(node)).collect();
-        // The running member whose view has the most changes.
-        let members = &self.config.ring.initial_members;
-        let lookers: Vec<NodeId> =
-            if members.is_empty() { Vec::new() } else { members.iter().copied().chain(nodes).collect() };
-        let placements: Vec<Rc<Placement>> = lookers.into_iter().map(|node| self.placement_of(node)).collect();
-        let placement = placements.iter().max_by_key(|placement| (placement.in_force.len(), placement.pending.len()));
+        let up: Vec<bool> = (0..self.members as u32).map(|node| self.processes.is_up(NodeId(node))).collect();
+        let placement = self.newest_placement();
         let ending = Ending {
             nodes: Inspector { nodes: &self.nodes[..self.members], keys: &self.commons.keys },
             up: &up,
-            placement: placement.map(|placement| &**placement),
+            placement: placement.as_deref(),
             network: self.transport.network.totals(),
             arrived,
             under_way,

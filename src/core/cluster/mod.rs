@@ -19,6 +19,7 @@ mod processes;
 mod reach;
 mod script;
 mod simulation;
+mod stalled;
 mod transport;
 mod views;
 mod waits;

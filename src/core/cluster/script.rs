@@ -1,7 +1,7 @@
 //! The script: the progress of its steps and their results. It carries out only commands of administrators; clients and
 //! faults do the rest.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::cluster::observation::Observation;
 use crate::kernel::dist::Dist;
@@ -44,7 +44,9 @@ pub(super) struct Script {
     pub results: Vec<StepResult>,
     pub moves: Vec<MoveResult>,
     /// Membership changes in progress: number, index in `moves`.
-    changes: Map<u32, usize>,
+    pub changes: BTreeMap<u32, usize>,
+    /// The membership changes that are in force at any node.
+    pub in_force: BTreeSet<u32>,
     pub notices: Vec<String>,
 }
 
@@ -65,7 +67,8 @@ impl Script {
             coordinators: Map::default(),
             results: Vec::new(),
             moves: Vec::new(),
-            changes: Map::default(),
+            changes: BTreeMap::new(),
+            in_force: BTreeSet::new(),
             notices: Vec::new(),
         }
     }
@@ -154,6 +157,7 @@ impl Script {
         if env.commons.changes.len() == change {
             // The command has no effect in the view of this node.
             self.changes.remove(&change);
+            self.moves.pop();
             self.notices.push(format!("{step}: {node} saw nothing to change"));
             self.windows.close_all(env, |span| span == WindowSpan::Step(number));
             self.step_over(env, number);
@@ -162,9 +166,9 @@ impl Script {
 
     /// A node has completed a membership change. The first such node ends the step.
     pub fn on_change_in_place(&mut self, env: &mut Environment<'_>, change: u32) {
+        self.in_force.insert(change);
         let Some(place) = self.changes.remove(&change) else { return };
         let moved = &mut self.moves[place];
-        moved.to = Some(env.now);
         if let Some(size) = env.commons.rings.size_of(change) {
             moved.had_to_move = size.copies;
             moved.nodes_affected = u64::from(size.nodes_affected);
@@ -182,6 +186,30 @@ impl Script {
             }
         }
         env.connections += 1;
+        self.end_move(env, place);
+    }
+
+    /// A node's view has changed. A change that it knows, and that is neither pending nor in force, is void: a leave has
+    /// withdrawn a join that was not complete, or nobody would be left.
+    pub fn on_view_changed(&mut self, env: &mut Environment<'_>, node: NodeId) {
+        let (view, log) = (env.nodes[node.index()].view(), &env.commons.changes);
+        let known = self.changes.keys().filter(|&&change| view.contains(change) && !log.get(change).moves_nothing);
+        for change in known.copied().collect::<Vec<u32>>() {
+            let placement = env.placement_of(node);
+            if !placement.pending.contains(&change)
+                && !placement.in_force.contains(&change)
+                && let Some(place) = self.changes.remove(&change)
+            {
+                let step = step_name(env.config, self.moves[place].step);
+                self.notices.push(format!("{step} was cancelled out by another change of the membership"));
+                self.end_move(env, place);
+            }
+        }
+    }
+
+    fn end_move(&mut self, env: &mut Environment<'_>, place: usize) {
+        self.moves[place].to = Some(env.now);
+        let step = self.moves[place].step;
         self.windows.close_all(env, |span| span == WindowSpan::Step(step));
         self.step_over(env, step);
     }
@@ -239,7 +267,7 @@ impl Script {
     }
 }
 
-fn step_name(config: &RunConfig, number: u32) -> String {
+pub(super) fn step_name(config: &RunConfig, number: u32) -> String {
     let step: &Step = &config.steps[number as usize];
     step.name.as_ref().map_or_else(|| format!("step {number}"), |name| format!("step {name}"))
 }

@@ -23,6 +23,7 @@ use super::keys;
 use super::outcome::RunEnd;
 use super::processes::{State, Waiting};
 use super::script::{Script, latest_end};
+use super::stalled;
 
 /// A run in progress.
 pub struct Simulation<'a> {
@@ -262,6 +263,8 @@ impl<'a> Simulation<'a> {
         env.notify_over(&unfinished);
         script.windows.close_all(&mut env, |_| true);
         script.notice_unfinished(env.config);
+        let stalled = stalled::notices(&mut env, &script);
+        script.notices.extend(stalled);
         script.notice_unused_fates(env.config, &env.transport.fates_applied);
         let real = &env.nodes[..env.members];
         RunEnd {

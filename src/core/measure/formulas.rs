@@ -167,6 +167,7 @@ impl<'a> At<'a> {
             // Each change moves copies of its own; all of them together are measured by all copies once.
             Metric::MovementShare => ratio(moved(), end.moves.iter().map(|m| m.copies).max().unwrap_or(0) as f64),
             Metric::MovementRatio => ratio(moved(), moves(|m| m.had_to_move)),
+            Metric::MovementTime if end.moves.iter().any(|m| m.to.is_none()) => MetricValue::Never,
             Metric::MovementTime => {
                 let took = end.moves.iter().filter_map(|m| m.to.map(|to| to.since(m.from).as_ms()));
                 option(took.reduce(f64::max))

@@ -1,0 +1,92 @@
+//! What the changes of the membership wait for that are not complete when a run ends.
+
+use std::collections::BTreeSet;
+
+use crate::kernel::ids::NodeId;
+use crate::protocol::admin::Admin;
+use crate::ring::Step;
+
+use super::config::Action;
+use super::environment::Environment;
+use super::processes::State;
+use super::script::{Script, step_name};
+
+/// A sentence for each change that is not complete.
+pub(super) fn notices(env: &mut Environment<'_>, script: &Script) -> Vec<String> {
+    if script.changes.is_empty() {
+        return Vec::new();
+    }
+    let step = env.newest_placement().and_then(|placement| placement.step.clone());
+    let notice = |(change, &place): (&u32, &usize)| {
+        let cause = match &step {
+            Some(step) if step.changes.contains(change) => obstacle(env, step),
+            Some(step) if script.changes.contains_key(&step.change) => {
+                format!("it waits behind {}", described(env, script.moves[script.changes[&step.change]].step))
+            }
+            _ => "gossip has not spread it".into(),
+        };
+        format!("{} was not complete when the run ended: {cause}", described(env, script.moves[place].step))
+    };
+    script.changes.iter().map(notice).collect()
+}
+
+fn described(env: &Environment<'_>, step: u32) -> String {
+    let name = |node: NodeId| &env.config.node_names[node.index()];
+    let Action::Admin { command, .. } = env.config.steps[step as usize].action else {
+        unreachable!("a change comes from a command")
+    };
+    let what = match command {
+        Admin::Join(node) => format!("the join of {}", name(node)),
+        Admin::Leave(node) => format!("the leave of {}", name(node)),
+        Admin::Replace { old, new } => format!("the replacement of {} by {}", name(old), name(new)),
+    };
+    format!("{what} ({})", step_name(env.config, step))
+}
+
+/// Why the receivers of a step are not all ready.
+fn obstacle(env: &Environment<'_>, step: &Step) -> String {
+    let is_stopped = |node: &NodeId| !env.processes.is_up(*node);
+    let is_late = |node: &NodeId| env.commons.changes.ready(step.to, *node).is_none();
+    let late: BTreeSet<NodeId> = step.gainers.iter().copied().filter(is_late).collect();
+    let stopped: BTreeSet<NodeId> = late.iter().copied().filter(is_stopped).collect();
+    if !stopped.is_empty() {
+        return format!(
+            "it waits for {} to take over ranges; a `leave` or a `restart` lets it go on",
+            listed(env, &stopped)
+        );
+    }
+    let awaited = step.moves.iter().filter(|moved| {
+        moved.gainers.iter().any(|node| late.contains(node)) && !env.commons.keys.keys_of(moved.segment).is_empty()
+    });
+    let sources =
+        awaited.filter_map(|moved| step.before.as_ref().map(|ring| ring.replicas_of(moved.segment, ring.replicas())));
+    let stopped: BTreeSet<NodeId> = sources.filter(|owners| owners.iter().all(is_stopped)).flatten().copied().collect();
+    if !stopped.is_empty() {
+        return format!("it waits for ranges that only {} can send", listed(env, &stopped));
+    }
+    let is_unaware =
+        |node: &NodeId| !step.changes.iter().all(|&change| env.nodes[node.index()].view().contains(change));
+    let unaware: BTreeSet<NodeId> = late.iter().copied().filter(is_unaware).collect();
+    match (unaware.is_empty(), late.is_empty()) {
+        (false, _) => format!("gossip has not brought it to {}", listed(env, &unaware)),
+        (true, false) => format!("it waits for ranges to arrive at {}", listed(env, &late)),
+        (true, true) => "all ranges have arrived, and gossip has not spread that".into(),
+    }
+}
+
+fn listed(env: &Environment<'_>, nodes: &BTreeSet<NodeId>) -> String {
+    const SHOWN: usize = 5;
+    let named = |node: &NodeId| {
+        let state = match env.processes.state(*node) {
+            State::Up => "",
+            State::Down => " (down)",
+            State::Paused => " (paused)",
+        };
+        format!("{}{state}", env.config.node_names[node.index()])
+    };
+    let names: Vec<String> = nodes.iter().take(SHOWN).map(named).collect();
+    match nodes.len().saturating_sub(SHOWN) {
+        0 => names.join(", "),
+        more => format!("{} and {more} more", names.join(", ")),
+    }
+}

@@ -5,6 +5,7 @@
 use crate::history::OpKind;
 use crate::kernel::ids::{GroupId, NodeId, SessionId};
 use crate::kernel::time::{SimTime, Span};
+use crate::protocol::admin::Admin;
 use crate::protocol::operation::Outcome;
 use crate::protocol::stats::Stats;
 
@@ -96,4 +97,6 @@ pub struct RunEnd {
     pub gossip_convergence: Option<(u64, Span)>,
     pub notices: Vec<String>,
     pub unfinished: Vec<UnfinishedOperation>,
+    /// The changes of the membership that have come into force, in the order in which they were announced.
+    pub changes: Vec<Admin>,
 }

@@ -45,8 +45,8 @@ pub(super) struct Script {
     pub moves: Vec<MoveResult>,
     /// Membership changes in progress: number, index in `moves`.
     pub changes: BTreeMap<u32, usize>,
-    /// The membership changes that are in force at any node.
-    pub in_force: BTreeSet<u32>,
+    /// The commands that have announced membership changes, by number, and whether each is in force at any node.
+    pub commands: BTreeMap<u32, (Admin, bool)>,
     pub notices: Vec<String>,
 }
 
@@ -68,7 +68,7 @@ impl Script {
             results: Vec::new(),
             moves: Vec::new(),
             changes: BTreeMap::new(),
-            in_force: BTreeSet::new(),
+            commands: BTreeMap::new(),
             notices: Vec::new(),
         }
     }
@@ -151,12 +151,14 @@ impl Script {
         env.views.announced(env.now);
         let change = env.commons.changes.len();
         self.changes.insert(change, self.moves.len());
+        self.commands.insert(change, (command, false));
         let copies = u64::from(env.commons.keys.len()) * u64::from(env.config.node.n);
         self.moves.push(MoveResult { step: number, from: env.now, copies, ..MoveResult::default() });
         env.give(self, via, Input::Admin(command));
         if env.commons.changes.len() == change {
             // The command has no effect in the view of this node.
             self.changes.remove(&change);
+            self.commands.remove(&change);
             self.moves.pop();
             self.notices.push(format!("{step}: {node} saw nothing to change"));
             self.windows.close_all(env, |span| span == WindowSpan::Step(number));
@@ -166,7 +168,7 @@ impl Script {
 
     /// A node has completed a membership change. The first such node ends the step.
     pub fn on_change_in_place(&mut self, env: &mut Environment<'_>, change: u32) {
-        self.in_force.insert(change);
+        self.commands.entry(change).and_modify(|(_, is_in_force)| *is_in_force = true);
         let Some(place) = self.changes.remove(&change) else { return };
         let moved = &mut self.moves[place];
         if let Some(size) = env.commons.rings.size_of(change) {

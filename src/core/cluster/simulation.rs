@@ -284,6 +284,11 @@ impl<'a> Simulation<'a> {
             gossip_convergence: env.views.convergence(env.config.node.membership.gossip_every),
             notices: script.notices,
             unfinished,
+            changes: script
+                .commands
+                .into_values()
+                .filter_map(|(command, is_in_force)| is_in_force.then_some(command))
+                .collect(),
         }
     }
 }

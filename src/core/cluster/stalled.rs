@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use crate::kernel::ids::NodeId;
-use crate::protocol::admin::Admin;
 use crate::ring::Step;
 
 use super::config::Action;
@@ -31,16 +30,10 @@ pub(super) fn notices(env: &mut Environment<'_>, script: &Script) -> Vec<String>
 }
 
 fn described(env: &Environment<'_>, step: u32) -> String {
-    let name = |node: NodeId| &env.config.node_names[node.index()];
     let Action::Admin { command, .. } = env.config.steps[step as usize].action else {
         unreachable!("a change comes from a command")
     };
-    let what = match command {
-        Admin::Join(node) => format!("the join of {}", name(node)),
-        Admin::Leave(node) => format!("the leave of {}", name(node)),
-        Admin::Replace { old, new } => format!("the replacement of {} by {}", name(old), name(new)),
-    };
-    format!("{what} ({})", step_name(env.config, step))
+    format!("{} ({})", command.described(&env.config.node_names), step_name(env.config, step))
 }
 
 /// Why the receivers of a step are not all ready.

@@ -3,6 +3,7 @@
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 use crate::kernel::ids::NodeId;
+use crate::protocol::admin::Admin;
 use crate::protocol::stats::Stats;
 use crate::ring;
 
@@ -35,11 +36,11 @@ fn work(kind: LoadKind, stats: &Stats, capacity: f64) -> f64 {
 /// Loads that do not depend on clients.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Holdings {
-    /// Exact share of the key space as any of N, of each node that holds data at the start; 0 for the others.
+    /// Exact share of the key space as any of N, of each node that holds data; 0 for the others.
     pub ring: Vec<f64>,
     /// Exact share as the first.
     pub primary: Vec<f64>,
-    /// Whether a node holds data at the start.
+    /// Whether a node holds data.
     pub holds: Vec<bool>,
     /// The number of ranges with too few failure domains.
     pub spread_violations: u64,
@@ -47,13 +48,15 @@ pub struct Holdings {
 }
 
 impl Holdings {
-    /// Of the initial ring.
-    pub fn new(config: &ring::Config) -> Holdings {
-        if config.initial_members.is_empty() || config.nodes.is_empty() {
+    /// Of the ring after these changes of the membership.
+    pub fn after(config: &ring::Config, changes: &[Admin]) -> Holdings {
+        if config.nodes.is_empty() || (config.initial_members.is_empty() && changes.is_empty()) {
             return Holdings::default();
         }
         let layout = ring::Layout::new(config.clone());
-        let ring = layout.initial_ring(&config.initial_members);
+        let Some(ring) = layout.ring_after(changes.iter().map(|command| command.change())) else {
+            return Holdings::default();
+        };
         let nodes = config.nodes.len();
         let mut holdings = Holdings {
             ring: vec![0.0; nodes],

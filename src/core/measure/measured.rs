@@ -92,10 +92,16 @@ impl Measured {
             recorder.tallies[window * recorder.groups..][..recorder.groups].iter().for_each(|tally| all.add(tally));
             all
         });
-        let holdings = Holdings::new(&config.ring);
+        let holdings = Holdings::after(&config.ring, &end.changes);
+        // A node that joins or leaves has no share in the work of a window in which it served nothing.
+        let mut throughout = holdings.clone();
+        let changed = end.changes.iter().flat_map(|command| command.change().nodes());
+        changed.for_each(|node| throughout.holds.get_mut(node.index()).into_iter().for_each(|holds| *holds = false));
         let loads = |window: &WindowTotals| {
             let of = |kind: &LoadKind| {
-                let loads = all_loads(*kind, &window.nodes, &config.node.capacity, &end.stored_keys, &holdings);
+                let is_of_data = matches!(kind, LoadKind::Stored | LoadKind::Ring | LoadKind::Primary);
+                let holdings = if is_of_data { &holdings } else { &throughout };
+                let loads = all_loads(*kind, &window.nodes, &config.node.capacity, &end.stored_keys, holdings);
                 let total = loads.iter().map(|(_, load)| load).sum();
                 (loads, total)
             };

@@ -1,6 +1,7 @@
 //! Commands that an administrator or a script gives to a node.
 
 use crate::kernel::ids::NodeId;
+use crate::ring::ChangeKind;
 
 /// A command of an administrator.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,4 +28,25 @@ pub enum Task {
     AntiEntropy,
     /// One scan of the hint store.
     Hints,
+}
+
+impl Admin {
+    /// The change of the membership that the command announces.
+    pub(crate) fn change(self) -> ChangeKind {
+        match self {
+            Admin::Join(node) => ChangeKind::Join(node),
+            Admin::Leave(node) => ChangeKind::Leave(node),
+            Admin::Replace { old, new } => ChangeKind::Replace { old, new },
+        }
+    }
+
+    /// The command in words, such as "the join of n7", with these names of nodes.
+    pub fn described(self, names: &[String]) -> String {
+        let name = |node: NodeId| &names[node.index()];
+        match self {
+            Admin::Join(node) => format!("the join of {}", name(node)),
+            Admin::Leave(node) => format!("the leave of {}", name(node)),
+            Admin::Replace { old, new } => format!("the replacement of {} by {}", name(old), name(new)),
+        }
+    }
 }

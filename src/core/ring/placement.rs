@@ -380,6 +380,15 @@ fn holds_data(layout: &Layout, node: NodeId) -> bool {
     layout.config().nodes[node.index()].capacity > 0.0
 }
 
+impl Layout {
+    /// The ring after these changes have come into force, in this order; `None` if no member holds data.
+    pub(crate) fn ring_after(&self, changes: impl Iterator<Item = ChangeKind>) -> Option<Rc<Ring>> {
+        let members = &self.config().initial_members;
+        let first = (!members.is_empty()).then(|| Rc::new(self.initial_ring(members)));
+        changes.fold(first, |ring, kind| apply(self, ring, kind))
+    }
+}
+
 fn apply(layout: &Layout, ring: Option<Rc<Ring>>, kind: ChangeKind) -> Option<Rc<Ring>> {
     let Some(ring) = ring else {
         // The first member owns the whole ring.

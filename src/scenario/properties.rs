@@ -7,6 +7,7 @@ use super::spec::*;
 use super::world::{World, any_action};
 use crate::check::assumptions::{Guarantee, Threat};
 use crate::check::properties::Property;
+use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::protocol::config::{Conflicts, Counting, Flush, Quorum, RepairMode, WriteCoordinator};
 use crate::protocol::disk::DiskFate;
@@ -147,11 +148,26 @@ impl<'a> Facts<'a> {
             [mix.update, mix.remove, mix.put, mix.delete, mix.write_then_read].iter().any(|weight| *weight > 0.0)
                 || matches!(group.arrival, Arrival::Trace(_))
         };
-        let sessions: u64 = self.spec.clients.iter().filter(writes).map(|group| u64::from(group.count)).sum();
+        // A session of an open group does not wait for its last answer, so it is concurrent with itself.
+        let writers = |group: &ClientGroup| match group.arrival {
+            Arrival::Open(_) | Arrival::Trace(_) if !group.one_at_a_time => u64::from(group.count.max(2)),
+            _ => u64::from(group.count),
+        };
+        let sessions: u64 = self.spec.clients.iter().filter(writes).map(writers).sum();
         let is_write = |action: &Action| matches!(action, Action::Put(_) | Action::Delete(_) | Action::Update(_));
         let steps = self.spec.script.iter().filter(|step| is_write(&step.action));
         let scripted: BTreeSet<&str> = steps.filter_map(|step| step.client.as_deref()).collect();
-        sessions + scripted.len() as u64 > 1
+        sessions + scripted.len() as u64 > 1 || self.has_overlapping_scripted_writes()
+    }
+
+    /// Whether a script sends a write of a key at a time at which the one before may have no answer yet.
+    fn has_overlapping_scripted_writes(&self) -> bool {
+        let timed = self.spec.script.iter().filter(|step| !matches!(step.action, Action::Get(_)));
+        let mut writes: Vec<(&str, Span)> =
+            timed.filter_map(|step| Some((step.action.operation()?.key.as_str(), step.at?))).collect();
+        sort::ascending(&mut writes);
+        let timeout = self.spec.cluster.coordination.timeout.0.unwrap_or(Span::MAX);
+        writes.windows(2).any(|pair| pair[0].0 == pair[1].0 && pair[1].1.0 - pair[0].1.0 < timeout.0)
     }
 
     /// Whether a write whose first coordinator does not answer may get another, and what the first made of it appears later.

@@ -191,9 +191,9 @@ impl Judge<'_> {
             }
             self.now = at;
             match fact {
-                Fact::ReadBegan { op, windows, group } => self.on_began(op, (windows, group)),
+                Fact::ReadBegan { op, windows, group } => self.on_began(op, (windows, group), false),
                 Fact::WriteBegan { op, key, part, windows, group } => {
-                    self.on_began(op, (windows, group));
+                    self.on_began(op, (windows, group), part);
                     self.on_write_began(op, key, part);
                 }
                 Fact::Coordinated { node, op, key, version, context } => {

@@ -4,11 +4,14 @@ use super::entry_of;
 use crate::kernel::ids::{KeyId, SessionId};
 use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::rng::derive;
-use crate::kernel::time::SimTime;
 use crate::version::{Siblings, Version};
 
 /// At least so many keys of sessions are remembered, and at most twice as many; the longest unused are forgotten.
 const KNOWN: usize = 7 << 12;
+
+/// How many operations had begun in the run. Unlike times, turns also order what happens at one instant.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+pub(super) struct Turn(pub u64);
 
 /// What a session knows of a key.
 #[derive(Default)]
@@ -17,9 +20,9 @@ pub(super) struct Known {
     pub last: Option<Version>,
     /// Its last acknowledged write.
     pub acked: Option<Version>,
-    pub acked_at: SimTime,
+    pub acked_at: Turn,
     pub read: Siblings,
-    pub read_at: SimTime,
+    pub read_at: Turn,
 }
 
 impl Known {
@@ -150,15 +153,15 @@ mod tests {
     fn what_is_used_is_remembered_and_the_longest_unused_is_forgotten() {
         let mut all = Knowledge::default();
         let (busy, idle, other) = (SessionId(0), SessionId(1), SessionId(2));
-        all.of(idle, KeyId(0)).read_at = SimTime(1);
-        all.of(busy, KeyId(0)).read_at = SimTime(2);
+        all.of(idle, KeyId(0)).read_at = Turn(1);
+        all.of(busy, KeyId(0)).read_at = Turn(2);
         for key in 0..3 * KNOWN as u32 {
             let new = all.of(other, KeyId(key));
-            assert_eq!(std::mem::replace(&mut new.read_at, SimTime(3)), SimTime::ZERO);
+            assert_eq!(std::mem::replace(&mut new.read_at, Turn(3)), Turn(0));
             if key % 1_000 == 0 {
-                assert_eq!(all.of(busy, KeyId(0)).read_at, SimTime(2));
+                assert_eq!(all.of(busy, KeyId(0)).read_at, Turn(2));
             }
         }
-        assert_eq!(all.of(idle, KeyId(0)).read_at, SimTime::ZERO);
+        assert_eq!(all.of(idle, KeyId(0)).read_at, Turn(0));
     }
 }

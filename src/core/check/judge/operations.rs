@@ -8,7 +8,7 @@ use super::backlog::{Ended, Fact};
 use super::ghost::{Fate, Made, Write, covers};
 use super::holdings::Disks;
 use super::items::Items;
-use super::known::Knowledge;
+use super::known::{Knowledge, Turn};
 use super::{Judge, entry_of};
 use crate::check::properties::Property;
 use crate::cluster::observation::Finished;
@@ -33,6 +33,10 @@ struct Open {
     /// The windows that were open when it began, and the group of its client.
     place: (u64, GroupId),
     began: SimTime,
+    /// What had ended by this turn had ended when the operation was sent. Nothing else binds it.
+    turn: Turn,
+    /// The same for the whole update, if it is the put of one.
+    first_turn: Turn,
 }
 
 /// The operations under way of each session: nearly always one.
@@ -68,6 +72,9 @@ impl Opened {
 pub(super) struct Sessions {
     pub known: Knowledge,
     open: Opened,
+    turn: Turn,
+    /// That of the read that ended last. The put of an update begins directly after its get has ended.
+    last_read_turn: Turn,
     /// Whole updates that have begun, less those that have ended.
     pub updates_open: i64,
     /// Writes of the last while whose clients gave up: a coordinator may hear of one later.
@@ -133,8 +140,11 @@ impl Judge<'_> {
     }
 
     #[inline(always)]
-    pub(super) fn on_began(&mut self, op: OpId, place: (u64, GroupId)) {
-        self.sessions.open.insert(op, Open { place, began: self.now });
+    pub(super) fn on_began(&mut self, op: OpId, place: (u64, GroupId), is_second_part: bool) {
+        let Sessions { open, turn, last_read_turn, .. } = &mut self.sessions;
+        let first_turn = if is_second_part { *last_read_turn } else { *turn };
+        open.insert(op, Open { place, began: self.now, turn: *turn, first_turn });
+        turn.0 += 1;
     }
 
     pub(super) fn on_write_began(&mut self, op: OpId, key: KeyId, part: bool) {
@@ -165,8 +175,11 @@ impl Judge<'_> {
         let place = place.map_or((0, GroupId(0)), |open| open.place);
         let known = self.sessions.known.of(session, key);
 
-        // What comes late does not follow what its session did meanwhile.
-        let before = if open.is_some() { [known.acked.as_slice(), known.read.versions()] } else { [&[][..]; 2] };
+        // A write does not follow what its session did while it was under way, or after its client gave up.
+        let before = open.map_or([&[][..]; 2], |open| {
+            let acked = if known.acked_at <= open.first_turn { known.acked.as_slice() } else { &[] };
+            [acked, if known.read_at <= open.turn { known.read.versions() } else { &[] }]
+        });
         for (guarantee, earlier) in
             [SessionGuarantee::MonotonicWrites, SessionGuarantee::WritesFollowReads].into_iter().zip(before)
         {
@@ -365,7 +378,7 @@ impl Judge<'_> {
         self.sessions.items.acked(self.now, key, removed);
         let known = self.sessions.known.of(ended.op.session(), key);
         known.acked = Some(self.ghost.key_mut(key).lasting_handle(version, self.scheme));
-        known.acked_at = self.now;
+        known.acked_at = self.sessions.turn;
         self.count_copies_at_ack(key, version, disks);
         if version.is_tombstone() && self.tombstones_go {
             // It may have gone before its client heard of it.
@@ -375,7 +388,8 @@ impl Judge<'_> {
 
     /// A read has ended for its client.
     pub(super) fn on_read(&mut self, ended: &Ended, read: &Siblings) {
-        self.close(ended);
+        let turn = self.close(ended).map_or(Turn::default(), |open| open.turn);
+        self.sessions.last_read_turn = turn;
         if ended.outcome != Outcome::Ok {
             return;
         }
@@ -383,14 +397,15 @@ impl Judge<'_> {
         self.are_real(ended, read);
         let known = self.sessions.known.of(ended.op.session(), key);
         // What the session heard while it read does not bind the read.
-        let own = known.acked.as_ref().filter(|_| known.acked_at <= ended.sent_at);
-        let before = if known.read_at <= ended.sent_at { known.read.versions() } else { &[] };
+        let own = known.acked.as_ref().filter(|_| known.acked_at <= turn);
+        let before = if known.read_at <= turn { known.read.versions() } else { &[] };
         let ghost = self.ghost.key_mut(key);
         let missing = |version: &&Version| !ghost.is_shown(read, version, self.scheme, self.tombstones_go);
         let (own_missing, read_missing) = (own.filter(missing).cloned(), before.iter().find(missing).cloned());
         let false_siblings = if read.len() > 1 { ghost.ordered_pairs(read) } else { 0 };
         let opportunities = [own.is_some(), !before.is_empty()];
-        (known.read, known.read_at) = (read.map(|version| ghost.lasting_handle(version, self.scheme)), self.now);
+        known.read = read.map(|version| ghost.lasting_handle(version, self.scheme));
+        known.read_at = self.sessions.turn;
         self.numbers.each_open((ended.windows, ended.group), |tally| {
             for (guarantee, opportunity, violated) in [
                 (SessionGuarantee::ReadYourWrites, opportunities[0], own_missing.is_some()),

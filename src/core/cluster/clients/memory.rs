@@ -3,7 +3,7 @@
 use crate::kernel::ids::{KeyId, NodeId, SessionId};
 use crate::kernel::map::Map;
 use crate::version::value::Part;
-use crate::version::{Siblings, Version};
+use crate::version::{Scheme, Siblings, Version, reconcile};
 use crate::workload::config::{ContextRule, Data, OperationKind};
 use crate::workload::values::{self, Fresh};
 
@@ -15,6 +15,8 @@ struct Seen {
     last: Siblings,
     last_read: Option<Siblings>,
     fastest: Option<NodeId>,
+    /// The number of the answer that changed `last`.
+    answer: u64,
 }
 
 pub(super) struct SessionMemory {
@@ -25,12 +27,14 @@ pub(super) struct SessionMemory {
     counted: Map<(SessionId, KeyId), Part>,
     /// Numbers the values that are made.
     next_item: u32,
+    /// How many answers have been remembered.
+    pub answers: u64,
 }
 
 impl SessionMemory {
     /// `first` has the initial value of each key; new items are numbered from `items`.
     pub fn new(first: Vec<Option<Version>>, items: u32) -> SessionMemory {
-        SessionMemory { first, seen: Map::default(), counted: Map::default(), next_item: items }
+        SessionMemory { first, seen: Map::default(), counted: Map::default(), next_item: items, answers: 0 }
     }
 
     /// The initial values.
@@ -55,16 +59,20 @@ impl SessionMemory {
         self.seen.get(&(session, key)).and_then(|seen| seen.fastest)
     }
 
-    /// Updates the context after an answer.
-    pub fn remember(&mut self, op: &PendingOperation, answer: &Answer) {
+    /// Updates the context after an answer. The answer to an operation that overlapped another of its session adds to the
+    /// context: it may be older than what the other has seen. Returns whether it overlapped one.
+    pub fn remember(&mut self, op: &PendingOperation, answer: &Answer, scheme: Scheme) -> bool {
         let seen = self.seen.entry((op.session(), op.key)).or_default();
         seen.fastest = op.fastest.or(seen.fastest);
+        let shown = answer.written.clone().map_or_else(|| answer.read.clone(), Siblings::one);
         if op.reads() {
-            seen.last = answer.read.clone();
-            seen.last_read = Some(answer.read.clone());
-        } else if let Some(version) = &answer.written {
-            seen.last = Siblings::one(version.clone());
+            seen.last_read = Some(shown.clone());
         }
+        let has_overlapped = seen.answer > op.answers_before;
+        seen.last = if has_overlapped { reconcile(scheme, [shown.versions(), seen.last.versions()]) } else { shown };
+        self.answers += 1;
+        seen.answer = self.answers;
+        has_overlapped
     }
 
     /// Makes the value of a write from the versions that were read.

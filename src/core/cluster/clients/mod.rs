@@ -218,6 +218,7 @@ impl Clients {
 
     /// Begins an operation whose request is ready.
     fn start(&mut self, env: &mut Environment<'_>, script: &mut Script, mut op: PendingOperation) {
+        op.answers_before = self.memory.answers;
         if !op.reads() {
             op.fastest = self.memory.fastest(op.session(), op.key);
         }
@@ -326,7 +327,11 @@ impl Clients {
                 op.stale = verdict.as_ref().map(ReadVerdict::is_stale).or(op.stale);
             }
             if op.step.is_some() || self.groups[op.group.index()].keeps_contexts {
-                self.memory.remember(op, &answer);
+                let has_overlapped = self.memory.remember(op, &answer, env.config.node.versioning.scheme);
+                if !has_overlapped {
+                    // The second part does not overlap the first.
+                    op.answers_before = self.memory.answers;
+                }
             }
         }
         notify_finished(env, op, &answer, verdict.as_ref());

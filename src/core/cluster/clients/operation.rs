@@ -50,6 +50,8 @@ pub(super) struct PendingOperation {
     pub value: Value,
     pub size: u32,
     pub context: Siblings,
+    /// How many answers sessions had remembered when it began.
+    pub answers_before: u64,
     /// The replica that was the first to answer a read of the key.
     pub fastest: Option<NodeId>,
     /// Random bits that choose the item that an update removes.
@@ -89,6 +91,7 @@ impl PendingOperation {
             value: Value::Tombstone,
             size: 0,
             context: Siblings::new(),
+            answers_before: 0,
             fastest: None,
             item: 0,
             step: None,

@@ -235,6 +235,15 @@ fn found(wrong: Vec<String>) -> Finding {
     }
 }
 
+fn when(names: &[String], command: Option<Admin>) -> String {
+    command.map_or("at the start".into(), |command| format!("after {}", command.described(names)))
+}
+
+fn listed(names: &[String], nodes: &[NodeId]) -> String {
+    let names: Vec<&str> = nodes.iter().map(|node| names[node.index()].as_str()).collect();
+    if names.is_empty() { "nobody".into() } else { names.join(", ") }
+}
+
 fn lists_are_distinct(_: &Layout, ring: &Ring) -> Vec<String> {
     let n = ring.replicas();
     let wanted = (n as usize).min(ring.holders().len());
@@ -275,6 +284,7 @@ fn ranges_cover_ring(layout: &Layout, ring: &Ring) -> Vec<String> {
 
 /// A joining node is the only one that gains segments, a leaving node the only one that loses them.
 fn minimal_movement(rings: &Rings<'_>) -> Finding {
+    let names = &rings.config.node_names;
     let Some((layout, rings)) = rings.all() else { return Finding::NotJudged("no node is a member") };
     if rings.len() < 2 {
         return Finding::NotJudged("no node joins or leaves");
@@ -290,8 +300,9 @@ fn minimal_movement(rings: &Rings<'_>) -> Finding {
                 Admin::Replace { old, new } => only(&change.gainers, new) && only(&change.losers, old),
             };
             if !minimal {
-                let (gainers, losers) = (&change.gainers, &change.losers);
-                wrong.push(format!("{command:?}: segment {} goes from {losers:?} to {gainers:?}", change.segment));
+                let (gainers, losers) = (listed(names, &change.gainers), listed(names, &change.losers));
+                let (when, segment) = (when(names, Some(*command)), change.segment);
+                wrong.push(format!("{when} segment {segment} goes from {losers} to {gainers}"));
             }
         }
     }
@@ -300,6 +311,7 @@ fn minimal_movement(rings: &Rings<'_>) -> Finding {
 
 /// After every change, preference lists span as many racks as possible, and nodes own partitions by capacity.
 fn placement_is_fair(rings: &Rings<'_>) -> Finding {
+    let names = &rings.config.node_names;
     let Some((layout, rings)) = rings.all() else { return Finding::NotJudged("no node is a member") };
     let ring_config = layout.config();
     let mut wrong = Vec::new();
@@ -317,7 +329,8 @@ fn placement_is_fair(rings: &Rings<'_>) -> Finding {
             for &end in ring.range_ends() {
                 let list = ring.replicas_of(end, ring_config.replicas);
                 if racks(list) < all.min(list.len()) {
-                    wrong.push(format!("{command:?}: {list:?} of segment {end} are in {} of {all} racks", racks(list)));
+                    let (when, owners, racks) = (when(names, *command), listed(names, list), racks(list));
+                    wrong.push(format!("{when} {owners} of segment {end} are in {racks} of {all} racks"));
                 }
             }
         }
@@ -334,7 +347,8 @@ fn placement_is_fair(rings: &Rings<'_>) -> Finding {
                 let fair = f64::from(ring.segments()) * weight(member) / total;
                 let held = (0..ring.segments()).filter(|&segment| ring.primary(SegmentId(segment)) == member).count();
                 if (held as f64 - fair).abs() >= off {
-                    wrong.push(format!("{command:?}: node {member} owns {held} partitions where {fair:.1} are fair"));
+                    let (when, member) = (when(names, *command), &names[member.index()]);
+                    wrong.push(format!("{when} {member} owns {held} partitions where {fair:.1} are fair"));
                 }
             }
         }

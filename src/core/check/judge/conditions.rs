@@ -13,7 +13,6 @@ use crate::kernel::time::{SimTime, Span};
 use crate::network::config::{Delay, EndSet, Site};
 use crate::network::{CutSpec, MessageFate};
 use crate::protocol::config::ProfileId;
-use crate::protocol::note::Note;
 use crate::protocol::operation::Outcome;
 use crate::version::Version;
 use crate::workload::config::GroupConfig;
@@ -138,10 +137,10 @@ impl Conditions {
 impl Judge<'_> {
     /// A crashed process makes no notes.
     #[inline(always)]
-    pub(super) fn is_running(&mut self, node: NodeId, note: &Note) {
+    pub(super) fn is_running(&mut self, node: NodeId) {
         if self.conditions.crashed.get(node.index()).copied().unwrap_or(false) {
             let node = self.node_name(node);
-            self.violated(Property::CrashesHold, || format!("{node} acts though it has crashed: {note:?}"));
+            self.violated(Property::CrashesHold, || format!("{node} acts though it has crashed"));
         }
     }
 
@@ -239,7 +238,10 @@ impl Judge<'_> {
         let cut = self.conditions.faults.iter().find(|(step, _)| lies_between(config, *step, header.from, header.to));
         if let Some(&(step, _)) = cut {
             let name = config.steps[step as usize].name.clone().unwrap_or_else(|| format!("step {step}"));
-            self.violated(Property::CutsHold, || format!("a message crossed the cut {name}: {header:?}"));
+            let (from, to, leg) = (self.endpoint_name(header.from), self.endpoint_name(header.to), header.leg.name());
+            self.violated(Property::CutsHold, || {
+                format!("a message from {from} to {to} ({leg}) crossed the cut {name}")
+            });
         }
     }
 }

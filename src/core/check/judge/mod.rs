@@ -184,7 +184,7 @@ impl<'a> Judge<'a> {
 
     #[inline(always)]
     fn on_note(&mut self, node: NodeId, note: &Note, nodes: Inspector<'_>) {
-        self.is_running(node, note);
+        self.is_running(node);
         self.replicas.meet(nodes.keys);
         match *note {
             Note::Coordinated { op, key, ref version, ref context } => {

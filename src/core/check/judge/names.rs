@@ -6,7 +6,7 @@ use std::fmt;
 use super::Judge;
 use super::conditions::group_of;
 use crate::cluster::config::RunConfig;
-use crate::kernel::ids::{KeyId, NodeId, SessionId};
+use crate::kernel::ids::{Endpoint, KeyId, NodeId, SessionId};
 use crate::version::Dot;
 
 #[derive(Clone, Copy)]
@@ -52,6 +52,13 @@ impl<'a> Judge<'a> {
 
     pub(super) fn session_name(&self, session: SessionId) -> Name<'a> {
         Name(self.config, Named::Session(session))
+    }
+
+    pub(super) fn endpoint_name(&self, end: Endpoint) -> Name<'a> {
+        match (end.as_node(), end.as_client()) {
+            (Some(node), _) => self.node_name(node),
+            (None, session) => self.session_name(session.expect("an endpoint is a node or a client")),
+        }
     }
 
     pub(super) fn dot_name(&self, dot: Dot) -> Name<'a> {

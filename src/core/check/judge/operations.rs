@@ -332,7 +332,7 @@ impl Judge<'_> {
         {
             let (name, key) = (self.session_name(ended.op.session()), self.key_name(key));
             self.violated(Property::AvailableWhenReachable, || {
-                format!("an operation of {name} on {key} failed ({:?}) though nothing was wrong", ended.outcome)
+                format!("an operation of {name} on {key} failed ({}) though nothing was wrong", ended.outcome.word())
             });
         }
         began

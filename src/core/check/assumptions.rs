@@ -197,7 +197,7 @@ impl Property {
             RefusedWritesNeverAppear | OneReplyPerRequest | AnswersCountOnce | NoInventedValues | PruningIsSafe => &[],
             HintsConserved | TreesAgree | ReadRepairIsSound | BatchesDeleteWhatTheyCarried | ViewsNeverFall => &[],
             PlacementIsFair | RangesCoverRing | MessagesConserved | CutsHold | CrashesHold => &[],
-            OperationsConserved => &[],
+            OperationsConserved | LossesAreExplained => &[],
         }
     }
 

@@ -50,7 +50,7 @@ macro_rules! properties {
 }
 
 properties! {
-    /// In the end every acknowledged write, or one that descends from it, is on a live replica.
+    /// In the end every acknowledged write, or one that descends from it, is on the disk of some node.
     NoLostAcknowledgedWrites = "no_lost_acknowledged_writes", Safety;
     /// In the end the write with the newest timestamp is there.
     NewestWriteWins = "newest_write_wins", Safety;
@@ -142,6 +142,8 @@ properties! {
     CrashesHold = "crashes_hold", World;
     /// Every operation that began has succeeded, has failed, or is counted as unfinished.
     OperationsConserved = "operations_conserved", World;
+    /// Every lost write has a cause.
+    LossesAreExplained = "losses_are_explained", Safety;
 }
 
 /// The finding on a property in one run.

@@ -230,6 +230,10 @@ impl<'a> At<'a> {
                 self.judged(|judged| ratio(judged.lost.iter().sum::<u64>() as f64, judged.acked as f64))
             }
             Metric::Lost(cause) => self.judged(|judged| when(judged.acked > 0, count(judged.lost[cause as usize]))),
+            Metric::LostInitialValues => {
+                self.judged(|judged| option(judged.lost_initial_values.map(|lost| lost as f64)))
+            }
+            Metric::UnreachableWrites => self.judged(|judged| when(judged.acked > 0, count(judged.unreachable))),
             Metric::ResurrectedItems => self.judged(|judged| count(judged.resurrected)),
             Metric::RecoveryTime => self.judged(|judged| {
                 let all = judged.recoveries.iter().filter(|one| scope.step.is_none_or(|step| step == one.step));

@@ -51,6 +51,10 @@ pub struct Judged {
     pub acked: u64,
     /// Lost writes among them, by cause.
     pub lost: [u64; LossCause::ALL.len()],
+    /// Acknowledged writes that only crashed or paused nodes hold in the end.
+    pub unreachable: u64,
+    /// Initial values that no node holds in the end, and that no write has replaced; nothing if no key had one.
+    pub lost_initial_values: Option<u64>,
     /// Deleted items that returned.
     pub resurrected: u64,
     /// Keys with a read that was not regular.
@@ -71,7 +75,7 @@ pub struct Judged {
     pub divergent_by_bucket: Vec<u64>,
     /// Replicas that held an acknowledged write or something newer at its ack.
     pub copies_at_ack: Small,
-    /// The fewest such copies of any acknowledged write at any moment, until something acknowledged replaced it.
+    /// The fewest such copies of any acknowledged write or initial value at any moment, until something acknowledged replaced it.
     pub copies_min: Option<u64>,
     /// The fewest copies at the end, of writes that no acknowledged write has replaced.
     pub copies_end_min: Option<u64>,

@@ -231,13 +231,22 @@ impl Judge<'_> {
         format!("key {}: {one}, {other}{hints}", self.key_name(key))
     }
 
-    /// Acknowledged writes that no live replica has, directly or in a version that descends from them.
+    /// Acknowledged writes that no node has, directly or in a version that descends from them. What is on the disk of a
+    /// crashed or paused node is out of reach, and not lost.
     fn look_for_lost_writes(&mut self, up: &[bool]) {
         let mut lost = BTreeMap::new();
         for (key, ghost) in self.ghost.all_touched() {
-            let there = ghost.puts_in(self.replicas.anywhere(key, |node| up[node.index()]));
-            for put in ghost.acked_without(&there).filter(|write| !(self.tombstones_go && ghost.is_deleted(write.put)))
-            {
+            let there = ghost.puts_in(self.replicas.anywhere(key, |_| true));
+            let is_kept = |write: &&Write| !(self.tombstones_go && ghost.is_deleted(write.put));
+            if up.contains(&false) {
+                let in_reach = ghost.puts_in(self.replicas.anywhere(key, |node| up[node.index()]));
+                let away = ghost.acked_without(&in_reach).filter(is_kept).filter(|write| there.has(write.put));
+                self.numbers.unreachable += away.map(|write| u64::from(write.acked)).sum::<u64>();
+            }
+            if let Some(lost) = &mut self.numbers.lost_initial_values {
+                *lost += u64::from(ghost.lost_initial_value(&there, self.tombstones_go));
+            }
+            for put in ghost.acked_without(&there).filter(is_kept) {
                 let (count, _) = lost.entry((key, put.cause() as usize, put.recreates)).or_insert((0, put));
                 *count += put.acked;
             }
@@ -259,9 +268,12 @@ impl Judge<'_> {
             let (key, dot, session) = (self.key_name(key), self.dot_name(put.dot), self.session_name(put.op.session()));
             let example = || {
                 let more = if count > 1 { format!(" and {} more", count - 1) } else { String::new() };
-                format!("{dot} of {key}, acknowledged to {session},{more} is on no live replica ({})", cause.word())
+                format!("{dot} of {key}, acknowledged to {session},{more} is on no node ({})", cause.word())
             };
             self.found.add(Property::NoLostAcknowledgedWrites, example);
+            if cause == LossCause::Unexplained {
+                self.found.add(Property::LossesAreExplained, example);
+            }
             if cause == LossCause::Truncation {
                 self.found.add(Property::PruningIsSafe, example);
             }

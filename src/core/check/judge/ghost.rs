@@ -126,7 +126,7 @@ impl KeyGhost {
         self.deletes.as_mut().map_or(&mut [], |deletes| &mut deletes.last)
     }
 
-    /// Whether an event is an acknowledged delete, or was seen by one.
+    /// Whether an event is a delete that was acknowledged or whose tombstone is gone, or was seen by one.
     pub fn is_deleted(&self, event: Event) -> bool {
         self.deletes.as_ref().is_some_and(|deletes| deletes.all.has(event))
     }
@@ -175,6 +175,25 @@ impl KeyGhost {
     /// Standing writes without the first value.
     pub fn standing_writes(&self) -> impl Iterator<Item = &Version> {
         self.standing.iter().filter(|version| self.find(version).is_some_and(|write| !write.is_first_value))
+    }
+
+    /// The initial value, unless a write has replaced it.
+    pub fn standing_initial_value(&self) -> Option<&Version> {
+        self.standing.iter().find(|version| version.is_initial())
+    }
+
+    /// Whether the initial value is not among the puts that are there, though nothing has replaced or deleted it.
+    pub fn lost_initial_value(&self, there: &Past, tombstones_go: bool) -> bool {
+        let first = self.standing_initial_value().and_then(|version| self.find(version));
+        first.is_some_and(|first| !(there.has(first.put) || tombstones_go && self.is_deleted(first.put)))
+    }
+
+    /// A replica has dropped a tombstone. The delete has taken effect on all that it had seen, whether or not its client
+    /// was told.
+    pub fn tombstone_dropped(&mut self, tombstone: &Version) {
+        if let Some(write) = self.log.find(tombstone) {
+            write.add_to(&mut self.deletes.get_or_insert_default().all);
+        }
     }
 
     /// Whether a version's put is in a set.

@@ -135,6 +135,7 @@ impl Judge<'_> {
         if let Some(widenings) = &mut self.widenings {
             widenings.first_value(key, version);
         }
+        self.numbers.lost_initial_values = Some(0);
         self.ghost.first_value(key, version);
         self.replicas.first_value(key, version);
     }

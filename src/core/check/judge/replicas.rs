@@ -242,7 +242,11 @@ impl Judge<'_> {
 
     /// A replica has deleted a tombstone with all that it covered.
     fn has_deleted(&mut self, node: NodeId, key: KeyId, tombstone: &Version) {
-        self.ghost.key_mut(key).had(node, tombstone, self.scheme);
+        let ghost = self.ghost.key_mut(key);
+        ghost.had(node, tombstone, self.scheme);
+        if tombstone.is_tombstone() {
+            ghost.tombstone_dropped(tombstone);
+        }
     }
 
     /// Every version that a node deletes after a transfer is held by another node, running or not: data on the disk of
@@ -392,13 +396,13 @@ impl Judge<'_> {
     /// Counts the copies of the current versions of a key again.
     fn recount(&mut self, key: KeyId) {
         let Some(ghost) = self.ghost.key(key) else { return };
-        for version in ghost.standing_writes().cloned().collect::<Vec<_>>() {
+        for version in ghost.standing.clone() {
             let copies = self.replicas.of(key).copies(&version, self.scheme);
             self.note_copies(key, &version, copies);
         }
     }
 
-    /// Forgets acknowledged writes that no node has any more, which would otherwise accumulate.
+    /// Forgets acknowledged writes that no node has any more, which would otherwise accumulate. A key has one initial value.
     pub(super) fn forget_what_is_nowhere(&mut self, key: KeyId, here: Option<Inspected<'_>>) {
         if self.ghost.key(key).is_none_or(|ghost| ghost.standing.len() < 2) {
             return;
@@ -406,7 +410,7 @@ impl Judge<'_> {
         let mut standing = std::mem::take(&mut self.ghost.key_mut(key).standing);
         standing.retain(|version| {
             let mut anywhere = self.replicas.anywhere_now(key, here);
-            anywhere.any(|held| self.ghost.stands_for(key, held, version, self.scheme))
+            version.is_initial() || anywhere.any(|held| self.ghost.stands_for(key, held, version, self.scheme))
         });
         self.ghost.key_mut(key).standing = standing;
     }
@@ -432,6 +436,14 @@ impl Judge<'_> {
                 .filter(|write| !write.is_hidden() && !is_deleted(write.put) && !ghost.replaced.has(write.put))
             {
                 count(put.acked.into(), 0);
+            }
+            // It is no write, so it counts for the fewest copies only.
+            if let Some(first) = ghost.standing_initial_value() {
+                if ghost.is_among(&there, first) {
+                    count(0, self.replicas.of(key).copies(first, self.scheme));
+                } else if ghost.lost_initial_value(&there, self.tombstones_go) {
+                    count(0, 0);
+                }
             }
         }
         self.numbers.standing_and_below_n = all;

@@ -159,7 +159,7 @@ metrics! {
     SessionViolations(guarantee: SessionGuarantee) = "session.{}.violations", Count, Client, Judge;
     /// Violations of a million opportunities.
     SessionPerMillion(guarantee: SessionGuarantee) = "session.{}.per_million", Count, Client, Judge;
-    /// Acknowledged writes that are on no live replica, and that no later write has seen.
+    /// Acknowledged writes that no node holds in the end, and that no later write has seen.
     LostWrites = "lost.writes", Count, Run, Judge;
     /// Share of acknowledged writes that are lost.
     LostFraction = "lost.fraction", Fraction, Run, Judge;
@@ -317,6 +317,10 @@ metrics! {
     RunEvents = "run.events", Count, Run;
     /// Begun, and without an answer or a timeout when the run ended.
     Unfinished(op: MetricOp) = "{}.unfinished", Count, Client;
+    /// Initial values that no node holds in the end, and that no write has replaced.
+    LostInitialValues = "lost.initial_values", Count, Run, Judge;
+    /// Acknowledged writes that only crashed or paused nodes hold in the end.
+    UnreachableWrites = "unreachable.writes", Count, Run, Judge;
 }
 
 impl Metric {

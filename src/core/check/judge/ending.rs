@@ -251,15 +251,11 @@ impl Judge<'_> {
                 *count += put.acked;
             }
             // A write that failed but is stored in the end has taken effect.
-            let mut phantoms: Vec<&Version> = Vec::new();
-            for version in self.replicas.held(key) {
-                let is_phantom = |write: &Write| write.fate != Fate::Acked && !write.appeared;
-                if ghost.find(version).is_some_and(is_phantom) && !phantoms.iter().any(|known| known.same(version)) {
-                    phantoms.push(version);
+            let stored = self.replicas.held(key).filter_map(|version| ghost.find(version));
+            for write in stored.filter(|write| matches!(write.fate, Fate::Unknown | Fate::Refused) && !write.appeared) {
+                if let Some(place) = self.sessions.count_phantom(write) {
+                    self.numbers.each_open(place, |tally| tally.phantoms += 1);
                 }
-            }
-            for place in phantoms.iter().filter_map(|version| self.sessions.place_of_unacked(ghost.find(version)?)) {
-                self.numbers.each_open(place, |tally| tally.phantoms += 1);
             }
         }
         for ((key, _, recreates), (count, put)) in lost {

@@ -79,6 +79,8 @@ pub(super) struct Sessions {
     pub updates_open: i64,
     /// Writes of the last while whose clients gave up: a coordinator may hear of one later.
     given_up: [Map<OpId, Open>; 2],
+    /// Those of them that are counted as having taken effect. A write may have a version for each of its tries.
+    phantoms: [Map<OpId, ()>; 2],
     /// Tries that a coordinator has refused.
     refused: BTreeSet<(OpId, u16)>,
     refused_in_order: VecDeque<(OpId, u16)>,
@@ -92,15 +94,20 @@ impl Sessions {
         self.open.0.iter().map(|of_session| of_session.len() as i64).sum::<i64>() + self.updates_open
     }
 
-    /// The windows and the group of a write that has failed or is under way.
-    pub fn place_of_unacked(&self, write: &Write) -> Option<(u64, GroupId)> {
-        write.rare.as_ref().and_then(|rare| rare.place).or_else(|| Some(self.open.get(write.op)?.place))
+    /// A version of a failed write has appeared. Returns the windows and the group that count it, unless they have.
+    pub fn count_phantom(&mut self, write: &Write) -> Option<(u64, GroupId)> {
+        let place = write.rare.as_ref()?.place?;
+        let is_new = self.phantoms.iter().all(|counted| counted.get(&write.op).is_none());
+        self.phantoms[0].insert(write.op, ());
+        is_new.then_some(place)
     }
 
     fn give_up(&mut self, op: OpId, open: Open) {
         if self.given_up[0].len() >= GIVEN_UP {
             self.given_up.swap(0, 1);
             self.given_up[0].clear();
+            self.phantoms.swap(0, 1);
+            self.phantoms[0].clear();
         }
         self.given_up[0].insert(op, open);
     }
@@ -348,17 +355,22 @@ impl Judge<'_> {
         }
         let key = ended.key;
         let definite = is_definite(ended.outcome);
-        let refused = &self.sessions.refused;
+        let (sessions, numbers) = (&mut self.sessions, &mut self.numbers);
         let mut refused_led = false;
         self.ghost.key_mut(key).ended(ended.op, self.now, |version, write| {
             write.fate = match ended.outcome {
                 Outcome::Ok => Fate::Acked,
-                _ if definite && refused.contains(&(ended.op, attempt_of(version.write()))) => Fate::Refused,
+                _ if definite && sessions.refused.contains(&(ended.op, attempt_of(version.write()))) => Fate::Refused,
                 _ => Fate::Unknown,
             };
             if write.fate != Fate::Acked {
                 refused_led |= write.fate == Fate::Refused;
                 write.rare_mut().place = Some((ended.windows, ended.group));
+                if write.appeared
+                    && let Some(place) = sessions.count_phantom(write)
+                {
+                    numbers.each_open(place, |tally| tally.phantoms += 1);
+                }
             }
         });
         let removed = self.sessions.items.ended(ended.op);
@@ -443,13 +455,12 @@ impl Judge<'_> {
                 }
                 Some(_) => None,
             };
-            if let Some(write) = write
-                && matches!(write.fate, Fate::Unknown | Fate::Refused)
-                && !write.appeared
-                && let Some(place) = self.sessions.place_of_unacked(write)
-            {
+            // Whether a write that is under way fails is known later.
+            if let Some(write) = write.filter(|write| write.fate != Fate::Acked && !write.appeared) {
                 write.appeared = true;
-                self.numbers.each_open(place, |tally| tally.phantoms += 1);
+                if let Some(place) = self.sessions.count_phantom(write) {
+                    self.numbers.each_open(place, |tally| tally.phantoms += 1);
+                }
             }
             if let Some((property, what)) = wrong {
                 let (name, key) = (self.session_name(ended.op.session()), self.key_name(key));

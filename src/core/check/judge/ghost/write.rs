@@ -52,7 +52,7 @@ pub struct Write {
     pub(super) seen: bool,
     /// A write that had not seen it counts as newer by its clock.
     pub(super) dominated: bool,
-    /// A failed write that has appeared.
+    /// It was read before it was acknowledged, if it ever was.
     pub appeared: bool,
     /// The first nodes that have held it durably as owners.
     stored_by: [NodeId; 3],

@@ -15,7 +15,7 @@ use crate::protocol::disk::{DiskFate, FailingAccess};
 use crate::protocol::operation::Outcome;
 use crate::version::MergeRule;
 use crate::workload::arrivals::expected;
-use crate::workload::config::{ContextRule, GroupConfig};
+use crate::workload::config::{Arrival, ContextRule, Data, GroupConfig, OperationKind};
 use crate::{network, protocol, ring};
 
 use super::known_keys::{KnownKeys, Literal};
@@ -335,6 +335,26 @@ impl RunConfig {
     /// closed, since its number depends on latency.
     pub fn operations_before(&self, until: SimTime) -> Option<f64> {
         self.groups.iter().map(|group| expected(group, until)).sum()
+    }
+
+    /// Whether a client merges siblings by their stamps into what it writes.
+    pub(super) fn merges_by_age(&self) -> bool {
+        let updates = |group: &&GroupConfig| {
+            matches!(group.arrival, Arrival::Trace(_))
+                || group.mix.iter().any(|(kind, _)| matches!(kind, OperationKind::Update | OperationKind::Remove))
+        };
+        let of_groups = self.groups.iter().filter(updates).filter_map(|group| match group.data {
+            Data::Set(rule) | Data::Counter(rule) => Some(rule),
+            // A new blob does not depend on the old one.
+            Data::Blob(_) => None,
+        });
+        let of_steps = self.steps.iter().filter_map(|step| match &step.action {
+            Action::Operation(ScriptedOp { kind: ScriptedKind::Update { merge, .. }, .. }) => Some(*merge),
+            _ => None,
+        });
+        of_groups
+            .chain(of_steps)
+            .any(|rule| !matches!(rule, MergeRule::SetUnion | MergeRule::SetOrSet | MergeRule::CounterSum))
     }
 
     /// A cluster for tests: one region, messages take a millisecond, storage takes no time, and nobody asks for anything.

@@ -231,6 +231,7 @@ fn counter(env: &Environment<'_>, fault: &Fault, node: NodeId) -> u64 {
     let node = &env.nodes[node.index()];
     match fault {
         Fault::DiskError { .. } => node.hardware.disk_errors,
+        Fault::Skew { .. } => node.hardware.skewed_stamps,
         _ => node.stats.reads + node.stats.writes + node.stats.puts_coordinated + node.hardware.disk_errors,
     }
 }

@@ -47,6 +47,7 @@ impl<'a> Simulation<'a> {
     pub fn new(config: &'a RunConfig, observers: &'a mut [&'a mut dyn Observer]) -> Simulation<'a> {
         let initial = &config.ring.initial_members;
         let mut commons = Commons::new(config.node.clone(), Layout::new(config.ring.clone()), initial);
+        commons.stamps_decide |= config.merges_by_age();
         let full_view = View::below(initial.len() as u32);
         let node = |id| {
             let view = if initial.contains(&id) { full_view.clone() } else { View::empty() };

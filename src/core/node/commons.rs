@@ -13,6 +13,7 @@ use crate::kernel::sampler::Sampler;
 use crate::node::anti_entropy::OwnedRanges;
 use crate::protocol::config::{Config, Detector};
 use crate::ring::{ChangeLog, Directory, Layout, Placement, Rings, View};
+use crate::version::Scheme;
 
 /// Shared knowledge of the nodes of one run.
 #[derive(Debug)]
@@ -39,6 +40,8 @@ pub struct Commons {
     pub instant_storage: bool,
     /// Suspicion is knowledge.
     pub certain: bool,
+    /// Whether stamps order versions: at replicas, or where clients merge siblings.
+    pub stamps_decide: bool,
     /// By node: requests that passed it over because their coordinator did not trust it.
     pub passed_over: Vec<u64>,
     /// The rings that follow from views of the membership.
@@ -60,6 +63,7 @@ impl Commons {
         Commons {
             draws: Keyed::new(config.seed),
             borrowed_luck: Map::default(),
+            stamps_decide: config.versioning.scheme == Scheme::LastWriteWins,
             certain: config.detector == Detector::Perfect,
             changes: ChangeLog::new(members),
             passed_over: vec![0; layout.config().nodes.len()],

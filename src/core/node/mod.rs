@@ -74,7 +74,7 @@ impl Node {
             memory: Memory::new(commons, 0),
             machines: Machines::new(0),
             stats: Stats::default(),
-            hardware: Hardware { skew: 0, storage_factor: 1.0, disk_error: None, disk_errors: 0 },
+            hardware: Hardware { skew: 0, storage_factor: 1.0, disk_error: None, disk_errors: 0, skewed_stamps: 0 },
         }
     }
 

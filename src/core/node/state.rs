@@ -248,6 +248,8 @@ pub struct Hardware {
     pub disk_error: Option<(FailingAccess, f64)>,
     /// How many accesses have failed.
     pub disk_errors: u64,
+    /// How often the skew has changed a timestamp that decides anything.
+    pub skewed_stamps: u64,
 }
 
 #[cfg(test)]

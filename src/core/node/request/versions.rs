@@ -4,7 +4,7 @@ use crate::kernel::ids::KeyId;
 use crate::kernel::time::SimTime;
 use crate::node::Context;
 use crate::node::message::Put;
-use crate::protocol::config::StampClock;
+use crate::protocol::config::{Deletes, StampClock};
 use crate::protocol::marks::Mark;
 use crate::version::{self, NextCounter, Scheme, Siblings, Version, Whole, Write, WriteId};
 
@@ -47,7 +47,19 @@ pub(super) fn make(cx: &mut Context, key: KeyId, local: &Siblings, put: &Put, wr
         },
     );
     cx.stats.clock_truncated += made.evicted().len() as u64;
+    if cx.hardware.skew != 0 {
+        cx.hardware.skewed_stamps += u64::from(goes_by_skewed_clock(cx, &made));
+    }
     if made.is_tombstone() { made.deleted(SimTime(clock)) } else { made }
+}
+
+/// Whether the time on this node's wrong clock has a say in what becomes of a version.
+fn goes_by_skewed_clock(cx: &Context, made: &Version) -> bool {
+    let (config, tick) = (&cx.commons.config, cx.commons.config.versioning.tick);
+    let is_stamped = matches!(config.versioning.stamp, StampClock::Node | StampClock::Wall)
+        && cx.clock_reading() / tick != cx.now.0 / tick;
+    let expires = made.is_tombstone() && matches!(config.deletes, Deletes::Tombstone { keep: Some(_) });
+    is_stamped && cx.commons.stamps_decide || expires || !made.evicted().is_empty()
 }
 
 /// Marks the rare states that a write meets which comes after these versions.

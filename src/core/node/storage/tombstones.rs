@@ -66,6 +66,7 @@ pub fn on_time(cx: &mut Context) {
         cx.disk.tombstones.pop_first();
         drop_hinted(cx, key);
         if cx.reap(key) {
+            cx.hardware.skewed_stamps += u64::from(cx.hardware.skew != 0);
             cx.out.reach(Mark::TombstoneReaped);
         } else if !cx.disk.table.get(key).is_empty() {
             cx.out.reach(Mark::TombstoneOutlived);

@@ -445,14 +445,24 @@ fn medians(
 /// What went wrong in all runs together, by reason: a median hides what one of them lost.
 fn wrong(out: &mut String, folded: &Folded, width: usize) -> Result<(), String> {
     let failures = FailureReason::ALL.iter().map(|reason| Metric::Failures(MetricOp::Ops, *reason));
-    let metrics: Vec<Metric> = failures.chain(LossCause::ALL.iter().map(|cause| Metric::Lost(*cause))).collect();
+    let mut metrics: Vec<Metric> = failures.chain(LossCause::ALL.iter().map(|cause| Metric::Lost(*cause))).collect();
+    let others = [
+        ("unfinished operations", Metric::Unfinished(MetricOp::Ops)),
+        ("lost initial values", Metric::LostInitialValues),
+        ("unreachable writes", Metric::UnreachableWrites),
+    ];
+    metrics.extend(others.iter().map(|(_, metric)| metric.clone()));
     let mut sums = Vec::new();
     let sum = |numbers: Numbers| numbers.into_iter().flatten().flatten().reduce(|sum, number| sum + number);
     folded.columns(&metrics, |row, metric| row.number(metric), |_, numbers| sums.push(sum(numbers)))?;
     let (failures, losses) = sums.split_at(FailureReason::ALL.len());
+    let (losses, of_others) = losses.split_at(LossCause::ALL.len());
+    let others = others.iter().zip(of_others).map(|((what, _), sum)| (*what, sum.map_or("0".into(), brief)));
     let failures = FailureReason::ALL.iter().map(|reason| reason.word()).zip(failures.iter().copied());
     let losses = LossCause::ALL.iter().map(|cause| cause.word()).zip(losses.iter().copied());
-    for (what, reasons) in [("failed", by_reason(failures)), ("lost writes", by_reason(losses))] {
+    for (what, reasons) in
+        [("failed", by_reason(failures)), ("lost writes", by_reason(losses))].into_iter().chain(others)
+    {
         if reasons != "0" {
             paragraph(out, "  ", 2, &format!("{what} in all runs: {reasons}"), width, "");
         }

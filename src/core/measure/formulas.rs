@@ -24,8 +24,15 @@ pub(super) struct At<'a> {
     pub latencies: &'a Latencies<'a>,
 }
 
-/// The latencies of this operation, from its sending or not, that were asked for last: many metrics are about the same.
-pub(super) type Latencies<'a> = RefCell<Option<(MetricOp, bool, Cow<'a, Spread>)>>;
+/// The latencies that were asked for last: many metrics are about the same.
+pub(super) type Latencies<'a> = RefCell<Option<(MetricOp, LatencyKind, Cow<'a, Spread>)>>;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum LatencyKind {
+    FromIntended,
+    FromSent,
+    OfSuccesses,
+}
 
 impl<'a> At<'a> {
     #[expect(clippy::too_many_lines, reason = "a table with a row for each metric")]
@@ -63,11 +70,12 @@ impl<'a> At<'a> {
                 ratio(tally.started_and_ok(op as usize)[1].saturating_sub(stale) as f64, seconds)
             }
             Metric::Latency(op, stat) => {
-                of_latencies(&self.latency(op, false), tally.unfinished(op as usize), stat, needed)
+                of_latencies(&self.latency(op, LatencyKind::FromIntended), tally.unfinished(op as usize), stat, needed)
             }
             Metric::LatencySent(op, stat) => {
-                of_latencies(&self.latency(op, true), tally.unfinished(op as usize), stat, needed)
+                of_latencies(&self.latency(op, LatencyKind::FromSent), tally.unfinished(op as usize), stat, needed)
             }
+            Metric::LatencyOk(op, stat) => of_spread(&self.latency(op, LatencyKind::OfSuccesses), stat, needed, 1e-6),
 
             Metric::StaleReads => when(reads > 0.0, count(tally.stale)),
             Metric::StaleFraction => ratio(tally.stale as f64, reads),
@@ -107,6 +115,7 @@ impl<'a> At<'a> {
 
             Metric::ClockTruncated => count(stats().clock_truncated),
             Metric::Hints(what) => count(hints(&stats(), what)),
+            Metric::HintsReplaced => count(stats().hints_replaced),
             Metric::HintsHeldMax => count(stats().hints_held_max),
             Metric::HintsBytesMax => count(stats().hints_bytes_max),
             Metric::HintsAgeMax => {
@@ -259,11 +268,12 @@ impl<'a> At<'a> {
         }
     }
 
-    fn latency(self, op: MetricOp, from_sent: bool) -> Ref<'a, Spread> {
-        let is_there = matches!(&*self.latencies.borrow(), Some((of, from, _)) if (*of, *from) == (op, from_sent));
+    fn latency(self, op: MetricOp, kind: LatencyKind) -> Ref<'a, Spread> {
+        let is_there = matches!(&*self.latencies.borrow(), Some((of, known, _)) if (*of, *known) == (op, kind));
         if !is_there {
-            let latency = self.run.tally(self.scope.window, self.scope.client).latency(op as usize, None, from_sent);
-            self.latencies.replace(Some((op, from_sent, latency)));
+            let (outcome, from_sent) = ((kind == LatencyKind::OfSuccesses).then_some(0), kind == LatencyKind::FromSent);
+            let latency = self.run.tally(self.scope.window, self.scope.client).latency(op as usize, outcome, from_sent);
+            self.latencies.replace(Some((op, kind, latency)));
         }
         Ref::map(self.latencies.borrow(), |last| &*last.as_ref().expect("it has just been set").2)
     }

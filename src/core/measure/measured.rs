@@ -140,7 +140,12 @@ impl Measured {
 
     /// How many operations were under way during a fault and failed.
     pub fn failures_during(&self, fault: &FaultResult) -> u64 {
-        self.recorder.outages.of_fault(fault.step, fault.from, fault.to)
+        self.recorder.outages.of_fault(fault.step, fault.from, fault.to).all
+    }
+
+    /// How many of those had begun before the fault, and so belong to other windows than its own.
+    pub fn failures_begun_before(&self, fault: &FaultResult) -> u64 {
+        self.recorder.outages.of_fault(fault.step, fault.from, fault.to).begun_before
     }
 
     /// How long after a fault the data were whole again; nothing if it did not end or the run had no judge.
@@ -189,10 +194,10 @@ impl Measured {
         let kind = match metric {
             Metric::Count(op) | Metric::Rate(op) | Metric::Success(op) | Metric::SuccessWorst(op) => *op,
             Metric::Failures(op, _) | Metric::Goodput(op) | Metric::Latency(op, _) | Metric::LatencySent(op, _) => *op,
-            Metric::Unfinished(op) => *op,
+            Metric::Unfinished(op) | Metric::LatencyOk(op, _) => *op,
             metric if metric.needs_node() => return scope.nodes.is_some(),
             // Expectations may use metrics of a mechanism that is off; files omit them.
-            Metric::Hints(_) | Metric::HintsHeldMax | Metric::HintsBytesMax => return self.has_hints,
+            Metric::Hints(_) | Metric::HintsReplaced | Metric::HintsHeldMax | Metric::HintsBytesMax => return self.has_hints,
             Metric::ReadRepairWrites => return self.has_read_repair,
             Metric::AntiEntropy(_) | Metric::AntiEntropyBytes | Metric::AntiEntropyFullScan => {
                 return self.has_anti_entropy;
@@ -267,7 +272,7 @@ impl Measured {
     }
 
     /// The totals of the nodes in question, in the window.
-    pub(super) fn stats(&self, scope: &Scope) -> Stats {
+    pub fn stats(&self, scope: &Scope) -> Stats {
         let mut sum = Stats::default();
         let all = &self.window(scope).nodes;
         match &scope.nodes {

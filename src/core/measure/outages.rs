@@ -9,7 +9,15 @@ struct Outage {
     from: SimTime,
     /// The end, of those that are over.
     to: SimTime,
-    failed: u64,
+    failed: Failures,
+}
+
+/// Operations that were under way during a fault, and failed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) struct Failures {
+    pub all: u64,
+    /// Those that had begun before the fault.
+    pub begun_before: u64,
 }
 
 /// All faults of a run.
@@ -24,7 +32,7 @@ pub(super) struct Outages {
 
 impl Outages {
     pub fn begins(&mut self, now: SimTime, step: u32) {
-        self.active.push(Outage { step, from: now, to: now, failed: 0 });
+        self.active.push(Outage { step, from: now, to: now, failed: Failures::default() });
     }
 
     pub fn ends(&mut self, now: SimTime, step: u32) {
@@ -38,24 +46,25 @@ impl Outages {
         let lately = self.over.iter_mut().rev().take_while(|outage| outage.to >= began);
         let mut any = false;
         for outage in self.active.iter_mut().chain(lately) {
-            outage.failed += 1;
+            outage.failed.all += 1;
+            outage.failed.begun_before += u64::from(began < outage.from);
             any = true;
         }
         self.failed += u64::from(any);
     }
 
     /// The failures during one fault: that of this step which lasted from then to then.
-    pub fn of_fault(&self, step: u32, from: SimTime, to: Option<SimTime>) -> u64 {
+    pub fn of_fault(&self, step: u32, from: SimTime, to: Option<SimTime>) -> Failures {
         // They are in the order of their ends, and there may be a million.
         let first = self.over.partition_point(|outage| to.is_some_and(|to| outage.to < to));
         let mut all = self.active.iter().chain(&self.over[first..]);
-        all.find(|outage| (outage.step, outage.from) == (step, from)).map_or(0, |outage| outage.failed)
+        all.find(|outage| (outage.step, outage.from) == (step, from)).map_or_else(Failures::default, |outage| outage.failed)
     }
 
     /// The failures during the faults of a step, or during any; nothing if there was none.
     pub fn of_step(&self, step: Option<u32>) -> Option<u64> {
         let all = self.active.iter().chain(&self.over).filter(|outage| step.is_none_or(|step| step == outage.step));
-        let sum = all.map(|outage| outage.failed).reduce(|sum, failed| sum + failed)?;
+        let sum = all.map(|outage| outage.failed.all).reduce(|sum, failed| sum + failed)?;
         Some(if step.is_some() { sum } else { self.failed })
     }
 }
@@ -78,6 +87,6 @@ mod tests {
         outages.failed(SimTime(41));
         let of = |step| outages.of_step(step);
         assert_eq!((of(Some(0)), of(Some(1)), of(None), of(Some(2))), (Some(3), Some(3), Some(4), None));
-        assert_eq!(outages.of_fault(1, SimTime(20), None), 3);
+        assert_eq!(outages.of_fault(1, SimTime(20), None).all, 3);
     }
 }

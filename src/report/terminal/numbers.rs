@@ -5,36 +5,55 @@ use std::fmt::Write;
 use super::{DIM, RED, RESET, YELLOW, align, brief, count, duration, paragraph, percent, table, things};
 use crate::campaign::play::{Played, step_name};
 use crate::cluster::config::{Action, Fault, RunConfig};
-use crate::kernel::time::Span;
-use crate::measure::metrics::{FailureReason, HintCount, LossCause, MetricOp, Stat};
+use crate::cluster::outcome::FaultResult;
+use crate::measure::metrics::{FailureReason, LossCause, MetricOp, Stat};
 use crate::measure::{Measured, Metric, MetricValue, Scope};
 
 fn value(measured: &Measured, metric: Metric) -> Option<f64> {
     measured.value(&metric, &Scope::default()).number()
 }
 
+/// A row for each kind of operation, and below it one of its successes if failures change its latencies.
 pub(super) fn operations(out: &mut String, measured: &Measured) {
     let header = ["", "count", "success", "p50 ms", "p99 ms", "p99.9 ms", "max ms"];
     let mut rows = table(&header.map(String::from));
-    let (mut any, mut too_few) = (false, false);
+    let mut shown: Vec<MetricValue> = Vec::new();
+    let mut latencies = |metric: &dyn Fn(Stat) -> Metric| {
+        [Stat::P50, Stat::P99, Stat::P999, Stat::Max].map(|stat| {
+            let value = measured.value(&metric(stat), &Scope::default());
+            shown.push(value);
+            match value {
+                MetricValue::AtLeast(least) => format!("≥ {}", brief(least)),
+                value => value.number().map_or("–".into(), brief),
+            }
+        })
+    };
     for op in MetricOp::ALL.iter().copied().filter(|op| *op != MetricOp::Ops) {
-        let Some(begun) = value(measured, Metric::Count(op)).filter(|count| *count > 0.0) else { continue };
-        any = true;
-        let success = value(measured, Metric::Success(op)).map_or("–".into(), percent);
-        let latency = [Stat::P50, Stat::P99, Stat::P999, Stat::Max].map(|stat| {
-            let value = measured.value(&Metric::Latency(op, stat), &Scope::default());
-            too_few |= value == MetricValue::TooFewSamples;
-            value.number().map_or("–".into(), brief)
-        });
-        let mut cells = vec![op.word().to_string(), count(begun as u64), success];
-        cells.extend(latency);
-        rows.add_row(cells);
+        let [begun, ok] = measured.tally(0, None).started_and_ok(op as usize);
+        if begun == 0 {
+            continue;
+        }
+        let all = latencies(&|stat| Metric::Latency(op, stat));
+        let first = [op.word().to_string(), count(begun), percent(ok as f64 / begun as f64)];
+        rows.add_row(first.into_iter().chain(all.clone()));
+        if 0 < ok && ok < begun {
+            let of_successes = latencies(&|stat| Metric::LatencyOk(op, stat));
+            if of_successes != all {
+                rows.add_row(["  ok only".into(), count(ok), String::new()].into_iter().chain(of_successes));
+            }
+        }
     }
-    if any {
+    if !shown.is_empty() {
         let _ = write!(out, "\n{}", align(&mut rows, 1));
     }
-    if too_few {
-        let _ = writeln!(out, "  {DIM}– too few samples: p50 needs 20, p99 1,000, p99.9 10,000{RESET}");
+    let has_updates = value(measured, Metric::Count(MetricOp::Update)).is_some_and(|updates| updates > 0.0);
+    let notes = [
+        (has_updates, "an update is a get and a put, which count in their rows too"),
+        (shown.contains(&MetricValue::TooFewSamples), "– too few samples: p50 needs 20, p99 1,000, p99.9 10,000"),
+        (shown.iter().any(|value| matches!(value, MetricValue::AtLeast(_))), "≥ unfinished operations decide it"),
+    ];
+    for (_, note) in notes.iter().filter(|(applies, _)| *applies) {
+        let _ = writeln!(out, "  {DIM}{note}{RESET}");
     }
 }
 
@@ -54,14 +73,27 @@ fn losses(facts: &mut Vec<(String, String)>, measured: &Measured) {
         let reasons = reasons.map(|reason| (reason.word(), of(Metric::Failures(MetricOp::Ops, *reason))));
         facts.push(("failed".into(), by_reason(reasons)));
     }
+    let harm = |metric: Metric| {
+        of(metric).filter(|number| *number > 0.0).map(|number| format!("{RED}{}{RESET}", brief(number)))
+    };
+    if let Some(unfinished) = harm(Metric::Unfinished(MetricOp::Ops)) {
+        facts.push(("unfinished".into(), format!("{unfinished} had neither an answer nor a timeout")));
+    }
     // Without a judge, or an acknowledged write, there is nothing to say of them.
     if of(Metric::LostWrites).is_some() {
         let causes = LossCause::ALL.iter().map(|cause| (cause.word(), of(Metric::Lost(*cause))));
         facts.push(("lost writes".into(), by_reason(causes)));
         facts.push(("phantom writes".into(), of(Metric::PhantomWrites).map_or("0".into(), brief)));
     }
+    if let Some(lost) = harm(Metric::LostInitialValues) {
+        facts.push(("lost initial values".into(), lost));
+    }
+    if let Some(writes) = harm(Metric::UnreachableWrites) {
+        facts.push(("unreachable writes".into(), format!("{writes}, only on nodes that are down or paused")));
+    }
     if let (Some(stale), Some(share)) = (of(Metric::StaleReads), of(Metric::StaleFraction)) {
-        let age = of(Metric::StaleAge(Stat::Max)).map_or(String::new(), |ms| format!(", up to {} old", duration(ms)));
+        let age = of(Metric::StaleAge(Stat::Max))
+            .map_or(String::new(), |ms| format!(", missing writes up to {} old", duration(ms)));
         let share = if stale > 0.0 { format!(" ({}){age}", percent(share)) } else { String::new() };
         facts.push(("stale reads".into(), format!("{}{share}", brief(stale))));
     }
@@ -71,42 +103,12 @@ fn losses(facts: &mut Vec<(String, String)>, measured: &Measured) {
 pub(super) fn facts(out: &mut String, config: &RunConfig, run: &Played, measured: &Measured, columns: usize) {
     let mut facts: Vec<(String, String)> = Vec::new();
     losses(&mut facts, measured);
-    if let (Some(mean), Some(max)) =
-        (value(measured, Metric::Siblings(Stat::Mean)), value(measured, Metric::Siblings(Stat::Max)))
-        && max > 1.0
-    {
-        facts.push(("versions".into(), format!("{} a read, at most {}", brief(mean), brief(max))));
-    }
-    let hint = |what: HintCount| value(measured, Metric::Hints(what)).unwrap_or(0.0) as u64;
-    if hint(HintCount::Created) > 0 {
-        let mut parts = vec![format!("{} stored", count(hint(HintCount::Created)))];
-        for what in [HintCount::Delivered, HintCount::Expired, HintCount::Dropped, HintCount::Lost] {
-            if hint(what) > 0 {
-                parts.push(format!("{} {}", count(hint(what)), what.word()));
-            }
-        }
-        // The counts are those of `all`, which ends when clients stop.
-        match (hint(HintCount::Pending), run.end.hints_pending) {
-            (0, 0) => {}
-            (pending, left) if config.settle == Span::ZERO || pending == left => {
-                parts.push(format!("{} pending", count(left)));
-            }
-            (pending, left) => {
-                parts.push(format!("{} pending when clients stopped, {} in the end", count(pending), count(left)));
-            }
-        }
-        if run.end.nodes.iter().map(|stats| stats.hints_delivered).sum::<u64>() < hint(HintCount::Created) {
-            parts[0].push_str(" (newer ones replace older)");
-        }
-        facts.push(("hints".into(), parts.join(", ")));
-    }
+    facts.extend(siblings(measured).map(|text| ("siblings".into(), text)));
+    facts.extend(hints(run, measured).map(|text| ("hints".into(), text)));
     if let Some(repairs) = value(measured, Metric::ReadRepairWrites).filter(|repairs| *repairs > 0.0) {
         facts.push(("read repairs".into(), brief(repairs)));
     }
-    if let Some(moved) = value(measured, Metric::MovementKeys).filter(|moved| *moved > 0.0) {
-        let took = value(measured, Metric::MovementTime).map_or(String::new(), |ms| format!(" in {}", duration(ms)));
-        facts.push(("moved".into(), format!("{} copies{took}", brief(moved))));
-    }
+    facts.extend(movement(run, measured).map(|text| ("moved".into(), text)));
     if let Some((node, share)) = measured.busiest_storage(&Scope::default()) {
         facts.push((
             "busiest disk".into(),
@@ -126,26 +128,96 @@ pub(super) fn facts(out: &mut String, config: &RunConfig, run: &Played, measured
     }
 }
 
+/// Siblings per read, if any read had several. A read that finds nothing has none, and would pull the mean below 1.
+fn siblings(measured: &Measured) -> Option<String> {
+    let siblings = &measured.tally(0, None).siblings;
+    let found = siblings.count_from(1);
+    let reads = if found < siblings.count() { "read that found its key" } else { "read" };
+    let mean = || brief(siblings.sum() as f64 / found as f64);
+    (siblings.max() > 1).then(|| format!("{} per {reads}, at most {}", mean(), count(siblings.max())))
+}
+
+/// The account of hints in the measured window, which adds up, and what was left at the end of the run.
+fn hints(run: &Played, measured: &Measured) -> Option<String> {
+    let stats = measured.stats(&Scope::default());
+    let gone = [
+        (stats.hints_delivered, "delivered"),
+        (stats.hints_replaced, "replaced by newer ones"),
+        (stats.hints_expired, "expired"),
+        (stats.hints_lost, "lost"),
+    ];
+    let all = gone.iter().map(|(hints, _)| hints).sum::<u64>() + stats.hints_held;
+    let earlier = all.saturating_sub(stats.hints_created);
+    let mut text = format!("{} stored", count(stats.hints_created));
+    if earlier > 0 {
+        let _ = write!(text, " and {} left from the warm-up", count(earlier));
+    }
+    let mut parts: Vec<String> =
+        gone.iter().filter(|(hints, _)| *hints > 0).map(|(hints, what)| format!("{} {what}", count(*hints))).collect();
+    match (stats.hints_held, run.end.hints_pending) {
+        (0, 0) => {}
+        (pending, left) if pending == left => parts.push(format!("{} pending", count(left))),
+        (pending, left) => {
+            parts.push(format!("{} pending when clients stopped ({} at the end)", count(pending), count(left)));
+        }
+    }
+    if !parts.is_empty() {
+        let _ = write!(text, ": {}", parts.join(", "));
+    }
+    if stats.hints_dropped > 0 {
+        let _ = write!(text, "; {} more dropped by full stores", count(stats.hints_dropped));
+    }
+    (all + stats.hints_dropped > 0).then_some(text)
+}
+
+/// The copies that changes of the membership moved in the whole run, and how long the slowest change took.
+fn movement(run: &Played, measured: &Measured) -> Option<String> {
+    let copies: u64 = run.end.nodes.iter().map(|stats| stats.moved_keys).sum();
+    let measured_copies = measured.stats(&Scope::default()).moved_keys;
+    let mut text = format!("{} {}", count(copies), if copies == 1 { "copy" } else { "copies" });
+    if measured_copies < copies {
+        let _ = write!(text, " ({} while clients were measured)", count(measured_copies));
+    }
+    match run.end.moves.iter().filter(|change| change.to.is_none()).count() {
+        0 => {
+            value(measured, Metric::MovementTime).filter(|_| copies > 0).map(|ms| format!("{text} in {}", duration(ms)))
+        }
+        open => Some(format!("{text}; {RED}{} not complete{RESET}, see the note", things(open as u64, "change"))),
+    }
+}
+
+/// The operations that failed during a fault, and why other numbers may not have them.
+fn failures_during(config: &RunConfig, measured: &Measured, fault: &FaultResult) -> String {
+    let (failed, earlier) = (measured.failures_during(fault), measured.failures_begun_before(fault));
+    let operations = things(failed, "operation");
+    let warm_up = if fault.from < config.warmup { ", warm-up included" } else { "" };
+    match earlier {
+        _ if failed == 0 => String::new(),
+        0 => format!(", {operations} failed{warm_up}"),
+        _ if earlier == failed => format!(", {operations} that began before it failed{warm_up}"),
+        _ => format!(", {operations} failed ({} began before it{warm_up})", count(earlier)),
+    }
+}
+
 /// What each fault did, to whom, and how long its effects lasted.
 fn faults(facts: &mut Vec<(String, String)>, config: &RunConfig, run: &Played, measured: &Measured) {
     for fault in &run.end.faults {
         let to = fault.to.map_or("the end".into(), |to| duration(to.as_ms()));
-        let failed = match measured.failures_during(fault) {
-            0 => String::new(),
-            failed => format!(", {} failed", things(failed, "operation")),
-        };
+        let failed = failures_during(config, measured, fault);
         let recovery = match measured.recovery_from(fault) {
             None => String::new(),
-            Some(MetricValue::Number(0.0)) => ", whole at its end".into(),
-            Some(MetricValue::Number(ms)) => format!(", whole again {} later", duration(ms)),
-            Some(_) => format!(", {RED}never whole again{RESET}"),
+            Some(MetricValue::Number(0.0)) => ", no copy missing at its end".into(),
+            Some(MetricValue::Number(ms)) => format!(", all copies restored {} later", duration(ms)),
+            Some(_) => format!(", {RED}some copies never restored{RESET}"),
         };
         let effect = match (&config.steps[fault.step as usize].action, fault.hits) {
             (_, 0) => format!("{YELLOW}without effect{RESET}"),
             (Action::Fault(Fault::Cut(_)), hits) => format!("dropped {}", things(hits, "message")),
             (Action::Fault(Fault::Link { .. }), hits) => format!("affected {}", things(hits, "message")),
             (Action::Fault(Fault::Wipe { .. }), hits) => format!("deleted {}", things(hits, "key")),
-            (_, hits) => format!("took effect {}", things(hits, "time")),
+            (Action::Fault(Fault::Skew { .. }), hits) => format!("changed {}", things(hits, "timestamp")),
+            (Action::Fault(Fault::DiskError { .. }), hits) => format!("caused {}", things(hits, "disk error")),
+            (_, hits) => format!("affected {}", things(hits, "request")),
         };
         let whom = match &config.steps[fault.step as usize].action {
             Action::Fault(fault) if (1..=3).contains(&fault.nodes().len()) => {

@@ -321,6 +321,10 @@ metrics! {
     LostInitialValues = "lost.initial_values", Count, Run, Judge;
     /// Acknowledged writes that only crashed or paused nodes hold in the end.
     UnreachableWrites = "unreachable.writes", Count, Run, Judge;
+    /// Hints that a newer write of the same key replaced before they were delivered.
+    HintsReplaced = "hints.replaced", Count, Node;
+    /// From the intended start to the answer, of those answered `ok`.
+    LatencyOk(op: MetricOp, stat: Stat) = "{}.latency_ok.{}", Ms, Client;
 }
 
 impl Metric {

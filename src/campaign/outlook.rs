@@ -1,10 +1,12 @@
-//! What can be told of a run before and after it is played: disks and links that are asked for too much.
+//! What can be told of a run before and after it: overload, and what its numbers hide.
 
 use super::fold::{Folded, Numbers};
 use crate::cluster::config::RunConfig;
-use crate::kernel::ids::NodeId;
+use crate::kernel::ids::{GroupId, NodeId};
 use crate::kernel::time::Span;
+use crate::measure::metrics::MetricOp;
 use crate::measure::{Measured, Metric, Scope};
+use crate::protocol::config::Quorum;
 use crate::scenario::sweep::describe;
 use crate::scenario::{Loaded, Setting};
 use crate::workload::config::{Arrival, GroupConfig, OperationKind};
@@ -12,7 +14,10 @@ use crate::workload::config::{Arrival, GroupConfig, OperationKind};
 /// From this share of their time on, disks and links make requests wait long.
 const STRAINED: f64 = 0.8;
 
-/// What was asked for too much.
+/// A latency of so many usual cycles of a closed session is a stall.
+const STALL_CYCLES: f64 = 10.0;
+
+/// What was asked for too much, and what closed clients hide.
 pub(super) fn after(config: &RunConfig, measured: &Measured) -> Vec<String> {
     let all = Scope::default();
     let disk = measured.busiest_storage(&all);
@@ -23,7 +28,42 @@ pub(super) fn after(config: &RunConfig, measured: &Measured) -> Vec<String> {
     let say = |(what, share): (String, f64)| {
         format!("{what} was in use {} of the time: latencies are those of its queue", percent(share))
     };
-    strained.map(say).collect()
+    let stalls = config.groups.iter().zip(0..).filter_map(|(group, id)| hidden_stall(group, GroupId(id), measured));
+    strained.map(say).chain(stand_in_load(config, measured)).chain(stalls).collect()
+}
+
+/// Replicas that are only busy miss the peer timeout, and the stand-ins that are asked for them add to the load.
+fn stand_in_load(config: &RunConfig, measured: &Measured) -> Option<String> {
+    let all = Scope::default();
+    let stats = measured.stats(&all);
+    let share = stats.asked_after_timeout as f64 / (stats.gets_coordinated + stats.puts_coordinated) as f64;
+    let is_strained = measured.busiest_storage(&all).is_some_and(|(_, busy)| busy >= STRAINED);
+    let timeout = config.node.coordination.peer_timeout.filter(|_| is_strained && share >= 0.01)?;
+    Some(format!(
+        "replicas missed `cluster.coordination.peer_timeout` {timeout}, so {:.0} stand-ins per 100 requests added to the load \
+         of the disks, which can keep a cluster overloaded below its capacity: raise it, or use a strict quorum",
+        100.0 * share
+    ))
+}
+
+/// Coordinated omission: a closed session sends nothing while it waits, so a stall has too few samples to show in a percentile.
+fn hidden_stall(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option<String> {
+    let Arrival::Closed { think } = &group.arrival else { return None };
+    let latency = measured.tally(0, Some(id)).latency(MetricOp::Ops as usize, None, false);
+    let cycle = think.mean() + latency.quantile(0.5) as f64;
+    let stall = (STALL_CYCLES * cycle) as u64;
+    let stalled = latency.histogram().cells().filter(|(least, ..)| *least > stall && cycle > 0.0);
+    let omitted: f64 = stalled.map(|(least, _, count)| count as f64 * (least as f64 / cycle - 1.0)).sum();
+    let share = omitted / (omitted + latency.count() as f64);
+    // Twice the share above a percentile, so that open clients would surely show it there.
+    let hides = |(q, _): &(f64, &str)| share >= 2.0 * (1.0 - q) && latency.quantile(*q) <= stall;
+    let (_, percentile) = [(0.99, "p99"), (0.999, "p99.9")].into_iter().find(hides)?;
+    Some(format!(
+        "closed clients {} sent nothing while they waited, for up to {:.0} ms, and left out about {omitted:.0} slow operations: \
+         their {percentile} hides the stall (coordinated omission), which an `open` arrival would show",
+        group.name,
+        latency.max() as f64 / 1e6
+    ))
 }
 
 /// The same of the runs of a sweep: the setting where it was worst.
@@ -49,7 +89,19 @@ pub(super) fn of_settings(loaded: &Loaded, folded: &Folded) -> Result<Vec<String
             percent(*share)
         ))
     };
-    Ok(shares.into_iter().zip(PARTS).filter_map(notice).collect())
+    Ok(shares.into_iter().zip(PARTS).filter_map(notice).chain(incomplete_changes(folded)?).collect())
+}
+
+fn incomplete_changes(folded: &Folded) -> Result<Option<String>, String> {
+    let times = folded.some_columns(&[Metric::MovementTime], |row, metric| row.number(metric))?;
+    let runs = times.iter().flatten().flatten().filter(|time| **time == Some(f64::INFINITY)).count();
+    Ok((runs > 0).then(|| {
+        format!(
+            "a join, leave or replace was not complete at the end of {runs} of {} runs (`movement.time` is inf); such a run \
+             alone says what it waits for",
+            folded.count()
+        )
+    }))
 }
 
 fn percent(share: f64) -> String {
@@ -72,11 +124,16 @@ pub(super) fn overload(config: &RunConfig) -> Option<String> {
     let share = needed / (nodes * f64::from(workers));
     (share >= STRAINED && share.is_finite()).then(|| {
         let each = Span::from_us((needed / offered * 1e6) as u64);
+        let calls_stand_ins = config.node.coordination.peer_timeout.is_some()
+            && config.node.profiles.iter().any(|profile| profile.quorum == Quorum::Sloppy)
+            && config.ring.initial_members.len() > usize::from(config.node.n);
+        let more = "; stand-ins for replicas that miss `cluster.coordination.peer_timeout` come on top";
         format!(
             "clients offer {offered:.0} operations a second, {} of what the disks can do ({:.0}): each takes {each} of \
-             disk time, and there are {nodes} nodes with `cluster.storage.workers` {workers}",
+             disk time, and there are {nodes} nodes with `cluster.storage.workers` {workers}{}",
             percent(share),
-            offered / share
+            offered / share,
+            if calls_stand_ins { more } else { "" }
         )
     })
 }

@@ -44,6 +44,21 @@ pub fn weakest_quorum(spec: &Spec) -> (u32, u32, u32, bool) {
     (r, w, n, is_strict)
 }
 
+/// Whether any client may write.
+pub(super) fn has_writes(spec: &Spec) -> bool {
+    spec.clients.iter().any(writes) || any_action(spec, is_write)
+}
+
+fn writes(group: &ClientGroup) -> bool {
+    let mix = &group.mix;
+    [mix.update, mix.remove, mix.put, mix.delete, mix.write_then_read].iter().any(|weight| *weight > 0.0)
+        || matches!(group.arrival, Arrival::Trace(_))
+}
+
+fn is_write(action: &Action) -> bool {
+    matches!(action, Action::Put(_) | Action::Delete(_) | Action::Update(_))
+}
+
 /// What the writes of a scenario carry. An update carries what it has just read.
 fn contexts(spec: &Spec) -> Vec<ContextRule> {
     let puts = |group: &&ClientGroup| {
@@ -143,18 +158,12 @@ impl<'a> Facts<'a> {
     }
 
     fn has_several_writers(&self) -> bool {
-        let writes = |group: &&ClientGroup| {
-            let mix = &group.mix;
-            [mix.update, mix.remove, mix.put, mix.delete, mix.write_then_read].iter().any(|weight| *weight > 0.0)
-                || matches!(group.arrival, Arrival::Trace(_))
-        };
         // A session of an open group does not wait for its last answer, so it is concurrent with itself.
         let writers = |group: &ClientGroup| match group.arrival {
             Arrival::Open(_) | Arrival::Trace(_) if !group.one_at_a_time => u64::from(group.count.max(2)),
             _ => u64::from(group.count),
         };
-        let sessions: u64 = self.spec.clients.iter().filter(writes).map(writers).sum();
-        let is_write = |action: &Action| matches!(action, Action::Put(_) | Action::Delete(_) | Action::Update(_));
+        let sessions: u64 = self.spec.clients.iter().filter(|group| writes(group)).map(writers).sum();
         let steps = self.spec.script.iter().filter(|step| is_write(&step.action));
         let scripted: BTreeSet<&str> = steps.filter_map(|step| step.client.as_deref()).collect();
         sessions + scripted.len() as u64 > 1 || self.has_overlapping_scripted_writes()
@@ -162,7 +171,7 @@ impl<'a> Facts<'a> {
 
     /// Whether a script sends a write of a key at a time at which the one before may have no answer yet.
     fn has_overlapping_scripted_writes(&self) -> bool {
-        let timed = self.spec.script.iter().filter(|step| !matches!(step.action, Action::Get(_)));
+        let timed = self.spec.script.iter().filter(|step| is_write(&step.action));
         let mut writes: Vec<(&str, Span)> =
             timed.filter_map(|step| Some((step.action.operation()?.key.as_str(), step.at?))).collect();
         sort::ascending(&mut writes);

@@ -197,7 +197,9 @@ impl Measured {
             Metric::Unfinished(op) | Metric::LatencyOk(op, _) => *op,
             metric if metric.needs_node() => return scope.nodes.is_some(),
             // Expectations may use metrics of a mechanism that is off; files omit them.
-            Metric::Hints(_) | Metric::HintsReplaced | Metric::HintsHeldMax | Metric::HintsBytesMax => return self.has_hints,
+            Metric::Hints(_) | Metric::HintsReplaced | Metric::HintsHeldMax | Metric::HintsBytesMax => {
+                return self.has_hints;
+            }
             Metric::ReadRepairWrites => return self.has_read_repair,
             Metric::AntiEntropy(_) | Metric::AntiEntropyBytes | Metric::AntiEntropyFullScan => {
                 return self.has_anti_entropy;

@@ -58,7 +58,8 @@ impl Outages {
         // They are in the order of their ends, and there may be a million.
         let first = self.over.partition_point(|outage| to.is_some_and(|to| outage.to < to));
         let mut all = self.active.iter().chain(&self.over[first..]);
-        all.find(|outage| (outage.step, outage.from) == (step, from)).map_or_else(Failures::default, |outage| outage.failed)
+        all.find(|outage| (outage.step, outage.from) == (step, from))
+            .map_or_else(Failures::default, |outage| outage.failed)
     }
 
     /// The failures during the faults of a step, or during any; nothing if there was none.

@@ -197,6 +197,7 @@ impl Requests {
             }
         }
         let is_any = !added.is_empty();
+        cx.stats.asked_after_timeout += if standing == Standing::TimedOut { added.len() as u64 } else { 0 };
         for (node, message) in added {
             self.send(cx, node, (op, attempt), message);
         }

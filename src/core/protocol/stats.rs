@@ -129,6 +129,8 @@ stats! {
     requests_cut_short: Sum,
     /// Anti-entropy exchanges that ended because a node crashed.
     exchanges_cut_short: Sum,
+    /// Further nodes that were asked because a replica had not answered within the peer timeout.
+    asked_after_timeout: Sum,
 }
 
 impl Stats {

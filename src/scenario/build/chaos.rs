@@ -20,13 +20,21 @@ impl Builder<'_> {
         let spares = (0..self.world.nodes.len() as u32).map(NodeId).filter(|node| !members.contains(node)).collect();
         let n = self.profiles.iter().map(|profile| u32::from(profile.n)).max().unwrap_or(0);
         let nodes = Candidates { members, spares, seeds: self.seeds(), n };
-        to::draw(&config, self.seed, &nodes).unwrap_or_else(|| {
+        let Some(drawn) = to::draw_counting(&config, self.seed, &nodes) else {
             self.fail(
                 "chaos",
                 format!("more than {} faults in this run: let them come at longer intervals", to::DRAWS_MAX),
             );
-            Vec::new()
-        })
+            return Vec::new();
+        };
+        if drawn.left_out > 0 {
+            self.notices.push(format!(
+                "chaos.down_at_once: {} of the crashes, pauses and wipes drawn with seed {} overlapped others and were left \
+                 out; raise it above {} to let more nodes be down together",
+                drawn.left_out, self.seed, config.down_at_once
+            ));
+        }
+        drawn.steps
     }
 
     /// The profile, or nothing if something is wrong with it.

@@ -6,10 +6,10 @@ use crate::kernel::time::Span;
 use crate::network::Leg;
 use crate::protocol::config::{Counting, Flush};
 use crate::scenario::errors::suggestion;
-use crate::scenario::properties::weakest_quorum;
+use crate::scenario::properties::{has_writes, weakest_quorum};
 use crate::scenario::spec::*;
 use crate::scenario::visit::{DistAt, distributions, outermost};
-use crate::scenario::world::{MAX_NODES, World};
+use crate::scenario::world::{MAX_NODES, World, any_action};
 
 pub(super) fn check(rules: &mut Rules<'_>) {
     nodes(rules);
@@ -157,17 +157,31 @@ fn replication(rules: &mut Rules<'_>) {
     }
 }
 
-/// Hints that a file asks for, and that nobody can ever keep.
+/// Hints that a file asks for or would need, and that nobody can ever keep.
 fn hints(rules: &mut Rules<'_>) {
-    let cluster = &rules.spec.cluster;
+    let (spec, cluster) = (rules.spec, &rules.spec.cluster);
     let are_given = rules.tree.get("cluster").and_then(|cluster| cluster.get("hints")).is_some();
     let (.., is_strict) = weakest_quorum(rules.spec);
-    if are_given && cluster.hints.as_on().is_some() && is_strict && cluster.replication.stand_in_acks == Counting::Count
-    {
+    let has_stand_ins = !is_strict || cluster.replication.stand_in_acks == Counting::Ignore;
+    let cuts_off = |action: &Action| matches!(action, Action::Crash(_) | Action::Pause(_) | Action::Cut(_));
+    let are_needed = (spec.chaos.is_some() || any_action(spec, cuts_off)) && has_writes(spec);
+    let holders = rules.world.holders();
+    if cluster.hints.as_on().is_none() {
+        return;
+    }
+    if !has_stand_ins && are_given {
         rules.notice(
             "cluster.hints",
             "none are made: a strict quorum has no stand-ins (`cluster.replication.stand_in_acks` \"ignore\" has them \
              keep hints that count for nothing)",
+        );
+    } else if has_stand_ins && (are_given || are_needed) && holders == cluster.replication.n as usize {
+        rules.notice(
+            "cluster.hints",
+            format!(
+                "none are made while all {holders} nodes are replicas of every key: a stand-in is a node beyond the first N; \
+                 raise `cluster.nodes` above N"
+            ),
         );
     }
 }

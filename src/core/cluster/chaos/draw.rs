@@ -26,7 +26,22 @@ use crate::cluster::config::{Action, Fault, Step, When, WipeWhat};
 ///
 /// `None` if there are more than [`DRAWS_MAX`].
 pub fn draw(config: &ChaosConfig, seed: u64, nodes: &Candidates) -> Option<Vec<Step>> {
-    let mut plan = Plan { config, seed, nodes, down: Vec::new(), membership: Vec::new(), steps: Vec::new(), drawn: 0 };
+    draw_counting(config, seed, nodes).map(|drawn| drawn.steps)
+}
+
+/// The faults of a run.
+#[derive(Clone, Debug)]
+pub struct DrawnFaults {
+    /// In order of time.
+    pub steps: Vec<Step>,
+    /// Crashes, pauses and wipes that were left out because of [`ChaosConfig::down_at_once`].
+    pub left_out: u32,
+}
+
+/// As [`draw`], with the number of faults that were left out.
+pub fn draw_counting(config: &ChaosConfig, seed: u64, nodes: &Candidates) -> Option<DrawnFaults> {
+    let (down, membership, steps) = (Vec::new(), Vec::new(), Vec::new());
+    let mut plan = Plan { config, seed, nodes, down, membership, steps, drawn: 0, left_out: 0 };
     plan.draw_downs();
     plan.draw_others();
     plan.draw_membership();
@@ -36,7 +51,7 @@ pub fn draw(config: &ChaosConfig, seed: u64, nodes: &Candidates) -> Option<Vec<S
     let mut steps = plan.steps;
     // Stable: at one time, classes keep their order.
     sort::by_key(&mut steps, |&(at, _)| at);
-    Some(steps.into_iter().map(|(_, step)| step).collect())
+    Some(DrawnFaults { steps: steps.into_iter().map(|(_, step)| step).collect(), left_out: plan.left_out })
 }
 
 struct Plan<'a> {
@@ -50,6 +65,7 @@ struct Plan<'a> {
     steps: Vec<(SimTime, Step)>,
     /// The number of draws, including those without a suitable node.
     drawn: u32,
+    left_out: u32,
 }
 
 /// The maximum number of draws of a run.
@@ -244,6 +260,7 @@ impl Plan<'_> {
         let beginnings = met.iter().map(|&(_, since, _)| since.max(from)).chain([from]);
         let most = beginnings.map(at_once).max().unwrap_or(0);
         if most + 1 > u64::from(self.config.down_at_once) {
+            self.left_out += 1;
             return false;
         }
         self.down.push((draw.node, from, to));

@@ -15,7 +15,7 @@ use crate::kernel::time::SimTime;
 use crate::network::Degrade;
 use crate::protocol::disk::DiskFate;
 
-pub use draw::{DRAWS_MAX, draw};
+pub use draw::{DRAWS_MAX, DrawnFaults, draw, draw_counting};
 pub use shapes::Shape;
 
 /// Frequency, duration and targets of a class.

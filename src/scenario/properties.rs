@@ -4,13 +4,14 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use super::spec::*;
-use super::world::{World, any_action};
+use super::world::{NodeInfo, World, any_action};
 use crate::check::assumptions::{Guarantee, Threat};
 use crate::check::properties::Property;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::protocol::config::{Conflicts, Counting, Flush, Quorum, RepairMode, WriteCoordinator};
 use crate::protocol::disk::DiskFate;
+use crate::ring::Spread;
 use crate::version::NextCounter;
 use crate::workload::config::ContextRule;
 
@@ -125,6 +126,19 @@ impl<'a> Facts<'a> {
     fn moves(&self) -> bool {
         let joins = |action: &Action| matches!(action, Action::Join(_) | Action::Replace(_));
         self.leaves() || self.does(joins, |chaos| chaos.join != Mechanism::Off)
+    }
+
+    /// Whether racks or regions have a say in preference lists.
+    fn spreads_lists(&self) -> bool {
+        let differ = |pair: &[NodeInfo]| (&pair[0].rack, &pair[0].region) != (&pair[1].rack, &pair[1].region);
+        self.spec.cluster.placement.spread != Spread::Nodes && self.world().nodes.windows(2).any(differ)
+    }
+
+    fn replaces_elsewhere(&self) -> bool {
+        any_action(
+            self.spec,
+            |action| matches!(action, Action::Replace(replace) if self.world().in_different_racks(&replace.node, &replace.with).is_some()),
+        )
     }
 
     /// Whether messages are lost by chance, also when there are no faults.
@@ -305,6 +319,13 @@ impl<'a> Facts<'a> {
             MembersChange => self.moves(),
             MembersStay => !self.moves(),
             LeaversScatter => self.leaves() && matches!(cluster.ring, Ring::EqualPartitions(_) | Ring::Owners(_)),
+            ReplacedElsewhere => self.spreads_lists() && self.replaces_elsewhere(),
+            JoinersDisplace => {
+                let differ = |pair: &[NodeInfo]| pair[0].capacity != pair[1].capacity;
+                matches!(cluster.ring, Ring::EqualPartitions(_) | Ring::Owners(_))
+                    && self.does(|action| matches!(action, Action::Join(_)), |chaos| chaos.join != Mechanism::Off)
+                    && (self.spreads_lists() || self.world().nodes.windows(2).any(differ))
+            }
             Unconfirmed => !cluster.transfer.confirm,
             UnconfirmedWhileMoving => !cluster.transfer.confirm && self.moves(),
             Reshuffled => matches!(cluster.ring, Ring::Modulo),

@@ -166,6 +166,12 @@ impl World {
         self.nodes.iter().position(|node| node.name == name)
     }
 
+    /// Two nodes, if they differ in rack or region.
+    pub fn in_different_racks(&self, one: &str, other: &str) -> Option<[&NodeInfo; 2]> {
+        let [one, other] = [&self.nodes[self.node(one)?], &self.nodes[self.node(other)?]];
+        ((&one.rack, &one.region) != (&other.rack, &other.region)).then_some([one, other])
+    }
+
     /// Names of all nodes.
     pub fn node_names(&self) -> impl Iterator<Item = &str> + Clone {
         self.nodes.iter().map(|node| node.name.as_str())

@@ -92,6 +92,8 @@ threats! {
     Reshuffled = "hash mod S reshuffles",
     ReshuffledWhileMoving = "hash mod S reshuffles",
     FewNodes = "there are fewer nodes than N",
+    ReplacedElsewhere = "a replacement is in another rack or region",
+    JoinersDisplace = "a joiner takes partitions where racks, regions or capacities differ",
 }
 
 use Threat::*;
@@ -187,7 +189,7 @@ impl Property {
             NothingLeaks => &[&[FaultsStay, RequestsOpen]],
             // The partitions of a leaver go to several nodes: where two of them are neighbours, two nodes enter the
             // preference lists there at once, and a node that stays is pushed out.
-            MinimalMovement => &[&[MembersStay, LeaversScatter]],
+            MinimalMovement => &[&[MembersStay, LeaversScatter, ReplacedElsewhere, JoinersDisplace]],
             OwnershipKept => &[LOSS, &[UnconfirmedWhileMoving, TombstonesExpireWhileMoving, ReshuffledWhileMoving]],
             // A version that replaced a write at all owners may itself be replaced by one whose clock does not show it.
             ReadyNodesAreWhole => {

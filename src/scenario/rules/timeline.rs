@@ -61,6 +61,15 @@ fn steps(rules: &mut Rules<'_>) {
     let spec = rules.spec;
     for (number, step) in spec.script.iter().enumerate() {
         let path = rules.steps[number].clone();
+        if let Action::Replace(replace) = &step.action
+            && let Some([old, new]) = rules.world.in_different_racks(&replace.node, &replace.with)
+        {
+            let message = format!(
+                "{} is in rack {} and {} in {}, so more may move than {} held; give it that rack in `cluster.nodes`",
+                new.name, new.rack, old.name, old.rack, old.name
+            );
+            rules.notice(&format!("{path}.replace.with"), message);
+        }
         rules.lasting(format!("{path}.for"), step.for_.unwrap_or(Span::MAX));
         if let Some(repeat) = &step.repeat {
             rules.positive(format!("{path}.repeat.times"), repeat.times);

@@ -243,6 +243,15 @@ impl KeyGhost {
         older.iter().for_each(|older| self.hides(newest, older, LossCause::LastWriteWins));
     }
 
+    /// A replica stores a version that writes made since have not been compared with: it lay in a hint or a message, or it
+    /// was a tombstone that is gone. Its clock may cover them, although it cannot have seen them.
+    pub fn arrives_late(&mut self, version: &Version, replaced: &[Version], scheme: Scheme) {
+        let others = self.standing.iter().chain(self.open.iter().map(|(_, open)| open)).chain(replaced);
+        let covered: SmallVec<[Version; 2]> =
+            others.filter(|other| !other.same(version) && covers(version, other, scheme)).cloned().collect();
+        covered.iter().for_each(|older| self.hides(version, older, why_hidden(version, older, scheme)));
+    }
+
     /// A node has had a version, and so all that it covers.
     pub fn had(&mut self, node: NodeId, newer: &Version, scheme: Scheme) {
         for write in &mut self.log.writes {
@@ -491,7 +500,7 @@ impl KeyGhost {
     }
 
     /// Compares the clock of a version that has just been made with those that it may meet. Returns those that it had not
-    /// seen, unless a clock has hidden them before.
+    /// seen.
     #[inline(always)]
     fn compare<'a>(
         &mut self,
@@ -509,11 +518,13 @@ impl KeyGhost {
             let is_seen = past.has(write.event);
             let was_seen = write.seen;
             write.seen |= is_seen;
-            // Whatever comes after what a clock has hidden hides it too: that is the same mistake.
+            let order = order(made.version, other, scheme);
+            // Whatever comes after what a clock has hidden hides it too: that is the same mistake. The new write may
+            // still be lost to it.
             if !is_seen && write.dominated {
+                unseen.extend((order != Order::Concurrent).then(|| other.clone()));
                 return;
             }
-            let order = order(made.version, other, scheme);
             let is_right = if is_seen { order == Order::After } else { order == Order::Concurrent };
             let is_hidden = !is_seen && order != Order::Concurrent;
             write.dominated |= is_hidden;

@@ -3,7 +3,7 @@
 
 use std::rc::Rc;
 
-use super::ghost::{Write, covers, is_covered};
+use super::ghost::{Fate, Write, covers, is_covered};
 use super::holdings::{Disks, Replicated};
 use super::past::Event;
 use super::{Judge, entry_of};
@@ -154,8 +154,13 @@ impl Judge<'_> {
                 if durable {
                     write.add_holder(node);
                 }
-                if write.rare.is_some() {
+                let (is_rare, is_open) = (write.rare.is_some(), write.fate == Fate::Open);
+                if is_rare {
                     self.follows(node, key, version, held);
+                }
+                let may_be_late = is_rare || by != AppliedBy::Write || version.is_tombstone();
+                if may_be_late && !is_open && scheme != Scheme::LastWriteWins {
+                    self.ghost.key_mut(key).arrives_late(version, &before, scheme);
                 }
             }
         }

@@ -10,6 +10,7 @@ mod command_line;
 mod completions;
 mod determinism;
 mod diagrams;
+mod edges;
 mod examples;
 mod exports;
 mod fuzz;

@@ -278,8 +278,7 @@ impl Machines {
     /// If transfers have found that all which this node gains by the pending change is here, everybody is to know.
     fn announce_ready(&mut self, cx: &mut Context) {
         if let Some(step) = self.transfers.ready.take() {
-            let gained = step.moves.iter().filter(|moved| moved.gainers.contains(&cx.id));
-            cx.disk.former_segments.extend(gained.map(|moved| moved.segment));
+            cx.promise(&step);
             self.gossip.announce_ready(cx, &step);
             self.on_view_changed(cx);
         }

@@ -16,7 +16,7 @@ use crate::node::storage::queue::StorageQueue;
 use crate::node::transfer::Ranges;
 use crate::protocol::config::{Background, RecoveredNode};
 use crate::protocol::disk::FailingAccess;
-use crate::ring::{Placement, View};
+use crate::ring::{Placement, Step, View};
 use crate::store::merkle::entry_hash;
 use crate::store::{Hints, Roots, Table};
 use crate::version::siblings::versions_hash;
@@ -39,6 +39,8 @@ pub(crate) struct Disk {
     pub table: Table,
     /// Segments that this node has owned, or was ready to own, and that an older ring may still give to it.
     pub former_segments: BTreeSet<SegmentId>,
+    /// The steps for which this node has announced that it is ready, while they may be pending.
+    pub ready_for: Vec<Rc<Step>>,
     /// Changes that are not flushed yet.
     pub unflushed: Tail,
     /// Changes that only the write buffer holds.
@@ -71,6 +73,7 @@ impl Disk {
             scheme: commons.config.versioning.scheme,
             table: Table::new(),
             former_segments: BTreeSet::new(),
+            ready_for: Vec::new(),
             hints: Hints::new(commons.config.hints.and_then(|hints| hints.max_per_node)),
             roots: None,
             unasked: 0,

@@ -91,8 +91,7 @@ impl Source {
 
     /// Drops what is safe elsewhere of one segment and shows its owners the rest.
     fn tend_leftover(&mut self, cx: &mut Context, placement: &Placement, segment: SegmentId) {
-        // What it is about to gain back it keeps.
-        if placement.gaining.get(&segment).is_some_and(|gaining| gaining.contains(&cx.id)) {
+        if may_gain(cx, placement, segment) {
             return;
         }
         let left = self.drop_handed_over(cx, segment);
@@ -144,13 +143,14 @@ impl Source {
     /// An owner has all that it was shown.
     pub fn on_owner_has(&mut self, cx: &mut Context, owner: NodeId, segment: SegmentId, round: u32) {
         let placement = cx.placement();
+        let keeps = placement.ring.holds(cx.id, segment) || may_gain(cx, &placement, segment);
         let leftovers = &mut cx.memory.ranges.leftovers.segments;
         let Some(leftover) = leftovers.get_mut(&segment).filter(|leftover| leftover.round == round) else { return };
         if !leftover.have.contains(&owner) {
             leftover.have.push(owner);
         }
         let owners = placement.ring.replicas_of(segment, placement.ring.replicas());
-        if placement.ring.holds(cx.id, segment) || !owners.iter().all(|owner| leftover.have.contains(owner)) {
+        if keeps || !owners.iter().all(|owner| leftover.have.contains(owner)) {
             return;
         }
         // What has changed since is shown again.
@@ -162,6 +162,12 @@ impl Source {
         }
         self.tend_leftover(cx, &placement, segment);
     }
+}
+
+/// Whether a pending change may make this node an owner of a segment, so that it keeps what it has.
+fn may_gain(cx: &Context, placement: &Placement, segment: SegmentId) -> bool {
+    placement.gaining.get(&segment).is_some_and(|gaining| gaining.contains(&cx.id))
+        || cx.has_promised(placement, segment)
 }
 
 /// What an owner wants is read.

@@ -7,7 +7,7 @@ use crate::kernel::time::Span;
 use crate::node::Context;
 use crate::node::outputs::Wake;
 use crate::node::transfer::leftovers::Leftovers;
-use crate::ring::{Ring, Step, View, trees_rebuilt};
+use crate::ring::{Placement, Ring, Step, View, trees_rebuilt};
 
 /// Period of the review of what is still to be done.
 const REVIEW: Span = Span::from_secs(1);
@@ -92,10 +92,25 @@ impl Context<'_> {
             return false;
         }
         let placement = self.placement();
-        // Others may know before this node that the change for which it is ready has come into force.
-        let is_gaining = placement.gaining.get(&segment).is_some_and(|gainers| gainers.contains(&self.id));
-        let is_ready = |step: &Rc<Step>| self.commons.changes.is_ready(&self.disk.view, step.to, self.id);
-        !(placement.ring.holds(self.id, segment) || is_gaining && placement.step.as_ref().is_some_and(is_ready))
+        !placement.ring.holds(self.id, segment) && !self.has_promised(&placement, segment)
+    }
+
+    /// This node is about to announce that it has all the ranges that it gains by a step.
+    pub fn promise(&mut self, step: &Rc<Step>) {
+        let placement = self.placement();
+        let gained = step.moves.iter().filter(|moved| moved.gainers.contains(&self.id));
+        self.disk.former_segments.extend(gained.map(|moved| moved.segment));
+        self.disk.ready_for.retain(|earlier| earlier.to != step.to && placement.pending.contains(&earlier.change));
+        self.disk.ready_for.push(Rc::clone(step));
+    }
+
+    /// Whether this node has announced that it has a segment, for a step that is still pending. That step may have come
+    /// into force for others, even if this node has turned to another one.
+    pub(super) fn has_promised(&self, placement: &Placement, segment: SegmentId) -> bool {
+        self.disk.ready_for.iter().any(|step| {
+            step.changes.iter().all(|change| placement.pending.contains(change))
+                && step.move_of(segment).is_some_and(|moved| moved.gainers.contains(&self.id))
+        })
     }
 
     /// A coordinator with an old ring may send a copy to a node that no longer owns the range. Today's owners are shown it.

@@ -41,7 +41,7 @@ pub fn checks_of(mutant: Mutant) -> &'static [Check] {
         Mutant::M14 => &[("ranges_cover_ring", every_position_lies_in_its_range)],
         Mutant::M15 => &[("placement_depends_on_members", placement_depends_on_members_only)],
         Mutant::M22 => &[("trees_agree", hashes_see_versions)],
-        Mutant::M32 => &[("the corpus of histories", what_timed_out_may_have_happened)],
+        Mutant::M32 => &[("a history with a write that timed out", what_timed_out_may_have_happened)],
         Mutant::M37 => &[("answers_count_once", requests_of_two_lives_have_two_names)],
         Mutant::M43 | Mutant::M44 => &[("placement_is_fair", placement_stays_fair)],
         Mutant::M45 => &[("truncation_drops_oldest", truncation_drops_the_oldest)],

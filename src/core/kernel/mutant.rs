@@ -98,7 +98,7 @@ mutants! {
     M30 = "engine", "chooses peers for gossip in the order of a hash set", Seeds("determinism", 3);
     /// Planted in the search for a linear order (`check::linear`), where an operation of unknown outcome may take
     /// effect at any time after its call or never: wrong is to leave it out.
-    M32 = "checker", "treats a write that timed out as failed", Check("the corpus of histories");
+    M32 = "checker", "treats a write that timed out as failed", Check("a history with a write that timed out");
     /// The answer overtakes the disk. Anti-entropy hides it as a rule.
     M33 = "hinted handoff", "acknowledges a batch of hints when it comes, not when it is stored", Seeds("hints_reach_owners", 200);
     /// Hints that came while the batch was under way are gone with it.

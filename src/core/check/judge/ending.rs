@@ -60,7 +60,7 @@ impl Judge<'_> {
                 let (name, op) = (self.key_name(key), OpId(witness));
                 let session = self.session_name(op.session());
                 self.found.add(Property::Linearizable, || {
-                    format!("operation {} of {session} on {name} fits into no order", op.number())
+                    format!("operation {session}#{} on {name} fits into no order", op.number() / 2)
                 });
             }
         }

@@ -264,7 +264,7 @@ mod tests {
         assert_eq!(std::fs::read_to_string(path.join("field").join(HISTORY)).expect("it is there"), text);
     }
 
-    const GOLDEN_HISTORY: &str = r#"{"format":"dynamo-sim history","version":1,"object":"siblings"}
+    const GOLDEN_HISTORY: &str = r#"{"format":"dynamo-sim history","version":2,"object":"siblings"}
 {"at_ns":0,"event":"invoke","op":1,"client":"alice","kind":"put","key":"K"}
 {"at_ns":1000000,"event":"write","op":1,"write":1,"context":[]}
 {"at_ns":4000000,"event":"return","op":1,"outcome":"ok","write":1}

@@ -94,7 +94,7 @@ fn routing_and_keys() {
             leave,
             &[
                 &[gossip, ("clients.users.routing", r#"{"client_driven": {"poll": "10s"}}"#)],
-                &[gossip, ("clients.users.routing", r#"{"client_driven": {"poll": "200ms"}}"#)],
+                &[gossip, ("clients.users.routing", r#"{"client_driven": {"poll": "1ms"}}"#)],
             ],
         ),
         ("spacing", LOAD, &[&[], &[("clients.users.arrival.open.spacing", r#""even""#)]]),

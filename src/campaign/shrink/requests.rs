@@ -41,6 +41,7 @@ pub fn without_clients(spec: &Spec, built: &Built, recorder: &Recorder) -> Optio
     }
     let requests = recorder.requests.iter().filter(|request| !request.op.is_scripted());
     written.script.extend(requests.map(|request| writer.step(request)));
+    outlast_requests(&mut written, recorder);
     keep_first_values(&mut written, config, recorder);
     select(&mut written, &mut |part| {
         let group = |name: &Name| config.groups.iter().position(|group| group.name == name.0);
@@ -58,6 +59,14 @@ pub fn without_clients(spec: &Spec, built: &Built, recorder: &Recorder) -> Optio
         }
     });
     Some(written)
+}
+
+/// An operation may send its second request after the planned end, when no step of a script begins.
+fn outlast_requests(written: &mut Spec, recorder: &Recorder) {
+    let last = recorder.requests.iter().map(|request| request.began_at.0).max();
+    if let (Some(duration), Some(last)) = (&mut written.duration, last) {
+        duration.0 = duration.0.max((last + 1).saturating_sub(written.settle.0));
+    }
 }
 
 /// What `draws` says of a request.

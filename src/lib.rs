@@ -37,7 +37,7 @@
 //! 2. [`scenario::build`] turns one setting and one seed into a [`cluster::config::RunConfig`], which is plain data.
 //! 3. [`cluster::run`] plays it: pop the earliest event, write it into the digest, give the input to the node, client or
 //!    fault it is for ([`node::Node::handle`]), put what comes out into the agenda. [`network::Network`] says when a
-//!    message arrives, if it does.
+//!    message arrives, if it does. After the planned end, operations in progress run to their answer or timeout.
 //! 4. A [`measure::Recorder`], where numbers are asked for, and a [`check::judge::Judge`] listen. The recorder becomes
 //!    [`measure::Measured`], the judge [`check::judge::Violations`] and the numbers that only it can say
 //!    ([`measure::judged`]); [`cluster::outcome::RunEnd`] is what the run itself leaves behind, the digest among it.
@@ -68,8 +68,8 @@
 //! | §4.6 sloppy quorum, hinted handoff | `node::request::quorum`, `node::handoff`, `store::hints` |
 //! | §4.7 anti-entropy | `node::anti_entropy`, `store::merkle` |
 //! | §4.8 membership, gossip, failure detection | `ring::membership`, `view`, `placement`; `node::members`: `gossip`, `detector`, `phi`, `heartbeat` |
-//! | §4.9 joining and leaving | `node::transfer`, `ring::change` |
-//! | §5 read repair | `node::request::get`, `version::repair` |
+//! | §4.9 joining and leaving | `node::transfer`, `ring::change`, `node::request::redirect` |
+//! | §5 read repair | `node::request::repair`, `version::repair` |
 //! | §6.1 write buffer | `node::storage::buffer` |
 //! | §6.4 coordination by clients | `cluster::clients::routing` |
 //! | §6.5 background work | `node::storage::admission`, `node::storage::queue` |
@@ -114,8 +114,9 @@
 //!   views give equal rings, which are computed once for all nodes ([`node`]'s `commons`). A message still weighs what
 //!   a real one would.
 //! - **One change at a time.** A join or leave comes into force when every node that gains a range by it has it whole;
-//!   of several pending changes the first is worked on. What moves depends on those before it, and no acknowledged
-//!   write depends on luck.
+//!   of several pending changes the first is worked on, because what moves depends on the changes before it. If it gives
+//!   ranges to a node whose removal is pending too, both form one step: that node may be dead and would never be ready.
+//!   A range whose owners are all being removed is taken over empty after 30 s of silence.
 //! - **Merkle sums.** The hash of an inner node is the sum of the mixed hashes below it, so a root costs one addition a
 //!   write, from the first time that somebody asks for one, and does not depend on the shape of the tree. A sum can be
 //!   forged; nobody forges in a simulation.

@@ -1,7 +1,7 @@
 //! What threatens properties in a configuration. What each property assumes is in `check::assumptions`.
 
 use std::cell::OnceCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::spec::*;
 use super::world::{NodeInfo, World, any_action};
@@ -183,14 +183,38 @@ impl<'a> Facts<'a> {
         sessions + scripted.len() as u64 > 1 || self.has_overlapping_scripted_writes()
     }
 
-    /// Whether a script sends a write of a key at a time at which the one before may have no answer yet.
+    /// Whether a script sends a write of a key while the one before may have no answer yet.
     fn has_overlapping_scripted_writes(&self) -> bool {
-        let timed = self.spec.script.iter().filter(|step| is_write(&step.action));
-        let mut writes: Vec<(&str, Span)> =
-            timed.filter_map(|step| Some((step.action.operation()?.key.as_str(), step.at?))).collect();
+        let script = &self.spec.script;
+        let places: BTreeMap<&str, usize> =
+            script.iter().zip(0..).filter_map(|(step, at)| Some((&**step.name.as_ref()?, at))).collect();
+        // A step and those that it waits for. Steps that wait in a circle are an error, which another rule reports.
+        let chain = |at: usize| {
+            let awaited = |at: &usize| places.get(&**script[*at].after.as_ref()?).copied();
+            std::iter::successors(Some(at), awaited).take(script.len())
+        };
+        let write = |at: usize| {
+            let key = script[at].action.operation()?.key.as_str();
+            let (depth, first) = chain(at).enumerate().last()?;
+            Some((key, script[first].at?, depth, at))
+        };
+        let mut writes: Vec<_> =
+            (0..script.len()).filter(|at| is_write(&script[*at].action)).filter_map(write).collect();
         sort::ascending(&mut writes);
         let timeout = self.spec.cluster.coordination.timeout.0.unwrap_or(Span::MAX);
-        writes.windows(2).any(|pair| pair[0].0 == pair[1].0 && pair[1].1.0 - pair[0].1.0 < timeout.0)
+        writes.windows(2).any(|pair| {
+            let ((key, earliest, depth, one), (next_key, next_earliest, _, next)) = (pair[0], pair[1]);
+            let has_ended = depth == 0 && next_earliest.0 - earliest.0 >= timeout.0;
+            key == next_key && !has_ended && !chain(next).any(|awaited| awaited == one)
+        })
+    }
+
+    /// Whether a join can take partitions from nodes other than those that it relieves.
+    fn joiners_displace(&self) -> bool {
+        let differ = |pair: &[NodeInfo]| pair[0].capacity != pair[1].capacity;
+        matches!(self.spec.cluster.ring, Ring::EqualPartitions(_) | Ring::Owners(_))
+            && self.does(|action| matches!(action, Action::Join(_)), |chaos| chaos.join != Mechanism::Off)
+            && (self.spreads_lists() || self.world().nodes.windows(2).any(differ))
     }
 
     /// Whether a write whose first coordinator does not answer may get another, and what the first made of it appears later.
@@ -255,6 +279,7 @@ impl<'a> Facts<'a> {
     }
 
     /// Whether the configuration has a threat.
+    #[expect(clippy::too_many_lines, reason = "a table with a row for each threat")]
     fn has(&self, threat: Threat) -> bool {
         let cluster = &self.spec.cluster;
         let hints = cluster.hints.as_on();
@@ -320,12 +345,7 @@ impl<'a> Facts<'a> {
             MembersStay => !self.moves(),
             LeaversScatter => self.leaves() && matches!(cluster.ring, Ring::EqualPartitions(_) | Ring::Owners(_)),
             ReplacedElsewhere => self.spreads_lists() && self.replaces_elsewhere(),
-            JoinersDisplace => {
-                let differ = |pair: &[NodeInfo]| pair[0].capacity != pair[1].capacity;
-                matches!(cluster.ring, Ring::EqualPartitions(_) | Ring::Owners(_))
-                    && self.does(|action| matches!(action, Action::Join(_)), |chaos| chaos.join != Mechanism::Off)
-                    && (self.spreads_lists() || self.world().nodes.windows(2).any(differ))
-            }
+            JoinersDisplace => self.joiners_displace(),
             Unconfirmed => !cluster.transfer.confirm,
             UnconfirmedWhileMoving => !cluster.transfer.confirm && self.moves(),
             Reshuffled => matches!(cluster.ring, Ring::Modulo),
@@ -358,6 +378,25 @@ mod tests {
                "clients": [{{ "name": "u", "count": 2, "arrival": "closed" }}] }}"#
         );
         load(&Memory::new("x.json", &text), &[]).unwrap_or_else(|errors| panic!("{errors}")).base.standing(property)
+    }
+
+    #[test]
+    fn scripted_writes_overlap_unless_one_waits_for_the_other() {
+        let overlap = |second: &str, third: &str| {
+            let put = |name: &str, when: &str| {
+                format!(
+                    r#"{{ "name": "{name}", {when}, "client": "ann", "put": {{ "key": "K", "value": "{name}" }} }}"#
+                )
+            };
+            let steps = [put("a", r#""at": "0s""#), put("b", second), put("c", third)].join(", ");
+            let text = format!(r#"{{ "version": 1, "cluster": {{ "nodes": 3 }}, "script": [{steps}] }}"#);
+            let loaded = load(&Memory::new("x.json", &text), &[]).unwrap_or_else(|errors| panic!("{errors}"));
+            Facts::of(&loaded.base).has_overlapping_scripted_writes()
+        };
+        assert!(!overlap(r#""after": "a""#, r#""after": "b""#));
+        assert!(!overlap(r#""at": "5s""#, r#""after": "b""#));
+        assert!(overlap(r#""after": "a""#, r#""after": "a""#));
+        assert!(overlap(r#""at": "5s""#, r#""at": "5001ms""#));
     }
 
     #[test]

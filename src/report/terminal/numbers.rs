@@ -18,15 +18,15 @@ pub(super) fn operations(out: &mut String, measured: &Measured) {
     let header = ["", "count", "success", "p50 ms", "p99 ms", "p99.9 ms", "max ms"];
     let mut rows = table(&header.map(String::from));
     let mut shown: Vec<MetricValue> = Vec::new();
-    let mut latencies = |metric: &dyn Fn(Stat) -> Metric| {
-        [Stat::P50, Stat::P99, Stat::P999, Stat::Max].map(|stat| {
-            let value = measured.value(&metric(stat), &Scope::default());
-            shown.push(value);
-            match value {
-                MetricValue::AtLeast(least) => format!("≥ {}", brief(least)),
-                value => value.number().map_or("–".into(), brief),
-            }
-        })
+    let latencies = |metric: &dyn Fn(Stat) -> Metric| {
+        [Stat::P50, Stat::P99, Stat::P999, Stat::Max].map(|stat| measured.value(&metric(stat), &Scope::default()))
+    };
+    let mut add_row = |first: [String; 3], latencies: [MetricValue; 4]| {
+        shown.extend(latencies);
+        rows.add_row(first.into_iter().chain(latencies.map(|value| match value {
+            MetricValue::AtLeast(least) => format!("≥ {}", brief(least)),
+            value => value.number().map_or("–".into(), brief),
+        })));
     };
     for op in MetricOp::ALL.iter().copied().filter(|op| *op != MetricOp::Ops) {
         let [begun, ok] = measured.tally(0, None).started_and_ok(op as usize);
@@ -34,13 +34,11 @@ pub(super) fn operations(out: &mut String, measured: &Measured) {
             continue;
         }
         let all = latencies(&|stat| Metric::Latency(op, stat));
-        let first = [op.word().to_string(), count(begun), percent(ok as f64 / begun as f64)];
-        rows.add_row(first.into_iter().chain(all.clone()));
-        if 0 < ok && ok < begun {
-            let of_successes = latencies(&|stat| Metric::LatencyOk(op, stat));
-            if of_successes != all {
-                rows.add_row(["  ok only".into(), count(ok), String::new()].into_iter().chain(of_successes));
-            }
+        add_row([op.word().to_string(), count(begun), percent(ok as f64 / begun as f64)], all);
+        let of_successes = latencies(&|stat| Metric::LatencyOk(op, stat));
+        // One timeout changes the maximum, so only percentiles decide.
+        if 0 < ok && ok < begun && all[..3].iter().zip(of_successes).any(|(all, ok)| are_apart(*all, ok)) {
+            add_row(["  ok only".into(), count(ok), String::new()], of_successes);
         }
     }
     if !shown.is_empty() {
@@ -54,6 +52,15 @@ pub(super) fn operations(out: &mut String, measured: &Measured) {
     ];
     for (_, note) in notes.iter().filter(|(applies, _)| *applies) {
         let _ = writeln!(out, "  {DIM}{note}{RESET}");
+    }
+}
+
+/// Whether a latency of successes is more than a tenth away from that of all operations, or is known where that is not.
+fn are_apart(all: MetricValue, of_successes: MetricValue) -> bool {
+    match (all, of_successes) {
+        (MetricValue::Number(all), MetricValue::Number(ok)) => (all - ok).abs() > 0.1 * all.min(ok),
+        (MetricValue::AtLeast(_), MetricValue::Number(_)) => true,
+        _ => false,
     }
 }
 

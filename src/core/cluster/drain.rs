@@ -1,7 +1,7 @@
 //! The end of a run: operations that have begun go on to their answer or timeout.
 //!
 //! The operations that are in progress when the time is up are the slow and the failing ones, so cutting them off would
-//! flatter success and latency. Faults stay as they are meanwhile, and no step of the script begins.
+//! flatter success and latency. No step of the script begins meanwhile; a fault that has an end still ends.
 
 use crate::kernel::agenda::{Due, Next};
 use crate::kernel::time::{SimTime, Span};

@@ -24,7 +24,6 @@ use super::event::{Delivery, Event, RunTimer, content_hash, wake_code};
 use super::outcome::UnfinishedOperation;
 use super::processes::{Processes, State, Waiting};
 use super::reach::Reachability;
-use super::script::Script;
 use super::transport::{Transport, is_taken_once, leg_of};
 use super::views::Views;
 use super::waits::Waits;
@@ -32,7 +31,17 @@ use super::waits::Waits;
 /// The initial number of events between two checkpoints of the digest.
 const CHECKPOINT_EVERY: u64 = 1024;
 
-/// The state that clients, script and faults share. Some notes of nodes are passed to the script.
+/// Learns what nodes do about scripted operations and membership changes, as it happens.
+pub(super) trait Listener {
+    /// A node coordinates the write of a scripted operation.
+    fn on_coordinated(&mut self, op: OpId, node: NodeId);
+    /// A node's view has changed.
+    fn on_view_changed(&mut self, env: &mut Environment<'_>, node: NodeId);
+    /// A node has completed a membership change.
+    fn on_change_in_place(&mut self, env: &mut Environment<'_>, change: u32);
+}
+
+/// The state that clients, script and faults share.
 pub(super) struct Environment<'a> {
     pub config: &'a RunConfig,
     pub now: SimTime,
@@ -138,14 +147,14 @@ impl<'a> Environment<'a> {
     }
 
     /// Passes an input to a node and handles its outputs.
-    pub fn give(&mut self, script: &mut Script, node: NodeId, input: Input) {
+    pub fn give(&mut self, listener: &mut impl Listener, node: NodeId, input: Input) {
         self.nodes[node.index()].handle(&mut self.commons, self.now, input, &mut self.outputs);
-        self.carry_out(script, node);
+        self.carry_out(listener, node);
     }
 
     /// Handles the outputs of a node's step.
     #[inline(never)]
-    fn carry_out(&mut self, script: &mut Script, node: NodeId) {
+    fn carry_out(&mut self, listener: &mut impl Listener, node: NodeId) {
         let (mut outputs, count) = self.outputs.take();
         for output in &mut outputs[..count] {
             match *output {
@@ -162,7 +171,7 @@ impl<'a> Environment<'a> {
                     self.schedule(after, Event::Wake { node, life, wake });
                 }
                 Output::Note(ref mut note) => {
-                    self.on_note(script, node, note);
+                    self.on_note(listener, node, note);
                     note.take();
                 }
             }
@@ -171,11 +180,11 @@ impl<'a> Environment<'a> {
     }
 
     #[inline(always)]
-    fn on_note(&mut self, script: &mut Script, node: NodeId, note: &Note) {
+    fn on_note(&mut self, listener: &mut impl Listener, node: NodeId, note: &Note) {
         match note {
-            Note::Coordinated { op, .. } if op.is_scripted() => script.on_coordinated(*op, node),
+            Note::Coordinated { op, .. } if op.is_scripted() => listener.on_coordinated(*op, node),
             Note::Applied { .. } | Note::Coordinated { .. } | Note::Answered { .. } => {}
-            _ => return self.on_rare_note(script, node, note),
+            _ => return self.on_rare_note(listener, node, note),
         }
         let nodes = Inspector { nodes: &self.nodes[..self.members], keys: &self.commons.keys };
         for &observer in &self.of_changes {
@@ -184,14 +193,14 @@ impl<'a> Environment<'a> {
     }
 
     #[inline(never)]
-    fn on_rare_note(&mut self, script: &mut Script, node: NodeId, note: &Note) {
+    fn on_rare_note(&mut self, listener: &mut impl Listener, node: NodeId, note: &Note) {
         match note {
             Note::ViewChanged => {
                 let hash = self.nodes[node.index()].view().hash();
                 self.views.changed(self.now, node, hash);
-                script.on_view_changed(self, node);
+                listener.on_view_changed(self, node);
             }
-            Note::ChangeInPlace { change } => script.on_change_in_place(self, *change),
+            Note::ChangeInPlace { change } => listener.on_change_in_place(self, *change),
             _ => {}
         }
         if self.interest.notes || self.interest.changes || self.interest.waits || self.interest.marks {
@@ -203,11 +212,11 @@ impl<'a> Environment<'a> {
     }
 
     /// Wakes a node for work that it has scheduled, unless it has crashed since.
-    pub fn wake(&mut self, script: &mut Script, node: NodeId, life: u32, wake: Wake) {
+    pub fn wake(&mut self, listener: &mut impl Listener, node: NodeId, life: u32, wake: Wake) {
         match self.processes.state(node) {
             State::Up if self.processes.life(node) == life => {
                 self.record(u64::from(node.0), wake_code(wake), 3 << 56);
-                self.give(script, node, Input::Wake(wake));
+                self.give(listener, node, Input::Wake(wake));
             }
             State::Up | State::Down => {}
             State::Paused => self.processes.hold(node, Waiting::Wake { life, wake }),
@@ -303,7 +312,7 @@ impl<'a> Environment<'a> {
 
     /// Passes a message that has arrived to its node.
     #[inline(always)]
-    pub fn hand_over(&mut self, script: &mut Script, node: NodeId, delivery: &mut Delivery) {
+    pub fn hand_over(&mut self, listener: &mut impl Listener, node: NodeId, delivery: &mut Delivery) {
         let state = self.processes.state(node);
         let end = match state {
             State::Up => Reception::Taken,
@@ -318,7 +327,7 @@ impl<'a> Environment<'a> {
             let (sent, message) = ((from, op, attempt), &mut delivery.message);
             self.nodes[node.index()].receive(&mut self.commons, self.now, sent, message, &mut self.outputs);
             if !self.outputs.is_empty() {
-                self.carry_out(script, node);
+                self.carry_out(listener, node);
             }
             self.handled = None;
             return;
@@ -330,11 +339,11 @@ impl<'a> Environment<'a> {
     }
 
     /// The reachability of nodes may have changed: perfect detectors learn it at once.
-    pub fn on_connections_changed(&mut self, script: &mut Script) {
+    pub fn on_connections_changed(&mut self, listener: &mut impl Listener) {
         self.connections += 1;
         let Some(reach) = &mut self.reach else { return };
         for (node, peer, reachable) in reach.update(&self.transport.network, &self.processes) {
-            self.give(script, node, Input::Peer { peer, reachable });
+            self.give(listener, node, Input::Peer { peer, reachable });
         }
     }
 

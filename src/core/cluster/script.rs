@@ -14,7 +14,7 @@ use crate::protocol::admin::Admin;
 use crate::version::Siblings;
 
 use super::config::{Action, RunConfig, Step, When, WindowSpan};
-use super::environment::Environment;
+use super::environment::{Environment, Listener};
 use super::event::Event;
 use super::inspect::judge;
 use super::outcome::{MoveResult, StepResult};
@@ -166,59 +166,11 @@ impl Script {
         }
     }
 
-    /// A node has completed a membership change. The first such node ends the step.
-    pub fn on_change_in_place(&mut self, env: &mut Environment<'_>, change: u32) {
-        self.commands.entry(change).and_modify(|(_, is_in_force)| *is_in_force = true);
-        let Some(place) = self.changes.remove(&change) else { return };
-        let moved = &mut self.moves[place];
-        if let Some(size) = env.commons.rings.size_of(change) {
-            moved.had_to_move = size.copies;
-            moved.nodes_affected = u64::from(size.nodes_affected);
-        }
-        let step = moved.step;
-        let Action::Admin { command, .. } = env.config.steps[step as usize].action else {
-            unreachable!("a change comes from a command")
-        };
-        match command {
-            Admin::Join(node) => env.serving[node.index()] = true,
-            Admin::Leave(node) => env.serving[node.index()] = false,
-            Admin::Replace { old, new } => {
-                env.serving[old.index()] = false;
-                env.serving[new.index()] = true;
-            }
-        }
-        env.connections += 1;
-        self.end_move(env, place);
-    }
-
-    /// A node's view has changed. A change that it knows, and that is neither pending nor in force, is void: a leave has
-    /// withdrawn a join that was not complete, or nobody would be left.
-    pub fn on_view_changed(&mut self, env: &mut Environment<'_>, node: NodeId) {
-        let (view, log) = (env.nodes[node.index()].view(), &env.commons.changes);
-        let known = self.changes.keys().filter(|&&change| view.contains(change) && !log.get(change).moves_nothing);
-        for change in known.copied().collect::<Vec<u32>>() {
-            let placement = env.placement_of(node);
-            if !placement.pending.contains(&change)
-                && !placement.in_force.contains(&change)
-                && let Some(place) = self.changes.remove(&change)
-            {
-                let step = step_name(env.config, self.moves[place].step);
-                self.notices.push(format!("{step} was cancelled out by another change of the membership"));
-                self.end_move(env, place);
-            }
-        }
-    }
-
     fn end_move(&mut self, env: &mut Environment<'_>, place: usize) {
         self.moves[place].to = Some(env.now);
         let step = self.moves[place].step;
         self.windows.close_all(env, |span| span == WindowSpan::Step(step));
         self.step_over(env, step);
-    }
-
-    /// A node coordinates the write of a scripted operation.
-    pub fn on_coordinated(&mut self, op: OpId, node: NodeId) {
-        self.coordinators.insert(op, node);
     }
 
     /// A scripted operation has ended.
@@ -265,6 +217,55 @@ impl Script {
                 let step = step_name(config, number);
                 format!("{step} sets a fate for {}{whose}, and no such message was sent", leg.name())
             }));
+        }
+    }
+}
+
+impl Listener for Script {
+    fn on_coordinated(&mut self, op: OpId, node: NodeId) {
+        self.coordinators.insert(op, node);
+    }
+
+    /// The first node that completes a change ends its step.
+    fn on_change_in_place(&mut self, env: &mut Environment<'_>, change: u32) {
+        self.commands.entry(change).and_modify(|(_, is_in_force)| *is_in_force = true);
+        let Some(place) = self.changes.remove(&change) else { return };
+        let moved = &mut self.moves[place];
+        if let Some(size) = env.commons.rings.size_of(change) {
+            moved.had_to_move = size.copies;
+            moved.nodes_affected = u64::from(size.nodes_affected);
+        }
+        let step = moved.step;
+        let Action::Admin { command, .. } = env.config.steps[step as usize].action else {
+            unreachable!("a change comes from a command")
+        };
+        match command {
+            Admin::Join(node) => env.serving[node.index()] = true,
+            Admin::Leave(node) => env.serving[node.index()] = false,
+            Admin::Replace { old, new } => {
+                env.serving[old.index()] = false;
+                env.serving[new.index()] = true;
+            }
+        }
+        env.connections += 1;
+        self.end_move(env, place);
+    }
+
+    /// A change that the node knows, and that is neither pending nor in force, is void: a leave has
+    /// withdrawn a join that was not complete, or nobody would be left.
+    fn on_view_changed(&mut self, env: &mut Environment<'_>, node: NodeId) {
+        let (view, log) = (env.nodes[node.index()].view(), &env.commons.changes);
+        let known = self.changes.keys().filter(|&&change| view.contains(change) && !log.get(change).moves_nothing);
+        for change in known.copied().collect::<Vec<u32>>() {
+            let placement = env.placement_of(node);
+            if !placement.pending.contains(&change)
+                && !placement.in_force.contains(&change)
+                && let Some(place) = self.changes.remove(&change)
+            {
+                let step = step_name(env.config, self.moves[place].step);
+                self.notices.push(format!("{step} was cancelled out by another change of the membership"));
+                self.end_move(env, place);
+            }
         }
     }
 }

@@ -14,7 +14,7 @@
 //! scenario                  JSON → checked configuration → list of runs; the only code that knows the spelling
 //! check, measure            what must come out; what came out
 //! cluster                   the event loop, clients, faults, scripts
-//! workload, history         what clients want; whether what they read was stale
+//! workload, staleness       what clients want; whether what they read was stale
 //! node | network            the protocol | delays, losses, cuts. They do not know each other
 //! protocol                  what configurations choose, what nodes say of themselves
 //! version, ring, store      clocks and siblings; placement; tables, hints, Merkle trees
@@ -134,7 +134,7 @@
 //!   all at once; the JSON Schema comes from the same declarations.
 
 pub use dynamo_sim_core::{
-    check, cluster, history, kernel, measure, network, node, protocol, ring, store, version, workload,
+    check, cluster, history, kernel, measure, network, node, protocol, ring, staleness, store, version, workload,
 };
 
 pub mod campaign;

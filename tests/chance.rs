@@ -3,11 +3,11 @@
 
 use dynamo_sim::cluster;
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim::history::OpKind;
 use dynamo_sim::kernel::time::SimTime;
 use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
+use dynamo_sim::workload::OpKind;
 
 const SEEDS: u64 = 32;
 const OPERATIONS: usize = 4096;

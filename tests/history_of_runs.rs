@@ -7,7 +7,6 @@ use dynamo_sim::check::linear::models::{MultiValueCall, MultiValueRegister};
 use dynamo_sim::check::linear::online::{Ended, KeyHistories, KeyVerdict, Limits};
 use dynamo_sim::cluster;
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim::history::OpKind;
 use dynamo_sim::kernel::time::SimTime;
 use dynamo_sim::protocol::note::Note;
 use dynamo_sim::protocol::operation::Outcome;
@@ -19,6 +18,7 @@ use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::version::{Dot, Version};
+use dynamo_sim::workload::OpKind;
 
 /// Four sessions on three keys, with messages lost and tried again, and a node that goes away.
 const LOAD: &str = r#"{

@@ -7,7 +7,6 @@ use dynamo_sim::check::judge::{Judge, Wants};
 use dynamo_sim::cluster;
 use dynamo_sim::cluster::config::RunConfig;
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim::history::OpKind;
 use dynamo_sim::kernel::ids::{KeyId, OpId};
 use dynamo_sim::kernel::time::SimTime;
 use dynamo_sim::measure::Recorder;
@@ -16,6 +15,7 @@ use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::version::{Scheme, Version};
+use dynamo_sim::workload::OpKind;
 
 /// Asks for most kinds of observations, and ignores them.
 struct Ears;

@@ -13,7 +13,7 @@ const LAYERS: &[&[&str]] = &[
     &["scenario"],
     &["check", "measure"],
     &["cluster"],
-    &["workload", "history"],
+    &["workload", "staleness"],
     &["node", "network"],
     &["protocol"],
     &["version", "ring", "store"],
@@ -29,7 +29,7 @@ const FORBIDDEN: &[(&str, &str)] = &[
     ("network", "protocol"),
     ("check", "node"),
     ("measure", "node"),
-    ("history", "node"),
+    ("staleness", "node"),
 ];
 
 fn layer(module: &str) -> usize {

@@ -5,12 +5,12 @@
 
 use dynamo_sim::cluster;
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim::history::OpKind;
 use dynamo_sim::kernel::time::SimTime;
 use dynamo_sim::protocol::operation::Outcome;
 use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
+use dynamo_sim::workload::OpKind;
 
 /// Latencies in milliseconds of the operations that succeeded, and how many there were in all.
 #[derive(Default)]

@@ -13,13 +13,13 @@ use std::process::{Command, Output, Stdio};
 use dynamo_sim::campaign::shrink::record::{Recorder, Request};
 use dynamo_sim::campaign::shrink::{faults, requests, script};
 use dynamo_sim::cluster;
-use dynamo_sim::history::OpKind;
 use dynamo_sim::protocol::operation::Outcome;
 use dynamo_sim::scenario::build::{Built, run_config};
 use dynamo_sim::scenario::decode::{Decode, decoded};
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::scenario::spec::{Nodes, Seed, Spec};
+use dynamo_sim::workload::OpKind;
 use serde_json::{Value as Json, json};
 
 fn build(spec: &Spec) -> Built {

@@ -5,13 +5,19 @@
 
 pub mod check;
 pub mod cluster;
-pub mod history;
 pub mod kernel;
 pub mod measure;
 pub mod network;
 pub mod node;
 pub mod protocol;
 pub mod ring;
+pub mod staleness;
 pub mod store;
 pub mod version;
 pub mod workload;
+
+#[doc(hidden)]
+pub mod history {
+    pub use crate::staleness;
+    pub use crate::workload::OpKind;
+}

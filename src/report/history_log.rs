@@ -14,13 +14,13 @@ use super::trace::names::Names;
 use super::trace::verb;
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::{Finished, Interest, Observation, Observer};
-use crate::history::OpKind;
 use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::protocol::note::Note;
 use crate::protocol::operation::Outcome;
 use crate::version::{Dot, Scheme, Version};
+use crate::workload::OpKind;
 
 /// Writes the history of one run.
 pub struct HistoryLog<'a, W> {

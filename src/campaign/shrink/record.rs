@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use crate::cluster::observation::{Interest, Observation, Observer};
-use crate::history::OpKind;
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
@@ -11,6 +10,7 @@ use crate::network::{Leg, MessageFate};
 use crate::node::message::Message;
 use crate::protocol::operation::Outcome;
 use crate::version::Value;
+use crate::workload::OpKind;
 
 /// One request of a client. An update is two, and so is a write that is read back.
 #[derive(Clone, PartialEq, Debug)]

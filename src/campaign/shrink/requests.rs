@@ -12,7 +12,6 @@ use super::record::{Recorder, Request};
 use super::script::{scripted_clients, select};
 use crate::cluster::config::{LegFate, RunConfig};
 use crate::cluster::known_keys::FirstValue;
-use crate::history::OpKind;
 use crate::kernel::ids::{KeyId, NodeId, OpId, SessionId};
 use crate::kernel::time::Span;
 use crate::network::{Leg, Site};
@@ -22,6 +21,7 @@ use crate::scenario::spec::{
     Spec, Step,
 };
 use crate::version::Value;
+use crate::workload::OpKind;
 use crate::workload::config::{Data, Routing};
 
 /// The scenario with every request of this run as a step, and without groups of clients. `None` if a group coordinates

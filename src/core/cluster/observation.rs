@@ -8,8 +8,6 @@ use std::rc::Rc;
 
 use super::inspector::Inspector;
 use super::outcome::UnfinishedOperation;
-use crate::history::OpKind;
-use crate::history::staleness::ReadVerdict;
 use crate::kernel::ids::{Endpoint, GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{self, Leg, MessageFate};
@@ -19,7 +17,9 @@ use crate::protocol::note::Note;
 use crate::protocol::operation::Outcome;
 use crate::protocol::stats::Stats;
 use crate::ring::Placement;
+use crate::staleness::ReadVerdict;
 use crate::version::{Siblings, Version};
+use crate::workload::OpKind;
 
 pub use crate::protocol::note::Interest;
 

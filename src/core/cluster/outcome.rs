@@ -2,12 +2,12 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-use crate::history::OpKind;
 use crate::kernel::ids::{GroupId, NodeId, SessionId};
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::admin::Admin;
 use crate::protocol::operation::Outcome;
 use crate::protocol::stats::Stats;
+use crate::workload::OpKind;
 
 /// The result of a step with an operation or an expectation.
 #[derive(Clone, PartialEq, Debug, Default)]

@@ -16,12 +16,12 @@ use super::window::{Traffic, WindowTotals, imbalance, traffic};
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::{Finished, Interest, Observation, Observer, Totals};
 use crate::cluster::outcome::RunEnd;
-use crate::history::OpKind;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::note::Note;
 use crate::protocol::operation::Outcome;
 use crate::protocol::stats::Stats;
+use crate::workload::OpKind;
 
 /// Operations that are added to the tallies together.
 const BATCH: usize = 128;

@@ -12,11 +12,11 @@ use super::histogram::{Histogram, LARGEST};
 use super::metrics::{FailureReason, MessageClass, MetricOp};
 use crate::cluster::observation::Finished;
 use crate::cluster::outcome::UnfinishedOperation;
-use crate::history::OpKind;
-use crate::history::staleness::{MISSED_SHOWN, ReadVerdict};
 use crate::kernel::time::SimTime;
 use crate::network::leg::TrafficClass;
 use crate::protocol::operation::Outcome;
+use crate::staleness::{MISSED_SHOWN, ReadVerdict};
+use crate::workload::OpKind;
 
 /// The number of kinds of operations.
 pub const KINDS: usize = 4;

@@ -15,11 +15,11 @@ use smallvec::SmallVec;
 use super::freshness::Threshold;
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::Finished;
-use crate::history::OpKind;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::config::Config;
 use crate::protocol::operation::Outcome;
+use crate::workload::OpKind;
 use crate::workload::config::{GroupConfig, KeyChoice, OperationKind};
 
 type Times = SmallVec<[(NodeId, SimTime); 4]>;

@@ -6,3 +6,14 @@ pub(crate) mod mix;
 pub(crate) mod session;
 pub(crate) mod values;
 pub(crate) mod zipf;
+
+/// The kind of an operation in counts, in the order of results. The get and the put of an update are counted as well.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[expect(missing_docs, reason = "a variant whose name says it has no comment")]
+pub enum OpKind {
+    Get,
+    Put,
+    /// A get, a merge, a change and a put.
+    Update,
+    Delete,
+}

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use crate::cluster::observation::Reception;
-use crate::history::OpKind;
 use crate::kernel::ids::KeyId;
 use crate::network::Leg;
 use crate::protocol::operation::Outcome;
@@ -13,6 +12,7 @@ use crate::report::trace::names::Names;
 use crate::report::trace::verb;
 use crate::report::trace::words::{cause, listed, outcome, things};
 use crate::version::{Scheme, Version};
+use crate::workload::OpKind;
 
 /// Why a message never reached anybody.
 fn loss(message: &Message) -> Option<&'static str> {

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use crate::cluster::config::RunConfig;
-use crate::history::OpKind;
 use crate::kernel::sort;
 use crate::measure::number::plain;
 use crate::report::recording::Recording;
@@ -11,6 +10,7 @@ use crate::report::tables::{csv, texts};
 use crate::report::trace::names::Names;
 use crate::report::trace::verb;
 use crate::version::Version;
+use crate::workload::OpKind;
 
 /// The rows of these operations, by their indices. An update is one row.
 pub(crate) fn operations(recording: &Recording, config: &RunConfig, chosen: &BTreeSet<u32>) -> Vec<u8> {

@@ -6,14 +6,14 @@ use smallvec::SmallVec;
 
 use super::{Find, FindKind, Operation, Recording};
 use crate::cluster::config::RunConfig;
-use crate::history::OpKind;
-use crate::history::staleness::{MISSED_SHOWN, ReadVerdict};
 use crate::kernel::map::Map;
 use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::config::Deletes;
 use crate::protocol::operation::Outcome;
+use crate::staleness::{MISSED_SHOWN, ReadVerdict};
 use crate::version::Siblings;
+use crate::workload::OpKind;
 
 /// How many of the slowest operations are among the finds.
 const SLOWEST: usize = 10;

@@ -18,7 +18,6 @@ use smallvec::SmallVec;
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::{Observer, Reception};
 use crate::cluster::outcome::RunEnd;
-use crate::history::OpKind;
 use crate::kernel::ids::{Endpoint, GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
@@ -27,6 +26,7 @@ use crate::protocol::disk::DiskFate;
 use crate::protocol::note::AppliedBy;
 use crate::protocol::operation::Outcome;
 use crate::version::{Siblings, Version, WriteId};
+use crate::workload::OpKind;
 
 pub(crate) use recorder::Recorder;
 

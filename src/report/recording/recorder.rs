@@ -12,8 +12,6 @@ use super::{
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Finished, Header, Interest, Observation, Observer, Reception};
-use crate::history::OpKind;
-use crate::history::staleness::ReadVerdict;
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
@@ -25,8 +23,10 @@ use crate::protocol::note::{AppliedBy, Note};
 use crate::report::trace::messages::keys_of;
 use crate::report::trace::names::whole;
 use crate::ring::Placement;
+use crate::staleness::ReadVerdict;
 use crate::store::HintKey;
 use crate::version::{Scheme, Siblings, Version};
+use crate::workload::OpKind;
 
 /// When something happens, and at which node.
 type At = (SimTime, NodeId);

@@ -4,10 +4,10 @@ use crate::check::linear::models::{MultiValueCall, MultiValueRegister};
 use crate::check::linear::online::{Ended, KeyHistories, Limits};
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::Finished;
-use crate::history::OpKind;
 use crate::kernel::ids::KeyId;
 use crate::protocol::operation::Outcome;
 use crate::version::{Scheme, Version};
+use crate::workload::OpKind;
 
 /// The write number of a key's initial value.
 const FIRST: u64 = u64::MAX;

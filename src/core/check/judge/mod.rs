@@ -32,7 +32,6 @@ use crate::check::properties::Property;
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Ending, Finished, Interest, Observation, Observer};
-use crate::history::OpKind;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
 use crate::measure::judged::Judged;
@@ -40,6 +39,7 @@ use crate::protocol::config::Deletes;
 use crate::protocol::note::Note;
 use crate::protocol::operation::Outcome;
 use crate::version::Scheme;
+use crate::workload::OpKind;
 
 use answers::Answers;
 use backlog::{Backlog, Fact};

@@ -12,7 +12,6 @@ use super::known::{Knowledge, Turn};
 use super::{Judge, entry_of};
 use crate::check::properties::Property;
 use crate::cluster::observation::Finished;
-use crate::history::OpKind;
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
@@ -20,6 +19,7 @@ use crate::measure::metrics::SessionGuarantee;
 use crate::protocol::config::{Counting, ProfileId, Quorum};
 use crate::protocol::operation::{Outcome, attempt_of};
 use crate::version::{Scheme, Siblings, Version};
+use crate::workload::OpKind;
 
 /// Writes of clients that gave up which are remembered: at least so many, and at most twice as many.
 const GIVEN_UP: usize = 1 << 16;

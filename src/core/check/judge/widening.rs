@@ -6,13 +6,13 @@ use crate::check::linear::Operation;
 use crate::check::linear::models::RegisterCall;
 use crate::check::linear::widening::{Widening, least_widening};
 use crate::cluster::observation::Finished;
-use crate::history::OpKind;
 use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::measure::tally::Spread;
 use crate::protocol::operation::Outcome;
 use crate::version::{Siblings, Version, WriteId};
+use crate::workload::OpKind;
 
 /// The history of a key. Writes are numbered in the order in which coordinators made them; 0 is the initial value.
 #[derive(Default)]

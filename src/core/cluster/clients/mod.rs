@@ -12,14 +12,14 @@ mod unfinished;
 use slab::Slab;
 
 use crate::cluster::observation::{Finished, Header, Observation, Reception};
-use crate::history::OpKind;
-use crate::history::staleness::{ReadVerdict, Staleness};
 use crate::kernel::ids::{Endpoint, GroupId, OpId, SessionId};
 use crate::kernel::time::Span;
 use crate::node::message::Message;
 use crate::node::outputs::Input;
 use crate::protocol::operation::{Outcome, write_id};
+use crate::staleness::{ReadVerdict, Staleness};
 use crate::version::{MergeRule, Siblings, Value, Version, merge_values};
+use crate::workload::OpKind;
 use crate::workload::config::{Arrival, OperationKind};
 use crate::workload::keys::Picked;
 use crate::workload::session::{Planned, Session};

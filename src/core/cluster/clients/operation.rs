@@ -2,13 +2,13 @@
 
 use std::rc::Rc;
 
-use crate::history::OpKind;
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::message::{Message, Put};
 use crate::protocol::config::ProfileId;
 use crate::protocol::operation::{Outcome, RequestId};
 use crate::version::{Siblings, Value, Version};
+use crate::workload::OpKind;
 use crate::workload::config::OperationKind;
 
 /// The current part of an operation.

@@ -2,8 +2,8 @@
 
 use crate::cluster::environment::Environment;
 use crate::cluster::outcome::UnfinishedOperation;
-use crate::history::OpKind;
 use crate::kernel::ids::{KeyId, OpId};
+use crate::workload::OpKind;
 
 use super::Clients;
 use super::group::{Group, Intent};

@@ -177,6 +177,21 @@ fn a_label_gives_no_commands_to_a_terminal_or_a_spreadsheet() {
 }
 
 #[test]
+fn list_shows_the_examples_where_there_is_no_folder_of_scenarios() {
+    let directory = folder(&[]);
+    let path = directory.path();
+    let listed = run(&["list"], path);
+    assert_eq!(status(&listed), 0, "{}", text(&listed.stderr));
+    assert!(text(&listed.stdout).contains("\nquickstart "), "{}", text(&listed.stdout));
+    assert_eq!(listed.stdout, run(&["example"], path).stdout);
+    refused(&run(&["list", "scenarios"], path), 2, "scenarios: ");
+
+    std::fs::create_dir(path.join("scenarios")).expect("the folder is writable");
+    std::fs::write(path.join("scenarios/mine.json"), PAIR).expect("the folder is writable");
+    assert_eq!(text(&run(&["list"], path).stdout), "mine\n");
+}
+
+#[test]
 fn examples_need_no_files() {
     let directory = folder(&[]);
     let path = directory.path();

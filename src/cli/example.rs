@@ -2,7 +2,6 @@
 
 use std::path::PathBuf;
 
-use super::list::{about_of, print_lines};
 use super::out::{Stop, may_write, print_data, say};
 use crate::report::command::quoted;
 use crate::report::run_dir::write_new;
@@ -24,11 +23,7 @@ pub(super) struct ExampleArguments {
 
 /// Lists the examples, or writes one and prints the paths of its files.
 pub(super) fn example(arguments: &ExampleArguments) -> Result<u8, Stop> {
-    let Some(name) = &arguments.name else {
-        return print_lines(
-            names().filter_map(find).map(|example| (example.name.clone(), about_of(&example))).collect(),
-        );
-    };
+    let Some(name) = &arguments.name else { return super::list::examples() };
     let example = find(name).ok_or_else(|| format!("no example {name:?}{}", suggestion(name, names())))?;
     let path = arguments.out.clone().unwrap_or_else(|| PathBuf::from(format!("{name}.json")));
     let mut files = vec![(path.clone(), example.text().as_bytes())];

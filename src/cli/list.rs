@@ -13,8 +13,16 @@ pub(super) fn marks() -> Result<u8, Stop> {
     print_lines(Mark::ALL.iter().map(|mark| (mark.name().to_string(), mark.about().to_string())).collect())
 }
 
-/// Prints a line for each scenario of a directory.
-pub(super) fn list(directory: &str) -> Result<u8, Stop> {
+/// Prints a line for each example.
+pub(super) fn examples() -> Result<u8, Stop> {
+    let examples = scenario::examples::names().filter_map(scenario::examples::find);
+    print_lines(examples.map(|example| (example.name.clone(), about_of(&example))).collect())
+}
+
+/// Prints a line for each scenario of a directory: by default `scenarios`, or the examples if that does not exist.
+pub(super) fn list(directory: Option<&str>) -> Result<u8, Stop> {
+    let default = Some("scenarios").filter(|default| Path::new(default).is_dir());
+    let Some(directory) = directory.or(default) else { return examples() };
     let names = sorted_entries(Path::new(directory)).map_err(|error| about(directory)(error.to_string()))?;
     let mut lines = Vec::new();
     for name in names {
@@ -30,7 +38,7 @@ pub(super) fn list(directory: &str) -> Result<u8, Stop> {
 const HAS_ERRORS: &str = "(has errors: `dynamo-sim validate` names them)";
 
 /// The line about a scenario.
-pub(super) fn about_of(source: &dyn Source) -> String {
+fn about_of(source: &dyn Source) -> String {
     scenario::load(source, &[]).map_or(HAS_ERRORS.into(), |loaded| loaded.about)
 }
 
@@ -40,7 +48,7 @@ pub(super) fn stem(file: &str) -> Option<&str> {
 }
 
 /// Prints names, each with a line about it.
-pub(super) fn print_lines(lines: Vec<(String, String)>) -> Result<u8, Stop> {
+fn print_lines(lines: Vec<(String, String)>) -> Result<u8, Stop> {
     let width = lines.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0);
     let text: String =
         lines.iter().map(|(name, about)| format!("{name:width$}  {about}").trim_end().to_string() + "\n").collect();

@@ -111,9 +111,8 @@ enum Command {
     Schema,
     /// List scenarios with one line about each
     List {
-        /// The directory of the scenarios
-        #[arg(default_value = "scenarios")]
-        directory: String,
+        /// The directory of the scenarios. Without one: `scenarios` if it exists, otherwise the examples
+        directory: Option<String>,
         /// List the rare states that are counted instead
         #[arg(long)]
         marks: bool,
@@ -285,7 +284,7 @@ fn dispatch(command: Command) -> Result<u8, Stop> {
         Command::Example(arguments) => example::example(&arguments),
         Command::Schema => print_data(crate::report::run_dir::pretty(&scenario::schema()).as_bytes()),
         Command::List { marks: true, .. } => list::marks(),
-        Command::List { directory, marks: false } => list::list(&directory),
+        Command::List { directory, marks: false } => list::list(directory.as_deref()),
         Command::Report(arguments) => report::report(&arguments),
         Command::History(arguments) => history::history(&arguments),
         Command::Completions { shell } => completions::print(shell, Arguments::command()),

@@ -29,6 +29,7 @@ mod sweep;
 mod trace;
 mod verify;
 
+use std::ffi::OsString;
 use std::process::ExitCode;
 
 #[cfg(debug_assertions)]
@@ -250,9 +251,23 @@ fn mutant_ids() -> clap::builder::PossibleValuesParser {
 
 /// Runs the program.
 pub fn main() -> ExitCode {
+    ExitCode::from(main_with(std::env::args_os(), None))
+}
+
+/// Runs the program inside another executable, such as a Python interpreter, and returns its exit status.
+///
+/// The first of the `arguments` is the program's name. `launcher` is the executable and the leading arguments that start
+/// the program again, as `replay --verify` does; `None` is the current executable.
+///
+/// Call it once, as the last thing that a process does: it installs handlers for signals and panics, and exits the
+/// process after help, bad usage or a signal.
+pub fn main_with(arguments: impl IntoIterator<Item = OsString>, launcher: Option<(OsString, Vec<OsString>)>) -> u8 {
+    if let Some(launcher) = launcher {
+        verify::launch_with(launcher);
+    }
     stop::on_signals();
     panics::on_panics();
-    let mut matches = help::grouped(Arguments::command()).get_matches();
+    let mut matches = help::grouped(Arguments::command()).get_matches_from(arguments);
     let arguments = Arguments::from_arg_matches_mut(&mut matches).unwrap_or_else(|error| error.exit());
     load::allow(arguments.max_memory.0);
     #[cfg(debug_assertions)]
@@ -260,10 +275,10 @@ pub fn main() -> ExitCode {
         mutant::plant(Some(bug));
         say(&mutant::notice(bug));
     }
-    ExitCode::from(panics::caught(|| dispatch(arguments.command).unwrap_or_else(Stop::say)).unwrap_or_else(|why| {
+    panics::caught(|| dispatch(arguments.command).unwrap_or_else(Stop::say)).unwrap_or_else(|why| {
         say(&format!("a bug of the program: {why}; please report it with this command"));
         FAILED
-    }))
+    })
 }
 
 fn dispatch(command: Command) -> Result<u8, Stop> {

@@ -3,6 +3,7 @@
 //! The other process prints one line for each event: its number, the digest so far, and its trace. A full pipe makes it
 //! wait; a closed one ends it.
 
+use std::ffi::OsString;
 use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::process::{Child, ChildStdout, Command, Stdio};
 
@@ -15,6 +16,23 @@ use crate::report::trace::{Asked, Lines, Style, Trace};
 
 /// Separates the lines of an event; no line contains it.
 const BETWEEN: char = '\u{1e}';
+
+/// The executable and the leading arguments that start this program, if it is not the current executable.
+#[expect(clippy::disallowed_types, reason = "it is a property of the process")]
+static LAUNCHER: std::sync::OnceLock<(OsString, Vec<OsString>)> = std::sync::OnceLock::new();
+
+/// Sets how the other process is started.
+pub(super) fn launch_with(launcher: (OsString, Vec<OsString>)) {
+    LAUNCHER.get_or_init(|| launcher);
+}
+
+/// A command that starts this program.
+fn this_program() -> io::Result<Command> {
+    let Some((executable, arguments)) = LAUNCHER.get() else { return std::env::current_exe().map(Command::new) };
+    let mut command = Command::new(executable);
+    command.args(arguments);
+    Ok(command)
+}
 
 /// The run for the other process.
 pub(super) struct Twin<'a> {
@@ -81,7 +99,7 @@ impl Drop for Other {
 
 impl Twin<'_> {
     fn start(&self) -> io::Result<(Other, BufReader<ChildStdout>)> {
-        let mut command = Command::new(std::env::current_exe()?);
+        let mut command = this_program()?;
         command.args(["replay", "--stream", "--seed", &self.seed.to_string(), "--setting", &self.setting.to_string()]);
         if self.chaos {
             command.arg("--chaos");

@@ -9,7 +9,10 @@
 //!
 //! ```text
 //! cli                       arguments, exit status, tables: the only code that prints
-//! report                    results on disk, figures and pages from them; the same bytes for the same seed
+//! view                      figures, pages, text for a terminal
+//! history                   histories of operations: reading, writing, checking
+//! trace                     a run event by event: traces, recordings, diagrams, exports
+//! results                   results on disk; the same bytes for the same seed
 //! campaign                  runs of a scenario: played, folded, judged, shrunk; plain data, no files, nothing printed
 //! scenario                  JSON → checked configuration → list of runs; the only code that knows the spelling
 //! check, measure            what must come out; what came out
@@ -134,11 +137,18 @@
 //!   all at once; the JSON Schema comes from the same declarations.
 
 pub use dynamo_sim_core::{
-    check, cluster, history, kernel, measure, network, node, protocol, ring, staleness, store, version, workload,
+    check, cluster, kernel, measure, network, node, protocol, ring, staleness, store, version, workload,
 };
+#[doc(hidden)]
+pub use dynamo_sim_plot as plot;
 
 pub mod campaign;
 #[cfg(feature = "cli")]
 pub mod cli;
+pub mod history;
+#[doc(hidden)]
 pub mod report;
+pub mod results;
 pub mod scenario;
+pub mod trace;
+pub mod view;

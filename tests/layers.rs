@@ -9,6 +9,10 @@ use std::path::{Path, PathBuf};
 const LAYERS: &[&[&str]] = &[
     &["cli"],
     &["report"],
+    &["view"],
+    &["history"],
+    &["trace"],
+    &["results"],
     &["campaign"],
     &["scenario"],
     &["check", "measure"],
@@ -168,9 +172,9 @@ fn only_the_command_line_uses_threads_clocks_processes_and_standard_streams() {
     assert!(wrong.is_empty(), "it belongs in src/cli, which the feature `cli` can leave out:\n{}", wrong.join("\n"));
 }
 
-/// Who may handle JSON: `scenario` knows how an experiment is spelled, `report` and `cli` write and read results, and `plot`
-/// tells the script of a page about its marks.
-const KNOW_JSON: &[&str] = &["scenario", "report", "cli", "plot"];
+/// Who may handle JSON: `scenario` knows how an experiment is spelled, the layers from `results` up write and read files, and
+/// `plot` tells the script of a page about its marks.
+const KNOW_JSON: &[&str] = &["scenario", "results", "trace", "history", "view", "cli", "plot"];
 
 #[test]
 fn only_scenario_knows_how_an_experiment_is_spelled() {

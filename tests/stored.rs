@@ -173,7 +173,7 @@ fn the_mark_of_the_build_follows_the_golden_digests_and_the_metrics() {
     let columns = Metric::all().into_iter().chain(headline()).map(|metric| metric.column());
     let all: Vec<String> = digests.lines().map(String::from).chain(columns).collect();
     let mark = format!("{:012x}", xxh3_64(all.join("\n").as_bytes()) >> 16);
-    assert!(BUILD == mark, "runs or metrics have changed: set BUILD in src/report/provenance.rs to \"{mark}\"");
+    assert!(BUILD == mark, "runs or metrics have changed: set BUILD in src/results/provenance.rs to \"{mark}\"");
 }
 
 #[test]
@@ -265,7 +265,7 @@ fn released_shards_keep_their_verdicts_whatever_line_ends_the_scenario_has() {
 /// Formats 1 and 5 store the answers to expectations in the order of their metrics, without names.
 #[test]
 fn released_metrics_keep_their_order() {
-    let paths = include_str!("../src/report/journal/released/5-columns.txt").split_whitespace();
+    let paths = include_str!("../src/results/journal/released/5-columns.txt").split_whitespace();
     let metrics: Vec<Metric> = paths.map(|path| Metric::from_path(path).expect("a released metric stays")).collect();
     assert!(metrics.len() > 400 && metrics.is_sorted());
 }

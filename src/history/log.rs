@@ -1,0 +1,145 @@
+//! An observer that writes down what clients asked and got, as `docs/histories.md` describes: the history of a run, to
+//! be judged later or by others.
+//!
+//! Versions and operations get numbers in the order in which they are first heard of, so that a file is easy to read by
+//! eye and equal for equal runs. What it keeps in memory grows with the run: the numbers of its versions.
+
+use std::io::{self, Write};
+
+use serde_json::{Value as Json, json};
+
+use crate::cluster::config::RunConfig;
+use crate::cluster::observation::{Finished, Interest, Observation, Observer};
+use crate::history::Object;
+use crate::history::export::header;
+use crate::kernel::ids::{KeyId, OpId};
+use crate::kernel::map::Map;
+use crate::kernel::time::SimTime;
+use crate::protocol::note::Note;
+use crate::protocol::operation::Outcome;
+use crate::trace::names::Names;
+use crate::trace::verb;
+use crate::version::{Dot, Scheme, Version};
+use crate::workload::OpKind;
+
+/// Writes the history of one run.
+pub struct HistoryLog<'a, W> {
+    out: W,
+    /// The first thing that went wrong; nothing is written after it.
+    failed: Option<io::Error>,
+    config: &'a RunConfig,
+    /// A write's name alone is not enough: one try may be led twice, and each leader makes a version of it.
+    versions: Map<(u64, Dot, u64), u64>,
+    operations: Map<OpId, u64>,
+}
+
+impl<'a, W: Write> HistoryLog<'a, W> {
+    /// Begins the history of a run of this configuration.
+    pub fn new(config: &'a RunConfig, out: W) -> HistoryLog<'a, W> {
+        let object = match config.node.versioning.scheme {
+            Scheme::LastWriteWins => Object::Register,
+            Scheme::VectorClock { .. } | Scheme::Dotted => Object::Siblings,
+        };
+        let mut log = HistoryLog { out, failed: None, config, versions: Map::default(), operations: Map::default() };
+        log.put(&header(object));
+        log
+    }
+
+    /// The run is over.
+    ///
+    /// # Errors
+    /// The first that writing met.
+    pub fn finish(mut self) -> io::Result<W> {
+        match self.failed {
+            Some(error) => Err(error),
+            None => self.out.flush().map(|()| self.out),
+        }
+    }
+
+    fn put(&mut self, text: &str) {
+        if self.failed.is_none() {
+            self.failed = self.out.write_all(text.as_bytes()).err();
+        }
+    }
+
+    fn line(&mut self, event: &Json) {
+        self.put(&format!("{event}\n"));
+    }
+
+    fn version(&mut self, version: &Version) -> u64 {
+        let next = self.versions.len() as u64 + 1;
+        *self.versions.entry((version.write().0, version.dot(), version.hash())).or_insert(next)
+    }
+
+    fn versions(&mut self, versions: &[Version]) -> Vec<u64> {
+        versions.iter().map(|version| self.version(version)).collect()
+    }
+
+    fn operation(&mut self, op: OpId) -> u64 {
+        let next = self.operations.len() as u64 + 1;
+        *self.operations.entry(op).or_insert(next)
+    }
+
+    fn key(&self, key: KeyId) -> String {
+        Names { config: self.config }.plain_key(key)
+    }
+
+    fn started(&mut self, now: SimTime, op: OpId, kind: OpKind, client: &str, key: KeyId) {
+        let op = self.operation(op);
+        // Of an update its get and its put are recorded instead.
+        if kind != OpKind::Update {
+            self.line(&json!({
+                "at_ns": now.0, "event": "invoke", "op": op, "client": client, "kind": verb(kind),
+                "key": self.key(key),
+            }));
+        }
+    }
+
+    fn finished(&mut self, finished: &Finished<'_>) {
+        if finished.kind == OpKind::Update {
+            return;
+        }
+        let op = self.operation(finished.op);
+        let outcome = finished.outcome.word();
+        let mut event = json!({ "at_ns": finished.ended_at.0, "event": "return", "op": op, "outcome": outcome });
+        if finished.outcome == Outcome::Ok {
+            match (finished.kind, finished.written) {
+                (OpKind::Get, _) => event["values"] = json!(self.versions(finished.read)),
+                (_, Some(version)) => event["write"] = json!(self.version(version)),
+                (_, None) => {}
+            }
+        }
+        self.line(&event);
+    }
+}
+
+impl<W: Write> Observer for HistoryLog<'_, W> {
+    fn interest(&self) -> Interest {
+        Interest { operations: true, changes: true, ..Interest::default() }
+    }
+
+    fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
+        match *observation {
+            Observation::FirstValue { key, version } => {
+                let write = self.version(version);
+                self.line(&json!({ "at_ns": now.0, "event": "first", "key": self.key(key), "write": write }));
+            }
+            Observation::Started { op, kind, session, key, .. } => {
+                let client = Names { config: self.config }.session(session);
+                self.started(now, op, kind, &client, key);
+            }
+            Observation::Node { note: Note::Coordinated { op, version, context, .. }, .. } => {
+                let (op, context) = (self.operation(*op), self.versions(context));
+                let known = self.versions.len();
+                let write = self.version(version);
+                if self.versions.len() == known {
+                    // Two versions that the store cannot distinguish count as one write.
+                    return;
+                }
+                self.line(&json!({ "at_ns": now.0, "event": "write", "op": op, "write": write, "context": context }));
+            }
+            Observation::Finished(finished) => self.finished(finished),
+            _ => {}
+        }
+    }
+}

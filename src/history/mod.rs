@@ -1,0 +1,221 @@
+//! Histories of operations as files hold them, ours and others': text in, operations out. Nothing here opens a file.
+//!
+//! `docs/histories.md` describes the formats and what each says of operations that failed.
+
+#![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
+
+pub(crate) mod edn;
+mod edn_export;
+pub(crate) mod etcd;
+pub mod export;
+pub(crate) mod jepsen;
+pub(crate) mod jsonl;
+pub mod judge;
+pub mod log;
+pub(crate) mod pairs;
+pub mod show;
+#[cfg_attr(not(feature = "cli"), allow(dead_code, reason = "only the command line uses all of it"))]
+pub(crate) mod with_faults;
+
+use crate::check::linear::Operation;
+use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
+#[doc(hidden)]
+pub use crate::{staleness, workload::OpKind};
+
+/// How a file is written.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Format {
+    /// The log lines that Porcupine's etcd corpus has.
+    Etcd,
+    /// Maps in EDN: Jepsen, Knossos, and Porcupine's key-value corpus; or rows of the same fields.
+    Edn,
+    /// Our own: a JSON object a line.
+    Jsonl,
+}
+
+/// What object a history is of.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Object {
+    /// One value a key.
+    Register,
+    /// A text a key, which is appended to.
+    Text,
+    /// Several values a key, as Dynamo has them.
+    Siblings,
+}
+
+impl Object {
+    /// The name in files.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Object::Register => "register",
+            Object::Text => "text",
+            Object::Siblings => "siblings",
+        }
+    }
+
+    /// The object of a name.
+    pub fn from_name(name: &str) -> Option<Object> {
+        [Object::Register, Object::Text, Object::Siblings].into_iter().find(|object| object.name() == name)
+    }
+}
+
+/// What an operation asked and got, by what it was on. Numbers of siblings are those of writes.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Call {
+    Register(RegisterCall),
+    Text(TextCall),
+    Siblings(MultiValueCall),
+}
+
+impl Call {
+    /// Whether it changes nothing, so that one of unknown outcome tells nothing.
+    pub fn is_read(&self) -> bool {
+        use Call::{Register, Siblings, Text};
+        matches!(self, Register(RegisterCall::Read(_)) | Text(TextCall::Get(_)) | Siblings(MultiValueCall::Read(_)))
+    }
+}
+
+/// One operation of a history, by the key it is on.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Recorded {
+    /// Its key; empty where there is one object only.
+    pub key: String,
+    pub client: String,
+    /// Lines of its beginning and its end in the file.
+    pub lines: (u32, Option<u32>),
+    /// Nanoseconds of its beginning and its end, if the file has times.
+    pub at_ns: Option<(u64, Option<u64>)>,
+    /// What it did, and when: places in the order of events.
+    pub operation: Operation<Call>,
+    /// Set if its client stopped waiting without a result.
+    pub failure: Option<Failure>,
+}
+
+/// The end of an operation that did not succeed.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Failure {
+    /// Its place in the order of events.
+    pub instant: u64,
+    pub at_ns: Option<u64>,
+    pub effect: Effect,
+    /// The reason in one word, if the file gives one.
+    pub error: Option<&'static str>,
+}
+
+/// Whether a failed operation may have changed the object.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Effect {
+    /// Jepsen's `:fail`.
+    None,
+    /// Jepsen's `:info`.
+    Unknown,
+}
+
+/// Recorded operations on objects of one kind.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct History {
+    /// What it is of.
+    pub object: Object,
+    /// What was done, in the order of invocation.
+    pub operations: Vec<Recorded>,
+    /// Operations that no verdict depends on: reads without a result, and writes that did not happen. Exports keep them.
+    pub void: Vec<Recorded>,
+    /// What is worth saying of the file.
+    pub notices: Vec<String>,
+    /// The values of registers as the file writes them, if they are not all numbers: value i stands for the ith.
+    pub texts: Vec<String>,
+}
+
+impl History {
+    /// A value of a register as the file writes it.
+    pub fn written(&self, value: i64) -> String {
+        usize::try_from(value).ok().and_then(|at| self.texts.get(at)).map_or_else(|| value.to_string(), String::clone)
+    }
+
+    /// The number of a value that a person names; `None` if it is none.
+    pub fn number(&self, value: &str) -> Option<i64> {
+        if self.texts.is_empty() {
+            return value.parse().ok();
+        }
+        let is_it =
+            |text: &String| text.trim_matches('"') == value || text.strip_prefix(':') == Some(value) || text == value;
+        // One that never occurs is unlike all others.
+        Some(self.texts.iter().position(is_it).unwrap_or(self.texts.len()) as i64)
+    }
+}
+
+/// A field, and what is wrong with it.
+pub(crate) type Wrong = (&'static str, String);
+
+/// Most problems that are told one by one.
+const SHOWN_AT_MOST: usize = 20;
+
+/// Everything that is wrong with a file.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Problems {
+    /// The line, the field if it is one of it, and what is wrong.
+    list: Vec<String>,
+    more: usize,
+}
+
+impl Problems {
+    /// Adds what is wrong with a field of a line, from 1; it is empty for the whole line.
+    pub(crate) fn add(&mut self, line: u32, field: &'static str, message: impl Into<String>) {
+        let field = if field.is_empty() { String::new() } else { format!("{field}: ") };
+        if self.list.len() < SHOWN_AT_MOST {
+            self.list.push(format!("{line}: {field}{}", message.into()));
+        } else {
+            self.more += 1;
+        }
+    }
+
+    /// Whether nothing is wrong.
+    pub fn is_empty(&self) -> bool {
+        self.list.is_empty()
+    }
+
+    /// One line each, with the file's name.
+    pub fn text(&self, file: &str) -> String {
+        let mut text: String = self.list.iter().map(|problem| format!("{file}:{problem}\n")).collect();
+        if self.more > 0 {
+            text.push_str(&format!("{file}: and {} more\n", self.more));
+        }
+        text
+    }
+}
+
+/// The format of a text; `None` if it looks like none. An empty text is an empty log.
+pub fn detect(text: &str) -> Option<Format> {
+    let line = text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with(';'));
+    let Some(line) = line else { return Some(Format::Etcd) };
+    let rest = line.trim_start_matches(['[', '(', '{', ' ']);
+    if line.starts_with('{') && (rest.starts_with('"') || rest.starts_with('}')) {
+        Some(Format::Jsonl)
+    } else if line.starts_with(['{', '[', '(', '#']) || jepsen::is_row(line) {
+        Some(Format::Edn)
+    } else if line.contains("jepsen.util") {
+        Some(Format::Etcd)
+    } else {
+        None
+    }
+}
+
+/// Reads a history.
+///
+/// # Errors
+/// All that is wrong with it, up to twenty places.
+pub fn parse(text: &str, format: Option<Format>) -> Result<History, Problems> {
+    let mut problems = Problems::default();
+    let history = match format.or_else(|| detect(text)) {
+        Some(Format::Etcd) => etcd::parse(text, &mut problems),
+        Some(Format::Edn) => jepsen::parse(text, &mut problems),
+        Some(Format::Jsonl) => jsonl::parse(text, &mut problems),
+        None => {
+            let known = "an etcd log (`INFO  jepsen.util - …`), EDN maps, Jepsen's history.txt or JSON lines; --as names the format";
+            problems.add(1, "", format!("this is no history that is known: {known}"));
+            return Err(problems);
+        }
+    };
+    if problems.is_empty() { Ok(history) } else { Err(problems) }
+}

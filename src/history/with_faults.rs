@@ -1,0 +1,44 @@
+//! The history of a run as Jepsen's tools read it, with its faults.
+
+use std::collections::BTreeSet;
+
+use crate::cluster::config::RunConfig;
+use crate::cluster::observation::Observer;
+use crate::history::export::{Nemesis, to_edn_with};
+use crate::history::log::HistoryLog;
+use crate::history::{Format, parse};
+use crate::kernel::sort;
+use crate::trace::names::Names;
+use crate::trace::recording::{Recording, What};
+
+/// The history of all keys that these operations are on. A part of a key's history could not be judged.
+///
+/// # Errors
+/// If the history of the run is none that the program reads.
+pub(crate) fn edn(recording: &Recording, config: &RunConfig, chosen: &BTreeSet<u32>) -> Result<String, String> {
+    let names = Names { config };
+    let mut log = HistoryLog::new(config, Vec::new());
+    {
+        let mut observers: [&mut dyn Observer; 1] = [&mut log];
+        crate::cluster::run(config, &mut observers);
+    }
+    let bytes = log.finish().map_err(|error| error.to_string())?;
+    let text = String::from_utf8(bytes).map_err(|error| error.to_string())?;
+    let mut history = parse(&text, Some(Format::Jsonl)).map_err(|problems| problems.text("history"))?;
+    let keys: BTreeSet<String> =
+        chosen.iter().map(|index| names.plain_key(recording.operations[*index as usize].key)).collect();
+    history.operations.retain(|recorded| keys.contains(&recorded.key));
+    history.void.retain(|recorded| keys.contains(&recorded.key));
+    let faults = recording.spans.iter().filter_map(|span| match span.what {
+        What::Fault(step) => Some((span, names.action(&config.steps[step as usize].action))),
+        _ => None,
+    });
+    let mut faults: Vec<Nemesis> = faults
+        .flat_map(|(span, what)| {
+            let stop = span.has_ended.then(|| Nemesis { at_ns: span.to.0, begins: false, what: what.clone() });
+            std::iter::once(Nemesis { at_ns: span.from.0, begins: true, what }).chain(stop)
+        })
+        .collect();
+    sort::by_key(&mut faults, |fault| fault.at_ns);
+    Ok(to_edn_with(&history, &faults))
+}

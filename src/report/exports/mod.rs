@@ -1,9 +1,0 @@
-//! A recorded run for other programs: events for trace viewers, operations for spreadsheets.
-
-mod history;
-mod operations;
-mod perfetto;
-
-pub(crate) use history::edn;
-pub(crate) use operations::operations;
-pub(crate) use perfetto::perfetto;

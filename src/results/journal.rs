@@ -1,0 +1,460 @@
+//! The journal of a sweep: a line a finished run, so that an interrupted sweep goes on and shards can be joined.
+//!
+//! The first line says where the runs came from and names the values of the other lines. A line that was cut by a crash
+//! has no end and is dropped. Each line ends with a checksum of itself and of the one before, so that a byte that has
+//! changed and a line that is missing, doubled or moved are detected. Numbers are packed and read back as the same bits,
+//! so files made from a journal are those that the runs would have made. Every released format is read.
+
+#![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
+
+mod codec;
+mod format1;
+mod head;
+mod layout;
+
+use std::fs::{File, OpenOptions};
+use std::io::{BufRead, BufReader, Read, Seek, SeekFrom, Write};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use serde_json::Value as Json;
+use xxhash_rust::xxh3::Xxh3;
+
+use crate::campaign::fold::{Record, Row, Rows, UnknownValues};
+use crate::campaign::play::Kept;
+use crate::kernel::sort;
+use crate::results::provenance::{Build, Provenance};
+use crate::results::run_dir::{OutputError, program};
+pub use codec::Codec;
+use codec::{StoredRow, row_of};
+use head::{Format, Head, Schema};
+use layout::Layout;
+
+/// The name while the sweep goes on: no result is called so.
+pub const NAME: &str = "journal.partial";
+
+/// The name in the directory of a shard that is complete.
+pub const COMPLETE: &str = "runs.jsonl";
+
+/// The limit of the first line in bytes: a file without a line end that early is no journal, however long it is.
+const LONGEST_HEAD: u64 = 1 << 22;
+
+/// Of what a journal is. [`Provenance`] adds the build and the data files.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Header {
+    /// Hash of the scenario and of what was set, as 32 hexadecimal digits.
+    pub scenario_hash: String,
+    pub program: String,
+    /// First and last seed.
+    pub seeds: (u64, u64),
+    /// Number of the shard from 1, and of how many; `None`: all runs.
+    pub shard: Option<(u32, u32)>,
+}
+
+impl Header {
+    /// Of runs of this program.
+    pub fn new(scenario_hash: String, seeds: (u64, u64), shard: Option<(u32, u32)>) -> Header {
+        Header { scenario_hash, program: program(), seeds, shard }
+    }
+
+    /// Why runs of `self` cannot be joined with runs of another, apart from their shards.
+    pub fn differs(&self, other: &Header) -> Option<String> {
+        if self.program != other.program {
+            return Some(format!("it is of {}, and this is {}", self.program, other.program));
+        }
+        if self.scenario_hash != other.scenario_hash {
+            return Some("it is of another scenario, or of other values of --set".into());
+        }
+        let seeds = |header: &Header| format!("{}..{}", header.seeds.0, header.seeds.1);
+        (self.seeds != other.seeds).then(|| format!("it is of the seeds {}, and not {}", seeds(self), seeds(other)))
+    }
+}
+
+/// The checksum that a line is written with: of itself and of that of the line before.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+struct Seal(u64);
+
+/// Bytes of a line that are not its own: the field of the checksum, the end of the object and of the line.
+const SEAL: usize = r#","xxh3":"0123456789abcdef"}"#.len() + 1;
+
+impl Seal {
+    fn of(self, own: &[u8]) -> Seal {
+        let mut hash = Xxh3::new();
+        hash.update(&self.0.to_le_bytes());
+        hash.update(own);
+        Seal(hash.digest())
+    }
+
+    /// A line of an object: what comes before its checksum, and the checksum.
+    fn line(&mut self, mut own: Vec<u8>) -> Vec<u8> {
+        *self = self.of(&own);
+        own.extend(format!(",\"xxh3\":\"{:016x}\"}}\n", self.0).bytes());
+        own
+    }
+
+    /// Whether this is, byte by byte, the line that was written behind the last one.
+    fn fits(&mut self, line: &[u8]) -> bool {
+        let own = &line[..line.len().saturating_sub(SEAL)];
+        let mut seal = *self;
+        if seal.line(own.to_vec()) != line {
+            return false;
+        }
+        *self = seal;
+        true
+    }
+
+    /// The checksum in the last bytes of a line.
+    fn read(end: &[u8]) -> Option<Seal> {
+        let digits = std::str::from_utf8(end).ok()?.strip_prefix(r#","xxh3":""#)?.strip_suffix("\"}\n")?;
+        u64::from_str_radix(digits, 16).ok().map(Seal)
+    }
+}
+
+/// What of the line of an object stands before its checksum.
+fn own(json: &Json) -> Vec<u8> {
+    let mut text = json.to_string().into_bytes();
+    assert_eq!(text.pop(), Some(b'}'), "a line is an object");
+    text
+}
+
+/// A journal that was read: of what it is, and where each line stands.
+#[derive(Clone, Debug)]
+pub struct Lines {
+    pub header: Header,
+    /// Setting, seed, and the place and length of the line in bytes, in the order in which the runs finished.
+    pub runs: Vec<(u32, u64, u64, usize)>,
+    /// Where the last whole line ends.
+    whole: u64,
+    seal: Seal,
+    /// The first line as it is stored.
+    first: Vec<u8>,
+    build: Build,
+    damaged_line: Option<usize>,
+}
+
+impl Lines {
+    fn new(provenance: &Provenance, first: Vec<u8>) -> Lines {
+        let (header, build, whole) = (provenance.header.clone(), provenance.build(), first.len() as u64);
+        Lines { header, runs: Vec::new(), whole, seal: Seal::default(), first, build, damaged_line: None }
+    }
+
+    /// The number of the line, from 1, at which [`Damage::Drop`] has ended the reading.
+    pub fn damaged_line(&self) -> Option<usize> {
+        self.damaged_line
+    }
+}
+
+/// What happens at a damaged line.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Damage {
+    /// The journal is refused.
+    Refuse,
+    /// The line and all that follow are dropped.
+    Drop,
+}
+
+/// Of what a journal is.
+///
+/// # Errors
+/// Why it cannot be read.
+pub fn header(path: &Path) -> Result<Header, String> {
+    provenance(path).map(|provenance| provenance.header)
+}
+
+/// Where the runs of a journal came from.
+///
+/// # Errors
+/// Why it cannot be read.
+pub fn provenance(path: &Path) -> Result<Provenance, String> {
+    let opened = open(path)?.ok_or_else(|| format!("{}: is no journal of a sweep", path.display()))?;
+    Ok(opened.head.provenance)
+}
+
+/// A journal whose first line was read.
+struct Opened {
+    reader: BufReader<File>,
+    first: Vec<u8>,
+    head: Head,
+}
+
+fn first_line(path: &Path) -> std::io::Result<(BufReader<File>, Vec<u8>)> {
+    let (mut reader, mut line) = (BufReader::new(File::open(path)?), Vec::new());
+    reader.by_ref().take(LONGEST_HEAD).read_until(b'\n', &mut line)?;
+    Ok((reader, line))
+}
+
+/// Opens a journal; `None` if not even its first line is whole.
+fn open(path: &Path) -> Result<Option<Opened>, String> {
+    let (reader, first) = first_line(path).map_err(|error| format!("{}: {error}", path.display()))?;
+    if (first.len() as u64) < LONGEST_HEAD && !first.ends_with(b"\n") {
+        return Ok(None);
+    }
+    let json = serde_json::from_slice::<Json>(&first).unwrap_or_default();
+    let head = Head::parse(&json).map_err(|why| format!("{}:1: {why}", path.display()))?;
+    Ok(Some(Opened { reader, first, head }))
+}
+
+/// Whether the first line has zero bytes, which a lost machine leaves where a page never reached the disk.
+pub(super) fn has_lost_its_head(path: &Path) -> bool {
+    first_line(path).is_ok_and(|(_, line)| line.contains(&0))
+}
+
+/// Reads a journal and hands out its runs, each with the place where its line begins. `None` if not even the first line
+/// is whole.
+///
+/// # Errors
+/// Why it cannot be read, or which line is damaged.
+pub fn read(
+    path: &Path,
+    check: impl FnOnce(&Header) -> Result<(), String>,
+    codec: &mut Codec,
+    each: impl FnMut(Record, u64) -> bool,
+) -> Result<Option<Lines>, String> {
+    read_with(path, |found| check(&found.header), Damage::Refuse, codec, each)
+}
+
+/// As [`read`], with a check of the whole provenance and a choice of what happens at a damaged line.
+pub(super) fn read_with(
+    path: &Path,
+    check: impl FnOnce(&Provenance) -> Result<(), String>,
+    damage: Damage,
+    codec: &mut Codec,
+    mut each: impl FnMut(Record, u64) -> bool,
+) -> Result<Option<Lines>, String> {
+    let place = path.display();
+    let Some(Opened { mut reader, first, head: Head { provenance, schema } }) = open(path)? else { return Ok(None) };
+    check(&provenance).map_err(|why| format!("{place}: {why}"))?;
+    let has_seals = schema.format != Format::One;
+    let mut lines = Lines::new(&provenance, first);
+    if has_seals && !lines.seal.fits(&lines.first) {
+        return Err(format!("{place}:1: the line is damaged"));
+    }
+    let layout = codec.open(schema);
+    let mut line = Vec::new();
+    loop {
+        line.clear();
+        let length = reader.read_until(b'\n', &mut line).map_err(|error| format!("{place}: {error}"))?;
+        let number = lines.runs.len() + 2;
+        if !line.ends_with(b"\n") {
+            // A cut line is the usual end of a killed sweep, but zero bytes may hide many runs.
+            lines.damaged_line = (damage == Damage::Drop && line.contains(&0)).then_some(number);
+            return Ok(Some(lines));
+        }
+        let mut seal = lines.seal;
+        let is_intact = !has_seals || seal.fits(&line);
+        let Some(record) = is_intact.then(|| codec.decode(&line, &layout)).flatten() else {
+            return match damage {
+                Damage::Refuse => Err(format!("{place}:{number}: the line is damaged")),
+                Damage::Drop => Ok(Some(Lines { damaged_line: Some(number), ..lines })),
+            };
+        };
+        let (setting, seed) = (record.kept.setting, record.kept.seed);
+        if !each(record, lines.whole) {
+            return Err(format!("{place}:{number}: the run is there already"));
+        }
+        lines.runs.push((setting, seed, lines.whole, length));
+        lines.whole += length as u64;
+        lines.seal = seal;
+    }
+}
+
+/// Whether there is a journal that has runs, or what may be one: nothing of that is overwritten unasked.
+pub fn has_runs(path: &Path) -> bool {
+    if !path.is_file() {
+        return path.exists();
+    }
+    // A second line has at least begun.
+    !first_line(path).is_ok_and(|(mut reader, _)| matches!(reader.fill_buf(), Ok([])))
+}
+
+/// A journal that is written to.
+#[derive(Debug)]
+pub struct Journal {
+    path: PathBuf,
+    file: File,
+    lines: Lines,
+}
+
+impl Journal {
+    /// Begins an empty one that does not record data files.
+    ///
+    /// # Errors
+    /// What the operating system says.
+    pub fn begin(path: &Path, header: &Header) -> Result<Journal, OutputError> {
+        Journal::create(path, &Head { provenance: header.clone().into(), schema: Schema::current(None) })
+    }
+
+    /// Begins an empty one for the runs of a codec.
+    ///
+    /// # Errors
+    /// What the operating system says.
+    pub fn begin_for(path: &Path, runs: &Provenance, codec: &Codec) -> Result<Journal, OutputError> {
+        Journal::create(path, &Head { provenance: runs.clone(), schema: codec.own.schema.clone() })
+    }
+
+    fn create(path: &Path, head: &Head) -> Result<Journal, OutputError> {
+        let mut seal = Seal::default();
+        let first = seal.line(own(&head.json()));
+        let lines = Lines { seal, ..Lines::new(&head.provenance, first) };
+        let mut journal = Journal::opened(path, OpenOptions::new().write(true).create(true).truncate(true), lines)?;
+        journal.file.write_all(&journal.lines.first).map_err(|error| journal.failed(error))?;
+        Ok(journal)
+    }
+
+    /// Goes on with one that was read, behind its last whole line.
+    ///
+    /// # Errors
+    /// It is of another build, or what the operating system says.
+    pub fn go_on(path: &Path, lines: Lines) -> Result<Journal, OutputError> {
+        if lines.build != Build::current() {
+            let reason = format!("it is of {}, and this is {}", lines.build, Build::current());
+            return Err(OutputError { path: path.to_path_buf(), reason });
+        }
+        let mut journal = Journal::opened(path, OpenOptions::new().write(true), lines)?;
+        let cut = journal.file.set_len(journal.lines.whole).and_then(|()| journal.file.seek(SeekFrom::End(0)));
+        cut.map_err(|error| journal.failed(error))?;
+        Ok(journal)
+    }
+
+    /// What was read of it and written since.
+    pub fn lines(&self) -> &Lines {
+        &self.lines
+    }
+
+    fn opened(path: &Path, how: &OpenOptions, lines: Lines) -> Result<Journal, OutputError> {
+        let opened = how.open(path);
+        let file = opened.map_err(|error| OutputError { path: path.to_path_buf(), reason: error.to_string() })?;
+        Ok(Journal { path: path.to_path_buf(), file, lines })
+    }
+
+    fn failed(&self, error: std::io::Error) -> OutputError {
+        OutputError { path: self.path.clone(), reason: error.to_string() }
+    }
+
+    /// One write a line, so that a process which is killed leaves whole lines and at most one that is cut.
+    fn write(&mut self, own: Vec<u8>) -> Result<(), OutputError> {
+        let line = self.lines.seal.line(own);
+        self.file.write_all(&line).map_err(|error| self.failed(error))?;
+        self.lines.whole += line.len() as u64;
+        Ok(())
+    }
+
+    /// Adds a run with its text by [`Codec::text`]. Returns where its line begins.
+    ///
+    /// # Errors
+    /// What the operating system says.
+    pub fn add(&mut self, run: &Kept, text: &str) -> Result<u64, OutputError> {
+        let at = self.lines.whole;
+        self.write(text.strip_suffix('}').expect("a run is an object").into())?;
+        self.lines.runs.push((run.setting, run.seed, at, (self.lines.whole - at) as usize));
+        Ok(at)
+    }
+
+    /// The complete journal with its lines in the order of settings and seeds: the same bytes in whatever order the runs
+    /// finished.
+    ///
+    /// # Errors
+    /// What the operating system says, or which line is damaged.
+    pub fn sorted(&self, out: &mut dyn Write) -> std::io::Result<()> {
+        let mut runs = self.lines.runs.clone();
+        sort::ascending(&mut runs);
+        let mut file = File::open(&self.path)?;
+        // Lines stand behind others now, so they are sealed anew, if they are still those that were written.
+        let mut seal = Seal::default();
+        let first = &self.lines.first;
+        out.write_all(&seal.line(first[..first.len() - SEAL].to_vec()))?;
+        for (_, _, at, length) in runs {
+            let mut bytes = vec![0; SEAL + length];
+            file.seek(SeekFrom::Start(at - SEAL as u64))?;
+            file.read_exact(&mut bytes)?;
+            let (before, line) = bytes.split_at(SEAL);
+            if !Seal::read(before).is_some_and(|mut before| before.fits(line)) {
+                let place = self.path.display();
+                return Err(std::io::Error::other(format!("{place}: the line at byte {at} is damaged")));
+            }
+            out.write_all(&seal.line(line[..length - SEAL].to_vec()))?;
+        }
+        Ok(())
+    }
+}
+
+/// The rows of a journal, read where they lie.
+#[derive(Debug)]
+pub struct Shelf {
+    path: PathBuf,
+    /// `None`: it is opened for each row.
+    file: Option<File>,
+    layout: Arc<Layout>,
+}
+
+impl Shelf {
+    /// Of a journal that is there. One that is removed before its rows are read has to stay open; of many, not all can.
+    ///
+    /// # Errors
+    /// What the operating system says.
+    pub fn open(path: &Path, codec: &Codec, stays_open: bool) -> Result<Arc<Shelf>, OutputError> {
+        let fail = |error: std::io::Error| OutputError { path: path.to_path_buf(), reason: error.to_string() };
+        let file = stays_open.then(|| File::open(path)).transpose().map_err(fail)?;
+        // A journal without a readable first line has no rows, and reading it says why.
+        let schema = open(path).ok().flatten().map(|opened| opened.head.schema);
+        let layout = schema.map_or_else(|| Arc::clone(&codec.own), |schema| codec.layout(schema));
+        Ok(Arc::new(Shelf { path: path.to_path_buf(), file, layout }))
+    }
+
+    fn stored(&self, at: u64) -> Result<StoredRow, String> {
+        let fail = |reason: String| format!("{}: {reason}", self.path.display());
+        let line = self.line(at).map_err(|error| fail(error.to_string()))?;
+        let row = serde_json::from_slice(&line).ok().and_then(|json| row_of(&json, &self.layout));
+        row.ok_or_else(|| fail("was changed while it was read".into()))
+    }
+
+    fn line(&self, at: u64) -> std::io::Result<Vec<u8>> {
+        match &self.file {
+            Some(file) => line_of(file, at),
+            None => line_of(&File::open(&self.path)?, at),
+        }
+    }
+}
+
+/// The line at a place of a file.
+fn line_of(mut file: &File, at: u64) -> std::io::Result<Vec<u8>> {
+    let mut line = Vec::new();
+    file.seek(SeekFrom::Start(at))?;
+    BufReader::with_capacity(2_048, file).read_until(b'\n', &mut line)?;
+    Ok(line)
+}
+
+impl Rows for Shelf {
+    fn row(&self, at: u64) -> Result<Row, String> {
+        self.stored(at).map(|stored| stored.row)
+    }
+
+    fn unknown(&self, at: u64) -> Result<UnknownValues, String> {
+        self.stored(at).map(|stored| stored.unknown)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::campaign::play::Wanted;
+
+    #[test]
+    fn a_damaged_line_gets_no_new_checksum() {
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let path = directory.path().join(NAME);
+        let mut journal = Journal::begin(&path, &Header::new("00ff".into(), (1, 3), None)).expect("it can be written");
+        for seed in [3, 1, 2] {
+            let run = Kept::failed(0, seed, &Wanted::default(), String::new());
+            journal.add(&run, &format!("{{\"seed\":{seed}}}")).expect("it can be written");
+        }
+        let whole = std::fs::read_to_string(&path).expect("it is there");
+        assert!(journal.sorted(&mut std::io::sink()).is_ok());
+        for seed in 1..=3 {
+            let damaged = whole.replace(&format!("\"seed\":{seed}"), "\"seed\":4");
+            std::fs::write(&path, damaged).expect("it can be written");
+            let error = journal.sorted(&mut std::io::sink()).expect_err("a digit has changed").to_string();
+            assert!(error.ends_with("is damaged"), "{error}");
+        }
+    }
+}

@@ -1,0 +1,411 @@
+//! How a run stands in a line of a journal: its numbers packed in the order of the vocabulary.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde_json::{Map, Value as Json, json};
+
+use super::format1;
+use super::head::{Format, Schema};
+use super::layout::{Column, Layout, split};
+use crate::campaign::Campaign;
+use crate::campaign::fold::{Cells, Distributions, OUTCOMES, Record, Row, UnknownValues, Values, headline};
+use crate::campaign::play::{Kept, Wanted};
+use crate::check::{Finding, Property};
+use crate::kernel::time::Span;
+use crate::measure::freshness::{Freshness, Threshold};
+use crate::measure::histogram::{Histogram, LARGEST};
+use crate::measure::metrics::MetricOp;
+use crate::measure::{Metric, MetricValue};
+use crate::results::packed::{Packer, Unpacker};
+
+/// The metrics of the lines that this build writes.
+#[derive(Clone, Debug)]
+struct Vocabulary {
+    all: Vec<Metric>,
+    headline: Vec<Metric>,
+}
+
+/// The numbers of a stored run, with those that this build has no metric for.
+#[derive(Debug)]
+pub(super) struct StoredRow {
+    pub row: Row,
+    pub unknown: UnknownValues,
+    unknown_in_windows: UnknownValues,
+}
+
+type StoredValues = Vec<(Column, MetricValue)>;
+
+impl StoredRow {
+    pub fn new(columns: StoredValues, windows: Vec<(String, StoredValues)>, unavailability: Option<f64>) -> StoredRow {
+        let (columns, unknown) = split(columns);
+        let mut unknown_in_windows = Vec::new();
+        let window = |(name, values)| {
+            let (known, unknown) = split(values);
+            unknown_in_windows.extend(unknown);
+            (name, known)
+        };
+        let windows = windows.into_iter().map(window).collect();
+        StoredRow { row: Row { columns, windows, unavailability }, unknown, unknown_in_windows }
+    }
+}
+
+/// How the runs of a campaign are written and read.
+#[derive(Clone, Debug)]
+pub struct Codec {
+    vocabulary: Arc<Vocabulary>,
+    /// Of the lines that this build writes.
+    pub(super) own: Arc<Layout>,
+    /// Of the journal that was opened last. The shards of a sweep share it.
+    last: Arc<Layout>,
+    /// The names that were met and that this build has no metric for.
+    unknown: BTreeSet<String>,
+    unknown_in_windows: BTreeSet<String>,
+    wanted: Wanted,
+    settings: usize,
+    seeds: (u64, u64),
+    /// Texts of the program that were met so far.
+    reasons: BTreeSet<&'static str>,
+}
+
+impl Codec {
+    /// For the runs of a campaign.
+    pub fn new(campaign: &Campaign) -> Codec {
+        Codec::of(campaign.wanted.clone(), campaign.loaded.settings.len(), campaign.seeds)
+    }
+
+    fn of(wanted: Wanted, settings: usize, seeds: (u64, u64)) -> Codec {
+        let own = Arc::new(Layout::new(Schema::current(Some(&wanted))));
+        Codec {
+            vocabulary: Arc::new(Vocabulary { all: Metric::all(), headline: headline() }),
+            last: Arc::clone(&own),
+            own,
+            unknown: BTreeSet::new(),
+            unknown_in_windows: BTreeSet::new(),
+            wanted,
+            settings,
+            seeds,
+            reasons: BTreeSet::new(),
+        }
+    }
+
+    /// The layout of a journal with this schema.
+    pub(super) fn layout(&self, schema: Schema) -> Arc<Layout> {
+        if self.last.schema == schema { Arc::clone(&self.last) } else { Arc::new(Layout::new(schema)) }
+    }
+
+    /// The same, for a journal whose runs are about to be read.
+    pub(super) fn open(&mut self, schema: Schema) -> Arc<Layout> {
+        self.last = self.layout(schema);
+        Arc::clone(&self.last)
+    }
+
+    /// Whether the build that wrote the last journal may have checked a property.
+    pub(in crate::results) fn may_have(&self, property: Property) -> bool {
+        self.last.may_have(property)
+    }
+
+    /// The properties in the last journal that this build does not know.
+    pub(in crate::results) fn unknown_properties(&self) -> Vec<String> {
+        let names = self.last.schema.findings.iter().flatten();
+        names.filter(|name| Property::from_name(name).is_none()).cloned().collect()
+    }
+
+    /// The columns of the runs read so far that this build has no metric for.
+    pub(in crate::results) fn unknown_columns(&self) -> Vec<String> {
+        self.unknown.iter().cloned().collect()
+    }
+
+    /// The same of their windows.
+    pub(in crate::results) fn unknown_window_columns(&self) -> Vec<String> {
+        self.unknown_in_windows.iter().cloned().collect()
+    }
+
+    /// A run as a line of a journal without its checksum. What a run has not is left out.
+    pub fn text(&self, record: &Record) -> String {
+        let Record { kept, row, distributions } = record;
+        let packed = |pack: &dyn Fn(&mut Packer)| {
+            let mut packer = Packer::default();
+            pack(&mut packer);
+            packer.text()
+        };
+        let mut line = Map::new();
+        let mut put = |name: &str, value: Json| {
+            if !matches!(&value, Json::Null) && value != "" && value != json!([]) {
+                line.insert(name.into(), value);
+            }
+        };
+        put("setting", json!(kept.setting));
+        put("seed", json!(kept.seed));
+        put("digest", json!(format!("{:032x}", kept.digest)));
+        put("broken_step", json!(kept.broken_step));
+        put("failed", json!(kept.failed));
+        put("answers", packed(&|to| kept.answers.iter().for_each(|value| to.value(*value))).into());
+        put("findings", kept.findings.iter().map(finding).collect());
+        let columns = packed(&|to| to.values(&self.vocabulary.all, &row.columns));
+        put("columns", if row.columns.is_empty() { Json::Null } else { columns.into() });
+        let windows = row.windows.iter();
+        let window = |(name, values): &(String, Values)| {
+            json!([name, packed(&|to| to.values(&self.vocabulary.headline, values))])
+        };
+        put("windows", windows.map(window).collect());
+        let unavailability = row.unavailability.map(MetricValue::Number);
+        put("unavailability", unavailability.map(|share| packed(&|to| to.value(share))).into());
+        put("latency", packed(&|to| distributions.latency.iter().for_each(|one| pack_latency(to, one))).into());
+        put("fresh", packed(&|to| pack_freshness(to, &distributions.freshness)).into());
+        Json::Object(line).to_string()
+    }
+
+    /// The run of such a text; `None` if it is none of this campaign.
+    pub fn record(&mut self, text: &[u8]) -> Option<Record> {
+        self.decode(text, &Arc::clone(&self.own))
+    }
+
+    /// The run in a line of a journal with this layout.
+    pub(super) fn decode(&mut self, text: &[u8], layout: &Layout) -> Option<Record> {
+        let json: Json = serde_json::from_slice(text).ok()?;
+        let setting = u32::try_from(json["setting"].as_u64()?).ok()?;
+        let seed = json["seed"].as_u64().filter(|seed| (self.seeds.0..=self.seeds.1).contains(seed))?;
+        let StoredRow { row, unknown, unknown_in_windows } = row_of(&json, layout)?;
+        let text = |field: &str| json[field].as_str().unwrap_or_default();
+        let (answers, broken_step, distributions) = match layout.schema.format {
+            Format::One => (format1::answers(&json)?, format1::broken_step(&json), format1::distributions(&json)?),
+            Format::Five | Format::Six => (
+                unpack_answers(text("answers"))?,
+                json["broken_step"].as_str().map(String::from),
+                Distributions {
+                    latency: unpack_latency(text("latency"))?,
+                    freshness: unpack_freshness(text("fresh"))?,
+                },
+            ),
+        };
+        let findings = json["findings"].as_array().map_or(&[][..], Vec::as_slice);
+        let findings = findings.iter().map(|json| self.finding(json, layout.schema.format)).collect::<Option<_>>()?;
+        let kept = Kept {
+            setting: Some(setting).filter(|setting| (*setting as usize) < self.settings)?,
+            seed,
+            digest: u128::from_str_radix(json["digest"].as_str()?, 16).ok()?,
+            broken_step,
+            answers: layout.answers(&self.wanted, answers, &row)?,
+            findings: layout.findings(&self.wanted, findings)?,
+            failed: json["failed"].as_str().map(String::from),
+        };
+        self.unknown.extend(unknown.into_iter().map(|(name, _)| name));
+        self.unknown_in_windows.extend(unknown_in_windows.into_iter().map(|(name, _)| name));
+        Some(Record { kept, row, distributions })
+    }
+
+    /// Reasons are texts of the program: there are few, and each is kept once.
+    fn finding(&mut self, json: &Json, format: Format) -> Option<Finding> {
+        let (is_held, because, violations, example) = match format {
+            Format::One => (json == "held", &json["open"], &json["violations"], &json["example"]),
+            Format::Five | Format::Six => (json == 0, json, &json[0], &json[1]),
+        };
+        if is_held {
+            return Some(Finding::Held);
+        }
+        if let Some(because) = because.as_str() {
+            let known = self.reasons.get(because).copied().unwrap_or_else(|| String::from(because).leak());
+            self.reasons.insert(known);
+            return Some(Finding::NotJudged(known));
+        }
+        Some(Finding::Violated { violations: violations.as_u64()?, example: example.as_str()?.to_string() })
+    }
+}
+
+fn finding(finding: &Finding) -> Json {
+    match finding {
+        Finding::Held => json!(0),
+        Finding::Violated { violations, example } => json!([violations, example]),
+        Finding::NotJudged(because) => json!(because),
+    }
+}
+
+pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
+    if layout.schema.format == Format::One {
+        return format1::row(json, layout);
+    }
+    let columns = json["columns"].as_str().map_or(Some(Vec::new()), |text| Unpacker::new(text).values(&layout.columns));
+    let windows = json["windows"].as_array().map_or(&[][..], Vec::as_slice);
+    let window = |window: &Json| {
+        Some((window[0].as_str()?.to_string(), Unpacker::new(window[1].as_str()?).values(&layout.window_columns)?))
+    };
+    let unavailability = match json["unavailability"].as_str() {
+        None => None,
+        Some(share) => Some(Unpacker::new(share).value()?.number()?),
+    };
+    Some(StoredRow::new(columns?, windows.iter().map(window).collect::<Option<_>>()?, unavailability))
+}
+
+fn unpack_answers(text: &str) -> Option<Vec<MetricValue>> {
+    let mut from = Unpacker::new(text);
+    std::iter::from_fn(|| (!from.is_over()).then(|| from.value())).collect()
+}
+
+/// Steps between cells, and counts that are not one.
+fn pack_latency(to: &mut Packer, ((kind, outcome), cells): (&(usize, usize), &Cells)) {
+    let head = [*kind as u64, *outcome as u64, cells.min, cells.max, cells.cells.len() as u64];
+    head.into_iter().for_each(|number| to.whole(number));
+    let mut last = 0;
+    for (cell, count) in &cells.cells {
+        to.whole(((cell - last) as u64) << 1 | u64::from(*count > 1));
+        if *count > 1 {
+            to.whole(*count);
+        }
+        last = *cell;
+    }
+}
+
+/// More than the operations of one run.
+pub(super) fn is_count(count: u64) -> bool {
+    u32::try_from(count).is_ok()
+}
+
+/// The cell a step behind the last one.
+fn next_cell(last: usize, step: u64, greatest: usize) -> Option<usize> {
+    usize::try_from(step).ok().and_then(|step| last.checked_add(step)).filter(|cell| *cell <= greatest)
+}
+
+fn unpack_latency(text: &str) -> Option<BTreeMap<(usize, usize), Cells>> {
+    let greatest = Histogram::<11>::cell(LARGEST);
+    let (mut from, mut all) = (Unpacker::new(text), BTreeMap::new());
+    while !from.is_over() {
+        let (kind, outcome) = (from.whole()? as usize, from.whole()? as usize);
+        let mut cells = Cells { min: from.whole()?, max: from.whole()?, ..Cells::default() };
+        let mut last = 0;
+        for _ in 0..from.whole()? {
+            let step = from.whole()?;
+            last = next_cell(last, step >> 1, greatest)?;
+            let count = if step & 1 == 1 { from.whole()? } else { 1 };
+            cells.count = cells.count.checked_add(count).filter(|count| is_count(*count))?;
+            cells.cells.push((last, count));
+        }
+        let is_sound = kind < MetricOp::ALL.len() && outcome < OUTCOMES && cells.min <= cells.max;
+        all.insert(Some((kind, outcome)).filter(|_| is_sound)?, cells);
+    }
+    Some(all)
+}
+
+/// Cells with their reads, one and fresh unless said otherwise, and pairs by threshold; nothing if there was no read.
+fn pack_freshness(to: &mut Packer, freshness: &Freshness) {
+    let cells: Vec<(usize, [u64; 2])> = freshness.cells().collect();
+    let thresholds: Vec<(Threshold, u64)> = freshness.thresholds().collect();
+    if cells.is_empty() && thresholds.is_empty() {
+        return;
+    }
+    to.whole(cells.len() as u64);
+    let mut last = 0;
+    for (cell, [fresh, reads]) in cells {
+        let stale = reads - fresh;
+        to.whole(((cell - last) as u64) << 2 | u64::from(reads > 1) << 1 | u64::from(stale > 0));
+        [(reads, 1), (stale, 0)]
+            .into_iter()
+            .filter(|(count, usual)| count > usual)
+            .for_each(|(count, _)| to.whole(count));
+        last = cell;
+    }
+    for (threshold, pairs) in thresholds {
+        // Zero is no pair.
+        match threshold {
+            Threshold::From(after) => [pairs, after.0].map(|number| to.whole(number)),
+            Threshold::Never => [0, pairs].map(|number| to.whole(number)),
+        };
+    }
+}
+
+fn unpack_freshness(text: &str) -> Option<Freshness> {
+    let (mut from, mut freshness) = (Unpacker::new(text), Freshness::default());
+    let (mut last, mut reads, mut pairs) = (0, 0u64, 0u64);
+    for _ in 0..if from.is_over() { 0 } else { from.whole()? } {
+        let step = from.whole()?;
+        last = next_cell(last, step >> 2, Freshness::last_cell())?;
+        let here = if step & 2 == 2 { from.whole()? } else { 1 };
+        let stale = if step & 1 == 1 { from.whole()? } else { 0 };
+        reads = reads.checked_add(here).filter(|reads| is_count(*reads))?;
+        freshness.add_cell(last, [here.checked_sub(stale)?, here]);
+    }
+    while !from.is_over() {
+        let (count, other) = (from.whole()?, from.whole()?);
+        let (threshold, count) =
+            if count == 0 { (Threshold::Never, other) } else { (Threshold::From(Span(other)), count) };
+        pairs = pairs.checked_add(count).filter(|pairs| is_count(*pairs))?;
+        freshness.tried(threshold, count);
+    }
+    Some(freshness)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::check::expectation::{Narrow, Query};
+    use crate::kernel::time::SimTime;
+    use crate::measure::tally::Spread;
+
+    #[test]
+    fn a_run_reads_back_to_the_last_bit() {
+        let metric = |path: &str| Metric::from_path(path).expect("a metric");
+        let query = |path: &str| Query { metric: metric(path), narrow: Narrow::default() };
+        let numbers =
+            [0.1 + 0.2, 1.0 / 3.0, 5e-324, f64::MAX, -0.0, 1e21, 123_456_789.123_456_79, std::f64::consts::SQRT_2];
+        let columns = Metric::all().into_iter().zip(numbers.map(MetricValue::Number)).collect();
+        let queries = ["get.count", "convergence.time", "fresh_at(52.15ms)", "lost.writes"];
+        let properties = [Property::Regular, Property::Convergence, Property::Linearizable];
+        let wanted = Wanted { queries: queries.map(query).into(), properties: properties.into(), marks: false };
+        let kept = Kept {
+            setting: 2,
+            seed: 5,
+            digest: u128::MAX - 3,
+            broken_step: Some("p".into()),
+            answers: vec![
+                MetricValue::TooFewSamples,
+                MetricValue::Never,
+                MetricValue::NotJudged,
+                MetricValue::Number(7.0),
+            ],
+            findings: vec![
+                Finding::Violated { violations: 7, example: "\"quoted\"\nand broken".into() },
+                Finding::NotJudged("because"),
+                Finding::Held,
+            ],
+            failed: None,
+        };
+        let windows = vec![("down".to_string(), vec![(metric("ops.success"), MetricValue::Number(0.1))])];
+        let mut spread = Spread::<11>::default();
+        [1, 2_000, 2_000, 5_000_000_000, u64::MAX].into_iter().for_each(|ns| spread.record(ns));
+        let mut freshness = Freshness::default();
+        freshness.record(Span(70), SimTime::ZERO, true);
+        (0..3).for_each(|read| freshness.record(Span(u64::MAX), SimTime::ZERO, read == 1));
+        freshness.tried(Threshold::From(Span(1_234_567)), 3);
+        freshness.tried(Threshold::Never, 2);
+        let distributions = Distributions { latency: [((1, 0), Cells::of(&spread))].into(), freshness };
+        let record = Record { kept, row: Row { columns, windows, unavailability: Some(0.1) }, distributions };
+
+        let plan = Codec::of(wanted, 3, (5, 5));
+        let line = plan.text(&record);
+        let read = |line: &str, codec: &Codec| codec.clone().record(line.as_bytes());
+        let again = read(&line, &plan).expect("it is a run of this plan");
+        assert_eq!((&again.kept, &again.row), (&record.kept, &record.row));
+        let bits = |record: &Record| -> Vec<Option<u64>> {
+            record.row.columns.iter().map(|(_, value)| value.number().map(f64::to_bits)).collect()
+        };
+        assert_eq!(bits(&again), bits(&record), "zero keeps its sign, too");
+        assert_eq!(again.distributions.latency, record.distributions.latency);
+        assert!(again.distributions.freshness.cells().eq(record.distributions.freshness.cells()));
+        assert_eq!(plan.text(&again), line);
+        let failed =
+            Record::failed(Kept::failed(2, 5, &plan.wanted, "attempt to add with overflow (node/get.rs:7)".into()));
+        let again = read(&plan.text(&failed), &plan).expect("it is a run of this plan");
+        assert_eq!((again.kept, again.row), (failed.kept, failed.row), "a run that failed is one, too");
+        // Runs that are none of the plan: another setting, another seed, other questions.
+        assert!(read(&line, &Codec { settings: 2, ..plan.clone() }).is_none());
+        assert!(read(&line, &Codec { seeds: (1, 4), ..plan.clone() }).is_none());
+        assert!(read(&line, &Codec::of(Wanted::default(), 3, (5, 5))).is_none());
+        // Half a line, or a line of something else.
+        assert!(read(&line[..line.len() / 2], &plan).is_none() && read("{}\n", &plan).is_none());
+        // Damaged numbers are told, and nothing is indexed by them.
+        for (field, damage) in [("columns", "!"), ("answers", "!"), ("latency", "zzzzzzzz"), ("fresh", "zzzzzzzz")] {
+            let (whole, damaged) = (format!("\"{field}\":\""), format!("\"{field}\":\"{damage}"));
+            assert!(line.contains(&whole) && read(&line.replacen(&whole, &damaged, 1), &plan).is_none(), "{field}");
+        }
+    }
+}

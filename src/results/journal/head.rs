@@ -1,0 +1,164 @@
+//! The first line of a journal: its format, where its runs came from, and the names of the values in the other lines.
+
+use serde_json::{Value as Json, json};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::Header;
+use crate::campaign::fold::headline;
+use crate::campaign::play::Wanted;
+use crate::check::expectation::{Narrow, Query};
+use crate::measure::Metric;
+use crate::results::provenance::{FIRST_RELEASE, Provenance, SECOND_RELEASE, data_of, printable};
+
+/// The released formats. A format also fixes how distributions are stored: the cells of the histograms, and the numbers
+/// of operations and outcomes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Format {
+    /// Lines name their metrics and have no checksum.
+    One = 1,
+    /// Lines are packed and have a checksum. The metrics are known by a hash of their names only.
+    Five = 5,
+    /// Lines as in format 5. The first line has all names, the build and the data files.
+    Six = 6,
+}
+
+/// The names of the values in the lines of a journal, in the order in which they are stored.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct Schema {
+    pub format: Format,
+    pub columns: Vec<String>,
+    pub window_columns: Vec<String>,
+    /// The numbers that expectations asked for; `None` if the journal does not name them.
+    pub answers: Option<Vec<String>>,
+    /// The properties that expectations asked for; `None` if the journal does not name them.
+    pub findings: Option<Vec<String>>,
+}
+
+impl Schema {
+    /// What this build writes, with the names of what expectations ask if that is known.
+    pub fn current(wanted: Option<&Wanted>) -> Schema {
+        Schema {
+            format: Format::Six,
+            columns: Metric::all().iter().map(Metric::column).collect(),
+            window_columns: headline().iter().map(Metric::column).collect(),
+            answers: wanted.map(|wanted| wanted.queries.iter().map(query_name).collect()),
+            findings: wanted.map(|wanted| wanted.properties.iter().map(|one| one.name().into()).collect()),
+        }
+    }
+
+    /// Of a format whose first line has no names.
+    fn unnamed(format: Format, columns: &str, window_columns: &str) -> Schema {
+        Schema { format, columns: words(columns), window_columns: words(window_columns), answers: None, findings: None }
+    }
+
+    /// The hash by which format 5 names its metrics.
+    fn hash(&self) -> String {
+        format!("{:016x}", xxh3_64([&self.columns[..], &self.window_columns].concat().join(" ").as_bytes()))
+    }
+
+    /// All properties of the release that wrote a journal without names, in its order.
+    pub fn released_properties(&self) -> Option<Vec<String>> {
+        match self.format {
+            Format::One => Some(words(include_str!("released/1-properties.txt"))),
+            Format::Five => Some(words(include_str!("released/5-properties.txt"))),
+            Format::Six => None,
+        }
+    }
+}
+
+fn words(text: &str) -> Vec<String> {
+    text.split_whitespace().map(String::from).collect()
+}
+
+/// The name of a number that an expectation asks for, such as `get.success window=down`.
+pub(super) fn query_name(query: &Query) -> String {
+    let Narrow { window, client, nodes, step } = &query.narrow;
+    let nodes = nodes.as_ref().map(|nodes| nodes.join(","));
+    let parts = [("window", window), ("client", client), ("nodes", &nodes), ("step", step)];
+    let parts = parts.into_iter().filter_map(|(part, name)| Some(format!(" {part}={}", name.as_ref()?)));
+    std::iter::once(query.metric.to_string()).chain(parts).collect()
+}
+
+/// What the first line says.
+#[derive(Clone, Debug)]
+pub(super) struct Head {
+    pub provenance: Provenance,
+    pub schema: Schema,
+}
+
+impl Head {
+    pub fn json(&self) -> Json {
+        let Head { provenance: Provenance { header, mark, data, .. }, schema } = self;
+        json!({
+            "journal": schema.format as u8,
+            "scenario_hash": header.scenario_hash,
+            "program": header.program,
+            "build": mark,
+            "data": data,
+            "seeds": [header.seeds.0, header.seeds.1],
+            "shard": header.shard.map(|(number, of)| [number, of]),
+            "answers": schema.answers,
+            "findings": schema.findings,
+            "columns": schema.columns,
+            "window_columns": schema.window_columns,
+        })
+    }
+
+    /// # Errors
+    /// The line begins no journal, or one in a format that this program does not know.
+    pub fn parse(json: &Json) -> Result<Head, String> {
+        let no_journal = || "is no journal of a sweep".to_string();
+        let header = header(json).ok_or_else(no_journal)?;
+        let program = printable(&header.program);
+        let (schema, mark) = match json["journal"].as_u64().ok_or_else(no_journal)? {
+            // A checksum shows that the number is damaged.
+            1 if json.get("xxh3").is_none() => (Schema::unnamed(Format::One, "", ""), FIRST_RELEASE),
+            5 => {
+                let columns = include_str!("released/5-columns.txt");
+                let schema = Schema::unnamed(Format::Five, columns, include_str!("released/5-window-columns.txt"));
+                if json["metrics"] != schema.hash() {
+                    return Err(format!(
+                        "has the metrics of no release of {program}; merge it with the build that wrote it"
+                    ));
+                }
+                (schema, SECOND_RELEASE)
+            }
+            6 => (named(json).ok_or_else(no_journal)?, json["build"].as_str().ok_or_else(no_journal)?),
+            other => {
+                return Err(format!(
+                    "is a journal of format {other}, which this program cannot read; use {program} or later"
+                ));
+            }
+        };
+        let provenance = Provenance { header, mark: mark.into(), data: data_of(&json["data"]), partial: None };
+        Ok(Head { provenance, schema })
+    }
+}
+
+fn header(json: &Json) -> Option<Header> {
+    let pair = |json: &Json| Some((json.get(0)?.as_u64()?, json.get(1)?.as_u64()?));
+    let shard = match &json["shard"] {
+        Json::Null => None,
+        shard => {
+            let (number, of) = pair(shard).filter(|(number, of)| (1..=*of).contains(number))?;
+            Some((u32::try_from(number).ok()?, u32::try_from(of).ok()?))
+        }
+    };
+    Some(Header {
+        scenario_hash: json["scenario_hash"].as_str()?.to_string(),
+        program: json["program"].as_str()?.to_string(),
+        seeds: pair(&json["seeds"])?,
+        shard,
+    })
+}
+
+fn named(json: &Json) -> Option<Schema> {
+    let names = |field: &str| json[field].as_array()?.iter().map(|name| name.as_str().map(String::from)).collect();
+    Some(Schema {
+        format: Format::Six,
+        columns: names("columns")?,
+        window_columns: names("window_columns")?,
+        answers: names("answers"),
+        findings: names("findings"),
+    })
+}

@@ -1,0 +1,15 @@
+//! Results on disk: JSON, CSV and HDR files, the same bytes for the same seed. None holds a time of day, host or path.
+
+pub mod command;
+pub mod journal;
+mod manifest;
+pub mod merge;
+pub mod ongoing;
+mod packed;
+pub mod provenance;
+pub mod reader;
+pub mod run_dir;
+pub mod single;
+pub mod summary;
+pub mod sweep;
+pub mod tables;

@@ -1,0 +1,76 @@
+//! A single run that is over, judged, and its files.
+
+use crate::campaign::{Campaign, KeptRuns, Played, expect};
+use crate::check::{Judgement, exit_status};
+use crate::cluster::config::RunConfig;
+use crate::results::run_dir::pretty;
+use crate::results::summary::{About, summary};
+use crate::results::tables;
+
+/// The only run of a campaign.
+#[derive(Debug)]
+pub struct Single<'a> {
+    /// The scenario.
+    pub campaign: &'a Campaign,
+    /// What to know about it before believing the numbers.
+    pub notices: &'a [String],
+    /// What was played.
+    pub config: &'a RunConfig,
+    /// What it came to, with all its numbers.
+    pub run: &'a Played,
+    /// What is kept of the run.
+    pub kept: KeptRuns,
+    /// What became of the expectations.
+    pub judgements: Vec<Judgement>,
+}
+
+impl<'a> Single<'a> {
+    /// Judges the run.
+    pub fn new(campaign: &'a Campaign, notices: &'a [String], config: &'a RunConfig, run: &'a Played) -> Single<'a> {
+        let kept = KeptRuns::new(&campaign.wanted, [run.kept()]);
+        let judgements = campaign.evaluate(&kept);
+        Single { campaign, notices, config, run, kept, judgements }
+    }
+
+    /// The exit status that it gives a program.
+    pub fn exit_status(&self) -> u8 {
+        exit_status(&self.judgements, self.run.has_broken_step())
+    }
+
+    /// `held`, `broken` or `inconclusive`.
+    pub fn status(&self) -> &'static str {
+        self.kept.status(&self.kept.runs()[0], &self.judgements)
+    }
+
+    /// `summary.json`.
+    pub fn summary(&self) -> String {
+        let Campaign { loaded, expectations, .. } = self.campaign;
+        let values = loaded.settings[0].values.iter();
+        let setting: Vec<(String, String)> = values.map(|value| (value.axis.clone(), value.value.label())).collect();
+        let about = About {
+            scenario: &loaded.name,
+            setting: &setting,
+            status: self.status(),
+            judgements: &self.judgements,
+            properties: &expect::looked_at(loaded, expectations, self.run),
+            notices: self.notices,
+        };
+        pretty(&summary(&about, self.config, self.run))
+    }
+
+    /// All files but the history and the manifest, by name.
+    ///
+    /// # Panics
+    /// If the run did not keep its numbers.
+    pub fn files(&self) -> Vec<(&'static str, Vec<u8>)> {
+        let measured = self.run.measured.as_ref().expect("a single run keeps all numbers");
+        vec![
+            ("summary.json", self.summary().into_bytes()),
+            ("timeline.csv", tables::timeline(self.config, measured)),
+            ("latency.csv", tables::latency(measured)),
+            ("latency.hlog", tables::hlog(self.config, measured)),
+            ("staleness.csv", tables::staleness(measured)),
+            ("scenario.json", self.campaign.loaded.text.clone().into_bytes()),
+        ]
+    }
+}

@@ -1,0 +1,283 @@
+//! The files of a sweep, all made from what was folded.
+
+use std::collections::BTreeSet;
+use std::io::Write;
+
+use serde_json::{Map, Value as Json, json};
+
+use crate::campaign::fold::{Folded, Numbers, headline};
+use crate::campaign::statistics::{level, middle, neighbours, paired};
+use crate::campaign::{Campaign, Replication, Results};
+use crate::check::Judgement;
+use crate::measure::Metric;
+use crate::measure::metrics::{MetricOp, Unit};
+use crate::measure::number::decimal;
+use crate::protocol::config::Quorum;
+use crate::results::run_dir::{OutputError, RunDir, pretty};
+use crate::results::summary::{held, number};
+use crate::results::tables::{self, Lines, axes, csv, header, of_setting, texts};
+use crate::scenario::sweep::{AxisValue, points_of};
+
+/// Quantiles of `latency.csv`: finer than those of a run, as many runs have more samples.
+const QUANTILES: [f64; 20] = [
+    0.01, 0.05, 0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9, 0.95, 0.98, 0.99, 0.995, 0.998, 0.999, 0.9995, 0.9999, 1.0,
+];
+
+/// A sweep that is over.
+#[derive(Clone, Copy)]
+pub struct Sweep<'a> {
+    /// The scenario and its seeds.
+    pub campaign: &'a Campaign,
+    /// What its runs came to.
+    pub results: &'a Results,
+    /// N, R and W by setting.
+    pub replication: &'a [Replication],
+    /// The runs in which the program failed: number of the setting, seed, what it said, and how to see it again.
+    pub failed: &'a [(u32, u64, String, String)],
+    /// What to know about the scenario before believing the numbers.
+    pub notices: &'a [String],
+}
+
+fn by_axis(values: &[AxisValue]) -> Json {
+    values.iter().map(|value| (value.axis.clone(), value.value.label())).collect()
+}
+
+/// What a column says of a setting, by seed.
+fn of(numbers: &Numbers, setting: u32) -> &[Option<f64>] {
+    numbers.get(setting as usize).map_or(&[], Vec::as_slice)
+}
+
+impl Sweep<'_> {
+    /// Writes all files but the scenario and the manifest; `long.csv` only if it is asked for.
+    ///
+    /// # Errors
+    /// Which file cannot be written, and why: perhaps because the numbers of the runs cannot be read again.
+    pub fn write(&self, directory: &mut RunDir, long: bool) -> Result<(), OutputError> {
+        let Results { folded, kept, judgements, .. } = self.results;
+        let loaded = &self.campaign.loaded;
+        directory.stream("runs.csv", |out| tables::runs(loaded, folded, kept, judgements, out))?;
+        if long {
+            directory.stream("long.csv", |out| self.long(out))?;
+        }
+        let unread = |reason| OutputError { path: directory.path().to_path_buf(), reason };
+        let files = self.medians().map_err(unread)?;
+        files.iter().try_for_each(|(name, bytes)| directory.write(name, bytes))
+    }
+
+    /// The same files in memory, which has room for those of few runs.
+    ///
+    /// # Errors
+    /// The numbers of the runs cannot be read.
+    pub fn files(&self) -> Result<Vec<(&'static str, Vec<u8>)>, String> {
+        let Results { folded, kept, judgements, .. } = self.results;
+        let mut runs = Vec::new();
+        tables::runs(&self.campaign.loaded, folded, kept, judgements, &mut runs)?;
+        let mut files = self.medians()?;
+        files.push(("runs.csv", runs));
+        Ok(files)
+    }
+
+    /// The files whose length is that of the settings.
+    fn medians(&self) -> Result<Vec<(&'static str, Vec<u8>)>, String> {
+        let Results { folded, kept, judgements, .. } = self.results;
+        Ok(vec![
+            ("summary.csv", tables::summary(&self.campaign.loaded, folded, kept, judgements)?),
+            ("summary.json", self.summary().into_bytes()),
+            ("latency.csv", self.latency()),
+            ("staleness.csv", self.staleness()),
+            ("windows.csv", self.windows()?),
+            ("differences.csv", self.differences()?),
+        ])
+    }
+
+    /// `summary.json`.
+    pub fn summary(&self) -> String {
+        let axes = self.campaign.loaded.base.sweep.axes.iter().map(|axis| {
+            let points: Vec<String> = points_of(axis).iter().map(|point| point.label()).collect();
+            json!({ "name": axis.name.to_string(), "values": points })
+        });
+        let settings = self.campaign.loaded.settings.iter().zip(self.replication).map(|(setting, of)| {
+            let quorum = match of.quorum {
+                Quorum::Strict => "strict",
+                Quorum::Sloppy => "sloppy",
+            };
+            json!({
+                "setting": setting.number, "values": by_axis(&setting.values),
+                "n": of.n, "r": of.r, "w": of.w, "quorum": quorum, "nodes": of.nodes,
+            })
+        });
+        let skipped = self.campaign.loaded.skipped.iter();
+        let skipped = skipped.map(|one| json!({ "values": by_axis(&one.values), "because": one.because }));
+        let seeds = self.results.folded.seeds();
+        let mut json = json!({
+            "format": 1,
+            "scenario": self.campaign.loaded.name,
+            "about": self.campaign.loaded.about,
+            "status": self.results.status(),
+            "seeds": seeds,
+            "level": number(level(seeds.len()), Unit::Fraction),
+            "axes": axes.collect::<Vec<_>>(),
+            "settings": settings.collect::<Vec<_>>(),
+            "skipped": skipped.collect::<Vec<_>>(),
+            "expect": self.results.judgements.iter().map(expectation).collect::<Vec<_>>(),
+        });
+        let mut statements: Vec<&String> = Vec::new();
+        if let Some(frontier) = &self.results.frontier {
+            let dominated = frontier.dominated.iter();
+            let dominated = dominated.map(|one| json!({ "setting": one.setting, "by": one.by, "text": one.text }));
+            json["frontier"] = json!({
+                "of": frontier.of, "window": frontier.window, "best": frontier.best,
+                "dominated": dominated.collect::<Vec<_>>(),
+            });
+            statements.extend(&frontier.statements);
+            statements.extend(frontier.dominated.iter().map(|one| &one.text));
+            statements.extend(&frontier.notes);
+        }
+        json["statements"] = json!(statements);
+        if !self.failed.is_empty() {
+            let failed = self.failed.iter().map(|(setting, seed, because, replay)| {
+                json!({ "setting": setting, "seed": seed, "because": because, "replay": replay })
+            });
+            json["failed"] = failed.collect();
+        }
+        json["notices"] = self.notices.iter().chain(&self.results.notices).cloned().collect();
+        pretty(&json)
+    }
+
+    /// `latency.csv`: the samples of all seeds together.
+    fn latency(&self) -> Vec<u8> {
+        let loaded = &self.campaign.loaded;
+        let mut rows = vec![header(loaded, &["op", "outcome", "quantile", "latency_ms", "samples"])];
+        for setting in &loaded.settings {
+            let latency = self.results.folded.distributions(setting.number).map(|all| &all.latency);
+            for ((kind, outcome), spread) in latency.into_iter().flatten() {
+                let shares = tables::quantiles(&QUANTILES, spread.count, spread.max, |q| spread.quantile(q));
+                let of = texts(&[MetricOp::ALL[*kind].word(), tables::OUTCOMES[*outcome]]);
+                rows.extend(shares.map(|cells| [of_setting(setting), of.clone(), cells.to_vec()].concat()));
+            }
+        }
+        csv(rows)
+    }
+
+    /// `staleness.csv`: the reads of all seeds together.
+    fn staleness(&self) -> Vec<u8> {
+        let loaded = &self.campaign.loaded;
+        let mut rows = vec![header(loaded, &tables::STALENESS)];
+        for setting in &loaded.settings {
+            let Some(all) = self.results.folded.distributions(setting.number) else { continue };
+            let of = tables::freshness_rows(&all.freshness);
+            rows.extend(of.into_iter().map(|cells| [of_setting(setting), cells].concat()));
+        }
+        csv(rows)
+    }
+
+    /// `windows.csv`: a row a setting and window, in the order in which runs have them.
+    fn windows(&self) -> Result<Vec<u8>, String> {
+        let folded = &self.results.folded;
+        let columns = folded.window_metrics();
+        let mut header = header(&self.campaign.loaded, &["window", "seeds"]);
+        header.extend(columns.iter().flat_map(tables::middle_columns));
+        let mut rows = vec![header];
+        let mut places = Vec::new();
+        for setting in &self.campaign.loaded.settings {
+            for (name, window) in folded.windows(setting.number) {
+                rows.push([of_setting(setting), vec![name.to_string(), window.seeds.to_string()]].concat());
+                places.push((setting.number, name));
+            }
+        }
+        let names: BTreeSet<&str> = places.iter().map(|(_, name)| *name).collect();
+        let wanted: Vec<(&str, &Metric)> =
+            names.iter().flat_map(|name| columns.iter().map(move |metric| (*name, metric))).collect();
+        folded.columns(
+            &wanted,
+            |row, (name, metric)| row.number_in(name, metric),
+            |(name, _), numbers| {
+                for ((setting, _), row) in places.iter().zip(&mut rows[1..]).filter(|((_, own), _)| own == name) {
+                    row.extend(tables::middle_cells(of(&numbers, *setting)));
+                }
+            },
+        )?;
+        Ok(csv(rows))
+    }
+
+    /// `long.csv`: a row a run, window and metric. Of `all` there are all metrics, of other windows those that tell most.
+    fn long(&self, out: &mut dyn Write) -> Result<(), String> {
+        let loaded = &self.campaign.loaded;
+        let mut lines = Lines::new(out, header(loaded, &["seed", "window", "metric", "unit", "value"]));
+        self.results.folded.each(|run, row| {
+            let all = std::iter::once(("all", &row.columns));
+            let windows = all.chain(row.windows.iter().map(|(window, values)| (window.as_str(), values)));
+            for (window, (metric, value)) in windows.flat_map(|(name, all)| all.iter().map(move |one| (name, one))) {
+                // A quantile of too few samples has no value.
+                let Some(number) = value.number() else { continue };
+                let cells = [&run.seed.to_string(), window, &metric.to_string(), metric.unit().name()];
+                let setting = of_setting(&loaded.settings[run.setting as usize]);
+                lines.write([setting, texts(&cells), vec![decimal(number)]].concat());
+            }
+        })?;
+        lines.finish()
+    }
+
+    /// `differences.csv`: a row a pair of neighbours and headline metric.
+    fn differences(&self) -> Result<Vec<u8>, String> {
+        let axes = axes(&self.campaign.loaded);
+        let pairs = neighbours(&self.campaign.loaded);
+        let mut rows = vec![Vec::new(); pairs.len()];
+        self.results.folded.metric_columns(
+            &if pairs.is_empty() { Vec::new() } else { headline() },
+            |metric, numbers| {
+                for ((setting, versus, axis), rows) in pairs.iter().zip(&mut rows) {
+                    let Some(found) = paired(of(&numbers, *setting), of(&numbers, *versus)) else { continue };
+                    let mut row = vec![setting.to_string(), versus.to_string(), axes[*axis].clone(), metric.column()];
+                    row.extend([found.median, found.low, found.high, found.level].map(decimal));
+                    row.push(found.seeds.to_string());
+                    rows.push(row);
+                }
+            },
+        )?;
+        let header = texts(&["setting", "versus", "axis", "metric", "difference", "low", "high", "level", "seeds"]);
+        Ok(csv(std::iter::once(header).chain(rows.into_iter().flatten()).collect()))
+    }
+}
+
+fn expectation(judgement: &Judgement) -> Json {
+    let value = judgement.value.map(|value| number(value, judgement.unit));
+    json!({
+        "text": judgement.text, "setting": judgement.setting, "value": value, "unit": judgement.unit.name(),
+        "held": held(judgement.verdict),
+        "because": judgement.because, "claim": judgement.claim,
+    })
+}
+
+/// The report of a sweep that was interrupted: which runs are done, and the medians of the settings so far.
+///
+/// # Errors
+/// The numbers of the runs cannot be read.
+pub fn unfinished(campaign: &Campaign, runs: usize, folded: &Folded) -> Result<String, String> {
+    let Campaign { loaded, seeds, .. } = campaign;
+    let is_done = |seed: &u64| loaded.settings.iter().all(|setting| folded.has(setting.number, *seed));
+    let mut metrics = vec![Map::new(); loaded.settings.len()];
+    folded.metric_columns(&folded.metrics(), |metric, numbers| {
+        let cell = |value: f64| number(value, Unit::Fraction);
+        for (setting, metrics) in loaded.settings.iter().zip(&mut metrics) {
+            let values: Vec<f64> = of(&numbers, setting.number).iter().copied().flatten().collect();
+            let Some(middle) = middle(&values) else { continue };
+            let [median, low, high, level] = [middle.median, middle.low, middle.high, middle.level].map(cell);
+            metrics.insert(metric.column(), json!({ "median": median, "low": low, "high": high, "level": level }));
+        }
+    })?;
+    let settings = loaded.settings.iter().zip(metrics).map(|(setting, metrics)| {
+        let seeds = folded.runs().filter(|run| run.setting == setting.number).map(|run| run.seed);
+        let seeds: Vec<u64> = seeds.collect();
+        json!({ "setting": setting.number, "values": by_axis(&setting.values), "seeds_done": seeds, "metrics": metrics })
+    });
+    Ok(pretty(&json!({
+        "complete": false,
+        "scenario": loaded.name,
+        "runs_done": folded.count(),
+        "runs": runs,
+        "seeds_done": folded.seeds().into_iter().filter(is_done).collect::<Vec<u64>>(),
+        "seeds": [seeds.0, seeds.1],
+        "settings": settings.collect::<Vec<_>>(),
+    })))
+}

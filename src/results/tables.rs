@@ -1,0 +1,341 @@
+//! The CSV files of a run and of a sweep: columns, order and formats.
+
+use std::borrow::Cow;
+use std::io::Write;
+
+use hdrhistogram::serialization::V2DeflateSerializer;
+use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
+
+use crate::campaign::fold::Folded;
+use crate::campaign::play::{KeptRuns, step_name};
+use crate::campaign::statistics::{Middle, middle};
+use crate::check::Judgement;
+use crate::cluster::config::RunConfig;
+use crate::kernel::time::Span;
+use crate::measure::freshness::Freshness;
+use crate::measure::histogram::{Histogram, LARGEST};
+use crate::measure::metrics::MetricOp;
+use crate::measure::number::{decimal, plain};
+use crate::measure::share::LEVEL;
+use crate::measure::tally::Spread;
+use crate::measure::{Measured, Metric};
+use crate::network::TrafficClass;
+use crate::scenario::sweep::is_column;
+use crate::scenario::{Loaded, Setting};
+
+const QUANTILES: [f64; 11] = [0.01, 0.1, 0.25, 0.5, 0.75, 0.9, 0.95, 0.99, 0.999, 0.9999, 1.0];
+
+/// Outcomes that latencies are told apart by.
+pub(super) const OUTCOMES: [&str; 2] = ["ok", "failed"];
+
+/// The times after an acknowledgement that columns and files hold: 0, 1, 2, 5 … 10 000 ms.
+const AFTER_MS: [u64; 14] = [0, 1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000];
+
+/// Steps of a decade at which pairs of a write and a read are told: they know of every time.
+const OF_DECADE: [u64; 8] = [10, 12, 15, 20, 30, 40, 50, 70];
+
+/// The times after an acknowledgement of `staleness.csv`.
+fn times(freshness: &Freshness) -> Vec<Span> {
+    if freshness.pairs() == 0 {
+        return AFTER_MS.map(Span::from_ms).to_vec();
+    }
+    // From 10 us to 10 s.
+    let decades = (0..6).scan(1_000, |unit: &mut u64, _| Some(std::mem::replace(unit, *unit * 10)));
+    let steps = decades.flat_map(|unit| OF_DECADE.map(|step| Span(unit * step)));
+    std::iter::once(Span::ZERO).chain(steps).chain([Span::from_ms(10_000)]).collect()
+}
+
+/// A CSV file that is written row by row.
+pub(super) struct Lines<'a> {
+    writer: csv::Writer<&'a mut dyn Write>,
+    written: Result<(), csv::Error>,
+}
+
+impl<'a> Lines<'a> {
+    pub fn new(out: &'a mut dyn Write, header: Vec<String>) -> Lines<'a> {
+        let writer = csv::WriterBuilder::new().terminator(csv::Terminator::Any(b'\n')).from_writer(out);
+        let mut lines = Lines { writer, written: Ok(()) };
+        lines.write(header);
+        lines
+    }
+
+    /// After an error nothing more is written.
+    pub fn write(&mut self, row: Vec<String>) {
+        if self.written.is_ok() {
+            self.written = self.writer.write_record(row.into_iter().map(guarded));
+        }
+    }
+
+    /// # Errors
+    /// What the operating system said when a row was written.
+    pub fn finish(mut self) -> Result<(), String> {
+        self.written.map_err(|error| error.to_string())?;
+        self.writer.flush().map_err(|error| error.to_string())
+    }
+}
+
+/// Rows of a CSV file as text.
+pub(crate) fn csv(rows: Vec<Vec<String>>) -> Vec<u8> {
+    let mut text = Vec::new();
+    let mut rows = rows.into_iter();
+    let mut lines = Lines::new(&mut text, rows.next().unwrap_or_default());
+    rows.for_each(|row| lines.write(row));
+    lines.finish().expect("rows of one length are written to memory");
+    text
+}
+
+/// A cell that no spreadsheet takes for a formula: a label that looks like one has an apostrophe before it.
+fn guarded(cell: String) -> String {
+    if is_formula(&cell) { format!("'{cell}") } else { cell }
+}
+
+/// The text that a cell was made of.
+pub(super) fn unguarded(cell: &str) -> &str {
+    cell.strip_prefix('\'').filter(|text| is_formula(text)).unwrap_or(cell)
+}
+
+/// Numbers are none, nor are quantities such as `-5ms`. An apostrophe counts, so that each text can be read back.
+fn is_formula(cell: &str) -> bool {
+    match cell.as_bytes().first() {
+        Some(b'+' | b'-') => {
+            cell.parse::<f64>().is_err() && !cell[1..].chars().all(|c| c.is_alphanumeric() || c == '.')
+        }
+        first => matches!(first, Some(b'=' | b'@' | b'\t' | b'\r' | b'\'')),
+    }
+}
+
+pub(crate) fn texts(fields: &[&str]) -> Vec<String> {
+    fields.iter().map(|field| field.to_string()).collect()
+}
+
+fn share([part, whole]: [u64; 2]) -> String {
+    if whole == 0 { String::new() } else { decimal(part as f64 / whole as f64) }
+}
+
+/// `timeline.csv`: one row a bucket. `divergent_keys` is how many keys' live replicas differed when the bucket ended; it
+/// is empty where nobody compared the replicas.
+pub fn timeline(config: &RunConfig, measured: &Measured) -> Vec<u8> {
+    let mut header =
+        texts(&["at_ms", "ops.rate_per_s", "get.success", "put.success", "get.latency.p99_ms", "put.latency.p99_ms"]);
+    header.extend(texts(&["stale.fraction", "hints.pending", "divergent_keys"]));
+    header.extend(TrafficClass::ALL.iter().map(|class| format!("bytes.{}", class.name())));
+    header.push("faults".into());
+    let mut rows = vec![header];
+    let divergent = measured.judged().map_or(&[][..], |judged| &judged.divergent_by_bucket);
+    for (bucket, row) in measured.timeline().iter().enumerate() {
+        let seconds = row.to.since(row.at).as_secs();
+        let rate = if seconds > 0.0 { decimal(row.started as f64 / seconds) } else { String::new() };
+        let mut cells = vec![decimal(row.at.as_ms()), rate];
+        cells.extend(row.ended.map(|[ended, ok]| share([ok, ended])));
+        cells.extend(row.p99.map(|p99| p99.map_or(String::new(), |ns| decimal(ns as f64 / 1e6))));
+        let divergent = divergent.get(bucket).map_or(String::new(), u64::to_string);
+        cells.extend([share(row.stale), row.hints_pending.to_string(), divergent]);
+        cells.extend(row.bytes.iter().map(u64::to_string));
+        cells.push(row.faults.iter().map(|step| step_name(config, *step)).collect::<Vec<_>>().join(" "));
+        rows.push(cells);
+    }
+    csv(rows)
+}
+
+/// Latencies in the window `all`, from the intended start, of each kind of operation and outcome that there was.
+fn latencies(measured: &Measured) -> impl Iterator<Item = ([&'static str; 2], Cow<'_, Spread>)> {
+    let tally = measured.tally(0, None);
+    // Kinds have the same order in the vocabulary and in the tally.
+    let kinds = MetricOp::ALL.iter().enumerate();
+    let all = kinds.flat_map(|(kind, op)| (0..OUTCOMES.len()).map(move |outcome| (kind, op.word(), outcome)));
+    let spreads =
+        all.map(move |(kind, op, outcome)| ([op, OUTCOMES[outcome]], tally.latency(kind, Some(outcome), false)));
+    spreads.filter(|(_, spread)| spread.count() > 0)
+}
+
+/// `latency.csv`: their quantiles. One without enough samples has an empty cell.
+pub fn latency(measured: &Measured) -> Vec<u8> {
+    let mut rows = vec![texts(&["op", "outcome", "quantile", "latency_ms", "samples"])];
+    for (of, spread) in latencies(measured) {
+        let quantiles = quantiles(&QUANTILES, spread.count(), spread.max(), |q| spread.quantile(q));
+        rows.extend(quantiles.map(|cells| [texts(&of), cells.to_vec()].concat()));
+    }
+    csv(rows)
+}
+
+/// Quantile, latency in milliseconds and number of samples, a row a quantile. One that fewer than 10/(1−q) samples speak
+/// for has an empty cell.
+pub(super) fn quantiles(
+    shares: &[f64],
+    count: u64,
+    max: u64,
+    at: impl Fn(f64) -> u64,
+) -> impl Iterator<Item = [String; 3]> {
+    shares.iter().map(move |&q| {
+        let enough = q == 1.0 || count as f64 * (1.0 - q) >= 10.0 - 1e-6;
+        let ns = if q == 1.0 { max } else { at(q) };
+        [decimal(q), if enough { decimal(ns as f64 / 1e6) } else { String::new() }, count.to_string()]
+    })
+}
+
+/// `latency.hlog`: the same distributions whole, as an HDR interval log in nanoseconds.
+pub fn hlog(config: &RunConfig, measured: &Measured) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    let mut serializer = V2DeflateSerializer::new();
+    let from = core::time::Duration::from_nanos(config.warmup.0);
+    let to = core::time::Duration::from_nanos(config.duration.unwrap_or(measured.end().ended_at).0);
+    let mut builder = IntervalLogWriterBuilder::new();
+    builder.add_comment("latency in nanoseconds, from the intended start");
+    let mut log = builder.begin_log_with(&mut bytes, &mut serializer).expect("memory does not fail");
+    for ([op, outcome], spread) in latencies(measured) {
+        let tag = format!("{op}.{outcome}");
+        let tag = Tag::new(&tag).expect("names of operations have no comma");
+        let written = log.write_histogram(&hdr(spread.histogram()), from, to.saturating_sub(from), Some(tag));
+        written.expect("memory does not fail");
+    }
+    bytes
+}
+
+/// The same cells as an HDR histogram has them, in three digits.
+fn hdr(ours: &Histogram<11>) -> hdrhistogram::Histogram<u64> {
+    let bounds = hdrhistogram::Histogram::new_with_bounds(1, LARGEST, 3);
+    let mut histogram = bounds.expect("1 to an hour in three digits is a valid range");
+    for (least, _, count) in ours.cells() {
+        histogram.record_n(least, count).expect("the ranges are the same");
+    }
+    histogram
+}
+
+/// The columns of `staleness.csv`.
+pub(super) const STALENESS: [&str; 7] = ["after_ms", "fresh", "low", "high", "level", "independent", "reads"];
+
+/// `staleness.csv` of a run.
+pub fn staleness(measured: &Measured) -> Vec<u8> {
+    let mut rows = vec![texts(&STALENESS)];
+    rows.extend(freshness_rows(&measured.tally(0, None).freshness));
+    csv(rows)
+}
+
+/// How reads become fresh, with intervals, their level, and what they take as independent: `pairs`, `writes` or `seeds`.
+/// Times with fewer than ten reads are left out; one seed of a sweep has no interval.
+pub(super) fn freshness_rows(freshness: &Freshness) -> Vec<Vec<String>> {
+    let mut rows = Vec::new();
+    for after in times(freshness) {
+        let [fresh, reads] = freshness.around(after);
+        if reads < 10 {
+            continue;
+        }
+        let band = freshness.band(after);
+        let band = band.map_or_else(Default::default, |(low, high, independent)| {
+            [decimal(low), decimal(high), decimal(LEVEL), independent.word().into()]
+        });
+        let of_reads = [decimal(after.as_ms()), decimal(fresh as f64 / reads as f64)];
+        rows.push([&of_reads[..], &band, &[reads.to_string()]].concat());
+    }
+    rows
+}
+
+/// `runs.csv`: one row a run. What never came about, as `convergence.time`, is `inf` here and in `summary.csv`, and `null`
+/// in JSON, which has no such number.
+///
+/// # Errors
+/// Numbers cannot be read, or not be written.
+pub fn runs(
+    loaded: &Loaded,
+    folded: &Folded,
+    kept: &KeptRuns,
+    judgements: &[Judgement],
+    out: &mut dyn Write,
+) -> Result<(), String> {
+    let columns = folded.metrics();
+    let mut header = header(loaded, &["seed", "digest", "status"]);
+    header.extend(columns.iter().map(Metric::column));
+    header.extend(folded.unknown_columns().map(String::from));
+    let formats: Vec<_> = columns.iter().map(|metric| if metric.is_whole() { plain } else { decimal }).collect();
+    let mut lines = Lines::new(out, header);
+    let mut unread = None;
+    folded.each(|run, row| {
+        let mut cells = of_setting(&loaded.settings[run.setting as usize]);
+        let digest = if run.failed.is_some() { String::new() } else { format!("{:032x}", run.digest) };
+        cells.extend([run.seed.to_string(), digest, kept.status(run, judgements).to_string()]);
+        cells.extend(row.numbers(&columns).zip(&formats).map(|(number, format)| number.map_or(String::new(), format)));
+        match folded.unknown_numbers(run) {
+            Ok(numbers) => cells.extend(numbers.into_iter().map(|number| number.map_or(String::new(), decimal))),
+            Err(why) => return unread = Some(why),
+        }
+        lines.write(cells);
+    })?;
+    unread.map_or_else(|| lines.finish(), Err)
+}
+
+/// `summary.csv`: one row a setting, each metric's median over the seeds, and the interval of the median with its level.
+///
+/// # Errors
+/// Numbers cannot be read.
+pub fn summary(loaded: &Loaded, folded: &Folded, kept: &KeptRuns, judgements: &[Judgement]) -> Result<Vec<u8>, String> {
+    let columns = folded.metrics();
+    let mut header = header(loaded, &["seeds", "broken"]);
+    header.extend(columns.iter().flat_map(middle_columns));
+    let mut rows = vec![header];
+    for setting in &loaded.settings {
+        let runs = kept.of(setting.number);
+        let broken = runs.iter().filter(|run| kept.status(run, judgements) == "broken").count();
+        let seeds = runs.iter().filter(|run| run.failed.is_none()).count();
+        rows.push([of_setting(setting), vec![seeds.to_string(), broken.to_string()]].concat());
+    }
+    folded.metric_columns(&columns, |_, numbers| {
+        for (place, row) in rows[1..].iter_mut().enumerate() {
+            row.extend(middle_cells(numbers.get(place).map_or(&[], Vec::as_slice)));
+        }
+    })?;
+    Ok(csv(rows))
+}
+
+/// Names of the axes, in order.
+pub fn axes(loaded: &Loaded) -> Vec<String> {
+    loaded.base.sweep.axes.iter().map(|axis| axis.name.to_string()).collect()
+}
+
+/// What says of which setting a row is: its number, and its value or label on each axis.
+pub fn of_setting(setting: &Setting) -> Vec<String> {
+    let labels = setting.values.iter().map(|value| value.value.label());
+    std::iter::once(setting.number.to_string()).chain(labels).collect()
+}
+
+/// The names of these columns, and of others behind them.
+pub(super) fn header(loaded: &Loaded, others: &[&str]) -> Vec<String> {
+    assert!(others.iter().all(|name| is_column(name)), "an axis may have the name of one of {others:?}");
+    [texts(&["setting"]), axes(loaded), texts(others)].concat()
+}
+
+/// The four columns of a metric where a row is of several seeds.
+pub(super) fn middle_columns(metric: &Metric) -> [String; 4] {
+    ["", ".low", ".high", ".level"].map(|part| format!("{}{part}", metric.column()))
+}
+
+/// What stands in them: the median, its interval and the interval's level, or nothing.
+pub(super) fn middle_cells(numbers: &[Option<f64>]) -> [String; 4] {
+    let cells = |middle: Middle| [middle.median, middle.low, middle.high, middle.level].map(decimal);
+    middle(&numbers.iter().copied().flatten().collect::<Vec<f64>>()).map_or_else(Default::default, cells)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_cell_is_a_formula() {
+        let labels = ["=1+1", "@sum", "-1+1", "+cmd|x", "'", "'=1", "-5ms", "-1.5e-7", "+3", "a=b", "", "-inf"];
+        let cells = labels.map(|label| guarded(label.into()));
+        let safe = ["'=1+1", "'@sum", "'-1+1", "'+cmd|x", "''", "''=1", "-5ms", "-1.5e-7", "+3", "a=b", "", "-inf"];
+        assert_eq!(cells, safe);
+        assert_eq!(cells.each_ref().map(|cell| unguarded(cell)), labels, "each can be read back");
+    }
+
+    #[test]
+    fn pairs_are_told_at_times_between() {
+        let mut freshness = Freshness::default();
+        freshness.record(Span::ZERO, crate::kernel::time::SimTime::ZERO, true);
+        let mut shown = times(&freshness);
+        assert_eq!((shown.len(), shown[1]), (14, Span::from_ms(1)));
+        freshness.tried(crate::measure::freshness::Threshold::From(Span::ZERO), 20);
+        shown = times(&freshness);
+        assert_eq!((shown.len(), shown[1], shown[49]), (50, Span(10_000), Span::from_ms(10_000)));
+        assert!(shown.is_sorted() && AFTER_MS.iter().all(|ms| shown.contains(&Span::from_ms(*ms))));
+    }
+}

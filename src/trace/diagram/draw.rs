@@ -1,0 +1,246 @@
+//! A diagram drawn, for a page of a paper or a screen. It needs no colour: requests are whole lines, answers dashed ones.
+
+use super::{Arrow, Diagram, Fate, Row, Why};
+use crate::kernel::time::SimTime;
+use crate::plot::{self, Align, At, BLACK, Canvas, GRAY, GRID, PAPER, SMALL, Sheet, TITLE, WHOLE};
+use crate::trace::words::length;
+
+const MARGIN: f64 = 6.0;
+/// From one line of text to the next.
+const LINE: f64 = 13.5;
+/// Height of the boxes with names.
+const HEAD: f64 = 21.0;
+/// Least distance of two columns.
+const COLUMN: f64 = 36.0;
+/// Width of a bracket at the right.
+const BRACKET: f64 = 9.0;
+const DASHED: plot::Dashes = (5, 3);
+const DOTTED: plot::Dashes = (1, 4);
+/// The frame of a violation. It is also heavier than others, for print without colour.
+const ALARM: plot::Ink = plot::Ink::solid("c1", (213, 94, 0));
+
+/// Where everything is.
+struct Layout<'a> {
+    diagram: &'a Diagram,
+    width: f64,
+    height: f64,
+    title: Option<&'a str>,
+    /// Middles of the columns.
+    columns: Vec<f64>,
+    rows: Vec<Place>,
+}
+
+/// A row: its text in lines, its upper edge, and the height of its arrow or the middle of its box.
+struct Place {
+    lines: Vec<String>,
+    top: f64,
+    at: f64,
+    bottom: f64,
+}
+
+impl Diagram {
+    /// The diagram as an SVG file.
+    ///
+    /// # Errors
+    /// If the sheet is too narrow for its columns.
+    pub fn svg(&self, title: &str, sheet: &Sheet) -> Result<Vec<u8>, String> {
+        let layout = Layout::of(self, title, sheet)?;
+        Ok(plot::svg_of(title, (layout.width, layout.height), sheet, |canvas| layout.draw(canvas)))
+    }
+
+    #[cfg(not(target_family = "wasm"))]
+    /// The diagram as a PNG file.
+    ///
+    /// # Errors
+    /// If the sheet is too narrow for its columns.
+    pub fn png(&self, title: &str, sheet: &Sheet) -> Result<Vec<u8>, String> {
+        let layout = Layout::of(self, title, sheet)?;
+        Ok(plot::png_of((layout.width, layout.height), &mut |canvas| layout.draw(canvas)))
+    }
+
+    /// How wide it would like to be on a screen, in pixels.
+    pub fn width(&self) -> f64 {
+        // The sentence of a violation is wrapped instead.
+        let rows = self.rows.iter().filter(|row| !matches!(row, Row::Violation(None, _)));
+        let longest = rows.map(|row| plot::width(&row.text(), SMALL)).fold(0.0, f64::max);
+        (self.participants.len() as f64 * 130.0).max(longest + 40.0).clamp(360.0, 960.0)
+    }
+}
+
+impl Row {
+    fn text(&self) -> String {
+        match self {
+            Row::Time(at) => length(at.since(SimTime::ZERO)),
+            Row::Rule(text) | Row::Note(_, text) | Row::Violation(_, text) => text.clone(),
+            Row::Message(arrow) => arrow.text.clone(),
+            Row::Arrival(..) => String::new(),
+        }
+    }
+}
+
+impl<'a> Layout<'a> {
+    fn of(diagram: &'a Diagram, title: &'a str, sheet: &Sheet) -> Result<Layout<'a>, String> {
+        let width = (sheet.width / sheet.scale()).round();
+        let left = MARGIN;
+        let right = width - MARGIN - BRACKET * diagram.brackets.len() as f64;
+        let apart = (right - left) / diagram.participants.len() as f64;
+        if apart < COLUMN {
+            let least = (COLUMN * diagram.participants.len() as f64 + width - (right - left)) * sheet.scale();
+            return Err(format!(
+                "--width: {} columns need {}mm with this size of text",
+                diagram.participants.len(),
+                (least * 25.4 / 96.0).ceil()
+            ));
+        }
+        let columns = (0..diagram.participants.len()).map(|number| left + apart * (number as f64 + 0.5)).collect();
+        let title = sheet.has_title.then_some(title).filter(|title| !title.is_empty());
+        let mut top = MARGIN + if title.is_some() { TITLE + 8.0 } else { 0.0 } + HEAD + 4.0;
+        let place = |row: &Row| {
+            let lines = plot::wrapped(&row.text(), SMALL, right - left - 12.0);
+            let text = LINE * lines.len() as f64;
+            let (at, height) = match row {
+                Row::Time(_) => (8.0, 16.0),
+                Row::Rule(_) => (text / 2.0 + 3.0, text + 6.0),
+                Row::Note(..) => (text / 2.0 + 4.0, text + 8.0),
+                Row::Violation(..) => (text / 2.0 + 7.0, text + 14.0),
+                Row::Message(_) => (text + 3.0, text + 6.0),
+                Row::Arrival(..) => (5.0, 10.0),
+            };
+            let place = Place { lines, top, at: top + at, bottom: top + height };
+            top += height;
+            place
+        };
+        let rows: Vec<Place> = diagram.rows.iter().map(place).collect();
+        Ok(Layout { diagram, width, height: (top + MARGIN).ceil(), title, columns, rows })
+    }
+
+    fn draw(&self, canvas: &mut dyn Canvas) {
+        self.draw_columns(canvas);
+        for outage in &self.diagram.outages {
+            let (x, to) = (self.columns[outage.column], outage.to.map_or(self.height - MARGIN, |to| self.rows[to].at));
+            canvas.line(&[(x, self.rows[outage.from].at), (x, to)], GRID, 7.0, WHOLE);
+        }
+        // Texts stand on their lines, and so come after all of them.
+        for (row, place) in self.diagram.rows.iter().zip(&self.rows) {
+            match row {
+                Row::Rule(_) => canvas.line(&[(MARGIN, place.at), (self.width - MARGIN, place.at)], GRAY, 1.0, DASHED),
+                Row::Message(arrow) if arrow.fate != Fate::ArrivesLater => {
+                    self.draw_arrow(arrow, place.at, place.at, canvas)
+                }
+                Row::Arrival(sent_in, arrow) => self.draw_arrow(arrow, self.rows[*sent_in].at, place.at, canvas),
+                _ => {}
+            }
+        }
+        for (row, place) in self.diagram.rows.iter().zip(&self.rows) {
+            self.draw_text(row, place, canvas);
+        }
+        for (number, bracket) in self.diagram.brackets.iter().enumerate() {
+            let x = self.width - MARGIN - BRACKET * (number as f64 + 0.2);
+            let (from, to) = (self.rows[bracket.rows.0].at, self.rows[bracket.rows.1].at);
+            let dashes = if bracket.why == Why::Missed { DASHED } else { WHOLE };
+            canvas.line(&[(x - 5.0, from), (x, from), (x, to), (x - 5.0, to)], BLACK, 1.2, dashes);
+        }
+    }
+
+    fn draw_columns(&self, canvas: &mut dyn Canvas) {
+        let top = self.rows.first().map_or(self.height, |row| row.top) - 4.0;
+        if let Some(title) = self.title {
+            let shown = plot::fitting(title, TITLE, self.width - 2.0 * MARGIN);
+            canvas.text(&shown, (MARGIN, MARGIN + TITLE * 0.8), Align::Left, TITLE, BLACK);
+        }
+        let rows = self.diagram.rows.iter().zip(&self.rows);
+        let pauses = rows.filter(|(row, _)| matches!(row, Row::Time(_))).map(|(_, place)| place);
+        let apart = self.columns.get(1).map_or(self.width, |next| next - self.columns[0]);
+        for (participant, x) in self.diagram.participants.iter().zip(&self.columns) {
+            let mut line = |from: f64, to: f64, dashes| canvas.line(&[(*x, from), (*x, to)], GRAY, 0.8, dashes);
+            let mut drawn_to = top;
+            for pause in pauses.clone() {
+                line(drawn_to, pause.top, WHOLE);
+                line(pause.top, pause.bottom, DOTTED);
+                drawn_to = pause.bottom;
+            }
+            line(drawn_to, self.height - MARGIN, WHOLE);
+            let name = plot::fitting(&participant.name, SMALL, apart - 8.0);
+            let half = (plot::width(&name, SMALL) / 2.0 + 6.0).max(14.0).min(apart / 2.0 - 1.0);
+            let (fill, edge) = if participant.is_client { (GRID, GRID) } else { (PAPER, BLACK) };
+            boxed((*x, top - HEAD / 2.0), (half, HEAD / 2.0), fill, edge, canvas);
+            canvas.text(&name, (*x, top - HEAD / 2.0 + SMALL * 0.36), Align::Middle, SMALL, BLACK);
+        }
+    }
+
+    fn draw_arrow(&self, arrow: &Arrow, from_y: f64, to_y: f64, canvas: &mut dyn Canvas) {
+        let (from, to) = ((self.columns[arrow.from], from_y), (self.columns[arrow.to], to_y));
+        let (dx, dy) = (to.0 - from.0, to.1 - from.1);
+        let length = (dx * dx + dy * dy).sqrt();
+        let (ux, uy) = (dx / length, dy / length);
+        let dashes = if arrow.is_answer { DASHED } else { WHOLE };
+        if arrow.fate == Fate::Lost {
+            // Near the column that it does not reach: one half way might be meant for any.
+            let end = (to.0 - 14.0 * dx.signum(), from.1);
+            canvas.line(&[from, end], BLACK, 1.2, dashes);
+            for slope in [-4.0, 4.0] {
+                canvas.line(&[(end.0 - 4.0, end.1 - slope), (end.0 + 4.0, end.1 + slope)], BLACK, 1.6, WHOLE);
+            }
+            return;
+        }
+        let neck = (to.0 - 8.0 * ux, to.1 - 8.0 * uy);
+        canvas.line(&[from, neck], BLACK, 1.2, dashes);
+        let side = |way: f64| (neck.0 - way * uy, neck.1 + way * ux);
+        canvas.area(&[to, side(3.6), side(-3.6)], BLACK);
+    }
+
+    fn draw_text(&self, row: &Row, place: &Place, canvas: &mut dyn Canvas) {
+        let wide = place.lines.iter().map(|line| plot::width(line, SMALL)).fold(0.0, f64::max);
+        let half = wide / 2.0 + 4.0;
+        let high = LINE * place.lines.len() as f64;
+        let right = self.width - MARGIN - BRACKET * self.diagram.brackets.len() as f64;
+        let within = |x: f64| x.min(right - half).max(MARGIN + half);
+        let (middle, top, ink) = match row {
+            Row::Time(_) => (MARGIN + half, place.at - high / 2.0, GRAY),
+            Row::Rule(_) => (self.width / 2.0, place.at - high / 2.0, GRAY),
+            Row::Note(at, _) => {
+                let middle = within(self.columns[*at]);
+                boxed((middle, place.at), (half, high / 2.0 + 1.5), PAPER, GRAY, canvas);
+                (middle, place.at - high / 2.0, BLACK)
+            }
+            Row::Violation(at, _) => {
+                let across = ((MARGIN + right) / 2.0, (right - MARGIN) / 2.0);
+                let (middle, half) = at.map_or(across, |at| (within(self.columns[at]), half));
+                let corners = corners((middle, place.at), (half, high / 2.0 + 3.0));
+                canvas.area(&corners, PAPER);
+                canvas.line(&corners, ALARM, 2.0, WHOLE);
+                (middle, place.at - high / 2.0, BLACK)
+            }
+            Row::Message(arrow) => {
+                let (from, to) = (self.columns[arrow.from], self.columns[arrow.to]);
+                // A slanted arrow is named where it begins.
+                let beside = if to > from { from + half + 2.0 } else { from - half - 2.0 };
+                let middle = if arrow.fate == Fate::ArrivesLater { beside } else { (from + to) / 2.0 };
+                (within(middle), place.at - high - 3.0, BLACK)
+            }
+            Row::Arrival(..) => return,
+        };
+        if !matches!(row, Row::Note(..) | Row::Violation(..)) {
+            // Not down to the arrow below it.
+            boxed((middle, top + high / 2.0 - 1.0), (half - 2.0, high / 2.0 - 1.0), PAPER, PAPER, canvas);
+        }
+        for (number, line) in place.lines.iter().enumerate() {
+            let base = top + LINE * number as f64 + SMALL * 0.92;
+            canvas.text(line, (middle, base), Align::Middle, SMALL, ink);
+        }
+    }
+}
+
+/// The closed outline of a rectangle around a place.
+fn corners((x, y): At, (half, high): At) -> [At; 5] {
+    let first = (x - half, y - high);
+    [first, (x + half, y - high), (x + half, y + high), (x - half, y + high), first]
+}
+
+fn boxed(middle: At, half: At, fill: plot::Ink, edge: plot::Ink, canvas: &mut dyn Canvas) {
+    let corners = corners(middle, half);
+    canvas.area(&corners[..4], fill);
+    if edge != fill {
+        canvas.line(&corners, edge, 0.9, WHOLE);
+    }
+}

@@ -1,0 +1,184 @@
+//! What happens to the cluster in the span of a diagram: faults, changes of membership, and copies that disappear.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::labels;
+use super::scope::Scope;
+use crate::cluster::config::{Action, Fault, RunConfig};
+use crate::cluster::outcome::MoveResult;
+use crate::kernel::ids::{KeyId, NodeId};
+use crate::kernel::sort;
+use crate::kernel::time::SimTime;
+use crate::protocol::disk::DiskFate;
+use crate::trace::names::Names;
+use crate::trace::recording::{HintEnd, Recording, Stretch, What};
+use crate::trace::words::{length, listed, things};
+use crate::version::Version;
+
+/// A fault may repeat thousands of times. Beyond this number only the first and the last incidents are drawn.
+const INCIDENTS_MAX: usize = 60;
+
+#[derive(Clone, Debug)]
+pub(super) struct Incident {
+    pub at: SimTime,
+    /// `None` if it concerns the whole cluster.
+    pub node: Option<NodeId>,
+    pub text: String,
+    pub kind: IncidentKind,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum IncidentKind {
+    /// A node crashes or pauses.
+    Down,
+    Up,
+    /// A node deletes a copy in the course of the protocol.
+    Deletion,
+    Other,
+}
+
+struct Collector<'a> {
+    names: Names<'a>,
+    scope: &'a Scope,
+    /// The copies that disappear at a node, in words. The fault that destroyed them takes its entry out.
+    gone: BTreeMap<(SimTime, NodeId), Vec<String>>,
+    /// A crash ends the span of a pause or of an earlier crash, and the node stays down.
+    crashes: BTreeSet<(SimTime, NodeId)>,
+    incidents: Vec<Incident>,
+}
+
+/// The incidents within a scope, in the order of time.
+pub(super) fn incidents(
+    recording: &Recording,
+    config: &RunConfig,
+    moves: &[MoveResult],
+    scope: &Scope,
+) -> Vec<Incident> {
+    let names = Names { config };
+    let crashes = recording.spans.iter().filter_map(|span| match span.what {
+        What::Crashed(node, _) if span.from < span.to || !span.has_ended => Some((span.from, node)),
+        _ => None,
+    });
+    let gone = gone_copies(recording, names, scope);
+    let mut collector = Collector { names, scope, gone, crashes: crashes.collect(), incidents: Vec::new() };
+    for span in recording.spans.iter().filter(|span| span.from <= scope.to && span.to >= scope.from) {
+        collector.add_span(span);
+    }
+    for change in moves.iter().filter(|one| one.from <= scope.to && one.to.is_none_or(|to| to >= scope.from)) {
+        if let Action::Admin { command, .. } = config.steps[change.step as usize].action {
+            collector.add_rules(change.from, change.to, &names.command(command));
+        }
+    }
+    for ((at, node), copies) in std::mem::take(&mut collector.gone) {
+        collector.add(at, Some(node), format!("drops {}", listed(copies.into_iter(), ", ")), IncidentKind::Deletion);
+    }
+    let mut incidents = collector.incidents;
+    sort::by_key(&mut incidents, |incident| incident.at);
+    if incidents.len() > INCIDENTS_MAX {
+        let middle = INCIDENTS_MAX / 2..incidents.len() - INCIDENTS_MAX / 2;
+        let text = format!("not shown: {}", things(middle.len(), "fault event"));
+        let gap = Incident { at: incidents[middle.start].at, node: None, text, kind: IncidentKind::Other };
+        incidents.splice(middle, [gap]);
+    }
+    incidents
+}
+
+/// Versions and hints that leave a node without a newer one taking their place.
+fn gone_copies(recording: &Recording, names: Names<'_>, scope: &Scope) -> BTreeMap<(SimTime, NodeId), Vec<String>> {
+    let mut gone: BTreeMap<(SimTime, NodeId), Vec<String>> = BTreeMap::new();
+    let mut add = |at, node, what: &str, key, version: &Version| {
+        if scope.covers(at) && scope.nodes.contains(&node) {
+            let copy = format!("{what}{} = {}", names.key(key), labels::version(names, version));
+            gone.entry((at, node)).or_default().push(copy);
+        }
+    };
+    let mut held: BTreeMap<(NodeId, KeyId), &[Version]> = BTreeMap::new();
+    for stored in recording.stored.iter().filter(|stored| scope.keys.contains(&stored.key)) {
+        let before = held.insert((stored.node, stored.key), &stored.versions).unwrap_or_default();
+        for version in before.iter().filter(|version| stored.by.is_none() && !stored.versions.contains(version)) {
+            add(stored.at, stored.node, "", stored.key, version);
+        }
+    }
+    for hint in recording.hints.iter().filter(|hint| scope.keys.contains(&hint.key)) {
+        if let Some((at, HintEnd::Lost | HintEnd::Expired | HintEnd::Full)) = hint.ends {
+            add(at, hint.holder, "hint ", hint.key, &hint.version);
+        }
+    }
+    gone
+}
+
+impl Collector<'_> {
+    fn add(&mut self, at: SimTime, node: Option<NodeId>, text: String, kind: IncidentKind) {
+        self.incidents.push(Incident { at: at.max(self.scope.from), node, text, kind });
+    }
+
+    fn add_span(&mut self, span: &Stretch) {
+        match span.what {
+            What::Fault(step) => self.add_fault(span, step),
+            What::Crashed(node, disk) => {
+                let crashes = if disk == Some(DiskFate::Lost) { "crashes with its disk" } else { "crashes" };
+                self.add_outage(span, node, [crashes, "is down", "restarts"]);
+            }
+            What::Paused(node) => self.add_outage(span, node, ["pauses", "is paused", "resumes"]),
+            What::Suspects(..) => {}
+        }
+    }
+
+    fn add_fault(&mut self, span: &Stretch, step: u32) {
+        let action = &self.names.config.steps[step as usize].action;
+        let Action::Fault(fault) = action else { return };
+        let shown: Vec<NodeId> = fault.nodes().iter().copied().filter(|node| self.scope.nodes.contains(node)).collect();
+        let is_elsewhere = shown.is_empty() && !fault.nodes().is_empty();
+        match fault {
+            _ if is_elsewhere && !self.scope.is_unfiltered => {}
+            Fault::Wipe { .. } if !self.scope.covers(span.from) => {}
+            Fault::Wipe { .. } if is_elsewhere => {
+                self.add(span.from, None, self.names.action(action), IncidentKind::Other)
+            }
+            Fault::Wipe { .. } => {
+                for node in shown {
+                    let text = self.with_losses("is wiped", span.from, node);
+                    self.add(span.from, Some(node), text, IncidentKind::Other);
+                }
+            }
+            // Each node has a span of its own.
+            Fault::Crash { .. } | Fault::Pause { .. } if !is_elsewhere => {}
+            _ => self.add_rules(span.from, span.has_ended.then_some(span.to), &self.names.action(action)),
+        }
+    }
+
+    fn add_outage(&mut self, span: &Stretch, node: NodeId, [stops, stopped, starts]: [&str; 3]) {
+        if !self.scope.nodes.contains(&node) {
+            return;
+        }
+        let text = if self.scope.covers(span.from) {
+            self.with_losses(stops, span.from, node)
+        } else {
+            format!("{stopped} {}", since(span.from))
+        };
+        self.add(span.from, Some(node), text, IncidentKind::Down);
+        if span.has_ended && self.scope.covers(span.to) && !self.crashes.contains(&(span.to, node)) {
+            self.add(span.to, Some(node), starts.into(), IncidentKind::Up);
+        }
+    }
+
+    /// Rules across all columns for the beginning and the end of something.
+    fn add_rules(&mut self, from: SimTime, to: Option<SimTime>, text: &str) {
+        let begins = if self.scope.covers(from) { "begins".into() } else { since(from) };
+        self.add(from, None, format!("{begins}: {text}"), IncidentKind::Other);
+        if let Some(to) = to.filter(|to| self.scope.covers(*to)) {
+            self.add(to, None, format!("ends: {text}"), IncidentKind::Other);
+        }
+    }
+
+    fn with_losses(&mut self, text: &str, at: SimTime, node: NodeId) -> String {
+        match self.gone.remove(&(at, node)) {
+            Some(copies) => format!("{text}, loses {}", listed(copies.into_iter(), ", ")),
+            None => text.into(),
+        }
+    }
+}
+
+fn since(at: SimTime) -> String {
+    format!("since {}", length(at.since(SimTime::ZERO)))
+}

@@ -1,0 +1,64 @@
+//! A diagram as Mermaid's text, which READMEs and wikis draw by themselves.
+
+use std::fmt::Write;
+
+use super::{Diagram, Fate, Row};
+use crate::kernel::time::SimTime;
+use crate::trace::words::length;
+
+/// A text inside a line: what would end it or begin something else is written as an entity, as Mermaid has it.
+fn escaped(text: &str) -> String {
+    let mut out = String::with_capacity(text.len());
+    for c in text.chars() {
+        match c {
+            '#' | ';' | '<' | '>' | '&' | '%' | '"' | '\\' => _ = write!(out, "#{};", u32::from(c)),
+            _ if c.is_control() => out.push(' '),
+            _ => out.push(c),
+        }
+    }
+    // An empty text is a mistake there.
+    if out.trim().is_empty() { "…".into() } else { out }
+}
+
+impl Diagram {
+    /// The diagram in Mermaid's language. Its arrows are level: one that arrives late stands where it arrives, with a note
+    /// where it was sent.
+    pub fn mermaid(&self) -> String {
+        let mut text = String::from("sequenceDiagram\n");
+        let mut line = |said: String| text.push_str(&format!("    {said}\n"));
+        for (number, participant) in self.participants.iter().enumerate() {
+            let kind = if participant.is_client { "actor" } else { "participant" };
+            line(format!("{kind} p{number} as {}", escaped(&participant.name)));
+        }
+        let all = match self.participants.len() {
+            1 => "p0".to_string(),
+            count => format!("p0,p{}", count - 1),
+        };
+        for row in &self.rows {
+            match row {
+                Row::Time(at) => line(format!("Note over {all}: {}", length(at.since(SimTime::ZERO)))),
+                Row::Rule(said) => line(format!("Note over {all}: {}", escaped(said))),
+                Row::Note(at, said) => line(format!("Note over p{at}: {}", escaped(said))),
+                Row::Violation(at, said) => {
+                    let over = at.map_or(all.clone(), |at| format!("p{at}"));
+                    line("rect rgba(213, 94, 0, 0.3)".into());
+                    line(format!("Note over {over}: {}", escaped(said)));
+                    line("end".into());
+                }
+                Row::Message(arrow) if arrow.fate == Fate::ArrivesLater => {
+                    line(format!("Note over p{}: sends {}", arrow.from, escaped(&arrow.text)));
+                }
+                Row::Arrival(_, arrow) | Row::Message(arrow) => {
+                    let head = match (arrow.fate, arrow.is_answer) {
+                        (Fate::Lost, false) => "-x",
+                        (Fate::Lost, true) => "--x",
+                        (_, false) => "->>",
+                        (_, true) => "-->>",
+                    };
+                    line(format!("p{}{head}p{}: {}", arrow.from, arrow.to, escaped(&arrow.text)));
+                }
+            }
+        }
+        text
+    }
+}

@@ -1,0 +1,466 @@
+//! A few messages of a run as a sequence diagram: time runs down, and each client and node is a column.
+//!
+//! A message is a level line in the row in which it arrives, unless its sender has done something else meanwhile: only then
+//! it is slanted. So the order of events on each column is that of the run.
+
+mod draw;
+mod faults;
+mod labels;
+mod mermaid;
+mod scope;
+mod violations;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::campaign::play::{Wanted, play};
+use crate::check::Property;
+use crate::cluster::config::RunConfig;
+use crate::kernel::ids::{Endpoint, KeyId, NodeId};
+use crate::kernel::sort;
+use crate::kernel::time::{SimTime, Span};
+use crate::trace::Asked;
+use crate::trace::names::Names;
+use crate::trace::recording::{Made, Message, Recording};
+use crate::trace::words::things;
+use crate::version::{Scheme, Version};
+use faults::{Incident, IncidentKind};
+use scope::Scope;
+
+/// A pause is longer than this many median steps.
+const PAUSE: u64 = 6;
+
+/// So many rows have at most one pause among them.
+const ROWS_A_PAUSE: usize = 8;
+
+/// A sequence diagram before it is drawn.
+#[derive(Clone, PartialEq, Debug, Default)]
+pub(crate) struct Diagram {
+    /// Columns in the order of their first messages.
+    participants: Vec<Participant>,
+    /// From the top down.
+    rows: Vec<Row>,
+    brackets: Vec<Bracket>,
+    outages: Vec<Outage>,
+}
+
+/// The rows in which a node is crashed or paused.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct Outage {
+    column: usize,
+    from: usize,
+    /// `None` if it lasts beyond the last row.
+    to: Option<usize>,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+struct Participant {
+    name: String,
+    is_client: bool,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+enum Row {
+    /// Time has gone on to this instant without anything to show.
+    Time(SimTime),
+    /// Something that concerns all.
+    Rule(String),
+    /// Something at one column.
+    Note(usize, String),
+    /// What went wrong: at one column, or across all.
+    Violation(Option<usize>, String),
+    Message(Arrow),
+    /// The arrival of a message that was sent in this row.
+    Arrival(usize, Arrow),
+}
+
+#[derive(Clone, PartialEq, Debug)]
+struct Arrow {
+    from: usize,
+    to: usize,
+    text: String,
+    /// Whether it answers a request.
+    is_answer: bool,
+    fate: Fate,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Fate {
+    Arrives,
+    /// In a later row.
+    ArrivesLater,
+    Lost,
+}
+
+/// Two rows that belong together.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct Bracket {
+    rows: (usize, usize),
+    why: Why,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Why {
+    /// Neither write had seen the other.
+    Concurrent,
+    /// The read missed the write.
+    Missed,
+}
+
+/// A place in the order of rows: the time, then what comes first of one instant.
+type Slot = (SimTime, u8, usize);
+
+const RULES: u8 = 0;
+const ARRIVALS: u8 = 1;
+const NOTES: u8 = 2;
+const VERDICTS: u8 = 3;
+const SENDS: u8 = 4;
+const VIOLATIONS: u8 = 5;
+
+/// A message with its place.
+struct Flight<'a> {
+    message: &'a Message,
+    number: usize,
+    /// Whether its sending has a row of its own.
+    is_late: bool,
+}
+
+impl Flight<'_> {
+    fn is_lost(&self) -> bool {
+        self.message.end.is_lost()
+    }
+
+    fn arrival(&self) -> Slot {
+        if self.is_lost() { self.sending() } else { (self.message.arrives, ARRIVALS, self.number) }
+    }
+
+    fn sending(&self) -> Slot {
+        let is_level = !self.is_late && !self.is_lost();
+        if is_level { self.arrival() } else { (self.message.sent, SENDS, self.number) }
+    }
+}
+
+/// What a row says, before columns and rows have numbers.
+enum Item {
+    Rule(String),
+    Note(Endpoint, String),
+    Violation(Option<Endpoint>, String),
+    Sending(usize),
+    Arrival(usize),
+}
+
+/// Collects what a diagram shows.
+struct Draft<'a> {
+    recording: &'a Recording,
+    names: Names<'a>,
+    flights: Vec<Flight<'a>>,
+    scope: &'a Scope,
+    items: BTreeMap<Slot, Item>,
+    /// Slots of the versions that are made.
+    made: BTreeMap<u32, Slot>,
+    brackets: Vec<(Slot, Slot, Why)>,
+    /// The notes at which nodes go down and come up.
+    outages: Vec<(Slot, Option<Slot>)>,
+}
+
+impl Diagram {
+    /// The diagram of what the filters select, with the violations of these properties.
+    ///
+    /// # Errors
+    /// If the filters name something that the run does not have, or select nothing or more than a figure has room for.
+    pub fn of(
+        recording: &Recording,
+        config: &RunConfig,
+        asked: &Asked,
+        properties: BTreeSet<Property>,
+    ) -> Result<Diagram, String> {
+        let run = play(config, 0, &Wanted { properties, ..Wanted::default() }, false);
+        let scope = Scope::of(recording, config, asked, &run)?;
+        let shown = scope.messages.iter().map(|index| &recording.messages[*index as usize]);
+        let flight = |(number, message)| Flight { message, number, is_late: false };
+        let mut draft = Draft {
+            recording,
+            names: Names { config },
+            flights: shown.enumerate().map(flight).collect(),
+            scope: &scope,
+            items: BTreeMap::new(),
+            made: BTreeMap::new(),
+            brackets: Vec::new(),
+            outages: Vec::new(),
+        };
+        draft.add_versions();
+        draft.add_verdicts();
+        draft.add_siblings();
+        draft.add_incidents(faults::incidents(recording, config, &run.end.moves, &scope));
+        draft.add_violations();
+        draft.add_messages();
+        Ok(draft.finish())
+    }
+}
+
+impl<'a> Draft<'a> {
+    fn takes_part(&self, end: Endpoint) -> bool {
+        self.flights.iter().any(|flight| flight.message.from == end || flight.message.to == end)
+    }
+
+    fn add(&mut self, at: SimTime, rank: u8, item: Item) -> Slot {
+        let slot = (at, rank, self.items.len() + self.flights.len());
+        self.items.insert(slot, item);
+        slot
+    }
+
+    /// Who made a version: a node, or the client that coordinates by itself.
+    fn maker(&self, made: &Made) -> Option<Endpoint> {
+        let node = made.version.dot().actor.node();
+        if node.index() < self.names.config.node_names.len() {
+            return Some(Endpoint::node(node));
+        }
+        made.operation.map(|of| Endpoint::client(self.recording.operations[of as usize].session))
+    }
+
+    fn add_versions(&mut self) {
+        let made = self.scope.operations.iter().flat_map(|of| &self.recording.operations[*of as usize].made);
+        let made: BTreeSet<u32> = made.copied().collect();
+        for index in made {
+            let made = &self.recording.versions[index as usize];
+            let Some(maker) = self.maker(made).filter(|maker| self.takes_part(*maker)) else { continue };
+            let (version, unseen) = (labels::version(self.names, &made.version), self.unseen_by(index));
+            let clause = unseen.map_or(String::new(), |(earlier, _)| {
+                let earlier = &self.recording.versions[earlier as usize].version;
+                format!(", has not seen {}", self.names.identity(earlier))
+            });
+            let slot = self.add(made.at, NOTES, Item::Note(maker, format!("{version}{clause}")));
+            self.brackets.extend(unseen.map(|(_, earlier)| (earlier, slot, Why::Concurrent)));
+            self.made.insert(index, slot);
+            if let Some(lost) = made.lost {
+                self.add(lost, VIOLATIONS, Item::Violation(None, format!("{version} is LOST")));
+            }
+        }
+    }
+
+    /// The last write of the same key before a write that had not seen it. Where the last write wins nobody asks for that.
+    fn unseen_by(&self, later: u32) -> Option<(u32, Slot)> {
+        if self.names.config.node.versioning.scheme == Scheme::LastWriteWins {
+            return None;
+        }
+        let key = self.recording.versions[later as usize].key;
+        let seen = self.recording.history_of(later);
+        let is_unseen = |earlier: u32| self.recording.versions[earlier as usize].key == key && !seen.contains(&earlier);
+        self.made.iter().rev().find(|(earlier, _)| is_unseen(**earlier)).map(|(earlier, slot)| (*earlier, *slot))
+    }
+
+    /// What clients learnt other than by an answer: failures, and what their reads missed.
+    fn add_verdicts(&mut self) {
+        for &of in &self.scope.operations {
+            let operation = &self.recording.operations[of as usize];
+            let Some(ends) = operation.ends else { continue };
+            let client = Endpoint::client(operation.session);
+            if let Some(text) = labels::verdict(self.recording, self.names, operation) {
+                let item =
+                    if operation.missed > 0 { Item::Violation(Some(client), text) } else { Item::Note(client, text) };
+                let slot = self.add(ends, VERDICTS, item);
+                let missed = operation.missed_versions.iter().filter_map(|missed| self.made.get(missed));
+                self.brackets.extend(missed.map(|missed| (*missed, slot, Why::Missed)));
+            }
+        }
+    }
+
+    /// Replicas that come to keep a version of these operations beside others.
+    fn add_siblings(&mut self) {
+        let Scope { from: first, to: last, ref keys, .. } = *self.scope;
+        let made =
+            |version: &Version| self.recording.index_of(version).is_some_and(|index| self.made.contains_key(&index));
+        let mut before: BTreeMap<(NodeId, KeyId), &[Version]> = BTreeMap::new();
+        let mut shown = Vec::new();
+        for stored in self.recording.stored.iter().filter(|stored| stored.at <= last && keys.contains(&stored.key)) {
+            let before = before.insert((stored.node, stored.key), &stored.versions).unwrap_or_default();
+            let is_news = stored.versions.iter().any(|version| !before.contains(version) && made(version));
+            if is_news && stored.versions.len() > 1 && stored.at >= first {
+                shown.push(stored);
+            }
+        }
+        for stored in shown {
+            if self.takes_part(Endpoint::node(stored.node)) {
+                let values: Vec<String> = stored.versions.iter().map(|one| labels::value(self.names, one)).collect();
+                let text = format!("keeps {}", values.join(" | "));
+                self.add(stored.at, NOTES, Item::Note(Endpoint::node(stored.node), text));
+            }
+        }
+    }
+
+    fn add_incidents(&mut self, incidents: Vec<Incident>) {
+        let mut down: BTreeMap<NodeId, Slot> = BTreeMap::new();
+        for Incident { at, node, text, kind } in incidents {
+            let Some(node) = node else {
+                self.add(at, RULES, Item::Rule(text));
+                continue;
+            };
+            let rank = if kind == IncidentKind::Deletion { NOTES } else { RULES };
+            // A long note covers other columns too.
+            let text = format!("{} {text}", self.names.node(node));
+            let slot = self.add(at, rank, Item::Note(Endpoint::node(node), text));
+            match kind {
+                IncidentKind::Down => _ = down.entry(node).or_insert(slot),
+                IncidentKind::Up => self.outages.extend(down.remove(&node).map(|from| (from, Some(slot)))),
+                IncidentKind::Deletion | IncidentKind::Other => {}
+            }
+        }
+        self.outages.extend(down.into_values().map(|from| (from, None)));
+    }
+
+    fn add_violations(&mut self) {
+        for violation in &self.scope.violations {
+            let text = format!("VIOLATED {}: {}", violation.subject, violation.example);
+            self.add(violation.at, VIOLATIONS, Item::Violation(None, text));
+        }
+    }
+
+    /// Gives messages their rows.
+    fn add_messages(&mut self) {
+        // A sender must not seem to send after what it did later. Each message that gets a row of its own for its sending may
+        // bring another one to it.
+        while let Some(late) = self.flights.iter().position(|flight| self.is_out_of_order(flight)) {
+            self.flights[late].is_late = true;
+        }
+        for (number, flight) in self.flights.iter().enumerate() {
+            self.items.insert(flight.sending(), Item::Sending(number));
+            if flight.is_late {
+                self.items.insert(flight.arrival(), Item::Arrival(number));
+            }
+        }
+    }
+
+    fn is_out_of_order(&self, flight: &Flight<'_>) -> bool {
+        let (sender, sent, slot) = (flight.message.from, flight.message.sent, flight.sending());
+        if flight.is_late || flight.is_lost() {
+            return false;
+        }
+        let ends = self.flights.iter().flat_map(|other| {
+            let sending = (other.message.from, other.message.sent, other.sending());
+            let arrival = (other.message.to, other.message.arrives, other.arrival());
+            [Some(sending), (!other.is_lost()).then_some(arrival)].into_iter().flatten()
+        });
+        let notes = self.items.iter().filter_map(|(slot, item)| match item {
+            Item::Note(at, _) | Item::Violation(Some(at), _) => Some((*at, slot.0, *slot)),
+            _ => None,
+        });
+        ends.chain(notes).any(|(at, when, place)| at == sender && when > sent && place < slot)
+    }
+
+    fn finish(self) -> Diagram {
+        let mut diagram = Diagram::default();
+        for end in self.flights.iter().flat_map(|flight| [flight.message.from, flight.message.to]) {
+            diagram.column(end, self.names);
+        }
+        // A level arrow stands where it arrives, and begins before.
+        let begins = |slot: &Slot, item: &Item| match item {
+            Item::Sending(number) => self.flights[*number].message.sent,
+            _ => slot.0,
+        };
+        let is_dated = |slot: &Slot| matches!(slot.1, RULES | VIOLATIONS);
+        let times: Vec<SimTime> =
+            self.items.iter().filter(|(slot, _)| !is_dated(slot)).map(|(slot, item)| begins(slot, item)).collect();
+        let steps = Steps::of(&times);
+        let mut row_of: BTreeMap<Slot, usize> = BTreeMap::new();
+        let mut sent_in = vec![0; self.flights.len()];
+        let mut before = None;
+        for (slot, item) in &self.items {
+            let begin = begins(slot, item);
+            let longest = match item {
+                // A reader looks up faults and violations by their times.
+                _ if is_dated(slot) => Span::ZERO,
+                Item::Sending(number) if self.flights[*number].message.operation.is_none() => steps.usual,
+                _ => steps.unmarked,
+            };
+            if before.is_none_or(|before| begin.since(before) > longest) {
+                diagram.rows.push(Row::Time(begin));
+            }
+            let is_same_instant = before.replace(slot.0) == Some(begin);
+            row_of.insert(*slot, diagram.rows.len());
+            let row = match item {
+                Item::Rule(text) => Row::Rule(text.clone()),
+                Item::Note(at, text) => Row::Note(diagram.column(*at, self.names), text.clone()),
+                Item::Violation(at, text) => Row::Violation(at.map(|at| diagram.column(at, self.names)), text.clone()),
+                Item::Arrival(number) => {
+                    Row::Arrival(sent_in[*number], self.arrow(&self.flights[*number], &mut diagram))
+                }
+                Item::Sending(number) => {
+                    let arrow = self.arrow(&self.flights[*number], &mut diagram);
+                    sent_in[*number] = diagram.rows.len();
+                    // What goes to several at once is said once.
+                    if let Some(Row::Message(last)) = diagram.rows.last()
+                        && (last.fate, last.from, &last.text) == (Fate::ArrivesLater, arrow.from, &arrow.text)
+                        && arrow.fate == Fate::ArrivesLater
+                        && is_same_instant
+                    {
+                        sent_in[*number] -= 1;
+                        continue;
+                    }
+                    Row::Message(arrow)
+                }
+            };
+            diagram.rows.push(row);
+        }
+        let bracket = |(one, other, why): &(Slot, Slot, Why)| Bracket { rows: (row_of[one], row_of[other]), why: *why };
+        diagram.brackets = self.brackets.iter().map(bracket).collect();
+        for (from, to) in &self.outages {
+            let Row::Note(column, _) = diagram.rows[row_of[from]] else { unreachable!("an outage begins at a note") };
+            diagram.outages.push(Outage { column, from: row_of[from], to: to.map(|to| row_of[&to]) });
+        }
+        if self.flights.is_empty() {
+            self.scope.nodes.iter().for_each(|node| _ = diagram.column(Endpoint::node(*node), self.names));
+        }
+        if self.scope.omitted_count > 0 {
+            diagram
+                .rows
+                .push(Row::Rule(format!("not shown: {}", things(self.scope.omitted_count, "background message"))));
+        }
+        diagram
+    }
+
+    fn arrow(&self, flight: &Flight<'_>, diagram: &mut Diagram) -> Arrow {
+        let message = flight.message;
+        let fate = match (flight.is_lost(), flight.is_late) {
+            (true, _) => Fate::Lost,
+            (false, true) => Fate::ArrivesLater,
+            (false, false) => Fate::Arrives,
+        };
+        Arrow {
+            from: diagram.column(message.from, self.names),
+            to: diagram.column(message.to, self.names),
+            text: labels::message(self.recording, self.names, message, &self.scope.keys),
+            is_answer: labels::is_answer(self.recording, message),
+            fate,
+        }
+    }
+}
+
+impl Diagram {
+    /// The column of a client or node; a new one if it has none.
+    fn column(&mut self, end: Endpoint, names: Names<'_>) -> usize {
+        let participant = Participant { name: names.end(end), is_client: end.as_client().is_some() };
+        self.participants.iter().position(|known| *known == participant).unwrap_or_else(|| {
+            self.participants.push(participant);
+            self.participants.len() - 1
+        })
+    }
+}
+
+/// Limits on the step of time from one row to the next.
+struct Steps {
+    /// A longer step is a pause.
+    usual: Span,
+    /// Where operations have many pauses, only those longer than this get a row.
+    unmarked: Span,
+}
+
+impl Steps {
+    fn of(times: &[SimTime]) -> Steps {
+        // Not in order: a message may begin before the row above it.
+        let steps = times.windows(2).map(|pair| pair[1].since(pair[0]));
+        let mut steps: Vec<Span> = steps.filter(|step| step.0 > 0).collect();
+        sort::ascending(&mut steps);
+        let usual = steps.get(steps.len() / 2).map_or(Span::MAX, |median| *median * PAUSE);
+        let shorter = steps.len().checked_sub(2 + times.len() / ROWS_A_PAUSE).map_or(Span::ZERO, |place| steps[place]);
+        Steps { usual, unmarked: usual.max(shorter) }
+    }
+}

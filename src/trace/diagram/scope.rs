@@ -1,0 +1,190 @@
+//! The part of a run that a diagram shows: the messages that the filters select, and whatever else touches their keys.
+
+use std::collections::BTreeSet;
+
+use super::labels::is_answer;
+use super::violations::{Violation, mentions, violations};
+use crate::campaign::play::Played;
+use crate::cluster::config::RunConfig;
+use crate::kernel::ids::{KeyId, NodeId};
+use crate::kernel::sort;
+use crate::kernel::time::SimTime;
+use crate::network::Leg;
+use crate::trace::names::Names;
+use crate::trace::recording::{Made, Message, Recording};
+use crate::trace::{Asked, Kind};
+
+/// Messages that a reader can follow; with more, a figure is a wall.
+const MESSAGES_MAX: usize = 40;
+
+/// Background messages are added to those. Nobody asked for them, so too many of them are no error.
+const BACKGROUND_MAX: usize = 20;
+
+/// Replicas that take part in no message get columns only up to this number of nodes.
+const NODES_MAX: usize = 12;
+
+pub(super) struct Scope {
+    /// Indices of the messages.
+    pub messages: BTreeSet<u32>,
+    /// Background messages about the keys that are not drawn.
+    pub omitted_count: usize,
+    /// Indices of the operations that the messages serve.
+    pub operations: BTreeSet<u32>,
+    pub keys: BTreeSet<KeyId>,
+    /// The nodes whose faults are drawn on their columns.
+    pub nodes: BTreeSet<NodeId>,
+    pub from: SimTime,
+    pub to: SimTime,
+    /// Whether no key, operation or node was selected. Then every fault is shown.
+    pub is_unfiltered: bool,
+    pub violations: Vec<Violation>,
+}
+
+impl Scope {
+    /// # Errors
+    /// If the filters name something that the run does not have, or select nothing or too much.
+    pub fn of(recording: &Recording, config: &RunConfig, asked: &Asked, run: &Played) -> Result<Scope, String> {
+        let names = Names { config };
+        let message = |index: &u32| &recording.messages[*index as usize];
+        let selected = asked.messages(recording, config)?.into_iter();
+        let messages: BTreeSet<u32> = selected.filter(|index| message(index).from != message(index).to).collect();
+        let operations: BTreeSet<u32> = messages.iter().filter_map(|index| message(index).operation).collect();
+        if messages.len() > MESSAGES_MAX {
+            return Err(too_many(recording, names, messages.len(), &operations));
+        }
+        let mut keys: BTreeSet<KeyId> = operations.iter().map(|of| recording.operations[*of as usize].key).collect();
+        for name in &asked.keys {
+            keys.insert(names.key_named(name)?);
+        }
+        let mut scope = Scope {
+            messages,
+            omitted_count: 0,
+            operations,
+            keys,
+            nodes: BTreeSet::new(),
+            from: asked.from.unwrap_or(SimTime::ZERO),
+            to: asked.to.unwrap_or(recording.end),
+            is_unfiltered: asked.keys.is_empty() && asked.ops.is_empty() && asked.nodes.is_empty(),
+            violations: violations(recording, config, run),
+        };
+        if !asked.ops.is_empty() {
+            // Operations bring their own span of time.
+            (scope.from, scope.to) = (SimTime::MAX, SimTime::ZERO);
+        }
+        scope.cover_messages(recording);
+        scope.select_violations();
+        if scope.is_unfiltered && scope.keys.is_empty() {
+            scope.keys = recording.keys();
+        }
+        if asked.kinds.is_empty() {
+            scope.add_background(recording, config, asked)?;
+            scope.cover_messages(recording);
+        }
+        scope.select_nodes(recording, names, asked)?;
+        if scope.messages.is_empty() && (scope.violations.is_empty() || scope.nodes.is_empty()) {
+            return Err("there is no message to draw".into());
+        }
+        Ok(scope)
+    }
+
+    pub fn covers(&self, at: SimTime) -> bool {
+        (self.from..=self.to).contains(&at)
+    }
+
+    fn versions<'a>(&self, recording: &'a Recording) -> impl Iterator<Item = &'a Made> {
+        let made = self.operations.iter().flat_map(|of| &recording.operations[*of as usize].made);
+        made.map(|index| &recording.versions[*index as usize])
+    }
+
+    /// Widens the span of time to the messages, the ends of their operations, and the loss of what these wrote.
+    fn cover_messages(&mut self, recording: &Recording) {
+        let messages = self.messages.iter().map(|index| &recording.messages[*index as usize]);
+        let ends = self.operations.iter().filter_map(|of| recording.operations[*of as usize].ends);
+        let losses = self.versions(recording).filter_map(|made| made.lost);
+        let times = messages.flat_map(|message| [message.sent, message.arrives]).chain(ends).chain(losses);
+        (self.from, self.to) = times.fold((self.from, self.to), |(from, to), at| (from.min(at), to.max(at)));
+    }
+
+    fn select_violations(&mut self) {
+        let mut violations = std::mem::take(&mut self.violations);
+        violations.retain(|one| self.covers(one.at) && (self.is_unfiltered || !one.keys.is_disjoint(&self.keys)));
+        if self.is_unfiltered {
+            self.keys.extend(violations.iter().flat_map(|violation| &violation.keys));
+        }
+        self.violations = violations;
+    }
+
+    /// Adds transfers, anti-entropy, hints, and the read repair of other operations. Messages that carry a version come
+    /// first, then those nearest to the violation.
+    fn add_background(&mut self, recording: &Recording, config: &RunConfig, asked: &Asked) -> Result<(), String> {
+        let kinds = vec![Kind::Background, Kind::Hints, Kind::Repair];
+        let background = Asked { kinds, ops: Vec::new(), ..asked.clone() };
+        let key_of = |message: &Message| message.keys().find(|key| self.keys.contains(key));
+        let carries_own_write = |message: &Message| {
+            self.versions(recording).any(|made| message.versions_of(made.key).any(|one| one.same(&made.version)))
+        };
+        let mut candidates: Vec<(u32, &Message, KeyId)> = Vec::new();
+        for index in background.messages(recording, config)? {
+            let message = &recording.messages[index as usize];
+            let is_repair = message.leg == Leg::ReadRepair && !is_answer(recording, message);
+            if (is_repair || matches!(message.leg, Leg::AntiEntropy | Leg::Transfer | Leg::Hint))
+                && message.from != message.to
+                && !self.messages.contains(&index)
+                && let Some(key) = key_of(message)
+                && (self.covers(message.sent) || carries_own_write(message))
+            {
+                candidates.push((index, message, key));
+            }
+        }
+        let losses = self.versions(recording).filter_map(|made| made.lost);
+        let focus = self.violations.iter().map(|violation| violation.at).chain(losses).min().unwrap_or(self.from);
+        let is_empty = |message: &Message, key| message.versions_of(key).next().is_none();
+        sort::by_key(&mut candidates, |(_, message, key)| {
+            (is_empty(message, *key), message.end.is_lost(), message.sent.0.abs_diff(focus.0))
+        });
+        let count = candidates.len();
+        // Each round of anti-entropy lists a key again, and each retry is lost again: one of each says enough.
+        let mut seen = BTreeSet::new();
+        candidates.retain(|(_, message, key)| {
+            let (is_empty, is_lost) = (is_empty(message, *key), message.end.is_lost());
+            let purpose = message.listing.as_ref().map(|listing| listing.purpose);
+            !(is_empty || is_lost) || seen.insert((message.from.0, message.to.0, message.leg, *key, purpose, is_lost))
+        });
+        candidates.truncate(BACKGROUND_MAX);
+        self.omitted_count = count - candidates.len();
+        self.messages.extend(candidates.iter().map(|(index, ..)| *index));
+        Ok(())
+    }
+
+    /// The ends of the messages, the nodes that a violation names, and those that own or hold the keys.
+    fn select_nodes(&mut self, recording: &Recording, names: Names<'_>, asked: &Asked) -> Result<(), String> {
+        let messages = self.messages.iter().map(|index| &recording.messages[*index as usize]);
+        self.nodes = messages.flat_map(|message| [message.from, message.to]).filter_map(|end| end.as_node()).collect();
+        for name in &asked.nodes {
+            self.nodes.insert(names.node_named(name)?);
+        }
+        let all = (0..names.config.node_names.len() as u32).map(NodeId);
+        let is_named = |node: &NodeId| self.violations.iter().any(|one| mentions(&one.example, &names.node(*node)));
+        self.nodes.extend(all.filter(is_named));
+        let is_shown = |at, key| at <= self.to && self.keys.contains(&key);
+        let holders = recording.stored.iter().filter(|one| is_shown(one.at, one.key)).map(|one| one.node);
+        let stand_ins = recording.hints.iter().filter(|one| is_shown(one.at, one.key)).map(|one| one.holder);
+        let lists = recording.lists.iter().filter(|one| is_shown(one.at, one.key));
+        let owners = lists.flat_map(|list| list.nodes.iter().copied().take(list.owners.into()));
+        let wider: BTreeSet<NodeId> = holders.chain(stand_ins).chain(owners).chain(self.nodes.clone()).collect();
+        if asked.nodes.is_empty() && wider.len() <= NODES_MAX {
+            self.nodes = wider;
+        }
+        Ok(())
+    }
+}
+
+/// What to ask for instead.
+fn too_many(recording: &Recording, names: Names<'_>, count: usize, operations: &BTreeSet<u32>) -> String {
+    let wholes = operations.iter().map(|at| &recording.operations[*at as usize]);
+    let first = wholes.map(|operation| names.op(operation.id, operation.step)).next();
+    let example = first.map_or(String::new(), |name| format!(", like --op {name}"));
+    format!(
+        "{count} messages, and a diagram has room for {MESSAGES_MAX}: choose with --op, --key, --node, --kind, --from and --to{example}"
+    )
+}

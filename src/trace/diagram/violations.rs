@@ -1,0 +1,84 @@
+//! The violations that a diagram marks: of the properties that a scenario asserts, and of the expectations of its steps.
+
+use std::collections::BTreeSet;
+
+use crate::campaign::play::Played;
+use crate::check::Finding;
+use crate::cluster::config::{Action, Inspect, RunConfig};
+use crate::kernel::ids::KeyId;
+use crate::kernel::time::SimTime;
+use crate::trace::names::Names;
+use crate::trace::recording::Recording;
+
+#[derive(Clone, Debug)]
+pub(super) struct Violation {
+    /// The end of the run if it was found in the final state.
+    pub at: SimTime,
+    pub keys: BTreeSet<KeyId>,
+    /// The property or the step.
+    pub subject: String,
+    pub example: String,
+}
+
+/// The first violation of each property that was judged, and every step that did not go as expected.
+pub(super) fn violations(recording: &Recording, config: &RunConfig, run: &Played) -> Vec<Violation> {
+    let names = Names { config };
+    let mut all = Vec::new();
+    for (property, finding) in &run.findings {
+        let Finding::Violated { example, .. } = finding else { continue };
+        let (at, example) = split_time(example).unwrap_or((recording.end, example));
+        let mut keys = recording.keys();
+        keys.retain(|key| mentions(example, &names.plain_key(*key)));
+        all.push(Violation { at, keys, subject: property.name().into(), example: example.into() });
+    }
+    for result in &run.end.steps {
+        let Some(deviations) = result.broken.as_ref().filter(|deviations| !deviations.is_empty()) else { continue };
+        let operation = recording.operations.iter().find(|operation| operation.step == Some(result.step));
+        let began = recording.steps.iter().find(|(_, step)| *step == result.step).map(|(at, _)| *at);
+        let key = match config.steps[result.step as usize].action {
+            Action::Inspect(Inspect::Key(key)) => Some(key),
+            _ => operation.map(|operation| operation.key),
+        };
+        all.push(Violation {
+            at: operation.map_or(began, |operation| operation.ends).unwrap_or(recording.end),
+            keys: key.into_iter().collect(),
+            subject: format!("step {}", names.step(result.step)),
+            example: deviations.join("; "),
+        });
+    }
+    all
+}
+
+/// The judge describes a violation as `at 8.000250ms …`, unless it is found in the final state.
+fn split_time(example: &str) -> Option<(SimTime, &str)> {
+    let (time, rest) = example.strip_prefix("at ")?.split_once("ms ")?;
+    let ms: f64 = time.parse().ok()?;
+    Some((SimTime((ms * 1e6).round() as u64), rest))
+}
+
+/// Whether a text contains a name as a whole word. `n1:4` is a version, and does not mention `n1`.
+pub(super) fn mentions(text: &str, name: &str) -> bool {
+    text.match_indices(name).any(|(at, _)| {
+        let after = text[at + name.len()..].trim_start_matches([',', ':', ';']);
+        (at == 0 || text[..at].ends_with(' ')) && (after.is_empty() || after.starts_with(' '))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_time_of_a_violation_is_read_as_the_judge_writes_it() {
+        let at = SimTime(8_394_795_606);
+        assert_eq!(split_time(&format!("at {at} ann read k5")), Some((at, "ann read k5")));
+        assert_eq!(split_time("in the end k5 holds n1:1"), None);
+    }
+
+    #[test]
+    fn only_whole_names_are_mentioned() {
+        let text = "n1:1 of k37, acknowledged to app-5, is not on n2";
+        let named = ["k37", "k3", "37", "n1", "n2"].map(|name| mentions(text, name));
+        assert_eq!(named, [true, false, false, false, true]);
+    }
+}

@@ -1,0 +1,65 @@
+//! Operations as CSV: what clients did, a row each. The first five columns are those of a trace that clients replay.
+
+use std::collections::BTreeSet;
+
+use crate::cluster::config::RunConfig;
+use crate::kernel::sort;
+use crate::measure::number::plain;
+use crate::results::tables::{csv, texts};
+use crate::trace::names::Names;
+use crate::trace::recording::Recording;
+use crate::trace::verb;
+use crate::version::Version;
+use crate::workload::OpKind;
+
+/// The rows of these operations, by their indices. An update is one row.
+pub(crate) fn operations(recording: &Recording, config: &RunConfig, chosen: &BTreeSet<u32>) -> Vec<u8> {
+    let names = Names { config };
+    let mut rows = vec![texts(&[
+        "at_ms",
+        "op",
+        "key",
+        "size_bytes",
+        "client",
+        "name",
+        "latency_ms",
+        "outcome",
+        "coordinator",
+        "missed",
+        "missed_for_ms",
+        "read",
+        "written",
+    ])];
+    let mut chosen: Vec<usize> = chosen.iter().map(|index| *index as usize).collect();
+    // An operation may have waited for its client, and rows of a trace are in the order of time.
+    sort::by_key(&mut chosen, |index| recording.operations[*index].intended);
+    for index in chosen {
+        let operation = &recording.operations[index];
+        // Of an update the get and the put follow it, and know more.
+        let parts =
+            || recording.operations[index + 1..].iter().filter(|part| part.part && part.session == operation.session);
+        let read = match operation.kind {
+            OpKind::Update => parts().next().unwrap_or(operation),
+            _ => operation,
+        };
+        let size = operation.written.as_ref().map_or(String::new(), |version| version.size().to_string());
+        let versions =
+            |versions: &[Version]| if versions.is_empty() { String::new() } else { names.versions(versions) };
+        rows.push(vec![
+            plain(operation.intended.as_ms()),
+            verb(operation.kind).into(),
+            names.key(operation.key),
+            size,
+            names.session(operation.session),
+            names.op(operation.id, operation.step),
+            operation.latency().map_or(String::new(), |latency| plain(latency.as_ms())),
+            operation.outcome.map_or(String::new(), |outcome| outcome.word().into()),
+            operation.coordinator.or(read.coordinator).map_or(String::new(), |node| names.node(node)),
+            read.missed.to_string(),
+            plain(read.missed_for.as_ms()),
+            versions(&read.read),
+            versions(operation.written.as_slice()),
+        ]);
+    }
+    csv(rows)
+}

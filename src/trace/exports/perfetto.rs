@@ -1,0 +1,325 @@
+//! A recording as trace events in JSON, the format that Perfetto (ui.perfetto.dev) and Chrome's `about:tracing` open.
+//!
+//! Nodes and groups of clients are processes; operations are slices on the threads of their sessions; a message is a
+//! flow from a slice at its sender to one at its receiver. Source: "Trace Event Format", Google, 2016.
+//!
+//! A flow is bound to its two slices by `bind_id`. Separate flow events are bound by time, which joins the wrong slices
+//! whenever a node handles several messages at one instant.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write;
+
+use crate::cluster::config::{Action, RunConfig};
+use crate::cluster::observation::Reception;
+use crate::kernel::ids::{Endpoint, NodeId, OpId, SessionId};
+use crate::kernel::time::{SimTime, Span};
+use crate::trace::names::{Names, whole};
+use crate::trace::recording::{MessageEnd, Recording, What};
+use crate::trace::verb;
+use crate::trace::words::cause;
+use crate::workload::config::Routing;
+
+/// A message takes no time at its ends, and a flow needs a slice to hold on to.
+const INSTANT: Span = Span(1);
+
+/// What happens at one place in the order of events.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Event {
+    /// A slice that lasts, by its number. Longer ones begin first, so that others lie within them.
+    Slice(std::cmp::Reverse<Span>, u32),
+    Sent(u32),
+    Arrived(u32),
+    /// Hints that a node keeps, or peers that it suspects: one more or one less.
+    Count(Counter, NodeId, i32),
+    /// How long the task of storage that begins now has waited.
+    Waited(NodeId, Span),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Counter {
+    Hints,
+    Suspects,
+}
+
+/// The process of faults. Nodes follow, then groups of clients. Perfetto takes process 0 for the kernel's idle task.
+const FAULTS: u32 = 1;
+
+/// A thread of a process.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Track {
+    /// The occurrences of the fault of a step.
+    Fault(u32),
+    Messages(NodeId),
+    /// When a node is crashed or paused.
+    State(NodeId),
+    /// A session has further lanes for operations that overlap. Its messages are on the first.
+    Session(SessionId, u32),
+}
+
+impl Track {
+    fn of(end: Endpoint) -> Track {
+        match (end.as_node(), end.as_client()) {
+            (Some(node), _) => Track::Messages(node),
+            (None, Some(session)) => Track::Session(session, 0),
+            (None, None) => unreachable!("an end is a node or a client"),
+        }
+    }
+}
+
+struct Slice {
+    track: Track,
+    name: String,
+    length: Span,
+    arguments: String,
+}
+
+struct Writer<'a> {
+    recording: &'a Recording,
+    names: Names<'a>,
+    text: String,
+    slices: Vec<Slice>,
+    events: Vec<(SimTime, Event)>,
+    /// Of each track that operations of a session are on: the last one, and when it ends.
+    lanes: BTreeMap<SessionId, Vec<(OpId, SimTime)>>,
+    /// The `tid` of each track in use.
+    threads: BTreeMap<Track, u32>,
+}
+
+/// The trace events of these messages and operations, by their indices, and of all else that happened.
+pub(crate) fn perfetto(
+    recording: &Recording,
+    config: &RunConfig,
+    (messages, operations): (&[u32], &BTreeSet<u32>),
+) -> String {
+    let mut writer = Writer {
+        recording,
+        names: Names { config },
+        text: String::from("{\"displayTimeUnit\":\"ms\",\"traceEvents\":[\n"),
+        slices: Vec::new(),
+        events: Vec::with_capacity(2 * messages.len()),
+        lanes: BTreeMap::new(),
+        threads: BTreeMap::new(),
+    };
+    writer.add_operations(operations);
+    writer.add_stretches();
+    writer.add_counts();
+    for &index in messages {
+        let message = &recording.messages[index as usize];
+        writer.threads.extend([message.from, message.to].map(|end| (Track::of(end), 0)));
+        writer.events.push((message.sent, Event::Sent(index)));
+        if matches!(message.end, MessageEnd::Arrived(Reception::Taken)) {
+            writer.events.push((message.arrives.max(message.sent + INSTANT), Event::Arrived(index)));
+        }
+    }
+    writer.events.sort_unstable();
+    writer.write()
+}
+
+fn quoted(text: &str) -> String {
+    serde_json::Value::from(text).to_string()
+}
+
+/// Microseconds with their fraction.
+fn us(ns: u64) -> String {
+    format!("{}.{:03}", ns / 1_000, ns % 1_000)
+}
+
+impl Writer<'_> {
+    /// The `pid` and `tid` of a track.
+    fn ids(&self, track: Track) -> (u32, u32) {
+        let process = match track {
+            Track::Fault(_) => FAULTS,
+            Track::Messages(node) | Track::State(node) => self.process_of_node(node),
+            Track::Session(session, _) => self.process_of(session),
+        };
+        (process, self.threads[&track])
+    }
+
+    /// A coordinator that clients carry in themselves belongs to the process of their group.
+    fn process_of_node(&self, node: NodeId) -> u32 {
+        let config = self.names.config;
+        let Some(hidden) = node.index().checked_sub(config.node_names.len()) else { return FAULTS + 1 + node.0 };
+        let mut groups = config.groups.iter().filter(|group| matches!(group.routing, Routing::ClientDriven { .. }));
+        self.process_of(groups.nth(hidden).expect("a hidden node belongs to a group").first_session)
+    }
+
+    fn process_of(&self, session: SessionId) -> u32 {
+        let config = self.names.config;
+        let group = config.groups.partition_point(|group| group.first_session.0 + group.sessions <= session.0);
+        let scripted = config.groups.last().map_or(0, |group| group.first_session.0 + group.sessions);
+        let place = if session.0 < scripted { group as u32 } else { config.groups.len() as u32 + session.0 - scripted };
+        FAULTS + 1 + config.node_names.len() as u32 + place
+    }
+
+    fn add_slice(&mut self, at: SimTime, slice: Slice) {
+        let order = std::cmp::Reverse(slice.length);
+        self.events.push((at, Event::Slice(order, self.slices.len() as u32)));
+        self.threads.insert(slice.track, 0);
+        self.slices.push(slice);
+    }
+
+    /// With the parts of updates.
+    fn add_operations(&mut self, chosen: &BTreeSet<u32>) {
+        let recording = self.recording;
+        let chosen: BTreeSet<OpId> = chosen.iter().map(|at| whole(recording.operations[*at as usize].id)).collect();
+        for operation in recording.operations.iter().filter(|operation| chosen.contains(&whole(operation.id))) {
+            let ends = operation.ends.unwrap_or(recording.end).max(operation.begins + INSTANT);
+            // A script may begin an operation before the last one of its client is over.
+            let lanes = self.lanes.entry(operation.session).or_default();
+            let of = whole(operation.id);
+            let free = lanes.iter().position(|(last, end)| (operation.part && *last == of) || *end <= operation.begins);
+            let lane = free.unwrap_or(lanes.len());
+            if lane == lanes.len() {
+                lanes.push((of, ends));
+            }
+            lanes[lane] = (of, ends.max(lanes[lane].1));
+            let track = Track::Session(operation.session, lane as u32);
+            let outcome = operation.outcome.map_or("under way", |outcome| outcome.word());
+            let name = self.names.op(operation.id, operation.step);
+            let arguments = format!(
+                "\"operation\":{},\"outcome\":\"{outcome}\",\"missed_writes\":{}",
+                quoted(&name),
+                operation.missed
+            );
+            let name = format!("{} {}", verb(operation.kind), self.names.key(operation.key));
+            self.add_slice(operation.begins, Slice { track, name, length: ends.since(operation.begins), arguments });
+        }
+    }
+
+    /// Faults, and nodes that are down or paused.
+    fn add_stretches(&mut self) {
+        let recording = self.recording;
+        for (number, span) in recording.spans.iter().enumerate() {
+            let (track, name) = match &span.what {
+                What::Fault(step) => {
+                    let action: &Action = &self.names.config.steps[*step as usize].action;
+                    (Track::Fault(*step), self.names.action(action))
+                }
+                What::Crashed(node, _) => (Track::State(*node), "crashed".to_string()),
+                What::Paused(node) => (Track::State(*node), "paused".to_string()),
+                What::Suspects(node, _) => {
+                    self.events.push((span.from, Event::Count(Counter::Suspects, *node, 1)));
+                    self.events.push((span.to, Event::Count(Counter::Suspects, *node, -1)));
+                    continue;
+                }
+            };
+            let length = span.to.since(span.from).max(INSTANT);
+            self.add_slice(span.from, Slice { track, name, length, arguments: format!("\"stretch\":{number}") });
+        }
+    }
+
+    fn add_counts(&mut self) {
+        for hint in &self.recording.hints {
+            self.events.push((hint.at, Event::Count(Counter::Hints, hint.holder, 1)));
+            self.events.extend(hint.ends.map(|(end, _)| (end, Event::Count(Counter::Hints, hint.holder, -1))));
+        }
+        self.events.extend(self.recording.waits.iter().map(|(at, node, waited)| (*at, Event::Waited(*node, *waited))));
+    }
+
+    fn write(mut self) -> String {
+        self.write_names();
+        let mut counts: BTreeMap<(Counter, NodeId), i32> = BTreeMap::new();
+        let mut events = std::mem::take(&mut self.events).into_iter().peekable();
+        while let Some((at, event)) = events.next() {
+            match event {
+                Event::Slice(_, number) => {
+                    let Slice { track, name, length, arguments } = &self.slices[number as usize];
+                    let (process, thread) = self.ids(*track);
+                    let _ = writeln!(
+                        self.text,
+                        "{{\"ph\":\"X\",\"pid\":{process},\"tid\":{thread},\"ts\":{},\"dur\":{},\"name\":{},\"args\":{{{arguments}}}}},",
+                        us(at.0),
+                        us(length.0),
+                        quoted(name)
+                    );
+                }
+                Event::Sent(index) => self.write_end(at, index, true),
+                Event::Arrived(index) => self.write_end(at, index, false),
+                Event::Count(counter, node, by) => {
+                    let count = counts.entry((counter, node)).or_default();
+                    *count += by;
+                    // Of one instant the last value counts.
+                    let is_same = |(then, next): &(SimTime, Event)| {
+                        *then == at && matches!(next, Event::Count(of, at, _) if (*of, *at) == (counter, node))
+                    };
+                    if events.peek().is_some_and(is_same) {
+                        continue;
+                    }
+                    let name = if counter == Counter::Hints { "hints" } else { "suspects" };
+                    let count = f64::from(*count);
+                    self.write_counter(at, node, name, count);
+                }
+                Event::Waited(node, waited) => self.write_counter(at, node, "storage queue (ms)", waited.as_ms()),
+            }
+        }
+        // JSON knows no comma at the end.
+        self.text.truncate(self.text.trim_end().trim_end_matches(',').len());
+        self.text.push_str("\n]}\n");
+        self.text
+    }
+
+    fn write_counter(&mut self, at: SimTime, node: NodeId, name: &str, value: f64) {
+        let (process, at) = (self.process_of_node(node), us(at.0));
+        let _ = writeln!(
+            self.text,
+            "{{\"ph\":\"C\",\"pid\":{process},\"ts\":{at},\"name\":\"{name}\",\"args\":{{\"value\":{value}}}}},"
+        );
+    }
+
+    /// One end of a message: a slice, and a flow if it arrives.
+    fn write_end(&mut self, at: SimTime, index: u32, is_sender: bool) {
+        let message = &self.recording.messages[index as usize];
+        let (process, thread) = self.ids(Track::of(if is_sender { message.from } else { message.to }));
+        let (at, length, leg) = (us(at.0), us(INSTANT.0), message.leg.name());
+        let arrives = matches!(message.end, MessageEnd::Arrived(Reception::Taken));
+        let fate = match message.end {
+            _ if !is_sender => "taken",
+            MessageEnd::UnderWay => "under way",
+            MessageEnd::Lost(why) => cause(why),
+            MessageEnd::Arrived(Reception::Taken) => "sent",
+            MessageEnd::Arrived(Reception::Stopped) => "cut on its way",
+            MessageEnd::Arrived(Reception::ReceiverDown) => "receiver down",
+            MessageEnd::Arrived(Reception::ReceiverPaused) => "receiver paused",
+        };
+        let lost = if is_sender && message.end.is_lost() { "LOST " } else { "" };
+        let direction = if is_sender { "flow_out" } else { "flow_in" };
+        let flow =
+            if arrives { format!("\"bind_id\":\"{:#x}\",\"{direction}\":true,", index + 1) } else { String::new() };
+        let _ = writeln!(
+            self.text,
+            "{{\"ph\":\"X\",\"pid\":{process},\"tid\":{thread},\"ts\":{at},\"dur\":{length},\"cat\":\"message\",\
+             \"name\":\"{lost}{leg}\",{flow}\"args\":{{\"message\":{index},\"fate\":\"{fate}\"}}}},"
+        );
+    }
+
+    /// Names processes and threads, and gives the threads their numbers.
+    fn write_names(&mut self) {
+        let config = self.names.config;
+        let clients = crate::campaign::play::group_names(config);
+        let processes = std::iter::once("faults").chain(config.node_names.iter().map(String::as_str)).chain(clients);
+        let mut ids = FAULTS..;
+        for (name, process) in processes.zip(&mut ids) {
+            let name = quoted(name);
+            let _ = writeln!(
+                self.text,
+                "{{\"ph\":\"M\",\"pid\":{process},\"ts\":0,\"name\":\"process_name\",\"args\":{{\"name\":{name}}}}},\n\
+                 {{\"ph\":\"M\",\"pid\":{process},\"ts\":0,\"name\":\"process_sort_index\",\"args\":{{\"sort_index\":{process}}}}},"
+            );
+        }
+        // As in Linux, threads and processes share one range of ids: a thread with the id of a process is its main thread.
+        self.threads.values_mut().zip(ids).for_each(|(thread, id)| *thread = id);
+        for &track in self.threads.keys() {
+            let (process, thread) = self.ids(track);
+            let name = quoted(&match track {
+                Track::Fault(step) => self.names.step(step),
+                Track::Messages(_) => "messages".into(),
+                Track::State(_) => "process".into(),
+                Track::Session(session, _) => self.names.session(session),
+            });
+            let _ = writeln!(
+                self.text,
+                "{{\"ph\":\"M\",\"pid\":{process},\"tid\":{thread},\"ts\":0,\"name\":\"thread_name\",\"args\":{{\"name\":{name}}}}},"
+            );
+        }
+    }
+}

@@ -1,0 +1,170 @@
+//! Lines about messages: as they leave, and where they end if that says something new.
+
+use serde_json::{Value as Json, json};
+use smallvec::SmallVec;
+
+use super::Trace;
+use super::filter::{About, Kind};
+use super::words::{cause, instant};
+use crate::cluster::observation::{Header, Reception};
+use crate::kernel::ids::{KeyId, OpId};
+use crate::kernel::time::SimTime;
+use crate::network::{Leg, MessageFate, TrafficClass};
+use crate::node::anti_entropy::ExchangeMessage;
+use crate::node::message::Message;
+use crate::node::transfer::{LeftoverMessage, TransferMessage};
+
+/// Names one message on its way.
+pub(super) type Waiting = (u32, u32, OpId, u16, Leg, SimTime);
+
+fn waiting(header: Header, sent_at: SimTime) -> Waiting {
+    (header.to.0, header.from.0, header.op, header.attempt, header.leg, sent_at)
+}
+
+/// The kind of line that a message makes.
+pub(super) fn kind_of(leg: Leg) -> Kind {
+    match leg.class() {
+        TrafficClass::Foreground => Kind::Messages,
+        TrafficClass::Hint => Kind::Hints,
+        TrafficClass::ReadRepair => Kind::Repair,
+        TrafficClass::AntiEntropy | TrafficClass::Gossip | TrafficClass::Transfer => Kind::Background,
+    }
+}
+
+/// The keys that a message names.
+pub(crate) fn keys_of(message: &Message) -> SmallVec<[KeyId; 2]> {
+    match message {
+        Message::Get { key, .. }
+        | Message::Put { key, .. }
+        | Message::Read { key, .. }
+        | Message::Write { key, .. }
+        | Message::Repair { key, .. } => SmallVec::from_slice(&[*key]),
+        Message::Hints { hints, .. } | Message::HintsOffer { hints, .. } => hints.iter().map(|(key, _)| *key).collect(),
+        Message::Exchange(exchange) => match &**exchange {
+            ExchangeMessage::Keys { items, .. } => items.iter().map(|(key, _)| *key).collect(),
+            ExchangeMessage::Leaves { leaves, .. } => {
+                leaves.iter().flat_map(|leaf| leaf.entries.iter().map(|entry| entry.key)).collect()
+            }
+            ExchangeMessage::Want(keys) => SmallVec::from_slice(keys),
+            _ => SmallVec::new(),
+        },
+        Message::Transfer(transfer) => match &**transfer {
+            TransferMessage::Batch { keys, .. } | TransferMessage::Leftover(LeftoverMessage::Give { keys, .. }) => {
+                keys.iter().map(|(key, _)| *key).collect()
+            }
+            TransferMessage::Leftover(LeftoverMessage::Show { keys, .. }) => keys.iter().map(|(key, _)| *key).collect(),
+            TransferMessage::Leftover(LeftoverMessage::Want { keys, .. }) => SmallVec::from_slice(keys),
+            _ => SmallVec::new(),
+        },
+        _ => SmallVec::new(),
+    }
+}
+
+impl Trace<'_> {
+    /// What a line about a message is about.
+    fn about_message(&self, event: &'static str, header: Header, message: &Message) -> About {
+        let op = (!header.op.is_background()).then_some(header.op);
+        let mut about = About::new(kind_of(header.leg), event).op(op);
+        about.keys.extend(keys_of(message));
+        about.nodes.extend([header.from, header.to].into_iter().filter_map(|end| end.as_node()));
+        about
+    }
+
+    fn message_fields(&self, about: &About, header: Header) -> (String, Vec<(&'static str, Json)>) {
+        let names = self.names;
+        let (from, to) = (names.end(header.from), names.end(header.to));
+        let who = format!("{from} -> {to}");
+        let mut fields = vec![("from", json!(from)), ("to", json!(to)), ("leg", json!(header.leg.name()))];
+        match about.keys.as_slice() {
+            [] => fields.extend(about.op.and_then(|op| self.recent.key(op)).map(|key| ("key", json!(names.key(key))))),
+            [key] => fields.push(("key", json!(names.key(*key)))),
+            keys => fields.push(("keys", json!(keys.iter().map(|key| names.key(*key)).collect::<Vec<_>>()))),
+        }
+        if header.attempt > 0 {
+            fields.push(("attempt", json!(header.attempt)));
+        }
+        (who, fields)
+    }
+
+    fn message_text(&self, header: Header, message: &Message) -> String {
+        let key = if header.op.is_background() { None } else { self.recent.key(header.op) };
+        let again = match (header.leg, header.attempt) {
+            (Leg::ClientRequest, 1..) => format!(", try {}", header.attempt + 1),
+            _ => String::new(),
+        };
+        let had_it = match (message, header.from.as_node()) {
+            (Message::WriteAck { stored: true, .. }, Some(node)) if !self.recent.may_be_stored(header.op, node) => {
+                ", nothing new to it"
+            }
+            _ => "",
+        };
+        self.names.message(message, key) + &again + had_it
+    }
+
+    pub(super) fn on_sent(&mut self, now: SimTime, header: Header, message: &Message, fate: MessageFate) {
+        // What a node says to itself goes over no wire.
+        let about = self.about_message("sent", header, message).detail(header.from == header.to);
+        if !self.wants(now, &about) {
+            return;
+        }
+        if header.leg == Leg::ClientRequest && self.held.as_ref().is_some_and(|(op, _)| *op == header.op) {
+            self.held = None;
+        }
+        let (who, mut fields) = self.message_fields(&about, header);
+        let what = self.message_text(header, message);
+        let fate = match fate {
+            MessageFate::Deliver(at) => {
+                fields.push(("arrives_ms", json!(at.as_ms())));
+                format!("arrives {}", instant(at))
+            }
+            MessageFate::Twice(first, second) => {
+                fields.push(("arrives_ms", json!(first.as_ms())));
+                fields.push(("arrives_again_ms", json!(second.as_ms())));
+                format!("arrives {} and again {}", instant(first), instant(second))
+            }
+            MessageFate::Lost(why) => {
+                fields.push(("lost", json!(cause(why))));
+                format!("LOST: {}", cause(why))
+            }
+        };
+        let op = self.op_name(&about);
+        self.say_as(now, &about, who, op, (format!("{what}  ({fate})"), fields));
+    }
+
+    pub(super) fn on_arrived(
+        &mut self,
+        now: SimTime,
+        header: Header,
+        sent_at: SimTime,
+        message: &Message,
+        end: Reception,
+    ) {
+        let has_waited = match end {
+            Reception::ReceiverPaused => {
+                self.waiting.insert(waiting(header, sent_at));
+                false
+            }
+            Reception::Taken | Reception::ReceiverDown => {
+                !self.waiting.is_empty() && self.waiting.remove(&waiting(header, sent_at))
+            }
+            Reception::Stopped => false,
+        };
+        let about = self.about_message("arrived", header, message).detail(end == Reception::Taken && !has_waited);
+        if !self.wants(now, &about) {
+            return;
+        }
+        let (who, mut fields) = self.message_fields(&about, header);
+        let to = self.names.end(header.to);
+        let (word, what) = match end {
+            Reception::Taken if has_waited => ("taken", format!("taken, {to} goes on")),
+            Reception::Taken => ("taken", "taken".to_string()),
+            Reception::Stopped => ("stopped", "LOST, cut on its way".to_string()),
+            Reception::ReceiverDown => ("receiver_down", format!("LOST, {to} is down")),
+            Reception::ReceiverPaused => ("receiver_paused", format!("waits, {to} is paused")),
+        };
+        fields.extend([("end", json!(word)), ("sent_ms", json!(sent_at.as_ms()))]);
+        let text = format!("{}  ({what})", self.message_text(header, message));
+        let op = self.op_name(&about);
+        self.say_as(now, &about, who, op, (text, fields));
+    }
+}

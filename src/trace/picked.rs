@@ -1,0 +1,125 @@
+//! What filters leave of a recorded run: messages that a trace would show, operations, and what a reader looks for.
+
+use std::collections::BTreeSet;
+
+use super::filter::{About, Asked, Filter, Kind};
+use super::messages::kind_of;
+use super::names::Names;
+use super::notes::op_of;
+use super::recent::Recent;
+use super::words::{listed, things};
+use crate::cluster::config::RunConfig;
+use crate::kernel::ids::OpId;
+use crate::kernel::time::SimTime;
+use crate::trace::recording::{Find, FindKind, Message, Operation, Recording};
+
+impl Asked {
+    /// Indices of these messages. Hints and repairs belong to the operation that made what they carry, and answers to
+    /// what they answer.
+    ///
+    /// # Errors
+    /// If somebody asks for a key, node or operation that the run does not have.
+    pub(crate) fn messages(&self, recording: &Recording, config: &RunConfig) -> Result<Vec<u32>, String> {
+        let filter = Filter::new(self, config)?;
+        let mut recent = Recent::default();
+        let mut begun = recording.operations.iter().peekable();
+        let mut picked = BTreeSet::new();
+        for (index, message) in (0..).zip(&recording.messages) {
+            while let Some(operation) = begun.next_if(|operation| operation.begins <= message.sent) {
+                recent.begins(operation.id, operation.key, operation.step);
+            }
+            let answers = message.operation.is_none() && message.cause.is_some_and(|cause| picked.contains(&cause));
+            let about = about(recording, message);
+            if filter.wants(message.sent, &about, &recent) || (answers && filter.shows(about.kind)) {
+                picked.insert(index);
+            }
+        }
+        Ok(picked.into_iter().collect())
+    }
+
+    /// Indices of the operations that they leave, without those that are parts of an update.
+    ///
+    /// # Errors
+    /// If somebody asks for a key, node or operation that the run does not have.
+    pub(crate) fn operations(&self, recording: &Recording, config: &RunConfig) -> Result<BTreeSet<u32>, String> {
+        let filter = Filter::new(self, config)?;
+        let is_wanted = |operation: &Operation| {
+            let mut recent = Recent::default();
+            recent.begins(operation.id, operation.key, operation.step);
+            let mut about = About::new(Kind::Operations, "").key(operation.key).op(Some(operation.id));
+            about.nodes.extend(operation.coordinator);
+            filter.wants(operation.begins, &about, &recent)
+        };
+        let wholes = (0..).zip(&recording.operations).filter(|(_, operation)| !operation.part);
+        Ok(wholes.filter(|(_, operation)| is_wanted(operation)).map(|(index, _)| index).collect())
+    }
+
+    /// Narrows them to operations that a reader looks for and their neighbours. Keys and times choose among these, and cut
+    /// nothing off them. Returns what was found in a sentence; `None` if nothing was.
+    ///
+    /// # Errors
+    /// If somebody asks for a key, node or operation that the run does not have.
+    pub(crate) fn look_for(
+        &mut self,
+        looks: &Looks,
+        recording: &Recording,
+        config: &RunConfig,
+    ) -> Result<Option<String>, String> {
+        let filter = Filter::new(self, config)?;
+        let (from, to) = (self.from.take().unwrap_or_default(), self.to.take().unwrap_or(SimTime::MAX));
+        let is_asked = |key, at| filter.has_key(key) && (from..=to).contains(&at);
+        let finds =
+            recording.finds.iter().filter(|find| looks.kinds.contains(&find.kind) && is_asked(find.key, find.at));
+        let slowest = recording.slowest(looks.slowest, |operation| is_asked(operation.key, operation.begins));
+        let finds: Vec<Find> = finds.copied().chain(slowest).collect();
+        let names = Names { config };
+        let shown = finds.iter().take(looks.most);
+        let neighbours: BTreeSet<u32> = shown.flat_map(|find| recording.neighbours(find)).collect();
+        let neighbours = neighbours.iter().map(|index| &recording.operations[*index as usize]);
+        self.ops = neighbours.map(|operation| names.op(operation.id, operation.step)).collect();
+        let mut said = said(&finds, recording, names);
+        if let (Some(first), Some(next)) = (finds.first(), finds.get(looks.most)) {
+            let next = Some(next.at).filter(|next| *next > first.at);
+            let next = next.map_or(String::new(), |next| format!("; --from {}ms leads to the next", next.as_ms()));
+            said.push_str(&format!(" (shown is the first{next})"));
+        }
+        Ok((!finds.is_empty()).then_some(said))
+    }
+}
+
+/// Finds by their kinds: how many, and which operations they are.
+fn said(finds: &[Find], recording: &Recording, names: Names<'_>) -> String {
+    let kinds = [
+        (FindKind::StaleRead, "stale read"),
+        (FindKind::LostWrite, "lost write"),
+        (FindKind::Conflict, "conflicting write"),
+        (FindKind::Failure, "failed operation"),
+        (FindKind::Slowest, "slow operation"),
+    ];
+    let each = kinds.iter().filter_map(|(kind, what)| {
+        let of_kind: Vec<&Find> = finds.iter().filter(|find| find.kind == *kind).collect();
+        let operations = of_kind.iter().map(|find| &recording.operations[find.operation as usize]);
+        let operations = operations.map(|operation| names.op(operation.id, operation.step));
+        (!of_kind.is_empty()).then(|| format!("{}: {}", things(of_kind.len(), what), listed(operations, ", ")))
+    });
+    each.collect::<Vec<_>>().join("; ")
+}
+
+/// What a reader looks for in a run.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Looks {
+    pub kinds: Vec<FindKind>,
+    /// How many of the slowest operations.
+    pub slowest: usize,
+    /// How many finds at most are shown, the earliest first.
+    pub most: usize,
+}
+
+fn about(recording: &Recording, message: &Message) -> About {
+    let op = message.operation.map(|at| recording.operations[at as usize].id);
+    let made_by = || -> Option<OpId> { message.carries.iter().find_map(op_of) };
+    let mut about = About::new(kind_of(message.leg), "sent").detail(message.from == message.to).op(op.or_else(made_by));
+    about.keys.extend(message.keys());
+    about.nodes.extend([message.from, message.to].into_iter().filter_map(|end| end.as_node()));
+    about
+}

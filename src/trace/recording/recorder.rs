@@ -1,0 +1,585 @@
+//! The observer that makes a [`Recording`].
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use smallvec::SmallVec;
+
+use super::{
+    Batch, Hint, HintEnd, Listing, Made, Message, MessageEnd, Operation, PreferenceList, Purpose, Recording, Stored,
+    Stretch, What,
+};
+use crate::cluster::config::RunConfig;
+use crate::cluster::inspector::Inspector;
+use crate::cluster::observation::{Finished, Header, Interest, Observation, Observer, Reception};
+use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
+use crate::kernel::map::Map;
+use crate::kernel::time::{SimTime, Span};
+use crate::network::{Leg, MessageFate};
+use crate::node::anti_entropy::ExchangeMessage;
+use crate::node::message::Message as Sent;
+use crate::node::transfer::{LeftoverMessage, TransferMessage};
+use crate::protocol::note::{AppliedBy, Note};
+use crate::ring::Placement;
+use crate::staleness::ReadVerdict;
+use crate::store::HintKey;
+use crate::trace::messages::keys_of;
+use crate::trace::names::whole;
+use crate::version::{Scheme, Siblings, Version};
+use crate::workload::OpKind;
+
+/// When something happens, and at which node.
+type At = (SimTime, NodeId);
+
+/// Writes of a key that no later write has followed.
+type Frontier = SmallVec<[u32; 1]>;
+
+/// Records a run.
+#[derive(Debug)]
+pub(crate) struct Recorder<'a> {
+    config: &'a RunConfig,
+    recording: Recording,
+    /// Indices of operations, by id and whether it is the whole of an update.
+    operations: Map<(OpId, bool), u32>,
+    /// The step that a scripted client's next operation is.
+    next_step: Map<SessionId, u32>,
+    /// Indices of the latest state of each copy.
+    held: BTreeMap<(NodeId, KeyId), u32>,
+    /// Indices of the hints that are there.
+    hints: BTreeMap<(NodeId, HintKey), u32>,
+    /// Indices of stretches that last: faults by step, nodes that are down or paused, suspicions.
+    faults: Vec<(u32, u32)>,
+    down: Map<NodeId, u32>,
+    suspicions: BTreeMap<(NodeId, NodeId), u32>,
+    /// The ring that the most changes have made.
+    placement: Option<Rc<Placement>>,
+    /// The index of each key's latest preference list.
+    lists: Vec<u32>,
+    /// For whom the next batch of hints is that a node sends.
+    hints_of: Option<NodeId>,
+    /// Requests to replicas, by the id of operation and the two ends: storage may answer later than at once.
+    asked: Map<(OpId, NodeId, NodeId), u32>,
+    /// Stale reads and what they missed.
+    stale: Vec<(u32, ReadVerdict)>,
+    follows: Follows,
+}
+
+/// Under last write wins a put replaces what was acknowledged when it began, whether its client had read it or not.
+#[derive(Debug, Default)]
+pub(super) struct Follows {
+    /// Acknowledged writes of each key that no other acknowledged one follows.
+    acked: Map<KeyId, Frontier>,
+    /// What the open puts replace.
+    open: Map<OpId, Frontier>,
+    /// By version: what it follows besides the versions that its client had seen.
+    pub by: BTreeMap<u32, Frontier>,
+}
+
+impl<'a> Recorder<'a> {
+    /// A recorder of a run that begins.
+    pub fn new(config: &'a RunConfig) -> Recorder<'a> {
+        Recorder {
+            config,
+            recording: Recording::default(),
+            operations: Map::default(),
+            next_step: Map::default(),
+            held: BTreeMap::new(),
+            hints: BTreeMap::new(),
+            faults: Vec::new(),
+            down: Map::default(),
+            suspicions: BTreeMap::new(),
+            placement: None,
+            lists: Vec::new(),
+            hints_of: None,
+            asked: Map::default(),
+            stale: Vec::new(),
+            follows: Follows::default(),
+        }
+    }
+
+    /// The recording of a run that is over, or that somebody cut short at this time.
+    pub fn finish(mut self, end: SimTime) -> Recording {
+        self.recording.end = end;
+        for span in &mut self.recording.spans {
+            span.has_ended = span.to != SimTime::MAX;
+            span.to = span.to.min(end);
+        }
+        self.recording.look_back(self.config, &self.stale, &self.follows.by);
+        self.recording
+    }
+
+    fn operation(&mut self, op: OpId) -> Option<&mut Operation> {
+        let at = *self.operations.get(&(op, false))?;
+        Some(&mut self.recording.operations[at as usize])
+    }
+
+    fn on_started(&mut self, now: SimTime, started: Started, intended: SimTime) {
+        let Started { op, kind, part, group, session, key } = started;
+        let step = match self.next_step.remove(&session) {
+            None if part => {
+                self.operations.get(&(whole(op), true)).and_then(|at| self.recording.operations[*at as usize].step)
+            }
+            step => step,
+        };
+        let is_update = kind == OpKind::Update;
+        self.operations.insert((op, is_update), self.recording.operations.len() as u32);
+        self.recording.operations.push(Operation {
+            id: op,
+            step,
+            group,
+            session,
+            kind,
+            key,
+            part,
+            intended,
+            begins: now,
+            ends: None,
+            outcome: None,
+            read: Siblings::new(),
+            written: None,
+            made: SmallVec::new(),
+            coordinator: None,
+            counted: SmallVec::new(),
+            missed: 0,
+            missed_versions: SmallVec::new(),
+            missed_for: Span::ZERO,
+        });
+        if self.config.node.versioning.scheme == Scheme::LastWriteWins
+            && !part
+            && matches!(kind, OpKind::Put | OpKind::Delete)
+            && let Some(acked) = self.follows.acked.get(&key)
+        {
+            self.follows.open.insert(op, acked.clone());
+        }
+    }
+
+    fn on_finished(&mut self, now: SimTime, finished: &Finished<'_>) {
+        let is_update = finished.kind == OpKind::Update;
+        let op = if is_update { whole(finished.op) } else { finished.op };
+        let Some(&at) = self.operations.get(&(op, is_update)) else { return };
+        let operation = &mut self.recording.operations[at as usize];
+        operation.ends = Some(now);
+        operation.outcome = Some(finished.outcome);
+        operation.read = finished.read.clone();
+        operation.written = finished.written.cloned();
+        if let Some(verdict) = finished.verdict.filter(|verdict| verdict.is_stale()) {
+            operation.missed = verdict.missed;
+            operation.missed_for = verdict.age(finished.sent_at);
+            self.stale.push((at, *verdict));
+        }
+        if !is_update && let Some(written) = finished.written {
+            self.on_acked(now, finished.key, written);
+        }
+    }
+
+    fn on_acked(&mut self, now: SimTime, key: KeyId, version: &Version) {
+        let Some(index) = self.recording.index_of(version) else { return };
+        self.recording.versions[index as usize].acked = Some(now);
+        if self.config.node.versioning.scheme == Scheme::LastWriteWins {
+            let parents = &self.recording.versions[index as usize].parents;
+            let follows = self.follows.by.get(&index);
+            let acked = self.follows.acked.entry(key).or_default();
+            acked.retain(|older| {
+                let write = self.recording.versions[*older as usize].version.write();
+                !parents.contains(&write) && !follows.is_some_and(|follows| follows.contains(older))
+            });
+            acked.push(index);
+        }
+    }
+
+    fn on_made(&mut self, now: SimTime, (op, key): (OpId, KeyId), version: &Version, context: &[Version]) {
+        let index = self.recording.versions.len() as u32;
+        let operation = self.operations.get(&(op, false)).copied();
+        if let Some(operation) = operation {
+            self.recording.operations[operation as usize].made.push(index);
+        }
+        if let Some(follows) = self.follows.open.get(&op) {
+            self.follows.by.insert(index, follows.clone());
+        }
+        let parents = context.iter().map(Version::write).collect();
+        self.recording.add_version(Made {
+            at: now,
+            key,
+            version: version.clone(),
+            operation,
+            parents,
+            acked: None,
+            lost: None,
+        });
+    }
+
+    /// Looks up what a node stores of a key now.
+    fn look(&mut self, (at, node): At, key: KeyId, by: Option<AppliedBy>, nodes: Inspector<'_>) {
+        let Some(state) = nodes.get(node) else { return };
+        let versions = state.versions(key);
+        let before = self.held.get(&(node, key)).map(|last| &self.recording.stored[*last as usize].versions);
+        // A step that changes it twice reports twice, and shows the end both times.
+        if before.map_or(versions.is_empty(), |before| before.versions() == versions) {
+            return;
+        }
+        self.held.insert((node, key), self.recording.stored.len() as u32);
+        self.recording.stored.push(Stored { at, node, key, versions: Siblings::from(versions), by });
+    }
+
+    /// Looks up a node's hints, of one key or of all. Those that are gone have ended like this.
+    fn look_for_hints(&mut self, (now, holder): At, key: Option<KeyId>, how: HintEnd, nodes: Inspector<'_>) {
+        let Some(state) = nodes.get(holder) else { return };
+        let first = |holder| (holder, HintKey { owner: NodeId(0), key: KeyId(0), seq: 0 });
+        let of_holder = first(holder)..first(NodeId(holder.0 + 1));
+        let known = self.hints.range(of_holder).filter(|((_, at), _)| key.is_none_or(|key| key == at.key));
+        let gone: Vec<HintKey> = known.map(|((_, at), _)| *at).filter(|at| state.hints().get(*at).is_none()).collect();
+        for at in gone {
+            if let Some(index) = self.hints.remove(&(holder, at)) {
+                self.recording.hints[index as usize].ends = Some((now, how));
+            }
+        }
+        for (at, hint) in key.into_iter().flat_map(|key| state.hints().iter_key(key)) {
+            self.hints.entry((holder, *at)).or_insert_with(|| {
+                let HintKey { owner, key, .. } = *at;
+                self.recording.hints.push(Hint {
+                    at: now,
+                    holder,
+                    owner,
+                    key,
+                    version: hint.version.clone(),
+                    ends: None,
+                });
+                self.recording.hints.len() as u32 - 1
+            });
+        }
+    }
+
+    /// Looks up whom a node suspects.
+    fn look_for_suspects(&mut self, (now, node): At, nodes: Inspector<'_>) {
+        let Some(state) = nodes.get(node) else { return };
+        let suspects: Vec<NodeId> = state.suspects().collect();
+        let known = self.suspicions.range((node, NodeId(0))..=(node, NodeId(u32::MAX)));
+        let known: Vec<(NodeId, u32)> = known.map(|((_, peer), index)| (*peer, *index)).collect();
+        for (peer, index) in &known {
+            if suspects.binary_search(peer).is_err() {
+                self.recording.spans[*index as usize].to = now;
+                self.suspicions.remove(&(node, *peer));
+            }
+        }
+        for peer in suspects {
+            if !self.suspicions.contains_key(&(node, peer)) {
+                let index = self.begin(now, What::Suspects(node, peer));
+                self.suspicions.insert((node, peer), index);
+            }
+        }
+    }
+
+    /// Looks up whether the lists of keys have changed, from this key on.
+    fn look_for_lists(&mut self, now: SimTime, first: usize, nodes: Inspector<'_>) {
+        let Some(placement) = &self.placement else { return };
+        let owners = placement.ring.replicas();
+        for key in (first as u32..nodes.keys.len()).map(KeyId) {
+            let list = placement.ring.list(nodes.keys.segment(key));
+            let known = self.lists.get(key.index()).map(|last| &self.recording.lists[*last as usize].nodes[..]);
+            if known == Some(list) {
+                continue;
+            }
+            let index = self.recording.lists.len() as u32;
+            match self.lists.get_mut(key.index()) {
+                Some(last) => *last = index,
+                None => self.lists.push(index),
+            }
+            let nodes = SmallVec::from_slice(list);
+            self.recording.lists.push(PreferenceList { at: now, key, nodes, owners: owners as u8 });
+        }
+    }
+
+    fn on_placed(&mut self, now: SimTime, placement: &Rc<Placement>, nodes: Inspector<'_>) {
+        let rank = |placement: &Placement| (placement.in_force.len(), placement.pending.len());
+        let is_first = self.placement.is_none();
+        if self.placement.as_ref().is_some_and(|known| rank(placement) <= rank(known)) {
+            return;
+        }
+        self.placement = Some(Rc::clone(placement));
+        self.look_for_lists(now, 0, nodes);
+        if is_first {
+            for node in nodes.iter() {
+                for key in node.table().keys_sorted() {
+                    self.look((now, node.id()), key, None, nodes);
+                }
+            }
+        }
+    }
+
+    fn begin(&mut self, now: SimTime, what: What) -> u32 {
+        self.recording.spans.push(Stretch { from: now, to: SimTime::MAX, has_ended: false, what });
+        self.recording.spans.len() as u32 - 1
+    }
+
+    fn on_fault(&mut self, now: SimTime, step: u32, begins: bool) {
+        if begins {
+            let index = self.begin(now, What::Fault(step));
+            self.faults.push((step, index));
+        } else if let Some(place) = self.faults.iter().position(|(open, _)| *open == step) {
+            let (_, index) = self.faults.remove(place);
+            self.recording.spans[index as usize].to = now;
+        }
+    }
+
+    /// A node crashes or is paused, unless it is already.
+    fn on_down(&mut self, (now, node): At, crashed: bool) {
+        if let Some(&index) = self.down.get(&node) {
+            if !crashed {
+                return;
+            }
+            self.recording.spans[index as usize].to = now;
+        }
+        let what = if crashed { What::Crashed(node, None) } else { What::Paused(node) };
+        let index = self.begin(now, what);
+        self.down.insert(node, index);
+    }
+
+    fn on_up(&mut self, (now, node): At) {
+        if let Some(index) = self.down.remove(&node) {
+            self.recording.spans[index as usize].to = now;
+        }
+    }
+
+    fn on_data_lost(&mut self, at: At, crash: Option<crate::protocol::disk::DiskFate>, nodes: Inspector<'_>) {
+        let (_, node) = at;
+        if let Some(index) = self.down.get(&node)
+            && let What::Crashed(_, fate) = &mut self.recording.spans[*index as usize].what
+        {
+            *fate = crash;
+        }
+        let keys: Vec<KeyId> =
+            self.held.range((node, KeyId(0))..=(node, KeyId(u32::MAX))).map(|((_, key), _)| *key).collect();
+        keys.into_iter().for_each(|key| self.look(at, key, None, nodes));
+        self.look_for_hints(at, None, HintEnd::Lost, nodes);
+        self.look_for_suspects(at, nodes);
+    }
+
+    fn on_note(&mut self, at: At, note: &Note, nodes: Inspector<'_>) {
+        match note {
+            Note::Applied { key, by, .. } => self.look(at, *key, Some(*by), nodes),
+            Note::Removed { key } | Note::Reaped { key } => self.look(at, *key, None, nodes),
+            Note::HintStored { key, .. } => self.look_for_hints(at, Some(*key), HintEnd::Replaced, nodes),
+            Note::HintDelivered { key, .. } => self.look_for_hints(at, Some(*key), HintEnd::Delivered, nodes),
+            Note::HintDropped { key, expired: true, .. } => {
+                self.look_for_hints(at, Some(*key), HintEnd::Expired, nodes);
+            }
+            Note::HintDropped { owner, key, expired: false, version } => {
+                let (now, holder) = at;
+                let ends = Some((now, HintEnd::Full));
+                let (owner, key, version) = (*owner, *key, version.clone());
+                self.recording.hints.push(Hint { at: now, holder, owner, key, version, ends });
+            }
+            Note::Waited { waited } => self.recording.waits.push((at.0, at.1, *waited)),
+            Note::HintsSent { owner, .. } => self.hints_of = Some(*owner),
+            Note::Suspected { .. } | Note::Trusted { .. } => self.look_for_suspects(at, nodes),
+            Note::Coordinated { op, key, version, context } => {
+                self.look_for_lists(at.0, self.lists.len(), nodes);
+                self.on_made(at.0, (*op, *key), version, context);
+            }
+            Note::Counted { op, from, .. } => {
+                if let Some(operation) = self.operation(*op) {
+                    operation.counted = from.clone();
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn on_sent(&mut self, now: SimTime, header: Header, message: &Sent, fate: MessageFate, cause: Option<u32>) {
+        let Header { from, to, op, attempt, leg, number } = header;
+        assert!(number as usize == self.recording.messages.len(), "the run numbers its messages from 0");
+        let operation = self.operations.get(&(op, false)).copied();
+        let keys = keys_of(message);
+        let key = keys.first().copied().or(operation.map(|at| self.recording.operations[at as usize].key));
+        let (carries, further) = contents(message, key);
+        let recorded = Message {
+            sent: now,
+            arrives: now,
+            from,
+            to,
+            leg,
+            attempt,
+            end: MessageEnd::UnderWay,
+            operation,
+            key,
+            outcome: match message {
+                Sent::GetReply { outcome, .. } | Sent::PutReply { outcome, .. } => Some(*outcome),
+                _ => None,
+            },
+            carries,
+            further,
+            listing: purpose(message).map(|purpose| Box::new(Listing { purpose, keys: keys.to_vec() })),
+            hint_for: self.hint_for(header, message),
+            cause: self.cause(header, cause),
+        };
+        match fate {
+            MessageFate::Deliver(arrives) => self.recording.messages.push(Message { arrives, ..recorded }),
+            MessageFate::Twice(first, second) => {
+                let copy = Message { arrives: second, ..recorded.clone() };
+                self.recording.messages.extend([Message { arrives: first, ..recorded }, copy]);
+            }
+            MessageFate::Lost(why) => self.recording.messages.push(Message { end: MessageEnd::Lost(why), ..recorded }),
+        }
+    }
+
+    /// The owner that a message stores a hint for, or hands one over to.
+    fn hint_for(&mut self, header: Header, message: &Sent) -> Option<NodeId> {
+        match message {
+            Sent::Write { owner, .. } | Sent::Repair { owner, .. } => {
+                owner.filter(|&owner| header.to.as_node() != Some(owner))
+            }
+            Sent::Hints { .. } | Sent::HintsOffer { .. } => self.hints_of.take(),
+            _ => None,
+        }
+    }
+
+    /// The message that made somebody send this one.
+    fn cause(&mut self, header: Header, handled: Option<u32>) -> Option<u32> {
+        let Header { from, to, op, leg, .. } = header;
+        if matches!(leg, Leg::WriteAck | Leg::ReadResponse)
+            && let (Some(from), Some(to)) = (from.as_node(), to.as_node())
+        {
+            let asked = self.asked.remove(&(op, to, from));
+            return handled.or(asked);
+        }
+        // With one operation over, a client may begin the next one at once: that is its own wish.
+        let is_own_wish = |cause: &Message| {
+            leg == Leg::ClientRequest
+                && cause.operation.is_none_or(|of| whole(self.recording.operations[of as usize].id) != whole(op))
+        };
+        handled.filter(|cause| !is_own_wish(&self.recording.messages[*cause as usize]))
+    }
+
+    fn on_arrived(&mut self, header: Header, end: Reception) {
+        let Header { from, to, op, leg, number, .. } = header;
+        self.recording.messages[number as usize].end = MessageEnd::Arrived(end);
+        if end != Reception::Taken {
+            return;
+        }
+        match (leg, from.as_node(), to.as_node()) {
+            (Leg::WriteRequest | Leg::ReadRequest, Some(from), Some(to)) => {
+                _ = self.asked.insert((op, from, to), number)
+            }
+            (Leg::ClientResponse, Some(from), _) => {
+                if let Some(operation) = self.operation(op).filter(|operation| operation.ends.is_none()) {
+                    operation.coordinator = Some(from);
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+/// An operation that begins.
+struct Started {
+    op: OpId,
+    kind: OpKind,
+    part: bool,
+    group: GroupId,
+    session: SessionId,
+    key: KeyId,
+}
+
+/// Why a message lists keys without their versions, if it does.
+fn purpose(message: &Sent) -> Option<Purpose> {
+    match message {
+        Sent::Exchange(exchange) => match **exchange {
+            ExchangeMessage::Leaves { .. } => Some(Purpose::Compare),
+            ExchangeMessage::Want(_) => Some(Purpose::Request),
+            _ => None,
+        },
+        Sent::Transfer(transfer) => match **transfer {
+            TransferMessage::Leftover(LeftoverMessage::Show { .. }) => Some(Purpose::Compare),
+            TransferMessage::Leftover(LeftoverMessage::Want { .. }) => Some(Purpose::Request),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+/// The versions of a key that a message carries, and those of the other keys of a batch.
+fn contents(message: &Sent, key: Option<KeyId>) -> (Siblings, Option<Batch>) {
+    let batch = |items: &[(KeyId, Siblings)]| {
+        let first = items.first().map_or(Siblings::new(), |(_, versions)| versions.clone());
+        (first, items.get(1..).filter(|further| !further.is_empty()).map(Box::from))
+    };
+    let one = |version: &Version| (Siblings::one(version.clone()), None);
+    match message {
+        Sent::GetReply { siblings, .. } | Sent::ReadReply { siblings: Some(siblings), .. } => (siblings.clone(), None),
+        Sent::PutReply { version: Some(version), .. }
+        | Sent::Write { version, .. }
+        | Sent::Repair { version, .. }
+        | Sent::RepairAck { version, .. } => one(version),
+        Sent::Hints { hints, .. } | Sent::HintsOffer { hints, .. } => {
+            // Siblings of one key are hints of their own.
+            let (own, further): (Vec<_>, Vec<_>) = hints.iter().partition(|(of, _)| Some(*of) == key);
+            let own: Vec<Version> = own.into_iter().map(|(_, version)| version.clone()).collect();
+            let further = further.into_iter().map(|(key, version)| (*key, Siblings::one(version.clone())));
+            let further: Box<[_]> = further.collect();
+            (Siblings::from(&own[..]), (!further.is_empty()).then_some(further))
+        }
+        Sent::Exchange(exchange) => match &**exchange {
+            ExchangeMessage::Keys { items, .. } => batch(items),
+            _ => batch(&[]),
+        },
+        Sent::Transfer(transfer) => match &**transfer {
+            TransferMessage::Batch { keys, .. } | TransferMessage::Leftover(LeftoverMessage::Give { keys, .. }) => {
+                batch(keys)
+            }
+            _ => batch(&[]),
+        },
+        _ => batch(&[]),
+    }
+}
+
+impl Observer for Recorder<'_> {
+    fn interest(&self) -> Interest {
+        Interest {
+            operations: true,
+            notes: true,
+            changes: true,
+            messages: true,
+            faults: true,
+            answers: true,
+            waits: true,
+            ..Interest::default()
+        }
+    }
+
+    fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
+        match *observation {
+            Observation::FirstValue { key, version } => {
+                let (version, parents) = (version.clone(), SmallVec::new());
+                let first = Made { at: now, key, version, operation: None, parents, acked: None, lost: None };
+                self.recording.add_version(first);
+            }
+            Observation::Started { op, kind, group, session, key, intended_at, part, .. } => {
+                self.on_started(now, Started { op, kind, part, group, session, key }, intended_at);
+            }
+            Observation::Finished(finished) => self.on_finished(now, finished),
+            Observation::Node { node, note, nodes } => self.on_note((now, node), note, nodes),
+            Observation::Placed { placement, nodes } => self.on_placed(now, placement, nodes),
+            Observation::Sent { header, message, fate, cause } => self.on_sent(now, header, message, fate, cause),
+            Observation::Arrived { header, end, .. } => self.on_arrived(header, end),
+            Observation::StepBegins { step } => {
+                self.recording.steps.push((now, step));
+                if let crate::cluster::config::Action::Operation(operation) = &self.config.steps[step as usize].action {
+                    self.next_step.insert(operation.session, step);
+                }
+            }
+            Observation::FaultBegins { step } => self.on_fault(now, step, true),
+            Observation::FaultEnds { step } => self.on_fault(now, step, false),
+            Observation::Down { node, crashed, .. } => self.on_down((now, node), crashed),
+            Observation::Up { node, nodes } => {
+                self.on_up((now, node));
+                self.look_for_suspects((now, node), nodes);
+            }
+            Observation::DataLost { node, crash, nodes } => self.on_data_lost((now, node), crash, nodes),
+            Observation::Over(_)
+            | Observation::WindowOpens { .. }
+            | Observation::WindowCloses { .. }
+            | Observation::Bucket { .. }
+            | Observation::LoadWindow { .. } => {}
+        }
+    }
+}

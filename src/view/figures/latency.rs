@@ -1,0 +1,117 @@
+//! Latencies as the share of operations that are slower: the tail is what is seen.
+
+use super::common::{MOST_LINES, MOST_PANELS, OPERATIONS, Setting, Settings, about_run, axis, capital, distinct};
+use super::common::{finite, listed, not_drawn, rows_of, series, value_label};
+use crate::plot::figure::{Figure, Form, Mark, Panel, Point, Scale};
+use crate::results::reader::{Row, RunFiles, SweepFiles};
+
+/// The quantiles of one kind of operation that succeeded; those without enough samples are left out.
+fn points<'a>(rows: impl Iterator<Item = Row<'a>>, op: &str) -> Vec<Point> {
+    let own = rows.filter(|row| row.text("op") == op && row.text("outcome") == "ok");
+    let point = |row: Row<'_>| {
+        let slower = 1.0 - finite(&row, "quantile")?;
+        let x = finite(&row, "latency_ms")?;
+        // Nothing is slower than the slowest: it has no place on this axis.
+        (slower > 1e-9).then_some(Point { x, y: slower, ..Point::default() })
+    };
+    own.filter_map(point).collect()
+}
+
+fn figure(name: &str, title: String, about: String, panels: Vec<Panel>, notes: Vec<String>) -> Figure {
+    Figure {
+        name: name.into(),
+        title,
+        about,
+        x: axis("Latency (ms)", Scale::Log, Form::Plain),
+        panels,
+        shades: Vec::new(),
+        notes,
+    }
+}
+
+/// All kinds of operations of one run.
+pub fn of_run(run: &RunFiles) -> Option<Figure> {
+    let lines = OPERATIONS.iter().enumerate().filter_map(|(color, op)| {
+        let points = points(run.latency.rows(), op);
+        (!points.is_empty()).then(|| series(format!("{op}s"), color, Mark::Step, points))
+    });
+    let lines: Vec<_> = lines.collect();
+    if lines.is_empty() {
+        return None;
+    }
+    let y = axis("Operations that are slower", Scale::Log, Form::Percent);
+    let panel = Panel { title: String::new(), y, series: lines };
+    let about = about_run(run, "Operations that succeeded; a line ends where fewer than ten are slower.");
+    Some(figure("latency", "Latency, and how many operations take longer".into(), about, vec![panel], Vec::new()))
+}
+
+/// Up to five settings have a line each. Of more, a panel has those of one value on one axis, and lines of one value on
+/// another have one colour: `by` if it is an axis. With a single axis each panel has the next few settings.
+pub fn of_sweep(sweep: &SweepFiles, op: &str, by: &str) -> Option<Figure> {
+    let settings = Settings::of(sweep);
+    let curves: Vec<(&Setting, Vec<Point>)> = settings
+        .list
+        .iter()
+        .map(|setting| (setting, points(rows_of(&sweep.latency, setting), op)))
+        .filter(|(_, points)| !points.is_empty())
+        .collect();
+    if curves.is_empty() {
+        return None;
+    }
+    let y = || axis(format!("{}s that are slower", capital(op)), Scale::Log, Form::Percent);
+    let mut notes = Vec::new();
+    let mut panels = Vec::new();
+    const ABOUT: &str = "Operations of all seeds together that succeeded.";
+    let about = if curves.len() <= MOST_LINES || settings.axes.len() < 2 {
+        settings.about_labelled(ABOUT)
+    } else {
+        settings.about(ABOUT)
+    };
+    if curves.len() <= MOST_LINES || settings.axes.len() < 2 {
+        let count = curves.len().div_ceil(MOST_LINES);
+        for few in curves.chunks(curves.len().div_ceil(count)).take(MOST_PANELS) {
+            let line = |(color, (setting, points)): (usize, &(&Setting, Vec<Point>))| {
+                series(settings.label(setting), color, Mark::Step, points.clone())
+            };
+            panels.push(Panel { title: String::new(), y: y(), series: few.iter().enumerate().map(line).collect() });
+        }
+        let labels: Vec<String> = curves.iter().map(|(setting, _)| settings.label(setting)).collect();
+        notes.extend(not_drawn(&labels, panels.iter().map(|panel| panel.series.len()).sum()));
+    } else {
+        let is_axis = |axis: &str| settings.axes.iter().any(|known| known == axis);
+        let last = settings.axes.last().map_or("", String::as_str);
+        let by = if is_axis(by) { by } else { last };
+        let rest = settings.axes.iter().find(|axis| *axis != by).map_or("", String::as_str);
+        let panel_axis = if by != "n" && is_axis("n") { "n" } else { rest };
+        let groups = distinct(curves.iter().map(|(setting, _)| setting.value(panel_axis)));
+        let colors = thinned(distinct(curves.iter().map(|(setting, _)| setting.value(by))), &mut notes);
+        for group in groups.iter().take(MOST_PANELS) {
+            let mut lines = Vec::new();
+            for (color, value) in colors.iter().enumerate() {
+                let own = |setting: &Setting| setting.value(panel_axis) == group && setting.value(by) == value;
+                let own = curves.iter().filter(|(setting, _)| own(setting));
+                lines.extend(own.map(|(_, points)| series(value_label(by, value), color, Mark::Step, points.clone())));
+            }
+            let title = if panel_axis.is_empty() { String::new() } else { value_label(panel_axis, group) };
+            panels.push(Panel { title, y: y(), series: lines });
+        }
+        notes.extend(not_drawn(&groups, MOST_PANELS));
+        if settings.axes.len() > 2 {
+            notes.push(format!("Lines of one colour are settings that differ in other axes than {by}."));
+        }
+    }
+    let title = format!("Latency of {op}s, and how many take longer");
+    Some(figure(&format!("latency-{op}"), title, about, panels, notes))
+}
+
+/// As many of the values as there are colours, evenly spread with both ends.
+fn thinned(values: Vec<String>, notes: &mut Vec<String>) -> Vec<String> {
+    if values.len() <= MOST_LINES {
+        return values;
+    }
+    let last = values.len() - 1;
+    let kept: Vec<String> = (0..MOST_LINES).map(|at| values[at * last / (MOST_LINES - 1)].clone()).collect();
+    let left: Vec<String> = values.into_iter().filter(|value| !kept.contains(value)).collect();
+    notes.push(format!("Not drawn: {}.", listed(&left)));
+    kept
+}

@@ -1,0 +1,321 @@
+//! Any metric of a sweep against an axis or another metric.
+
+use serde_json::Value as Json;
+
+use super::common::{self, MOST_PANELS, MOST_SERIES, Setting, Settings, axes, axis, distinct, listed, lower};
+use super::common::{metric_axis, metric_label, not_drawn, series, value_label, with_interval};
+use crate::kernel::sort;
+use crate::plot::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale};
+use crate::results::reader::{Row, SweepFiles};
+use crate::scenario::errors::nearest;
+use crate::scenario::sweep::axis_called;
+
+/// Figures of single metrics that are made without being asked for.
+const MOST_OF_EXPECTATIONS: usize = 6;
+
+/// One metric against an axis, or against another metric. A colour is a value on `by`, or on the last other axis; each
+/// combination on the remaining axes has a panel.
+///
+/// # Errors
+/// No such metric or axis, with the nearest there is.
+pub fn against(sweep: &SweepFiles, y: &str, x: &str, by: Option<&str>) -> Result<Figure, String> {
+    let settings = Settings::of(sweep);
+    let all_axes = axes(sweep);
+    let called = |name| axis_called(name, all_axes.iter().map(String::as_str)).unwrap_or(name);
+    let (x, by) = (called(x), by.map(called));
+    let metrics = metrics(sweep);
+    let find_metric = |name: &str| column(&metrics, name);
+    let near = |name: &str, known: &[String]| match nearest(name, known.iter().map(String::as_str)) {
+        Some(near) => format!("; did you mean `{near}`?"),
+        None => String::new(),
+    };
+    let Some(y) = find_metric(y) else {
+        return Err(format!("no run has a metric `{y}`{}", near(y, &metrics)));
+    };
+    let is_axis = all_axes.iter().any(|axis| axis == x);
+    let x_metric = if is_axis { None } else { find_metric(x) };
+    if !is_axis && x_metric.is_none() {
+        let known: Vec<String> = all_axes.iter().chain(&metrics).cloned().collect();
+        let hint = near(x, &known);
+        let hint = if hint.is_empty() { format!("; the axes are {}", all_axes.join(", ")) } else { hint };
+        return Err(format!("the sweep has no axis and no metric `{x}`{hint}"));
+    }
+    if let Some(by) = by.filter(|by| !all_axes.iter().any(|axis| axis == by)) {
+        return Err(format!("the sweep has no axis `{by}`; the axes are {}", all_axes.join(", ")));
+    }
+    let horizontal = match x_metric {
+        Some(metric) => Horizontal::Metric(metric),
+        None => Horizontal::of_axis(&settings, x),
+    };
+    Ok(figure(sweep, &settings, &y, &horizontal, by))
+}
+
+/// Where the horizontal places come from.
+enum Horizontal {
+    Metric(String),
+    /// An axis of numbers.
+    Numbers(String),
+    /// An axis of names.
+    Names(String, Vec<String>),
+    /// Positions on the ring altogether: nodes times an axis.
+    Positions(String),
+}
+
+impl Horizontal {
+    fn of_axis(settings: &Settings, name: &str) -> Horizontal {
+        let values = settings.values(name);
+        if values.iter().all(|value| number(value).is_some()) {
+            Horizontal::Numbers(name.to_string())
+        } else {
+            Horizontal::Names(name.to_string(), values)
+        }
+    }
+
+    /// The axis of the sweep that is used up.
+    fn used(&self) -> &str {
+        match self {
+            Horizontal::Metric(_) => "",
+            Horizontal::Numbers(axis) | Horizontal::Names(axis, _) | Horizontal::Positions(axis) => axis,
+        }
+    }
+
+    fn place(&self, setting: &Setting, row: &Row<'_>) -> Option<(f64, Option<(f64, f64)>)> {
+        match self {
+            Horizontal::Metric(column) => with_interval(row, column),
+            Horizontal::Numbers(axis) => Some((number(setting.value(axis))?, None)),
+            Horizontal::Names(axis, names) => {
+                let at = names.iter().position(|name| name == setting.value(axis))?;
+                Some((at as f64, None))
+            }
+            Horizontal::Positions(axis) => Some((number(setting.value(axis))? * setting.nodes? as f64, None)),
+        }
+    }
+
+    /// The point of a setting, unless it has no value.
+    fn point(&self, setting: &Setting, row: &Row<'_>, y: &str) -> Option<Point> {
+        let (x, x_interval) = self.place(setting, row)?;
+        let (y, y_interval) = with_interval(row, y)?;
+        Some(Point { x, y, x_interval, y_interval, ..setting.point() })
+    }
+
+    fn axis(&self, scale: Scale) -> Axis {
+        match self {
+            Horizontal::Metric(column) => metric_axis(column, scale),
+            Horizontal::Names(_, names) => axis(self.label(), Scale::Names(names.clone()), Form::Plain),
+            _ => axis(self.label(), scale, Form::Plain),
+        }
+    }
+
+    fn label(&self) -> String {
+        match self {
+            Horizontal::Metric(column) => metric_label(column),
+            Horizontal::Numbers(axis) | Horizontal::Names(axis, _) => axis.clone(),
+            Horizontal::Positions(axis) => format!("Size of the metadata: nodes × {axis}"),
+        }
+    }
+}
+
+fn number(text: &str) -> Option<f64> {
+    text.parse().ok().filter(|value: &f64| value.is_finite())
+}
+
+/// Numbers over more than a decade have a logarithmic axis.
+fn scale_of(values: impl Iterator<Item = f64> + Clone) -> Scale {
+    let least = values.clone().fold(f64::INFINITY, f64::min);
+    let most = values.fold(0.0, f64::max);
+    if least > 0.0 && most / least >= 10.0 { Scale::Log } else { Scale::Linear }
+}
+
+fn figure(sweep: &SweepFiles, settings: &Settings, y: &str, x: &Horizontal, by: Option<&str>) -> Figure {
+    let others: Vec<String> = settings.axes.iter().filter(|axis| *axis != x.used()).cloned().collect();
+    let few = |axis: &&String| settings.has_colors_for(axis);
+    let by = by.map(String::from).or_else(|| others.iter().rev().find(few).cloned()).unwrap_or_default();
+    let rest: Vec<String> = others.into_iter().filter(|axis| *axis != by).collect();
+    let is_panel_label =
+        |setting: &Setting| if rest.is_empty() { String::new() } else { settings.label_on(setting, &rest) };
+    let groups: Vec<String> = settings.list.iter().map(is_panel_label).collect();
+    let groups = distinct(groups.iter().map(String::as_str));
+    let colors = settings.values(&by);
+    let mut notes = Vec::new();
+    let mut never = Vec::new();
+    let mut panels = Vec::new();
+    let is_line = !matches!(x, Horizontal::Metric(_) | Horizontal::Names(..));
+    for group in groups.iter().take(MOST_PANELS) {
+        let mut drawn = Vec::new();
+        for (color, value) in colors.iter().take(MOST_SERIES).enumerate() {
+            let rows = settings.list.iter().zip(sweep.settings.rows());
+            let own = rows.filter(|(setting, _)| is_panel_label(setting) == *group && setting.value(&by) == value);
+            let own: Vec<(&Setting, Row<'_>)> = own.collect();
+            let is_never = |row: &Row<'_>| row.number(y) == Some(f64::INFINITY);
+            never.extend(own.iter().filter(|(_, row)| is_never(row)).map(|(setting, _)| settings.label(setting)));
+            let mut points: Vec<Point> = own.iter().filter_map(|(setting, row)| x.point(setting, row, y)).collect();
+            if points.is_empty() {
+                continue;
+            }
+            if is_line {
+                sort::by(&mut points, |a, b| a.x.total_cmp(&b.x));
+            }
+            let name = if by.is_empty() { String::new() } else { value_label(&by, value) };
+            drawn.push(series(name, color, if is_line { Mark::Line } else { Mark::Dots }, points));
+        }
+        let title = if groups.len() > 1 { group.clone() } else { String::new() };
+        panels.push(Panel { title, y: metric_axis(y, Scale::Linear), series: drawn });
+    }
+    notes.extend(not_drawn(&groups, MOST_PANELS));
+    if colors.len() > MOST_SERIES {
+        notes.push(format!("Not drawn: {by} {}.", listed(&colors[MOST_SERIES..])));
+    }
+    notes.extend(common::never(&never));
+    let all = || panels.iter().flat_map(|panel| &panel.series).flat_map(|series| &series.points);
+    let y_scale = if y.ends_with("_ms") { scale_of(all().map(|point| point.y)) } else { Scale::Linear };
+    let form = metric_axis(y, Scale::Linear).form;
+    let x_axis = x.axis(scale_of(all().map(|point| point.x)));
+    for panel in &mut panels {
+        panel.y.scale = y_scale.clone();
+        // Balance is read against 1, the best there is.
+        if y.ends_with(".efficiency") && form == Form::Plain {
+            panel.y.most = Some(1.0);
+        }
+    }
+    let lines = if by.is_empty() { String::new() } else { format!(" Colours: {by}.") };
+    let place = match x {
+        Horizontal::Metric(column) => column.as_str(),
+        _ => x.used(),
+    };
+    Figure {
+        name: file_name(&format!("{y}-against-{place}")),
+        title: format!("{} against {}", metric_label(y), lower(&x.label())),
+        about: settings.about(&(settings.of_medians() + &lines)),
+        x: x_axis,
+        panels,
+        shades: Vec::new(),
+        notes,
+    }
+}
+
+/// A name that any file system takes.
+fn file_name(text: &str) -> String {
+    let plain = |c: char| if c.is_ascii_alphanumeric() { c } else { '-' };
+    let name: String = text.chars().map(plain).collect();
+    name.split('-').filter(|part| !part.is_empty()).collect::<Vec<_>>().join("-")
+}
+
+/// The metrics of a sweep: columns with a `.low` beside them.
+fn metrics(sweep: &SweepFiles) -> Vec<String> {
+    let header = sweep.settings.header();
+    header.iter().filter(|name| sweep.settings.has(&format!("{name}.low"))).cloned().collect()
+}
+
+/// The column of a metric, whose name need not have its unit.
+fn column(metrics: &[String], name: &str) -> Option<String> {
+    let names = ["", "_ms", "_bytes", "_per_s"].map(|unit| format!("{name}{unit}"));
+    names.into_iter().find(|name| metrics.contains(name))
+}
+
+/// A metric of every setting, a row each.
+fn by_setting(sweep: &SweepFiles, settings: &Settings, metric: &str) -> Option<Figure> {
+    let y = settings.as_axis()?;
+    let mut points = Vec::new();
+    let mut never = Vec::new();
+    for (at, (setting, row)) in settings.list.iter().zip(sweep.settings.rows()).enumerate() {
+        if row.number(metric) == Some(f64::INFINITY) {
+            never.push(settings.label(setting));
+        }
+        if let Some((x, x_interval)) = with_interval(&row, metric) {
+            points.push(Point { x, y: at as f64, x_interval, ..setting.point() });
+        }
+    }
+    if points.is_empty() {
+        return None;
+    }
+    let scale = scale_of(points.iter().map(|point| point.x));
+    let is_open = |point: &Point| point.x_interval.is_some_and(|(_, high)| high.is_infinite());
+    let mut notes: Vec<String> = common::never(&never).into_iter().collect();
+    if points.iter().any(is_open) {
+        notes.push("An interval that reaches the edge has no end: some runs never came so far.".into());
+    }
+    Some(Figure {
+        name: file_name(metric),
+        title: format!("{} by {}", metric_label(metric), settings.of_what()),
+        about: settings.about_labelled(&settings.of_medians()),
+        x: metric_axis(metric, scale),
+        panels: vec![Panel { title: String::new(), y, series: vec![series("", 0, Mark::Dots, points)] }],
+        shades: Vec::new(),
+        notes,
+    })
+}
+
+/// Time from the end of the last fault until all replicas agree, by setting.
+pub fn convergence(sweep: &SweepFiles) -> Option<Figure> {
+    const TIME: &str = "convergence.time_ms";
+    let settings = Settings::of(sweep);
+    // In a run without writes after a fault there is nothing to agree on.
+    let is_some = |row: Row<'_>| row.number(TIME).is_some_and(|time| time > 0.0);
+    if !sweep.settings.rows().any(is_some) {
+        return None;
+    }
+    by_setting(sweep, &settings, TIME).map(|figure| Figure {
+        name: "convergence".into(),
+        title: "Time until all replicas agree".into(),
+        ..figure
+    })
+}
+
+/// Acknowledged writes that are lost, if there are any.
+pub fn lost_writes(sweep: &SweepFiles) -> Option<Figure> {
+    const LOST: &str = "lost.writes";
+    let is_any = |row: Row<'_>| row.number(LOST).is_some_and(|lost| lost > 0.0);
+    if sweep.settings.rows().any(is_any) { by_setting(sweep, &Settings::of(sweep), LOST) } else { None }
+}
+
+/// Balance of the ring against the size of its metadata (Dynamo, Figure 8).
+pub fn balance(sweep: &SweepFiles) -> Option<Figure> {
+    const BALANCE: &str = "ring.efficiency";
+    const AXIS: &str = "per_node";
+    let settings = Settings::of(sweep);
+    let is_there = settings.axes.iter().any(|axis| axis == AXIS) && sweep.settings.has(BALANCE);
+    let is_numeric = |setting: &Setting| number(setting.value(AXIS)).is_some() && setting.nodes.is_some();
+    if !is_there || !settings.list.iter().all(is_numeric) {
+        return None;
+    }
+    let figure = figure(sweep, &settings, BALANCE, &Horizontal::Positions(AXIS.into()), None);
+    let title = "Balance of the ring against the size of its metadata (Dynamo, Figure 8)".into();
+    Some(Figure { name: "balance".into(), title, ..figure })
+}
+
+/// The metrics that the scenario expects something of: against the longest axis of numbers, or by setting if there is
+/// none. What another figure shows already is left out, and what is always 0.
+pub fn of_expectations(sweep: &SweepFiles, others: &[Figure]) -> Vec<Figure> {
+    let settings = Settings::of(sweep);
+    let metrics = metrics(sweep);
+    let expectations = sweep.summary["expect"].as_array().map_or(&[][..], Vec::as_slice);
+    let words = expectations.iter().filter_map(|one| Json::as_str(&one["text"])?.split_whitespace().next());
+    let is_shown = |metric: &str| {
+        let is_drawn = |name: &str| others.iter().any(|figure| figure.name.starts_with(name));
+        (is_drawn("trade-off") && (metric.starts_with("stale.") || metric.contains("latency.p999")))
+            || (is_drawn("availability") && metric.ends_with(".success"))
+            || (is_drawn("lost-writes") && metric == "lost.writes")
+            || (is_drawn("balance") && metric == "ring.efficiency")
+            || (is_drawn("convergence") && metric == "convergence.time_ms")
+    };
+    let is_something = |column: &str| sweep.settings.rows().any(|row| row.number(column).is_some_and(|one| one != 0.0));
+    let columns: Vec<String> = words.filter_map(|word| column(&metrics, word)).collect();
+    let wanted = columns.iter().map(String::as_str).filter(|column| !is_shown(column) && is_something(column));
+    let columns = distinct(wanted);
+    let longest = settings
+        .axes
+        .iter()
+        .map(|axis| (axis, settings.values(axis)))
+        .filter(|(axis, values)| {
+            values.len() >= 3 && !["n", "r", "w"].contains(&axis.as_str()) && values.iter().all(|v| number(v).is_some())
+        })
+        .max_by_key(|(_, values)| values.len());
+    let make = |metric: &String| match &longest {
+        Some((axis, _)) => {
+            let figure = figure(sweep, &settings, metric, &Horizontal::Numbers(axis.to_string()), None);
+            figure.panels.iter().any(|panel| !panel.series.is_empty()).then_some(figure)
+        }
+        None => by_setting(sweep, &settings, metric),
+    };
+    columns.iter().filter_map(make).take(MOST_OF_EXPECTATIONS).collect()
+}

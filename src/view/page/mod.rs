@@ -1,0 +1,61 @@
+//! One HTML page of a run or a sweep, from its files of results.
+//!
+//! Figures are the drawings of `plot`, seen without the script too, which adds what answers to pointer and keyboard.
+
+mod data;
+
+use super::html::{Page, filled};
+use crate::plot::figure::Figure;
+use crate::plot::{element, escaped, marks};
+use crate::results::reader::Results;
+use crate::results::run_dir::program;
+
+const BODY: &str = include_str!("body.html");
+const STYLE: &str = include_str!("page.css");
+/// In the order in which they need each other.
+const SCRIPTS: [&str; 4] =
+    [include_str!("numbers.js"), include_str!("chart.js"), include_str!("chooser.js"), include_str!("page.js")];
+
+/// The page of one run or one sweep, with its figures.
+///
+/// # Errors
+/// What a file holds that the page cannot be made from: file, line and what is wrong.
+pub fn page(results: &Results, figures: &[Figure]) -> Result<String, String> {
+    page_beside(results, figures, None)
+}
+
+/// The same, with a link to the page that plays the run, if there is one.
+///
+/// # Errors
+/// As [`page`].
+pub fn page_beside(results: &Results, figures: &[Figure], playback: Option<&str>) -> Result<String, String> {
+    let mut data = data::of(results)?;
+    data["build"] = results.build().to_string().into();
+    data["made_by"] = program().into();
+    data["omissions"] = results.omissions().into();
+    data["playback"] = playback.into();
+    let title = format!("{} – {}", data["name"].as_str().unwrap_or("results"), data["title"].as_str().unwrap_or(""));
+    let body = filled(BODY, &[("marks", marks()), ("figures", figures.iter().map(chart).collect())]);
+    Ok(Page { title: &title, style: STYLE, body, data: &data, scripts: &SCRIPTS }.document())
+}
+
+/// The drawing of a figure with its words around it.
+fn chart(figure: &Figure) -> String {
+    let (name, title, about) = (escaped(&figure.name), escaped(&figure.title), escaped(&figure.about));
+    let notes: String = figure.notes.iter().map(|note| format!("<li>{}</li>", escaped(note))).collect();
+    format!(
+        "<figure class=\"chart\" id=\"figure-{name}\" data-figure=\"{name}\">\n<h3>{title}</h3>\n<p class=\"about\">{about}</p>\n\
+         <div class=\"plot\">{}</div>\n<ul class=\"notes\">{notes}</ul>\n</figure>\n",
+        element(figure)
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_pages_own_parts_end_no_element_and_load_nothing() {
+        crate::view::html::assert_whole(&SCRIPTS, STYLE, BODY);
+    }
+}

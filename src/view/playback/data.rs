@@ -1,0 +1,397 @@
+//! A recording as the page gets it: what each moment is, in columns and under the numbers of lanes, keys and versions.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value as Json, json};
+
+use super::columns::Form::{Plain, Rising, Signed, Walking};
+use super::columns::{lists, table, texts};
+use super::lanes::Lanes;
+use super::overview::overview;
+use super::thin::Kept;
+use crate::cluster::config::{Action, Fault, RunConfig};
+use crate::cluster::observation::Reception;
+use crate::kernel::ids::{ActorId, KeyId, NodeId};
+use crate::kernel::sort;
+use crate::kernel::time::SimTime;
+use crate::network::{DropReason, Leg, TrafficClass};
+use crate::protocol::config::StampClock;
+use crate::protocol::note::AppliedBy;
+use crate::protocol::operation::Outcome;
+use crate::trace::names::Names;
+use crate::trace::recording::{FindKind, Hint, HintEnd, Made, Message, MessageEnd, Operation, Recording, Stored, What};
+use crate::version::{Scheme, Version, WriteId};
+
+/// Runs with more messages than this have whole microseconds, which halves what their times take.
+const EXACT: usize = 50_000;
+
+/// Numbers of one run that its tables share.
+pub(super) struct Numbers<'a> {
+    pub config: &'a RunConfig,
+    pub recording: &'a Recording,
+    pub names: Names<'a>,
+    pub lanes: Lanes<'a>,
+    /// Nanoseconds of a tick.
+    tick: u64,
+    pub keys: BTreeMap<KeyId, i64>,
+    /// Indices into the versions of the recording, key by key.
+    pub made: Vec<usize>,
+    versions: BTreeMap<(KeyId, WriteId, u64), i64>,
+    pub actors: BTreeMap<ActorId, i64>,
+}
+
+impl<'a> Numbers<'a> {
+    pub fn new(config: &'a RunConfig, recording: &'a Recording) -> Numbers<'a> {
+        let mut keys: BTreeMap<KeyId, i64> = BTreeMap::new();
+        let named = recording.operations.iter().map(|one| one.key).chain(recording.versions.iter().map(|one| one.key));
+        keys.extend(named.chain(recording.stored.iter().map(|one| one.key)).map(|key| (key, 0)));
+        for (number, (_, key)) in keys.iter_mut().enumerate() {
+            *key = number as i64;
+        }
+        let mut made: Vec<usize> = (0..recording.versions.len()).collect();
+        sort::by_key(&mut made, |at| recording.versions[*at].key);
+        let identity = |made: &Made| (made.key, made.version.write(), made.version.hash());
+        let versions = made.iter().enumerate().map(|(number, at)| (identity(&recording.versions[*at]), number as i64));
+        let dots = recording.versions.iter().flat_map(|made| {
+            let entries = made.version.clock().entries().iter().chain(made.version.evicted());
+            entries.map(|entry| entry.actor).chain([made.version.dot().actor])
+        });
+        let mut actors: BTreeMap<ActorId, i64> = dots.map(|actor| (actor, 0)).collect();
+        for (number, (_, actor)) in actors.iter_mut().enumerate() {
+            *actor = number as i64;
+        }
+        Numbers {
+            lanes: Lanes::new(config, &recording.operations),
+            names: Names { config },
+            tick: if recording.messages.len() > EXACT { 1_000 } else { 1 },
+            versions: versions.collect(),
+            config,
+            recording,
+            keys,
+            made,
+            actors,
+        }
+    }
+
+    /// Both ends of a stretch are cut to ticks by themselves, which keeps the order of all instants.
+    pub fn at(&self, time: SimTime) -> i64 {
+        (time.0 / self.tick) as i64
+    }
+
+    /// How long something takes, and 1; 0 if it never ends.
+    pub fn lasts(&self, from: SimTime, to: Option<SimTime>) -> i64 {
+        to.map_or(0, |to| self.at(to) - self.at(from) + 1)
+    }
+
+    fn node(&self, node: Option<NodeId>) -> i64 {
+        node.map_or(0, |node| self.lanes.node(node) + 1)
+    }
+
+    fn version(&self, key: KeyId, version: &Version) -> Option<i64> {
+        self.versions.get(&(key, version.write(), version.hash())).copied()
+    }
+
+    fn known(&self, key: KeyId, versions: &[Version]) -> Vec<i64> {
+        versions.iter().filter_map(|version| self.version(key, version)).collect()
+    }
+
+    /// The number of a key on the page.
+    pub fn key(&self, key: KeyId) -> Option<i64> {
+        self.keys.get(&key).copied()
+    }
+
+    /// Everything that the page is made from.
+    pub fn data(&self, kept: &Kept) -> Json {
+        let versioning = &self.config.node.versioning;
+        let scheme = match versioning.scheme {
+            Scheme::VectorClock { .. } => "vector",
+            Scheme::Dotted => "dotted",
+            Scheme::LastWriteWins if versioning.stamp == StampClock::Lamport => "lamport",
+            Scheme::LastWriteWins => "time",
+        };
+        json!({
+            "tick_ns": self.tick, "end": self.at(self.recording.end), "scheme": scheme,
+            "total": self.recording.messages.len(), "left_out": kept.left_out, "lanes": self.lanes.described(),
+            "legs": Leg::ALL.map(|leg| json!([leg.name().replace('_', " "), class(leg)])),
+            "actors": self.actors.keys().map(|actor| self.names.actor(*actor)).collect::<Vec<_>>(),
+            "keys": texts(self.keys.keys().map(|key| self.names.key(*key))),
+            "steps": (0..self.config.steps.len() as u32).map(|step| self.names.step(step)).collect::<Vec<_>>(),
+            "messages": self.messages(&kept.messages), "operations": self.operations(),
+            "versions": self.versions_made(), "stored": self.stored(), "hints": self.hints(), "lists": self.lists(),
+            "finds": self.finds(), "suspicions": self.suspicions(), "spans": self.spans(),
+            "overview": overview(self.recording),
+        })
+    }
+
+    fn messages(&self, kept: &[usize]) -> Json {
+        let Recording { messages, operations, .. } = self.recording;
+        let all = || kept.iter().map(|at| (*at, &messages[*at]));
+        let mut begun = 0;
+        let rows = all().map(|(_, message)| {
+            while operations.get(begun).is_some_and(|one| self.at(one.begins) <= self.at(message.sent)) {
+                begun += 1;
+            }
+            // Most belong to an operation that has begun just now.
+            let operation = message.operation.map_or(0, |of| {
+                let back = begun as i64 - 1 - i64::from(of);
+                1 + if back < 0 { -2 * back - 1 } else { 2 * back }
+            });
+            let key = message.key.filter(|_| message.operation.is_none());
+            [
+                self.at(message.sent),
+                self.at(message.arrives) - self.at(message.sent),
+                self.lanes.end(message.from),
+                self.lanes.end(message.to),
+                message.leg.index() as i64,
+                fate(message.end),
+                operation,
+                key.and_then(|key| self.keys.get(&key)).map_or(0, |key| key + 1),
+                self.node(message.hint_for),
+            ]
+        });
+        let columns = [
+            ("sent", Rising),
+            ("takes", Plain),
+            ("from", Plain),
+            ("to", Plain),
+            ("leg", Plain),
+            ("fate", Plain),
+            ("operation", Plain),
+            ("key", Plain),
+            ("owner", Plain),
+        ];
+        let mut json = table(columns, rows);
+        json["carries"] = lists(Signed, all().map(|(_, message)| self.carried(message)));
+        json["cause"] =
+            table([("cause", Plain)], all().map(|(at, message)| [self.cause(kept, at, message)]))["cause"].take();
+        json
+    }
+
+    /// How many messages before this one is that which made its sender send it; 0 if none did or it was left out.
+    fn cause(&self, kept: &[usize], at: usize, message: &Message) -> i64 {
+        let place = |at: usize| kept.binary_search(&at).ok();
+        let cause = message.cause.and_then(|cause| place(cause as usize));
+        cause.zip(place(at)).map_or(0, |(cause, at)| at as i64 - cause as i64)
+    }
+
+    /// Versions as distances from the one that the operation is about, which is what most carry.
+    fn carried(&self, message: &Message) -> Vec<i64> {
+        let Some(key) = message.key else { return Vec::new() };
+        let operation = message.operation.map(|at| &self.recording.operations[at as usize]);
+        let about = operation.map_or(0, |operation| self.about(operation));
+        self.known(key, &message.carries).into_iter().map(|version| version - about).collect()
+    }
+
+    /// The version that an operation wrote, or else the first that it read, or else the first of its key.
+    fn about(&self, operation: &Operation) -> i64 {
+        let Operation { key, written, read, .. } = operation;
+        let about = written.iter().chain(read.iter()).find_map(|version| self.version(*key, version));
+        about.unwrap_or_else(|| self.first_of(*key))
+    }
+
+    fn first_of(&self, key: KeyId) -> i64 {
+        self.made.partition_point(|at| self.recording.versions[*at].key < key) as i64
+    }
+
+    fn operations(&self) -> Json {
+        let all = &self.recording.operations;
+        let rows = all.iter().map(|one| {
+            let Operation { key, session, written, .. } = one;
+            let first = self.config.groups.get(one.group.index()).map_or(session.0, |group| group.first_session.0);
+            [
+                self.at(one.begins),
+                self.lasts(one.begins, one.ends),
+                self.at(one.begins) - self.at(one.intended),
+                self.lanes.session(*session),
+                i64::from(session.0 - first),
+                one.kind as i64,
+                self.keys[key],
+                one.outcome.map_or(0, |outcome| 1 + outcome_number(outcome)),
+                i64::from(one.part),
+                one.step.map_or(0, |step| i64::from(step) + 1),
+                i64::from(one.missed),
+                self.at(SimTime(one.missed_for.0)),
+                written
+                    .as_ref()
+                    .and_then(|version| self.version(*key, version))
+                    .map_or(0, |at| 1 + at - self.first_of(*key)),
+            ]
+        });
+        let columns = [
+            ("begins", Rising),
+            ("lasts", Plain),
+            ("waited", Plain),
+            ("lane", Plain),
+            ("session", Plain),
+            ("kind", Plain),
+            ("key", Plain),
+            ("outcome", Plain),
+            ("part", Plain),
+            ("step", Plain),
+            ("missed", Plain),
+            ("missedFor", Plain),
+            ("written", Plain),
+        ];
+        let mut json = table(columns, rows);
+        let read = |one: &Operation| {
+            let first = self.first_of(one.key);
+            self.known(one.key, &one.read).into_iter().map(move |version| version - first).collect::<Vec<_>>()
+        };
+        json["read"] = lists(Plain, all.iter().map(read));
+        let counted = |one: &Operation| one.counted.iter().map(|node| self.lanes.node(*node)).collect::<Vec<_>>();
+        json["counted"] = lists(Plain, all.iter().map(counted));
+        json
+    }
+
+    fn stored(&self) -> Json {
+        let mut all: Vec<&Stored> = self.recording.stored.iter().collect();
+        sort::by_key(&mut all, |one| (one.key, one.at));
+        let rows = all.iter().map(|one| {
+            [self.keys[&one.key], self.at(one.at), self.lanes.node(one.node), one.by.map_or(0, |by| 1 + by_number(by))]
+        });
+        let mut json = table([("key", Rising), ("at", Walking), ("lane", Plain), ("by", Plain)], rows);
+        json["versions"] = lists(Walking, all.iter().map(|one| self.known(one.key, &one.versions)));
+        json
+    }
+
+    fn hints(&self) -> Json {
+        let mut all: Vec<&Hint> = self.recording.hints.iter().filter(|one| self.keys.contains_key(&one.key)).collect();
+        sort::by_key(&mut all, |one| (one.key, one.at));
+        let rows = all.iter().map(|one| {
+            let end = match one.ends.map(|(_, how)| how) {
+                None => 0,
+                Some(HintEnd::Delivered) => 1,
+                Some(HintEnd::Replaced) => 2,
+                Some(HintEnd::Expired) => 3,
+                Some(HintEnd::Full) => 4,
+                Some(HintEnd::Lost) => 5,
+            };
+            [
+                self.keys[&one.key],
+                self.at(one.at),
+                self.lasts(one.at, one.ends.map(|(at, _)| at)),
+                self.lanes.node(one.holder),
+                self.lanes.node(one.owner),
+                self.version(one.key, &one.version).map_or(0, |version| version + 1),
+                end,
+            ]
+        });
+        let columns = [
+            ("key", Rising),
+            ("at", Walking),
+            ("lasts", Plain),
+            ("holder", Plain),
+            ("owner", Plain),
+            ("version", Walking),
+            ("end", Plain),
+        ];
+        table(columns, rows)
+    }
+
+    fn lists(&self) -> Json {
+        let mut all: Vec<_> = self.recording.lists.iter().filter(|one| self.keys.contains_key(&one.key)).collect();
+        sort::by_key(&mut all, |one| (one.key, one.at));
+        let rows = all.iter().map(|one| [self.keys[&one.key], self.at(one.at), i64::from(one.owners)]);
+        let mut json = table([("key", Rising), ("at", Walking), ("owners", Plain)], rows);
+        let nodes = all.iter().map(|one| one.nodes.iter().map(|node| self.lanes.node(*node)).collect::<Vec<_>>());
+        json["nodes"] = lists(Plain, nodes);
+        json
+    }
+
+    fn finds(&self) -> Json {
+        let rows = self.recording.finds.iter().map(|find| {
+            let kind = match find.kind {
+                FindKind::StaleRead => 0,
+                FindKind::LostWrite => 1,
+                FindKind::Conflict => 2,
+                FindKind::Failure => 3,
+                FindKind::Slowest => 4,
+            };
+            [self.at(find.at), kind, self.keys[&find.key], i64::from(find.operation)]
+        });
+        table([("at", Walking), ("kind", Plain), ("key", Plain), ("operation", Walking)], rows)
+    }
+
+    fn suspicions(&self) -> Json {
+        let rows = self.recording.spans.iter().filter_map(|span| match span.what {
+            What::Suspects(who, whom) => Some([
+                self.at(span.from),
+                self.lasts(span.from, Some(span.to)),
+                self.lanes.node(who),
+                self.lanes.node(whom),
+            ]),
+            _ => None,
+        });
+        table([("at", Walking), ("lasts", Plain), ("who", Plain), ("whom", Plain)], rows)
+    }
+
+    /// Faults, and nodes that do not run.
+    fn spans(&self) -> Json {
+        let one = |span: &crate::trace::recording::Stretch| {
+            let (from, to) = (self.at(span.from), self.at(span.to));
+            match span.what {
+                What::Suspects(..) => None,
+                What::Crashed(node, _) => Some(json!({ "from": from, "to": to, "down": self.lanes.node(node) })),
+                What::Paused(node) => Some(json!({ "from": from, "to": to, "paused": self.lanes.node(node) })),
+                What::Fault(step) => {
+                    let action = &self.config.steps.get(step as usize)?.action;
+                    let sides = match action {
+                        // Several cuts at once have no sides that could be told apart.
+                        Action::Fault(Fault::Cut(cuts)) if cuts.len() == 1 => Some(self.lanes.cut(&cuts[0])),
+                        _ => None,
+                    };
+                    let (name, text) = (self.names.step(step), self.names.action(action));
+                    Some(json!({ "from": from, "to": to, "name": name, "text": text, "sides": sides }))
+                }
+            }
+        };
+        self.recording.spans.iter().filter_map(one).collect()
+    }
+}
+
+/// The colour of a leg.
+const fn class(leg: Leg) -> &'static str {
+    match leg {
+        Leg::ClientRequest | Leg::ClientResponse | Leg::Forward => "client",
+        Leg::ReadRequest | Leg::ReadResponse => "read",
+        Leg::WriteRequest | Leg::WriteAck => "write",
+        _ => match leg.class() {
+            TrafficClass::Hint => "hint",
+            TrafficClass::ReadRepair => "repair",
+            _ => "background",
+        },
+    }
+}
+
+/// From 4 on it [is lost](MessageEnd::is_lost).
+const fn fate(end: MessageEnd) -> i64 {
+    match end {
+        MessageEnd::UnderWay => 0,
+        MessageEnd::Arrived(Reception::Taken) => 1,
+        MessageEnd::Arrived(Reception::ReceiverPaused) => 2,
+        MessageEnd::Arrived(Reception::ReceiverDown) => 4,
+        MessageEnd::Arrived(Reception::Stopped) | MessageEnd::Lost(DropReason::Cut) => 5,
+        MessageEnd::Lost(DropReason::Chance) => 6,
+        MessageEnd::Lost(DropReason::Script) => 7,
+    }
+}
+
+const fn outcome_number(outcome: Outcome) -> i64 {
+    match outcome {
+        Outcome::Ok => 0,
+        Outcome::Timeout => 1,
+        Outcome::TooFewReplicas => 2,
+        Outcome::NoCoordinator => 3,
+        Outcome::Refused => 4,
+    }
+}
+
+const fn by_number(by: AppliedBy) -> i64 {
+    match by {
+        AppliedBy::Write => 0,
+        AppliedBy::ReadRepair => 1,
+        AppliedBy::Hint => 2,
+        AppliedBy::AntiEntropy => 3,
+        AppliedBy::Transfer => 4,
+    }
+}

@@ -1,0 +1,132 @@
+//! One HTML page that plays a run: space and time, the ring, and the versions of a key, all at one moment.
+//!
+//! What a moment is has been written down by `trace::recording`. The page looks it up and derives nothing, so it
+//! cannot say anything else than the nodes themselves. Like the pages of results it is whole in itself.
+
+mod columns;
+mod data;
+mod lanes;
+mod overview;
+mod played;
+mod thin;
+mod versions;
+mod visibility;
+
+use serde_json::{Value as Json, json};
+
+use super::html::Page;
+use crate::cluster::config::RunConfig;
+use crate::kernel::time::SimTime;
+use crate::scenario::sweep::AxisValue;
+use crate::trace::recording::Recording;
+use columns::packed;
+use data::Numbers;
+pub use played::page;
+pub(crate) use played::{is_still, played, recorded};
+use thin::Limits;
+pub(crate) use visibility::Visibility;
+
+const BODY: &str = include_str!("body.html");
+const STYLE: &str = include_str!("playback.css");
+/// In the order in which they need each other.
+const SCRIPTS: [&str; 15] = [
+    include_str!("decode.js"),
+    include_str!("model.js"),
+    include_str!("words.js"),
+    include_str!("scale.js"),
+    include_str!("paint.js"),
+    include_str!("rates.js"),
+    include_str!("lanes.js"),
+    include_str!("space.js"),
+    include_str!("strip.js"),
+    include_str!("ring.js"),
+    include_str!("versions.js"),
+    include_str!("moment.js"),
+    include_str!("player.js"),
+    include_str!("visibility.js"),
+    include_str!("start.js"),
+];
+
+/// Where a page opens.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Opening<'a> {
+    /// Messages sent before and after are left out.
+    pub stretch: Option<(SimTime, SimTime)>,
+    /// A name; the page chooses a key if absent.
+    pub key: Option<&'a str>,
+}
+
+/// What a page has of a run.
+///
+/// # Errors
+/// If the run does not have the key, or ends before the stretch begins.
+pub(crate) fn data(config: &RunConfig, recording: &Recording, opening: &Opening<'_>) -> Result<Json, String> {
+    if let Some((from, _)) = opening.stretch
+        && from > recording.end
+    {
+        return Err(format!("--from {from} is after the end of the run at {}", recording.end));
+    }
+    let stretch = opening.stretch.unwrap_or((SimTime::ZERO, SimTime::MAX));
+    let kept = thin::kept(recording, stretch, Limits::of(recording));
+    let numbers = Numbers::new(config, recording);
+    let number_of = |name: &str| {
+        let key = numbers.names.key_named(name)?;
+        numbers.key(key).ok_or_else(|| format!("nothing happens with the key {name}"))
+    };
+    let key = opening.key.map(number_of).transpose()?;
+    let mut data = numbers.data(&kept);
+    data["opens"] = json!({
+        "stretch": opening.stretch.map(|(from, to)| [numbers.at(from), numbers.at(to.min(recording.end))]),
+        "key": key,
+    });
+    Ok(data)
+}
+
+/// The runs of one seed in all settings of a page. Those of neighbouring settings are much alike, so several are packed
+/// together.
+pub(crate) fn together(runs: Vec<Json>) -> Json {
+    if runs.len() == 1 { json!(runs) } else { json!(packed(json!(runs).to_string().as_bytes())) }
+}
+
+/// A page of runs.
+#[derive(Debug)]
+pub(crate) struct Runs<'a> {
+    pub name: &'a str,
+    pub about: &'a str,
+    pub seeds: &'a [u64],
+    /// What distinguishes each setting.
+    pub settings: Vec<&'a [AxisValue]>,
+    /// The setting that is shown first.
+    pub opens: usize,
+    /// For each seed its runs [`together`].
+    pub runs: Vec<Json>,
+    /// What many more runs say of each setting; empty if no script asks when its write is seen.
+    pub visibility: Vec<Json>,
+}
+
+impl Runs<'_> {
+    /// The whole page.
+    pub fn page(self) -> String {
+        let values = |of: &&[AxisValue]| of.iter().map(|one| json!([one.axis, one.value.label()])).collect::<Json>();
+        let data = json!({
+            "name": self.name, "about": self.about, "seeds": self.seeds.iter().map(u64::to_string).collect::<Vec<_>>(),
+            "settings": self.settings.iter().map(values).collect::<Json>(), "runs": self.runs,
+            "opens": self.opens, "visibility": self.visibility,
+        });
+        let title = match self.seeds {
+            [seed] => format!("{} – run of seed {seed}", self.name),
+            seeds => format!("{} – runs of {} seeds", self.name, seeds.len()),
+        };
+        Page { title: &title, style: STYLE, body: BODY.into(), data: &data, scripts: &SCRIPTS }.document()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_pages_own_parts_end_no_element_and_load_nothing() {
+        crate::view::html::assert_whole(&SCRIPTS, STYLE, BODY);
+    }
+}

@@ -1,0 +1,109 @@
+//! A whole run in a strip: what was slow, stale, kept as a hint or different among owners, bucket by bucket.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value as Json, json};
+
+use crate::kernel::ids::{KeyId, NodeId};
+use crate::kernel::sort;
+use crate::kernel::time::{SimTime, Span};
+use crate::protocol::operation::Outcome;
+use crate::trace::recording::Recording;
+use crate::workload::OpKind;
+
+const BUCKETS: usize = 480;
+
+/// Time cut into equal parts.
+struct Buckets {
+    width: u64,
+}
+
+impl Buckets {
+    fn of(&self, at: SimTime) -> usize {
+        ((at.0 / self.width) as usize).min(BUCKETS - 1)
+    }
+
+    /// Counts something that lasts where a bucket begins within it.
+    fn add(&self, counts: &mut [i64], from: SimTime, to: SimTime) {
+        let first_after = |at: SimTime| (at.0.div_ceil(self.width) as usize).min(BUCKETS);
+        counts[first_after(from)] += 1;
+        counts[first_after(to)] -= 1;
+    }
+}
+
+/// Numbers of the strip, one a bucket; latencies in milliseconds.
+pub(super) fn overview(recording: &Recording) -> Json {
+    let buckets = Buckets { width: (recording.end.0 / BUCKETS as u64).max(1) };
+    let mut messages = [0_u32; BUCKETS];
+    let mut lost = [0_u32; BUCKETS];
+    for message in &recording.messages {
+        messages[buckets.of(message.sent)] += 1;
+        lost[buckets.of(message.sent)] += u32::from(message.end.is_lost());
+    }
+    let mut latencies: Vec<Vec<Span>> = vec![Vec::new(); BUCKETS];
+    let (mut stale, mut failed) = ([0_u32; BUCKETS], [0_u32; BUCKETS]);
+    for operation in &recording.operations {
+        let Some(ends) = operation.ends else { continue };
+        let bucket = buckets.of(ends);
+        stale[bucket] += u32::from(operation.missed > 0);
+        match operation.outcome {
+            // Of an update its get and its put count.
+            Some(Outcome::Ok) if operation.kind != OpKind::Update => latencies[bucket].extend(operation.latency()),
+            Some(Outcome::Ok) | None => {}
+            Some(_) => failed[bucket] += u32::from(!operation.part),
+        }
+    }
+    let p99 = |latencies: &mut Vec<Span>| {
+        latencies.sort_unstable();
+        latencies
+            .get((latencies.len() * 99).div_ceil(100).saturating_sub(1))
+            .map(|slow| (slow.as_ms() * 1e3).round() / 1e3)
+    };
+    let mut hints = vec![0_i64; BUCKETS + 1];
+    for hint in &recording.hints {
+        buckets.add(&mut hints, hint.at, hint.ends.map_or(recording.end, |(at, _)| at));
+    }
+    json!({
+        "messages": messages.to_vec(), "lost": lost.to_vec(), "stale": stale.to_vec(), "failed": failed.to_vec(),
+        "p99": latencies.iter_mut().map(p99).collect::<Vec<_>>(),
+        "hints": summed(&hints), "divergent": summed(&divergent(recording, &buckets)),
+    })
+}
+
+fn summed(changes: &[i64]) -> Vec<i64> {
+    let sums = changes.iter().scan(0, |sum, change| {
+        *sum += change;
+        Some(*sum)
+    });
+    sums.take(BUCKETS).collect()
+}
+
+/// Changes of how many keys have owners that store different versions.
+fn divergent(recording: &Recording, buckets: &Buckets) -> Vec<i64> {
+    let mut counts = vec![0; BUCKETS + 1];
+    let mut changes: BTreeMap<KeyId, Vec<(SimTime, NodeId, u64)>> = BTreeMap::new();
+    for stored in &recording.stored {
+        changes.entry(stored.key).or_default().push((stored.at, stored.node, stored.versions.hash()));
+    }
+    let mut lists: BTreeMap<KeyId, Vec<(SimTime, &[NodeId])>> = BTreeMap::new();
+    for list in &recording.lists {
+        let owners = &list.nodes[..usize::from(list.owners).min(list.nodes.len())];
+        lists.entry(list.key).or_default().push((list.at, owners));
+    }
+    for (key, mut changes) in changes {
+        sort::by_key(&mut changes, |(at, _, _)| *at);
+        let lists = lists.get(&key).map_or(&[][..], |lists| lists);
+        let mut copies: BTreeMap<NodeId, u64> = BTreeMap::new();
+        for (place, (at, node, versions)) in changes.iter().enumerate() {
+            copies.insert(*node, *versions);
+            let to = changes.get(place + 1).map_or(recording.end, |(next, _, _)| *next);
+            let list = lists.partition_point(|(from, _)| from <= at).checked_sub(1).map(|last| lists[last].1);
+            let mut held = list.unwrap_or_default().iter().map(|owner| copies.get(owner).copied().unwrap_or(0));
+            let first = held.next();
+            if to > *at && held.any(|other| Some(other) != first) {
+                buckets.add(&mut counts, *at, to);
+            }
+        }
+    }
+    counts
+}

@@ -1,0 +1,102 @@
+//! What a page leaves out of a run that is too large for one: the background first, then what is far from anything that
+//! a reader looks for. What went wrong stays.
+
+use crate::kernel::time::{SimTime, Span};
+use crate::network::TrafficClass;
+use crate::trace::recording::{FindKind, Message, Recording};
+
+/// How many messages a page has.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Limits {
+    /// With more messages than this the background is left out.
+    pub whole: usize,
+    /// So many are left in the end.
+    pub most: usize,
+}
+
+impl Limits {
+    /// Those of a page of 24 MB. A message takes some 8 bytes, and operations and versions 4 more for each message.
+    pub fn of(recording: &Recording) -> Limits {
+        let room = 24_000_000_usize.saturating_sub(4 * recording.messages.len());
+        Limits { whole: 1_000_000, most: room / 8 }
+    }
+}
+
+/// The messages that a page has, by their indices.
+#[derive(Debug)]
+pub(super) struct Kept {
+    pub messages: Vec<usize>,
+    /// What is left out, in words; empty if nothing is.
+    pub left_out: String,
+}
+
+/// What a page has of the messages that are sent from one time to another.
+pub(super) fn kept(recording: &Recording, (from, to): (SimTime, SimTime), limits: Limits) -> Kept {
+    let all = &recording.messages;
+    let begins = all.partition_point(|message| message.sent < from);
+    let ends = all.partition_point(|message| message.sent <= to);
+    let mut messages: Vec<usize> = (begins..ends).collect();
+    let part = if messages.len() < all.len() { "Only messages sent from --from to --to are on this page." } else { "" };
+    if messages.len() <= limits.whole {
+        return Kept { messages, left_out: part.into() };
+    }
+    let mut left_out = format!("Of {} messages the background is left out", messages.len());
+    messages.retain(|at| is_of_clients(&all[*at]) || all[*at].end.is_lost());
+    if messages.len() > limits.most {
+        messages.select_nth_unstable_by_key(limits.most, |at| (from_the_nearest(recording, all[*at].sent), *at));
+        messages.truncate(limits.most);
+        messages.sort_unstable();
+        left_out.push_str(&format!(", and all but the {} that are nearest to what went wrong", limits.most));
+    }
+    left_out.push_str("; --from and --to show a shorter stretch whole. ");
+    left_out.push_str(part);
+    Kept { messages, left_out: left_out.trim_end().into() }
+}
+
+fn is_of_clients(message: &Message) -> bool {
+    !matches!(message.leg.class(), TrafficClass::Gossip | TrafficClass::AntiEntropy | TrafficClass::Transfer)
+}
+
+/// How far the next remarkable thing is. The slowest operations, which come last, are none.
+fn from_the_nearest(recording: &Recording, at: SimTime) -> Span {
+    let slowest = recording.finds.iter().rev().take_while(|find| find.kind == FindKind::Slowest).count();
+    let finds = &recording.finds[..recording.finds.len() - slowest];
+    let next = finds.partition_point(|find| find.at < at);
+    let around = [next.checked_sub(1), Some(next)].into_iter().flatten().filter_map(|place| finds.get(place));
+    around.map(|find| find.at.since(at).max(at.since(find.at))).min().unwrap_or(Span::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenario::{build::run_config, load, source::Memory};
+    use crate::trace::recording::record;
+
+    #[test]
+    fn the_background_goes_first_and_what_went_wrong_stays() {
+        let text = include_str!("../../../scenarios/ce-3-sloppy-stale-after-ack.json");
+        let loaded = load(&Memory::new("ce-3.json", text), &[]).expect("the scenario is right");
+        let built = run_config(&loaded.settings[0].spec, 1, &loaded.files).expect("it makes a run");
+        let (recording, _) = record(&built.config);
+        let all = (SimTime::ZERO, SimTime::MAX);
+        let count = recording.messages.len();
+        let kept_of = |whole, most| kept(&recording, all, Limits { whole, most });
+        let whole = kept_of(count, count);
+        assert_eq!((whole.messages.len(), whole.left_out.as_str()), (count, ""));
+        let stale = recording.finds.first().expect("a read is stale").at;
+        let rest = kept(&recording, (stale, SimTime::MAX), Limits { whole: count, most: count });
+        assert!(rest.messages.len() < count && rest.left_out.starts_with("Only messages sent from"), "{rest:?}");
+        let foreground = kept_of(count - 1, count);
+        let is_background = |at: &usize| !is_of_clients(&recording.messages[*at]);
+        let (background, lost): (Vec<usize>, Vec<usize>) =
+            (0..count).filter(is_background).partition(|at| !recording.messages[*at].end.is_lost());
+        assert!(!background.is_empty() && !lost.is_empty(), "there is gossip, and some of it is lost");
+        assert!(background.iter().all(|at| !foreground.messages.contains(at)));
+        assert!(lost.iter().all(|at| foreground.messages.contains(at)));
+        let few = kept_of(0, 5);
+        assert_eq!(few.messages.len(), 5);
+        let far = |at: &usize| recording.messages[*at].sent.since(stale) > Span::from_ms(20);
+        assert!(!few.messages.iter().any(far), "{few:?}");
+        assert!(few.left_out.contains("all but the 5"), "{}", few.left_out);
+    }
+}

@@ -1,0 +1,263 @@
+//! A prediction beside what was simulated as text, JSON and CSV: numbers, differences, and the ladder between them.
+
+use std::fmt::Write;
+
+use serde_json::{Value as Json, json};
+
+use super::numbers::with_point;
+use super::terminal::{self, DIM, RESET, Title, align, paragraph, table};
+use crate::campaign::predict::{Numbers, Row, Wish};
+use crate::kernel::time::Span;
+use crate::measure::Metric;
+use crate::measure::metrics::{After, MetricOp, Stat, Unit, VisibilityQuantile};
+use crate::measure::number::{decimal, plain};
+use crate::measure::scene::Question;
+use crate::measure::wars::Estimate;
+use crate::results::summary::number;
+use crate::results::tables::{self, texts};
+
+/// The four numbers that the ladder shows.
+fn headlines() -> [Metric; 4] {
+    let p999 = |op| Metric::Latency(op, Stat::P999);
+    [
+        Metric::FreshAt(After(Span::ZERO)),
+        Metric::Visibility(VisibilityQuantile::P99),
+        p999(MetricOp::Get),
+        p999(MetricOp::Put),
+    ]
+}
+
+/// `n=3 r=1 w=2`, and which setting and group.
+fn name(row: &Row) -> String {
+    let mut parts: Vec<String> = row.values.iter().map(|(axis, value)| format!("{axis}={value}")).collect();
+    parts.extend(row.client.iter().map(|client| format!("client {client}")));
+    let Question { n, r, w, .. } = row.question;
+    // An axis that is R says it already.
+    for (name, value) in [("n", n), ("r", r), ("w", w)] {
+        let part = format!("{name}={value}");
+        if !parts.contains(&part) {
+            parts.push(part);
+        }
+    }
+    parts.join("  ")
+}
+
+/// How a person calls a metric.
+fn said(metric: &Metric) -> String {
+    let quantile = |stat: &str| format!("P{}", stat.strip_prefix('p').map_or(stat.into(), with_point));
+    match metric {
+        Metric::FreshAt(After(after)) => {
+            format!("fresh at {}", if after.0 == 0 { "once".into() } else { after.to_string() })
+        }
+        Metric::Visibility(q) => format!("{} % fresh after, ms", with_point(&q.word()[1..])),
+        Metric::Latency(op, stat) => format!("{} {}, ms", op.word(), quantile(stat.word())),
+        other => other.to_string(),
+    }
+}
+
+/// A number with as many digits as a reader needs.
+fn digits(value: f64, unit: Unit) -> String {
+    let places = match (unit, value.abs()) {
+        _ if !value.is_finite() => return if value.is_nan() { "–".into() } else { "never".into() },
+        (Unit::Fraction, _) => 5,
+        (_, size) if size < 10.0 => 3,
+        (_, size) if size < 100.0 => 2,
+        _ => 1,
+    };
+    format!("{value:.places$}")
+}
+
+fn value(estimate: Option<Estimate>, unit: Unit) -> String {
+    estimate.map_or("–".into(), |estimate| digits(estimate.value, unit))
+}
+
+/// Two digits that say something.
+fn error(estimate: Option<Estimate>) -> String {
+    let Some(error) = estimate.map(|estimate| estimate.error).filter(|error| error.is_finite()) else {
+        return String::new();
+    };
+    let places = [10.0, 1.0, 0.1, 0.01, 0.001, 0.0001].iter().position(|least| error >= *least).unwrap_or(6);
+    plain(format!("{error:.places$}").parse().unwrap_or(error))
+}
+
+fn difference(from: Option<Estimate>, to: Option<Estimate>, unit: Unit) -> String {
+    match from.zip(to) {
+        // `inf - inf`, and what has no number.
+        Some((from, to)) if (to.value - from.value).is_finite() => {
+            let text = digits(to.value - from.value, unit);
+            let is_nothing = text.chars().all(|c| matches!(c, '0' | '.' | '-'));
+            match text.strip_prefix('-') {
+                _ if is_nothing => "0".into(),
+                Some(_) => text,
+                None => format!("+{text}"),
+            }
+        }
+        _ => "–".into(),
+    }
+}
+
+/// What a person reads.
+pub fn text(title: &Title<'_>, rows: &[Row], wish: &Wish) -> String {
+    let mut out = String::new();
+    terminal::head(&mut out, title);
+    let about =
+        format!("WARS by {} trials, seed {}; ± is one standard error", terminal::brief(wish.trials as f64), wish.seed);
+    paragraph(&mut out, "", 0, &about, title.width, DIM);
+    for (number, row) in rows.iter().enumerate() {
+        let _ = writeln!(out, "\n{}{}{RESET}", terminal::BOLD, name(row));
+        numbers(&mut out, row, wish);
+        // Settings that differ in R and W only have the same table.
+        if !row.all.is_empty() && !rows[..number].iter().any(|other| other.all == row.all) {
+            every_pair(&mut out, row, wish);
+        }
+        ladder(&mut out, row, wish);
+        terminal::notices(&mut out, "", row.notes.iter(), title.width);
+    }
+    terminal::notices(&mut out, "\n", title.notices.iter(), title.width);
+    out
+}
+
+fn numbers(out: &mut String, row: &Row, wish: &Wish) {
+    if row.predicted.is_none() && row.simulated.is_none() {
+        return;
+    }
+    let has_errors = row.simulated.iter().flatten().flatten().any(|estimate| estimate.error.is_finite());
+    let mut header = vec!["", "predicted", "±"];
+    if row.simulated.is_some() {
+        header.push("simulated");
+        header.extend(has_errors.then_some("±"));
+        header.push("difference");
+    }
+    let mut rows = table(&header.iter().map(ToString::to_string).collect::<Vec<_>>());
+    for (at, metric) in wish.metrics.iter().enumerate() {
+        let unit = metric.unit();
+        let predicted = row.predicted.as_ref().and_then(|numbers| numbers[at]);
+        let mut cells = vec![said(metric), value(predicted, unit), error(predicted)];
+        if let Some(simulated) = &row.simulated {
+            let simulated = simulated[at];
+            cells.push(value(simulated, unit));
+            cells.extend(has_errors.then(|| error(simulated)));
+            cells.push(difference(predicted, simulated, unit));
+        }
+        rows.add_row(cells);
+    }
+    out.push_str(&align(&mut rows, 1));
+}
+
+fn every_pair(out: &mut String, row: &Row, wish: &Wish) {
+    let columns: Vec<usize> = (0..wish.metrics.len())
+        .filter(|&at| {
+            matches!(
+                wish.metrics[at],
+                Metric::FreshAt(After(Span::ZERO))
+                    | Metric::Visibility(VisibilityQuantile::P99 | VisibilityQuantile::P999)
+                    | Metric::Latency(_, Stat::P50 | Stat::P999)
+            )
+        })
+        .collect();
+    let _ = writeln!(out, "\n  {DIM}every R and W of N = {}, from the same trials{RESET}", row.question.n);
+    let names = columns.iter().map(|&at| match &wish.metrics[at] {
+        Metric::Visibility(q) => format!("{} % after", with_point(&q.word()[1..])),
+        metric => said(metric).trim_end_matches(", ms").to_string(),
+    });
+    let header: Vec<String> = ["r".to_string(), "w".to_string()].into_iter().chain(names).collect();
+    let mut rows = table(&header);
+    for (r, w, numbers) in &row.all {
+        let cells = columns.iter().map(|&at| value(numbers[at], wish.metrics[at].unit()));
+        rows.add_row([r.to_string(), w.to_string()].into_iter().chain(cells).collect::<Vec<_>>());
+    }
+    out.push_str(&align(&mut rows, 0));
+}
+
+fn ladder(out: &mut String, row: &Row, wish: &Wish) {
+    let (Some(model), Some(top)) = (&row.predicted, row.ladder.last()) else { return };
+    let columns: Vec<usize> =
+        headlines().iter().filter_map(|metric| wish.metrics.iter().position(|other| other == metric)).collect();
+    let header = ["", "fresh", "", "99 %", "", "get P99.9", "", "put P99.9", ""];
+    let mut rows = table(&header.map(String::from));
+    let mut line = |name: &str, numbers: &Numbers, before: Option<&Numbers>| {
+        let mut cells = vec![name.to_string()];
+        for &at in &columns {
+            let unit = wish.metrics[at].unit();
+            cells.push(value(numbers[at], unit));
+            cells.push(before.map_or(String::new(), |before| difference(before[at], numbers[at], unit)));
+        }
+        rows.add_row(cells);
+    };
+    line("the model", model, None);
+    let mut before = model;
+    for (brings, numbers) in &row.ladder {
+        line(brings, numbers, Some(before));
+        before = numbers;
+    }
+    line("in all", &top.1, Some(model));
+    let _ = writeln!(
+        out,
+        "\n  {DIM}from the model to the scenario, a thing a line: fresh at once, 99 % fresh after, latencies; ms{RESET}"
+    );
+    out.push_str(&align(&mut rows, 1));
+}
+
+/// What a program reads.
+pub fn json(name: &str, rows: &[Row], wish: &Wish, notices: &[String]) -> Json {
+    let numbers = |numbers: &Numbers| -> Json {
+        let pairs = wish.metrics.iter().zip(numbers).filter_map(|(metric, estimate)| {
+            let estimate = (*estimate)?;
+            Some((
+                metric.column(),
+                json!({ "value": number(estimate.value, Unit::Ms), "error": number(estimate.error, Unit::Ms) }),
+            ))
+        });
+        pairs.collect()
+    };
+    let settings = rows.iter().map(|row| {
+        let values: Json = row.values.iter().cloned().collect();
+        let Question { n, r, w, .. } = row.question;
+        let all = row.all.iter().map(|(r, w, own)| json!({ "r": r, "w": w, "predicted": numbers(own) }));
+        let ladder = row.ladder.iter().map(|(brings, own)| json!({ "adds": brings, "simulated": numbers(own) }));
+        json!({
+            "setting": row.setting, "values": values, "client": row.client, "n": n, "r": r, "w": w,
+            "predicted": row.predicted.as_ref().map(numbers), "simulated": row.simulated.as_ref().map(numbers),
+            "all": all.collect::<Vec<_>>(), "ladder": ladder.collect::<Vec<_>>(), "notes": row.notes,
+        })
+    });
+    json!({
+        "format": 1, "scenario": name, "trials": wish.trials, "seed": wish.seed,
+        "settings": settings.collect::<Vec<_>>(), "notices": notices,
+    })
+}
+
+/// A line a number.
+pub fn csv(axes: &[String], rows: &[Row], wish: &Wish) -> Vec<u8> {
+    let head = ["client", "n", "r", "w", "source", "metric", "value", "error"];
+    let mut lines = vec![[texts(&["setting"]), axes.to_vec(), texts(&head)].concat()];
+    for row in rows {
+        let Question { n, r, w, .. } = row.question;
+        let mut write = |r: usize, w: usize, source: &str, numbers: &Numbers| {
+            for (metric, estimate) in wish.metrics.iter().zip(numbers) {
+                let Some(estimate) = estimate else { continue };
+                let mut record = vec![row.setting.to_string()];
+                record.extend(row.values.iter().map(|(_, value)| value.clone()));
+                record.push(row.client.clone().unwrap_or_default());
+                record.extend([usize::from(n), r, w].map(|number| number.to_string()));
+                record.extend([source.to_string(), metric.column()]);
+                record.extend([estimate.value, estimate.error].map(decimal));
+                lines.push(record);
+            }
+        };
+        let own = (usize::from(r), usize::from(w));
+        if let Some(numbers) = &row.predicted {
+            write(own.0, own.1, "predicted", numbers);
+        }
+        for (r, w, numbers) in row.all.iter().filter(|(r, w, _)| (*r, *w) != own) {
+            write(*r, *w, "predicted", numbers);
+        }
+        if let Some(numbers) = &row.simulated {
+            write(own.0, own.1, "simulated", numbers);
+        }
+        for (brings, numbers) in &row.ladder {
+            write(own.0, own.1, brings, numbers);
+        }
+    }
+    tables::csv(lines)
+}

@@ -1,0 +1,556 @@
+//! What a person reads on a terminal when a run or a sweep is over.
+//!
+//! A text with styles; whoever prints it takes them out where they do not belong. It fits into the columns it is given.
+
+mod numbers;
+
+use std::collections::BTreeSet;
+use std::fmt::Write;
+
+use comfy_table::{CellAlignment, Table, presets};
+
+use crate::campaign::Results;
+use crate::campaign::expect::Looked;
+use crate::campaign::fold::{Folded, Numbers};
+use crate::campaign::frontier::Frontier;
+use crate::campaign::play::{Played, step_name};
+use crate::check::expectation::shown;
+use crate::check::{Judgement, Verdict};
+use crate::cluster::config::{Action, RunConfig};
+use crate::cluster::outcome::StepResult;
+use crate::measure::Metric;
+use crate::measure::metrics::{FailureReason, LossCause, MetricOp, Unit};
+use crate::measure::number::plain;
+use crate::plot::apart;
+use crate::results::tables::{axes, of_setting};
+use crate::scenario::sweep::describe;
+use crate::scenario::{Loaded, Setting};
+use numbers::{by_reason, facts, operations};
+
+pub(super) const BOLD: &str = "\u{1b}[1m";
+pub(super) const DIM: &str = "\u{1b}[2m";
+const RED: &str = "\u{1b}[31m";
+const GREEN: &str = "\u{1b}[32m";
+const YELLOW: &str = "\u{1b}[33m";
+pub(super) const RESET: &str = "\u{1b}[0m";
+
+/// What stands above the numbers.
+#[derive(Clone, Copy, Debug)]
+pub struct Title<'a> {
+    /// Name of the scenario.
+    pub name: &'a str,
+    /// One line about it.
+    pub about: &'a str,
+    pub notices: &'a [String],
+    /// Columns of the terminal.
+    pub width: usize,
+}
+
+/// A number for the eye: three digits that say something, and thousands apart.
+pub fn brief(value: f64) -> String {
+    let size = value.abs();
+    let rounded = match size {
+        _ if size >= 100.0 || size == 0.0 => value.round(),
+        _ if size >= 10.0 => (value * 10.0).round() / 10.0,
+        _ if size >= 1.0 => (value * 100.0).round() / 100.0,
+        _ => (value * 10_000.0).round() / 10_000.0,
+    };
+    if rounded == 0.0 && value != 0.0 {
+        return plain(value);
+    }
+    apart(&plain(rounded))
+}
+
+fn count(number: u64) -> String {
+    apart(&number.to_string())
+}
+
+/// So many things, in the right number: `1 node`, `1,200 nodes`.
+fn things(number: u64, thing: &str) -> String {
+    format!("{} {thing}{}", count(number), if number == 1 { "" } else { "s" })
+}
+
+/// A percentage that says 100 only if it is, and 0 only if it is.
+fn percent(share: f64) -> String {
+    let rounded = (share * 1e4).round() / 1e2;
+    match rounded {
+        _ if share > 0.0 && rounded == 0.0 => "<0.01%".into(),
+        _ if share < 1.0 && rounded == 100.0 => ">99.99%".into(),
+        _ => format!("{}%", plain(rounded)),
+    }
+}
+
+/// The columns that a text takes; styles take none.
+fn columns(text: &str) -> usize {
+    let mut pieces = text.split('\u{1b}');
+    let first = pieces.next().map_or(0, |piece| piece.chars().count());
+    first + pieces.filter_map(|piece| piece.split_once('m')).map(|(_, rest)| rest.chars().count()).sum::<usize>()
+}
+
+/// Breaks a text into lines of so many columns.
+fn wrapped(text: &str, width: usize) -> Vec<String> {
+    let mut lines: Vec<String> = vec![String::new()];
+    for word in text.split_whitespace() {
+        let line = lines.last_mut().expect("there is a first");
+        if !line.is_empty() && columns(line) + 1 + columns(word) > width {
+            lines.push(word.to_string());
+            continue;
+        }
+        if !line.is_empty() {
+            line.push(' ');
+        }
+        line.push_str(word);
+    }
+    lines
+}
+
+/// Lines under each other: the first after what begins it, the others as far in.
+pub(super) fn paragraph(out: &mut String, begins: &str, indent: usize, text: &str, width: usize, style: &str) {
+    for (number, line) in wrapped(text, width.saturating_sub(indent)).iter().enumerate() {
+        let left = if number == 0 { begins.to_string() } else { " ".repeat(indent) };
+        let (on, off) = if style.is_empty() { ("", "") } else { (style, RESET) };
+        let _ = writeln!(out, "{left}{on}{line}{off}");
+    }
+}
+
+pub(super) fn table(header: &[String]) -> Table {
+    let mut table = Table::new();
+    table.load_preset(presets::NOTHING).set_header(header);
+    table
+}
+
+/// The table as text; numbers stand on the right, the first columns on the left.
+pub(super) fn align(table: &mut Table, left: usize) -> String {
+    for column in table.column_iter_mut().skip(left) {
+        column.set_cell_alignment(CellAlignment::Right);
+    }
+    table.lines().map(|line| format!(" {}\n", line.trim_end())).collect()
+}
+
+/// The settings of a sweep that is planned. A long list is cut.
+pub fn plan(header: &[String], rows: &[Vec<String>]) -> String {
+    const SHOWN: usize = 40;
+    let mut shown = table(header);
+    shown.add_rows(rows.iter().take(SHOWN));
+    let more = rows.len().saturating_sub(SHOWN);
+    let more = if more > 0 { format!("  and {} more\n", things(more as u64, "setting")) } else { String::new() };
+    align(&mut shown, header.len()) + &more
+}
+
+pub(super) fn head(out: &mut String, title: &Title<'_>) {
+    let _ = writeln!(out, "{BOLD}{}{RESET}", title.name);
+    if !title.about.is_empty() {
+        paragraph(out, "", 0, title.about, title.width, "");
+    }
+}
+
+/// Notes one after the other; the first is behind `before`.
+pub(super) fn notices<'a>(out: &mut String, before: &str, all: impl Iterator<Item = &'a String>, width: usize) {
+    for (number, notice) in all.enumerate() {
+        out.push_str(if number == 0 { before } else { "" });
+        paragraph(out, &format!("  {YELLOW}note{RESET} "), 7, notice, width, DIM);
+    }
+}
+
+/// One run.
+///
+/// # Panics
+/// If the run did not keep its numbers.
+pub fn run(
+    title: &Title<'_>,
+    config: &RunConfig,
+    run: &Played,
+    judgements: &[Judgement],
+    properties: &[Looked],
+) -> String {
+    let measured = run.measured.as_ref().expect("a run is shown with all its numbers");
+    let mut out = String::new();
+    head(&mut out, title);
+    let sessions: u64 =
+        config.groups.iter().map(|group| u64::from(group.sessions)).sum::<u64>() + config.scripted.len() as u64;
+    let about = [
+        things(config.node_names.len() as u64, "node"),
+        things(sessions, "session"),
+        format!("{} of virtual time", duration(run.end.ended_at.as_ms())),
+        things(run.end.events, "event"),
+        format!("seed {}", run.seed),
+    ];
+    paragraph(&mut out, "", 0, &about.join(", "), title.width, DIM);
+    operations(&mut out, measured);
+    facts(&mut out, config, run, measured, title.width);
+    steps(&mut out, config, run, title.width);
+    let own: Vec<&Judgement> = judgements.iter().filter(|judgement| judgement.setting == run.setting).collect();
+    expectations(&mut out, &own, title.width);
+    if own.is_empty() && run.end.steps.iter().all(|step| step.broken.is_none()) {
+        let _ = writeln!(out, "\n  {DIM}the scenario expects nothing, so nothing was tested{RESET}");
+    }
+    unasserted(&mut out, properties, title.width);
+    notices(&mut out, "\n", title.notices.iter().chain(&run.end.notices), title.width);
+    let _ = writeln!(out, "\n{DIM}digest {:032x}{RESET}", run.end.digest);
+    out
+}
+
+/// A time in the unit that suits it.
+pub fn duration(ms: f64) -> String {
+    match ms {
+        _ if ms == 0.0 => "0 s".into(),
+        _ if ms < 1e3 => format!("{} ms", brief(ms)),
+        _ if ms < 600e3 => format!("{} s", brief(ms / 1e3)),
+        _ if ms < 36_000e3 => format!("{} min", brief(ms / 60e3)),
+        _ => format!("{} h", brief(ms / 3_600e3)),
+    }
+}
+
+/// `step p`; one without a name is called `step-3` already.
+fn called(name: &str) -> String {
+    if name.starts_with("step-") { name.to_string() } else { format!("step {name}") }
+}
+
+fn steps(out: &mut String, config: &RunConfig, run: &Played, width: usize) {
+    let judged = run.end.steps.iter().filter_map(|step| Some((step_name(config, step.step), step.broken.as_ref()?)));
+    let (held, broken): (Vec<_>, Vec<_>) = judged.partition(|(_, broken)| broken.is_empty());
+    if !held.is_empty() || !broken.is_empty() {
+        out.push('\n');
+    }
+    if !held.is_empty() {
+        let names: Vec<&str> = held.iter().map(|(name, _)| name.as_str()).collect();
+        let text = if let [one] = names[..] { called(one) } else { format!("steps {}", names.join(", ")) };
+        paragraph(out, &format!("  {GREEN}✓{RESET} "), 4, &text, width, "");
+    }
+    for (name, broken) in broken {
+        let text = format!("{}: {}", called(&name), broken.join("; "));
+        paragraph(out, &format!("  {RED}✗{RESET} "), 4, &text, width, "");
+    }
+    let is_look = |step: &&StepResult| matches!(config.steps[step.step as usize].action, Action::Inspect(_));
+    for step in run.end.steps.iter().filter(is_look).filter(|step| step.broken.is_none()) {
+        let found = if step.values.is_empty() { "nothing is there".into() } else { step.values.join(", ") };
+        let text = format!("{}: {found}", called(&step_name(config, step.step)));
+        paragraph(out, &format!("  {DIM}·{RESET} "), 4, &text, width, "");
+    }
+}
+
+fn sign(verdict: Verdict) -> (&'static str, &'static str) {
+    match verdict {
+        Verdict::Held => (GREEN, "✓"),
+        Verdict::Broken => (RED, "✗"),
+        Verdict::NotJudged => (YELLOW, "?"),
+    }
+}
+
+/// An expectation, or what is true instead.
+fn said(judgement: &Judgement) -> String {
+    let text = &judgement.text;
+    let instead = [(" holds", " does not hold"), (" breaks", " does not break")];
+    let broken = instead.iter().filter(|_| judgement.verdict == Verdict::Broken);
+    let mut said = broken.filter_map(|(expected, is)| Some(format!("{}{is}", text.strip_suffix(expected)?)));
+    said.next().unwrap_or_else(|| text.clone())
+}
+
+/// What a judgement says at the end of its line.
+fn outcome(judgement: &Judgement) -> String {
+    match judgement.verdict {
+        Verdict::Held => judgement.value.map_or(String::new(), |value| seen(value, judgement.unit)),
+        Verdict::Broken | Verdict::NotJudged => judgement.because.clone(),
+    }
+}
+
+fn seen(value: f64, unit: Unit) -> String {
+    match unit {
+        Unit::Ms => duration(value),
+        Unit::Count => brief(value),
+        _ => shown(value, unit),
+    }
+}
+
+/// One line an expectation: sign, text, and what came out, under each other where they fit.
+fn expectations(out: &mut String, judgements: &[&Judgement], width: usize) {
+    if judgements.is_empty() {
+        return;
+    }
+    out.push('\n');
+    let length = |judgement: &&Judgement| judgement.text.chars().count();
+    // Where the longest text leaves no room for what came out, that goes to a line of its own.
+    let column = judgements.iter().map(length).filter(|length| *length <= width / 2 + 4).max().unwrap_or(0);
+    let mut shown = BTreeSet::new();
+    for judgement in judgements {
+        let (color, sign) = sign(judgement.verdict);
+        let (text, outcome) = (said(judgement), outcome(judgement));
+        // Who expects a thing twice hears of it once.
+        if !shown.insert((text.clone(), outcome.clone())) {
+            continue;
+        }
+        let fits = length(judgement) <= column && 4 + column + 2 + outcome.chars().count() <= width;
+        let begins = format!("  {color}{sign}{RESET} ");
+        if fits {
+            let line = format!("{begins}{text:<column$}  {outcome}");
+            let _ = writeln!(out, "{}", line.trim_end());
+        } else {
+            paragraph(out, &begins, 4, &text, width, "");
+            if !outcome.is_empty() {
+                paragraph(out, &" ".repeat(6), 6, &outcome, width, "");
+            }
+        }
+    }
+}
+
+/// How many properties that nobody asserts were violated, by name.
+fn unasserted(out: &mut String, properties: &[Looked], width: usize) {
+    let all = properties.iter().filter(|looked| looked.not_asserted.is_some()).count();
+    let violated: Vec<&str> = properties
+        .iter()
+        .filter(|looked| looked.is_violated_unasserted())
+        .map(|looked| looked.property.name())
+        .collect();
+    if !violated.is_empty() {
+        let text =
+            format!("{} of {all} properties not asserted were violated: {}", violated.len(), violated.join(", "));
+        paragraph(out, &format!("  {DIM}·{RESET} "), 4, &text, width, DIM);
+    }
+}
+
+/// A sweep: a line a setting with medians over the seeds of what was asked for, then the expectations.
+///
+/// # Errors
+/// The numbers of the runs cannot be read.
+pub fn sweep(title: &Title<'_>, loaded: &Loaded, results: &Results, asked: &[Metric]) -> Result<String, String> {
+    let Results { folded, kept, judgements, frontier, .. } = results;
+    let settings = &loaded.settings;
+    let mut out = String::new();
+    head(&mut out, title);
+    let seeds = settings.iter().map(|setting| kept.of(setting.number).len() as u64).max().unwrap_or(0);
+    let up_to = if seeds * settings.len() as u64 > kept.runs().len() as u64 { "up to " } else { "" };
+    let about = format!(
+        "{}, {up_to}{} each, {}",
+        things(settings.len() as u64, "setting"),
+        things(seeds, "seed"),
+        things(kept.runs().len() as u64, "run")
+    );
+    paragraph(&mut out, "", 0, &about, title.width, DIM);
+    out.push('\n');
+    medians(&mut out, title, loaded, folded, asked)?;
+    wrong(&mut out, folded, title.width)?;
+    for run in kept.runs() {
+        if let Some(step) = &run.broken_step {
+            let (setting, seed) = (run.setting, run.seed);
+            let text = format!("{} of setting {setting}, seed {seed} did not come out as expected", called(step));
+            paragraph(&mut out, &format!("  {RED}✗{RESET} "), 4, &text, title.width, "");
+        }
+    }
+    grouped(&mut out, settings, judgements, title.width);
+    if let Some(frontier) = frontier {
+        compared(&mut out, frontier, title.width);
+    }
+    notices(&mut out, "\n", title.notices.iter().chain(&results.notices), title.width);
+    Ok(out)
+}
+
+/// Which settings no other beats, and what beats the first of the others.
+fn compared(out: &mut String, frontier: &Frontier, width: usize) {
+    const SHOWN: usize = 3;
+    out.push('\n');
+    for statement in &frontier.statements {
+        paragraph(out, &format!("  {GREEN}▸{RESET} "), 4, statement, width, "");
+    }
+    for dominated in frontier.dominated.iter().take(SHOWN) {
+        paragraph(out, &format!("  {DIM}·{RESET} "), 4, &dominated.text, width, "");
+    }
+    let more = frontier.dominated.len().saturating_sub(SHOWN);
+    if more > 0 {
+        let _ = writeln!(out, "  {DIM}· {} more in summary.json{RESET}", things(more as u64, "dominated setting"));
+    }
+    paragraph(out, "    ", 4, &frontier.notes.join("; "), width, DIM);
+}
+
+/// A metric's column: its path above its last part and unit.
+fn heading(metric: &Metric) -> String {
+    let path = metric.to_string();
+    let unit = match metric.unit() {
+        Unit::Ms => " ms",
+        Unit::Bytes => " B",
+        Unit::PerSecond => " /s",
+        Unit::Count | Unit::Fraction | Unit::PerOp | Unit::Ratio => "",
+    };
+    match path.rfind('.').filter(|_| !path.contains('(')) {
+        Some(dot) => format!("{}\n{}{unit}", &path[..dot], &path[dot + 1..]),
+        None => format!("{path}{unit}"),
+    }
+}
+
+fn widest(cell: &str) -> usize {
+    cell.lines().map(|line| line.chars().count()).max().unwrap_or(0)
+}
+
+fn medians(
+    out: &mut String,
+    title: &Title<'_>,
+    loaded: &Loaded,
+    folded: &Folded,
+    asked: &[Metric],
+) -> Result<(), String> {
+    let usual = [
+        "ops.success",
+        "lost.writes",
+        "get.latency.p99",
+        "put.latency.p99",
+        "get.latency.p999",
+        "put.latency.p999",
+        "stale.fraction",
+    ];
+    let usual = usual.iter().filter_map(|path| Metric::from_path(path)).filter(|metric| !asked.contains(metric));
+    let wanted: Vec<Metric> = asked.iter().cloned().chain(usual).collect();
+    let columns = folded.some_columns(&wanted, |row, metric| row.number(metric))?;
+    let median = |numbers: &Vec<Option<f64>>| {
+        let values: Vec<f64> = numbers.iter().copied().flatten().collect();
+        (!values.is_empty()).then(|| crate::check::evaluate::median(&values))
+    };
+    // The header is the first row.
+    let header = [vec!["#".to_string()], axes(loaded)].concat();
+    let named = header.len();
+    let mut rows: Vec<Vec<String>> = std::iter::once(header).chain(loaded.settings.iter().map(of_setting)).collect();
+    // Two blanks between columns, and one before the first.
+    let wide = |cells: &mut dyn Iterator<Item = &String>| cells.map(|cell| widest(cell)).max().unwrap_or(0) + 2;
+    let mut used = 1 + (0..named).map(|place| wide(&mut rows.iter().map(|row| &row[place]))).sum::<usize>();
+    let mut hidden: u64 = 0;
+    for (metric, numbers) in wanted.iter().zip(&columns) {
+        let values: Vec<Option<f64>> = numbers.iter().map(median).collect();
+        if values.iter().all(Option::is_none) {
+            continue;
+        }
+        let values = values.into_iter().map(|value| value.map_or("–".into(), brief));
+        let cells: Vec<String> = std::iter::once(heading(metric)).chain(values).collect();
+        let width = wide(&mut cells.iter());
+        if used + width > title.width {
+            hidden += 1;
+            continue;
+        }
+        used += width;
+        rows.iter_mut().zip(cells).for_each(|(row, cell)| row.push(cell));
+    }
+    let mut table = table(&rows[0]);
+    table.add_rows(&rows[1..]);
+    out.push_str(&align(&mut table, named));
+    let mut notes: Vec<String> = Vec::new();
+    if folded.count() > loaded.settings.len() {
+        notes.push("medians over the seeds".into());
+    }
+    if hidden > 0 {
+        notes.push(format!("{} more in summary.csv", things(hidden, "column")));
+    }
+    if !notes.is_empty() {
+        let _ = writeln!(out, "  {DIM}{}{RESET}", notes.join("; "));
+    }
+    Ok(())
+}
+
+/// What went wrong in all runs together, by reason: a median hides what one of them lost.
+fn wrong(out: &mut String, folded: &Folded, width: usize) -> Result<(), String> {
+    let failures = FailureReason::ALL.iter().map(|reason| Metric::Failures(MetricOp::Ops, *reason));
+    let mut metrics: Vec<Metric> = failures.chain(LossCause::ALL.iter().map(|cause| Metric::Lost(*cause))).collect();
+    let others = [
+        ("unfinished operations", Metric::Unfinished(MetricOp::Ops)),
+        ("lost initial values", Metric::LostInitialValues),
+        ("unreachable writes", Metric::UnreachableWrites),
+    ];
+    metrics.extend(others.iter().map(|(_, metric)| metric.clone()));
+    let mut sums = Vec::new();
+    let sum = |numbers: Numbers| numbers.into_iter().flatten().flatten().reduce(|sum, number| sum + number);
+    folded.columns(&metrics, |row, metric| row.number(metric), |_, numbers| sums.push(sum(numbers)))?;
+    let (failures, losses) = sums.split_at(FailureReason::ALL.len());
+    let (losses, of_others) = losses.split_at(LossCause::ALL.len());
+    let others = others.iter().zip(of_others).map(|((what, _), sum)| (*what, sum.map_or("0".into(), brief)));
+    let failures = FailureReason::ALL.iter().map(|reason| reason.word()).zip(failures.iter().copied());
+    let losses = LossCause::ALL.iter().map(|cause| cause.word()).zip(losses.iter().copied());
+    for (what, reasons) in
+        [("failed", by_reason(failures)), ("lost writes", by_reason(losses))].into_iter().chain(others)
+    {
+        if reasons != "0" {
+            paragraph(out, "  ", 2, &format!("{what} in all runs: {reasons}"), width, "");
+        }
+    }
+    Ok(())
+}
+
+/// The expectations of a sweep: each once, with how many of its settings came out how, then each setting that did not.
+fn grouped(out: &mut String, settings: &[Setting], judgements: &[Judgement], width: usize) {
+    if judgements.is_empty() {
+        return;
+    }
+    out.push('\n');
+    let mut at = 0;
+    while let Some(first) = judgements.get(at) {
+        let group = judgements[at..].iter().take_while(|judgement| judgement.expectation == first.expectation);
+        let group: Vec<&Judgement> = group.collect();
+        at += group.len();
+        let worst = group.iter().map(|judgement| judgement.verdict).max().expect("a group has a first");
+        let of = |verdict: Verdict| group.iter().filter(|judgement| judgement.verdict == verdict).count();
+        let (color, mark) = sign(worst);
+        let same_text = group.iter().all(|judgement| judgement.text == first.text);
+        let labels = |number: u32| {
+            let setting = settings.iter().find(|setting| setting.number == number);
+            setting.map_or(String::new(), |setting| describe(&setting.values))
+        };
+        // Of two settings opposite things may be expected.
+        let counts = match (group.len(), of(Verdict::Held)) {
+            (1, _) if settings.len() == 1 => String::new(),
+            (1, _) => format!(" with {}", labels(first.setting)),
+            (all, held) if all == held && all < settings.len() => format!(": in all {all} settings that it is about"),
+            (all, held) if all == held => format!(": in all {all} settings"),
+            (all, held) => format!(": in {held} of {all} settings"),
+        };
+        let text = if same_text { first.text.clone() } else { format!("{} …", common(&group)) };
+        paragraph(out, &format!("  {color}{mark}{RESET} "), 4, &format!("{text}{counts}"), width, "");
+        let failed: Vec<&&Judgement> = group.iter().filter(|judgement| judgement.verdict != Verdict::Held).collect();
+        // Not judged in all settings for one reason is said once.
+        if let Some(one) = failed.first()
+            && failed.len() == group.len()
+            && failed.iter().all(|judgement| judgement.because == one.because)
+        {
+            paragraph(out, &" ".repeat(6), 6, &one.because, width, DIM);
+            continue;
+        }
+        const SHOWN: usize = 10;
+        for judgement in failed.iter().take(SHOWN) {
+            let own = if same_text { String::new() } else { format!("{}: ", judgement.text) };
+            let (color, mark) = sign(judgement.verdict);
+            let text = format!("#{} {}: {own}{}", judgement.setting, labels(judgement.setting), judgement.because);
+            paragraph(out, &format!("      {color}{mark}{RESET} "), 8, &text, width, "");
+        }
+        if failed.len() > SHOWN {
+            let _ = writeln!(out, "      {DIM}and {} settings more, in summary.csv{RESET}", failed.len() - SHOWN);
+        }
+    }
+}
+
+/// The words with which all texts of a group begin.
+fn common(group: &[&Judgement]) -> String {
+    let mut words: Vec<&str> = group.first().map_or_else(Vec::new, |first| first.text.split(' ').collect());
+    for judgement in group {
+        let same = words.iter().zip(judgement.text.split(' ')).take_while(|(mine, theirs)| **mine == *theirs).count();
+        words.truncate(same);
+    }
+    words.join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_are_brief() {
+        let numbers = [1.713204, 12.34, 0.00449, 123_456.7, 0.0, -1_234.0, 0.000_004];
+        assert_eq!(numbers.map(brief), ["1.71", "12.3", "0.0045", "123,457", "0", "-1,234", "0.000004"]);
+        assert_eq!(
+            [1.0, 0.999_999_9, 0.995, 0.000_001, 0.0].map(percent),
+            ["100%", ">99.99%", "99.5%", "<0.01%", "0%"]
+        );
+        assert_eq!([0.0, 1.5, 10_000.0, 90_000.0, 1_800e3].map(duration), ["0 s", "1.5 ms", "10 s", "90 s", "30 min"]);
+    }
+
+    #[test]
+    fn long_texts_are_broken_between_words() {
+        assert_eq!(wrapped("one two three", 7), ["one two", "three"]);
+        let mut out = String::new();
+        paragraph(&mut out, "- ", 2, "one two three", 9, "");
+        assert_eq!(out, "- one two\n  three\n");
+    }
+}

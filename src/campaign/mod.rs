@@ -37,6 +37,7 @@ pub mod shrink;
 mod shrunk;
 pub mod statistics;
 pub mod swarm;
+mod sweep_notices;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -175,7 +176,7 @@ impl Campaign {
     pub fn judge(&self, folded: Folded) -> Result<Results, String> {
         let kept = folded.kept(&self.wanted);
         let judgements = self.evaluate(&kept);
-        let notices = outlook::of_settings(&self.loaded, &folded)?;
+        let notices = sweep_notices::of_settings(&self.loaded, &folded)?;
         Ok(Results { frontier: frontier(&self.loaded, &folded)?, folded, kept, judgements, notices })
     }
 }

@@ -23,8 +23,8 @@ use xxhash_rust::xxh3::Xxh3;
 use crate::campaign::fold::{Record, Row, Rows, UnknownValues};
 use crate::campaign::play::Kept;
 use crate::kernel::sort;
-use crate::results::provenance::{Build, Provenance};
-use crate::results::run_dir::{OutputError, program};
+use crate::results::files::OutputError;
+use crate::results::provenance::{Build, Header, Provenance};
 pub use codec::Codec;
 use codec::{StoredRow, row_of};
 use head::{Format, Head, Schema};
@@ -38,37 +38,6 @@ pub const COMPLETE: &str = "runs.jsonl";
 
 /// The limit of the first line in bytes: a file without a line end that early is no journal, however long it is.
 const LONGEST_HEAD: u64 = 1 << 22;
-
-/// Of what a journal is. [`Provenance`] adds the build and the data files.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Header {
-    /// Hash of the scenario and of what was set, as 32 hexadecimal digits.
-    pub scenario_hash: String,
-    pub program: String,
-    /// First and last seed.
-    pub seeds: (u64, u64),
-    /// Number of the shard from 1, and of how many; `None`: all runs.
-    pub shard: Option<(u32, u32)>,
-}
-
-impl Header {
-    /// Of runs of this program.
-    pub fn new(scenario_hash: String, seeds: (u64, u64), shard: Option<(u32, u32)>) -> Header {
-        Header { scenario_hash, program: program(), seeds, shard }
-    }
-
-    /// Why runs of `self` cannot be joined with runs of another, apart from their shards.
-    pub fn differs(&self, other: &Header) -> Option<String> {
-        if self.program != other.program {
-            return Some(format!("it is of {}, and this is {}", self.program, other.program));
-        }
-        if self.scenario_hash != other.scenario_hash {
-            return Some("it is of another scenario, or of other values of --set".into());
-        }
-        let seeds = |header: &Header| format!("{}..{}", header.seeds.0, header.seeds.1);
-        (self.seeds != other.seeds).then(|| format!("it is of the seeds {}, and not {}", seeds(self), seeds(other)))
-    }
-}
 
 /// The checksum that a line is written with: of itself and of that of the line before.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

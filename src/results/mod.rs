@@ -1,6 +1,7 @@
 //! Results on disk: JSON, CSV and HDR files, the same bytes for the same seed. None holds a time of day, host or path.
 
 pub mod command;
+pub mod files;
 pub mod journal;
 mod manifest;
 pub mod merge;

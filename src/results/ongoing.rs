@@ -8,9 +8,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::command::{assignments, quoted};
-use super::journal::{self, Codec, Damage, Header, Journal, Lines, Shelf};
-use super::provenance::{Build, Provenance};
-use super::run_dir::{Manifest, May, OutputError, RunDir};
+use super::files::OutputError;
+use super::journal::{self, Codec, Damage, Journal, Lines, Shelf};
+use super::provenance::{Build, Header, Provenance};
+use super::run_dir::{Manifest, May, RunDir};
 use crate::campaign::Campaign;
 use crate::campaign::fold::{Folded, Record, Rows};
 

@@ -7,8 +7,6 @@ use std::fmt;
 
 use serde_json::Value as Json;
 
-use super::journal::Header;
-use super::run_dir::program;
 use crate::campaign::Campaign;
 
 /// Marks what this source simulates and measures: a hash of the golden digests and the metrics. A test in
@@ -18,6 +16,11 @@ pub const BUILD: &str = "f7b02e347f59";
 /// The releases of version 0.1.0 stored no mark. Their formats tell them apart, and their commits name them.
 pub(super) const FIRST_RELEASE: &str = "be0eea6";
 pub(super) const SECOND_RELEASE: &str = "1b82a3f";
+
+/// The program and its version.
+pub fn program() -> String {
+    format!("{} {}", env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"))
+}
 
 /// A program that simulates runs. Programs compiled from one source are the same build on every machine.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -48,6 +51,38 @@ pub(super) fn printable(text: &str) -> String {
 
 /// The hash of each data file as 32 hexadecimal digits, by the name that the scenario gives it.
 pub type DataHashes = BTreeMap<String, String>;
+
+/// The runs that a journal or a directory holds. [`Provenance`] adds the build and the data files.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Header {
+    /// Hash of the scenario and of what was set, as 32 hexadecimal digits.
+    pub scenario_hash: String,
+    /// Name and version.
+    pub program: String,
+    /// First and last seed.
+    pub seeds: (u64, u64),
+    /// Number of the shard from 1, and of how many; `None`: all runs.
+    pub shard: Option<(u32, u32)>,
+}
+
+impl Header {
+    /// Of runs of this program.
+    pub fn new(scenario_hash: String, seeds: (u64, u64), shard: Option<(u32, u32)>) -> Header {
+        Header { scenario_hash, program: program(), seeds, shard }
+    }
+
+    /// Why runs of `self` cannot be joined with runs of another, apart from their shards.
+    pub fn differs(&self, other: &Header) -> Option<String> {
+        if self.program != other.program {
+            return Some(format!("it is of {}, and this is {}", self.program, other.program));
+        }
+        if self.scenario_hash != other.scenario_hash {
+            return Some("it is of another scenario, or of other values of --set".into());
+        }
+        let seeds = |header: &Header| format!("{}..{}", header.seeds.0, header.seeds.1);
+        (self.seeds != other.seeds).then(|| format!("it is of the seeds {}, and not {}", seeds(self), seeds(other)))
+    }
+}
 
 /// The origin of the runs in a journal or a directory of results.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -8,10 +8,11 @@ use std::path::{Path, PathBuf};
 use csv::{Position, StringRecord};
 use serde_json::Value as Json;
 
+use super::files::sorted_entries;
 use super::journal::COMPLETE;
 use super::manifest;
 use super::provenance::Build;
-use super::run_dir::{Manifest, Written, sorted_entries};
+use super::run_dir::{Manifest, Written};
 use super::tables::unguarded;
 
 /// Rows of a CSV file under their names.

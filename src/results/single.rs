@@ -3,7 +3,7 @@
 use crate::campaign::{Campaign, KeptRuns, Played, expect};
 use crate::check::{Judgement, exit_status};
 use crate::cluster::config::RunConfig;
-use crate::results::run_dir::pretty;
+use crate::results::files::pretty;
 use crate::results::summary::{About, summary};
 use crate::results::tables;
 

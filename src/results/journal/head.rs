@@ -3,12 +3,11 @@
 use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::Header;
 use crate::campaign::fold::headline;
 use crate::campaign::play::Wanted;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
-use crate::results::provenance::{FIRST_RELEASE, Provenance, SECOND_RELEASE, data_of, printable};
+use crate::results::provenance::{FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, data_of, printable};
 
 /// The released formats. A format also fixes how distributions are stored: the cells of the histograms, and the numbers
 /// of operations and outcomes.

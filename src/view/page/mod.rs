@@ -7,8 +7,8 @@ mod data;
 use super::html::{Page, filled};
 use crate::plot::figure::Figure;
 use crate::plot::{element, escaped, marks};
+use crate::results::provenance::program;
 use crate::results::reader::Results;
-use crate::results::run_dir::program;
 
 const BODY: &str = include_str!("body.html");
 const STYLE: &str = include_str!("page.css");

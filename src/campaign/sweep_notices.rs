@@ -1,0 +1,45 @@
+//! Notices about all runs of a sweep: overload, and changes of membership that did not complete.
+
+use super::fold::{Folded, Numbers};
+use super::outlook::{STRAINED, percent};
+use crate::measure::Metric;
+use crate::scenario::sweep::describe;
+use crate::scenario::{Loaded, Setting};
+
+/// A notice about overload names the setting where it was worst.
+///
+/// # Errors
+/// Numbers that lie outside of memory cannot be read.
+pub(super) fn of_settings(loaded: &Loaded, folded: &Folded) -> Result<Vec<String>, String> {
+    const PARTS: [(Metric, &str); 2] = [(Metric::StorageUtilization, "disk"), (Metric::NetworkUtilization, "link")];
+    let shares = folded.some_columns(&PARTS, |row, (metric, _)| row.number(metric))?;
+    let notice = |(shares, (_, what)): (Numbers, (Metric, &str))| {
+        let most = shares.iter().map(|of_setting| of_setting.iter().flatten().copied().fold(0.0, f64::max));
+        let strained: Vec<(f64, &Setting)> =
+            most.zip(&loaded.settings).filter(|(share, _)| *share >= STRAINED).collect();
+        let (share, worst) = strained.iter().max_by(|a, b| a.0.total_cmp(&b.0))?;
+        let setting =
+            if worst.values.is_empty() { String::new() } else { format!(" with {}", describe(&worst.values)) };
+        let others = match strained.len() {
+            1 => String::new(),
+            all => format!(", and at least {} in {all} settings", percent(STRAINED)),
+        };
+        Some(format!(
+            "the busiest {what} was in use {} of the time{setting}{others}: latencies are those of its queue",
+            percent(*share)
+        ))
+    };
+    Ok(shares.into_iter().zip(PARTS).filter_map(notice).chain(incomplete_changes(folded)?).collect())
+}
+
+fn incomplete_changes(folded: &Folded) -> Result<Option<String>, String> {
+    let times = folded.some_columns(&[Metric::MovementTime], |row, metric| row.number(metric))?;
+    let runs = times.iter().flatten().flatten().filter(|time| **time == Some(f64::INFINITY)).count();
+    Ok((runs > 0).then(|| {
+        format!(
+            "a join, leave or replace was not complete at the end of {runs} of {} runs (`movement.time` is inf); such a run \
+             alone says what it waits for",
+            folded.count()
+        )
+    }))
+}

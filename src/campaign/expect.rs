@@ -1,6 +1,8 @@
 //! From the expectations of a scenario to those that `check` judges: names of axes become numbers of settings.
 
-use super::play::Played;
+#[doc(hidden)]
+pub use self::Inspection as Looked;
+use super::play::RunResult;
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{Bound, Expectation, Narrow, Query, Subject, Versus};
 use crate::check::properties::{Finding, Property};
@@ -61,7 +63,7 @@ fn property(name: &str, expectation: &spec::Expectation, settings: &[&Setting]) 
 
 /// A property that a run was looked at for.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Looked {
+pub struct Inspection {
     /// Which.
     pub property: Property,
     /// What became of it.
@@ -70,7 +72,7 @@ pub struct Looked {
     pub not_asserted: Option<&'static str>,
 }
 
-impl Looked {
+impl Inspection {
     /// Whether it was violated although, or because, nobody asserted it.
     pub fn is_violated_unasserted(&self) -> bool {
         self.not_asserted.is_some() && matches!(self.finding, Finding::Violated { .. })
@@ -79,7 +81,7 @@ impl Looked {
 
 /// The properties that a run was looked at for, in the order of the reference: which of them are asserted, and why the
 /// others are not.
-pub fn looked_at(loaded: &Loaded, expectations: &[Expectation], run: &Played) -> Vec<Looked> {
+pub fn looked_at(loaded: &Loaded, expectations: &[Expectation], run: &RunResult) -> Vec<Inspection> {
     let is_asserted = |property: &Property| {
         expectations.iter().any(|expectation| {
             let place = expectation.settings.iter().position(|setting| *setting == run.setting);
@@ -96,7 +98,7 @@ pub fn looked_at(loaded: &Loaded, expectations: &[Expectation], run: &Played) ->
         Some(Guarantee::NotGuaranteed(reason) | Guarantee::CannotHold(reason)) => reason,
         Some(Guarantee::Guaranteed) | None => "no expectation asserts it here",
     };
-    let looked = |(property, finding): (&Property, &Finding)| Looked {
+    let looked = |(property, finding): (&Property, &Finding)| Inspection {
         property: *property,
         finding: finding.clone(),
         not_asserted: (!is_asserted(property)).then(|| why_not(property)),

@@ -8,7 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
-use super::play::{Kept, KeptRuns, Played, Wanted};
+#[doc(hidden)]
+pub use self::Aggregate as Folded;
+use super::play::{Checks, RunResult, RunSummaries, RunSummary};
 use crate::cluster::config::{Action, RunConfig, WindowSpan};
 use crate::kernel::sort;
 use crate::measure::freshness::Freshness;
@@ -177,7 +179,7 @@ impl Distributions {
 #[derive(Clone, Debug)]
 pub struct Record {
     /// What stays in memory.
-    pub kept: Kept,
+    pub kept: RunSummary,
     /// Its numbers.
     pub row: Row,
     /// What goes to its setting.
@@ -186,7 +188,7 @@ pub struct Record {
 
 impl Record {
     /// Of a run in which the program failed: it takes its place, and adds nothing.
-    pub fn failed(kept: Kept) -> Record {
+    pub fn failed(kept: RunSummary) -> Record {
         Record { kept, row: Row::default(), distributions: Distributions::default() }
     }
 
@@ -194,7 +196,7 @@ impl Record {
     ///
     /// # Panics
     /// If the run did not keep its numbers.
-    pub fn of(config: &RunConfig, played: &Played) -> Record {
+    pub fn of(config: &RunConfig, played: &RunResult) -> Record {
         let measured = played.measured.as_ref().expect("a run comes here with all its numbers");
         let tally = measured.tally(0, None);
         let mut latency = BTreeMap::new();
@@ -280,8 +282,8 @@ pub struct Window {
 
 /// All runs so far.
 #[derive(Clone, Debug, Default)]
-pub struct Folded {
-    runs: BTreeMap<(u32, u64), (Arc<Kept>, Place)>,
+pub struct Aggregate {
+    runs: BTreeMap<(u32, u64), (Arc<RunSummary>, Place)>,
     settings: BTreeMap<u32, Distributions>,
     /// Both in the order of the vocabulary.
     columns: Vec<Metric>,
@@ -301,7 +303,7 @@ fn note(known: &mut Vec<Metric>, values: &Values) {
     }
 }
 
-impl Folded {
+impl Aggregate {
     /// Adds a run. Returns whether it was new; one that is there already changes nothing.
     pub fn add(&mut self, record: Record) -> bool {
         let Record { kept, row, distributions } = record;
@@ -314,7 +316,7 @@ impl Folded {
         self.take(record.kept, &record.row, &record.distributions, Place::There(rows, at))
     }
 
-    fn take(&mut self, kept: Kept, row: &Row, distributions: &Distributions, place: Place) -> bool {
+    fn take(&mut self, kept: RunSummary, row: &Row, distributions: &Distributions, place: Place) -> bool {
         let (setting, seed) = (kept.setting, kept.seed);
         if self.has(setting, seed) {
             return false;
@@ -343,7 +345,7 @@ impl Folded {
     }
 
     /// The runs in the order of settings, then of seeds.
-    pub fn runs(&self) -> impl Iterator<Item = &Kept> {
+    pub fn runs(&self) -> impl Iterator<Item = &RunSummary> {
         self.runs.values().map(|(kept, _)| &**kept)
     }
 
@@ -381,7 +383,7 @@ impl Folded {
     ///
     /// # Errors
     /// Its row cannot be read.
-    pub fn unknown_numbers(&self, run: &Kept) -> Result<Vec<Option<f64>>, String> {
+    pub fn unknown_numbers(&self, run: &RunSummary) -> Result<Vec<Option<f64>>, String> {
         let values = match self.runs.get(&(run.setting, run.seed)) {
             Some((_, Place::There(rows, at))) if !self.unknown.is_empty() => rows.unknown(*at)?,
             _ => Vec::new(),
@@ -407,7 +409,7 @@ impl Folded {
     ///
     /// # Errors
     /// A row cannot be read.
-    pub fn each(&self, mut look: impl FnMut(&Kept, &Row)) -> Result<(), String> {
+    pub fn each(&self, mut look: impl FnMut(&RunSummary, &Row)) -> Result<(), String> {
         for (kept, place) in self.runs.values() {
             match place {
                 Place::Here(row) => look(kept, row),
@@ -483,8 +485,8 @@ impl Folded {
     }
 
     /// What expectations are judged by.
-    pub fn kept(&self, wanted: &Wanted) -> KeptRuns {
-        KeptRuns::new(wanted, self.runs.values().map(|(kept, _)| Arc::clone(kept)))
+    pub fn kept(&self, wanted: &Checks) -> RunSummaries {
+        RunSummaries::new(wanted, self.runs.values().map(|(kept, _)| Arc::clone(kept)))
     }
 }
 
@@ -524,7 +526,7 @@ mod tests {
     #[test]
     fn columns_are_those_of_the_rows_in_whatever_order_they_came() {
         let record = |setting: u32, seed: u64| {
-            let kept = Kept { seed, ..Kept::failed(setting, seed, &Wanted::default(), String::new()) };
+            let kept = RunSummary { seed, ..RunSummary::failed(setting, seed, &Checks::default(), String::new()) };
             let count = MetricValue::Number((10 * u64::from(setting) + seed) as f64);
             let few = (Metric::StaleReads, MetricValue::TooFewSamples);
             let windows = if seed == 1 { &["late"][..] } else { &["early", "late"] };
@@ -536,7 +538,7 @@ mod tests {
             };
             Record { kept, row, distributions: Distributions::default() }
         };
-        let mut folded = Folded::default();
+        let mut folded = Aggregate::default();
         for (setting, seed) in [(1, 2), (0, 1), (1, 1), (0, 2)] {
             assert!(folded.add(record(setting, seed)));
         }

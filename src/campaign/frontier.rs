@@ -6,7 +6,9 @@
 //! than nine seeds is if they all agree in sign. How sure that is depends on the seeds, and is said. Everything else is a
 //! tie.
 
-use super::fold::{Folded, Numbers};
+#[doc(hidden)]
+pub use self::DominatedSetting as Dominated;
+use super::fold::{Aggregate, Numbers};
 use super::statistics::{level, middle, paired};
 use crate::check::expectation::shown;
 use crate::kernel::sort;
@@ -49,7 +51,7 @@ const BEFORE: &str = "before";
 const LOST: &str = "lost.fraction";
 
 /// The window that latency is compared in.
-fn calm(loaded: &Loaded, folded: &Folded) -> &'static str {
+fn calm(loaded: &Loaded, folded: &Aggregate) -> &'static str {
     let windows = loaded.settings.iter().flat_map(|setting| folded.windows(setting.number));
     let before: u64 = windows.filter(|(name, _)| *name == BEFORE).map(|(_, window)| window.seeds).sum();
     if before > 0 && before == folded.count() as u64 { BEFORE } else { ALL }
@@ -66,7 +68,7 @@ struct Criterion {
 
 /// A setting that another one beats.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Dominated {
+pub struct DominatedSetting {
     /// Its number.
     pub setting: u32,
     /// Numbers of those that beat it.
@@ -83,7 +85,7 @@ pub struct Frontier {
     /// Their numbers.
     pub best: Vec<u32>,
     /// The others.
-    pub dominated: Vec<Dominated>,
+    pub dominated: Vec<DominatedSetting>,
     /// Which are the best, a sentence for each group of settings that are compared with one another.
     pub statements: Vec<String>,
     /// What to know of the comparison.
@@ -96,7 +98,7 @@ pub struct Frontier {
 ///
 /// # Errors
 /// A row cannot be read.
-pub fn frontier(loaded: &Loaded, folded: &Folded) -> Result<Option<Frontier>, String> {
+pub fn frontier(loaded: &Loaded, folded: &Aggregate) -> Result<Option<Frontier>, String> {
     let groups = groups(loaded);
     if groups.iter().all(|(_, members)| members.len() < 2) {
         return Ok(None);
@@ -144,7 +146,11 @@ pub fn frontier(loaded: &Loaded, folded: &Folded) -> Result<Option<Frontier>, St
             };
             let why = reasons(&own, place, *first);
             let text = format!("{} is dominated by {}: {why}", described[place], described[*first]);
-            found.dominated.push(Dominated { setting: number(&place), by: by.iter().map(number).collect(), text });
+            found.dominated.push(DominatedSetting {
+                setting: number(&place),
+                by: by.iter().map(number).collect(),
+                text,
+            });
         }
     }
     sort::ascending(&mut found.best);
@@ -236,7 +242,7 @@ fn groups(loaded: &Loaded) -> Vec<(String, Vec<usize>)> {
 }
 
 /// What the settings of this sweep can be compared by, and what to know of it.
-fn criteria(folded: &Folded, window: &str) -> Result<(Vec<Criterion>, Vec<String>), String> {
+fn criteria(folded: &Aggregate, window: &str) -> Result<(Vec<Criterion>, Vec<String>), String> {
     const OPS: [MetricOp; 3] = [MetricOp::Get, MetricOp::Put, MetricOp::Update];
     const STATS: [(Stat, &str); 3] = [(Stat::P999, "P99.9"), (Stat::P99, "P99"), (Stat::P50, "the median")];
     let latencies = OPS.iter().flat_map(|op| STATS.map(|(stat, _)| Metric::Latency(*op, stat)));

@@ -49,9 +49,11 @@ use crate::kernel::mutant;
 use crate::protocol::config::Quorum;
 use crate::scenario::source::Source;
 use crate::scenario::{Loaded, build, load};
-use fold::{Folded, Record};
+use fold::{Aggregate, Record};
 use frontier::{Frontier, frontier};
-pub use play::{Kept, KeptRuns, Played, Wanted, play};
+pub use play::{Checks, RunResult, RunSummaries, RunSummary, play};
+#[doc(hidden)]
+pub use play::{Kept, KeptRuns, Played, Wanted};
 
 /// The greatest number of runs in one campaign; more are taken for a typing error.
 pub const MAX_RUNS: u64 = 1_000_000;
@@ -64,7 +66,7 @@ pub struct Campaign {
     /// What must come out.
     pub expectations: Vec<Expectation>,
     /// What that asks of each run.
-    pub wanted: Wanted,
+    pub wanted: Checks,
     /// First and last seed.
     pub seeds: (u64, u64),
     /// From the first run, if there are several.
@@ -75,9 +77,9 @@ pub struct Campaign {
 #[derive(Clone, Debug)]
 pub struct Results {
     /// The numbers of each run, and distributions by setting.
-    pub folded: Folded,
+    pub folded: Aggregate,
     /// Each run with its digest and its verdicts.
-    pub kept: KeptRuns,
+    pub kept: RunSummaries,
     /// What became of the expectations.
     pub judgements: Vec<Judgement>,
     /// The settings that no other beats, if the scenario varies N, R or W.
@@ -99,7 +101,7 @@ impl Campaign {
         }
         let expectations = expect::expectations(&loaded)?;
         let mut campaign =
-            Campaign { wanted: Wanted::of(&expectations), loaded, expectations, seeds, precomputed: Arc::default() };
+            Campaign { wanted: Checks::of(&expectations), loaded, expectations, seeds, precomputed: Arc::default() };
         // An invalid configuration is reported later, when its run is to be played.
         if runs > 1
             && let Ok((first, _)) = campaign.config(0, seeds.0)
@@ -173,7 +175,7 @@ impl Campaign {
     ///
     /// # Errors
     /// Numbers that lie outside of memory cannot be read.
-    pub fn judge(&self, folded: Folded) -> Result<Results, String> {
+    pub fn judge(&self, folded: Aggregate) -> Result<Results, String> {
         let kept = folded.kept(&self.wanted);
         let judgements = self.evaluate(&kept);
         let notices = sweep_notices::of_settings(&self.loaded, &folded)?;
@@ -209,7 +211,7 @@ pub fn run(
     progress: &mut dyn FnMut(&Record),
 ) -> Result<(Campaign, Results), String> {
     let campaign = Campaign::new(load(source, overrides).map_err(|errors| errors.to_string())?, seeds)?;
-    let mut folded = Folded::default();
+    let mut folded = Aggregate::default();
     for (setting, seed) in campaign.jobs() {
         if stop.load(Ordering::Relaxed) {
             break;

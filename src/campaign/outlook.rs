@@ -113,7 +113,7 @@ fn disk_time(config: &RunConfig, group: &GroupConfig) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::campaign::{Wanted, play};
+    use crate::campaign::{Checks, play};
     use crate::scenario::build::run_config;
     use crate::scenario::load;
     use crate::scenario::source::Memory;
@@ -141,7 +141,7 @@ mod tests {
 
     #[test]
     fn what_is_told_before_comes_true() {
-        let wanted = Wanted::default();
+        let wanted = Checks::default();
         let run = |rate| {
             let config = config(rate);
             let run = play(&config, 0, &wanted, true);

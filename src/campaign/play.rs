@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+#[doc(hidden)]
+pub use self::{Checks as Wanted, RunResult as Played, RunSummaries as KeptRuns, RunSummary as Kept};
 use super::outlook;
 use crate::check::expectation::{Expectation, Narrow, Query, Subject};
 use crate::check::judge::{Judge, Wants};
@@ -21,7 +23,7 @@ use crate::protocol::marks::Marks;
 
 /// What expectations ask of each run.
 #[derive(Clone, PartialEq, Debug, Default)]
-pub struct Wanted {
+pub struct Checks {
     /// Numbers.
     pub queries: BTreeSet<Query>,
     /// Properties.
@@ -30,10 +32,10 @@ pub struct Wanted {
     pub marks: bool,
 }
 
-impl Wanted {
+impl Checks {
     /// What these expectations ask.
-    pub fn of(expectations: &[Expectation]) -> Wanted {
-        let mut wanted = Wanted::default();
+    pub fn of(expectations: &[Expectation]) -> Checks {
+        let mut wanted = Checks::default();
         for expectation in expectations {
             match &expectation.subject {
                 Subject::Metric { query, versus, .. } => {
@@ -49,7 +51,7 @@ impl Wanted {
     }
 
     /// The same, and what `all` does not assert is looked at too.
-    pub fn with_unasserted(mut self, expectations: &[Expectation]) -> Wanted {
+    pub fn with_unasserted(mut self, expectations: &[Expectation]) -> Checks {
         if expectations.iter().any(|one| matches!(one.subject, Subject::Property { is_all: true, .. })) {
             self.properties.extend(Property::ALL);
         }
@@ -59,7 +61,7 @@ impl Wanted {
 
 /// A run that is over and measured.
 #[derive(Clone, Debug)]
-pub struct Played {
+pub struct RunResult {
     /// Number of its setting.
     pub setting: u32,
     /// Its seed.
@@ -80,7 +82,7 @@ pub struct Played {
 
 /// What is kept of a run where there are many.
 #[derive(Clone, PartialEq, Debug)]
-pub struct Kept {
+pub struct RunSummary {
     /// Number of its setting.
     pub setting: u32,
     /// Its seed.
@@ -89,18 +91,18 @@ pub struct Kept {
     pub digest: u128,
     /// The first step whose own expectations were broken.
     pub broken_step: Option<String>,
-    /// The answers to the queries of [`Wanted`], in its order.
+    /// The answers to the queries of [`Checks`], in its order.
     pub answers: Vec<MetricValue>,
-    /// What became of the properties of [`Wanted`], in its order.
+    /// What became of the properties of [`Checks`], in its order.
     pub findings: Vec<Finding>,
     /// What the program said when it failed in this run. Then there is nothing else of it.
     pub failed: Option<String>,
 }
 
-impl Kept {
+impl RunSummary {
     /// Of a run in which the program failed.
-    pub fn failed(setting: u32, seed: u64, wanted: &Wanted, why: String) -> Kept {
-        Kept {
+    pub fn failed(setting: u32, seed: u64, wanted: &Checks, why: String) -> RunSummary {
+        RunSummary {
             setting,
             seed,
             digest: 0,
@@ -112,10 +114,10 @@ impl Kept {
     }
 }
 
-impl Played {
+impl RunResult {
     /// What is kept of it where there are many.
-    pub fn kept(&self) -> Kept {
-        Kept {
+    pub fn kept(&self) -> RunSummary {
+        RunSummary {
             setting: self.setting,
             seed: self.seed,
             digest: self.end.digest,
@@ -133,7 +135,7 @@ impl Played {
 }
 
 /// Plays a run and measures it.
-pub fn play(config: &RunConfig, setting: u32, wanted: &Wanted, keeps_all: bool) -> Played {
+pub fn play(config: &RunConfig, setting: u32, wanted: &Checks, keeps_all: bool) -> RunResult {
     play_watched(config, setting, wanted, keeps_all, Vec::new())
 }
 
@@ -141,10 +143,10 @@ pub fn play(config: &RunConfig, setting: u32, wanted: &Wanted, keeps_all: bool) 
 pub fn play_watched(
     config: &RunConfig,
     setting: u32,
-    wanted: &Wanted,
+    wanted: &Checks,
     keeps_all: bool,
     others: Vec<&mut dyn Observer>,
-) -> Played {
+) -> RunResult {
     let mut watchers = Watchers::new(config, wanted, keeps_all);
     let mut end = {
         let mut observers = watchers.all();
@@ -164,7 +166,7 @@ pub fn play_watched(
         _ => MetricValue::NothingToMeasure,
     };
     let rings = properties::Rings::of(config);
-    Played {
+    RunResult {
         setting,
         seed: config.seed,
         answers: wanted.queries.iter().map(|query| (query.clone(), answer(query))).collect(),
@@ -186,7 +188,7 @@ pub fn play_watched(
 
 /// Plays the beginning of a run as [`play`] would, until somebody has seen enough; they are asked every thousand events
 /// or so. Returns how far it came.
-pub fn rehearse(config: &RunConfig, wanted: &Wanted, mut enough: impl FnMut(SimTime) -> bool) -> SimTime {
+pub fn rehearse(config: &RunConfig, wanted: &Checks, mut enough: impl FnMut(SimTime) -> bool) -> SimTime {
     let mut watchers = Watchers::new(config, wanted, true);
     let mut observers = watchers.all();
     let mut simulation = Simulation::new(config, &mut observers);
@@ -207,7 +209,7 @@ struct Watchers<'a> {
 }
 
 impl<'a> Watchers<'a> {
-    fn new(config: &'a RunConfig, wanted: &Wanted, keeps_all: bool) -> Watchers<'a> {
+    fn new(config: &'a RunConfig, wanted: &Checks, keeps_all: bool) -> Watchers<'a> {
         let asks = |properties: &[Property]| properties.iter().any(|one| wanted.properties.contains(one));
         let asks_of_histories =
             |query: &Query| matches!(query.metric, Metric::LinearizableViolations | Metric::LinearizableUndecided);
@@ -283,35 +285,35 @@ pub fn step_name(config: &RunConfig, step: u32) -> String {
 
 /// The runs of one campaign, setting by setting and seed by seed.
 #[derive(Clone, Debug, Default)]
-pub struct KeptRuns {
+pub struct RunSummaries {
     queries: Vec<Query>,
     properties: Vec<Property>,
-    runs: Vec<Arc<Kept>>,
+    runs: Vec<Arc<RunSummary>>,
 }
 
-impl KeptRuns {
+impl RunSummaries {
     /// Of these runs, in any order, of each of which the same was wanted.
-    pub fn new(wanted: &Wanted, runs: impl IntoIterator<Item = impl Into<Arc<Kept>>>) -> KeptRuns {
-        let mut runs: Vec<Arc<Kept>> = runs.into_iter().map(Into::into).collect();
+    pub fn new(wanted: &Checks, runs: impl IntoIterator<Item = impl Into<Arc<RunSummary>>>) -> RunSummaries {
+        let mut runs: Vec<Arc<RunSummary>> = runs.into_iter().map(Into::into).collect();
         sort::by_key(&mut runs, |run| (run.setting, run.seed));
         let (queries, properties) = (wanted.queries.iter().cloned(), wanted.properties.iter().copied());
-        KeptRuns { queries: queries.collect(), properties: properties.collect(), runs }
+        RunSummaries { queries: queries.collect(), properties: properties.collect(), runs }
     }
 
     /// In the order of settings, then of seeds.
-    pub fn runs(&self) -> &[Arc<Kept>] {
+    pub fn runs(&self) -> &[Arc<RunSummary>] {
         &self.runs
     }
 
     /// The runs of a setting, in the order of seeds.
-    pub fn of(&self, setting: u32) -> &[Arc<Kept>] {
+    pub fn of(&self, setting: u32) -> &[Arc<RunSummary>] {
         let from = self.runs.partition_point(|run| run.setting < setting);
         let to = self.runs.partition_point(|run| run.setting <= setting);
         &self.runs[from..to]
     }
 
     /// The runs in which the program failed.
-    pub fn failed(&self) -> impl Iterator<Item = &Kept> {
+    pub fn failed(&self) -> impl Iterator<Item = &RunSummary> {
         self.runs.iter().map(|run| &**run).filter(|run| run.failed.is_some())
     }
 
@@ -323,7 +325,7 @@ impl KeptRuns {
 
     /// How a run stands: whether the program failed in it, nothing was broken, something was, or something could not be
     /// judged.
-    pub fn status(&self, run: &Kept, judgements: &[Judgement]) -> &'static str {
+    pub fn status(&self, run: &RunSummary, judgements: &[Judgement]) -> &'static str {
         if run.failed.is_some() {
             return "failed";
         }
@@ -344,7 +346,7 @@ impl KeptRuns {
     }
 }
 
-impl Runs for KeptRuns {
+impl Runs for RunSummaries {
     fn seeds(&self, setting: u32) -> u32 {
         self.of(setting).len() as u32
     }

@@ -3,9 +3,11 @@
 //! The prediction is that of the WARS model (`measure::wars`). What runs showed is asked for by the metrics that
 //! every expectation may use, and nothing is known here of how they were played.
 
+#[doc(hidden)]
+pub use self::{Comparison as Simulate, PredictionOptions as Wish};
 use super::Campaign;
 use super::ladder::{Rung, below};
-use super::play::{Played, Wanted, group_names};
+use super::play::{Checks, RunResult, group_names};
 use crate::check::expectation::{Narrow, Query};
 use crate::cluster::config::RunConfig;
 use crate::kernel::math;
@@ -25,7 +27,7 @@ pub const TRIALS_MAX: u64 = 20_000_000;
 
 /// What is predicted and compared.
 #[derive(Clone, PartialEq, Debug)]
-pub struct Wish {
+pub struct PredictionOptions {
     /// Trials of the model.
     pub trials: usize,
     /// Their seed.
@@ -48,7 +50,7 @@ pub fn metrics(after: &[Span]) -> Vec<Metric> {
 
 /// What is played to compare a prediction with.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Simulate {
+pub enum Comparison {
     /// Nothing.
     Nothing,
     /// The scenario as it is.
@@ -58,7 +60,7 @@ pub enum Simulate {
 }
 
 /// Plays runs, each under the number of a setting, and hands them out in the order of the list.
-pub type PlayEach<'a> = dyn Fn(&[(u32, RunConfig)], &Wanted) -> Result<Vec<Played>, String> + 'a;
+pub type PlayEach<'a> = dyn Fn(&[(u32, RunConfig)], &Checks) -> Result<Vec<RunResult>, String> + 'a;
 
 /// Predicts all settings of a scenario, and compares them with runs.
 ///
@@ -67,8 +69,8 @@ pub type PlayEach<'a> = dyn Fn(&[(u32, RunConfig)], &Wanted) -> Result<Vec<Playe
 pub fn predictions(
     source: &dyn Source,
     campaign: &Campaign,
-    wish: &Wish,
-    simulate: Simulate,
+    wish: &PredictionOptions,
+    simulate: Comparison,
     play: &PlayEach<'_>,
 ) -> Result<Vec<Row>, String> {
     let Campaign { loaded, seeds, .. } = campaign;
@@ -87,10 +89,10 @@ pub fn predictions(
     if let Some(reason) = rows[0].notes.first().filter(|_| rows.iter().all(|row| row.predicted.is_none())) {
         return Err(reason.clone());
     }
-    if simulate == Simulate::Nothing {
+    if simulate == Comparison::Nothing {
         return Ok(rows);
     }
-    let wanted = Wanted { queries: rows.iter().flat_map(|row| row.queries(wish)).collect(), ..Wanted::default() };
+    let wanted = Checks { queries: rows.iter().flat_map(|row| row.queries(wish)).collect(), ..Checks::default() };
     let mut configs = Vec::new();
     for (place, setting) in loaded.settings.iter().enumerate() {
         for seed in seeds.0..=seeds.1 {
@@ -101,7 +103,7 @@ pub fn predictions(
     for row in &mut rows {
         row.compare(&of(&played, row.setting), wish);
     }
-    if simulate == Simulate::Ladder {
+    if simulate == Comparison::Ladder {
         let ladder = Ladder { source, campaign, wanted, played: &played, play };
         for setting in &loaded.settings {
             ladder.climb(setting, &mut rows, wish)?;
@@ -111,7 +113,7 @@ pub fn predictions(
 }
 
 /// The runs of a setting.
-fn of(played: &[Played], setting: u32) -> Vec<&Played> {
+fn of(played: &[RunResult], setting: u32) -> Vec<&RunResult> {
     played.iter().filter(|run| run.setting == setting).collect()
 }
 
@@ -119,15 +121,15 @@ fn of(played: &[Played], setting: u32) -> Vec<&Played> {
 struct Ladder<'a> {
     source: &'a dyn Source,
     campaign: &'a Campaign,
-    wanted: Wanted,
+    wanted: Checks,
     /// The runs of the unchanged scenario.
-    played: &'a [Played],
+    played: &'a [RunResult],
     play: &'a PlayEach<'a>,
 }
 
 impl Ladder<'_> {
     /// Plays the rungs of a setting that differ from each other.
-    fn climb(&self, setting: &Setting, rows: &mut [Row], wish: &Wish) -> Result<(), String> {
+    fn climb(&self, setting: &Setting, rows: &mut [Row], wish: &PredictionOptions) -> Result<(), String> {
         let mut own = rows.iter_mut().filter(|row| row.setting == setting.number);
         let Some(row) = own.next() else { return Ok(()) };
         if own.next().is_some() {
@@ -176,7 +178,7 @@ impl Ladder<'_> {
     }
 }
 
-/// Numbers in the order of [`Wish::metrics`], in the metrics' units; `None`: nothing is known.
+/// Numbers in the order of [`PredictionOptions::metrics`], in the metrics' units; `None`: nothing is known.
 pub type Numbers = Vec<Option<Estimate>>;
 
 /// A setting, or a group of clients in it, and all that is known of it.
@@ -209,7 +211,7 @@ impl Row {
         values: Vec<(String, String)>,
         config: &RunConfig,
         asks: &Question,
-        wish: &Wish,
+        wish: &PredictionOptions,
     ) -> Row {
         let client = asks.client.and_then(|client| group_names(config).nth(client.index()).map(String::from));
         let mut row = Row {
@@ -251,24 +253,24 @@ impl Row {
     }
 
     /// What this row asks of runs.
-    pub fn queries(&self, wish: &Wish) -> Vec<Query> {
+    pub fn queries(&self, wish: &PredictionOptions) -> Vec<Query> {
         let narrow = Narrow { client: self.client.clone(), ..Narrow::default() };
         wish.metrics.iter().map(|metric| Query { metric: metric.clone(), narrow: narrow.clone() }).collect()
     }
 
     /// Takes up what the runs of its setting showed.
-    pub fn compare(&mut self, runs: &[&Played], wish: &Wish) {
+    pub fn compare(&mut self, runs: &[&RunResult], wish: &PredictionOptions) {
         self.simulated = Some(shown(runs, &self.queries(wish)));
     }
 
     /// Takes up a rung of its ladder.
-    pub fn climb(&mut self, brings: &str, runs: &[&Played], wish: &Wish) {
+    pub fn climb(&mut self, brings: &str, runs: &[&RunResult], wish: &PredictionOptions) {
         self.ladder.push((brings.to_string(), shown(runs, &self.queries(wish))));
     }
 }
 
 /// What runs showed: means over the seeds, with their standard errors where there are several.
-fn shown(runs: &[&Played], queries: &[Query]) -> Numbers {
+fn shown(runs: &[&RunResult], queries: &[Query]) -> Numbers {
     let one = |query: &Query| {
         let values: Option<Vec<f64>> = runs.iter().map(|run| run.answers.get(query)?.number()).collect();
         let values = values.filter(|values| !values.is_empty())?;

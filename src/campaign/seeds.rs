@@ -6,8 +6,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+#[doc(hidden)]
+pub use self::{SeedResult as Seen, Violation as Broken};
 use super::Campaign;
-use super::play::{Kept as KeptRun, KeptRuns, Played, Wanted, step_name};
+use super::play::{Checks, RunResult, RunSummaries, RunSummary, step_name};
 use super::swarm::Swarm;
 use crate::check::expectation::{Expectation, Over, Query, Subject};
 use crate::check::{Finding, Judgement, Property, Runs, Verdict, evaluate};
@@ -36,7 +38,7 @@ const NO_CORE: &str = "liveness not assertable: no healed core";
 
 /// Something that did not come out as expected.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Broken {
+pub struct Violation {
     /// What: a property, an expectation or a step.
     pub what: String,
     /// What was seen, for example.
@@ -47,7 +49,7 @@ pub struct Broken {
 
 /// One run, judged.
 #[derive(Clone, Debug)]
-pub struct Seen {
+pub struct SeedResult {
     /// Its seed.
     pub seed: u64,
     /// Its setting in words; empty if there is one only.
@@ -59,7 +61,7 @@ pub struct Seen {
     /// How long it lasted in the simulated world.
     pub lasted: Span,
     /// What it broke.
-    pub broken: Vec<Broken>,
+    pub broken: Vec<Violation>,
     /// Whether the program failed in it.
     has_failed: bool,
     number: u32,
@@ -78,11 +80,11 @@ pub(crate) fn is_over_seeds(expectation: &Expectation) -> bool {
 }
 
 /// Plays a run under the number of its setting. The program may fail in it, and then this says what it said.
-pub type Play<'a> = dyn Fn(&RunConfig, u32, &Wanted) -> Result<Played, String> + Sync + 'a;
+pub type Play<'a> = dyn Fn(&RunConfig, u32, &Checks) -> Result<RunResult, String> + Sync + 'a;
 
 /// Judges seeds with a function, several at a time, and hands the results out in their order.
-pub type Together<'a> =
-    dyn Fn(&[u64], &(dyn Fn(u64) -> Result<Vec<Seen>, String> + Sync)) -> Vec<Result<Vec<Seen>, String>> + 'a;
+pub type Together<'a> = dyn Fn(&[u64], &(dyn Fn(u64) -> Result<Vec<SeedResult>, String> + Sync)) -> Vec<Result<Vec<SeedResult>, String>>
+    + 'a;
 
 /// A scenario whose seeds are checked.
 pub struct Check<'a> {
@@ -132,7 +134,7 @@ impl<'a> Check<'a> {
         Ok(seeds)
     }
 
-    fn seen(&self, seed: u64, play: &Play<'_>) -> Result<Vec<Seen>, String> {
+    fn seen(&self, seed: u64, play: &Play<'_>) -> Result<Vec<SeedResult>, String> {
         let of_seed = |reason: String| format!("seed {seed}: {reason}");
         let loaded = self.swarm.loaded(seed).map_err(|errors| of_seed(errors.to_string()))?;
         let mut campaign = Campaign::new(loaded, Some((seed, seed))).map_err(of_seed)?;
@@ -162,13 +164,13 @@ impl<'a> Check<'a> {
 }
 
 /// Judges the runs of one seed, one a setting; of a run in which the program failed there is what it said.
-fn judge_seed(campaign: &Campaign, seed: u64, runs: Vec<(RunConfig, Result<Played, String>)>) -> Vec<Seen> {
+fn judge_seed(campaign: &Campaign, seed: u64, runs: Vec<(RunConfig, Result<RunResult, String>)>) -> Vec<SeedResult> {
     let Campaign { loaded, expectations, wanted, .. } = campaign;
-    let kept = |((_, run), setting): (&(RunConfig, Result<Played, String>), &Setting)| match run {
+    let kept = |((_, run), setting): (&(RunConfig, Result<RunResult, String>), &Setting)| match run {
         Ok(run) => run.kept(),
-        Err(why) => KeptRun::failed(setting.number, seed, wanted, why.clone()),
+        Err(why) => RunSummary::failed(setting.number, seed, wanted, why.clone()),
     };
-    let kept = KeptRuns::new(wanted, runs.iter().zip(&loaded.settings).map(kept));
+    let kept = RunSummaries::new(wanted, runs.iter().zip(&loaded.settings).map(kept));
     let is_alone = |expectation: &&Expectation| !is_over_seeds(expectation);
     let of_metrics: Vec<Expectation> = expectations
         .iter()
@@ -181,9 +183,9 @@ fn judge_seed(campaign: &Campaign, seed: u64, runs: Vec<(RunConfig, Result<Playe
     all.map(|((config, run), setting)| {
         let run = match run {
             Ok(run) => run,
-            Err(why) => return Seen::failed(seed, setting.number, describe(&setting.values), why.clone()),
+            Err(why) => return SeedResult::failed(seed, setting.number, describe(&setting.values), why.clone()),
         };
-        let mut seen = Seen {
+        let mut seen = SeedResult {
             seed,
             setting: describe(&setting.values),
             digest: run.end.digest,
@@ -203,7 +205,7 @@ fn judge_seed(campaign: &Campaign, seed: u64, runs: Vec<(RunConfig, Result<Playe
             match judgement.verdict {
                 Verdict::Held => {}
                 Verdict::NotJudged => seen.unjudged.push((judgement.text.clone(), judgement.because.clone())),
-                Verdict::Broken => seen.broken.push(Broken {
+                Verdict::Broken => seen.broken.push(Violation {
                     what: judgement.text.clone(),
                     example: judgement.because.clone(),
                     violations: None,
@@ -212,7 +214,7 @@ fn judge_seed(campaign: &Campaign, seed: u64, runs: Vec<(RunConfig, Result<Playe
         }
         for step in &run.end.steps {
             if let Some(broken) = step.broken.as_ref().filter(|broken| !broken.is_empty()) {
-                seen.broken.push(Broken {
+                seen.broken.push(Violation {
                     what: format!("step {}", step_name(config, step.step)),
                     example: broken.join("; "),
                     violations: None,
@@ -225,16 +227,16 @@ fn judge_seed(campaign: &Campaign, seed: u64, runs: Vec<(RunConfig, Result<Playe
     .collect()
 }
 
-impl Seen {
+impl SeedResult {
     /// A run in which the program failed: number and words of its setting, and what the program said.
-    pub fn failed(seed: u64, number: u32, setting: String, why: String) -> Seen {
-        Seen {
+    pub fn failed(seed: u64, number: u32, setting: String, why: String) -> SeedResult {
+        SeedResult {
             seed,
             setting,
             digest: 0,
             events: 0,
             lasted: Span::ZERO,
-            broken: vec![Broken { what: "a bug of the program".into(), example: why, violations: None }],
+            broken: vec![Violation { what: "a bug of the program".into(), example: why, violations: None }],
             has_failed: true,
             number,
             properties: Vec::new(),
@@ -245,7 +247,7 @@ impl Seen {
         }
     }
 
-    fn judge_properties(&mut self, config: &RunConfig, run: &Played, expectations: &[Expectation]) {
+    fn judge_properties(&mut self, config: &RunConfig, run: &RunResult, expectations: &[Expectation]) {
         let asserted = |property: Property| {
             expectations.iter().filter(|expectation| !is_over_seeds(expectation)).any(|expectation| {
                 let place = expectation.settings.iter().position(|setting| *setting == run.setting);
@@ -268,7 +270,7 @@ impl Seen {
             };
             let is_asserted = asserted(property) && has_a_subject(property, config);
             match &finding {
-                Finding::Violated { violations, example } if is_asserted => self.broken.push(Broken {
+                Finding::Violated { violations, example } if is_asserted => self.broken.push(Violation {
                     what: property.name().into(),
                     example: example.clone(),
                     violations: Some(*violations),
@@ -283,7 +285,7 @@ impl Seen {
     }
 
     /// Keeps what is judged when all seeds are there.
-    fn keep(&mut self, run: &Played, expectations: &[Expectation]) {
+    fn keep(&mut self, run: &RunResult, expectations: &[Expectation]) {
         for expectation in expectations.iter().filter(|expectation| is_over_seeds(expectation)) {
             match &expectation.subject {
                 Subject::Metric { query, versus, .. } => {
@@ -357,7 +359,7 @@ pub(crate) struct Failure {
     pub seed: u64,
     pub setting: String,
     pub digest: u128,
-    pub broken: Vec<Broken>,
+    pub broken: Vec<Violation>,
 }
 
 /// All seeds so far.
@@ -403,7 +405,7 @@ pub struct Outcome {
 
 impl Seeds {
     /// Adds the runs of the next seed. Returns whether one of them is broken.
-    pub fn add(&mut self, runs: Vec<Seen>) -> bool {
+    pub fn add(&mut self, runs: Vec<SeedResult>) -> bool {
         let Some(seed) = runs.first().map(|run| run.seed) else { return false };
         self.seeds += 1;
         self.first_seed.get_or_insert(seed);
@@ -441,7 +443,7 @@ impl Seeds {
             self.kept.entry(run.number).or_default().push((run.answers, run.findings));
             if !run.broken.is_empty() {
                 is_broken = true;
-                let Seen { seed, setting, digest, broken, .. } = run;
+                let SeedResult { seed, setting, digest, broken, .. } = run;
                 self.failures.push(Failure { seed, setting, digest, broken });
             }
         }

@@ -1,12 +1,12 @@
 //! What it means when a shrunk scenario does not fail as it says: a fix, or only other random draws.
 
-use super::{Campaign, KeptRuns, Played};
+use super::{Campaign, RunResult, RunSummaries};
 use crate::check::{Judgement, Verdict, evaluate};
 use crate::scenario::spec::{DistSpec, Spec};
 
 impl Campaign {
     /// Judges the expectations. Where a shrunk failure is gone and other draws may be the cause, the verdict says so.
-    pub fn evaluate(&self, kept: &KeptRuns) -> Vec<Judgement> {
+    pub fn evaluate(&self, kept: &RunSummaries) -> Vec<Judgement> {
         let mut judgements = evaluate(&self.expectations, kept);
         for judgement in judgements.iter_mut().filter(|judgement| judgement.verdict != Verdict::Held) {
             if let [run] = kept.of(judgement.setting)
@@ -20,7 +20,7 @@ impl Campaign {
     }
 
     /// Adds the same caveat to the steps of a run that did not come out as they expect.
-    pub fn explain_steps(&self, run: &mut Played) {
+    pub fn explain_steps(&self, run: &mut RunResult) {
         let Some(caveat) = self.caveat(run.seed, run.end.digest) else { return };
         let broken = run.end.steps.iter_mut().filter_map(|step| step.broken.as_mut());
         broken.filter(|reasons| !reasons.is_empty()).for_each(|reasons| reasons.push(caveat.clone()));

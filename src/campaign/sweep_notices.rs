@@ -1,6 +1,6 @@
 //! Notices about all runs of a sweep: overload, and changes of membership that did not complete.
 
-use super::fold::{Folded, Numbers};
+use super::fold::{Aggregate, Numbers};
 use super::outlook::{STRAINED, percent};
 use crate::measure::Metric;
 use crate::scenario::sweep::describe;
@@ -10,7 +10,7 @@ use crate::scenario::{Loaded, Setting};
 ///
 /// # Errors
 /// Numbers that lie outside of memory cannot be read.
-pub(super) fn of_settings(loaded: &Loaded, folded: &Folded) -> Result<Vec<String>, String> {
+pub(super) fn of_settings(loaded: &Loaded, folded: &Aggregate) -> Result<Vec<String>, String> {
     const PARTS: [(Metric, &str); 2] = [(Metric::StorageUtilization, "disk"), (Metric::NetworkUtilization, "link")];
     let shares = folded.some_columns(&PARTS, |row, (metric, _)| row.number(metric))?;
     let notice = |(shares, (_, what)): (Numbers, (Metric, &str))| {
@@ -32,7 +32,7 @@ pub(super) fn of_settings(loaded: &Loaded, folded: &Folded) -> Result<Vec<String
     Ok(shares.into_iter().zip(PARTS).filter_map(notice).chain(incomplete_changes(folded)?).collect())
 }
 
-fn incomplete_changes(folded: &Folded) -> Result<Option<String>, String> {
+fn incomplete_changes(folded: &Aggregate) -> Result<Option<String>, String> {
     let times = folded.some_columns(&[Metric::MovementTime], |row, metric| row.number(metric))?;
     let runs = times.iter().flatten().flatten().filter(|time| **time == Some(f64::INFINITY)).count();
     Ok((runs > 0).then(|| {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::edn::quoted;
-use super::{Call, Effect, History, Recorded};
+use super::{Call, Effect, History, OperationRecord};
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 
 /// A fault that begins or ends.
@@ -24,7 +24,7 @@ enum Type {
 }
 
 struct Event<'a> {
-    recorded: &'a Recorded,
+    recorded: &'a OperationRecord,
     /// The same for the invocation and the completion of an operation.
     operation: usize,
     instant: u64,

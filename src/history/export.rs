@@ -4,7 +4,7 @@ use serde_json::json;
 
 pub use super::edn_export::{Nemesis, to_edn, to_edn_with};
 use super::jsonl::{FORMAT, VERSION};
-use super::{Call, History, Object, Recorded};
+use super::{Call, History, Object, OperationRecord};
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 
 /// Beginnings and ends in their order: place of the operation, whether it ends.
@@ -88,6 +88,6 @@ fn answer(op: u64, call: &Call) -> serde_json::Value {
 }
 
 /// When an operation began or ended.
-fn time(recorded: &Recorded, ends: bool) -> Option<u64> {
+fn time(recorded: &OperationRecord, ends: bool) -> Option<u64> {
     recorded.at_ns.and_then(|(from, to)| if ends { to } else { Some(from) })
 }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value as Json};
 
 use super::export::header;
-use super::{Call, Effect, Failure, History, Object, Problems, Recorded, Wrong};
+use super::{Call, Effect, Failure, History, Object, OperationRecord, Problems, Wrong};
 use crate::check::linear::Operation;
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 
@@ -286,7 +286,7 @@ impl Reader {
                 }
                 _ => Call::Register(RegisterCall::Write(Some(write))),
             };
-            operations.push(Recorded {
+            operations.push(OperationRecord {
                 key,
                 client: FIRST.into(),
                 lines: (line, Some(line)),
@@ -316,7 +316,7 @@ impl Begun {
     }
 
     /// A write without a version has no number, so it takes the one after `unused`, which no read returns.
-    fn into_void(self, object: Object, unused: &mut i64) -> Recorded {
+    fn into_void(self, object: Object, unused: &mut i64) -> OperationRecord {
         let mut number = || {
             *unused = unused.saturating_add(1);
             *unused
@@ -336,7 +336,7 @@ impl Begun {
         let is_harmless_write = !call.is_read() && call != Call::Register(RegisterCall::Write(None));
         let is_timeout = matches!(self.returned, Some((_, Answer::Failed(TIMEOUT))));
         let effect = if is_timeout && is_harmless_write { Effect::Unknown } else { Effect::None };
-        Recorded {
+        OperationRecord {
             failure: self.failure(effect),
             key: self.key,
             client: self.client,
@@ -357,14 +357,14 @@ impl Begun {
         self,
         object: Object,
         deleted: &BTreeSet<i64>,
-        operations: &mut Vec<Recorded>,
+        operations: &mut Vec<OperationRecord>,
         problems: &mut Problems,
     ) {
         let failure = self.failure(Effect::Unknown);
         let Begun { at, client, key, kind, writes, returned } = self;
         let (returned, answer) = returned.unzip();
         let mut push = |call: Call, returned: Option<At>| {
-            operations.push(Recorded {
+            operations.push(OperationRecord {
                 key: key.clone(),
                 client: client.clone(),
                 lines: (at.line, returned.map(|end| end.line)),

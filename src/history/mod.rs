@@ -78,7 +78,7 @@ impl Call {
 
 /// One operation of a history, by the key it is on.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Recorded {
+pub struct OperationRecord {
     /// Its key; empty where there is one object only.
     pub key: String,
     pub client: String,
@@ -118,9 +118,9 @@ pub struct History {
     /// What it is of.
     pub object: Object,
     /// What was done, in the order of invocation.
-    pub operations: Vec<Recorded>,
+    pub operations: Vec<OperationRecord>,
     /// Operations that no verdict depends on: reads without a result, and writes that did not happen. Exports keep them.
-    pub void: Vec<Recorded>,
+    pub void: Vec<OperationRecord>,
     /// What is worth saying of the file.
     pub notices: Vec<String>,
     /// The values of registers as the file writes them, if they are not all numbers: value i stands for the ith.

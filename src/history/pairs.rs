@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Call, Effect, Failure, History, Object, Problems, Recorded, Wrong};
+use super::{Call, Effect, Failure, History, Object, OperationRecord, Problems, Wrong};
 use crate::check::linear::Operation;
 
 /// How an operation ended, once its format's meaning is known.
@@ -36,8 +36,8 @@ struct Begun {
 pub struct Pairs {
     under_way: BTreeMap<i64, Begun>,
     /// Operations by their beginning; what came to nothing stays empty.
-    operations: Vec<Option<Recorded>>,
-    void: Vec<Recorded>,
+    operations: Vec<Option<OperationRecord>>,
+    void: Vec<OperationRecord>,
     instant: u64,
     /// How many invocations of each process were refused. Their answers have no beginning, and are no mistakes.
     refused: BTreeMap<i64, u32>,
@@ -60,7 +60,7 @@ impl Pairs {
         self.instant += 1;
         self.under_way.insert(process, Begun { line, place: self.operations.len(), given_up: false });
         // Until it returns it is an operation of unknown outcome; the file may end before.
-        self.operations.push(Some(Recorded {
+        self.operations.push(Some(OperationRecord {
             key,
             client: process.to_string(),
             lines: (line, None),
@@ -119,7 +119,7 @@ impl Pairs {
     }
 
     pub fn finish(self, object: Object, notices: Vec<String>) -> History {
-        let tells = |one: &Recorded| one.operation.returned.is_some() || !one.operation.input.is_read();
+        let tells = |one: &OperationRecord| one.operation.returned.is_some() || !one.operation.input.is_read();
         let (operations, mut void): (Vec<_>, Vec<_>) = self.operations.into_iter().flatten().partition(tells);
         void.extend(self.void);
         History { object, operations, void, notices, texts: Vec::new() }

@@ -21,7 +21,7 @@ use serde_json::Value as Json;
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::campaign::fold::{Record, Row, Rows, UnknownValues};
-use crate::campaign::play::Kept;
+use crate::campaign::play::RunSummary;
 use crate::kernel::sort;
 use crate::results::files::OutputError;
 use crate::results::provenance::{Build, Header, Provenance};
@@ -312,7 +312,7 @@ impl Journal {
     ///
     /// # Errors
     /// What the operating system says.
-    pub fn add(&mut self, run: &Kept, text: &str) -> Result<u64, OutputError> {
+    pub fn add(&mut self, run: &RunSummary, text: &str) -> Result<u64, OutputError> {
         let at = self.lines.whole;
         self.write(text.strip_suffix('}').expect("a run is an object").into())?;
         self.lines.runs.push((run.setting, run.seed, at, (self.lines.whole - at) as usize));
@@ -406,7 +406,7 @@ impl Rows for Shelf {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::campaign::play::Wanted;
+    use crate::campaign::play::Checks;
 
     #[test]
     fn a_damaged_line_gets_no_new_checksum() {
@@ -414,7 +414,7 @@ mod tests {
         let path = directory.path().join(NAME);
         let mut journal = Journal::begin(&path, &Header::new("00ff".into(), (1, 3), None)).expect("it can be written");
         for seed in [3, 1, 2] {
-            let run = Kept::failed(0, seed, &Wanted::default(), String::new());
+            let run = RunSummary::failed(0, seed, &Checks::default(), String::new());
             journal.add(&run, &format!("{{\"seed\":{seed}}}")).expect("it can be written");
         }
         let whole = std::fs::read_to_string(&path).expect("it is there");

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use super::journal::{self, Codec, Damage};
 use super::ongoing;
 use super::provenance::{Build, Provenance, printable};
-use super::run_dir::Written;
-use crate::campaign::fold::Folded;
+use super::run_dir::StoredResults;
+use crate::campaign::fold::Aggregate;
 use crate::campaign::{Campaign, MAX_RUNS, Results};
 use crate::check::Verdict;
 use crate::check::expectation::Subject;
@@ -26,9 +26,9 @@ pub enum Coverage {
 
 /// The runs of joined journals.
 #[derive(Debug)]
-pub struct Merged {
+pub struct MergedRuns {
     /// The runs.
-    pub folded: Folded,
+    pub folded: Aggregate,
     /// Where they came from.
     pub provenance: Provenance,
     /// What a reader of the results must know about their origin.
@@ -48,7 +48,7 @@ struct Part<'a> {
 ///
 /// # Errors
 /// Which journal is missing, damaged, or of another scenario, other data, other seeds or another build than the rest.
-pub fn join(campaign: &mut Campaign, directories: &[PathBuf], coverage: Coverage) -> Result<Merged, String> {
+pub fn join(campaign: &mut Campaign, directories: &[PathBuf], coverage: Coverage) -> Result<MergedRuns, String> {
     let parts: Result<Vec<Part<'_>>, String> = directories.iter().map(|one| part(campaign, one, coverage)).collect();
     let parts = parts?;
     let first = parts.first().ok_or("no directory was given")?;
@@ -66,7 +66,7 @@ pub fn join(campaign: &mut Campaign, directories: &[PathBuf], coverage: Coverage
     if coverage == Coverage::Complete {
         all_shards_are_there(&parts)?;
     }
-    let (mut codec, mut folded, mut notices) = (Codec::new(campaign), Folded::default(), Vec::new());
+    let (mut codec, mut folded, mut notices) = (Codec::new(campaign), Aggregate::default(), Vec::new());
     for part in &parts {
         notices.extend(part.read(campaign, &mut codec, &mut folded, parts.len() <= OPEN)?);
     }
@@ -94,7 +94,7 @@ pub fn join(campaign: &mut Campaign, directories: &[PathBuf], coverage: Coverage
             properties.iter_mut().for_each(|asserted| asserted.retain(|property| codec.may_have(*property)));
         }
     }
-    Ok(Merged { folded, provenance, notices })
+    Ok(MergedRuns { folded, provenance, notices })
 }
 
 fn part<'a>(campaign: &Campaign, directory: &'a Path, coverage: Coverage) -> Result<Part<'a>, String> {
@@ -125,7 +125,7 @@ impl Part<'_> {
         &self,
         campaign: &Campaign,
         codec: &mut Codec,
-        folded: &mut Folded,
+        folded: &mut Aggregate,
         stays_open: bool,
     ) -> Result<Option<String>, String> {
         let before = folded.count();
@@ -149,7 +149,7 @@ impl Part<'_> {
         if missing > 0 || folded.count() - before != all {
             return Err(format!("{}: {missing} of {all} runs are missing", self.path.display()));
         }
-        let written = Written::open(self.directory)?;
+        let written = StoredResults::open(self.directory)?;
         [journal::COMPLETE, "scenario.json"].iter().try_for_each(|name| written.verify(name))?;
         Ok(None)
     }
@@ -199,7 +199,7 @@ fn all_shards_are_there(parts: &[Part<'_>]) -> Result<(), String> {
 }
 
 /// Notices that name what the journals hold and this build does not know.
-fn unknown(codec: &Codec, folded: &Folded) -> Vec<String> {
+fn unknown(codec: &Codec, folded: &Aggregate) -> Vec<String> {
     let lists = [
         ("metrics", folded.unknown_columns().map(String::from).collect(), "they are in runs.csv only"),
         ("metrics of windows", codec.unknown_window_columns(), "they are left out of windows.csv"),

@@ -11,9 +11,9 @@ use super::command::{assignments, quoted};
 use super::files::OutputError;
 use super::journal::{self, Codec, Damage, Journal, Lines, Shelf};
 use super::provenance::{Build, Header, Provenance};
-use super::run_dir::{Manifest, May, RunDir};
+use super::run_dir::{Manifest, OverwritePolicy, RunDir};
 use crate::campaign::Campaign;
-use crate::campaign::fold::{Folded, Record, Rows};
+use crate::campaign::fold::{Aggregate, Record, Rows};
 
 /// The intermediate report of an interrupted sweep.
 pub const REPORT: &str = "report.partial";
@@ -48,11 +48,11 @@ impl Resumption<'_> {
 
 /// A sweep that goes on.
 #[derive(Debug)]
-pub struct Ongoing {
+pub struct OpenSweep {
     /// Where its files will be.
     pub directory: RunDir,
     /// What its runs came to so far.
-    pub folded: Folded,
+    pub folded: Aggregate,
     /// All that was played.
     pub journal: Journal,
     rows: Arc<dyn Rows>,
@@ -83,47 +83,63 @@ impl From<OutputError> for Refusal {
     }
 }
 
-impl Ongoing {
+impl OpenSweep {
     /// Begins a sweep.
     ///
     /// # Errors
     /// As [`RunDir::prepare`].
-    pub fn begin(path: &Path, campaign: &Campaign, header: &Header, may: May) -> Result<Ongoing, OutputError> {
+    pub fn begin(
+        path: &Path,
+        campaign: &Campaign,
+        header: &Header,
+        may: OverwritePolicy,
+    ) -> Result<OpenSweep, OutputError> {
         let runs = Provenance::with_data(header.clone(), campaign);
         let directory = RunDir::prepare_for(path, &runs, may)?;
         directory.remove(REPORT)?;
         let place = path.join(journal::NAME);
         let codec = Codec::new(campaign);
         let journal = Journal::begin_for(&place, &runs, &codec)?;
-        Ok(Ongoing { directory, journal, rows: Shelf::open(&place, &codec, true)?, codec, folded: Folded::default() })
+        Ok(OpenSweep {
+            directory,
+            journal,
+            rows: Shelf::open(&place, &codec, true)?,
+            codec,
+            folded: Aggregate::default(),
+        })
     }
 
     /// Goes on with an interrupted sweep. `None` if none was interrupted there.
     ///
     /// # Errors
     /// The directory cannot be written, or the journal is damaged or of other runs. Nothing is changed then.
-    pub fn resume(path: &Path, campaign: &Campaign, header: &Header) -> Result<Option<Ongoing>, Refusal> {
-        Ongoing::resume_with(path, campaign, header, &Resumption { damage: Damage::Refuse, file: "SCENARIO", set: &[] })
+    pub fn resume(path: &Path, campaign: &Campaign, header: &Header) -> Result<Option<OpenSweep>, Refusal> {
+        OpenSweep::resume_with(
+            path,
+            campaign,
+            header,
+            &Resumption { damage: Damage::Refuse, file: "SCENARIO", set: &[] },
+        )
     }
 
     /// The same with options. [`Lines::damaged_line`] of its journal tells whether runs were dropped.
     ///
     /// # Errors
-    /// As [`Ongoing::resume`].
+    /// As [`OpenSweep::resume`].
     pub fn resume_with(
         path: &Path,
         campaign: &Campaign,
         header: &Header,
         how: &Resumption<'_>,
-    ) -> Result<Option<Ongoing>, Refusal> {
+    ) -> Result<Option<OpenSweep>, Refusal> {
         let place = path.join(journal::NAME);
         if !place.is_file() {
             return Ok(None);
         }
         let runs = Provenance::with_data(header.clone(), campaign);
         // Nothing is overwritten before the journal is known to belong to the same runs.
-        let directory = RunDir::prepare_for(path, &runs, May::Overwrite)?;
-        let (mut codec, mut folded) = (Codec::new(campaign), Folded::default());
+        let directory = RunDir::prepare_for(path, &runs, OverwritePolicy::Overwrite)?;
+        let (mut codec, mut folded) = (Codec::new(campaign), Aggregate::default());
         let check = |found: &Provenance| {
             same_runs(found, &runs).map_err(|why| match found.build() == Build::current() {
                 true => why,
@@ -139,7 +155,7 @@ impl Ongoing {
             Some(lines) => Journal::go_on(&place, lines),
             None => Journal::begin_for(&place, &runs, &codec),
         };
-        Ok(Some(Ongoing { directory, journal: journal?, rows: Shelf::open(&place, &codec, true)?, codec, folded }))
+        Ok(Some(OpenSweep { directory, journal: journal?, rows: Shelf::open(&place, &codec, true)?, codec, folded }))
     }
 
     /// Takes in a run that has finished.
@@ -180,7 +196,7 @@ pub fn read(
     place: &Path,
     codec: &mut Codec,
     wanted: &Header,
-    folded: &mut Folded,
+    folded: &mut Aggregate,
     stays_open: bool,
 ) -> Result<Option<Lines>, String> {
     fold(place, codec, |found| same_runs(found, &wanted.clone().into()), Damage::Refuse, folded, stays_open)
@@ -204,7 +220,7 @@ pub(super) fn fold(
     codec: &mut Codec,
     check: impl FnOnce(&Provenance) -> Result<(), String>,
     damage: Damage,
-    folded: &mut Folded,
+    folded: &mut Aggregate,
     stays_open: bool,
 ) -> Result<Option<Lines>, String> {
     let rows = Shelf::open(place, codec, stays_open).map_err(|error| error.to_string())?;
@@ -224,7 +240,7 @@ pub fn set_aside_headless(path: &Path, runs: &Provenance) -> Result<bool, Output
     if !place.is_file() || !journal::has_lost_its_head(&place) {
         return Ok(false);
     }
-    let _lock = RunDir::prepare_for(path, runs, May::Overwrite)?;
+    let _lock = RunDir::prepare_for(path, runs, OverwritePolicy::Overwrite)?;
     let renamed = std::fs::rename(&place, path.join(SET_ASIDE));
     renamed.map(|()| true).map_err(|error| OutputError { path: place, reason: error.to_string() })
 }

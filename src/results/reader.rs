@@ -12,7 +12,7 @@ use super::files::sorted_entries;
 use super::journal::COMPLETE;
 use super::manifest;
 use super::provenance::Build;
-use super::run_dir::{Manifest, Written};
+use super::run_dir::{Manifest, StoredResults};
 use super::tables::unguarded;
 
 /// Rows of a CSV file under their names.
@@ -169,7 +169,7 @@ impl Results {
     /// # Errors
     /// What is missing, damaged, edited or in a later format, and in which file.
     pub fn read(path: &Path) -> Result<Results, String> {
-        let written = Written::open(path)?;
+        let written = StoredResults::open(path)?;
         if !written.manifest["shard"].is_null() {
             return Err(format!("{}: is a shard of a sweep; `merge` joins it with the others", path.display()));
         }

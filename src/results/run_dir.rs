@@ -33,7 +33,7 @@ pub struct RunDir {
 
 /// What a directory must be before results go there.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum May {
+pub enum OverwritePolicy {
     /// Empty, or hold earlier results of the same runs.
     Begin,
     /// Whatever it holds, it may be overwritten.
@@ -45,7 +45,7 @@ impl RunDir {
     ///
     /// # Errors
     /// As [`RunDir::prepare_for`].
-    pub fn prepare(path: &Path, runs: &Header, may: May) -> Result<RunDir, OutputError> {
+    pub fn prepare(path: &Path, runs: &Header, may: OverwritePolicy) -> Result<RunDir, OutputError> {
         RunDir::prepare_for(path, &runs.clone().into(), may)
     }
 
@@ -54,7 +54,7 @@ impl RunDir {
     ///
     /// # Errors
     /// If it is a file, cannot be made or written, holds something else, or another process writes there.
-    pub fn prepare_for(path: &Path, runs: &Provenance, may: May) -> Result<RunDir, OutputError> {
+    pub fn prepare_for(path: &Path, runs: &Provenance, may: OverwritePolicy) -> Result<RunDir, OutputError> {
         let fail = |reason: String| OutputError { path: path.to_path_buf(), reason };
         let system = |error: std::io::Error| fail(error.to_string());
         if path.exists() && !path.is_dir() {
@@ -69,10 +69,10 @@ impl RunDir {
         let names: Vec<String> = entries.into_iter().filter(|name| !name.ends_with(".partial")).collect();
         let manifest = fs::read(path.join(MANIFEST)).ok().and_then(|bytes| serde_json::from_slice::<Json>(&bytes).ok());
         let other = manifest.as_ref().map_or(Some("other files".into()), |manifest| other_runs(manifest, runs));
-        if let Some(other) = other.filter(|_| !names.is_empty() && may == May::Begin) {
+        if let Some(other) = other.filter(|_| !names.is_empty() && may == OverwritePolicy::Begin) {
             return Err(fail(format!("holds {other}; --force overwrites them, --out names another directory")));
         }
-        if may == May::Begin && journal::has_runs(&path.join(journal::NAME)) {
+        if may == OverwritePolicy::Begin && journal::has_runs(&path.join(journal::NAME)) {
             let build = journal::provenance(&path.join(journal::NAME)).map(|found| found.build());
             return Err(fail(match build.ok().filter(|build| *build != Build::current()) {
                 Some(build) => format!(
@@ -133,10 +133,10 @@ impl RunDir {
     ///
     /// # Errors
     /// As [`RunDir::write`].
-    pub fn begin(&self, name: &str) -> Result<Partial, OutputError> {
+    pub fn begin(&self, name: &str) -> Result<PartialFile, OutputError> {
         let partial = self.path.join(format!("{name}.partial"));
         match fs::File::create(&partial) {
-            Ok(file) => Ok(Partial { file: BufWriter::new(file), hash: Xxh3::new() }),
+            Ok(file) => Ok(PartialFile { file: BufWriter::new(file), hash: Xxh3::new() }),
             Err(error) => Err(OutputError { path: partial, reason: error.to_string() }),
         }
     }
@@ -145,7 +145,7 @@ impl RunDir {
     ///
     /// # Errors
     /// As [`RunDir::write`].
-    pub fn keep(&mut self, name: &str, written: std::io::Result<Partial>) -> Result<(), OutputError> {
+    pub fn keep(&mut self, name: &str, written: std::io::Result<PartialFile>) -> Result<(), OutputError> {
         if written.is_ok() {
             self.clear()?;
         }
@@ -213,18 +213,18 @@ fn is_sealed(text: &str) -> bool {
 /// A directory of results that is read back. Its manifest says what was written there, so that a file which was damaged
 /// or edited since is refused and no number of it is shown.
 #[derive(Clone, Debug)]
-pub struct Written {
+pub struct StoredResults {
     path: PathBuf,
     /// What the manifest says.
     pub manifest: Json,
 }
 
-impl Written {
+impl StoredResults {
     /// Reads a manifest of any build, in the current format or an earlier one.
     ///
     /// # Errors
     /// It is missing, damaged, or in a later format.
-    pub fn open(path: &Path) -> Result<Written, String> {
+    pub fn open(path: &Path) -> Result<StoredResults, String> {
         let place = path.join(MANIFEST);
         let wrong = |reason: &str| format!("{}: {reason}", place.display());
         let text = fs::read_to_string(&place).map_err(|error| wrong(&error.to_string()))?;
@@ -240,22 +240,22 @@ impl Written {
         if !predates_seals && !is_sealed(&text) {
             return Err(wrong("was damaged or edited: its own hash is another – run the scenario again"));
         }
-        Ok(Written { path: path.to_path_buf(), manifest })
+        Ok(StoredResults { path: path.to_path_buf(), manifest })
     }
 
     /// The complete results of these runs, if a directory has them as they were written.
-    pub fn of(path: &Path, runs: &Header) -> Option<Written> {
-        Written::of_runs(path, &runs.clone().into())
+    pub fn of(path: &Path, runs: &Header) -> Option<StoredResults> {
+        StoredResults::of_runs(path, &runs.clone().into())
     }
 
     /// The same, where the data files must match too.
-    pub fn of_runs(path: &Path, runs: &Provenance) -> Option<Written> {
-        let is_whole = |written: &Written| {
+    pub fn of_runs(path: &Path, runs: &Provenance) -> Option<StoredResults> {
+        let is_whole = |written: &StoredResults| {
             let files = written.manifest["files"].as_object();
             let mut names = files.into_iter().flat_map(|files| files.keys());
             other_runs(&written.manifest, runs).is_none() && names.all(|name| written.verify(name).is_ok())
         };
-        Written::open(path).ok().filter(is_whole)
+        StoredResults::open(path).ok().filter(is_whole)
     }
 
     /// Makes sure that a file is the one that was written.
@@ -317,12 +317,12 @@ impl Manifest<'_> {
 }
 
 /// A file that is not whole yet.
-pub struct Partial {
+pub struct PartialFile {
     file: BufWriter<fs::File>,
     hash: Xxh3,
 }
 
-impl Write for Partial {
+impl Write for PartialFile {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
         let count = self.file.write(bytes)?;
         self.hash.update(&bytes[..count]);
@@ -349,11 +349,12 @@ mod tests {
     fn earlier_results_stay_until_new_ones_are_there() {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let path = directory.path();
-        let mut run = RunDir::prepare(path, &runs("abc", 1), May::Begin).expect("it can be made");
+        let mut run = RunDir::prepare(path, &runs("abc", 1), OverwritePolicy::Begin).expect("it can be made");
         run.write("a.csv", b"x\n").expect("it can be written");
         run.finish(&of("abc")).expect("it can be written");
         drop(run);
-        let mut again = RunDir::prepare(path, &runs("abc", 1), May::Begin).expect("the same scenario may run again");
+        let mut again =
+            RunDir::prepare(path, &runs("abc", 1), OverwritePolicy::Begin).expect("the same scenario may run again");
         assert_eq!(sorted_entries(path).expect("it is there"), ["a.csv", "manifest.json"], "nothing is new yet");
         again.write("b.csv", b"x\n").expect("it can be written");
         assert_eq!(sorted_entries(path).expect("it is there"), ["b.csv"], "old and new are never mixed");
@@ -363,7 +364,7 @@ mod tests {
     fn files_appear_whole_and_the_manifest_names_them() {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let path = directory.path().join("results/run-1");
-        let mut run = RunDir::prepare(&path, &runs("abc", 1), May::Begin).expect("it can be made");
+        let mut run = RunDir::prepare(&path, &runs("abc", 1), OverwritePolicy::Begin).expect("it can be made");
         run.write("a.csv", b"x\n").expect("it can be written");
         run.finish(&of("abc")).expect("it can be written");
         assert_eq!(sorted_entries(&path).expect("it is there"), ["a.csv", "manifest.json"]);
@@ -375,10 +376,10 @@ mod tests {
     fn each_byte_that_was_written_is_known() {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let path = directory.path();
-        let mut run = RunDir::prepare(path, &runs("abc", 1), May::Begin).expect("it can be made");
+        let mut run = RunDir::prepare(path, &runs("abc", 1), OverwritePolicy::Begin).expect("it can be made");
         run.write("a.csv", b"x\n1\n").expect("it can be written");
         run.finish(&of("abc")).expect("it can be written");
-        let is_refused = || Written::open(path).and_then(|written| written.verify("a.csv")).is_err();
+        let is_refused = || StoredResults::open(path).and_then(|written| written.verify("a.csv")).is_err();
         assert!(!is_refused());
         for name in ["a.csv", "manifest.json"] {
             let whole = fs::read(path.join(name)).expect("it is there");
@@ -401,25 +402,29 @@ mod tests {
     fn other_results_are_refused_without_force() {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let path = directory.path();
-        RunDir::prepare(path, &runs("abc", 1), May::Begin)
+        RunDir::prepare(path, &runs("abc", 1), OverwritePolicy::Begin)
             .expect("it is empty")
             .finish(&of("abc"))
             .expect("it can be written");
-        assert!(RunDir::prepare(path, &runs("abc", 1), May::Begin).is_ok(), "the same scenario may run again");
-        let error =
-            RunDir::prepare(path, &runs("def", 1), May::Begin).expect_err("another scenario's results are there");
+        assert!(
+            RunDir::prepare(path, &runs("abc", 1), OverwritePolicy::Begin).is_ok(),
+            "the same scenario may run again"
+        );
+        let error = RunDir::prepare(path, &runs("def", 1), OverwritePolicy::Begin)
+            .expect_err("another scenario's results are there");
         assert!(error.reason.contains("--force"), "{error}");
-        let error = RunDir::prepare(path, &runs("abc", 2), May::Begin).expect_err("another seed's results are there");
+        let error = RunDir::prepare(path, &runs("abc", 2), OverwritePolicy::Begin)
+            .expect_err("another seed's results are there");
         assert!(error.reason.contains("other seeds") && error.reason.contains("--out"), "{error}");
         let shard = Header { shard: Some((1, 2)), ..runs("abc", 1) };
-        assert!(RunDir::prepare(path, &shard, May::Begin).is_err(), "a shard is not the whole");
-        assert!(RunDir::prepare(path, &runs("def", 1), May::Overwrite).is_ok());
+        assert!(RunDir::prepare(path, &shard, OverwritePolicy::Begin).is_err(), "a shard is not the whole");
+        assert!(RunDir::prepare(path, &runs("def", 1), OverwritePolicy::Overwrite).is_ok());
     }
 
     #[test]
     fn one_writes_at_a_time() {
         let directory = tempfile::tempdir().expect("a temporary directory");
-        let prepare = || RunDir::prepare(directory.path(), &runs("abc", 1), May::Overwrite);
+        let prepare = || RunDir::prepare(directory.path(), &runs("abc", 1), OverwritePolicy::Overwrite);
         let first = prepare().expect("it is free");
         let error = prepare().expect_err("it is not free");
         assert!(error.reason.contains("another process"), "{error}");
@@ -432,7 +437,7 @@ mod tests {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let path = directory.path().join("file");
         fs::write(&path, b"").expect("it can be written");
-        assert!(RunDir::prepare(&path, &runs("abc", 1), May::Overwrite).is_err());
-        assert!(RunDir::prepare(&path.join("below"), &runs("abc", 1), May::Overwrite).is_err());
+        assert!(RunDir::prepare(&path, &runs("abc", 1), OverwritePolicy::Overwrite).is_err());
+        assert!(RunDir::prepare(&path.join("below"), &runs("abc", 1), OverwritePolicy::Overwrite).is_err());
     }
 }

@@ -1,15 +1,15 @@
 //! A single run that is over, judged, and its files.
 
-use crate::campaign::{Campaign, KeptRuns, Played, expect};
+use crate::campaign::{Campaign, RunResult, RunSummaries, expect};
 use crate::check::{Judgement, exit_status};
 use crate::cluster::config::RunConfig;
 use crate::results::files::pretty;
-use crate::results::summary::{About, summary};
+use crate::results::summary::{RunDescription, summary};
 use crate::results::tables;
 
 /// The only run of a campaign.
 #[derive(Debug)]
-pub struct Single<'a> {
+pub struct SingleRun<'a> {
     /// The scenario.
     pub campaign: &'a Campaign,
     /// What to know about it before believing the numbers.
@@ -17,19 +17,24 @@ pub struct Single<'a> {
     /// What was played.
     pub config: &'a RunConfig,
     /// What it came to, with all its numbers.
-    pub run: &'a Played,
+    pub run: &'a RunResult,
     /// What is kept of the run.
-    pub kept: KeptRuns,
+    pub kept: RunSummaries,
     /// What became of the expectations.
     pub judgements: Vec<Judgement>,
 }
 
-impl<'a> Single<'a> {
+impl<'a> SingleRun<'a> {
     /// Judges the run.
-    pub fn new(campaign: &'a Campaign, notices: &'a [String], config: &'a RunConfig, run: &'a Played) -> Single<'a> {
-        let kept = KeptRuns::new(&campaign.wanted, [run.kept()]);
+    pub fn new(
+        campaign: &'a Campaign,
+        notices: &'a [String],
+        config: &'a RunConfig,
+        run: &'a RunResult,
+    ) -> SingleRun<'a> {
+        let kept = RunSummaries::new(&campaign.wanted, [run.kept()]);
         let judgements = campaign.evaluate(&kept);
-        Single { campaign, notices, config, run, kept, judgements }
+        SingleRun { campaign, notices, config, run, kept, judgements }
     }
 
     /// The exit status that it gives a program.
@@ -47,7 +52,7 @@ impl<'a> Single<'a> {
         let Campaign { loaded, expectations, .. } = self.campaign;
         let values = loaded.settings[0].values.iter();
         let setting: Vec<(String, String)> = values.map(|value| (value.axis.clone(), value.value.label())).collect();
-        let about = About {
+        let about = RunDescription {
             scenario: &loaded.name,
             setting: &setting,
             status: self.status(),

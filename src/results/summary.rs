@@ -2,8 +2,8 @@
 
 use serde_json::{Number, Value as Json, json};
 
-use crate::campaign::expect::Looked;
-use crate::campaign::play::{Played, group_names, step_name};
+use crate::campaign::expect::Inspection;
+use crate::campaign::play::{RunResult, group_names, step_name};
 use crate::check::{Finding, Judgement, Verdict};
 use crate::cluster::config::{Action, RunConfig, ScriptedKind};
 use crate::cluster::outcome::{FaultResult, StepResult};
@@ -14,7 +14,7 @@ use crate::measure::{Measured, Metric, Scope};
 
 /// What a summary says besides the numbers.
 #[derive(Clone, Copy, Debug)]
-pub struct About<'a> {
+pub struct RunDescription<'a> {
     /// Name of the scenario.
     pub scenario: &'a str,
     /// Axes and labels of the setting.
@@ -24,7 +24,7 @@ pub struct About<'a> {
     /// What became of the expectations.
     pub judgements: &'a [Judgement],
     /// The properties that it was looked at for.
-    pub properties: &'a [Looked],
+    pub properties: &'a [Inspection],
     /// What to know about the scenario before believing the numbers.
     pub notices: &'a [String],
 }
@@ -91,7 +91,7 @@ fn is_of_a_node(metric: &Metric) -> bool {
 ///
 /// # Panics
 /// If the run did not keep its numbers.
-pub fn summary(about: &About<'_>, config: &RunConfig, run: &Played) -> Json {
+pub fn summary(about: &RunDescription<'_>, config: &RunConfig, run: &RunResult) -> Json {
     let measured = run.measured.as_ref().expect("a summary is made of runs that kept all numbers");
     let all = Scope::default();
     let windows = config.windows.iter().enumerate().skip(1).filter(|(number, _)| measured.was_open(*number as u32));
@@ -129,7 +129,7 @@ pub fn summary(about: &About<'_>, config: &RunConfig, run: &Played) -> Json {
     })
 }
 
-fn faults(config: &RunConfig, run: &Played, measured: &Measured) -> Json {
+fn faults(config: &RunConfig, run: &RunResult, measured: &Measured) -> Json {
     let one = |fault: &FaultResult| {
         let recovery = measured.recovery_from(fault);
         object([
@@ -157,7 +157,7 @@ fn kind(action: &Action) -> &'static str {
     }
 }
 
-fn steps(config: &RunConfig, run: &Played) -> Json {
+fn steps(config: &RunConfig, run: &RunResult) -> Json {
     let one = |step: &StepResult| {
         let is_read = matches!(
             config.steps.get(step.step as usize).map(|step| &step.action),
@@ -178,7 +178,7 @@ fn steps(config: &RunConfig, run: &Played) -> Json {
     run.end.steps.iter().map(one).collect()
 }
 
-fn expect(about: &About<'_>, run: &Played) -> Json {
+fn expect(about: &RunDescription<'_>, run: &RunResult) -> Json {
     let own = about.judgements.iter().filter(|judgement| judgement.setting == run.setting);
     own.map(|judgement| {
         object([
@@ -194,8 +194,8 @@ fn expect(about: &About<'_>, run: &Played) -> Json {
 }
 
 /// Properties that were looked at. `because` says why one is not asserted, else what was seen.
-fn properties(looked: &[Looked]) -> Json {
-    let one = |looked: &Looked| {
+fn properties(looked: &[Inspection]) -> Json {
+    let one = |looked: &Inspection| {
         let (violations, seen) = match &looked.finding {
             Finding::Held => (Some(0), None),
             Finding::Violated { violations, example } => (Some(*violations), Some(example.as_str())),

@@ -5,7 +5,7 @@ use std::io::Write;
 
 use serde_json::{Map, Value as Json, json};
 
-use crate::campaign::fold::{Folded, Numbers, headline};
+use crate::campaign::fold::{Aggregate, Numbers, headline};
 use crate::campaign::statistics::{level, middle, neighbours, paired};
 use crate::campaign::{Campaign, Replication, Results};
 use crate::check::Judgement;
@@ -254,7 +254,7 @@ fn expectation(judgement: &Judgement) -> Json {
 ///
 /// # Errors
 /// The numbers of the runs cannot be read.
-pub fn unfinished(campaign: &Campaign, runs: usize, folded: &Folded) -> Result<String, String> {
+pub fn unfinished(campaign: &Campaign, runs: usize, folded: &Aggregate) -> Result<String, String> {
     let Campaign { loaded, seeds, .. } = campaign;
     let is_done = |seed: &u64| loaded.settings.iter().all(|setting| folded.has(setting.number, *seed));
     let mut metrics = vec![Map::new(); loaded.settings.len()];

@@ -6,8 +6,8 @@ use std::io::Write;
 use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
 
-use crate::campaign::fold::Folded;
-use crate::campaign::play::{KeptRuns, step_name};
+use crate::campaign::fold::Aggregate;
+use crate::campaign::play::{RunSummaries, step_name};
 use crate::campaign::statistics::{Middle, middle};
 use crate::check::Judgement;
 use crate::cluster::config::RunConfig;
@@ -237,8 +237,8 @@ pub(super) fn freshness_rows(freshness: &Freshness) -> Vec<Vec<String>> {
 /// Numbers cannot be read, or not be written.
 pub fn runs(
     loaded: &Loaded,
-    folded: &Folded,
-    kept: &KeptRuns,
+    folded: &Aggregate,
+    kept: &RunSummaries,
     judgements: &[Judgement],
     out: &mut dyn Write,
 ) -> Result<(), String> {
@@ -267,7 +267,12 @@ pub fn runs(
 ///
 /// # Errors
 /// Numbers cannot be read.
-pub fn summary(loaded: &Loaded, folded: &Folded, kept: &KeptRuns, judgements: &[Judgement]) -> Result<Vec<u8>, String> {
+pub fn summary(
+    loaded: &Loaded,
+    folded: &Aggregate,
+    kept: &RunSummaries,
+    judgements: &[Judgement],
+) -> Result<Vec<u8>, String> {
     let columns = folded.metrics();
     let mut header = header(loaded, &["seeds", "broken"]);
     header.extend(columns.iter().flat_map(middle_columns));

@@ -72,7 +72,7 @@ impl Kind {
 
 /// What somebody asks to see, in the names of the scenario. What is empty filters nothing.
 #[derive(Clone, PartialEq, Debug, Default)]
-pub struct Asked {
+pub struct TraceFilter {
     pub keys: Vec<String>,
     pub nodes: Vec<String>,
     /// Operations: names of steps, or like `users/2#17`.
@@ -87,7 +87,7 @@ pub struct Asked {
 /// The same, with the names in the numbers of a run.
 #[derive(Clone, Debug)]
 pub(super) struct Filter {
-    asked: Asked,
+    asked: TraceFilter,
     keys: Vec<KeyId>,
     nodes: Vec<NodeId>,
     ops: BTreeSet<OpOf>,
@@ -138,7 +138,7 @@ impl About {
 }
 
 impl Filter {
-    pub fn new(asked: &Asked, config: &RunConfig) -> Result<Filter, String> {
+    pub fn new(asked: &TraceFilter, config: &RunConfig) -> Result<Filter, String> {
         let names = Names { config };
         Ok(Filter {
             keys: asked.keys.iter().map(|name| names.key_named(name)).collect::<Result<_, _>>()?,
@@ -161,7 +161,7 @@ impl Filter {
     }
 
     fn wants_kind(&self, about: &About) -> bool {
-        let Asked { kinds, all, .. } = &self.asked;
+        let TraceFilter { kinds, all, .. } = &self.asked;
         let is_asked =
             if kinds.is_empty() { *all || about.kind != Kind::Background } else { kinds.contains(&about.kind) };
         is_asked && (*all || !about.detail)

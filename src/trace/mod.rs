@@ -24,10 +24,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value as Json, json};
 
-pub use filter::{Asked, Kind};
+pub use filter::{Kind, TraceFilter};
 pub use line::{Lines, Style};
 #[cfg_attr(not(feature = "cli"), expect(unused_imports, reason = "so far only the command line uses it"))]
-pub(crate) use picked::Looks;
+pub(crate) use picked::FindFilter;
 
 use crate::cluster::Simulation;
 use crate::cluster::config::RunConfig;
@@ -130,7 +130,7 @@ impl<'a> Trace<'a> {
     ///
     /// # Errors
     /// If somebody asks for a key, node or operation that the run does not have.
-    pub fn new(config: &'a RunConfig, asked: &Asked, style: Style, lines: &Lines) -> Result<Trace<'a>, String> {
+    pub fn new(config: &'a RunConfig, asked: &TraceFilter, style: Style, lines: &Lines) -> Result<Trace<'a>, String> {
         let names = Names { config };
         let [client, node, op] = names.widths();
         let initial = &config.ring.initial_members;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::filter::{About, Asked, Filter, Kind};
+use super::filter::{About, Filter, Kind, TraceFilter};
 use super::messages::kind_of;
 use super::names::Names;
 use super::notes::op_of;
@@ -13,7 +13,7 @@ use crate::kernel::ids::OpId;
 use crate::kernel::time::SimTime;
 use crate::trace::recording::{Find, FindKind, Message, Operation, Recording};
 
-impl Asked {
+impl TraceFilter {
     /// Indices of these messages. Hints and repairs belong to the operation that made what they carry, and answers to
     /// what they answer.
     ///
@@ -61,7 +61,7 @@ impl Asked {
     /// If somebody asks for a key, node or operation that the run does not have.
     pub(crate) fn look_for(
         &mut self,
-        looks: &Looks,
+        looks: &FindFilter,
         recording: &Recording,
         config: &RunConfig,
     ) -> Result<Option<String>, String> {
@@ -107,7 +107,7 @@ fn said(finds: &[Find], recording: &Recording, names: Names<'_>) -> String {
 
 /// What a reader looks for in a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Looks {
+pub(crate) struct FindFilter {
     pub kinds: Vec<FindKind>,
     /// How many of the slowest operations.
     pub slowest: usize,

@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 
 use super::numbers::with_point;
 use super::terminal::{self, DIM, RESET, Title, align, paragraph, table};
-use crate::campaign::predict::{Numbers, Row, Wish};
+use crate::campaign::predict::{Numbers, PredictionOptions, Row};
 use crate::kernel::time::Span;
 use crate::measure::Metric;
 use crate::measure::metrics::{After, MetricOp, Stat, Unit, VisibilityQuantile};
@@ -97,7 +97,7 @@ fn difference(from: Option<Estimate>, to: Option<Estimate>, unit: Unit) -> Strin
 }
 
 /// What a person reads.
-pub fn text(title: &Title<'_>, rows: &[Row], wish: &Wish) -> String {
+pub fn text(title: &Title<'_>, rows: &[Row], wish: &PredictionOptions) -> String {
     let mut out = String::new();
     terminal::head(&mut out, title);
     let about =
@@ -117,7 +117,7 @@ pub fn text(title: &Title<'_>, rows: &[Row], wish: &Wish) -> String {
     out
 }
 
-fn numbers(out: &mut String, row: &Row, wish: &Wish) {
+fn numbers(out: &mut String, row: &Row, wish: &PredictionOptions) {
     if row.predicted.is_none() && row.simulated.is_none() {
         return;
     }
@@ -144,7 +144,7 @@ fn numbers(out: &mut String, row: &Row, wish: &Wish) {
     out.push_str(&align(&mut rows, 1));
 }
 
-fn every_pair(out: &mut String, row: &Row, wish: &Wish) {
+fn every_pair(out: &mut String, row: &Row, wish: &PredictionOptions) {
     let columns: Vec<usize> = (0..wish.metrics.len())
         .filter(|&at| {
             matches!(
@@ -169,7 +169,7 @@ fn every_pair(out: &mut String, row: &Row, wish: &Wish) {
     out.push_str(&align(&mut rows, 0));
 }
 
-fn ladder(out: &mut String, row: &Row, wish: &Wish) {
+fn ladder(out: &mut String, row: &Row, wish: &PredictionOptions) {
     let (Some(model), Some(top)) = (&row.predicted, row.ladder.last()) else { return };
     let columns: Vec<usize> =
         headlines().iter().filter_map(|metric| wish.metrics.iter().position(|other| other == metric)).collect();
@@ -199,7 +199,7 @@ fn ladder(out: &mut String, row: &Row, wish: &Wish) {
 }
 
 /// What a program reads.
-pub fn json(name: &str, rows: &[Row], wish: &Wish, notices: &[String]) -> Json {
+pub fn json(name: &str, rows: &[Row], wish: &PredictionOptions, notices: &[String]) -> Json {
     let numbers = |numbers: &Numbers| -> Json {
         let pairs = wish.metrics.iter().zip(numbers).filter_map(|(metric, estimate)| {
             let estimate = (*estimate)?;
@@ -228,7 +228,7 @@ pub fn json(name: &str, rows: &[Row], wish: &Wish, notices: &[String]) -> Json {
 }
 
 /// A line a number.
-pub fn csv(axes: &[String], rows: &[Row], wish: &Wish) -> Vec<u8> {
+pub fn csv(axes: &[String], rows: &[Row], wish: &PredictionOptions) -> Vec<u8> {
     let head = ["client", "n", "r", "w", "source", "metric", "value", "error"];
     let mut lines = vec![[texts(&["setting"]), axes.to_vec(), texts(&head)].concat()];
     for row in rows {

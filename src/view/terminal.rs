@@ -10,10 +10,10 @@ use std::fmt::Write;
 use comfy_table::{CellAlignment, Table, presets};
 
 use crate::campaign::Results;
-use crate::campaign::expect::Looked;
-use crate::campaign::fold::{Folded, Numbers};
+use crate::campaign::expect::Inspection;
+use crate::campaign::fold::{Aggregate, Numbers};
 use crate::campaign::frontier::Frontier;
-use crate::campaign::play::{Played, step_name};
+use crate::campaign::play::{RunResult, step_name};
 use crate::check::expectation::shown;
 use crate::check::{Judgement, Verdict};
 use crate::cluster::config::{Action, RunConfig};
@@ -159,9 +159,9 @@ pub(super) fn notices<'a>(out: &mut String, before: &str, all: impl Iterator<Ite
 pub fn run(
     title: &Title<'_>,
     config: &RunConfig,
-    run: &Played,
+    run: &RunResult,
     judgements: &[Judgement],
-    properties: &[Looked],
+    properties: &[Inspection],
 ) -> String {
     let measured = run.measured.as_ref().expect("a run is shown with all its numbers");
     let mut out = String::new();
@@ -206,7 +206,7 @@ fn called(name: &str) -> String {
     if name.starts_with("step-") { name.to_string() } else { format!("step {name}") }
 }
 
-fn steps(out: &mut String, config: &RunConfig, run: &Played, width: usize) {
+fn steps(out: &mut String, config: &RunConfig, run: &RunResult, width: usize) {
     let judged = run.end.steps.iter().filter_map(|step| Some((step_name(config, step.step), step.broken.as_ref()?)));
     let (held, broken): (Vec<_>, Vec<_>) = judged.partition(|(_, broken)| broken.is_empty());
     if !held.is_empty() || !broken.is_empty() {
@@ -294,7 +294,7 @@ fn expectations(out: &mut String, judgements: &[&Judgement], width: usize) {
 }
 
 /// How many properties that nobody asserts were violated, by name.
-fn unasserted(out: &mut String, properties: &[Looked], width: usize) {
+fn unasserted(out: &mut String, properties: &[Inspection], width: usize) {
     let all = properties.iter().filter(|looked| looked.not_asserted.is_some()).count();
     let violated: Vec<&str> = properties
         .iter()
@@ -384,7 +384,7 @@ fn medians(
     out: &mut String,
     title: &Title<'_>,
     loaded: &Loaded,
-    folded: &Folded,
+    folded: &Aggregate,
     asked: &[Metric],
 ) -> Result<(), String> {
     let usual = [
@@ -443,7 +443,7 @@ fn medians(
 }
 
 /// What went wrong in all runs together, by reason: a median hides what one of them lost.
-fn wrong(out: &mut String, folded: &Folded, width: usize) -> Result<(), String> {
+fn wrong(out: &mut String, folded: &Aggregate, width: usize) -> Result<(), String> {
     let failures = FailureReason::ALL.iter().map(|reason| Metric::Failures(MetricOp::Ops, *reason));
     let mut metrics: Vec<Metric> = failures.chain(LossCause::ALL.iter().map(|cause| Metric::Lost(*cause))).collect();
     let others = [

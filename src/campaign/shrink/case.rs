@@ -1,7 +1,9 @@
 //! What a failure is, and whether a candidate still has it.
 
+#[doc(hidden)]
+pub use self::{Candidate as Ready, CandidateResult as Ran};
 use super::search::Verdict;
-use crate::campaign::{KeptRuns, Played, Wanted, expect, play};
+use crate::campaign::{Checks, RunResult, RunSummaries, expect, play};
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::Expectation;
 use crate::check::properties::{Finding, Property, PropertyGroup};
@@ -30,7 +32,7 @@ pub enum Target {
 }
 
 /// A candidate that is a scenario.
-pub struct Ready {
+pub struct Candidate {
     /// As it was read.
     pub loaded: Loaded,
     /// Its run.
@@ -38,34 +40,34 @@ pub struct Ready {
 }
 
 /// A candidate that was run.
-pub struct Ran {
+pub struct CandidateResult {
     /// The candidate.
-    pub ready: Ready,
+    pub ready: Candidate,
     /// Its run.
-    pub played: Played,
+    pub played: RunResult,
     /// How its expectations came out.
     pub judgements: Vec<Judgement>,
 }
 
 /// Reads the text of a candidate; `None` if it is no scenario, or makes no run.
-fn read(files: &dyn Source, text: &str) -> Option<Ready> {
+fn read(files: &dyn Source, text: &str) -> Option<Candidate> {
     let loaded = load(&Edited { name: "shrunk.json", text, of: files }, &[]).ok()?;
     let spec = &loaded.settings.first()?.spec;
     let built = run_config(spec, spec.seed.0, &loaded.files).ok()?;
-    Some(Ready { loaded, built })
+    Some(Candidate { loaded, built })
 }
 
 /// Reads and plays a candidate.
-pub(super) fn ran(files: &dyn Source, spec: &Spec) -> Option<Ran> {
+pub(super) fn ran(files: &dyn Source, spec: &Spec) -> Option<CandidateResult> {
     run(read(files, &spec.to_string())?)
 }
 
-fn run(ready: Ready) -> Option<Ran> {
+fn run(ready: Candidate) -> Option<CandidateResult> {
     let expectations = expect::expectations(&ready.loaded).ok()?;
-    let wanted = Wanted::of(&expectations);
+    let wanted = Checks::of(&expectations);
     let played = play(&ready.built.config, 0, &wanted, false);
-    let judgements = evaluate(&expectations, &KeptRuns::new(&wanted, [played.kept()]));
-    Some(Ran { ready, played, judgements })
+    let judgements = evaluate(&expectations, &RunSummaries::new(&wanted, [played.kept()]));
+    Some(CandidateResult { ready, played, judgements })
 }
 
 /// The expectation about a metric without what speaks of other settings and seeds, with the bounds of this setting.
@@ -114,12 +116,12 @@ impl<'a> Case<'a> {
     }
 
     /// Reads a candidate.
-    pub(super) fn ready(&self, spec: &Spec) -> Option<Ready> {
+    pub(super) fn ready(&self, spec: &Spec) -> Option<Candidate> {
         read(self.files, &spec.to_string())
     }
 
     /// Reads and plays a candidate.
-    pub(super) fn ran(&self, spec: &Spec) -> Option<Ran> {
+    pub(super) fn ran(&self, spec: &Spec) -> Option<CandidateResult> {
         ran(self.files, spec)
     }
 
@@ -169,7 +171,7 @@ impl<'a> Case<'a> {
         standing(&self.target, &self.ready(spec)?)
     }
 
-    fn promises_the_same(&self, ready: &Ready) -> bool {
+    fn promises_the_same(&self, ready: &Candidate) -> bool {
         match (self.standing, standing(&self.target, ready)) {
             (None, _) | (_, None) | (_, Some(Guarantee::Guaranteed)) | (Some(Guarantee::CannotHold(_)), _) => true,
             (Some(Guarantee::Guaranteed), _) | (_, Some(Guarantee::CannotHold(_))) => false,
@@ -177,7 +179,7 @@ impl<'a> Case<'a> {
         }
     }
 
-    fn is_broken(&self, ran: &Ran) -> bool {
+    fn is_broken(&self, ran: &CandidateResult) -> bool {
         match &self.target {
             Target::Property(property) => {
                 matches!(ran.played.findings.get(property), Some(Finding::Violated { .. }))
@@ -188,7 +190,7 @@ impl<'a> Case<'a> {
     }
 
     /// What is broken, in words: the target, and how it looks in this run.
-    pub fn words(&self, ran: &Ran) -> (String, String) {
+    pub fn words(&self, ran: &CandidateResult) -> (String, String) {
         match &self.target {
             Target::Property(property) => {
                 let example = match ran.played.findings.get(property) {
@@ -222,7 +224,7 @@ impl<'a> Case<'a> {
     }
 }
 
-fn standing(target: &Target, ready: &Ready) -> Option<Guarantee> {
+fn standing(target: &Target, ready: &Candidate) -> Option<Guarantee> {
     match target {
         Target::Property(property) => Some(ready.loaded.settings[0].spec.standing(*property)),
         Target::Metric | Target::Step(_) => None,
@@ -230,7 +232,7 @@ fn standing(target: &Target, ready: &Ready) -> Option<Guarantee> {
 }
 
 /// The result of a step of this name.
-pub fn broken_step<'a>(ran: &'a Ran, name: &str) -> Option<&'a StepResult> {
+pub fn broken_step<'a>(ran: &'a CandidateResult, name: &str) -> Option<&'a StepResult> {
     let steps = &ran.ready.built.config.steps;
     let number = steps.iter().position(|step| step.name.as_deref() == Some(name))? as u32;
     ran.played.end.steps.iter().find(|result| result.step == number)
@@ -242,13 +244,13 @@ pub fn broken(result: &StepResult) -> &[String] {
 }
 
 /// Whether no group of clients asks again before it has its answer.
-fn groups_wait(ready: &Ready) -> bool {
+fn groups_wait(ready: &Candidate) -> bool {
     let groups = &ready.built.config.groups;
     groups.iter().all(|group| group.one_at_a_time || matches!(group.arrival, Arrival::Closed { .. }))
 }
 
 /// Whether a scripted client asks for something before it has the answer to what it asked before.
-fn overlaps(ran: &Ran) -> bool {
+fn overlaps(ran: &CandidateResult) -> bool {
     let steps = &ran.ready.built.config.steps;
     let mut ends: Vec<Option<SimTime>> = vec![None; steps.len()];
     let mut asked: Vec<(SessionId, SimTime, SimTime)> = Vec::new();

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::case::{Case, Ran};
+use super::case::{CandidateResult, Case};
 use super::record::{Recorder, Request};
 use super::{Search, passes, script};
 use crate::cluster;
@@ -63,7 +63,7 @@ pub(super) fn depends_on_seed(case: &Case<'_>, spec: &Spec) -> bool {
     (1..=OTHER_SEEDS).any(|offset| outcome(offset) != own)
 }
 
-fn requests(ran: &Ran) -> Vec<Request> {
+fn requests(ran: &CandidateResult) -> Vec<Request> {
     let mut recorder = Recorder::default();
     cluster::run(&ran.ready.built.config, &mut [&mut recorder]);
     recorder.requests

@@ -25,6 +25,8 @@ use crate::scenario::source::Source;
 use crate::scenario::spec::{self, Action, Digest, ItemValue, LatencyBound, Name, OneOrMany, Spec, Step, StepExpect};
 use record::Recorder;
 
+#[doc(hidden)]
+pub use self::ShrinkResult as Shrunk;
 pub use case::{Case, Target};
 pub use search::{Judge, Verdict};
 
@@ -55,7 +57,7 @@ pub struct Size {
 
 /// What came out.
 #[derive(Clone, PartialEq, Debug)]
-pub struct Shrunk {
+pub struct ShrinkResult {
     /// The scenario, with the failure as its expectation.
     pub spec: Spec,
     /// What it breaks, in words.
@@ -82,7 +84,7 @@ pub fn shrink(
     budget: u64,
     judge: &mut Judge<'_>,
     progress: &mut dyn FnMut(u64, &Spec),
-) -> Result<Shrunk, String> {
+) -> Result<ShrinkResult, String> {
     let before = size(case, start);
     let mut search = Search::new(start.clone(), budget.saturating_sub(DELAY_RUNS + LAST_RUNS), judge, progress);
     if case.is_seen_on_the_way() {
@@ -126,7 +128,7 @@ pub fn shrink(
     let digest = delays::depends_on_seed(case, &spec).then_some(Digest(ran.played.end.digest));
     let spec = Spec { digest, ..spec };
     let after = size(case, &spec);
-    Ok(Shrunk { spec, broken, example, before, after, runs, is_smallest })
+    Ok(ShrinkResult { spec, broken, example, before, after, runs, is_smallest })
 }
 
 /// How large a scenario is, by its run.
@@ -199,7 +201,7 @@ fn write_clients_out(search: &mut Search<'_>, case: &Case<'_>) {
 }
 
 /// The scenario as it is written: it expects what its run has shown.
-fn with_failure(case: &Case<'_>, spec: &Spec, ran: &case::Ran) -> Result<Spec, String> {
+fn with_failure(case: &Case<'_>, spec: &Spec, ran: &case::CandidateResult) -> Result<Spec, String> {
     let mut spec = spec.clone();
     match &case.target {
         Target::Property(_) => {}
@@ -222,7 +224,7 @@ fn is_named(step: &Step, name: &str) -> bool {
 }
 
 /// What came out of a step, where it expected something.
-fn seen_at(step: &Step, name: &str, ran: &case::Ran) -> Result<StepExpect, String> {
+fn seen_at(step: &Step, name: &str, ran: &case::CandidateResult) -> Result<StepExpect, String> {
     let result = case::broken_step(ran, name).ok_or("the step is gone")?;
     let outcome = result.outcome.ok_or("a look inside cannot be expected to differ")?;
     let node = |node: crate::kernel::ids::NodeId| Name(ran.ready.built.config.node_names[node.index()].clone());

@@ -10,7 +10,7 @@ use super::head::{Format, Schema};
 use super::layout::{Column, Layout, split};
 use crate::campaign::Campaign;
 use crate::campaign::fold::{Cells, Distributions, OUTCOMES, Record, Row, UnknownValues, Values, headline};
-use crate::campaign::play::{Kept, Wanted};
+use crate::campaign::play::{Checks, RunSummary};
 use crate::check::{Finding, Property};
 use crate::kernel::time::Span;
 use crate::measure::freshness::{Freshness, Threshold};
@@ -61,7 +61,7 @@ pub struct Codec {
     /// The names that were met and that this build has no metric for.
     unknown: BTreeSet<String>,
     unknown_in_windows: BTreeSet<String>,
-    wanted: Wanted,
+    wanted: Checks,
     settings: usize,
     seeds: (u64, u64),
     /// Texts of the program that were met so far.
@@ -74,7 +74,7 @@ impl Codec {
         Codec::of(campaign.wanted.clone(), campaign.loaded.settings.len(), campaign.seeds)
     }
 
-    fn of(wanted: Wanted, settings: usize, seeds: (u64, u64)) -> Codec {
+    fn of(wanted: Checks, settings: usize, seeds: (u64, u64)) -> Codec {
         let own = Arc::new(Layout::new(Schema::current(Some(&wanted))));
         Codec {
             vocabulary: Arc::new(Vocabulary { all: Metric::all(), headline: headline() }),
@@ -181,7 +181,7 @@ impl Codec {
         };
         let findings = json["findings"].as_array().map_or(&[][..], Vec::as_slice);
         let findings = findings.iter().map(|json| self.finding(json, layout.schema.format)).collect::<Option<_>>()?;
-        let kept = Kept {
+        let kept = RunSummary {
             setting: Some(setting).filter(|setting| (*setting as usize) < self.settings)?,
             seed,
             digest: u128::from_str_radix(json["digest"].as_str()?, 16).ok()?,
@@ -350,8 +350,8 @@ mod tests {
         let columns = Metric::all().into_iter().zip(numbers.map(MetricValue::Number)).collect();
         let queries = ["get.count", "convergence.time", "fresh_at(52.15ms)", "lost.writes"];
         let properties = [Property::Regular, Property::Convergence, Property::Linearizable];
-        let wanted = Wanted { queries: queries.map(query).into(), properties: properties.into(), marks: false };
-        let kept = Kept {
+        let wanted = Checks { queries: queries.map(query).into(), properties: properties.into(), marks: false };
+        let kept = RunSummary {
             setting: 2,
             seed: 5,
             digest: u128::MAX - 3,
@@ -392,14 +392,18 @@ mod tests {
         assert_eq!(again.distributions.latency, record.distributions.latency);
         assert!(again.distributions.freshness.cells().eq(record.distributions.freshness.cells()));
         assert_eq!(plan.text(&again), line);
-        let failed =
-            Record::failed(Kept::failed(2, 5, &plan.wanted, "attempt to add with overflow (node/get.rs:7)".into()));
+        let failed = Record::failed(RunSummary::failed(
+            2,
+            5,
+            &plan.wanted,
+            "attempt to add with overflow (node/get.rs:7)".into(),
+        ));
         let again = read(&plan.text(&failed), &plan).expect("it is a run of this plan");
         assert_eq!((again.kept, again.row), (failed.kept, failed.row), "a run that failed is one, too");
         // Runs that are none of the plan: another setting, another seed, other questions.
         assert!(read(&line, &Codec { settings: 2, ..plan.clone() }).is_none());
         assert!(read(&line, &Codec { seeds: (1, 4), ..plan.clone() }).is_none());
-        assert!(read(&line, &Codec::of(Wanted::default(), 3, (5, 5))).is_none());
+        assert!(read(&line, &Codec::of(Checks::default(), 3, (5, 5))).is_none());
         // Half a line, or a line of something else.
         assert!(read(&line[..line.len() / 2], &plan).is_none() && read("{}\n", &plan).is_none());
         // Damaged numbers are told, and nothing is indexed by them.

@@ -4,7 +4,7 @@ use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::campaign::fold::headline;
-use crate::campaign::play::Wanted;
+use crate::campaign::play::Checks;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
 use crate::results::provenance::{FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, data_of, printable};
@@ -35,7 +35,7 @@ pub(super) struct Schema {
 
 impl Schema {
     /// What this build writes, with the names of what expectations ask if that is known.
-    pub fn current(wanted: Option<&Wanted>) -> Schema {
+    pub fn current(wanted: Option<&Checks>) -> Schema {
         Schema {
             format: Format::Six,
             columns: Metric::all().iter().map(Metric::column).collect(),

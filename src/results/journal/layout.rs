@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::head::{Schema, query_name};
 use crate::campaign::fold::{Row, UnknownValues, Values};
-use crate::campaign::play::Wanted;
+use crate::campaign::play::Checks;
 use crate::check::expectation::{Narrow, Query};
 use crate::check::{Finding, Property};
 use crate::measure::{Metric, MetricValue};
@@ -49,7 +49,7 @@ impl Layout {
     }
 
     /// The stored answers in the order of `wanted`; `None` if they cannot be those of this journal.
-    pub fn answers(&self, wanted: &Wanted, stored: Vec<MetricValue>, row: &Row) -> Option<Vec<MetricValue>> {
+    pub fn answers(&self, wanted: &Checks, stored: Vec<MetricValue>, row: &Row) -> Option<Vec<MetricValue>> {
         let of_row = |query: &Query| {
             let found = row.columns.iter().find(|(metric, _)| *metric == query.metric);
             found.filter(|_| query.narrow == Narrow::default()).map_or(MetricValue::NotJudged, |(_, value)| *value)
@@ -69,7 +69,7 @@ impl Layout {
     }
 
     /// The stored findings in the order of `wanted`; `None` if they cannot be those of this journal.
-    pub fn findings(&self, wanted: &Wanted, stored: Vec<Finding>) -> Option<Vec<Finding>> {
+    pub fn findings(&self, wanted: &Checks, stored: Vec<Finding>) -> Option<Vec<Finding>> {
         match (&self.schema.findings, &self.released_properties) {
             (Some(names), _) => {
                 let at = |property: &Property| names.iter().position(|name| name == property.name());

@@ -12,13 +12,13 @@ mod violations;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::campaign::play::{Wanted, play};
+use crate::campaign::play::{Checks, play};
 use crate::check::Property;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{Endpoint, KeyId, NodeId};
 use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
-use crate::trace::Asked;
+use crate::trace::TraceFilter;
 use crate::trace::names::Names;
 use crate::trace::recording::{Made, Message, Recording};
 use crate::trace::words::things;
@@ -170,10 +170,10 @@ impl Diagram {
     pub fn of(
         recording: &Recording,
         config: &RunConfig,
-        asked: &Asked,
+        asked: &TraceFilter,
         properties: BTreeSet<Property>,
     ) -> Result<Diagram, String> {
-        let run = play(config, 0, &Wanted { properties, ..Wanted::default() }, false);
+        let run = play(config, 0, &Checks { properties, ..Checks::default() }, false);
         let scope = Scope::of(recording, config, asked, &run)?;
         let shown = scope.messages.iter().map(|index| &recording.messages[*index as usize]);
         let flight = |(number, message)| Flight { message, number, is_late: false };

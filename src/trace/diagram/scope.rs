@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::labels::is_answer;
 use super::violations::{Violation, mentions, violations};
-use crate::campaign::play::Played;
+use crate::campaign::play::RunResult;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::sort;
@@ -12,7 +12,7 @@ use crate::kernel::time::SimTime;
 use crate::network::Leg;
 use crate::trace::names::Names;
 use crate::trace::recording::{Made, Message, Recording};
-use crate::trace::{Asked, Kind};
+use crate::trace::{Kind, TraceFilter};
 
 /// Messages that a reader can follow; with more, a figure is a wall.
 const MESSAGES_MAX: usize = 40;
@@ -43,7 +43,12 @@ pub(super) struct Scope {
 impl Scope {
     /// # Errors
     /// If the filters name something that the run does not have, or select nothing or too much.
-    pub fn of(recording: &Recording, config: &RunConfig, asked: &Asked, run: &Played) -> Result<Scope, String> {
+    pub fn of(
+        recording: &Recording,
+        config: &RunConfig,
+        asked: &TraceFilter,
+        run: &RunResult,
+    ) -> Result<Scope, String> {
         let names = Names { config };
         let message = |index: &u32| &recording.messages[*index as usize];
         let selected = asked.messages(recording, config)?.into_iter();
@@ -116,9 +121,9 @@ impl Scope {
 
     /// Adds transfers, anti-entropy, hints, and the read repair of other operations. Messages that carry a version come
     /// first, then those nearest to the violation.
-    fn add_background(&mut self, recording: &Recording, config: &RunConfig, asked: &Asked) -> Result<(), String> {
+    fn add_background(&mut self, recording: &Recording, config: &RunConfig, asked: &TraceFilter) -> Result<(), String> {
         let kinds = vec![Kind::Background, Kind::Hints, Kind::Repair];
-        let background = Asked { kinds, ops: Vec::new(), ..asked.clone() };
+        let background = TraceFilter { kinds, ops: Vec::new(), ..asked.clone() };
         let key_of = |message: &Message| message.keys().find(|key| self.keys.contains(key));
         let carries_own_write = |message: &Message| {
             self.versions(recording).any(|made| message.versions_of(made.key).any(|one| one.same(&made.version)))
@@ -157,7 +162,7 @@ impl Scope {
     }
 
     /// The ends of the messages, the nodes that a violation names, and those that own or hold the keys.
-    fn select_nodes(&mut self, recording: &Recording, names: Names<'_>, asked: &Asked) -> Result<(), String> {
+    fn select_nodes(&mut self, recording: &Recording, names: Names<'_>, asked: &TraceFilter) -> Result<(), String> {
         let messages = self.messages.iter().map(|index| &recording.messages[*index as usize]);
         self.nodes = messages.flat_map(|message| [message.from, message.to]).filter_map(|end| end.as_node()).collect();
         for name in &asked.nodes {

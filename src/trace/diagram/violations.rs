@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::campaign::play::Played;
+use crate::campaign::play::RunResult;
 use crate::check::Finding;
 use crate::cluster::config::{Action, Inspect, RunConfig};
 use crate::kernel::ids::KeyId;
@@ -21,7 +21,7 @@ pub(super) struct Violation {
 }
 
 /// The first violation of each property that was judged, and every step that did not go as expected.
-pub(super) fn violations(recording: &Recording, config: &RunConfig, run: &Played) -> Vec<Violation> {
+pub(super) fn violations(recording: &Recording, config: &RunConfig, run: &RunResult) -> Vec<Violation> {
     let names = Names { config };
     let mut all = Vec::new();
     for (property, finding) in &run.findings {

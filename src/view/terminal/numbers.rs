@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::{DIM, RED, RESET, YELLOW, align, brief, count, duration, paragraph, percent, table, things};
-use crate::campaign::play::{Played, step_name};
+use crate::campaign::play::{RunResult, step_name};
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::outcome::FaultResult;
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp, Stat};
@@ -107,7 +107,7 @@ fn losses(facts: &mut Vec<(String, String)>, measured: &Measured) {
 }
 
 /// What else there is to say, a line each: a word, and numbers.
-pub(super) fn facts(out: &mut String, config: &RunConfig, run: &Played, measured: &Measured, columns: usize) {
+pub(super) fn facts(out: &mut String, config: &RunConfig, run: &RunResult, measured: &Measured, columns: usize) {
     let mut facts: Vec<(String, String)> = Vec::new();
     losses(&mut facts, measured);
     facts.extend(siblings(measured).map(|text| ("siblings".into(), text)));
@@ -145,7 +145,7 @@ fn siblings(measured: &Measured) -> Option<String> {
 }
 
 /// The account of hints in the measured window, which adds up, and what was left at the end of the run.
-fn hints(run: &Played, measured: &Measured) -> Option<String> {
+fn hints(run: &RunResult, measured: &Measured) -> Option<String> {
     let stats = measured.stats(&Scope::default());
     let gone = [
         (stats.hints_delivered, "delivered"),
@@ -178,7 +178,7 @@ fn hints(run: &Played, measured: &Measured) -> Option<String> {
 }
 
 /// The copies that changes of the membership moved in the whole run, and how long the slowest change took.
-fn movement(run: &Played, measured: &Measured) -> Option<String> {
+fn movement(run: &RunResult, measured: &Measured) -> Option<String> {
     let copies: u64 = run.end.nodes.iter().map(|stats| stats.moved_keys).sum();
     let measured_copies = measured.stats(&Scope::default()).moved_keys;
     let mut text = format!("{} {}", count(copies), if copies == 1 { "copy" } else { "copies" });
@@ -207,7 +207,7 @@ fn failures_during(config: &RunConfig, measured: &Measured, fault: &FaultResult)
 }
 
 /// What each fault did, to whom, and how long its effects lasted.
-fn faults(facts: &mut Vec<(String, String)>, config: &RunConfig, run: &Played, measured: &Measured) {
+fn faults(facts: &mut Vec<(String, String)>, config: &RunConfig, run: &RunResult, measured: &Measured) {
     for fault in &run.end.faults {
         let to = fault.to.map_or("the end".into(), |to| duration(to.as_ms()));
         let failed = failures_during(config, measured, fault);

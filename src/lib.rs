@@ -137,10 +137,12 @@
 //!   all at once; the JSON Schema comes from the same declarations.
 
 pub use dynamo_sim_core::{
-    check, cluster, kernel, measure, network, node, protocol, ring, staleness, store, version, workload,
+    check, cluster, kernel, measure, network, protocol, ring, staleness, store, version, workload,
 };
 #[doc(hidden)]
 pub use dynamo_sim_plot as plot;
+#[doc(hidden)]
+pub use report::node;
 
 pub mod campaign;
 #[cfg(feature = "cli")]

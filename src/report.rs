@@ -20,6 +20,20 @@ pub mod merge {
     pub use crate::results::merge::{MergedRuns as Merged, *};
 }
 
+/// The root exports this as `node`.
+pub mod node {
+    pub use dynamo_sim_core::node::*;
+
+    pub mod membership {
+        pub use super::members::gossip::GossipMessage;
+        pub use crate::ring::{Placement, View, agreement};
+    }
+
+    pub mod placement {
+        pub use crate::ring::Placement;
+    }
+}
+
 pub mod ongoing {
     pub use crate::results::ongoing::{OpenSweep as Ongoing, *};
 }

@@ -126,6 +126,8 @@ fn modules_import_from_their_own_layer_and_below() {
         let text = fs::read_to_string(&file).unwrap();
         // Unit tests may make their worlds of scenario text.
         let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
+        // A hidden re-export keeps a path of a released version and may point up.
+        let code = code.replace("#[doc(hidden)]\npub use ", "\n// ");
         for (number, line) in code.lines().enumerate() {
             for name in named("crate::", line) {
                 // Macros and items of the root itself are no modules.

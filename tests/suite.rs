@@ -24,6 +24,7 @@ mod judge_watched;
 mod layers;
 mod ledger;
 mod mechanisms;
+mod old_paths;
 mod old_scenarios;
 mod order_statistics;
 mod page;

@@ -7,6 +7,11 @@ use serde_json::Value as Json;
 use super::decode::{Decode, decoded};
 use super::spec::{Map, Seed, Seeds, Spec, Sweep};
 
+#[doc(hidden)]
+pub use crate::campaign::shrink::{requests as operations, script as steps};
+#[doc(hidden)]
+pub use crate::campaign::{ladder as rungs, shrink::faults, shrink::record};
+
 impl Spec {
     /// One run of this setting as a scenario of its own: without axes, claims, digest and the name of the file.
     pub fn single(&self, seed: u64) -> Spec {

@@ -8,7 +8,7 @@ pub mod build;
 pub mod containers;
 pub mod decimal;
 pub mod decode;
-mod edit;
+pub mod edit;
 pub mod errors;
 pub mod examples;
 pub mod expectations;
@@ -38,6 +38,9 @@ use decode::{Decode, Definitions};
 use errors::{Errors, Problem};
 use files::Files;
 pub use identity::Identity;
+
+#[doc(hidden)]
+pub use crate::campaign::swarm;
 use identity::Overrides;
 use json::{Node, Origin};
 use needs::Needs;

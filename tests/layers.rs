@@ -1,5 +1,5 @@
 //! A module imports only from its own layer and from layers below. The rule keeps the protocol free of the
-//! world and the world free of the protocol; see the picture in `src/lib.rs`.
+//! world and the world free of the protocol; see the picture in `docs/architecture.md`.
 
 use std::collections::BTreeMap;
 use std::fs;

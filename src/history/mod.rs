@@ -17,6 +17,8 @@ pub mod show;
 #[cfg_attr(not(feature = "cli"), allow(dead_code, reason = "only the command line uses all of it"))]
 pub(crate) mod with_faults;
 
+#[doc(inline)]
+pub use crate::check::linear;
 use crate::check::linear::Operation;
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 #[doc(hidden)]

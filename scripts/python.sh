@@ -6,6 +6,9 @@ cargo build --release --quiet
 here=$PWD/target/python
 python3 -m venv "$here"
 "$here/bin/pip" install --quiet --disable-pip-version-check './python[test]'
+empty=$(mktemp -d)
+trap 'rm -rf "$empty"' EXIT
+(cd "$empty" && "$here/bin/dynamo-sim" run quickstart --quiet)
 "$here/bin/pytest" -q python
 for notebook in python/examples/*.ipynb; do
   "$here/bin/jupyter" execute "$notebook" >/dev/null

@@ -2,11 +2,12 @@
 
     import dynamo_sim as ds
 
-    run = ds.run("quickstart.json", seed=7)
+    run = ds.run("quickstart", seed=7)
     run.metrics["get.latency.p999_ms"]
-    ds.sweep("nrw-tradeoff.json").runs.to_pandas()
+    ds.sweep("nrw-tradeoff").runs.to_pandas()
 
-A scenario is a path, JSON text, or a dict. The same scenario, overrides and seed give the same bytes as the command line.
+A scenario is a path, the name of an example, JSON text, or a dict. The same scenario, overrides and seed give the same bytes
+as the command line.
 """
 
 from . import _native

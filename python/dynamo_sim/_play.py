@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any, TypeAlias, TypeVar
 
 from . import _native
+from ._examples import example
 from ._results import Check, Prediction, Run, Shrunk, Size, Sweep
 
 Source: TypeAlias = str | os.PathLike[str] | Mapping[str, Any]
@@ -30,6 +31,8 @@ def _read(scenario: Source | None) -> tuple[str, str, str]:
         return "scenario.json", json.dumps(scenario), os.getcwd()
     if isinstance(scenario, str) and scenario.lstrip().startswith(("{", "//", "/*")):
         return "scenario.json", scenario, os.getcwd()
+    if isinstance(scenario, str) and (text := example(scenario)) is not None:
+        return scenario, text, ""
     path = Path(scenario)
     return str(path), path.read_bytes().decode("utf-8"), str(path.parent.resolve())
 

@@ -35,7 +35,7 @@ def assignment(text: str) -> tuple[str, str]:
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m dynamo_sim.sweep", description="Plays a sweep on a Dask cluster.")
-    parser.add_argument("file", help="scenario file")
+    parser.add_argument("file", help="scenario file or name of an example")
     where = parser.add_mutually_exclusive_group(required=True)
     where.add_argument("--local", type=int, metavar="N", help="play with N processes of this machine")
     where.add_argument("--scheduler", metavar="ADDRESS", help="play on the workers of this Dask scheduler")

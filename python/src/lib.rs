@@ -6,6 +6,7 @@
 
 mod ask;
 mod plan;
+mod program;
 mod stop;
 mod what;
 
@@ -40,6 +41,8 @@ mod _native {
     use super::ask::{check, prediction, shrunk, traced};
     #[pymodule_export]
     use super::plan::{Ongoing, Plan};
+    #[pymodule_export]
+    use super::program::{examples, main};
     #[pymodule_export]
     use super::stop::Stop;
 

@@ -9,7 +9,7 @@ use dynamo_sim::campaign::{Campaign, Replication};
 use dynamo_sim::scenario::errors::{Errors, Problem};
 use dynamo_sim::scenario::json::Origin;
 use dynamo_sim::scenario::numbers::{self, Seeds};
-use dynamo_sim::scenario::source::{Disk, Source};
+use dynamo_sim::scenario::source::{Disk, Memory, Source};
 use dynamo_sim::scenario::{self, Loaded};
 
 use crate::raised;
@@ -60,6 +60,10 @@ impl What {
         let (name, text, directory) = &self.0;
         if name == swarm::BUILT_IN {
             return Ok(Box::new(swarm::built_in()));
+        }
+        // An empty directory stands for the example of this name.
+        if let Some(example) = scenario::examples::find(name).filter(|_| directory.is_empty()) {
+            return Ok(Box::new(Memory { text: text.clone(), ..example }));
         }
         Ok(Box::new(Disk::of(name, text.clone().into_bytes(), Path::new(directory))?))
     }

@@ -1,0 +1,20 @@
+//! The `dynamo-sim` program and its examples, which the wheel brings along.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+
+use pyo3::prelude::*;
+
+use dynamo_sim::scenario::examples::{find, names};
+
+/// Runs the command line in this process and returns its exit status. See [`dynamo_sim::cli::main_with`].
+#[pyfunction]
+pub fn main(py: Python<'_>, arguments: Vec<OsString>, launcher: (OsString, Vec<OsString>)) -> u8 {
+    py.detach(|| dynamo_sim::cli::main_with(arguments, Some(launcher)))
+}
+
+/// The text of each example, by name.
+#[pyfunction]
+pub fn examples() -> BTreeMap<String, String> {
+    names().filter_map(find).map(|example| (example.name, example.text)).collect()
+}

@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 
 from . import _native
 from ._errors import ExpectationError
-from ._table import Table, column_types, is_number
+from ._table import Table, column_types, is_integer, is_number
 
 
 class Figure(NamedTuple):
@@ -121,8 +121,13 @@ class Result:
         axes = self.summary.get("axes", ())
         return [axis["name"] for axis in axes if not all(map(is_number, axis["values"]))]
 
+    @property
+    def _integers(self) -> list[str]:
+        """The columns of axes whose values are integers."""
+        return [axis["name"] for axis in self.summary.get("axes", ()) if all(map(is_integer, axis["values"]))]
+
     def _table(self, name: str) -> Table:
-        return Table(self.files[name], self._texts)
+        return Table(self.files[name], self._texts, self._integers)
 
     @cached_property
     def latency(self) -> Table:
@@ -221,7 +226,7 @@ class Sweep(Result):
         with source.open(encoding="utf-8") as lines:
             columns = next(reader(lines))
         kinds = {int: pyarrow.int64(), float: pyarrow.float64(), str: pyarrow.string()}
-        types = {name: kinds[kind] for name, kind in column_types(columns, self._texts).items()}
+        types = {name: kinds[kind] for name, kind in column_types(columns, self._texts, self._integers).items()}
         convert = csv.ConvertOptions(column_types=types, null_values=[""], strings_can_be_null=True)
         with csv.open_csv(source, convert_options=convert) as parts, parquet.ParquetWriter(path, parts.schema) as writer:
             for part in parts:
@@ -279,7 +284,8 @@ class Prediction:
         """A row for each number, with its standard error; `source` is who says it."""
         values = [setting["values"] for setting in self.summary["settings"]]
         axes = [axis for axis in values[0] if not all(is_number(of[axis]) for of in values)]
-        return Table(self._csv, ["source", *axes])
+        integers = [axis for axis in values[0] if all(is_integer(of[axis]) for of in values)]
+        return Table(self._csv, ["source", *axes], integers)
 
     def __repr__(self) -> str:
         return f"<Prediction of {self.summary['scenario']}: {len(self.summary['settings'])} settings>"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import csv
 import io
+import re
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -16,11 +17,17 @@ _TEXTS = frozenset({"digest", "status", "op", "outcome", "window", "metric", "un
 _COUNTS = frozenset({"setting", "versus", "seed", "seeds", "broken", "samples", "reads"})
 
 
-def column_types(columns: Sequence[str], texts: Sequence[str]) -> dict[str, type]:
-    """What the cells of each column are. `texts` are the columns that hold texts in this sweep."""
+def column_types(columns: Sequence[str], texts: Sequence[str], integers: Sequence[str] = ()) -> dict[str, type]:
+    """What the cells of each column are. `texts` and `integers` are the columns that hold those in this sweep."""
     return {
-        name: str if name in _TEXTS or name in texts else int if name in _COUNTS else float for name in columns
+        name: str if name in _TEXTS or name in texts else int if name in _COUNTS or name in integers else float
+        for name in columns
     }
+
+
+def is_integer(cell: str) -> bool:
+    """Whether a cell fits a column of 64-bit integers."""
+    return re.fullmatch(r"-?[0-9]{1,19}", cell) is not None and -(2**63) <= int(cell) < 2**63
 
 
 def is_number(cell: str) -> bool:
@@ -37,10 +44,10 @@ class Table:
     Cells are numbers, texts, or None where there was nothing to measure.
     """
 
-    def __init__(self, data: bytes, texts: Sequence[str] = ()) -> None:
-        """Reads CSV. `texts` are the columns that hold texts in this sweep."""
+    def __init__(self, data: bytes, texts: Sequence[str] = (), integers: Sequence[str] = ()) -> None:
+        """Reads CSV. `texts` and `integers` are the columns that hold those in this sweep."""
         self.columns, *rows = csv.reader(io.StringIO(data.decode(), newline=""))
-        self._types = column_types(self.columns, texts)
+        self._types = column_types(self.columns, texts, integers)
         cells = zip(*rows, strict=True) if rows else [()] * len(self.columns)
         self._cells: dict[str, list[Any]] = {
             name: [self._types[name](text) if text else None for text in column]

@@ -58,8 +58,6 @@ def test_files_stay_as_long_as_somebody_has_them(shop):
 @pytest.mark.parametrize("page", ["python/README.md", "docs/python.md"])
 def test_the_first_lines_of_a_page_give_a_figure(page, tmp_path, monkeypatch):
     code = re.search(r"```python\n(.*?)```", (ROOT / page).read_text(), re.DOTALL)[1]
-    for place in ("scenarios", "data"):
-        (tmp_path / place).symlink_to(ROOT / place)
     monkeypatch.chdir(tmp_path)
     names = {}
     exec(code, names)  # noqa: S102
@@ -95,9 +93,9 @@ def test_tables_of_two_sweeps_fit_together(shop):
         assert all(one[name].dtype == other[name].dtype == both[name].dtype for name in shared)
         assert len(polars.concat([table.to_polars() for table in tables], how="diagonal")) == len(both)
     runs = sweeps[0].runs
-    kinds = {"setting": "Int64", "r": "float64", "seed": "Int64", "digest": "string", "get.latency.p99_ms": "float64"}
+    kinds = {"setting": "Int64", "r": "Int64", "seed": "Int64", "digest": "string", "get.latency.p99_ms": "float64"}
     assert {name: str(runs.to_pandas()[name].dtype) for name in kinds} == kinds
-    kinds = [polars.Int64, polars.Float64, polars.Int64, polars.String, polars.Float64]
+    kinds = [polars.Int64, polars.Int64, polars.Int64, polars.String, polars.Float64]
     assert runs.to_polars().select("setting", "r", "seed", "digest", "get.latency.p99_ms").dtypes == kinds
 
 

@@ -1,0 +1,33 @@
+"""The column of an axis has the type of its values."""
+
+import pytest
+
+import dynamo_sim as ds
+
+
+@pytest.mark.parametrize(
+    ("labels", "kind"),
+    [(["1", "2"], int), (["-1", "2"], int), (["1", "2.5"], float), (["1", str(2**63)], float), (["1", "all"], str)],
+)
+def test_an_axis_has_one_type_in_every_table_and_library(labels, kind, shop, tmp_path):
+    polars, parquet = pytest.importorskip("polars"), pytest.importorskip("pyarrow.parquet")
+    points = [{"label": label, "set": {"cluster.replication.r": r}} for r, label in enumerate(labels, 1)]
+    sweep = ds.sweep(shop, seeds=2, overrides={"duration": "200ms", "sweep.axes": [{"name": "x", "points": points}]})
+    assert sweep.settings["x"] == [kind(label) for label in labels]
+    in_pandas, in_polars, in_parquet = {
+        int: ("Int64", polars.Int64, "int64"),
+        float: ("float64", polars.Float64, "double"),
+        str: ("string", polars.String, "string"),
+    }[kind]
+    for name in ("runs", "settings", "windows", "latency", "staleness"):
+        table = getattr(sweep, name)
+        assert str(table.to_pandas()["x"].dtype) == in_pandas, name
+        assert table.to_polars()["x"].dtype == in_polars, name
+    for name in ("runs", "settings", "windows"):
+        written = parquet.read_table(sweep.to_parquet(tmp_path / f"{name}.parquet", name))
+        assert str(written["x"].type) == in_parquet, name
+
+
+def test_an_integer_axis_of_a_prediction_holds_integers(shop):
+    table = ds.predict(shop, trials=1000, simulate=False, overrides={"sweep.axes.0.name": "quorum"}).table
+    assert {repr(value) for value in table["quorum"]} == {"1", "2"}

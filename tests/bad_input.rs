@@ -1,8 +1,9 @@
 //! What bad input gets: each row of the list with the exact words.
-#![allow(clippy::disallowed_macros, clippy::disallowed_methods, reason = "a test may read folders and speak on stderr")]
 
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::{Disk, Memory};
+
+use crate::common::folder;
 
 /// A scenario that is right, with places to spoil it.
 fn scenario(cluster: &str, rest: &str) -> String {
@@ -382,7 +383,7 @@ fn row_27_versions() {
 
 #[test]
 fn row_29_files_that_cannot_be_read() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let folder = folder(&[]);
     let path = |name: &str| folder.path().join(name).to_str().expect("a text").to_string();
     let missing = Disk::open(&path("none.json")).expect_err("it is not there");
     assert!(missing.ends_with("none.json: No such file or directory (os error 2)"), "{missing}");

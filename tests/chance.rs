@@ -4,10 +4,9 @@
 use dynamo_sim::cluster;
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
 use dynamo_sim::kernel::time::SimTime;
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::workload::OpKind;
+
+use crate::common::{config_of, load_text};
 
 const SEEDS: u64 = 32;
 const OPERATIONS: usize = 4096;
@@ -43,11 +42,11 @@ impl Observer for Latencies {
 
 /// Nanoseconds that each operation took, in order, by seed.
 fn latencies() -> Vec<Vec<u64>> {
-    let loaded = load(&Memory::new("luck.json", SCENARIO), &[]).unwrap_or_else(|errors| panic!("{errors}"));
+    let loaded = load_text(SCENARIO, &[]);
     let of = |seed| {
-        let built = run_config(&loaded.settings[0].spec, seed, &loaded.files).expect("the scenario makes a run");
+        let config = config_of(&loaded, 0, seed);
         let mut latencies = Latencies::default();
-        cluster::run(&built.config, &mut [&mut latencies]);
+        cluster::run(&config, &mut [&mut latencies]);
         assert_eq!(latencies.0.len(), OPERATIONS);
         latencies.0
     };

@@ -1,19 +1,16 @@
 //! `check`: the same whatever the number of jobs, every seed can be played again, and what breaks is told with the
 //! command that shows it.
 
-#![allow(
-    clippy::disallowed_methods,
-    clippy::disallowed_macros,
-    reason = "tests start the program and look at what it printed"
-)]
+#![allow(clippy::disallowed_methods, reason = "tests start the program and look at what it printed")]
 
-use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::Output;
 
 use dynamo_sim::campaign::swarm::{self, Additions, Swarm};
 use dynamo_sim::protocol::marks::Mark;
 use dynamo_sim::scenario::source::Memory;
 use serde_json::Value as Json;
+
+use crate::common::{folder, read, run, status, text};
 
 /// A file of one's own: no faults, and an expectation that random ones break.
 const OWN: &str = r#"{ "version": 1, "duration": "20s", "settle": "5s", "cluster": { "nodes": 5, "versioning": "dotted" },
@@ -28,28 +25,6 @@ const DEAD: &str = r#"{ "version": 1, "duration": "5s", "settle": "5s", "cluster
 
 const STEP: &str = r#"{ "version": 1, "cluster": { "nodes": ["A", "B", "C"] },
   "script": [ { "name": "r", "at": "0ms", "client": "z", "get": { "key": "K", "via": "A" }, "expect": { "values": ["v1"] } } ] }"#;
-
-fn run(arguments: &[&str], directory: &Path) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_dynamo-sim"));
-    command.args(arguments).current_dir(directory).stdin(Stdio::null());
-    command.output().expect("the program starts")
-}
-
-fn status(output: &Output) -> i32 {
-    output.status.code().expect("it was not killed")
-}
-
-fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
-}
-
-fn folder(files: &[(&str, &str)]) -> tempfile::TempDir {
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    for (name, content) in files {
-        std::fs::write(directory.path().join(name), content).expect("it can be written");
-    }
-    directory
-}
 
 fn json(output: &Output) -> Json {
     serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{error}: {}", text(&output.stderr)))
@@ -232,8 +207,7 @@ fn bad_usage_is_refused() {
 
 #[test]
 fn the_built_in_profile_is_the_file_and_draws_every_class_of_faults() {
-    let file =
-        std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/scenarios/check.json")).expect("it is there");
+    let file = read("scenarios/check.json");
     let source = swarm::built_in();
     assert_eq!(source.text, file);
     let swarm = Swarm::read(&source, &[], Additions::Chaos).unwrap_or_else(|errors| panic!("{errors}"));

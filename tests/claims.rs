@@ -1,16 +1,14 @@
 //! The ledger of claims, `docs/claims.json`: each row has a verdict, the scenarios and tests that it names exist and say
 //! the same, and the scripts among them come out as they say. What takes longer is run by `scripts/scenarios.sh`.
 
-#![allow(clippy::disallowed_methods, reason = "tests read the ledger and start the program")]
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Output;
 
 use dynamo_sim::report::run_dir::sorted_entries;
 use serde_json::Value as Json;
 
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+use crate::common::{folder, printed, read, read_json, root, run};
 
 /// How many claims there are by letter.
 const CLAIMS: [(&str, usize); 8] =
@@ -18,14 +16,6 @@ const CLAIMS: [(&str, usize); 8] =
 
 /// Claims that no run decides: a matter of words.
 const WITHOUT_A_RUN: [&str; 1] = ["G8"];
-
-fn read(path: &str) -> String {
-    std::fs::read_to_string(Path::new(ROOT).join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
-}
-
-fn json(path: &str) -> Json {
-    serde_json::from_str(&read(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
-}
 
 fn text<'j>(row: &'j Json, field: &str) -> &'j str {
     row[field].as_str().unwrap_or_else(|| panic!("{field} of {row} is text"))
@@ -36,17 +26,17 @@ fn list(value: &Json) -> &[Json] {
 }
 
 fn ledger() -> Vec<Json> {
-    list(&json("docs/claims.json")).to_vec()
+    list(&read_json("docs/claims.json")).to_vec()
 }
 
 /// All scenarios, with their paths from the root.
 fn scenarios() -> Vec<(String, Json)> {
     let folders = ["scenarios", "scenarios/claims"];
     let names = folders.iter().flat_map(|folder| {
-        let entries = sorted_entries(&Path::new(ROOT).join(folder)).expect("the folder is there");
+        let entries = sorted_entries(&root().join(folder)).expect("the folder is there");
         entries.into_iter().filter(|name| name.ends_with(".json")).map(move |name| format!("{folder}/{name}"))
     });
-    names.map(|path| (path.clone(), json(&path))).collect()
+    names.map(|path| (path.clone(), read_json(&path))).collect()
 }
 
 #[test]
@@ -97,7 +87,7 @@ fn numbers_of_the_ledger_are_expected_by_its_scenarios() {
     for row in ledger() {
         let paths = list(&row["by"]).iter().filter_map(Json::as_str).filter(|by| !by.contains("::"));
         let mut metrics = BTreeSet::new();
-        for expectation in paths.flat_map(|path| list(&json(path)["expect"]).to_vec()) {
+        for expectation in paths.flat_map(|path| list(&read_json(path)["expect"]).to_vec()) {
             metrics.extend(
                 [&expectation["metric"], &expectation["versus"]["metric"]].map(|m| m.as_str().map(String::from)),
             );
@@ -109,18 +99,12 @@ fn numbers_of_the_ledger_are_expected_by_its_scenarios() {
 }
 
 fn play(path: &str, more: &[&str], out: &Path) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_dynamo-sim"));
-    command.args(["run", path, "--force", "-j", "1"]).args(more).arg("--out").arg(out).current_dir(ROOT);
-    command.output().expect("the program starts")
-}
-
-fn said(run: &Output) -> String {
-    [&run.stdout, &run.stderr].map(|bytes| String::from_utf8_lossy(bytes).into_owned()).concat()
+    run(&[&["run", path, "--force", "-j", "1", "--out", &out.to_string_lossy()], more].concat(), root())
 }
 
 #[test]
 fn scripts_of_the_ledger_come_out_as_they_say() {
-    let out = tempfile::tempdir().expect("a folder for results");
+    let out = folder(&[]);
     let mut played = 0;
     for (path, scenario) in scenarios() {
         let is_script = scenario.get("clients").is_none() && scenario.get("script").is_some();
@@ -129,7 +113,7 @@ fn scripts_of_the_ledger_come_out_as_they_say() {
             continue;
         }
         let run = play(&path, &[], out.path());
-        assert_eq!(run.status.code(), Some(0), "{path}:\n{}", said(&run));
+        assert_eq!(run.status.code(), Some(0), "{path}:\n{}", printed(&run));
         played += 1;
     }
     assert!(played >= 40, "only {played} scripts were played");
@@ -171,10 +155,10 @@ const OTHERWISE: [(&str, &str); 30] = [
 
 #[test]
 fn scripts_break_where_their_claims_are_made_untrue() {
-    let out = tempfile::tempdir().expect("a folder for results");
+    let out = folder(&[]);
     for (name, change) in OTHERWISE {
         let path = format!("scenarios/claims/{name}.json");
         let run = play(&path, &["--set", change], out.path());
-        assert_eq!(run.status.code(), Some(1), "{name} with {change}:\n{}", said(&run));
+        assert_eq!(run.status.code(), Some(1), "{name} with {change}:\n{}", printed(&run));
     }
 }

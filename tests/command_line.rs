@@ -2,15 +2,16 @@
 
 #![allow(
     clippy::disallowed_methods,
-    clippy::disallowed_macros,
     clippy::disallowed_types,
     reason = "a test starts the program, waits for it and looks at its files"
 )]
 
 use std::io::{Read, Write};
 use std::path::Path;
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
+
+use crate::common::{PROGRAM, folder, program, refused, run, status, text};
 
 const PAIR: &str = r#"{ "version": 1, "cluster": { "nodes": ["A", "B", "C"] },
   "script": [ { "at": "0ms", "client": "z", "put": { "key": "K", "value": "v1", "via": "A" } } ] }"#;
@@ -18,42 +19,6 @@ const PAIR: &str = r#"{ "version": 1, "cluster": { "nodes": ["A", "B", "C"] },
 /// Takes long enough to be interrupted.
 const LONG: &str = r#"{ "version": 1, "duration": "2000s", "cluster": { "nodes": 5 },
   "clients": [ { "name": "users", "arrival": { "open": { "rate": "3000/s" } } } ], "sweep": { "seeds": 40 } }"#;
-
-fn program(arguments: &[&str], directory: &Path) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_dynamo-sim"));
-    command.args(arguments).current_dir(directory).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    command
-}
-
-fn run(arguments: &[&str], directory: &Path) -> Output {
-    program(arguments, directory).output().expect("the program starts")
-}
-
-fn status(output: &Output) -> i32 {
-    output.status.code().expect("it was not killed")
-}
-
-fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
-}
-
-fn folder(files: &[(&str, &str)]) -> tempfile::TempDir {
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    for (name, content) in files {
-        std::fs::write(directory.path().join(name), content).expect("it can be written");
-    }
-    directory
-}
-
-/// Refused: this status, nothing on standard output, no panic, and this said about it.
-#[track_caller]
-fn refused(output: &Output, code: i32, says: &str) {
-    let said = text(&output.stderr);
-    assert_eq!(status(output), code, "{said}");
-    assert!(output.stdout.is_empty(), "data on standard output: {}", text(&output.stdout));
-    assert!(said.contains(says), "{said:?} does not say {says:?}");
-    assert!(!said.contains("panicked"), "{said}");
-}
 
 #[test]
 fn help_and_version_are_always_there() {
@@ -276,8 +241,8 @@ fn a_full_disk_is_told_and_a_closed_pipe_is_not() {
 #[cfg(unix)]
 fn a_file_beyond_the_limit_of_the_shell_is_told() {
     let directory = folder(&[("pair.json", PAIR)]);
-    let limited = format!("ulimit -f 1; exec {} run pair.json --quiet", env!("CARGO_BIN_EXE_dynamo-sim"));
-    let output = Command::new("sh").args(["-c", &limited]).current_dir(&directory).output().expect("it starts");
+    let limited = format!("ulimit -f 1; exec {PROGRAM} run pair.json --quiet");
+    let output = Command::new("sh").args(["-c", &limited]).current_dir(directory.path()).output().expect("it starts");
     refused(&output, 4, "File too large");
     assert!(whole_files(&directory.path().join("results/pair/run-1")).is_empty(), "nothing is half-written");
 }

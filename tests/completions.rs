@@ -1,15 +1,11 @@
 //! Completions as the shells themselves give them. A shell that is not installed is skipped, and the test says so.
 
-#![allow(
-    clippy::disallowed_methods,
-    clippy::disallowed_macros,
-    reason = "a test starts shells, and says which are not there"
-)]
+#![allow(clippy::disallowed_macros, reason = "a test starts shells, and says which are not there")]
 
 use std::io::ErrorKind;
 use std::process::Command;
 
-const PROGRAM: &str = env!("CARGO_BIN_EXE_dynamo-sim");
+use crate::common::PROGRAM;
 
 /// Calls the function that bash has for the program with the words of a line.
 const BASH: &str = r#"

@@ -4,15 +4,7 @@
 //! `UPDATE_GOLDEN=1 cargo test determinism::` rewrites the golden digests; read the difference before it is
 //! committed, and say in the message why these numbers moved.
 
-#![allow(
-    clippy::disallowed_methods,
-    clippy::disallowed_macros,
-    reason = "tests start the program, read what it wrote, and say what they rewrote"
-)]
-
-use std::collections::BTreeMap;
-use std::ffi::OsStr;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 use dynamo_sim::cluster;
@@ -22,11 +14,10 @@ use dynamo_sim::cluster::outcome::RunEnd;
 use dynamo_sim::cluster::precomputed::Precomputed;
 use dynamo_sim::kernel::time::SimTime;
 use dynamo_sim::measure::Recorder;
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::{Disk, Memory};
 
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+use crate::common::{
+    self, Folder, PROGRAM, Set, assert_golden, assert_same_files, config_of, folder, load_file, other_build, root,
+};
 
 /// A scenario, number of the setting, seed, and what is changed so that it takes no time.
 type Chosen = (&'static str, usize, u64, &'static [(&'static str, &'static str)]);
@@ -47,19 +38,12 @@ const RUNS: &[Chosen] = &[
     ),
 ];
 
-fn config(file: &str, setting: usize, seed: u64, changes: &[(&str, &str)]) -> RunConfig {
-    let path = Path::new(ROOT).join(file);
-    let disk = Disk::open(path.to_str().expect("the path is text")).expect("the scenario is there");
-    let changes: Vec<(String, String)> =
-        changes.iter().map(|(path, value)| (path.to_string(), value.to_string())).collect();
-    let loaded = load(&disk, &changes).unwrap_or_else(|errors| panic!("{errors}"));
-    let built = run_config(&loaded.settings[setting].spec, seed, &loaded.files);
-    built.unwrap_or_else(|wrong| panic!("{file}: {wrong:?}")).config
+fn config(file: &str, setting: usize, seed: u64, changes: Set<'_>) -> RunConfig {
+    config_of(&load_file(file, changes), setting, seed)
 }
 
 fn written(text: &str) -> RunConfig {
-    let loaded = load(&Memory::new("here.json", text), &[]).unwrap_or_else(|errors| panic!("{errors}"));
-    run_config(&loaded.settings[0].spec, 1, &loaded.files).unwrap_or_else(|wrong| panic!("{wrong:?}")).config
+    common::config(text, &[], 1)
 }
 
 fn unwatched(config: &RunConfig) -> RunEnd {
@@ -126,33 +110,23 @@ fn another_seed_is_another_run() {
 
 #[test]
 fn golden_digests_have_not_moved() {
-    let path = Path::new(ROOT).join("tests/golden/digests.txt");
     let lines = RUNS.iter().map(|(file, setting, seed, changes)| {
         let end = unwatched(&config(file, *setting, *seed, changes));
         format!("{:032x} {:>8} events  {file} setting {setting} seed {seed}\n", end.digest, end.events)
     });
     let now: String = lines.collect();
-    if std::env::var_os("UPDATE_GOLDEN").is_some() {
-        std::fs::write(&path, now).expect("the digests are written");
-        eprintln!("rewrote {}", path.display());
-        return;
-    }
-    let golden = std::fs::read_to_string(&path).expect("the golden digests are there");
-    assert_eq!(golden, now, "the same events as ever (if they should move: UPDATE_GOLDEN=1 cargo test determinism::)");
+    assert_golden("tests/golden/digests.txt", &now, "UPDATE_GOLDEN=1 cargo test determinism::");
 }
 
-/// The program of this build.
-const PROGRAM: &str = env!("CARGO_BIN_EXE_dynamo-sim");
-
 /// Runs the program and returns its exit status; results go to `out`.
-fn run(program: &OsStr, arguments: &[&str], out: &Path) -> i32 {
+fn run(program: &Path, arguments: &[&str], out: &Path) -> i32 {
     let run = Command::new(program)
         .arg("run")
         .args(arguments)
         .arg("--quiet")
         .arg("--out")
         .arg(out)
-        .current_dir(ROOT)
+        .current_dir(root())
         .output()
         .expect("the program starts");
     let status = run.status.code().expect("the program ends by itself");
@@ -161,33 +135,18 @@ fn run(program: &OsStr, arguments: &[&str], out: &Path) -> i32 {
     status
 }
 
-/// All files of a directory.
-fn contents(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
-    let mut files = BTreeMap::new();
-    for entry in std::fs::read_dir(directory).expect("results are there") {
-        let path = entry.expect("an entry").path();
-        assert!(path.is_file(), "results are a flat directory: {}", path.display());
-        let name = path.file_name().expect("a file has a name").into();
-        files.insert(name, std::fs::read(&path).expect("the file is readable"));
-    }
-    files
-}
-
-fn assert_equal_files(one: &Path, other: &Path) {
-    let (one, other) = (contents(one), contents(other));
+fn assert_equal_files(folder: &Folder, one: &Path, other: &Path) {
+    let [one, other] = [one, other].map(|path| folder.files(&path.to_string_lossy()));
     assert!(one.len() > 2, "there are results to compare: {:?}", one.keys());
-    assert_eq!(one.keys().collect::<Vec<_>>(), other.keys().collect::<Vec<_>>(), "the same files");
-    for (name, bytes) in &one {
-        assert!(*bytes == other[name], "{} is the same, byte for byte", name.display());
-    }
+    assert_same_files(&one, &other);
 }
 
 /// `DYNAMO_SIM` names the program of another build, for example `target/release/dynamo-sim`; without it both processes
 /// are of this build.
 #[test]
 fn results_of_two_processes_are_equal_byte_for_byte() {
-    let other_build = std::env::var_os("DYNAMO_SIM").unwrap_or_else(|| PROGRAM.into());
-    let folder = tempfile::tempdir().expect("a folder for results");
+    let other_build = other_build().unwrap_or_else(|| PROGRAM.into());
+    let folder = folder(&[]);
     let everything = ["duration=300ms", "script.down.at=100ms", "script.down.for=100ms"];
     let everything: Vec<&str> =
         ["benches/everything.json"].into_iter().chain(everything.into_iter().flat_map(|set| ["--set", set])).collect();
@@ -196,13 +155,13 @@ fn results_of_two_processes_are_equal_byte_for_byte() {
     {
         let [one, other] = ["one", "other"].map(|process| folder.path().join(format!("{name}-{process}")));
         assert_eq!(run(PROGRAM.as_ref(), arguments, &one), run(&other_build, arguments, &other));
-        assert_equal_files(&one, &other);
+        assert_equal_files(&folder, &one, &other);
     }
 }
 
 #[test]
 fn results_do_not_depend_on_the_number_of_jobs() {
-    let folder = tempfile::tempdir().expect("a folder for results");
+    let folder = folder(&[]);
     for (name, arguments) in [
         ("seeds", &["scenarios/chaos.json", "--seeds", "1..5"][..]),
         ("settings", &["scenarios/lww-skew.json", "--seeds", "7..20"][..]),
@@ -212,7 +171,7 @@ fn results_do_not_depend_on_the_number_of_jobs() {
             run(PROGRAM.as_ref(), &[arguments, &["--jobs", jobs]].concat(), &out);
             out
         });
-        assert_equal_files(&one, &three);
+        assert_equal_files(&folder, &one, &three);
     }
 }
 

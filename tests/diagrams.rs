@@ -2,9 +2,7 @@
 //!
 //! All formats are drawn from the same rows, so the tests read the one that is text.
 
-#![allow(clippy::disallowed_methods, clippy::disallowed_macros, reason = "tests start the program and write its input")]
-
-use std::process::{Command, Stdio};
+use crate::common::{self, folder};
 
 const LOST_WRITE: &str = "tests/field/runs/lost-write-diagram.json";
 const MARK: &str = "rect rgba(";
@@ -19,19 +17,13 @@ const SCRIPT: &str = r#"{ "version": 1, "settle": "5s",
 
 #[track_caller]
 fn traced(file: &str, format: &str, more: &[&str]) -> String {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_dynamo-sim"));
-    command.args(["trace", file, "--format", format]).args(more);
-    let output = command.current_dir(env!("CARGO_MANIFEST_DIR")).stdin(Stdio::null()).output().expect("it starts");
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8(output.stdout).expect("it is text")
+    common::traced(&[&[file, "--format", format], more].concat())
 }
 
 #[track_caller]
 fn scripted(steps: &str, more: &[&str]) -> String {
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    let file = directory.path().join("script.json");
-    std::fs::write(&file, SCRIPT.replace("STEPS", steps)).expect("it is written");
-    traced(file.to_str().expect("a path"), "mermaid", more)
+    let folder = folder(&[("script.json", &SCRIPT.replace("STEPS", steps))]);
+    traced(&folder.join("script.json").to_string_lossy(), "mermaid", more)
 }
 
 #[track_caller]

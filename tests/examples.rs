@@ -1,28 +1,18 @@
 //! Every example becomes a run in every setting, and the scripts among them come out as they say.
 
-#![allow(clippy::disallowed_methods, reason = "tests read the examples")]
-
 use std::path::{Path, PathBuf};
 
 use dynamo_sim::cluster;
 use dynamo_sim::kernel::time::Span;
 use dynamo_sim::report::run_dir::sorted_entries;
 use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::source::Disk;
-use dynamo_sim::scenario::{self, Loaded, Setting, load};
+use dynamo_sim::scenario::{self, Setting, load};
 
-/// The examples of the project.
-fn examples() -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/scenarios")).expect("examples are there");
-    let mut files: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
-    files.retain(|file| file.extension().is_some_and(|extension| extension == "json"));
-    files.sort();
-    files
-}
+use crate::common::{json_files, load_file, root};
 
 #[test]
 fn each_scenario_of_the_folder_is_part_of_the_program() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios");
+    let folder = root().join("scenarios");
     let mut there = sorted_entries(&folder).expect("the folder is there");
     there.retain(|name| name.ends_with(".json"));
     let known: Vec<String> = scenario::examples::names().map(|name| format!("{name}.json")).collect();
@@ -31,11 +21,6 @@ fn each_scenario_of_the_folder_is_part_of_the_program() {
         let example = scenario::examples::find(name).expect("it is there");
         load(&example, &[]).unwrap_or_else(|errors| panic!("{name} with the files that it names: {errors}"));
     }
-}
-
-fn loaded(file: &Path) -> Loaded {
-    let disk = Disk::open(file.to_str().expect("the path is text")).expect("the example is readable");
-    load(&disk, &[]).unwrap_or_else(|errors| panic!("{errors}"))
 }
 
 fn title(file: &Path, setting: &Setting) -> String {
@@ -48,8 +33,8 @@ fn title(file: &Path, setting: &Setting) -> String {
 #[test]
 fn every_example_becomes_a_run_in_every_setting() {
     let mut wrong = Vec::new();
-    for file in examples() {
-        let loaded = loaded(&file);
+    for file in json_files("scenarios") {
+        let loaded = load_file(&file, &[]);
         for setting in &loaded.settings {
             match run_config(&setting.spec, 1, &loaded.files) {
                 Ok(built) => assert_eq!(built.config.seed, 1),
@@ -62,7 +47,7 @@ fn every_example_becomes_a_run_in_every_setting() {
 
 /// What an example's scripts broke, with the steps' names.
 fn broken(file: &Path) -> Vec<String> {
-    let loaded = loaded(file);
+    let loaded = load_file(file, &[]);
     let mut broken = Vec::new();
     for setting in &loaded.settings {
         let title = title(file, setting);
@@ -93,7 +78,8 @@ fn scripts_come_out_as_they_say() {
             steps.iter().any(|step| step.get("expect").is_some())
         })
     };
-    let broken: Vec<String> = examples().iter().filter(|file| scripted(file)).flat_map(|file| broken(file)).collect();
+    let broken: Vec<String> =
+        json_files("scenarios").iter().filter(|file| scripted(file)).flat_map(|file| broken(file)).collect();
     assert!(broken.is_empty(), "every step comes out as its script says:\n{}", broken.join("\n"));
 }
 
@@ -102,8 +88,8 @@ const GLIMPSE: Span = Span::from_ms(300);
 
 #[test]
 fn every_example_begins_to_run_in_every_setting() {
-    for file in examples() {
-        let loaded = loaded(&file);
+    for file in json_files("scenarios") {
+        let loaded = load_file(&file, &[]);
         for setting in &loaded.settings {
             let title = title(&file, setting);
             let mut spec = setting.spec.clone();

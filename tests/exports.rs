@@ -1,17 +1,14 @@
 //! What `trace` writes for other programs and for papers, checked as these programs would read it.
 
-#![allow(clippy::disallowed_methods, clippy::disallowed_macros, reason = "tests start the program and write its input")]
-
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
-use std::process::{Command, Stdio};
 
 use dynamo_sim::check::linear::HistoryVerdict;
 use dynamo_sim::report::histories::judge::{KeyReport, judge};
 use dynamo_sim::report::histories::{self, History};
 use serde_json::Value as Json;
 
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+use crate::common::{self, folder, run_in_root};
+
 const CART: &[&str] = &["scenarios/cart-split-brain.json", "--where", "variant=blind"];
 const CE3: &[&str] = &["scenarios/ce-3-sloppy-stale-after-ack.json"];
 /// Crashes, cuts, hints and several clients, in four seconds.
@@ -19,31 +16,14 @@ const CHAOS: &[&str] = &["--chaos", "--seed", "3", "--set", "duration=4s"];
 /// Three of five nodes crash, and hundreds of operations time out.
 const TIMEOUTS: &[&str] = &["tests/field/runs/perfetto-flows.json"];
 
-/// Runs the program: status, standard output, standard error.
-fn run(arguments: &[&str]) -> (i32, String, String) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_dynamo-sim"));
-    let output = command.args(arguments).current_dir(ROOT).stdin(Stdio::null()).output().expect("the program starts");
-    let text = |bytes| String::from_utf8(bytes).expect("it is text");
-    (output.status.code().expect("it was not killed"), text(output.stdout), text(output.stderr))
-}
-
 #[track_caller]
 fn traced(which: &[&str], how: &[&str]) -> String {
-    let (status, out, said) = run(&[&["trace"], which, how].concat());
-    assert_eq!(status, 0, "{said}");
-    out
-}
-
-/// A folder for the files of one test.
-fn folder(name: &str) -> std::path::PathBuf {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
-    std::fs::create_dir_all(&folder).expect("the folder is made");
-    folder
+    common::traced(&[which, how].concat())
 }
 
 #[test]
 fn a_stale_read_is_found_with_the_write_that_it_missed() {
-    let (status, out, said) = run(&[&["trace"], CE3, &["--stale"]].concat());
+    let (status, out, said) = run_in_root(&[&["trace"], CE3, &["--stale"]].concat());
     assert_eq!(status, 0, "{said}");
     assert!(said.ends_with(": 1 stale read: g1\n"), "{said}");
     let of = |op: &str| out.lines().filter(|line| line.contains(&format!("  {op}  "))).count();
@@ -51,10 +31,10 @@ fn a_stale_read_is_found_with_the_write_that_it_missed() {
     for (option, found) in
         [("--conflicts", "conflicting write"), ("--lost", "no such operation"), ("--failed", "no such")]
     {
-        let (status, _, said) = run(&[&["trace"], CART, &[option]].concat());
+        let (status, _, said) = run_in_root(&[&["trace"], CART, &[option]].concat());
         assert!(status == 0 && said.contains(found), "{option}: {said}");
     }
-    let (_, _, said) = run(&["trace", "scenarios/lost-updates.json", "--setting", "0", "--slowest", "3"]);
+    let (_, _, said) = run_in_root(&["trace", "scenarios/lost-updates.json", "--setting", "0", "--slowest", "3"]);
     assert!(said.contains("3 slow operations: "), "{said}");
 }
 
@@ -106,18 +86,19 @@ fn mermaid_gets_what_its_grammar_has() {
 
 #[test]
 fn a_diagram_has_room_for_forty_messages() {
-    let (status, out, said) = run(&["trace", "quickstart", "--to", "1s", "--format", "svg"]);
+    let (status, out, said) = run_in_root(&["trace", "quickstart", "--to", "1s", "--format", "svg"]);
     assert_eq!((status, &*out), (2, ""), "{said}");
     assert!(
         said.contains("a diagram has room for 40: choose with --op") && said.contains("like --op shoppers/"),
         "{said}"
     );
-    let file = folder("diagram").join("cart.svg");
+    let folder = folder(&[]);
+    let file = folder.join("cart.svg");
     let file = file.to_str().expect("a path");
     assert_eq!(traced(CART, &["--format", "svg", "--width", "84mm", "--out", file]).trim(), file);
     let svg = std::fs::read_to_string(file).expect("it was written");
     assert!(svg.contains("width=\"317.333") && svg.contains("aria-label=\"keeps [book] | [dvd]\""), "{}", &svg[..400]);
-    let (status, _, said) = run(&[&["trace"], CART, &["--format", "svg", "--width", "40mm"]].concat());
+    let (status, _, said) = run_in_root(&[&["trace"], CART, &["--format", "svg", "--width", "40mm"]].concat());
     assert!(status == 2 && said.contains("--width: "), "{said}");
 }
 
@@ -243,10 +224,11 @@ fn verdicts(history: &History) -> Vec<(String, usize, bool)> {
 
 #[test]
 fn jepsen_gets_the_history_of_the_run_with_its_faults() {
-    let folder = folder("edn");
+    let folder = folder(&[]);
     let out = folder.join("run");
-    let (status, _, said) =
-        run(&[&["run"], CHAOS, &["--history", "--quiet", "--force", "--out", out.to_str().expect("a path")]].concat());
+    let (status, _, said) = run_in_root(
+        &[&["run"], CHAOS, &["--history", "--quiet", "--force", "--out", out.to_str().expect("a path")]].concat(),
+    );
     assert!(status < 2, "{said}");
     let parsed =
         |text: &str| histories::parse(text, None).unwrap_or_else(|problems| panic!("{}", problems.text("history")));
@@ -267,7 +249,7 @@ fn jepsen_gets_the_history_of_the_run_with_its_faults() {
 /// The columns of a trace come first, so that clients can do the same again elsewhere.
 #[test]
 fn operations_can_be_replayed_from_their_csv() {
-    let folder = folder("csv");
+    let folder = folder(&[]);
     let csv = traced(CHAOS, &["--format", "csv"]);
     let rows = csv.lines().count() - 1;
     assert!(rows > 50 && csv.starts_with("at_ms,op,key,size_bytes,client,"), "{csv}");
@@ -279,16 +261,17 @@ fn operations_can_be_replayed_from_their_csv() {
     std::fs::write(&file, scenario).expect("it is written");
     let out = folder.join("run");
     let (status, _, said) =
-        run(&["run", file.to_str().expect("a path"), "--force", "--out", out.to_str().expect("a path")]);
+        run_in_root(&["run", file.to_str().expect("a path"), "--force", "--out", out.to_str().expect("a path")]);
     assert_eq!(status, 0, "{said}");
 }
 
 #[test]
 fn every_export_numbers_the_sessions_of_a_group_from_1() {
     let which = &["tests/field/runs/session-names.json"];
-    let out = folder("sessions").join("run");
+    let folder = folder(&[]);
+    let out = folder.join("run");
     let (status, _, said) =
-        run(&["run", which[0], "--history", "-q", "--force", "--out", out.to_str().expect("a path")]);
+        run_in_root(&["run", which[0], "--history", "-q", "--force", "--out", out.to_str().expect("a path")]);
     assert_eq!(status, 0, "{said}");
     let history = std::fs::read_to_string(out.join("history.jsonl")).expect("the history is there");
     assert!(history.starts_with(r#"{"format":"dynamo-sim history","version":2,"#), "{history}");

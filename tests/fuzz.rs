@@ -4,12 +4,6 @@
 //! changed texts of the shipped scenarios, `--set`, traces, histories and journals. `cargo test` tries the same few hundred
 //! cases of each every time; `scripts/fuzz.sh` draws others, as many as it is told. What fails shrinks to the least that does.
 
-#![allow(
-    clippy::disallowed_methods,
-    clippy::disallowed_macros,
-    reason = "a test reads folders and the environment, and reports"
-)]
-
 use std::collections::BTreeSet;
 use std::fmt::{self, Debug, Formatter, Write};
 
@@ -27,6 +21,8 @@ use proptest::prelude::*;
 use proptest::sample::{Index, select};
 use proptest::test_runner::RngSeed;
 use serde_json::{Map, Value, json};
+
+use crate::common::{folder, json_files, read};
 
 /// The same cases every time, or as many others as `PROPTEST_CASES` says.
 fn cases() -> ProptestConfig {
@@ -357,12 +353,7 @@ fn extreme_scenario() -> impl Strategy<Value = Text> {
 
 /// The scenarios of the project, as they stand.
 fn shipped() -> Vec<String> {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/scenarios");
-    let entries = std::fs::read_dir(folder).expect("the scenarios are there");
-    let mut all: Vec<_> = entries.map(|entry| entry.expect("an entry").path()).collect();
-    all.retain(|path| path.extension().is_some_and(|extension| extension == "json"));
-    all.sort();
-    all.iter().map(|path| std::fs::read_to_string(path).expect("it is readable")).collect()
+    json_files("scenarios").iter().map(read).collect()
 }
 
 /// Pieces of a text between which nothing is cut: words, numbers, signs.
@@ -501,7 +492,7 @@ fn a_campaign() -> Campaign {
 /// Their journal, without its checksums.
 fn a_journal() -> String {
     let campaign = a_campaign();
-    let directory = tempfile::tempdir().expect("a temporary directory");
+    let directory = folder(&[]);
     let path = directory.path().join("journal");
     let mut written = Journal::begin(&path, &Header::new("00ff".into(), (1, 2), None)).expect("it can be written");
     for seed in 1..=2 {
@@ -557,7 +548,7 @@ proptest! {
 
     #[test]
     fn a_changed_journal_is_refused_or_read(text in changed(vec![a_journal()])) {
-        let directory = tempfile::tempdir().expect("a temporary directory");
+        let directory = folder(&[]);
         let path = directory.path().join("journal");
         std::fs::write(&path, sealed(&text.0)).expect("it can be written");
         let mut folded = Folded::default();

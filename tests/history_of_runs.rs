@@ -14,11 +14,11 @@ use dynamo_sim::report::histories::export::to_edn;
 use dynamo_sim::report::histories::judge::judge;
 use dynamo_sim::report::histories::{Call, History, Object, parse};
 use dynamo_sim::report::history_log::HistoryLog;
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::version::{Dot, Version};
 use dynamo_sim::workload::OpKind;
+
+use crate::common::{config, config_of, load_source};
 
 /// Four sessions on three keys, with messages lost and tried again, and a node that goes away.
 const LOAD: &str = r#"{
@@ -89,9 +89,7 @@ impl Observer for Listener {
 
 /// The history of a run, and by key whether the judge that listened found it linearizable.
 fn play(scenario: &str, set: &[(&str, &str)], seed: u64) -> (History, Vec<Option<bool>>) {
-    let set: Vec<(String, String)> = set.iter().map(|(path, value)| (path.to_string(), value.to_string())).collect();
-    let loaded = load(&Memory::new("x.json", scenario), &set).unwrap_or_else(|errors| panic!("{errors}"));
-    let config = run_config(&loaded.settings[0].spec, seed, &loaded.files).expect("it makes a run").config;
+    let config = config(scenario, set, seed);
     let limits = Limits { part: 16, ..Limits::default() };
     let mut listener =
         Listener { judge: KeyHistories::new(MultiValueRegister::default(), limits), numbers: BTreeMap::new() };
@@ -174,8 +172,7 @@ fn a_client_of_a_trace_waits_for_its_answers() {
     let trace = "at_ms,op,key,client\n0,write,K,ann\n1,write,K,ann\n2,write,K,bob\n500,read,K,ann\n";
     let mut memory = Memory::new("x.json", text);
     memory.files.insert("t.csv".into(), trace.into());
-    let loaded = load(&memory, &[]).unwrap_or_else(|errors| panic!("{errors}"));
-    let config = run_config(&loaded.settings[0].spec, 1, &loaded.files).expect("it is a run").config;
+    let config = config_of(&load_source(&memory, &[]), 0, 1);
     let mut log = HistoryLog::new(&config, Vec::new());
     cluster::run(&config, &mut [&mut log]);
     let text = String::from_utf8(log.finish().expect("memory")).expect("a history is text");

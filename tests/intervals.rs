@@ -16,6 +16,8 @@ use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::scenario::{Loaded, load};
 use rayon::prelude::*;
 
+use crate::common::assert_golden;
+
 /// Operations of a run, one after the other: enough for a P99.
 const OPERATIONS: u64 = 1_000;
 /// Replicas, as many as seeds at most.
@@ -190,10 +192,5 @@ fn two_thousand_groups_are_covered_as_the_level_says() {
         );
     }
     check(&rows);
-    if std::env::var_os("UPDATE_GOLDEN").is_some() {
-        std::fs::write(PAGE, page).expect("it can be written");
-        return;
-    }
-    let committed = std::fs::read_to_string(PAGE).unwrap_or_default();
-    assert!(committed == page, "{PAGE} is not what runs show: scripts/reference.sh intervals writes it anew\n{page}");
+    assert_golden(PAGE, &page, "scripts/reference.sh intervals");
 }

@@ -1,8 +1,6 @@
 //! What holds at the end of every run, whatever went wrong in it: messages and hints are conserved, nothing stays open,
 //! replicas agree, acknowledged writes are there, no dot names two writes.
 
-#![allow(clippy::disallowed_methods, clippy::disallowed_macros, reason = "a test collects what it finds")]
-
 use std::collections::BTreeMap;
 
 use dynamo_sim::cluster::Simulation;
@@ -12,12 +10,11 @@ use dynamo_sim::kernel::ids::{KeyId, NodeId};
 use dynamo_sim::kernel::time::SimTime;
 use dynamo_sim::protocol::note::Note;
 use dynamo_sim::protocol::operation::Outcome;
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::version::siblings::same_versions;
 use dynamo_sim::version::vector_clock::Dot;
 use dynamo_sim::version::{Scheme, Siblings, Version, Whole, WriteId};
+
+use crate::common::config;
 
 /// Remembers what was promised and what was seen.
 #[derive(Default)]
@@ -70,12 +67,6 @@ struct Promises {
 const ALL: Promises = Promises { durable: true, dots: true };
 const DISKS_FAIL: Promises = Promises { durable: false, dots: true };
 const CLOCKS: Promises = Promises { durable: false, dots: false };
-
-fn build(text: &str, set: &[(&str, &str)], seed: u64) -> RunConfig {
-    let set: Vec<(String, String)> = set.iter().map(|(path, value)| (path.to_string(), value.to_string())).collect();
-    let loaded = load(&Memory::new("x.json", text), &set).unwrap_or_else(|errors| panic!("{errors}"));
-    run_config(&loaded.settings[0].spec, seed, &loaded.files).unwrap_or_else(|errors| panic!("{errors:?}")).config
-}
 
 /// Messages and hints are all accounted for, and in peace every node is up with nothing left open.
 fn counts_balance(simulation: &mut Simulation, wrong: &mut Vec<String>) {
@@ -184,7 +175,7 @@ const BASE: &str = r#"{
 fn holds(name: &str, set: &[(&str, &str)], promises: Promises, seeds: u64) {
     let mut wrong = Vec::new();
     for seed in 1..=seeds {
-        let config = build(BASE, set, seed);
+        let config = config(BASE, set, seed);
         let found = broken(&config, promises);
         wrong.extend(found.into_iter().take(4).map(|what| format!("{name}, seed {seed}: {what}")));
     }
@@ -213,7 +204,7 @@ fn storage_that_takes_time_loses_nothing() {
 fn members_come_and_go_and_nothing_is_lost() {
     // These gave a dot twice while a key that was dropped forgot later counters.
     for seed in [1025, 1040, 1048, 1226, 1263, 1318] {
-        assert_eq!(broken(&build(BASE, &[JOIN, LEAVE], seed), ALL), [""; 0], "seed {seed}");
+        assert_eq!(broken(&config(BASE, &[JOIN, LEAVE], seed), ALL), [""; 0], "seed {seed}");
     }
     holds("membership", &[JOIN, LEAVE], ALL, 25);
 }

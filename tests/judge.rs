@@ -3,10 +3,6 @@
 //! Unless a step says otherwise, a message takes 1 ms and a node's message to itself no time. A put that A leads at 0 ms
 //! is on A at 1 ms and on B and C at 2 ms; its client hears of it at 4 ms.
 
-#![allow(clippy::disallowed_methods, clippy::disallowed_macros, reason = "tests start the program and read its files")]
-
-use std::process::{Command, Stdio};
-
 use dynamo_sim::campaign::{Played, Wanted, play};
 use dynamo_sim::check::Property;
 use dynamo_sim::check::expectation::{Narrow, Query};
@@ -15,6 +11,8 @@ use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::scenario::{load, metrics};
 use serde_json::Value as Json;
+
+use crate::common::{folder, load_text, printed, read, run};
 
 /// Three owners of one key, no repair of any kind, and these steps.
 fn script(steps: &str) -> String {
@@ -40,8 +38,7 @@ fn query(text: &str) -> Query {
 }
 
 fn played(scenario: &str, set: &[(&str, &str)], asked: &[&str]) -> Played {
-    let set: Vec<(String, String)> = set.iter().map(|(path, value)| (path.to_string(), value.to_string())).collect();
-    let loaded = load(&Memory::new("x.json", scenario), &set).unwrap_or_else(|errors| panic!("{errors}"));
+    let loaded = load_text(scenario, set);
     let built = run_config(&loaded.settings[0].spec, 1, &loaded.files).unwrap_or_else(|error| panic!("{error:?}"));
     let wanted = Wanted {
         queries: asked.iter().map(|text| query(text)).collect(),
@@ -79,7 +76,7 @@ fn is_violated(run: &Played, property: Property) -> bool {
 }
 
 fn of_folder(name: &str) -> String {
-    std::fs::read_to_string(format!("{}/scenarios/{name}.json", env!("CARGO_MANIFEST_DIR"))).expect("it is there")
+    read(format!("scenarios/{name}.json"))
 }
 
 #[test]
@@ -461,7 +458,7 @@ fn what_nothing_guarantees_is_noted_and_what_cannot_hold_is_an_error() {
 /// The files of a run: what never came about, the properties, the curve of divergence, the faults that never bit.
 #[test]
 fn files_tell_it_all() {
-    let directory = tempfile::tempdir().expect("a temporary directory");
+    let directory = folder(&[]);
     let path = directory.path();
     let steps =
         format!(r#"{ONE_LEFT}, {{ "name": "idle", "at": "150ms", "for": "1ms", "cut": {{ "between": ["C", "D"] }} }}"#);
@@ -473,11 +470,7 @@ fn files_tell_it_all() {
         1,
     );
     std::fs::write(path.join("left.json"), scenario).expect("it can be written");
-    let run = |arguments: &[&str]| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_dynamo-sim"));
-        let output = command.args(arguments).current_dir(path).stdin(Stdio::null()).output().expect("it starts");
-        String::from_utf8(output.stdout).expect("it is text") + &String::from_utf8_lossy(&output.stderr)
-    };
+    let run = |arguments: &[&str]| printed(&run(arguments, path));
     let shown = run(&["run", "left.json", "--out", "one"]);
     let read = |name: &str| {
         std::fs::read_to_string(path.join(name)).unwrap_or_else(|error| panic!("{name}: {error}: {shown}"))

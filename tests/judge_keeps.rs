@@ -5,9 +5,8 @@ use dynamo_sim::cluster;
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
 use dynamo_sim::kernel::time::{SimTime, Span};
 use dynamo_sim::measure::judged::Judged;
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::Memory;
+
+use crate::common::config;
 
 /// A judge that notes how much of each kind it ever kept at a time.
 struct Watched<'a> {
@@ -30,8 +29,7 @@ impl Observer for Watched<'_> {
 
 /// The most that the judge of a run kept at a time, what it kept in the end, and what it says.
 fn judged(scenario: &str) -> (Kept, Kept, Judged) {
-    let loaded = load(&Memory::new("x.json", scenario), &[]).unwrap_or_else(|errors| panic!("{errors}"));
-    let config = run_config(&loaded.settings[0].spec, 1, &loaded.files).expect("it makes a run").config;
+    let config = config(scenario, &[], 1);
     let mut watched = Watched { judge: Judge::new(&config, Wants::default()).unbatched(), most: Kept::default() };
     cluster::run(&config, &mut [&mut watched]);
     let last = watched.judge.kept();

@@ -7,6 +7,8 @@ use std::process::Command;
 
 use serde_json::Value as Json;
 
+use crate::common::{PROGRAM, assert_golden, folder, other_build, text};
+
 const PAGE: &str = "results/reference/ledger.md";
 
 /// Letters of the claims, and what they are about.
@@ -59,7 +61,7 @@ struct Played {
 }
 
 fn program() -> Command {
-    Command::new(std::env::var_os("DYNAMO_SIM").unwrap_or_else(|| env!("CARGO_BIN_EXE_dynamo-sim").into()))
+    Command::new(other_build().unwrap_or(PROGRAM.into()))
 }
 
 /// Where the diagram of a scenario lies beside the page.
@@ -76,7 +78,7 @@ fn drawn(path: &str) -> Option<Vec<u8>> {
 }
 
 fn play(path: &str) -> Played {
-    let out = tempfile::tempdir().expect("a temporary directory");
+    let out = folder(&[]);
     let run = program()
         .args(["run", path, "--format", "json", "--out"])
         .arg(out.path().join("results"))
@@ -177,18 +179,10 @@ fn the_ledger_is_what_runs_show() {
     let page = page(&rows, &played);
     let diagrams = played.iter().filter_map(|(path, run)| Some((picture(path), run.diagram.as_ref()?)));
     let diagrams = diagrams.map(|(name, svg)| (format!("results/reference/{name}"), svg));
-    if std::env::var_os("UPDATE_GOLDEN").is_some() {
-        std::fs::create_dir_all("results/reference").expect("it can be made");
-        std::fs::write(PAGE, page).expect("it can be written");
-        diagrams.for_each(|(path, svg)| std::fs::write(path, svg).expect("it can be written"));
-        return;
-    }
     for (path, svg) in diagrams {
-        let is_same = std::fs::read(&path).is_ok_and(|committed| committed == *svg);
-        assert!(is_same, "{path} is not what the run shows: scripts/reference.sh ledger draws it anew");
+        assert_golden(&path, &text(svg), "scripts/reference.sh ledger");
     }
-    let committed = std::fs::read_to_string(PAGE).unwrap_or_default();
-    assert!(committed == page, "{PAGE} is not what runs show: scripts/reference.sh ledger writes it anew\n{page}");
+    assert_golden(PAGE, &page, "scripts/reference.sh ledger");
 }
 
 fn page(rows: &[Row], played: &BTreeMap<&str, Played>) -> String {

@@ -1,16 +1,8 @@
 //! Scenarios that users wrote for a released version stay valid.
 //!
 //! `released/COMMIT/scenarios/` has the files that a release shipped, except those that an earlier release has unchanged.
-#![allow(
-    clippy::disallowed_methods,
-    clippy::disallowed_macros,
-    clippy::disallowed_types,
-    reason = "a test starts the program and looks at its files"
-)]
 
 use std::io::Read;
-use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use dynamo_sim::campaign::Campaign;
 use dynamo_sim::measure::Metric;
@@ -19,16 +11,7 @@ use dynamo_sim::scenario::source::{Disk, Memory, Source};
 use dynamo_sim::scenario::sweep::is_column;
 use serde_json::{Value as Json, json};
 
-fn fixture(path: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests").join(path)
-}
-
-fn scenarios_in(directory: &Path) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(directory).expect("it is a directory");
-    let paths = entries.map(|entry| entry.expect("it can be read").path());
-    let files = paths.flat_map(|path| if path.is_dir() { scenarios_in(&path) } else { vec![path] });
-    files.filter(|path| path.extension().is_some_and(|extension| extension == "json")).collect()
-}
+use crate::common::{Folder, folder, json_files_below, read_json, root};
 
 /// Loads a scenario and configures a run of each setting. Returns the notices.
 fn validate(source: &dyn Source) -> Result<Vec<String>, String> {
@@ -36,40 +19,19 @@ fn validate(source: &dyn Source) -> Result<Vec<String>, String> {
     Ok(Campaign::new(loaded, None)?.first_runs()?.1)
 }
 
-/// A temporary directory with a scenario `x.json`.
-struct Workspace(tempfile::TempDir);
-
-impl Workspace {
-    fn new(scenario: &Json) -> Workspace {
-        let directory = tempfile::tempdir().expect("a temporary directory");
-        std::fs::write(directory.path().join("x.json"), scenario.to_string()).expect("it can be written");
-        Workspace(directory)
-    }
-
-    /// Runs a command that must succeed, and returns all that it printed.
-    fn run(&self, arguments: &str) -> String {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_dynamo-sim"));
-        let output = command.args(arguments.split(' ')).current_dir(&self.0).output().expect("the program starts");
-        let printed = String::from_utf8([output.stdout, output.stderr].concat()).expect("it is text");
-        assert!(output.status.success(), "{arguments}: {printed}");
-        printed.split_whitespace().collect::<Vec<_>>().join(" ")
-    }
-
-    fn read(&self, file: &str) -> String {
-        std::fs::read_to_string(self.0.path().join(file)).expect("it was written")
-    }
+fn with(scenario: &Json) -> Folder {
+    folder(&[("x.json", &scenario.to_string())])
 }
 
 fn stored(name: &str) -> Json {
-    let text = std::fs::read_to_string(fixture("field/stored").join(name)).expect("it is there");
-    serde_json::from_str(&text).expect("it is JSON")
+    read_json(format!("tests/field/stored/{name}"))
 }
 
 #[test]
 fn every_scenario_that_a_release_shipped_is_valid() {
     let mut wrong = Vec::new();
     for (commit, count) in [("be0eea6", 126), ("1b82a3f", 33)] {
-        let files = scenarios_in(&fixture(&format!("released/{commit}/scenarios")));
+        let files = json_files_below(root().join("tests").join(format!("released/{commit}/scenarios")));
         assert_eq!(files.len(), count, "scenarios of {commit}");
         for file in files {
             let source = Disk::open(file.to_str().expect("the path is text")).expect("it can be read");
@@ -88,7 +50,7 @@ fn from_base64url(text: &str) -> Vec<u8> {
 
 #[test]
 fn a_released_playground_link_carries_a_valid_scenario() {
-    let link = std::fs::read_to_string(fixture("released/1b82a3f/playground-link.txt")).expect("it is there");
+    let link = std::fs::read_to_string(root().join("tests/released/1b82a3f/playground-link.txt")).expect("it is there");
     let packed = from_base64url(link.trim().strip_prefix("#run=").expect("it is a link"));
     let mut text = String::new();
     flate2::read::DeflateDecoder::new(&packed[..]).read_to_string(&mut text).expect("it is deflated text");
@@ -99,8 +61,8 @@ fn a_released_playground_link_carries_a_valid_scenario() {
 
 #[test]
 fn an_axis_that_is_called_like_a_column_gets_another_name_in_results() {
-    let workspace = Workspace::new(&stored("old-axis-level.json"));
-    let printed = workspace.run("run x.json -o out");
+    let workspace = with(&stored("old-axis-level.json"));
+    let printed = workspace.exits("run x.json -o out", 0, &[]);
     assert!(printed.contains(r#"results have a column "level" of their own, so they call this axis "level_axis""#));
     assert!(workspace.read("out/runs.csv").starts_with("setting,level_axis,seed,"));
     assert!(workspace.read("out/staleness.csv").starts_with("setting,level_axis,after_ms,fresh,low,high,level,"));
@@ -108,7 +70,7 @@ fn an_axis_that_is_called_like_a_column_gets_another_name_in_results() {
 
 #[test]
 fn expectations_and_options_know_a_renamed_axis_by_its_name_in_the_file() {
-    let workspace = Workspace::new(&json!({
+    let workspace = with(&json!({
         "version": 1, "duration": "1s", "cluster": { "nodes": 3 },
         "clients": [ { "name": "users", "operations": 5, "arrival": { "closed": {} }, "mix": { "get": 1 } } ],
         "sweep": { "axes": [
@@ -120,15 +82,15 @@ fn expectations_and_options_know_a_renamed_axis_by_its_name_in_the_file() {
             { "metric": "get.count", "where": { "seeds": 30 }, "versus": { "where": { "seeds": 10 } }, "equals": 3 }
         ]
     }));
-    workspace.run("run x.json -o out");
+    workspace.exits("run x.json -o out", 0, &[]);
     assert!(workspace.read("out/summary.csv").starts_with("setting,seeds_axis_axis,seeds_axis,seeds,"));
-    let summary: Json = serde_json::from_str(&workspace.read("out/summary.json")).expect("it is JSON");
+    let summary: Json = workspace.json("out/summary.json");
     assert_eq!(summary["expect"].as_array().map(Vec::len), Some(4 + 2));
     assert_eq!(summary["skipped"][0]["values"], json!({ "seeds_axis_axis": "10", "seeds_axis": "9" }));
-    let by_name = workspace.run("trace x.json --where seeds=30 --where seeds_axis=1");
-    assert_eq!(by_name, workspace.run("trace x.json --setting 2"));
-    workspace.run("plot out --y get.count --x seeds --by seeds_axis");
-    workspace.run("report out");
+    let by_name = workspace.exits("trace x.json --where seeds=30 --where seeds_axis=1", 0, &[]);
+    assert_eq!(by_name, workspace.exits("trace x.json --setting 2", 0, &[]));
+    workspace.exits("plot out --y get.count --x seeds --by seeds_axis", 0, &[]);
+    workspace.exits("report out", 0, &[]);
 }
 
 #[test]
@@ -140,7 +102,7 @@ fn the_column_of_every_metric_is_kept_free_of_axes() {
 #[test]
 fn a_window_on_a_metric_of_the_whole_run_is_ignored() {
     let mut scenario = stored("old-window-lost.json");
-    let printed = Workspace::new(&scenario).run("run x.json");
+    let printed = with(&scenario).exits("run x.json", 0, &[]);
     assert!(printed.contains(r#"expect.0.window: "during" is ignored: `lost.writes` is measured over the whole run"#));
 
     // The write is lost after the window.
@@ -154,17 +116,17 @@ fn a_window_on_a_metric_of_the_whole_run_is_ignored() {
         { "metric": "put.count", "versus": { "metric": "lost.writes", "window": "f" }, "equals": 1 },
         { "metric": "put.count", "window": "f", "equals": 0 }
     ]);
-    let workspace = Workspace::new(&scenario);
-    let printed = workspace.run("run x.json -o out");
+    let workspace = with(&scenario);
+    let printed = workspace.exits("run x.json -o out", 0, &[]);
     assert!(printed.contains("expect.1.versus.window") && !printed.contains("expect.2"), "{printed}");
-    let summary: Json = serde_json::from_str(&workspace.read("out/summary.json")).expect("it is JSON");
+    let summary: Json = workspace.json("out/summary.json");
     assert_eq!(summary["expect"][0]["text"], "lost.writes equals 1", "the verdict names no window");
 }
 
 #[test]
 fn a_very_narrow_gamma_distribution_keeps_its_mean_and_variance() {
     // A read from one replica crosses the client's link twice: 200 ms on average, with a deviation of 0.707 ms.
-    let workspace = Workspace::new(&json!({
+    let workspace = with(&json!({
         "version": 1, "duration": "2s", "settle": "1s", "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 } },
         "network": { "client": { "gamma": { "mean": "100ms", "shape": 40_000 } } },
         "clients": [ { "name": "users", "arrival": { "open": { "rate": "1000/s" } }, "mix": { "get": 1 } } ],
@@ -173,5 +135,5 @@ fn a_very_narrow_gamma_distribution_keeps_its_mean_and_variance() {
             { "metric": "get.latency.p99", "close_to": "201.645ms", "within": "0.4ms" }
         ]
     }));
-    assert!(workspace.run("run x.json").contains("is drawn as a normal one"));
+    assert!(workspace.exits("run x.json", 0, &[]).contains("is drawn as a normal one"));
 }

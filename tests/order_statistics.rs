@@ -7,10 +7,9 @@ use dynamo_sim::cluster;
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
 use dynamo_sim::kernel::time::SimTime;
 use dynamo_sim::protocol::operation::Outcome;
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::workload::OpKind;
+
+use crate::common::config;
 
 /// Latencies in milliseconds of the operations that succeeded, and how many there were in all.
 #[derive(Default)]
@@ -51,10 +50,9 @@ fn play(n: u32, k: u32, kind: &str, legs: &str, extra: &str) -> Latencies {
     "routing": {{ "load_balancer": {{ "among": "proxy" }} }} }} ]
 }}"#
     );
-    let loaded = load(&Memory::new("oracle.json", &text), &[]).unwrap_or_else(|errors| panic!("{errors}"));
-    let built = run_config(&loaded.settings[0].spec, 7, &loaded.files).expect("the scenario makes a run");
+    let config = config(&text, &[], 7);
     let mut latencies = Latencies::default();
-    cluster::run(&built.config, &mut [&mut latencies]);
+    cluster::run(&config, &mut [&mut latencies]);
     latencies
 }
 

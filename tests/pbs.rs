@@ -16,6 +16,8 @@ use dynamo_sim::scenario::source::Disk;
 use rayon::prelude::*;
 use serde_json::Value as Json;
 
+use crate::common::assert_golden;
+
 const SCENARIO: &str = "scenarios/pbs-lnkd-disk.json";
 
 /// What the pairs of a setting came to, over all seeds.
@@ -394,13 +396,5 @@ here.
 #[test]
 #[ignore = "a million pairs for each of 36 settings: minutes, and only with all optimisation; see scripts/reference.sh"]
 fn the_reference_page_is_what_runs_give() {
-    let path = "results/reference/pbs.md";
-    let page = page();
-    if std::env::var_os("UPDATE_GOLDEN").is_some() {
-        std::fs::create_dir_all("results/reference").expect("it can be made");
-        std::fs::write(path, page).expect("it can be written");
-        return;
-    }
-    let committed = std::fs::read_to_string(path).unwrap_or_default();
-    assert!(committed == page, "{path} is not what runs give: scripts/reference.sh writes it anew\n{page}");
+    assert_golden("results/reference/pbs.md", &page(), "scripts/reference.sh pbs");
 }

@@ -1,15 +1,8 @@
 //! Figures from files: what is drawn where, the same bytes each time, and what is refused.
 
-#![allow(
-    clippy::disallowed_methods,
-    clippy::disallowed_macros,
-    reason = "a test starts the program and looks at its files"
-)]
-
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Output};
 
 use dynamo_sim::report::plot::Sheet;
 use dynamo_sim::report::plot::figure::{Figure, Form, Mark, Point, Scale, Series};
@@ -17,6 +10,8 @@ use dynamo_sim::report::results::Results;
 use dynamo_sim::report::run_dir::sealed;
 use dynamo_sim::report::{figures, plot};
 use serde_json::json;
+
+use crate::common::{self, folder, text};
 
 fn write(directory: &Path, files: &[(&str, &str)]) {
     fs::create_dir_all(directory).expect("it can be made");
@@ -124,12 +119,8 @@ fn run(directory: &Path) {
     );
 }
 
-fn folder() -> tempfile::TempDir {
-    tempfile::tempdir().expect("a temporary directory")
-}
-
 fn of(make: fn(&Path)) -> (Results, Vec<Figure>) {
-    let directory = folder();
+    let directory = folder(&[]);
     make(directory.path());
     let results = Results::read(directory.path()).expect("it is whole");
     let figures = figures::all(&results);
@@ -376,21 +367,12 @@ fn odd_numbers_are_drawn_without_panic() {
     }
 }
 
-fn start(arguments: &[&str], directory: &Path) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_dynamo-sim"));
-    command.args(arguments).current_dir(directory).output().expect("the program starts")
-}
-
-fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
-}
-
 #[test]
 fn figures_go_beside_the_results_and_are_named() {
-    let directory = folder();
+    let directory = folder(&[]);
     run(&directory.path().join("small/run-7"));
     sweep(&directory.path().join("small/sweep"));
-    let output = start(&["plot", "small", "--format", "svg"], directory.path());
+    let output = common::run(&["plot", "small", "--format", "svg"], directory.path());
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
     let listed = text(&output.stdout);
     let lines: Vec<&str> = listed.lines().collect();
@@ -403,11 +385,12 @@ fn figures_go_beside_the_results_and_are_named() {
         said.contains("small/sweep: nothing to show for lost-writes, latency-put, latency-update, balance"),
         "{said}"
     );
-    let again = start(&["plot", "small/sweep", "--figure", "visibility", "-o", "out"], directory.path());
+    let again = common::run(&["plot", "small/sweep", "--figure", "visibility", "-o", "out"], directory.path());
     assert_eq!(text(&again.stdout), "out/visibility.svg\nout/visibility.png\n");
     let read = |path: &str| fs::read(directory.path().join(path)).expect("it is there");
     assert_eq!(read("out/visibility.svg"), read("small/figures/visibility.svg"), "another process, the same bytes");
-    let one = start(&["plot", "small/sweep", "--y", "stale.fraction", "--x", "r", "--format", "svg"], directory.path());
+    let one =
+        common::run(&["plot", "small/sweep", "--y", "stale.fraction", "--x", "r", "--format", "svg"], directory.path());
     assert_eq!(text(&one.stdout), "small/figures/stale-fraction-against-r.svg\n", "{}", text(&one.stderr));
 }
 
@@ -419,11 +402,11 @@ fn attribute(svg: &str, name: &str) -> f64 {
 
 #[test]
 fn figures_fit_a_column_of_a_paper() {
-    let directory = folder();
+    let directory = folder(&[]);
     sweep(&directory.path().join("s"));
     let draw = |options: &str| {
         let arguments = "plot s --figure trade-off-get --format svg ".to_string() + options;
-        let output = start(&arguments.split_whitespace().collect::<Vec<_>>(), directory.path());
+        let output = common::run(&arguments.split_whitespace().collect::<Vec<_>>(), directory.path());
         assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
         let svg = fs::read_to_string(directory.path().join("figures/trade-off-get.svg")).expect("it is there");
         (svg, text(&output.stderr))
@@ -511,11 +494,11 @@ fn bad_results_are_refused_with_their_place() {
         ("no place", |at| fs::write(at.join("out"), "").unwrap(), &["r", "-o", "out"], 4, "out"),
     ];
     for (name, change, arguments, code, says) in cases {
-        let directory = folder();
+        let directory = folder(&[]);
         run(&directory.path().join("r"));
         sweep(&directory.path().join("s"));
         change(directory.path());
-        let output = start(&[&["plot"], arguments].concat(), directory.path());
+        let output = common::run(&[&["plot"], arguments].concat(), directory.path());
         let said = text(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{name}: {said}");
         assert!(said.contains(says) && !said.contains("panicked"), "{name}: {said}");
@@ -526,14 +509,14 @@ fn bad_results_are_refused_with_their_place() {
 
 #[test]
 fn a_real_run_has_figures() {
-    let directory = folder();
+    let directory = folder(&[]);
     let scenario = r#"{ "version": 1, "duration": "3s", "settle": "1s", "cluster": { "nodes": 5 },
       "clients": [ { "name": "users", "arrival": { "open": { "rate": "100/s" } }, "mix": { "get": 0.5, "put": 0.5 } } ],
       "script": [ { "name": "down", "at": "1s", "for": "1s", "crash": { "nodes": "n1" } } ] }"#;
     fs::write(directory.path().join("small.json"), scenario).expect("it can be written");
-    let played = start(&["run", "small.json", "-q"], directory.path());
+    let played = common::run(&["run", "small.json", "-q"], directory.path());
     assert_eq!(played.status.code(), Some(0), "{}", text(&played.stderr));
-    let output = start(&["plot", "results/small"], directory.path());
+    let output = common::run(&["plot", "results/small"], directory.path());
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
     assert!(text(&output.stdout).starts_with("results/small/figures/run-1-timeline.svg\n"), "{}", text(&output.stdout));
 }

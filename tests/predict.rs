@@ -1,15 +1,9 @@
 //! The WARS model against published values, closed forms and brute force, and `predict` as its users meet it.
 
-#![allow(
-    clippy::disallowed_methods,
-    clippy::disallowed_macros,
-    clippy::disallowed_types,
-    reason = "a test reads reference values and starts the program"
-)]
+#![allow(clippy::disallowed_macros, reason = "a test reads reference values and starts the program")]
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::process::{Command, Output};
 
 use dynamo_sim::kernel::dist::Dist;
 use dynamo_sim::kernel::math::{exp, ln, sqrt};
@@ -21,6 +15,8 @@ use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::{Disk, Memory, Source};
 use serde_json::{Value as Json, json};
+
+use crate::common::{config, folder, root, run, text};
 
 const TRIALS: usize = 200_000;
 /// Where many worlds are looked at.
@@ -376,7 +372,7 @@ fn yammer_has_two_exponents_and_each_its_own_values() {
 
 #[test]
 fn in_the_wide_area_writer_and_reader_are_at_independent_places() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/pbs-wan.json");
+    let path = root().join("scenarios/pbs-wan.json");
     let source = Disk::open(&path.to_string_lossy()).expect("it is there");
     let deployment = of_scenario(&source, &[]);
     let found = numbers(&play(&deployment, &all_pairs(3), TRIALS, 1));
@@ -437,8 +433,7 @@ fn groups_with_other_quorums_are_asked_about_one_by_one() {
           { "name": "looks", "location": "region:e", "r": 1, "mix": { "get": 1 }, "arrival": { "open": { "rate": "10/s" } } },
           { "name": "fills", "location": "region:w", "w": 3, "mix": { "put": 1 }, "arrival": { "open": { "rate": "10/s" } } },
           { "name": "both", "location": "region:w", "r": 3, "w": 1, "mix": { "update": 1 }, "arrival": { "open": { "rate": "10/s" } } } ] }"#;
-    let loaded = load(&Memory::new("groups.json", text), &[]).unwrap_or_else(|errors| panic!("{errors}"));
-    let config = run_config(&loaded.settings[0].spec, 1, &loaded.files).expect("it is a run").config;
+    let config = config(text, &[], 1);
     let all = questions(&config);
     let said: Vec<_> = all.iter().map(|one| (one.client.map(|client| client.0), one.n, one.r, one.w)).collect();
     assert_eq!(said, [(Some(0), 3, 1, 3), (Some(2), 3, 3, 1)], "who only writes is not asked");
@@ -452,17 +447,10 @@ fn groups_with_other_quorums_are_asked_about_one_by_one() {
     assert_eq!(median(1, 3), (40e6, 2e6), "the third is far");
 }
 
-fn program(arguments: &[&str], directory: &Path) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_dynamo-sim"));
-    command.args(arguments).current_dir(directory).output().expect("the program starts")
-}
-
 /// Writes the scenario and predicts it; standard output, or status and standard error.
 fn predict(scenario: &str, arguments: &[&str]) -> Result<String, (i32, String)> {
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    std::fs::write(directory.path().join("s.json"), scenario).expect("it can be written");
-    let output = program(&[&["predict", "s.json"], arguments].concat(), directory.path());
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+    let directory = folder(&[("s.json", scenario)]);
+    let output = run(&[&["predict", "s.json"], arguments].concat(), directory.path());
     match output.status.code() {
         Some(0) => Ok(text(&output.stdout)),
         code => Err((code.expect("it was not killed"), text(&output.stderr))),

@@ -1,8 +1,7 @@
 //! The format as a whole: every example loads in every setting, and the schema says what the
 //! reference says.
-#![allow(clippy::disallowed_methods, reason = "a test may read folders")]
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use dynamo_sim::scenario::decode::{Decode, decoded};
 use dynamo_sim::scenario::source::{Disk, Memory};
@@ -10,17 +9,17 @@ use dynamo_sim::scenario::spec::Spec;
 use dynamo_sim::scenario::{Loaded, load, needs, schema};
 use serde_json::Value;
 
+use crate::common::{json_files_below, load_file};
+
 /// The examples of the project, with those of the ledger.
 fn examples() -> Vec<PathBuf> {
-    let mut found = Vec::new();
-    shipped(&Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios"), &mut found);
+    let found = json_files_below("scenarios");
     assert!(found.len() > 60, "{} files are shipped", found.len());
     found
 }
 
 fn example(name: &str) -> Loaded {
-    let file = format!("{}/scenarios/{name}.json", env!("CARGO_MANIFEST_DIR"));
-    load(&Disk::open(&file).expect("the example is readable"), &[]).unwrap_or_else(|errors| panic!("{errors}"))
+    load_file(format!("scenarios/{name}.json"), &[])
 }
 
 const SMALLEST: &str = r#"{ "version": 1, "duration": "10s", "cluster": { "nodes": 5 },
@@ -196,18 +195,6 @@ fn properties_are_those_of_the_reference() {
     let documented: Vec<&str> = rows.filter_map(|row| row.split('`').nth(1)).collect();
     let known: Vec<&str> = dynamo_sim::check::Property::ALL.iter().map(|property| property.name()).collect();
     assert_eq!(known, documented);
-}
-
-/// Files named `*.json` in a folder and all folders below.
-fn shipped(folder: &Path, found: &mut Vec<PathBuf>) {
-    for entry in std::fs::read_dir(folder).expect("scenarios are shipped") {
-        let path = entry.expect("an entry").path();
-        match path.is_dir() {
-            true => shipped(&path, found),
-            false if path.extension().is_some_and(|extension| extension == "json") => found.push(path),
-            false => {}
-        }
-    }
 }
 
 #[test]

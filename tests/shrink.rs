@@ -1,14 +1,9 @@
 //! Shrinking: chance that is written out stays what it was, and what comes out of `shrink` is small and still fails.
 
-#![allow(
-    clippy::disallowed_methods,
-    clippy::disallowed_macros,
-    clippy::disallowed_types,
-    reason = "a test starts the program and looks at its files"
-)]
+#![allow(clippy::disallowed_methods, reason = "a test starts the program and looks at its files")]
 
 use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::Output;
 
 use dynamo_sim::campaign::shrink::record::{Recorder, Request};
 use dynamo_sim::campaign::shrink::{faults, requests, script};
@@ -21,6 +16,8 @@ use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::scenario::spec::{Nodes, Seed, Spec};
 use dynamo_sim::workload::OpKind;
 use serde_json::{Value as Json, json};
+
+use crate::common::{self, Folder, one_line, run, status, text};
 
 fn build(spec: &Spec) -> Built {
     let text = spec.to_string();
@@ -215,27 +212,16 @@ fn clients_that_coordinate_by_themselves_stay_clients() {
     assert!(requests::without_clients(&tree, &built, &played(&built).1).is_none());
 }
 
-fn program(arguments: &[&str], directory: &Path) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_dynamo-sim"));
-    command.args(arguments).current_dir(directory).stdin(Stdio::null()).output().expect("the program starts")
-}
-
-fn status(output: &Output) -> i32 {
-    output.status.code().expect("it was not killed")
-}
-
 fn said(output: &Output) -> String {
-    String::from_utf8_lossy(&output.stderr).into_owned()
+    text(&output.stderr)
 }
 
-fn folder(name: &str, tree: &Json) -> tempfile::TempDir {
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    std::fs::write(directory.path().join(name), tree.to_string()).expect("it can be written");
-    directory
+fn folder(name: &str, tree: &Json) -> Folder {
+    common::folder(&[(name, &tree.to_string())])
 }
 
 fn read(path: &Path) -> Spec {
-    let text = std::fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    let text = common::read(path);
     let read = spec(&serde_json::from_str(&text).expect("it is JSON"));
     assert_eq!(text, read.to_string(), "it is written as scenarios are");
     read
@@ -259,10 +245,7 @@ fn a_failing_run_becomes_a_small_file_that_proves_it() {
     let directory = folder("stale.json", &stale());
     let path = directory.path();
     let shrink = |jobs: &str, out: &str| {
-        program(
-            &["shrink", "stale.json", "--seed", "3", "--setting", "1", "-j", jobs, "-o", out, "--budget", "600"],
-            path,
-        )
+        run(&["shrink", "stale.json", "--seed", "3", "--setting", "1", "-j", jobs, "-o", out, "--budget", "600"], path)
     };
     let one = shrink("1", "one.json");
     assert_eq!(status(&one), 0, "{}", said(&one));
@@ -279,9 +262,9 @@ fn a_failing_run_becomes_a_small_file_that_proves_it() {
     assert!(tree.clients.is_empty() && tree.chaos.is_none() && tree.sweep.axes.is_empty(), "{text}");
     assert!(text.lines().all(|line| line.chars().count() <= 120), "{text}");
     // The file alone proves the failure, with its own seed.
-    let run = program(&["run", "one.json", "-q"], path);
-    assert_eq!(status(&run), 0, "{}\n{text}", said(&run));
-    let validate = program(&["validate", "one.json"], path);
+    let output = run(&["run", "one.json", "-q"], path);
+    assert_eq!(status(&output), 0, "{}\n{text}", said(&output));
+    let validate = run(&["validate", "one.json"], path);
     assert_eq!(status(&validate), 0, "{}", said(&validate));
     // How many are tried together does not matter.
     let three = shrink("3", "three.json");
@@ -309,12 +292,12 @@ fn a_latency_that_is_too_long_is_shrunk_in_its_unit() {
         "expect": [ { "metric": "get.latency.max", "at_most": "5ms" } ]
     });
     let directory = folder("slow.json", &tree);
-    let output = program(&["shrink", "slow.json", "-o", "out.json", "--budget", "100"], directory.path());
+    let output = run(&["shrink", "slow.json", "-o", "out.json", "--budget", "100"], directory.path());
     assert_eq!(status(&output), 0, "{}", said(&output));
     let shrunk = read(&directory.path().join("out.json"));
     assert_eq!(script::counts(&shrunk), (1, 1), "{shrunk}");
-    let run = program(&["run", "out.json", "-q"], directory.path());
-    assert_eq!(status(&run), 0, "{}\n{shrunk}", said(&run));
+    let output = run(&["run", "out.json", "-q"], directory.path());
+    assert_eq!(status(&output), 0, "{}\n{shrunk}", said(&output));
 }
 
 #[test]
@@ -323,7 +306,7 @@ fn a_property_that_is_broken_stays_the_one_that_is_broken() {
     let path = directory.path();
     let arguments =
         ["shrink", "stale.json", "--seed", "3", "--where", "r=2", "--property", "regular", "--budget", "300"];
-    let output = program(&arguments, path);
+    let output = run(&arguments, path);
     assert_eq!(status(&output), 0, "{}", said(&output));
     let tree = read(&path.join("stale-3-regular.json"));
     let text = tree.to_string();
@@ -332,11 +315,11 @@ fn a_property_that_is_broken_stays_the_one_that_is_broken() {
     let nodes = build(&tree).config.node_names.len();
     let (operations, faults) = script::counts(&tree);
     assert!(nodes <= 6 && operations <= 10 && faults <= 4, "{text}");
-    let run = program(&["run", "stale-3-regular.json", "-q"], path);
-    assert_eq!(status(&run), 0, "{}\n{text}", said(&run));
+    let output = run(&["run", "stale-3-regular.json", "-q"], path);
+    assert_eq!(status(&output), 0, "{}\n{text}", said(&output));
     // With what would mend it the file says that it is mended.
     let mended = ["run", "stale-3-regular.json", "-q", "-o", "mended", "--set", "script=[]", "--set", "duration=1s"];
-    assert_eq!(status(&program(&mended, path)), 3, "without operations nothing can be judged");
+    assert_eq!(status(&run(&mended, path)), 3, "without operations nothing can be judged");
 }
 
 #[test]
@@ -362,15 +345,15 @@ fn what_a_step_expects_is_shrunk_too() {
     });
     let directory = folder("lost.json", &tree);
     let path = directory.path();
-    let output = program(&["shrink", "lost.json"], path);
+    let output = run(&["shrink", "lost.json"], path);
     assert_eq!(status(&output), 0, "{}", said(&output));
     // A step without a name is known by its number.
     let shrunk = read(&path.join("lost-1-step-2.json"));
     let left = shrunk.to_string();
     assert!(matches!(&shrunk.cluster.nodes, Nodes::List(nodes) if nodes.len() == 3), "{left}");
     assert!(script::counts(&shrunk).0 <= 2 && script::counts(&shrunk).1 <= 1, "{left}");
-    let run = program(&["run", "lost-1-step-2.json", "-q"], path);
-    assert_eq!(status(&run), 0, "{}\n{left}", said(&run));
+    let output = run(&["run", "lost-1-step-2.json", "-q"], path);
+    assert_eq!(status(&output), 0, "{}\n{left}", said(&output));
 }
 
 #[test]
@@ -387,16 +370,16 @@ fn clients_that_cannot_be_written_out_are_shrunk_as_clients() {
     });
     let directory = folder("own.json", &tree);
     let path = directory.path();
-    let output = program(&["shrink", "own.json", "-o", "out.json", "--budget", "300"], path);
+    let output = run(&["shrink", "own.json", "-o", "out.json", "--budget", "300"], path);
     assert_eq!(status(&output), 0, "{}", said(&output));
     let shrunk = read(&path.join("out.json"));
-    let run = program(&["run", "out.json", "-q"], path);
-    assert_eq!(status(&run), 0, "{}\n{shrunk}", said(&run));
+    let output = run(&["run", "out.json", "-q"], path);
+    assert_eq!(status(&output), 0, "{}\n{shrunk}", said(&output));
     assert!(script::counts(&shrunk).1 <= 1, "{shrunk}");
 }
 
 /// Shrinks a read that overtakes the session's own write, which takes unlucky delays. Returns the directory of `small.json`.
-fn shrunk_race(cluster: &Json, network: &Json) -> tempfile::TempDir {
+fn shrunk_race(cluster: &Json, network: &Json) -> Folder {
     let tree = json!({
         "version": 1, "duration": "2s", "cluster": cluster, "network": network,
         "clients": [ { "name": "app", "arrival": { "closed": {} }, "operations": 200, "timeout": "20ms",
@@ -404,15 +387,15 @@ fn shrunk_race(cluster: &Json, network: &Json) -> tempfile::TempDir {
         "expect": [ { "metric": "stale.reads", "equals": 0 } ]
     });
     let directory = folder("race.json", &tree);
-    let output = program(&["shrink", "race.json", "-o", "small.json"], directory.path());
+    let output = run(&["shrink", "race.json", "-o", "small.json"], directory.path());
     assert_eq!(status(&output), 0, "{}", said(&output));
     directory
 }
 
 /// Status and output of a run, in one line.
 fn verdict(file: &str, more: &[&str], directory: &Path) -> (i32, String) {
-    let output = program(&[&["run", file, "--force", "-o", "out"], more].concat(), directory);
-    (status(&output), String::from_utf8_lossy(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" "))
+    let output = run(&[&["run", file, "--force", "-o", "out"], more].concat(), directory);
+    (status(&output), one_line(&text(&output.stdout)))
 }
 
 #[test]
@@ -468,7 +451,7 @@ fn a_step_that_comes_out_differently_under_another_digest_says_so() {
     tree["digest"] = json!(format!("{:032x}", played(&build(&spec(&tree))).0));
     assert!(!blames_the_build(&tree, &[]), "it is the same run");
     tree["digest"] = json!("12");
-    let refused = program(&["validate", "x.json"], folder("x.json", &tree).path());
+    let refused = run(&["validate", "x.json"], folder("x.json", &tree).path());
     assert!(status(&refused) == 2 && said(&refused).contains("not a digest"), "{}", said(&refused));
 }
 
@@ -495,7 +478,7 @@ fn bad_usage_is_refused() {
         "expect": [ { "metric": "get.count", "equals": 1 }, { "property": "minimal_movement", "must": "break" } ] });
     let directory = folder("held.json", &held);
     let refused = |arguments: &[&str], says: &str| {
-        let output = program(arguments, directory.path());
+        let output = run(arguments, directory.path());
         assert_eq!(status(&output), 2, "{arguments:?}: {}", said(&output));
         assert!(said(&output).contains(says), "{arguments:?}: {}", said(&output));
         assert!(output.stdout.is_empty());

@@ -1,24 +1,17 @@
 //! What any release has stored opens, and runs of different data or builds are never mixed.
 
-#![allow(
-    clippy::disallowed_methods,
-    clippy::disallowed_types,
-    reason = "a test starts the program and looks at its files"
-)]
-
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use dynamo_sim::campaign::fold::headline;
 use dynamo_sim::measure::Metric;
 use dynamo_sim::report::provenance::{BUILD, Build};
-use dynamo_sim::report::run_dir::{sealed, sorted_entries};
+use dynamo_sim::report::run_dir::sealed;
 use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+use crate::common::{Folder, Table, copy, folder, root};
+
 /// The folders of `tests/released`. The first two are named for their builds.
 const RELEASES: [&str; 3] = ["be0eea6", "1b82a3f", "0.2.0"];
 const MERGE: &str = "merge stored.json shard-1-of-2 shard-2-of-2 -o merged";
@@ -32,75 +25,19 @@ const WITH_DATA: &str = r#"{ "version": 1, "duration": "300ms", "cluster": { "no
 const FAST: &str = "latency_ms\n1\n2\n";
 const SLOW: &str = "latency_ms\n10\n20\n";
 
-type Table = Vec<BTreeMap<String, String>>;
-
-struct Folder(tempfile::TempDir);
-
-fn copy(from: &Path, to: &Path) {
-    if from.is_file() {
-        fs::copy(from, to).expect("it can be copied");
-        return;
-    }
-    fs::create_dir_all(to).expect("it can be made");
-    sorted_entries(from).expect("it is there").iter().for_each(|name| copy(&from.join(name), &to.join(name)));
+fn with_data() -> Folder {
+    folder(&[("data.json", WITH_DATA), ("delays.csv", FAST)])
 }
 
 impl Folder {
     fn of(release: &str) -> Folder {
-        let folder = Folder(tempfile::tempdir().expect("a temporary directory"));
+        let folder = folder(&[]);
         folder.add(release, "");
         folder
     }
 
-    fn with_data() -> Folder {
-        let folder = Folder(tempfile::tempdir().expect("a temporary directory"));
-        folder.write("data.json", WITH_DATA);
-        folder.write("delays.csv", FAST);
-        folder
-    }
-
     fn add(&self, released: &str, name: &str) {
-        copy(&Path::new(ROOT).join("tests/released").join(released), &self.path(name));
-    }
-
-    fn path(&self, name: &str) -> PathBuf {
-        self.0.path().join(name)
-    }
-
-    fn read(&self, name: &str) -> String {
-        fs::read_to_string(self.path(name)).unwrap_or_else(|error| panic!("{name}: {error}"))
-    }
-
-    fn write(&self, name: &str, bytes: impl AsRef<[u8]>) {
-        fs::create_dir_all(self.path(name).parent().expect("it is in the folder")).expect("it can be made");
-        fs::write(self.path(name), bytes).expect("it can be written");
-    }
-
-    fn json(&self, name: &str) -> Json {
-        serde_json::from_str(&self.read(name)).expect("it is JSON")
-    }
-
-    fn table(&self, name: &str) -> Table {
-        let text = self.read(name);
-        csv::Reader::from_reader(text.as_bytes()).deserialize().map(|row| row.expect("a whole row")).collect()
-    }
-
-    fn files(&self, directory: &str) -> Vec<(String, Vec<u8>)> {
-        let names = sorted_entries(&self.path(directory)).expect("it is there");
-        let bytes = |name: &String| fs::read(self.path(directory).join(name)).expect("it is a file");
-        names.iter().map(|name| (name.clone(), bytes(name))).collect()
-    }
-
-    /// Runs the program, checks its exit status and that it says all of `says`, and returns its output.
-    #[track_caller]
-    fn run(&self, arguments: &str, status: i32, says: &[&str]) -> String {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_dynamo-sim"));
-        let output = command.args(arguments.split_whitespace()).current_dir(self.0.path()).output().expect("it starts");
-        let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-        let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert_eq!(output.status.code(), Some(status), "{arguments}: {said}");
-        says.iter().for_each(|part| assert!(said.contains(part), "{arguments} does not say {part:?}: {said}"));
-        said
+        copy(&root().join("tests/released").join(released), &self.join(name));
     }
 
     /// Changes a journal as another program would have written it, with valid checksums.
@@ -144,11 +81,11 @@ impl Folder {
     #[track_caller]
     fn salvage(&self, build: &str) -> Table {
         let before = self.files("interrupted");
-        let said = self.run(RESUME, 2, &[build, &Build::current().to_string()]);
+        let said = self.exits(RESUME, 2, &[build, &Build::current().to_string()]);
         let command = said.split('`').nth(1).and_then(|command| command.strip_prefix("dynamo-sim "));
-        self.run(command.expect("a command is named"), 0, &["partial", build]);
+        self.exits(command.expect("a command is named"), 0, &["partial", build]);
         assert_eq!(before, self.files("interrupted"), "the journal stays as it is");
-        self.run("report interrupted-partial", 0, &[]);
+        self.exits("report interrupted-partial", 0, &[]);
         self.table("interrupted-partial/runs.csv")
     }
 }
@@ -169,7 +106,7 @@ fn assert_same_values(found: &[BTreeMap<String, String>], wanted: &[BTreeMap<Str
 
 #[test]
 fn the_mark_of_the_build_follows_the_golden_digests_and_the_metrics() {
-    let digests = fs::read_to_string(Path::new(ROOT).join("tests/golden/digests.txt")).expect("they are there");
+    let digests = fs::read_to_string(root().join("tests/golden/digests.txt")).expect("they are there");
     let columns = Metric::all().into_iter().chain(headline()).map(|metric| metric.column());
     let all: Vec<String> = digests.lines().map(String::from).chain(columns).collect();
     let mark = format!("{:012x}", xxh3_64(all.join("\n").as_bytes()) >> 16);
@@ -178,11 +115,11 @@ fn the_mark_of_the_build_follows_the_golden_digests_and_the_metrics() {
 
 #[test]
 fn the_version_and_the_manifest_name_the_build_and_the_data() {
-    let folder = Folder::with_data();
-    assert_eq!(folder.run("--version", 0, &[BUILD]), Build::current().to_string());
+    let folder = with_data();
+    assert_eq!(folder.exits("--version", 0, &[BUILD]), Build::current().to_string());
     let data = json!({ "delays.csv": format!("{:032x}", xxh3_128(FAST.as_bytes())) });
     for (command, out) in [("run data.json --seed 1", "one"), ("sweep data.json", "all")] {
-        folder.run(&format!("{command} -o {out}"), 0, &[]);
+        folder.exits(&format!("{command} -o {out}"), 0, &[]);
         let manifest = folder.json(&format!("{out}/manifest.json"));
         assert_eq!([&manifest["format"], &manifest["build"], &manifest["data"]], [&json!(3), &json!(BUILD), &data]);
     }
@@ -192,9 +129,9 @@ fn the_version_and_the_manifest_name_the_build_and_the_data() {
 fn results_of_every_release_are_plotted_and_reported() {
     for release in RELEASES {
         let folder = Folder::of(release);
-        let said = folder.run("plot run sweep --format svg", 0, &["run-1-timeline.svg", "latency-get.svg"]);
+        let said = folder.exits("plot run sweep --format svg", 0, &["run-1-timeline.svg", "latency-get.svg"]);
         assert_eq!(said.contains("Left out"), release == "be0eea6", "{said}");
-        folder.run("report .", 0, &[]);
+        folder.exits("report .", 0, &[]);
         for (page, results) in [("run.html", "run"), ("report.html", "sweep")] {
             let (page, manifest) = (folder.read(page), folder.json(&format!("{results}/manifest.json")));
             assert!(page.contains(&format!("(build {})", manifest["build"].as_str().unwrap_or(release))), "{release}");
@@ -208,10 +145,10 @@ fn results_of_another_version_open_unless_their_format_is_a_later_one() {
     for release in RELEASES {
         let folder = Folder::of(release);
         folder.edit_manifest("sweep", |manifest| manifest["program"] = json!("dynamo-sim 7.1.1"));
-        folder.run("report sweep", 0, &[]);
+        folder.exits("report sweep", 0, &[]);
         assert!(folder.read("report.html").contains("dynamo-sim 7.1.1"));
         folder.edit_manifest("sweep", |manifest| manifest["format"] = json!(99));
-        folder.run("report sweep", 2, &["dynamo-sim 7.1.1", "format 99"]);
+        folder.exits("report sweep", 2, &["dynamo-sim 7.1.1", "format 99"]);
     }
 }
 
@@ -220,18 +157,18 @@ fn damage_to_results_of_every_release_is_seen() {
     for release in RELEASES {
         let folder = Folder::of(release);
         folder.write("run/latency.csv", folder.read("run/latency.csv").replacen("200", "201", 1));
-        folder.run("plot run", 2, &["latency.csv: was damaged"]);
+        folder.exits("plot run", 2, &["latency.csv: was damaged"]);
     }
     let folder = Folder::of("1b82a3f");
     folder.write("run/manifest.json", folder.read("run/manifest.json").replace("xxh3", "xxh2"));
-    folder.run("plot run", 2, &["manifest.json: was damaged"]);
+    folder.exits("plot run", 2, &["manifest.json: was damaged"]);
 }
 
 #[test]
 fn shards_of_every_release_merge_into_the_values_of_its_sweep() {
     for release in RELEASES {
         let folder = Folder::of(release);
-        folder.run(MERGE, 0, &[]);
+        folder.exits(MERGE, 0, &[]);
         assert_same_values(&folder.table("merged/runs.csv"), &folder.table("sweep/runs.csv"));
         let (merged, original) = (folder.json("merged/manifest.json"), folder.json("sweep/manifest.json"));
         assert_eq!([&merged["program"], &merged["digests"]], [&original["program"], &original["digests"]]);
@@ -246,7 +183,7 @@ fn shards_of_every_release_merge_into_the_values_of_its_sweep() {
             assert!(!wanted.is_empty() && found.len() == wanted.len(), "{release} {file}");
             assert!(found.iter().zip(&wanted).all(is_close), "{release} {file}: {found:?} {wanted:?}");
         }
-        folder.run("report merged", 0, &[]);
+        folder.exits("report merged", 0, &[]);
     }
 }
 
@@ -256,7 +193,7 @@ fn released_shards_keep_their_verdicts_whatever_line_ends_the_scenario_has() {
     folder.write("lf.json", folder.read("crlf.json").replace("\r\n", "\n"));
     for file in ["crlf.json", "lf.json"] {
         let says = ["read_your_writes was violated", "do not record their data files"];
-        folder.run(&format!("merge {file} shard-1-of-1 -o merged"), 1, &says);
+        folder.exits(&format!("merge {file} shard-1-of-1 -o merged"), 1, &says);
         assert_same_values(&folder.table("merged/runs.csv"), &folder.table("runs.csv"));
         assert_eq!(folder.json("merged/manifest.json").get("data"), Some(&Json::Null));
     }
@@ -292,8 +229,8 @@ fn finished_runs_of_released_journals_become_results_by_the_command_that_the_ref
         assert_same_values(&runs, &wanted);
         let manifest = folder.json("interrupted-partial/manifest.json");
         assert_eq!(manifest["partial"], json!({ "runs": finished, "of": 10_000 }));
-        folder.run("sweep stored.json -o interrupted", 4, &[build, "--partial"]);
-        folder.run("merge stored.json interrupted --partial -o interrupted --force", 2, &["one of the shards"]);
+        folder.exits("sweep stored.json -o interrupted", 4, &[build, "--partial"]);
+        folder.exits("merge stored.json interrupted --partial -o interrupted --force", 2, &["one of the shards"]);
     }
 }
 
@@ -310,7 +247,7 @@ fn metrics_that_this_build_does_not_know_are_kept_and_named() {
             folder.edit_journal(&format!("{shard}/runs.jsonl"), rename);
             folder.edit_manifest(shard, |manifest| rename(0, manifest));
         }
-        folder.run(
+        folder.exits(
             MERGE,
             0,
             &["in runs.csv only: hints.mislaid", "out of windows.csv: hints.mislaid", "dynamo-sim 7."],
@@ -321,8 +258,8 @@ fn metrics_that_this_build_does_not_know_are_kept_and_named() {
             row.insert("hints.mislaid".into(), cell);
         }
         assert_same_values(&folder.table("merged/runs.csv"), &wanted);
-        folder.run("plot merged --format svg", 0, &[]);
-        folder.run("report merged", 0, &[]);
+        folder.exits("plot merged --format svg", 0, &[]);
+        folder.exits("report merged", 0, &[]);
         folder.edit_journal("interrupted/journal.partial", rename);
         assert_eq!(
             folder.salvage("dynamo-sim 7.")[0]["hints.mislaid"],
@@ -342,22 +279,22 @@ fn columns_are_found_by_name_in_any_order() {
         });
         folder.edit_manifest(shard, |_| {});
     }
-    folder.run(MERGE, 0, &[]);
+    folder.exits(MERGE, 0, &[]);
     let (found, wanted) = (&folder.table("merged/runs.csv")[0], &folder.table("sweep/runs.csv")[0]);
     assert_eq!([&found["get.count"], &found["put.count"]], [&wanted["put.count"], &wanted["get.count"]]);
 }
 
 #[test]
 fn a_property_that_another_build_did_not_check_is_not_passed() {
-    let folder = Folder::with_data();
+    let folder = with_data();
     let expect = r#""expect": [ { "property": "all" }, { "property": "no_invented_values" } ], "sweep""#;
     folder.write("data.json", WITH_DATA.replace("\"sweep\"", expect));
-    folder.run("sweep data.json --seeds 2 --shard 1/1 -o shard", 0, &[]);
+    folder.exits("sweep data.json --seeds 2 --shard 1/1 -o shard", 0, &[]);
     folder.edit_journal("shard/runs.jsonl", |_, line| {
         *line = serde_json::from_str(&line.to_string().replace("no_invented_values", "no_miracles")).expect("JSON");
     });
     folder.edit_manifest("shard", |_| {});
-    folder.run("merge data.json shard -o merged", 3, &["did not check it", "out of the verdicts: no_miracles"]);
+    folder.exits("merge data.json shard -o merged", 3, &["did not check it", "out of the verdicts: no_miracles"]);
     let verdicts = &folder.json("merged/summary.json")["expect"];
     assert_eq!([&verdicts[0]["held"], &verdicts[1]["held"]], [&json!(true), &Json::Null]);
 }
@@ -368,7 +305,7 @@ fn journals_in_formats_that_no_release_wrote_are_refused_with_the_reason() {
     {
         let folder = Folder::of("1b82a3f");
         folder.edit_journal("shard-1-of-2/runs.jsonl", |_, line| line[field] = value.clone());
-        folder.run(MERGE, 2, &["runs.jsonl:1", says]);
+        folder.exits(MERGE, 2, &["runs.jsonl:1", says]);
     }
 }
 
@@ -376,13 +313,13 @@ fn journals_in_formats_that_no_release_wrote_are_refused_with_the_reason() {
 fn shards_of_two_builds_are_refused_by_name() {
     let folder = Folder::of("1b82a3f");
     folder.add("be0eea6/shard-2-of-2", "older");
-    folder.run("merge stored.json shard-1-of-2 older", 2, &["be0eea6", "1b82a3f"]);
-    folder.run("sweep stored.json --shard 1/2 -o one", 0, &[]);
-    folder.run("merge stored.json one shard-2-of-2", 2, &[BUILD, "1b82a3f"]);
-    folder.run("sweep stored.json --shard 2/2 -o two", 0, &[]);
+    folder.exits("merge stored.json shard-1-of-2 older", 2, &["be0eea6", "1b82a3f"]);
+    folder.exits("sweep stored.json --shard 1/2 -o one", 0, &[]);
+    folder.exits("merge stored.json one shard-2-of-2", 2, &[BUILD, "1b82a3f"]);
+    folder.exits("sweep stored.json --shard 2/2 -o two", 0, &[]);
     folder.relabel("two", "build", "0123456789ab");
-    folder.run("merge stored.json one two", 2, &[BUILD, "0123456789ab"]);
-    assert!(!folder.path("results").exists(), "nothing is written");
+    folder.exits("merge stored.json one two", 2, &[BUILD, "0123456789ab"]);
+    assert!(!folder.join("results").exists(), "nothing is written");
 }
 
 #[test]
@@ -395,40 +332,40 @@ fn results_of_another_build_are_overwritten_only_by_force() {
             ("sweep stored.json --shard 1/2 --resume", "shard-1-of-2"),
         ] {
             let before = folder.files(out);
-            folder.run(&format!("{command} -o {out}"), 4, &[release, BUILD, "--force"]);
+            folder.exits(&format!("{command} -o {out}"), 4, &[release, BUILD, "--force"]);
             assert_eq!(before, folder.files(out));
         }
-        folder.run(MERGE, 0, &[]);
-        folder.run("run stored.json -o merged", 4, &[release]);
-        folder.run("run stored.json -o merged --force", 0, &[]);
+        folder.exits(MERGE, 0, &[]);
+        folder.exits("run stored.json -o merged", 4, &[release]);
+        folder.exits("run stored.json -o merged --force", 0, &[]);
     }
 }
 
 #[test]
 fn a_mix_of_data_files_is_refused_by_name() {
-    let folder = Folder::with_data();
-    folder.run("sweep data.json --shard 1/2 -o one", 0, &[]);
-    folder.run("run data.json --seed 1 -o single", 0, &[]);
+    let folder = with_data();
+    folder.exits("sweep data.json --shard 1/2 -o one", 0, &[]);
+    folder.exits("run data.json --seed 1 -o single", 0, &[]);
     folder.write("begun/journal.partial", folder.read("one/runs.jsonl"));
     folder.write("delays.csv", SLOW);
-    folder.run("sweep data.json --shard 2/2 -o two", 0, &[]);
-    folder.run("merge data.json one two", 2, &["one/runs.jsonl", "delays.csv"]);
-    folder.run("sweep data.json --shard 1/2 --resume -o begun", 2, &["delays.csv"]);
-    folder.run("sweep data.json --shard 1/2 --resume -o one", 4, &["delays.csv"]);
-    folder.run("run data.json --seed 1 -o single", 4, &["delays.csv"]);
+    folder.exits("sweep data.json --shard 2/2 -o two", 0, &[]);
+    folder.exits("merge data.json one two", 2, &["one/runs.jsonl", "delays.csv"]);
+    folder.exits("sweep data.json --shard 1/2 --resume -o begun", 2, &["delays.csv"]);
+    folder.exits("sweep data.json --shard 1/2 --resume -o one", 4, &["delays.csv"]);
+    folder.exits("run data.json --seed 1 -o single", 4, &["delays.csv"]);
     // The first data again, in a checkout with other line ends.
     folder.write("delays.csv", FAST.replace('\n', "\r\n"));
     folder.write("data.json", WITH_DATA.replace('\n', "\r\n"));
-    folder.run("merge data.json one two", 2, &["two/runs.jsonl", "delays.csv"]);
-    folder.run("sweep data.json --shard 1/2 --resume -o one", 0, &["is complete"]);
-    folder.run("sweep data.json --shard 2/2 -o two --force", 0, &[]);
-    folder.run("merge data.json one two", 0, &[]);
+    folder.exits("merge data.json one two", 2, &["two/runs.jsonl", "delays.csv"]);
+    folder.exits("sweep data.json --shard 1/2 --resume -o one", 0, &["is complete"]);
+    folder.exits("sweep data.json --shard 2/2 -o two --force", 0, &[]);
+    folder.exits("merge data.json one two", 0, &[]);
 }
 
 #[test]
 fn a_shard_repeats_the_runs_after_a_zeroed_page() {
-    let folder = Folder::with_data();
-    folder.run("sweep data.json --shard 1/1 -o whole", 0, &[]);
+    let folder = with_data();
+    folder.exits("sweep data.json --shard 1/1 -o whole", 0, &[]);
     let journal = folder.read("whole/runs.jsonl");
     let line_starts: Vec<usize> = journal.match_indices('\n').map(|(at, _)| at + 1).collect();
     let (fifth, end) = (line_starts[3] + 10, journal.len());
@@ -438,30 +375,30 @@ fn a_shard_repeats_the_runs_after_a_zeroed_page() {
         folder.write("lost/journal.partial", &bytes);
         let place = format!("journal.partial:{line}: note");
         if line > 1 {
-            folder.run(
+            folder.exits(
                 "merge data.json lost --partial -o some",
                 0,
                 &["line 5 of the journal", "3 of the sweep's 8 runs"],
             );
         }
-        folder.run("sweep data.json --shard 1/1 --resume -o lost", 0, &[&place]);
+        folder.exits("sweep data.json --shard 1/1 --resume -o lost", 0, &[&place]);
         assert_eq!(folder.read("lost/runs.jsonl"), journal);
-        assert_eq!(fs::read(folder.path("lost/journal.damaged.partial")).ok(), (line == 1).then_some(bytes));
-        fs::remove_dir_all(folder.path("lost")).expect("it can be removed");
+        assert_eq!(fs::read(folder.join("lost/journal.damaged.partial")).ok(), (line == 1).then_some(bytes));
+        fs::remove_dir_all(folder.join("lost")).expect("it can be removed");
     }
 }
 
 #[test]
 fn partial_results_compare_no_runs_of_different_seeds_and_replace_no_complete_ones() {
-    let folder = Folder::with_data();
+    let folder = with_data();
     let sweep = r#""expect": [ { "metric": "get.count", "where": { "r": 2 }, "versus": { "where": { "r": 1 } }, "equals": 1 } ],
       "sweep": { "seeds": 3, "axes": [ { "name": "r", "path": "cluster.replication.r", "values": [1, 2] } ] }"#;
     folder.write("data.json", WITH_DATA.replace(r#""sweep": { "seeds": 8 }"#, sweep));
-    folder.run("sweep data.json -o whole", 0, &[]);
-    folder.run("sweep data.json --shard 1/2 -o half", 0, &[]);
-    folder.run("merge data.json half --partial -o some", 3, &["different seeds", "up to 2 seeds each, 3 runs"]);
-    folder.run("merge data.json half --partial -o whole", 4, &["results of more runs"]);
-    folder.run("sweep data.json --shard 1/6 -o sixth", 0, &[]);
-    folder.run("merge data.json sixth --partial -o one", 3, &["1 of the sweep's 6 runs"]);
-    folder.run("report one", 0, &[]);
+    folder.exits("sweep data.json -o whole", 0, &[]);
+    folder.exits("sweep data.json --shard 1/2 -o half", 0, &[]);
+    folder.exits("merge data.json half --partial -o some", 3, &["different seeds", "up to 2 seeds each, 3 runs"]);
+    folder.exits("merge data.json half --partial -o whole", 4, &["results of more runs"]);
+    folder.exits("sweep data.json --shard 1/6 -o sixth", 0, &[]);
+    folder.exits("merge data.json sixth --partial -o one", 3, &["1 of the sweep's 6 runs"]);
+    folder.exits("report one", 0, &[]);
 }

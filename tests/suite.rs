@@ -7,6 +7,7 @@ mod chance;
 mod check;
 mod claims;
 mod command_line;
+mod common;
 mod completions;
 mod determinism;
 mod diagrams;

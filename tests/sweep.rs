@@ -8,7 +8,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Child, Command};
 use std::time::{Duration, Instant};
 
 use dynamo_sim::campaign::Campaign;
@@ -17,6 +17,8 @@ use dynamo_sim::campaign::statistics::{Middle, middle, paired};
 use dynamo_sim::report::journal::{self, Codec, Header, Journal, Shelf};
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
+
+use crate::common::{Folder, assert_same_files, entries, folder, text};
 
 /// Three settings (a fourth breaks a rule), twelve seeds, and a run is short.
 const SMALL: &str = r#"{
@@ -34,101 +36,32 @@ const SMALL: &str = r#"{
 }"#;
 const RUNS: usize = 36;
 
-struct Place(tempfile::TempDir);
+fn small() -> Folder {
+    folder(&[("small.jsonc", SMALL)])
+}
 
-impl Place {
-    fn new() -> Place {
-        let place = Place(tempfile::tempdir().expect("a temporary directory"));
-        place.write("small.jsonc", SMALL);
-        place
-    }
-
-    fn path(&self, name: &str) -> std::path::PathBuf {
-        self.0.path().join(name)
-    }
-
-    fn write(&self, name: &str, text: &str) {
-        std::fs::write(self.path(name), text).expect("it can be written");
-    }
-
-    fn command(&self, arguments: &str) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_dynamo-sim"));
-        command.args(arguments.split_whitespace()).current_dir(self.0.path());
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        command
-    }
-
-    fn run(&self, arguments: &str) -> Output {
-        self.command(arguments).output().expect("the program starts")
-    }
-
-    #[track_caller]
-    fn ok(&self, arguments: &str) -> String {
-        let output = self.run(arguments);
-        assert_eq!(output.status.code(), Some(0), "{arguments}: {}", text(&output.stderr));
-        text(&output.stdout)
-    }
-
-    /// Refused with this status, and this is said about it.
-    #[track_caller]
-    fn refused(&self, arguments: &str, code: i32, says: &str) {
-        let output = self.run(arguments);
-        let said = text(&output.stderr);
-        assert_eq!(output.status.code(), Some(code), "{arguments}: {said}");
-        assert!(said.contains(says) && !said.contains("panicked"), "{arguments}: {said:?} does not say {says:?}");
-        assert!(output.stdout.is_empty(), "{arguments}: data on standard output");
-    }
-
+impl Folder {
     /// Starts a sweep and waits until some runs are written down.
     fn begun(&self, out: &str) -> Child {
         let arguments = format!("sweep small.jsonc -o {out} -j 1 -q");
         let child = self.command(&arguments).spawn().expect("it starts");
         let since = Instant::now();
-        let journal = self.path(out).join("journal.partial");
+        let journal = self.join(out).join("journal.partial");
         while std::fs::read_to_string(&journal).map_or(0, |text| text.lines().count()) < 4 {
             assert!(since.elapsed() < Duration::from_secs(20), "runs are written down as they finish");
             std::thread::sleep(Duration::from_millis(2));
         }
         child
     }
-
-    fn files(&self, name: &str) -> BTreeMap<String, Vec<u8>> {
-        files(&self.path(name))
-    }
-
-    fn table(&self, name: &str) -> Vec<BTreeMap<String, String>> {
-        let text = std::fs::read_to_string(self.path(name)).unwrap_or_else(|error| panic!("{name}: {error}"));
-        let mut reader = csv::Reader::from_reader(text.as_bytes());
-        reader.deserialize().map(|row| row.expect("a row as long as the header")).collect()
-    }
-}
-
-fn files(directory: &Path) -> BTreeMap<String, Vec<u8>> {
-    let Ok(entries) = std::fs::read_dir(directory) else { return BTreeMap::new() };
-    let paths = entries.map(|entry| entry.expect("an entry").path()).filter(|path| path.is_file());
-    let name = |path: &Path| path.file_name().expect("a file has a name").to_string_lossy().into_owned();
-    paths.map(|path| (name(&path), std::fs::read(&path).expect("it is readable"))).collect()
-}
-
-fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
 }
 
 fn json(bytes: &[u8]) -> serde_json::Value {
     serde_json::from_slice(bytes).expect("it is JSON")
 }
 
-#[track_caller]
-fn same(one: &BTreeMap<String, Vec<u8>>, other: &BTreeMap<String, Vec<u8>>) {
-    assert_eq!(one.keys().collect::<Vec<_>>(), other.keys().collect::<Vec<_>>());
-    for (name, bytes) in one {
-        assert!(bytes == &other[name], "{name} differs");
-    }
-}
-
 #[test]
 fn tables_of_two_sweeps_can_be_put_together() {
-    let place = Place::new();
+    let place = small();
     place.ok("sweep small.jsonc --seeds 1..2 --long -q -o one");
     place.ok("sweep small.jsonc --seeds 3..4 --long -q -o two");
     let is_text =
@@ -164,7 +97,7 @@ fn tables_of_two_sweeps_can_be_put_together() {
 
 #[test]
 fn a_sweep_is_the_same_however_it_is_played() {
-    let place = Place::new();
+    let place = small();
     place.ok("sweep small.jsonc -o one -j 1 -q");
     let one = place.files("one");
     let names = [
@@ -187,35 +120,35 @@ fn a_sweep_is_the_same_however_it_is_played() {
     }
     assert_eq!(manifest["digests"].as_array().map(Vec::len), Some(RUNS));
     let printed = place.ok("sweep small.jsonc -o two -j 2 --format json");
-    same(&one, &place.files("two"));
+    assert_same_files(&one, &place.files("two"));
     assert_eq!(printed.as_bytes(), one["summary.json"], "what is printed is the file");
     place.ok("run small.jsonc -o three -q");
-    same(&one, &place.files("three"));
+    assert_same_files(&one, &place.files("three"));
     let shards = ["3", "1", "2"].map(|number| format!("results/small/shard-{number}-of-3"));
     for number in 1..=3 {
         // The command of a batch system, which begins a shard, and leaves one that is complete.
         place.ok(&format!("sweep small.jsonc --shard {number}/3 --resume -q"));
     }
-    let first = std::fs::metadata(place.path(&shards[1])).and_then(|of| of.modified()).expect("it is there");
+    let first = std::fs::metadata(place.join(&shards[1])).and_then(|of| of.modified()).expect("it is there");
     place.ok("sweep small.jsonc --shard 1/3 --resume -q");
-    let again = std::fs::metadata(place.path(&shards[1])).and_then(|of| of.modified()).expect("it is there");
+    let again = std::fs::metadata(place.join(&shards[1])).and_then(|of| of.modified()).expect("it is there");
     assert_eq!(first, again, "nothing is written");
     place.ok(&format!("merge small.jsonc {} -o merged -q", shards.join(" ")));
-    same(&one, &place.files("merged"));
+    assert_same_files(&one, &place.files("merged"));
     // A shard is the same with any number of jobs, too.
     place.ok("sweep small.jsonc --shard 2/3 -j 2 -o second -q");
-    same(&place.files(&shards[2]), &place.files("second"));
+    assert_same_files(&place.files(&shards[2]), &place.files("second"));
 
     place.refused(&format!("merge small.jsonc {} {} -o no", shards[0], shards[1]), 2, "shards are missing: 2/3");
     place.refused(&format!("merge small.jsonc {} {0} {} -o no", shards[0], shards[1]), 2, "the same shard as");
     place.refused(&format!("merge small.jsonc {} one -o no", shards[0]), 2, "one: holds no shard");
-    place.write("other.jsonc", &SMALL.replace("500ms", "501ms"));
+    place.write("other.jsonc", SMALL.replace("500ms", "501ms"));
     place.refused(&format!("merge other.jsonc {} -o no", shards.join(" ")), 2, "of another scenario");
     place.refused(&format!("merge small.jsonc {} --set cluster.nodes=6 -o no", shards.join(" ")), 2, "of --set");
     place.ok("sweep small.jsonc --shard 1/2 --seeds 2 -q -o half");
     place.refused(&format!("merge small.jsonc {} half -o no", shards[0]), 2, "of the seeds");
     // Results of another version of the program are not mixed in.
-    let journal = place.path(&shards[1]).join("runs.jsonl");
+    let journal = place.join(&shards[1]).join("runs.jsonl");
     let whole = std::fs::read_to_string(&journal).expect("it is there");
     std::fs::write(&journal, whole.replacen("dynamo-sim 0.", "dynamo-sim 9.", 1)).expect("it can be written");
     place.refused(&format!("merge small.jsonc {} -o no", shards.join(" ")), 2, "runs.jsonl: it is of dynamo-sim 9.");
@@ -224,12 +157,12 @@ fn a_sweep_is_the_same_however_it_is_played() {
     place.refused(&format!("merge small.jsonc {} -o no", shards.join(" ")), 2, "runs are missing");
     std::fs::write(&journal, whole.replacen("\"seed\":", "\"sead\":", 1)).expect("it can be written");
     place.refused(&format!("merge small.jsonc {} -o no", shards.join(" ")), 2, "runs.jsonl:2: the line is damaged");
-    assert!(!place.path("no").exists(), "nothing is written");
+    assert!(!place.join("no").exists(), "nothing is written");
 }
 
 #[test]
 fn a_tiny_run_takes_about_a_kilobyte_of_a_shard() {
-    let place = Place::new();
+    let place = small();
     place.write("tiny.json", include_str!("../benches/tiny.json"));
     place.ok("sweep tiny.json --seeds 20 --shard 1/1 -q -o tiny");
     let bytes: usize = text(&place.files("tiny")["runs.jsonl"]).lines().skip(1).map(str::len).sum();
@@ -245,13 +178,13 @@ fn places(bytes: &[u8], count: usize, wanted: impl Fn(u8) -> bool) -> Vec<usize>
 
 #[test]
 fn a_digit_that_has_changed_in_a_shard_is_seen() {
-    let place = Place::new();
+    let place = small();
     for number in 1..=2 {
         place.ok(&format!("sweep small.jsonc --seeds 2 --shard {number}/2 -q -o shard-{number}"));
     }
     place.ok("merge small.jsonc shard-1 shard-2 -q -o merged");
     for (file, count) in [("runs.jsonl", 80), ("manifest.json", 30), ("scenario.json", 10)] {
-        let path = place.path("shard-2").join(file);
+        let path = place.join("shard-2").join(file);
         let whole = std::fs::read(&path).expect("it is there");
         for at in places(&whole, count, |byte| byte.is_ascii_digit()) {
             let mut damaged = whole.clone();
@@ -264,11 +197,11 @@ fn a_digit_that_has_changed_in_a_shard_is_seen() {
     }
     // A journal that is whole in itself, but another: that of the same shard of other results.
     place.ok("sweep small.jsonc --seeds 2 --shard 2/2 -q -o again --set cluster.nodes=6");
-    std::fs::copy(place.path("again/manifest.json"), place.path("shard-2/manifest.json")).expect("it can be copied");
+    std::fs::copy(place.join("again/manifest.json"), place.join("shard-2/manifest.json")).expect("it can be copied");
     place.refused("merge small.jsonc shard-1 shard-2 -o no", 2, "runs.jsonl: was damaged or edited");
-    std::fs::remove_file(place.path("shard-2/manifest.json")).expect("it is there");
+    std::fs::remove_file(place.join("shard-2/manifest.json")).expect("it is there");
     place.refused("merge small.jsonc shard-1 shard-2 -o no", 2, "shard-2/manifest.json: ");
-    assert!(!place.path("no").exists(), "nothing is written");
+    assert!(!place.join("no").exists(), "nothing is written");
 }
 
 /// What is read of a journal, as the runs that it has; the error otherwise.
@@ -285,12 +218,12 @@ fn runs_of(path: &Path, codec: &mut Codec) -> Result<Vec<(u32, u64)>, String> {
 
 #[test]
 fn damage_to_a_journal_is_seen_and_only_a_torn_end_is_dropped() {
-    let place = Place::new();
+    let place = small();
     let loaded = load(&Memory::new("small.jsonc", SMALL), &[]).unwrap_or_else(|errors| panic!("{errors}"));
     let campaign = Campaign::new(loaded, Some((1, 3))).expect("they can be judged");
     let mut codec = Codec::new(&campaign);
     let header = Header::new("00ff".into(), (1, 3), None);
-    let path = place.path("journal.partial");
+    let path = place.join("journal.partial");
     let mut written = Journal::begin(&path, &header).expect("it can be written");
     let (mut all, mut rows) = (Vec::new(), Vec::new());
     for seed in 1..=3 {
@@ -353,7 +286,7 @@ fn damage_to_a_journal_is_seen_and_only_a_torn_end_is_dropped() {
 #[cfg(unix)]
 #[test]
 fn an_interrupted_sweep_goes_on_where_it_stopped() {
-    let place = Place::new();
+    let place = small();
     place.ok("sweep small.jsonc -o whole -q");
     let whole = place.files("whole");
     for signal in ["-INT", "-TERM"] {
@@ -398,38 +331,38 @@ fn an_interrupted_sweep_goes_on_where_it_stopped() {
         place.refused("sweep small.jsonc -o out --resume --seeds 3", 2, "of the seeds 1..12");
         place.refused("sweep small.jsonc -o out --resume --set cluster.nodes=6", 2, "of --set");
         place.refused("sweep small.jsonc -o out --resume --shard 1/2", 2, "not of shard 1/2");
-        same(&left, &place.files("out"));
+        assert_same_files(&left, &place.files("out"));
         place.ok("sweep small.jsonc -o out --resume -q -j 2");
-        same(&whole, &place.files("out"));
-        std::fs::remove_dir_all(place.path("out")).expect("it can go");
+        assert_same_files(&whole, &place.files("out"));
+        std::fs::remove_dir_all(place.join("out")).expect("it can go");
     }
     place.refused("sweep small.jsonc -o whole --resume", 2, "nothing to resume");
     place.refused("sweep small.jsonc -o nowhere --resume", 2, "nothing to resume");
-    assert!(!place.path("nowhere").exists());
+    assert!(!place.join("nowhere").exists());
 }
 
 #[test]
 fn what_a_killed_sweep_leaves_is_taken_up() {
-    let place = Place::new();
+    let place = small();
     place.ok("sweep small.jsonc -o out -q");
     let whole = place.files("out");
     // It begins anew over old results, which stay until the new ones are there.
     let mut child = place.begun("out");
     child.kill().expect("it runs");
     child.wait().expect("it ends");
-    let journal = place.path("out/journal.partial");
+    let journal = place.join("out/journal.partial");
     let mut left = place.files("out");
     let lines = left.remove("journal.partial").expect("it is there");
-    same(&whole, &left);
+    assert_same_files(&whole, &left);
     // Of the last line only a part reached the disk.
     let cut = &lines[..lines.len() - 100];
     std::fs::write(&journal, cut).expect("it can be written");
     place.ok("sweep small.jsonc -o out --resume -q");
-    same(&whole, &place.files("out"));
+    assert_same_files(&whole, &place.files("out"));
     // Not even the first line did.
     std::fs::write(&journal, &lines[..20]).expect("it can be written");
     place.ok("sweep small.jsonc -o out --resume -q");
-    same(&whole, &place.files("out"));
+    assert_same_files(&whole, &place.files("out"));
     // A line in the middle is damaged, or it is of another program.
     let damaged = text(&lines).replacen("\"seed\":", "\"sead\":", 1);
     std::fs::write(&journal, damaged).expect("it can be written");
@@ -440,14 +373,14 @@ fn what_a_killed_sweep_leaves_is_taken_up() {
     place.refused("sweep small.jsonc -o out --resume", 2, "journal.partial:1: is no journal");
     // A killed writing of the files themselves: the journal has all runs, and some files are there.
     std::fs::write(&journal, &lines).expect("it can be written");
-    std::fs::remove_file(place.path("out/manifest.json")).expect("it is there");
+    std::fs::remove_file(place.join("out/manifest.json")).expect("it is there");
     place.ok("sweep small.jsonc -o out --resume -q");
-    same(&whole, &place.files("out"));
+    assert_same_files(&whole, &place.files("out"));
 }
 
 #[test]
 fn numbers_are_those_of_the_runs() {
-    let place = Place::new();
+    let place = small();
     place.ok("sweep small.jsonc -o out -q");
     let runs = place.table("out/runs.csv");
     let of = |setting: &str, metric: &str| -> Vec<Option<f64>> {
@@ -513,7 +446,7 @@ fn numbers_are_those_of_the_runs() {
 
 #[test]
 fn distributions_hold_the_samples_of_all_seeds() {
-    let place = Place::new();
+    let place = small();
     place.ok("sweep small.jsonc --set sweep.axes=[] --seeds 2 -q -o both");
     for seed in [1, 2] {
         place.ok(&format!("run small.jsonc --set sweep.axes=[] --seed {seed} -q -o {seed}"));
@@ -536,7 +469,7 @@ fn distributions_hold_the_samples_of_all_seeds() {
 
 #[test]
 fn the_summary_says_which_settings_are_worth_having() {
-    let place = Place::new();
+    let place = small();
     let printed = place.ok("sweep small.jsonc -o out -j 2");
     let summary = json(&place.files("out")["summary.json"]);
     assert_eq!(summary["settings"][2], json(br#"{ "setting": 2, "values": { "n": "3", "w": "2", "r": "1" }, "n": 3, "r": 1, "w": 2, "quorum": "strict", "nodes": 5 }"#));
@@ -556,7 +489,7 @@ fn the_summary_says_which_settings_are_worth_having() {
 
 #[test]
 fn a_plan_costs_nothing_and_writes_nothing() {
-    let place = Place::new();
+    let place = small();
     let plan = place.ok("sweep small.jsonc --dry-run -j 2");
     for text in [
         "runs        36 (3 settings, seeds 1 to 12)",
@@ -571,12 +504,12 @@ fn a_plan_costs_nothing_and_writes_nothing() {
     let plan = place.ok("sweep small.jsonc --dry-run --shard 2/5 --format json -o there");
     let plan = json(plan.as_bytes());
     assert_eq!((&plan["runs"], &plan["operations"], &plan["out"]), (&7.into(), &1400.0.into(), &"there".into()));
-    assert_eq!(std::fs::read_dir(place.0.path()).expect("it is there").count(), 1, "the scenario is alone");
+    assert_eq!(entries(place.path()).len(), 1, "the scenario is alone");
 }
 
 #[test]
 fn bad_input_is_told_before_anything_is_played() {
-    let place = Place::new();
+    let place = small();
     for shard in ["0/3", "4/3", "x", "1/0", "1", "-1/3", "1/3/5"] {
         place.refused(&format!("sweep small.jsonc --shard={shard}"), 2, "--shard");
     }
@@ -584,7 +517,7 @@ fn bad_input_is_told_before_anything_is_played() {
     place.refused("sweep small.jsonc --resume --force", 2, "cannot be used with");
     place.write(
         "typo.json",
-        &SMALL
+        SMALL
             .replace("  // A comment stays in the copy of the scenario.\n", "")
             .replace("cluster.replication.w", "cluster.replicaton.w"),
     );
@@ -594,14 +527,14 @@ fn bad_input_is_told_before_anything_is_played() {
     place.refused("sweep small.jsonc -o file", 4, "is a file");
     place.refused("merge small.jsonc nowhere", 2, "nowhere: holds no shard");
     place.refused("sweep small.jsonc --seeds 1000000", 2, "more than");
-    assert!(!place.path("results").exists());
+    assert!(!place.join("results").exists());
     if Path::new("/proc/version").exists() {
         place.refused("sweep small.jsonc -o /proc/out", 4, "/proc/out");
     }
     #[cfg(unix)]
     if Path::new("/dev/full").exists() {
-        std::fs::create_dir(place.path("full")).expect("it can be made");
-        std::os::unix::fs::symlink("/dev/full", place.path("full/journal.partial")).expect("a link");
+        std::fs::create_dir(place.join("full")).expect("it can be made");
+        std::os::unix::fs::symlink("/dev/full", place.join("full/journal.partial")).expect("a link");
         place.refused("sweep small.jsonc -o full", 4, "--force");
         place.refused("sweep small.jsonc -o full --force", 4, "journal.partial: No space left");
     }

@@ -2,26 +2,18 @@
 //!
 //! `UPDATE_GOLDEN=1 cargo test trace::` rewrites the golden trace; read it as a story before it is committed.
 
-#![allow(
-    clippy::disallowed_methods,
-    clippy::disallowed_macros,
-    clippy::disallowed_types,
-    reason = "tests start the program, read what it wrote, and say what they rewrote"
-)]
+#![allow(clippy::disallowed_types, reason = "a test measures how soon the program ends")]
 
 use std::io::{BufRead, BufReader, Write};
-use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use dynamo_sim::cluster;
 use dynamo_sim::report::trace::{Asked, Lines, Style, Trace};
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::{Disk, Memory};
 use serde_json::Value as Json;
 
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+use crate::common::{assert_golden, config, config_of, load_file, program, root, run_in_root, text, traced};
+
 const CE1: &str = "scenarios/ce-1-new-old-inversion.json";
 const CE3: &str = "scenarios/ce-3-sloppy-stale-after-ack.json";
 
@@ -40,32 +32,9 @@ const QUICKSTART: &[&str] = &[
     "script.split.for=\"500ms\"",
 ];
 
-fn program(arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_dynamo-sim"));
-    command.args(arguments).current_dir(ROOT).stdin(Stdio::null());
-    command
-}
-
-fn text(bytes: &[u8]) -> String {
-    String::from_utf8(bytes.to_vec()).expect("it is text")
-}
-
-/// Runs the program: status, standard output, standard error.
-fn run(arguments: &[&str]) -> (i32, String, String) {
-    let Output { status, stdout, stderr } = program(arguments).output().expect("the program starts");
-    (status.code().expect("it was not killed"), text(&stdout), text(&stderr))
-}
-
-#[track_caller]
-fn traced(arguments: &[&str]) -> String {
-    let (status, out, said) = run(&[&["trace"], arguments].concat());
-    assert_eq!(status, 0, "{said}");
-    out
-}
-
 #[track_caller]
 fn refused(arguments: &[&str], says: &[&str]) {
-    let (status, out, said) = run(arguments);
+    let (status, out, said) = run_in_root(arguments);
     assert_eq!((status, out.as_str()), (2, ""), "{said}");
     for says in says {
         assert!(said.contains(says), "{said:?} does not say {says:?}");
@@ -79,15 +48,7 @@ fn told(trace: &str) -> Vec<&str> {
 
 #[test]
 fn the_third_counterexample_reads_like_a_story() {
-    let path = Path::new(ROOT).join("tests/golden/ce-3-trace.txt");
-    let now = traced(&[CE3]);
-    if std::env::var_os("UPDATE_GOLDEN").is_some() {
-        std::fs::write(&path, now).expect("the trace is written");
-        eprintln!("rewrote {}", path.display());
-        return;
-    }
-    let golden = std::fs::read_to_string(&path).expect("the golden trace is there");
-    assert_eq!(golden, now, "the same story (if it should be another: UPDATE_GOLDEN=1 cargo test trace::)");
+    assert_golden("tests/golden/ce-3-trace.txt", &traced(&[CE3]), "UPDATE_GOLDEN=1 cargo test trace::");
 }
 
 #[test]
@@ -161,10 +122,10 @@ fn of_several_settings_one_is_chosen() {
 
 #[test]
 fn where_nothing_happens_it_is_said() {
-    let (status, out, said) = run(&["trace", "scenarios/ring-example.json", "--setting", "0"]);
+    let (status, out, said) = run_in_root(&["trace", "scenarios/ring-example.json", "--setting", "0"]);
     assert_eq!((status, out.as_str()), (0, ""));
     assert!(said.contains("nothing to play"), "{said}");
-    let (status, out, said) = run(&["trace", CE3, "--kind", "repair"]);
+    let (status, out, said) = run_in_root(&["trace", CE3, "--kind", "repair"]);
     assert_eq!((status, out.as_str()), (0, ""));
     assert!(said.contains("nothing of that kind"), "{said}");
 }
@@ -200,9 +161,8 @@ fn every_line_of_json_is_an_object_with_the_same_names() {
 #[test]
 fn a_trace_changes_nothing() {
     for (file, setting) in [(CE3, 0), (CE1, 1), ("scenarios/chaos.json", 0), ("scenarios/hint-exercise.json", 0)] {
-        let path = Path::new(ROOT).join(file);
-        let loaded = load(&Disk::open(path.to_str().expect("a text")).expect("it is there"), &[]).expect("it is valid");
-        let config = run_config(&loaded.settings[setting].spec, 3, &loaded.files).expect("it makes a run").config;
+        let path = root().join(file);
+        let config = config_of(&load_file(&path, &[]), setting, 3);
         for all in [false, true] {
             let lines = Lines::default();
             let asked = Asked { all, ..Asked::default() };
@@ -223,8 +183,7 @@ fn what_waits_at_a_paused_node_is_told_and_what_a_crash_takes_too() {
               "script": [ {{ "name": "nap", "at": "0ms", "for": "20ms", "pause": {{ "nodes": "B" }} }}, {fault}
                 {{ "name": "w", "at": "1ms", "client": "z", "put": {{ "key": "K", "value": "v", "via": "A" }} }} ] }}"#
         );
-        let loaded = load(&Memory::new("nap.json", &text), &[]).unwrap_or_else(|errors| panic!("{errors}"));
-        let config = run_config(&loaded.settings[0].spec, 1, &loaded.files).expect("it makes a run").config;
+        let config = config(&text, &[], 1);
         let lines = Lines::default();
         let mut trace = Trace::new(&config, &Asked::default(), Style::Text, &lines).expect("it asks for no name");
         cluster::run(&config, &mut [&mut trace]);
@@ -240,16 +199,16 @@ fn what_waits_at_a_paused_node_is_told_and_what_a_crash_takes_too() {
 
 #[test]
 fn a_run_is_replayed_and_its_digest_compared() {
-    let (status, out, said) = run(&["replay", CE3]);
+    let (status, out, said) = run_in_root(&["replay", CE3]);
     assert!(out.contains("✓") && out.contains("stale reads"), "{out}{said}");
     let digest = out.lines().find_map(|line| line.strip_prefix("digest ")).expect("it names the run").to_string();
     assert!(matches!(status, 0 | 3), "as a run of it: {said}");
-    let (status, ..) = run(&["replay", CE3, "--expect-digest", &digest]);
+    let (status, ..) = run_in_root(&["replay", CE3, "--expect-digest", &digest]);
     assert_eq!(status, 0);
-    let (status, _, said) = run(&["replay", CE3, "--expect-digest", &"0".repeat(32)]);
+    let (status, _, said) = run_in_root(&["replay", CE3, "--expect-digest", &"0".repeat(32)]);
     assert_eq!(status, 1);
     assert!(said.contains(&digest), "{said}");
-    assert!(!Path::new(ROOT).join("results/ce-3").join("replay").exists());
+    assert!(!root().join("results/ce-3").join("replay").exists());
     assert!(traced(&[CE3]).contains(&digest), "a trace ends with the name of the run");
 }
 
@@ -257,18 +216,18 @@ fn a_run_is_replayed_and_its_digest_compared() {
 fn two_processes_play_the_same_run() {
     let chaos = ["replay", "scenarios/chaos.json", "--seed", "3", "--verify"];
     for arguments in [&["replay", CE1, "--where", "w=three", "--verify"][..], &chaos] {
-        let (status, out, said) = run(arguments);
+        let (status, out, said) = run_in_root(arguments);
         assert_eq!(status, 0, "{out}{said}");
         assert!(out.contains("the same run: digest ") && said.is_empty(), "{out}{said}");
     }
-    let (status, _, said) = run(&["replay", CE3, "--verify", "--expect-digest", &"0".repeat(32)]);
+    let (status, _, said) = run_in_root(&["replay", CE3, "--verify", "--expect-digest", &"0".repeat(32)]);
     assert_eq!(status, 1, "{said}");
 }
 
 #[test]
 fn the_first_event_that_differs_is_named() {
     let arguments = [&["replay"], QUICKSTART, &["--verify", "--other-seed", "2"]].concat();
-    let (status, out, said) = run(&arguments);
+    let (status, out, said) = run_in_root(&arguments);
     assert_eq!((status, said.as_str()), (1, ""), "{out}");
     let lines: Vec<&str> = out.lines().collect();
     assert_eq!(lines.len(), 5, "{out}");
@@ -279,8 +238,8 @@ fn the_first_event_that_differs_is_named() {
 
 #[test]
 fn both_processes_get_a_scenario_from_standard_input() {
-    let scenario = std::fs::read(Path::new(ROOT).join(CE3)).expect("it is there");
-    let mut child = program(&["replay", "-", "--verify"])
+    let scenario = std::fs::read(root().join(CE3)).expect("it is there");
+    let mut child = program(&["replay", "-", "--verify"], root())
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()
@@ -296,7 +255,7 @@ fn a_reader_who_has_seen_enough_ends_it_quietly() {
     for command in [&["trace"][..], &["replay", "--stream"]] {
         // Long enough that a run which went on would be noticed.
         let arguments = [command, &["scenarios/quickstart.json", "--set", "duration=\"3000s\""]].concat();
-        let mut child = program(&arguments).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it starts");
+        let mut child = program(&arguments, root()).spawn().expect("it starts");
         let mut reader = BufReader::new(child.stdout.take().expect("it was asked for"));
         let mut line = String::new();
         reader.read_line(&mut line).expect("it says something");

@@ -2,17 +2,15 @@
 //!
 //! The scenarios are in `tests/field/runs`. Each test changes one with `--set` to reach the other cases of its kind.
 
-#![allow(clippy::disallowed_methods, clippy::disallowed_macros, reason = "tests start the program and read its files")]
-
 mod endings;
 mod losses;
 mod membership;
 mod requests;
 mod screen;
 
-use std::process::{Command, Stdio};
-
 use serde_json::Value as Json;
+
+use crate::common::{folder, one_line, printed, root, status};
 
 /// A run of the program.
 struct Run {
@@ -46,17 +44,11 @@ impl Run {
 
 /// Runs a file of `tests/field/runs` with these overrides.
 fn run(name: &str, set: &[&str]) -> Run {
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_dynamo-sim"));
-    command
-        .arg("run")
-        .arg(format!("{}/tests/field/runs/{name}.json", env!("CARGO_MANIFEST_DIR")))
-        .args(["--out", "out"]);
-    set.iter().for_each(|set| _ = command.args(["--set", set]));
-    let output = command.current_dir(directory.path()).stdin(Stdio::null()).output().expect("the program starts");
-    let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-    let screen = printed.split_whitespace().collect::<Vec<_>>().join(" ");
-    let summary = std::fs::read(directory.path().join("out/summary.json")).unwrap_or_else(|_| panic!("{printed}"));
-    let summary = serde_json::from_slice(&summary).expect("the summary is JSON");
-    Run { status: output.status.code().expect("it was not killed"), screen, summary }
+    let folder = folder(&[]);
+    let mut command = folder.command("run --out out");
+    command.arg(root().join(format!("tests/field/runs/{name}.json")));
+    let output = command.args(set.iter().flat_map(|set| ["--set", set])).output().expect("the program starts");
+    let screen = one_line(&printed(&output));
+    assert!(folder.join("out/summary.json").exists(), "{screen}");
+    Run { status: status(&output), screen, summary: folder.json("out/summary.json") }
 }

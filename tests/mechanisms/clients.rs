@@ -3,11 +3,9 @@
 use dynamo_sim::cluster;
 use dynamo_sim::cluster::observation::{Finished, Interest, Observation, Observer};
 use dynamo_sim::kernel::time::SimTime;
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::Memory;
 
 use super::{LOAD, Played, each_has_more_in_its_second_run, each_makes_another_run, fails, play, script};
+use crate::common::config;
 
 #[test]
 fn clients() {
@@ -165,9 +163,7 @@ fn data_and_how_it_is_merged() {
     for data in kinds {
         let set =
             [("clients.users.data", data), ("clients.users.keys.*.count", "1"), ("clients.users.context", r#""none""#)];
-        let set: Vec<(String, String)> = set.iter().map(|(p, v)| (p.to_string(), v.to_string())).collect();
-        let loaded = load(&Memory::new("x.json", LOAD), &set).expect("it is a scenario");
-        let config = run_config(&loaded.settings[0].spec, 5, &loaded.files).expect("it is a run").config;
+        let config = config(LOAD, &set, 5);
         let mut written = Written::default();
         cluster::run(&config, &mut [&mut written]);
         assert!(written.0.len() > 10 && seen.insert(written.0), "{data} is written like another");

@@ -2,8 +2,6 @@
 //!
 //! A switch that is read and then forgotten makes its pair of runs alike, and its test red.
 
-#![allow(clippy::disallowed_methods, clippy::disallowed_macros, reason = "a test collects what it finds")]
-
 mod clients;
 mod deletes;
 mod faults;
@@ -16,8 +14,9 @@ use dynamo_sim::cluster::outcome::RunEnd;
 use dynamo_sim::measure::{Measured, Recorder, Scope};
 use dynamo_sim::protocol::stats::Stats;
 use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::source::Memory;
-use dynamo_sim::scenario::{load, metrics};
+use dynamo_sim::scenario::metrics;
+
+use crate::common::{Set, config, load_text};
 
 struct Played {
     end: RunEnd,
@@ -40,15 +39,12 @@ impl Played {
     }
 }
 
-type Set<'a> = &'a [(&'a str, &'a str)];
-
 fn play(scenario: &str, set: Set<'_>) -> Played {
     play_seed(scenario, 5, set)
 }
 
 fn play_seed(scenario: &str, seed: u64, set: Set<'_>) -> Played {
-    let set: Vec<(String, String)> = set.iter().map(|(path, value)| (path.to_string(), value.to_string())).collect();
-    let loaded = load(&Memory::new("x.json", scenario), &set).unwrap_or_else(|errors| panic!("{set:?}: {errors}"));
+    let loaded = load_text(scenario, set);
     let built = run_config(&loaded.settings[0].spec, seed, &loaded.files).unwrap_or_else(|e| panic!("{set:?}: {e:?}"));
     let mut recorder = Recorder::new(&built.config);
     let mut observers: [&mut dyn Observer; 1] = [&mut recorder];
@@ -379,9 +375,7 @@ fn steps() {
 
 #[test]
 fn what_is_watched_changes_nothing() {
-    let set = vec![("measure.bucket".to_string(), r#""100ms""#.to_string())];
-    let loaded = load(&Memory::new("x.json", LOAD), &set).expect("it is a scenario");
-    let config = run_config(&loaded.settings[0].spec, 5, &loaded.files).expect("it is a run").config;
+    let config = config(LOAD, &[("measure.bucket", r#""100ms""#)], 5);
     let alone = cluster::run(&config, &mut []);
     let watched = play(LOAD, &[("measure.bucket", r#""100ms""#)]).end;
     assert_eq!(alone, watched, "observers change nothing, not even the count of events");

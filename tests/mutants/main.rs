@@ -5,9 +5,11 @@
 
 #![cfg(debug_assertions)]
 #![allow(clippy::disallowed_types, clippy::disallowed_macros, reason = "a test reports, and takes turns with others")]
-#![allow(clippy::disallowed_methods, reason = "it counts the files of a directory")]
 
 mod checks;
+#[allow(dead_code, reason = "the suite uses the rest")]
+#[path = "../common/mod.rs"]
+mod common;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -17,10 +19,8 @@ use dynamo_sim::campaign::{Wanted, play};
 use dynamo_sim::check::{Finding, Property};
 use dynamo_sim::cluster::config::RunConfig;
 use dynamo_sim::kernel::mutant::{self, CaughtBy, Mutant};
-use dynamo_sim::scenario::build::run_config;
-use dynamo_sim::scenario::load;
-use dynamo_sim::scenario::source::Memory;
 
+use crate::common::{Folder, config_of, folder, load_text, text};
 use checks::checks_of;
 
 /// The default chaos profile: six nodes, N = 3, R = W = 2, 20 keys, 200 operations a client in about 60 s.
@@ -76,12 +76,8 @@ fn changes(mutant: Mutant) -> Changes {
 }
 
 fn configs(changes: Changes, seeds: u32) -> Vec<RunConfig> {
-    let set: Vec<(String, String)> =
-        changes.iter().map(|(path, value)| (path.to_string(), value.to_string())).collect();
-    let loaded = load(&Memory::new("profile.json", PROFILE), &set).unwrap_or_else(|errors| panic!("{errors}"));
-    let config =
-        |seed| run_config(&loaded.settings[0].spec, seed, &loaded.files).unwrap_or_else(|wrong| panic!("{wrong:?}"));
-    (1..=u64::from(seeds)).map(|seed| config(seed).config).collect()
+    let loaded = load_text(PROFILE, changes);
+    (1..=u64::from(seeds)).map(|seed| config_of(&loaded, 0, seed)).collect()
 }
 
 /// The turn of one bug: it is planted as long as this lives.
@@ -212,23 +208,19 @@ const POINTS: &str = r#"{
     { "name": "r", "path": "cluster.replication.r", "values": [1] } ] }
 }"#;
 
-/// The program in a directory: exit status, and what it says.
-fn program(directory: &std::path::Path, arguments: &str) -> (Option<i32>, String) {
-    let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_dynamo-sim"));
-    let output = command.args(arguments.split_whitespace()).current_dir(directory).output().expect("it starts");
-    (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
+/// Exit status and standard error of a command.
+fn program(folder: &Folder, arguments: &str) -> (Option<i32>, String) {
+    let output = folder.run(arguments);
+    (output.status.code(), text(&output.stderr))
 }
 
 #[test]
 fn a_run_that_panics_does_not_take_the_others_with_it() {
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    let path = directory.path();
-    std::fs::write(path.join("points.json"), POINTS).expect("it can be written");
-    let read = |name: &str| std::fs::read_to_string(path.join(name)).unwrap_or_else(|error| panic!("{name}: {error}"));
-    let (status, said) = program(path, "sweep points.json -q -o whole");
+    let folder = folder(&[("points.json", POINTS)]);
+    let (status, said) = program(&folder, "sweep points.json -q -o whole");
     assert_eq!(status, Some(1), "without the bug the expectation is broken: {said}");
 
-    let (status, said) = program(path, "sweep points.json -q -o out --mutant P01");
+    let (status, said) = program(&folder, "sweep points.json -q -o out --mutant P01");
     assert_eq!(status, Some(70), "it ranks before what is broken: {said}");
     for seed in [5, 10] {
         let line =
@@ -237,7 +229,7 @@ fn a_run_that_panics_does_not_take_the_others_with_it() {
         assert!(said.contains(&format!("; dynamo-sim replay points.json --setting 0 --seed {seed}\n")), "{said}");
     }
     // The runs of all others are those that they are without the bug, and the two have a row.
-    let (whole, found) = (read("whole/runs.csv"), read("out/runs.csv"));
+    let (whole, found) = (folder.read("whole/runs.csv"), folder.read("out/runs.csv"));
     for (row, (before, now)) in whole.lines().zip(found.lines()).enumerate() {
         if row == 5 || row == 10 {
             let begins = format!("0,1,1,1,{row},,failed,,");
@@ -247,34 +239,34 @@ fn a_run_that_panics_does_not_take_the_others_with_it() {
         }
     }
     assert_eq!(whole.lines().count(), found.lines().count());
-    let summary: serde_json::Value = serde_json::from_str(&read("out/summary.json")).expect("it is JSON");
+    let summary: serde_json::Value = serde_json::from_str(&folder.read("out/summary.json")).expect("it is JSON");
     assert_eq!((&summary["status"], summary["failed"].as_array().map(Vec::len)), (&"failed".into(), Some(2)));
     assert_eq!(summary["failed"][1]["replay"], "dynamo-sim replay points.json --setting 0 --seed 10");
 
     // One alone leaves no results; shards and a sweep that is taken up come to the same.
-    let (status, said) = program(path, "replay points.json --setting 0 --seed 5 --mutant P01");
+    let (status, said) = program(&folder, "replay points.json --setting 0 --seed 5 --mutant P01");
     assert!(status == Some(70) && said.contains("the planted bug is not met (cluster/simulation.rs:"), "{said}");
     let one = "run points.json --set sweep=null --set cluster.replication={\"n\":1,\"r\":1,\"w\":1} --seed 5 --history";
-    let (status, said) = program(path, &format!("{one} -o one --mutant P01"));
+    let (status, said) = program(&folder, &format!("{one} -o one --mutant P01"));
     assert!(status == Some(70) && said.contains("dynamo-sim replay points.json --seed 5 --set sweep=null"), "{said}");
-    assert_eq!(std::fs::read_dir(path.join("one")).expect("it was made").count(), 0, "nothing half-written is left");
+    assert_eq!(folder.files("one").len(), 0, "nothing half-written is left");
     for number in 1..=2 {
         let (status, said) =
-            program(path, &format!("sweep points.json --shard {number}/2 -q -o {number} --mutant P01"));
+            program(&folder, &format!("sweep points.json --shard {number}/2 -q -o {number} --mutant P01"));
         assert_eq!(status, Some(70), "{said}");
     }
-    let (status, said) = program(path, "sweep points.json --shard 1/2 -q -o 1 --resume");
+    let (status, said) = program(&folder, "sweep points.json --shard 1/2 -q -o 1 --resume");
     assert!(status == Some(70) && said.contains("1 is complete, but the program failed in "), "{said}");
-    let (status, said) = program(path, "merge points.json 1 2 -q -o merged --mutant P01");
+    let (status, said) = program(&folder, "merge points.json 1 2 -q -o merged --mutant P01");
     assert_eq!(status, Some(70), "{said}");
-    assert_eq!(read("merged/runs.csv"), found);
+    assert_eq!(folder.read("merged/runs.csv"), found);
     // A journal that has all runs, also the failed: nothing is played again, and it is said again.
-    std::fs::create_dir(path.join("resumed")).expect("it can be made");
-    std::fs::copy(path.join("1/runs.jsonl"), path.join("resumed/journal.partial")).expect("it can be copied");
-    let (status, again) = program(path, "sweep points.json --shard 1/2 -q -o resumed --resume --mutant P01");
+    std::fs::create_dir(folder.join("resumed")).expect("it can be made");
+    std::fs::copy(folder.join("1/runs.jsonl"), folder.join("resumed/journal.partial")).expect("it can be copied");
+    let (status, again) = program(&folder, "sweep points.json --shard 1/2 -q -o resumed --resume --mutant P01");
     assert!(status == Some(70) && again.contains("a bug of the program"), "{again}");
-    assert_eq!(read("resumed/runs.jsonl"), read("1/runs.jsonl"));
+    assert_eq!(folder.read("resumed/runs.jsonl"), folder.read("1/runs.jsonl"));
 
-    let (status, said) = program(path, "check points.json --as-is --seeds 3..6 --mutant P01");
+    let (status, said) = program(&folder, "check points.json --as-is --seeds 3..6 --mutant P01");
     assert_eq!(status, Some(70), "{said}");
 }

@@ -3,25 +3,11 @@
 use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::Command;
 
 use serde_json::{Value as Json, json};
 
-pub fn dynamo_sim(folder: &Path, arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_dynamo-sim"))
-        .args(arguments)
-        .current_dir(folder)
-        .output()
-        .expect("the program starts")
-}
-
-pub fn text(bytes: &[u8]) -> &str {
-    std::str::from_utf8(bytes).expect("it prints text")
-}
-
-pub fn read(path: &Path) -> String {
-    fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
-}
+use crate::common::folder;
 
 /// The data that a page holds.
 pub fn data(html: &str) -> Json {
@@ -74,13 +60,13 @@ const SHOW: &str = "document.body.replaceChildren(Object.assign(document.createE
 
 /// What the script comes to, run at the end of a copy of the page in a browser without a network.
 pub fn seen(browser: &Path, html: &str, script: &str, options: &[&str]) -> Json {
-    let folder = tempfile::tempdir().expect("a folder for the copy");
+    let folder = folder(&[]);
     outcome(&shown(browser, folder.path(), &copied(html, script, SHOW), options))
 }
 
 /// The same of several pages side by side, since a browser takes longer to start than to show one.
 pub fn all_seen(browser: &Path, pages: &[String], script: &str) -> Vec<Json> {
-    let folder = tempfile::tempdir().expect("a folder for the copies");
+    let folder = folder(&[]);
     let mut frames = String::new();
     for (number, html) in pages.iter().enumerate() {
         let tells = format!("parent.postMessage([{number}, said], '*');");

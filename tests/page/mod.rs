@@ -2,7 +2,6 @@
 
 #![allow(
     clippy::disallowed_methods,
-    clippy::disallowed_macros,
     clippy::disallowed_types,
     reason = "tests look for a browser, start programs, say what they left out, and share one sweep"
 )]

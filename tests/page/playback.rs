@@ -4,15 +4,16 @@ use std::path::Path;
 
 use serde_json::{Value as Json, json};
 
-use super::browser::{all_seen, browser, dynamo_sim, read, seen, text};
+use super::browser::{all_seen, browser, seen};
+use crate::common::{folder, json_files, run, text};
 
 /// The page of a run, made in a folder of its own.
 fn page(arguments: &[&str]) -> String {
-    let folder = tempfile::tempdir().expect("a folder for the page");
+    let folder = folder(&[]);
     let all = [&["trace"], arguments, &["--format", "html", "--out", "run.html"]].concat();
-    let made = dynamo_sim(folder.path(), &all);
-    assert_eq!((made.status.code(), text(&made.stdout)), (Some(0), "run.html\n"), "{}", text(&made.stderr));
-    read(&folder.path().join("run.html"))
+    let made = run(&all, folder.path());
+    assert_eq!((made.status.code(), text(&made.stdout).as_str()), (Some(0), "run.html\n"), "{}", text(&made.stderr));
+    folder.read("run.html")
 }
 
 /// What the views show at the beginning, what each button finds, and where playing ends.
@@ -86,11 +87,9 @@ fn a_cart_written_on_both_sides_of_a_cut_is_shown() {
 #[test]
 fn each_counterexample_is_shown() {
     let Some(browser) = browser() else { return };
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios");
-    let files = std::fs::read_dir(folder).expect("the folder is there").map(|file| file.expect("a file").file_name());
-    let names = files.filter_map(|file| file.to_str()?.strip_suffix(".json").map(String::from));
-    let mut names: Vec<String> = names.filter(|name| name.starts_with("ce-")).collect();
-    names.sort();
+    let files = json_files("scenarios");
+    let names: Vec<&str> =
+        files.iter().filter_map(|file| file.file_stem()?.to_str()).filter(|name| name.starts_with("ce-")).collect();
     assert!(names.len() >= 8, "{names:?}");
     let pages: Vec<String> = names.iter().map(|name| page(&[name])).collect();
     all_seen(&browser, &pages, LOOK).iter().for_each(check);
@@ -233,12 +232,13 @@ const COPIES: &str = r##"
 #[test]
 fn what_a_node_stores_on_the_page_is_what_it_said() {
     let Some(browser) = browser() else { return };
-    let folder = tempfile::tempdir().expect("a folder");
+    let folder = folder(&[]);
     std::fs::write(folder.path().join("busy.json"), BUSY).expect("it can be written");
-    let made = dynamo_sim(folder.path(), &["trace", "busy.json", "--format", "html"]);
+    let made = run(&["trace", "busy.json", "--format", "html"], folder.path());
     assert_eq!(text(&made.stdout), "busy-1.html\n", "{}", text(&made.stderr));
-    let trace = dynamo_sim(folder.path(), &["trace", "busy.json", "--all", "--format", "json", "--kind", "storage"]);
-    let lines = text(&trace.stdout).lines().map(|line| serde_json::from_str::<Json>(line).expect("it is JSON"));
+    let trace = run(&["trace", "busy.json", "--all", "--format", "json", "--kind", "storage"], folder.path());
+    let trace = text(&trace.stdout);
+    let lines = trace.lines().map(|line| serde_json::from_str::<Json>(line).expect("it is JSON"));
     let mut stored: Vec<Json> = Vec::new();
     for line in lines.filter(|line| line["event"] == "applied") {
         let beside = line["beside"].as_array().cloned().unwrap_or_default();
@@ -254,14 +254,14 @@ fn what_a_node_stores_on_the_page_is_what_it_said() {
         "some have siblings"
     );
     let script = COPIES.replace("EXPECTED", &json!(stored).to_string());
-    assert_eq!(seen(&browser, &read(&folder.path().join("busy-1.html")), &script, &[]), json!([]));
+    assert_eq!(seen(&browser, &folder.read("busy-1.html"), &script, &[]), json!([]));
 }
 
 #[test]
 fn what_does_not_go_with_a_page_is_refused() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let folder = folder(&[]);
     let refused = |arguments: &[&str], says: &str| {
-        let made = dynamo_sim(folder.path(), &[&["trace", "cart-split-brain"], arguments].concat());
+        let made = run(&[&["trace", "cart-split-brain"], arguments].concat(), folder.path());
         assert_eq!(made.status.code(), Some(2), "{arguments:?}");
         assert!(text(&made.stderr).contains(says), "{}", text(&made.stderr));
     };

@@ -1,13 +1,14 @@
 //! Pages of results: they hold what the files say and nothing else, and a browser without a network shows it.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use serde_json::{Value as Json, json};
-use tempfile::TempDir;
 
-use super::browser::{browser, data, dynamo_sim, read, seen, text};
+use super::browser::{browser, data, seen};
+use crate::common::{self, Folder, copy, entries, folder, read, read_json, read_table, text};
 
 /// A text that would do something if it became markup.
 const EVIL: &str = "</script><script>alert(1)</script><!--<b>";
@@ -40,52 +41,37 @@ fn single() -> String {
 }
 
 /// Results of a scenario, in a folder of their own.
-fn results(scenario: &str) -> TempDir {
-    let folder = tempfile::tempdir().expect("a folder for results");
-    fs::write(folder.path().join("choice.json"), scenario).expect("it can be written");
-    let run = dynamo_sim(folder.path(), &["run", "choice.json", "--quiet"]);
+fn results(scenario: &str) -> Folder {
+    let folder = folder(&[("choice.json", scenario)]);
+    let run = common::run(&["run", "choice.json", "--quiet"], folder.path());
     assert_ne!(run.status.code(), Some(2), "{}", text(&run.stderr));
     folder
 }
 
 /// Results of the sweep: a copy, since all tests want them.
-fn sweep() -> TempDir {
-    static PLAYED: OnceLock<TempDir> = OnceLock::new();
+fn sweep() -> Folder {
+    static PLAYED: OnceLock<Folder> = OnceLock::new();
     let played = PLAYED.get_or_init(played_sweep).path();
-    let folder = tempfile::tempdir().expect("a folder for results");
-    let files =
-        |below: &str| fs::read_dir(played.join(below)).expect("it is there").map(|entry| entry.expect("an entry"));
-    fs::create_dir_all(folder.path().join("results/choice/sweep")).expect("it can be made");
-    for file in files("").chain(files("results/choice/sweep")).map(|entry| entry.path()).filter(|path| path.is_file()) {
-        let below = file.strip_prefix(played).expect("it lies below");
-        fs::copy(&file, folder.path().join(below)).expect("it can be copied");
-    }
+    let folder = folder(&[]);
+    copy(played, folder.path());
     folder
 }
 
-fn played_sweep() -> TempDir {
+fn played_sweep() -> Folder {
     results(&SWEEP.replace("ABOUT", &json!(EVIL).to_string()))
 }
 
 /// The page of what lies in the folder.
 fn page(folder: &Path) -> (PathBuf, String) {
-    let report = dynamo_sim(folder, &["report", "results/choice"]);
+    let report = common::run(&["report", "results/choice"], folder);
     assert_eq!(report.status.code(), Some(0), "{}", text(&report.stderr));
     let path = folder.join(text(&report.stdout).trim());
     let html = read(&path);
     (path, html)
 }
 
-/// Rows of a CSV file under their names.
-fn csv(path: &Path) -> Vec<Vec<(String, String)>> {
-    let mut reader = csv::Reader::from_path(path).expect("it is there");
-    let header: Vec<String> = reader.headers().expect("a header").iter().map(String::from).collect();
-    let rows = reader.records().map(|row| row.expect("a row"));
-    rows.map(|row| header.iter().cloned().zip(row.iter().map(String::from)).collect()).collect()
-}
-
-fn cell<'a>(row: &'a [(String, String)], column: &str) -> &'a str {
-    row.iter().find(|(name, _)| name == column).map_or("", |(_, value)| value)
+fn cell<'a>(row: &'a BTreeMap<String, String>, column: &str) -> &'a str {
+    row.get(column).map_or("", String::as_str)
 }
 
 #[test]
@@ -95,23 +81,22 @@ fn the_page_of_a_sweep_holds_its_files_word_by_word() {
     assert_eq!(path, folder.path().join("results/choice/report.html"));
     let data = data(&html);
     let of = folder.path().join("results/choice/sweep");
-    let json = |name: &str| serde_json::from_str::<Json>(&read(&of.join(name))).expect("it is JSON");
+    let json = |name: &str| read_json(of.join(name));
     assert_eq!((&data["kind"], &data["name"], &data["about"]), (&json!("sweep"), &json!("choice"), &json!(EVIL)));
     assert_eq!(data["summary"], json("summary.json"));
     assert_eq!(data["manifest"], json("manifest.json"));
-    assert_eq!(data["scenario"], read(&folder.path().join("choice.json")));
+    assert_eq!(data["scenario"], read(folder.path().join("choice.json")));
     let tables =
         [("settings", "summary"), ("windows", "windows"), ("staleness", "staleness"), ("differences", "differences")];
     for (table, file) in tables {
-        let rows = csv(&of.join(format!("{file}.csv")));
+        let mut reader = csv::Reader::from_path(of.join(format!("{file}.csv"))).expect("it is there");
+        let rows: Vec<Vec<String>> = reader.deserialize().map(|row| row.expect("a row")).collect();
         assert!(!rows.is_empty(), "{file}.csv has rows");
-        let shown: Vec<Vec<&str>> =
-            rows.iter().map(|row| row.iter().map(|(_, cell)| cell.as_str()).collect()).collect();
-        assert_eq!(data["tables"][table]["rows"], json!(shown), "{table}");
-        let names: Vec<&str> = rows[0].iter().map(|(name, _)| name.as_str()).collect();
+        assert_eq!(data["tables"][table]["rows"], json!(rows), "{table}");
+        let names: Vec<&str> = reader.headers().expect("a header").iter().collect();
         assert_eq!(data["tables"][table]["header"], json!(names), "{table}");
     }
-    assert_eq!(data["runs"], csv(&of.join("runs.csv")).len());
+    assert_eq!(data["runs"], read_table(of.join("runs.csv")).len());
     assert!(html.matches("<figure ").count() > 2);
 }
 
@@ -137,39 +122,34 @@ fn a_page_is_the_same_bytes_each_time_and_anywhere() {
     let (path, html) = page(first.path());
     assert_eq!(html, page(first.path()).1);
     assert_eq!(html, page(second.path()).1);
-    let other = dynamo_sim(first.path(), &["report", "results/choice/sweep", "-o", "other.html"]);
-    assert_eq!((other.status.code(), text(&other.stdout)), (Some(0), "other.html\n"));
-    assert_eq!(read(&first.path().join("other.html")), html);
-    let names = fs::read_dir(path.parent().expect("a folder")).expect("it is there");
-    assert!(
-        names
-            .map(|entry| entry.expect("an entry").file_name())
-            .all(|name| !name.to_string_lossy().ends_with(".partial"))
-    );
+    let other = common::run(&["report", "results/choice/sweep", "-o", "other.html"], first.path());
+    assert_eq!((other.status.code(), text(&other.stdout).as_str()), (Some(0), "other.html\n"));
+    assert_eq!(read(first.path().join("other.html")), html);
+    assert!(entries(path.parent().expect("a folder")).iter().all(|file| !file.to_string_lossy().ends_with(".partial")));
 }
 
 #[test]
 fn each_result_of_a_folder_has_its_page() {
     let folder = sweep();
-    let run = dynamo_sim(
-        folder.path(),
+    let run = common::run(
         &["run", "choice.json", "--seed", "7", "-q", "--set", "sweep.axes=[]", "--set", "expect=[]"],
+        folder.path(),
     );
     assert!(matches!(run.status.code(), Some(0 | 3)), "{}", text(&run.stderr));
-    let report = dynamo_sim(folder.path(), &["report", "results/choice", "--playback"]);
+    let report = common::run(&["report", "results/choice", "--playback"], folder.path());
     assert_eq!(
         text(&report.stdout),
         "results/choice/run-7.html\nresults/choice/run-7-playback.html\nresults/choice/report.html\n",
         "{}",
         text(&report.stderr)
     );
-    let run = data(&read(&folder.path().join("results/choice/run-7.html")));
+    let run = data(&read(folder.path().join("results/choice/run-7.html")));
     assert_eq!(run["playback"], "run-7-playback.html", "the page leads to it");
-    let played = data(&read(&folder.path().join("results/choice/run-7-playback.html")));
+    let played = data(&read(folder.path().join("results/choice/run-7-playback.html")));
     assert_eq!((&played["name"], &played["seeds"]), (&json!("choice"), &json!(["7"])));
-    let summary = read(&folder.path().join("results/choice/run-7/summary.json"));
+    let summary = read(folder.path().join("results/choice/run-7/summary.json"));
     assert_eq!((&run["kind"], &run["summary"]), (&json!("run"), &serde_json::from_str(&summary).expect("it is JSON")));
-    let one = dynamo_sim(folder.path(), &["report", "results/choice", "-o", "one.html"]);
+    let one = common::run(&["report", "results/choice", "-o", "one.html"], folder.path());
     assert_eq!(one.status.code(), Some(2));
     assert!(text(&one.stderr).contains("several results"), "{}", text(&one.stderr));
     assert!(!folder.path().join("one.html").exists());
@@ -179,7 +159,7 @@ fn each_result_of_a_folder_has_its_page() {
 fn what_cannot_be_read_or_written_is_said_and_leaves_nothing() {
     let folder = sweep();
     let refused = |status: i32, says: &str, arguments: &[&str]| {
-        let report = dynamo_sim(folder.path(), &[&["report"], arguments].concat());
+        let report = common::run(&[&["report"], arguments].concat(), folder.path());
         assert_eq!(report.status.code(), Some(status), "{}", text(&report.stderr));
         assert!(text(&report.stderr).contains(says), "{says}: {}", text(&report.stderr));
         assert!(report.stdout.is_empty());
@@ -253,7 +233,7 @@ fn the_chooser_shows_the_numbers_of_the_files() {
     let of = folder.path().join("results/choice/sweep");
     let number = |text: &str| text.parse::<f64>().map_or(Json::Null, |value| json!(value));
     let value = |json: &Json| json.as_f64().map_or(Json::Null, |value| json!(value));
-    let rows = csv(&of.join("summary.csv"));
+    let rows = read_table(of.join("summary.csv"));
     assert_eq!(seen["all"].as_array().map(Vec::len), Some(rows.len()));
     assert_eq!(rows.len(), 6);
     let mut differences = 0;
@@ -263,12 +243,12 @@ fn the_chooser_shows_the_numbers_of_the_files() {
             assert_eq!(value(&shown["rows"][metric]["now"]), number(cell(row, metric)), "{metric}");
         }
         let setting = cell(row, "setting");
-        let fresh = csv(&of.join("staleness.csv"));
+        let fresh = read_table(of.join("staleness.csv"));
         let fresh = fresh.iter().find(|row| cell(row, "setting") == setting && cell(row, "after_ms") == "0");
         if let Some(fresh) = fresh {
             assert_eq!(value(&shown["rows"]["fresh.0"]["now"]), number(cell(fresh, "fresh")));
         }
-        let windows = csv(&of.join("windows.csv"));
+        let windows = read_table(of.join("windows.csv"));
         let down = windows.iter().find(|row| cell(row, "setting") == setting && cell(row, "window") == "down");
         let down = cell(down.expect("the fault has a window"), "update.success");
         assert_eq!(value(&shown["rows"]["worst.update"]["now"]), number(down));
@@ -282,8 +262,8 @@ fn the_chooser_shows_the_numbers_of_the_files() {
     // The page opens with a setting on the frontier, which has nothing before it until another is chosen.
     let is_open = value(&seen["first"]) == number(cell(&rows[0], "setting"));
     assert_eq!(differences, rows.len() - usize::from(is_open), "each setting is compared with the one before");
-    let differences = csv(&of.join("differences.csv"));
-    let is_pair = |row: &&Vec<(String, String)>| {
+    let differences = read_table(of.join("differences.csv"));
+    let is_pair = |row: &&BTreeMap<String, String>| {
         let expected = [("setting", "3"), ("versus", "2"), ("axis", "w"), ("metric", "put.latency.p50_ms")];
         expected.iter().all(|(column, value)| cell(row, column) == *value)
     };
@@ -293,8 +273,8 @@ fn the_chooser_shows_the_numbers_of_the_files() {
     assert!(said.starts_with('+') && said.ends_with(']') && said.contains(" ms ["), "{said}");
     assert_eq!(seen["pinned"], "n=3 r=1 w=2");
     assert_eq!((&seen["also"], &seen["jumped"]), (&json!("also changes to N = 3"), &json!("n=3 r=3 w=1")));
-    let fresh = csv(&of.join("staleness.csv"));
-    let time = |row: &Vec<(String, String)>| cell(row, "after_ms").parse::<f64>().expect("a time");
+    let fresh = read_table(of.join("staleness.csv"));
+    let time = |row: &BTreeMap<String, String>| cell(row, "after_ms").parse::<f64>().expect("a time");
     let latest = fresh.iter().map(time).fold(0.0, f64::max);
     let last = fresh.iter().find(|row| cell(row, "setting") == "0" && time(row) == latest);
     assert_eq!(
@@ -326,8 +306,8 @@ fn a_page_says_one_thing_of_one_number() {
     let of = folder.path().join("results/choice/sweep");
     let chosen = seen["chosen"].as_str().expect("a text");
     let find = |file: &str, column: &str, wanted: &[(&str, &str)]| {
-        let rows = csv(&of.join(file));
-        let is_it = |row: &&Vec<(String, String)>| {
+        let rows = read_table(of.join(file));
+        let is_it = |row: &&BTreeMap<String, String>| {
             cell(row, "setting") == chosen && wanted.iter().all(|(name, value)| cell(row, name) == *value)
         };
         cell(rows.iter().find(is_it).expect("it is there"), column).parse::<f64>().expect("a number")
@@ -339,7 +319,7 @@ fn a_page_says_one_thing_of_one_number() {
         ("ok", find("latency.csv", "latency_ms", &succeeded), "operations that succeeded"),
     ];
     assert_eq!(seen["latency"], json!(expected.map(|(kind, value, said)| json!([kind, value, value, said]))));
-    let runs = csv(&of.join("runs.csv"));
+    let runs = read_table(of.join("runs.csv"));
     let sum = |is_summed: &dyn Fn(&str) -> bool| -> f64 {
         let cells = runs.iter().flatten().filter(|(name, _)| is_summed(name));
         cells.filter_map(|(_, value)| value.parse::<f64>().ok()).sum()
@@ -383,8 +363,8 @@ fn no_two_sentences_of_a_page_contradict_each_other() {
     let of = folder.path().join("results/choice/sweep");
     let list = |name: &str| seen[name].as_array().expect("a list").clone();
     let settings = list("settings");
-    let rows = csv(&of.join("summary.csv"));
-    let runs = csv(&of.join("runs.csv"));
+    let rows = read_table(of.join("summary.csv"));
+    let runs = read_table(of.join("runs.csv"));
     // "No read was stale with …" names those that have none in any run, and the table says 0 of them.
     let notes = list("notes");
     let note = notes.iter().filter_map(Json::as_str).find_map(|note| note.strip_prefix("No read was stale with "));
@@ -399,7 +379,7 @@ fn no_two_sentences_of_a_page_contradict_each_other() {
     }
     // Why a setting is beaten is said in the numbers of the table.
     let name =
-        |row: &Vec<(String, String)>| ["n", "r", "w"].map(|axis| format!("{axis}={}", cell(row, axis))).join(" ");
+        |row: &BTreeMap<String, String>| ["n", "r", "w"].map(|axis| format!("{axis}={}", cell(row, axis))).join(" ");
     let mut compared = 0;
     for text in list("beaten").iter().filter_map(Json::as_str) {
         let (of, why) = text.split_once(": ").expect("a reason");
@@ -444,8 +424,7 @@ const REACH: &str = r##"
 #[test]
 fn every_setting_is_reached_by_buttons_and_in_charts() {
     let Some(browser) = browser() else { return };
-    let presets = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/presets.json");
-    let mut scenario: Json = serde_json::from_str(&read(&presets)).expect("it is JSON");
+    let mut scenario = read_json("scenarios/presets.json");
     for (field, value) in [("warmup", "100ms"), ("duration", "1s"), ("settle", "1s")] {
         scenario[field] = json!(value);
     }
@@ -579,9 +558,9 @@ fn texts_are_texts_and_tables_are_sorted_and_searched() {
     let (_, html) = page(folder.path());
     let seen = seen(&browser, &html, TEXTS, &[]);
     assert_eq!((&seen["lead"], &seen["bold"]), (&json!(EVIL), &json!(0)));
-    assert_eq!(seen["scenario"], read(&folder.path().join("choice.json")));
+    assert_eq!(seen["scenario"], read(folder.path().join("choice.json")));
     let summary: Json =
-        serde_json::from_str(&read(&folder.path().join("results/choice/run-1/summary.json"))).expect("JSON");
+        serde_json::from_str(&read(folder.path().join("results/choice/run-1/summary.json"))).expect("JSON");
     assert_eq!(seen["gets"].as_f64(), summary["metrics"]["get.count"].as_f64());
     let mut metrics: Vec<&String> = summary["metrics"].as_object().expect("an object").keys().collect();
     metrics.sort();

@@ -7,7 +7,7 @@
     reason = "tests read the pages, start the program, and say what they rewrote"
 )]
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::load;
@@ -17,15 +17,15 @@ mod fields;
 mod sessions;
 use sessions::{blocks, differences};
 
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+use crate::common::{is_renewing, root};
 
 fn page(name: &str) -> String {
-    std::fs::read_to_string(Path::new(ROOT).join(name)).expect("the page is there")
+    std::fs::read_to_string(root().join(name)).expect("the page is there")
 }
 
 fn pages() -> Vec<String> {
     let listed = |folder: &str| {
-        let entries = std::fs::read_dir(Path::new(ROOT).join(folder)).expect("the pages are there");
+        let entries = std::fs::read_dir(root().join(folder)).expect("the pages are there");
         let names = entries.map(|entry| format!("{folder}{}", entry.expect("an entry").file_name().display()));
         names.filter(|name| name.ends_with(".md")).collect::<Vec<String>>()
     };
@@ -69,7 +69,7 @@ fn every_scenario_of_a_page_makes_a_run() {
 
 #[test]
 fn pages_show_what_the_program_prints() {
-    let renew = std::env::var_os("UPDATE_GOLDEN").is_some();
+    let renew = is_renewing();
     let checked = |name: &String| {
         let mut text = page(name);
         let differences = differences(&text);
@@ -79,7 +79,7 @@ fn pages_show_what_the_program_prints() {
         let said: Vec<String> = said.collect();
         if renew && !differences.is_empty() {
             differences.into_iter().rev().for_each(|(place, now)| text.replace_range(place, &now));
-            std::fs::write(Path::new(ROOT).join(name), text).expect("the page is written");
+            std::fs::write(root().join(name), text).expect("the page is written");
             eprintln!("rewrote {} outputs in {name}", said.len());
             return Vec::new();
         }
@@ -109,8 +109,8 @@ fn links_lead_somewhere() {
                 continue;
             }
             let (file, fragment) = link.split_once('#').unwrap_or((link, ""));
-            let folder = Path::new(ROOT).join(name).parent().expect("a page lies in a folder").to_path_buf();
-            let target = if file.is_empty() { Path::new(ROOT).join(name) } else { folder.join(file) };
+            let folder = root().join(name).parent().expect("a page lies in a folder").to_path_buf();
+            let target = if file.is_empty() { root().join(name) } else { folder.join(file) };
             assert!(target.exists(), "{name} links to {link}");
             if !fragment.is_empty() {
                 let text = std::fs::read_to_string(&target).expect("the page is readable");
@@ -123,7 +123,7 @@ fn links_lead_somewhere() {
 }
 
 fn scenarios() -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(Path::new(ROOT).join("scenarios")).expect("the examples are there");
+    let entries = std::fs::read_dir(root().join("scenarios")).expect("the examples are there");
     let mut files: Vec<PathBuf> = entries.map(|entry| entry.expect("an entry").path()).collect();
     files.retain(|file| file.extension().is_some_and(|extension| extension == "json"));
     files.sort();

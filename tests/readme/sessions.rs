@@ -9,8 +9,10 @@
 //! - `<!-- release -->`: its commands take long, so they run only where `DYNAMO_SIM` names a release build.
 
 use std::ops::Range;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
+
+use crate::common::{PROGRAM, folder, other_build, root};
 
 /// A fenced block of a page: its language, the comment before it, and where its text stands.
 pub struct Block<'a> {
@@ -54,16 +56,8 @@ fn commands<'a>(block: &Block<'a>) -> Vec<(&'a str, Range<usize>)> {
     found
 }
 
-/// The program under test, or another build of it.
-fn program() -> (PathBuf, bool) {
-    match std::env::var_os("DYNAMO_SIM") {
-        Some(other) => (other.into(), true),
-        None => (env!("CARGO_BIN_EXE_dynamo-sim").into(), false),
-    }
-}
-
 fn printed(command: &str, folder: &Path) -> String {
-    let (program, _) = program();
+    let program = other_build().unwrap_or(PROGRAM.into());
     let mut path = program.parent().expect("a program lies in a folder").as_os_str().to_owned();
     path.push(":");
     path.push(std::env::var_os("PATH").unwrap_or_default());
@@ -78,10 +72,10 @@ fn printed(command: &str, folder: &Path) -> String {
 
 /// Runs the commands of a page. What it shows and is not printed any more comes back, as the page would show it now.
 pub fn differences(page: &str) -> Vec<(Range<usize>, String)> {
-    let (_, is_release) = program();
-    let folder = tempfile::tempdir().expect("a folder to work in");
+    let is_release = other_build().is_some();
+    let folder = folder(&[]);
     if page.contains("$ cargo run ") {
-        let scenarios = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios");
+        let scenarios = root().join("scenarios");
         std::os::unix::fs::symlink(scenarios, folder.path().join("scenarios")).expect("a link to the examples");
     }
     let mut differences = Vec::new();

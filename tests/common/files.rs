@@ -1,0 +1,137 @@
+//! Files of the checkout, temporary folders, and expected outputs.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value as Json;
+
+/// The rows of a CSV file, each with its cells by column.
+pub type Table = Vec<BTreeMap<String, String>>;
+
+/// The contents of files by name.
+pub type Files = BTreeMap<String, Vec<u8>>;
+
+/// The checkout.
+pub fn root() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+}
+
+/// Reads a file. Here and below, a relative path starts at the checkout.
+#[track_caller]
+pub fn read(path: impl AsRef<Path>) -> String {
+    let path = root().join(path);
+    fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
+#[track_caller]
+pub fn read_json(path: impl AsRef<Path>) -> Json {
+    serde_json::from_str(&read(&path)).unwrap_or_else(|error| panic!("{}: {error}", path.as_ref().display()))
+}
+
+#[track_caller]
+pub fn read_table(path: impl AsRef<Path>) -> Table {
+    let text = read(path);
+    let mut reader = csv::Reader::from_reader(text.as_bytes());
+    reader.deserialize().map(|row| row.expect("a row as long as the header")).collect()
+}
+
+/// The entries of a directory, sorted.
+#[expect(clippy::disallowed_methods, reason = "they are sorted here")]
+pub fn entries(directory: impl AsRef<Path>) -> Vec<PathBuf> {
+    let directory = root().join(directory);
+    let entries = fs::read_dir(&directory).unwrap_or_else(|error| panic!("{}: {error}", directory.display()));
+    let mut paths: Vec<PathBuf> = entries.map(|entry| entry.expect("an entry").path()).collect();
+    paths.sort();
+    paths
+}
+
+/// The JSON files of a directory.
+pub fn json_files(directory: impl AsRef<Path>) -> Vec<PathBuf> {
+    entries(directory).into_iter().filter(|path| path.extension().is_some_and(|end| end == "json")).collect()
+}
+
+/// The JSON files of a directory and of all directories below it.
+pub fn json_files_below(directory: impl AsRef<Path>) -> Vec<PathBuf> {
+    let below = entries(&directory).into_iter().filter(|path| path.is_dir()).flat_map(json_files_below);
+    json_files(directory).into_iter().chain(below).collect()
+}
+
+/// Compares a text with a committed file, or rewrites the file if `UPDATE_GOLDEN` is set.
+#[track_caller]
+pub fn assert_golden(path: &str, now: &str, renewed_by: &str) {
+    if is_renewing() {
+        write(&root().join(path), now);
+    }
+    assert_eq!(read(path), now, "{path} differs; if it should, renew it: {renewed_by}");
+}
+
+pub fn is_renewing() -> bool {
+    std::env::var_os("UPDATE_GOLDEN").is_some()
+}
+
+#[track_caller]
+pub fn assert_same_files(one: &Files, other: &Files) {
+    assert_eq!(one.keys().collect::<Vec<_>>(), other.keys().collect::<Vec<_>>());
+    for (name, bytes) in one {
+        assert!(bytes == &other[name], "{name} differs");
+    }
+}
+
+/// Writes a file and creates the directories above it.
+pub fn write(path: &Path, bytes: impl AsRef<[u8]>) {
+    fs::create_dir_all(path.parent().expect("a file is in a directory")).expect("it can be created");
+    fs::write(path, bytes).expect("it can be written");
+}
+
+/// Copies a file or a directory.
+pub fn copy(from: &Path, to: &Path) {
+    if from.is_file() {
+        write(to, fs::read(from).expect("it is readable"));
+    } else {
+        entries(from).iter().for_each(|path| copy(path, &to.join(path.file_name().expect("it has a name"))));
+    }
+}
+
+/// A temporary directory that is removed when it is dropped.
+pub struct Folder(tempfile::TempDir);
+
+/// A temporary directory with these files, given as name and content.
+pub fn folder(files: &[(&str, &str)]) -> Folder {
+    let folder = Folder(tempfile::tempdir().expect("a temporary directory"));
+    files.iter().for_each(|(name, content)| folder.write(name, content));
+    folder
+}
+
+impl Folder {
+    pub fn path(&self) -> &Path {
+        self.0.path()
+    }
+
+    pub fn join(&self, name: &str) -> PathBuf {
+        self.path().join(name)
+    }
+
+    pub fn write(&self, name: &str, bytes: impl AsRef<[u8]>) {
+        write(&self.join(name), bytes);
+    }
+
+    pub fn read(&self, name: &str) -> String {
+        read(self.join(name))
+    }
+
+    pub fn json(&self, name: &str) -> Json {
+        read_json(self.join(name))
+    }
+
+    pub fn table(&self, name: &str) -> Table {
+        read_table(self.join(name))
+    }
+
+    /// The files of a directory, which must have no directory in it.
+    pub fn files(&self, directory: &str) -> Files {
+        let name = |path: &Path| path.file_name().expect("it has a name").to_string_lossy().into_owned();
+        let bytes = |path: &Path| fs::read(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+        entries(self.join(directory)).iter().map(|path| (name(path), bytes(path))).collect()
+    }
+}

@@ -1,0 +1,9 @@
+//! What tests share: running the program, temporary folders, reading files, and building runs from scenarios.
+
+mod files;
+mod program;
+mod scenarios;
+
+pub use files::*;
+pub use program::*;
+pub use scenarios::*;

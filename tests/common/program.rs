@@ -1,0 +1,102 @@
+//! Runs the program and reads what it printed.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output, Stdio};
+
+use super::{Folder, root};
+
+/// The program of this build.
+pub const PROGRAM: &str = env!("CARGO_BIN_EXE_dynamo-sim");
+
+/// The program that `DYNAMO_SIM` names, usually a release build.
+pub fn other_build() -> Option<PathBuf> {
+    std::env::var_os("DYNAMO_SIM").map(PathBuf::from)
+}
+
+/// A command without input, whose output is captured.
+pub fn program(arguments: &[&str], directory: &Path) -> Command {
+    let mut command = Command::new(PROGRAM);
+    command.args(arguments).current_dir(directory).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command
+}
+
+pub fn run(arguments: &[&str], directory: &Path) -> Output {
+    program(arguments, directory).output().expect("the program starts")
+}
+
+/// Runs the program in the checkout. Returns its exit status, standard output and standard error.
+pub fn run_in_root(arguments: &[&str]) -> (i32, String, String) {
+    let output = run(arguments, root());
+    (status(&output), text(&output.stdout), text(&output.stderr))
+}
+
+/// The output of a `trace` command that must succeed.
+#[track_caller]
+pub fn traced(arguments: &[&str]) -> String {
+    let (status, out, said) = run_in_root(&[&["trace"], arguments].concat());
+    assert_eq!(status, 0, "{said}");
+    out
+}
+
+pub fn status(output: &Output) -> i32 {
+    output.status.code().expect("it was not killed")
+}
+
+pub fn text(bytes: &[u8]) -> String {
+    String::from_utf8(bytes.to_vec()).expect("it is UTF-8")
+}
+
+/// Standard output, then standard error.
+pub fn printed(output: &Output) -> String {
+    text(&output.stdout) + &text(&output.stderr)
+}
+
+/// The text with single spaces between words, so that a test does not depend on line wrapping.
+pub fn one_line(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// Asserts the exit status and the error message, and that there is no data on standard output and no panic.
+#[track_caller]
+pub fn refused(output: &Output, code: i32, says: &str) {
+    let said = text(&output.stderr);
+    assert_eq!(status(output), code, "{said}");
+    assert!(output.stdout.is_empty(), "data on standard output: {}", text(&output.stdout));
+    assert!(said.contains(says) && !said.contains("panicked"), "{said:?} does not say {says:?}");
+}
+
+/// Commands that run in the folder. Their arguments are separated by spaces.
+impl Folder {
+    pub fn command(&self, arguments: &str) -> Command {
+        program(&arguments.split_whitespace().collect::<Vec<_>>(), self.path())
+    }
+
+    pub fn run(&self, arguments: &str) -> Output {
+        self.command(arguments).output().expect("the program starts")
+    }
+
+    /// The standard output of a command that must succeed.
+    #[track_caller]
+    pub fn ok(&self, arguments: &str) -> String {
+        let output = self.run(arguments);
+        assert_eq!(status(&output), 0, "{arguments}: {}", text(&output.stderr));
+        text(&output.stdout)
+    }
+
+    #[track_caller]
+    pub fn refused(&self, arguments: &str, code: i32, says: &str) {
+        refused(&self.run(arguments), code, says);
+    }
+
+    /// Asserts the exit status and that all of `says` is printed. Returns both streams in one line.
+    #[track_caller]
+    pub fn exits(&self, arguments: &str, code: i32, says: &[&str]) -> String {
+        let output = self.run(arguments);
+        let said = one_line(&printed(&output));
+        assert_eq!(status(&output), code, "{arguments}: {said}");
+        for part in says {
+            assert!(said.contains(part), "{arguments} does not say {part:?}: {said}");
+        }
+        said
+    }
+}

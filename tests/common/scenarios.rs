@@ -1,0 +1,37 @@
+//! Loads scenarios that must be valid, and builds their runs.
+
+use std::path::Path;
+
+use dynamo_sim::cluster::config::RunConfig;
+use dynamo_sim::scenario::build::run_config;
+use dynamo_sim::scenario::source::{Disk, Memory, Source};
+use dynamo_sim::scenario::{Loaded, load};
+
+use super::root;
+
+/// Overrides as `--set` takes them: path and value.
+pub type Set<'a> = &'a [(&'a str, &'a str)];
+
+pub fn load_source(source: &dyn Source, set: Set<'_>) -> Loaded {
+    let owned: Vec<_> = set.iter().map(|(path, value)| (path.to_string(), value.to_string())).collect();
+    load(source, &owned).unwrap_or_else(|errors| panic!("{errors}\noverrides: {set:?}"))
+}
+
+pub fn load_text(text: &str, set: Set<'_>) -> Loaded {
+    load_source(&Memory::new("x.json", text), set)
+}
+
+/// A relative path starts at the checkout.
+pub fn load_file(path: impl AsRef<Path>, set: Set<'_>) -> Loaded {
+    load_source(&Disk::open(&root().join(path).to_string_lossy()).expect("the scenario is readable"), set)
+}
+
+pub fn config_of(loaded: &Loaded, setting: usize, seed: u64) -> RunConfig {
+    let built = run_config(&loaded.settings[setting].spec, seed, &loaded.files);
+    built.unwrap_or_else(|errors| panic!("{}: {errors:?}", loaded.name)).config
+}
+
+/// The run of a scenario's first setting.
+pub fn config(text: &str, set: Set<'_>, seed: u64) -> RunConfig {
+    config_of(&load_text(text, set), 0, seed)
+}

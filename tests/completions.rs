@@ -1,8 +1,5 @@
-//! Completions as the shells themselves give them. A shell that is not installed is skipped, and the test says so.
+//! Completions as the shells themselves give them.
 
-#![allow(clippy::disallowed_macros, reason = "a test starts shells, and says which are not there")]
-
-use std::io::ErrorKind;
 use std::process::Command;
 
 use crate::common::PROGRAM;
@@ -42,24 +39,18 @@ zpty -r shell out '*DONE*'
 print -r -- $out
 "#;
 
-/// What the shell offers for the last word of a line; `None` if the shell is not there.
-fn offered(shell: &str, line: &str) -> Option<Vec<String>> {
+/// What the shell offers for the last word of a line.
+fn offered(shell: &str, line: &str) -> Vec<String> {
     let mut command = Command::new(shell);
     match shell {
         "bash" => command.args(["--norc", "-c", BASH, "bash"]),
         "fish" => command.args(["--no-config", "-c", FISH]),
         _ => command.args(["-f", "-c", ZSH, "zsh"]),
     };
-    let output = match command.args([PROGRAM, line]).output() {
-        Err(error) if error.kind() == ErrorKind::NotFound => {
-            eprintln!("SKIPPED: {shell} is not installed, its completions were not tested");
-            return None;
-        }
-        output => output.expect("the shell starts"),
-    };
+    let output = command.args([PROGRAM, line]).output().unwrap_or_else(|error| panic!("{shell}: {error}"));
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     let words = text.split('<').skip(1).filter_map(|rest| Some(rest.split_once('>')?.0.to_string()));
-    Some(words.collect())
+    words.collect()
 }
 
 #[track_caller]
@@ -77,7 +68,7 @@ fn completes(shell: &str) {
         if (shell, wanted) == ("fish", "quickstart") {
             continue;
         }
-        let Some(words) = offered(shell, line) else { return };
+        let words = offered(shell, line);
         let has = |word: &str| words.iter().any(|offered| offered == word);
         assert!(has(wanted) && !has(other), "{shell} offers for `{line}`: {words:?}");
     }
@@ -89,11 +80,13 @@ fn bash_completes_behind_a_command() {
 }
 
 #[test]
+#[ignore = "needs fish"]
 fn fish_completes_behind_a_command() {
     completes("fish");
 }
 
 #[test]
+#[ignore = "needs zsh"]
 fn zsh_completes_behind_a_command() {
     completes("zsh");
 }

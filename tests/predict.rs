@@ -1,9 +1,6 @@
 //! The WARS model against published values, closed forms and brute force, and `predict` as its users meet it.
 
-#![allow(clippy::disallowed_macros, reason = "a test reads reference values and starts the program")]
-
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use dynamo_sim::kernel::dist::Dist;
 use dynamo_sim::kernel::math::{exp, ln, sqrt};
@@ -16,7 +13,7 @@ use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::{Disk, Memory, Source};
 use serde_json::{Value as Json, json};
 
-use crate::common::{config, folder, root, run, text};
+use crate::common::{config, folder, read_json, root, run, text};
 
 const TRIALS: usize = 200_000;
 /// Where many worlds are looked at.
@@ -80,16 +77,8 @@ fn disagreements(measured: &Numbers, reference: &BTreeMap<String, (f64, f64)>, t
     wrong.map(|(name, (value, se1))| format!("{name}: {}, not {value} ± {}", measured[name], limit(*se1))).collect()
 }
 
-fn reference_file() -> Option<Json> {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/data/pbs-reference.json");
-    match std::fs::read_to_string(&path) {
-        Ok(text) => Some(serde_json::from_str(&text).expect("reference values are JSON")),
-        Err(reason) => {
-            eprintln!("SKIPPED: no reference values at {}: {reason}", path.display());
-            None
-        }
-    }
-}
+/// Values of the model computed without the simulator. The file's `note` gives the method.
+const REFERENCE: &str = "tests/reference/wars.json";
 
 /// Exact values of an environment and the standard errors of a single trial.
 fn reference(file: &Json, environment: &str) -> BTreeMap<String, (f64, f64)> {
@@ -115,7 +104,7 @@ fn reference(file: &Json, environment: &str) -> BTreeMap<String, (f64, f64)> {
 
 #[test]
 fn published_environments_come_out_at_every_r_and_w() {
-    let Some(file) = reference_file() else { return };
+    let file = read_json(REFERENCE);
     for (name, four) in [("LNKD-SSD", ssd()), ("LNKD-DISK", disk())] {
         let outcome = play(&of_three(&four), &all_pairs(3), TRIALS, 1);
         let wrong = disagreements(&numbers(&outcome), &reference(&file, name), TRIALS);
@@ -203,7 +192,7 @@ fn brute_force(four: &Four, wiring: Wiring, trials: usize) -> Numbers {
 
 #[test]
 fn models_that_are_wired_wrong_are_told_apart() {
-    let Some(file) = reference_file() else { return };
+    let file = read_json(REFERENCE);
     let wirings =
         [Wiring::AsksOnlyR, Wiring::JudgedAtReply, Wiring::OwnLegsAreFree, Wiring::AsPrinted, Wiring::ResponseAsWrite];
     let right = brute_force(&disk(), Wiring::Right, TRIALS);
@@ -316,7 +305,7 @@ fn only_ratios_of_delays_count() {
 
 #[test]
 fn replicas_may_differ() {
-    let Some(file) = reference_file() else { return };
+    let file = read_json(REFERENCE);
     let ms = |w: f64| all_like(exponential(w), exponential(1.0));
     let cases = [
         ("EXP one W=.1", [ms(0.1), ms(1.0), ms(1.0)]),

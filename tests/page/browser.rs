@@ -1,7 +1,6 @@
 //! Pages as a browser without a network shows them, and the program that makes them.
 
 use std::fs;
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -17,20 +16,11 @@ pub fn data(html: &str) -> Json {
     serde_json::from_str(&html[begin..end]).expect("they are JSON")
 }
 
-/// The browser to look with; none, loudly, where there is none.
-pub fn browser() -> Option<PathBuf> {
-    let path = std::env::var_os("PATH")?;
+fn browser() -> PathBuf {
+    let path = std::env::var_os("PATH").unwrap_or_default();
     let names = ["chromium", "chromium-browser", "google-chrome"];
-    let found = std::env::split_paths(&path)
-        .flat_map(|folder| names.map(|name| folder.join(name)))
-        .find(|place| place.is_file());
-    if found.is_none() {
-        // Past the test harness, which shows what tests print only when they fail.
-        let _ = std::io::stderr().write_all(
-            b"\n*** SKIPPED: there is no chromium in PATH, so nobody has looked at a page (apt-get install chromium)\n\n",
-        );
-    }
-    found
+    let mut places = std::env::split_paths(&path).flat_map(|folder| names.map(|name| folder.join(name)));
+    places.find(|place| place.is_file()).expect("Chromium is in PATH")
 }
 
 /// Written into a copy of the page before everything else: what goes wrong is kept.
@@ -59,13 +49,13 @@ fn copied(html: &str, script: &str, tells: &str) -> String {
 const SHOW: &str = "document.body.replaceChildren(Object.assign(document.createElement('pre'), { id: 'outcome', textContent: said }));";
 
 /// What the script comes to, run at the end of a copy of the page in a browser without a network.
-pub fn seen(browser: &Path, html: &str, script: &str, options: &[&str]) -> Json {
+pub fn seen(html: &str, script: &str, options: &[&str]) -> Json {
     let folder = folder(&[]);
-    outcome(&shown(browser, folder.path(), &copied(html, script, SHOW), options))
+    outcome(&shown(folder.path(), &copied(html, script, SHOW), options))
 }
 
 /// The same of several pages side by side, since a browser takes longer to start than to show one.
-pub fn all_seen(browser: &Path, pages: &[String], script: &str) -> Vec<Json> {
+pub fn all_seen(pages: &[String], script: &str) -> Vec<Json> {
     let folder = folder(&[]);
     let mut frames = String::new();
     for (number, html) in pages.iter().enumerate() {
@@ -77,8 +67,7 @@ pub fn all_seen(browser: &Path, pages: &[String], script: &str) -> Vec<Json> {
     let collect = "const all = []; addEventListener('message', ({ data: [number, text] }) => { all[number] = text; \
         if (Object.keys(all).length < COUNT) return; const said = JSON.stringify(all); SHOW });";
     let collect = collect.replace("COUNT", &pages.len().to_string()).replace("SHOW", SHOW);
-    let all =
-        shown(browser, folder.path(), &format!("<!doctype html><body><script>{collect}</script>{frames}</body>"), &[]);
+    let all = shown(folder.path(), &format!("<!doctype html><body><script>{collect}</script>{frames}</body>"), &[]);
     let all: Vec<String> = serde_json::from_value(all).expect("a list of texts");
     all.iter().map(|said| outcome(&serde_json::from_str(said).expect("it is JSON"))).collect()
 }
@@ -90,11 +79,11 @@ fn outcome(said: &Json) -> Json {
 }
 
 /// What a document shows in the end.
-fn shown(browser: &Path, folder: &Path, html: &str, options: &[&str]) -> Json {
+fn shown(folder: &Path, html: &str, options: &[&str]) -> Json {
     let copy = folder.join("copy.html");
     fs::write(&copy, html).expect("it can be written");
     let profile = format!("--user-data-dir={}", folder.join("profile").display());
-    let dump = Command::new(browser)
+    let dump = Command::new(browser())
         .args(["--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--proxy-server=127.0.0.1:9"])
         .args(["--window-size=1200,900", "--virtual-time-budget=3000", profile.as_str()])
         .args(options)

@@ -1,10 +1,8 @@
 //! Pages that play a run: all views show it, the buttons find what went wrong, and playing ends.
 
-use std::path::Path;
-
 use serde_json::{Value as Json, json};
 
-use super::browser::{all_seen, browser, seen};
+use super::browser::{all_seen, seen};
 use crate::common::{folder, json_files, run, text};
 
 /// The page of a run, made in a folder of its own.
@@ -43,12 +41,12 @@ const LOOK: &str = r##"
 "##;
 
 /// Looks at a page.
-fn look(browser: &Path, arguments: &[&str]) -> Json {
-    look_at(browser, &page(arguments))
+fn look(arguments: &[&str]) -> Json {
+    look_at(&page(arguments))
 }
 
-fn look_at(browser: &Path, html: &str) -> Json {
-    let seen = seen(browser, html, LOOK, &[]);
+fn look_at(html: &str) -> Json {
+    let seen = seen(html, LOOK, &[]);
     check(&seen);
     seen
 }
@@ -72,9 +70,9 @@ fn found<'a>(seen: &'a Json, kind: &str) -> (u64, &'a str) {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_cart_written_on_both_sides_of_a_cut_is_shown() {
-    let Some(browser) = browser() else { return };
-    let seen = look(&browser, &["cart-split-brain", "--where", "variant=missed"]);
+    let seen = look(&["cart-split-brain", "--where", "variant=missed"]);
     let (stale, said) = found(&seen, "stale read");
     assert_eq!(stale, 1);
     assert!(said.contains("ben") && said.contains("STALE: misses an acknowledged write"), "{said}");
@@ -85,23 +83,22 @@ fn a_cart_written_on_both_sides_of_a_cut_is_shown() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn each_counterexample_is_shown() {
-    let Some(browser) = browser() else { return };
     let files = json_files("scenarios");
     let names: Vec<&str> =
         files.iter().filter_map(|file| file.file_stem()?.to_str()).filter(|name| name.starts_with("ce-")).collect();
     assert!(names.len() >= 8, "{names:?}");
     let pages: Vec<String> = names.iter().map(|name| page(&[name])).collect();
-    all_seen(&browser, &pages, LOOK).iter().for_each(check);
+    all_seen(&pages, LOOK).iter().for_each(check);
 }
 
 #[test]
-#[ignore = "takes fifteen seconds; .ci/run calls it"]
+#[ignore = "needs Chromium"]
 fn a_run_of_half_a_million_messages_fits_on_a_page() {
-    let Some(browser) = browser() else { return };
     let html = page(&["quickstart"]);
     assert!(html.len() < 8_000_000, "{} bytes", html.len());
-    let seen = look_at(&browser, &html);
+    let seen = look_at(&html);
     let (stale, said) = found(&seen, "stale read");
     assert!(stale > 1_000 && said.contains("STALE: misses"), "{stale}: {said}");
     let caption = seen["caption"].as_str().expect("a text");
@@ -135,9 +132,9 @@ const CLOCKS: &str = r##"
 "##;
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_cut_leaves_two_siblings_or_a_lost_write() {
-    let Some(browser) = browser() else { return };
-    let seen = seen(&browser, &page(&["clock-divergence"]), CLOCKS, &[]);
+    let seen = seen(&page(&["clock-divergence"]), CLOCKS, &[]);
     let compared = |clocks: &str| seen[clocks]["compared"].as_str().expect("a text");
     for clocks in ["vector_clock", "dotted"] {
         let one = &seen[clocks];
@@ -176,12 +173,12 @@ const CHOICES: &str = r##"
 "##;
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_read_after_a_write_is_stale_as_often_as_the_model_says() {
-    let Some(browser) = browser() else { return };
     let axes = r#"sweep.axes=[{ "name": "quorum", "points": [{ "label": "1", "set": {} },
         { "label": "2", "set": { "cluster.replication.r": 2, "cluster.replication.w": 2 } }] }]"#;
     let html = page(&["quorum-choice", "--set", axes, "--set", "script.crash=null", "--set", "expect=[]"]);
-    let seen = seen(&browser, &html, &CHOICES.replace("DATA_SEEDS", "[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]"), &[]);
+    let seen = seen(&html, &CHOICES.replace("DATA_SEEDS", "[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]"), &[]);
     let share = |read: &Json| read["stale"].as_f64().expect("a count") / read["ok"].as_f64().expect("a count");
     let one = &seen["1"];
     let (reads, predicted) = (&one["asked"]["reads"], &one["asked"]["predicted"]);
@@ -230,8 +227,8 @@ const COPIES: &str = r##"
 "##;
 
 #[test]
+#[ignore = "needs Chromium"]
 fn what_a_node_stores_on_the_page_is_what_it_said() {
-    let Some(browser) = browser() else { return };
     let folder = folder(&[]);
     std::fs::write(folder.path().join("busy.json"), BUSY).expect("it can be written");
     let made = run(&["trace", "busy.json", "--format", "html"], folder.path());
@@ -254,7 +251,7 @@ fn what_a_node_stores_on_the_page_is_what_it_said() {
         "some have siblings"
     );
     let script = COPIES.replace("EXPECTED", &json!(stored).to_string());
-    assert_eq!(seen(&browser, &folder.read("busy-1.html"), &script, &[]), json!([]));
+    assert_eq!(seen(&folder.read("busy-1.html"), &script, &[]), json!([]));
 }
 
 #[test]

@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 
 use serde_json::{Value as Json, json};
 
-use super::browser::{browser, data, seen};
+use super::browser::{data, seen};
 use crate::common::{self, Folder, copy, entries, folder, read, read_json, read_table, text};
 
 /// A text that would do something if it became markup.
@@ -225,11 +225,11 @@ const CHOOSE: &str = r##"
 "##;
 
 #[test]
+#[ignore = "needs Chromium"]
 fn the_chooser_shows_the_numbers_of_the_files() {
-    let Some(browser) = browser() else { return };
     let folder = sweep();
     let (_, html) = page(folder.path());
-    let seen = seen(&browser, &html, CHOOSE, &[]);
+    let seen = seen(&html, CHOOSE, &[]);
     let of = folder.path().join("results/choice/sweep");
     let number = |text: &str| text.parse::<f64>().map_or(Json::Null, |value| json!(value));
     let value = |json: &Json| json.as_f64().map_or(Json::Null, |value| json!(value));
@@ -298,11 +298,11 @@ const SAID: &str = r##"
 "##;
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_page_says_one_thing_of_one_number() {
-    let Some(browser) = browser() else { return };
     let folder = sweep();
     let (_, html) = page(folder.path());
-    let seen = seen(&browser, &html, SAID, &[]);
+    let seen = seen(&html, SAID, &[]);
     let of = folder.path().join("results/choice/sweep");
     let chosen = seen["chosen"].as_str().expect("a text");
     let find = |file: &str, column: &str, wanted: &[(&str, &str)]| {
@@ -355,11 +355,11 @@ fn in_ms(text: &str) -> f64 {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn no_two_sentences_of_a_page_contradict_each_other() {
-    let Some(browser) = browser() else { return };
     let folder = sweep();
     let (_, html) = page(folder.path());
-    let seen = seen(&browser, &html, SENTENCES, &[]);
+    let seen = seen(&html, SENTENCES, &[]);
     let of = folder.path().join("results/choice/sweep");
     let list = |name: &str| seen[name].as_array().expect("a list").clone();
     let settings = list("settings");
@@ -422,8 +422,8 @@ const REACH: &str = r##"
 "##;
 
 #[test]
+#[ignore = "needs Chromium"]
 fn every_setting_is_reached_by_buttons_and_in_charts() {
-    let Some(browser) = browser() else { return };
     let mut scenario = read_json("scenarios/presets.json");
     for (field, value) in [("warmup", "100ms"), ("duration", "1s"), ("settle", "1s")] {
         scenario[field] = json!(value);
@@ -433,7 +433,7 @@ fn every_setting_is_reached_by_buttons_and_in_charts() {
     scenario["sweep"]["seeds"] = json!(1);
     scenario["clients"][0]["arrival"] = json!({ "open": { "rate": "100/s" } });
     let folder = results(&scenario.to_string());
-    let seen = seen(&browser, &page(folder.path()).1, REACH, &[]);
+    let seen = seen(&page(folder.path()).1, REACH, &[]);
     let settings: Vec<u64> = (0..9).collect();
     assert_eq!(seen["presets"], json!(settings));
     assert_eq!(seen["clicked"], json!(settings.iter().map(|setting| (setting, true)).collect::<Vec<_>>()));
@@ -483,8 +483,8 @@ const CHARTS: &str = r##"
   return { drawn, hover, left, keyed, names, label, series, pressed, axis, sizes, dark, ink };
 "##;
 
-fn look_at_charts(html: &str, figure: &str, browser: &Path, options: &[&str]) -> Json {
-    let seen = seen(browser, html, &CHARTS.replace("FIGURE", &json!(figure).to_string()), options);
+fn look_at_charts(html: &str, figure: &str, options: &[&str]) -> Json {
+    let seen = seen(html, &CHARTS.replace("FIGURE", &json!(figure).to_string()), options);
     let drawn = seen["drawn"].as_array().expect("a list");
     assert_eq!(drawn.len(), html.matches("<figure ").count());
     assert!(drawn.iter().all(|chart| chart[1].as_u64().is_some_and(|marks| marks > 0)), "{drawn:?}");
@@ -509,11 +509,11 @@ fn look_at_charts(html: &str, figure: &str, browser: &Path, options: &[&str]) ->
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn charts_answer_to_pointer_and_keyboard() {
-    let Some(browser) = browser() else { return };
     let folder = sweep();
     let (_, html) = page(folder.path());
-    let seen = look_at_charts(&html, "latency-get", &browser, &[]);
+    let seen = look_at_charts(&html, "latency-get", &[]);
     let tip = seen["hover"]["text"].as_str().expect("a text");
     let names = seen["names"].as_array().expect("a list");
     assert!(names.iter().any(|name| tip.contains(name.as_str().expect("a name"))), "{tip}");
@@ -522,14 +522,14 @@ fn charts_answer_to_pointer_and_keyboard() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_run_is_shown_in_the_dark_and_on_a_telephone() {
-    let Some(browser) = browser() else { return };
     let folder = results(&single());
     let (path, html) = page(folder.path());
     assert_eq!(path, folder.path().join("results/choice/run-1.html"));
     // 500 is the least width of a window that this browser makes.
     let options = ["--blink-settings=preferredColorScheme=0", "--window-size=500,800"];
-    let seen = look_at_charts(&html, "latency", &browser, &options);
+    let seen = look_at_charts(&html, "latency", &options);
     assert_eq!((&seen["dark"], &seen["ink"]), (&json!("rgb(20, 23, 26)"), &json!("rgb(232, 234, 237)")));
 }
 
@@ -552,11 +552,11 @@ const TEXTS: &str = r##"
 "##;
 
 #[test]
+#[ignore = "needs Chromium"]
 fn texts_are_texts_and_tables_are_sorted_and_searched() {
-    let Some(browser) = browser() else { return };
     let folder = results(&single());
     let (_, html) = page(folder.path());
-    let seen = seen(&browser, &html, TEXTS, &[]);
+    let seen = seen(&html, TEXTS, &[]);
     assert_eq!((&seen["lead"], &seen["bold"]), (&json!(EVIL), &json!(0)));
     assert_eq!(seen["scenario"], read(folder.path().join("choice.json")));
     let summary: Json =

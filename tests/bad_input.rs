@@ -1,4 +1,4 @@
-//! What bad input gets: each row of the list with the exact words.
+//! The exact error messages for bad input.
 
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::{Disk, Memory};
@@ -38,7 +38,7 @@ fn says(got: String, expected: &str) {
 }
 
 #[test]
-fn row_1_more_answers_than_copies() {
+fn a_quorum_larger_than_n_is_refused() {
     says(
         errors(&scenario(r#""nodes": 5, "replication": { "w": 4, "r": 5 }"#, "")),
         "x.json:3:56: cluster.replication.r: 5 exceeds cluster.replication.n 3\n\
@@ -55,7 +55,7 @@ fn a_space_before_a_unit_is_taken_out() {
 }
 
 #[test]
-fn row_2_no_answers() {
+fn a_quorum_of_zero_is_refused() {
     says(
         errors(&scenario(r#""nodes": 5, "replication": { "w": 0 }"#, "")),
         "x.json:3:48: cluster.replication.w: must be ≥ 1 (got 0)",
@@ -63,7 +63,7 @@ fn row_2_no_answers() {
 }
 
 #[test]
-fn row_3_more_copies_than_members() {
+fn more_replicas_than_members_are_refused() {
     says(errors(&scenario(r#""nodes": 2"#, "")), "x.json:3:12: cluster.replication.n: 3 is more than the 2 members");
     says(
         errors(&scenario(
@@ -75,7 +75,7 @@ fn row_3_more_copies_than_members() {
 }
 
 #[test]
-fn row_4_a_partial_quorum_is_a_notice() {
+fn a_partial_quorum_is_a_notice() {
     let notices = notices(&scenario(r#""nodes": 5, "replication": { "r": 1, "w": 1 }"#, ""));
     assert_eq!(
         notices,
@@ -87,7 +87,7 @@ fn row_4_a_partial_quorum_is_a_notice() {
 }
 
 #[test]
-fn row_5_nothing_there() {
+fn counts_of_zero_are_refused() {
     says(
         errors(&scenario(r#""nodes": 0"#, "")).lines().next().unwrap_or("").into(),
         "x.json:3:23: cluster.nodes: there are no nodes (got 0, allowed ≥ 1)",
@@ -105,7 +105,7 @@ fn row_5_nothing_there() {
 }
 
 #[test]
-fn row_6_unknown_names() {
+fn an_unknown_name_gets_a_suggestion() {
     says(
         script(r#"{ "at": "0s", "cut": { "between": [["n1"], ["n9", "n2"]] } }"#),
         "x.json:5:45: script.0.cut.between.1.0: unknown node \"n9\"; did you mean `n1`?",
@@ -126,7 +126,7 @@ fn row_6_unknown_names() {
 }
 
 #[test]
-fn row_7_groups_of_a_cut() {
+fn a_node_is_on_at_most_one_side_of_a_cut() {
     says(
         script(r#"{ "name": "c", "at": "0s", "cut": { "between": ["n1", ["n2", "n1"]] } }"#),
         "x.json:5:55: script.c.cut.between.1: node \"n1\" is also in script.c.cut.between.0",
@@ -136,7 +136,7 @@ fn row_7_groups_of_a_cut() {
 }
 
 #[test]
-fn row_9_signs_and_infinities() {
+fn signs_and_infinities_are_refused() {
     says(
         errors(&scenario(r#""nodes": 5"#, r#""network": { "within_region": "-5ms" }"#)),
         "x.json:4:31: network.within_region: a duration has no sign (got \"-5ms\", allowed a decimal and a unit ns us ms s min h d, like \"5ms\")",
@@ -163,7 +163,7 @@ fn row_9_signs_and_infinities() {
 }
 
 #[test]
-fn row_10_percent() {
+fn a_percentage_in_place_of_a_fraction_gets_a_hint() {
     says(
         errors(&scenario(r#""nodes": 5"#, r#""network": { "loss": 50 }"#)),
         "x.json:4:22: network.loss: not a fraction (got 50, allowed 0 to 1) – did you mean 0.5?",
@@ -175,7 +175,7 @@ fn row_10_percent() {
 }
 
 #[test]
-fn row_11_distributions_that_are_none() {
+fn impossible_distributions_are_refused() {
     let delay =
         |dist: &str| errors(&scenario(r#""nodes": 5"#, &format!(r#""network": {{ "within_region": {dist} }}"#)));
     says(
@@ -204,7 +204,7 @@ fn row_11_distributions_that_are_none() {
 }
 
 #[test]
-fn row_12_durations_need_a_unit() {
+fn durations_need_a_unit() {
     says(
         errors(&scenario(r#""nodes": 5"#, r#""warmup": 5"#)),
         "x.json:4:11: warmup: a duration needs a unit (got 5, allowed a decimal and a unit ns us ms s min h d, like \"5ms\")",
@@ -220,7 +220,7 @@ fn row_12_durations_need_a_unit() {
 }
 
 #[test]
-fn row_13_times_that_overflow() {
+fn times_that_overflow_are_refused() {
     says(
         errors(&scenario(r#""nodes": 5"#, r#""duration": "110000d""#)),
         "x.json:4:13: duration: too long (got \"110000d\", allowed at most 292 years)",
@@ -233,7 +233,7 @@ fn row_13_times_that_overflow() {
 }
 
 #[test]
-fn row_14_misspelt_fields() {
+fn a_misspelt_field_gets_a_suggestion() {
     says(
         errors(&scenario(r#""nodes": 5, "replicaton": {}"#, "")),
         "x.json:3:26: cluster.replicaton: unknown field; did you mean `replication`?",
@@ -250,7 +250,7 @@ fn row_14_misspelt_fields() {
 }
 
 #[test]
-fn row_16_wrong_types() {
+fn a_wrong_type_is_refused_with_what_is_allowed() {
     says(
         errors(&scenario(r#""nodes": "5""#, "")),
         "x.json:3:23: cluster.nodes: not nodes (got \"5\", allowed a count ≥ 1, or a list of names and objects)",
@@ -271,7 +271,7 @@ fn row_16_wrong_types() {
 }
 
 #[test]
-fn row_17_too_late() {
+fn a_step_after_the_end_is_refused() {
     let late = |step: &str| {
         errors(&scenario(
             r#""nodes": 5"#,
@@ -290,7 +290,7 @@ fn row_17_too_late() {
 }
 
 #[test]
-fn row_18_contradictions() {
+fn contradictory_steps_are_refused() {
     says(
         script(r#"{ "at": "1s", "restart": { "nodes": "n1" } }"#),
         "x.json:5:37: script.0.restart.nodes: node \"n1\" is running",
@@ -331,7 +331,7 @@ fn row_18_contradictions() {
 }
 
 #[test]
-fn row_19_the_order_of_the_file_does_not_matter() {
+fn the_order_of_steps_in_the_file_does_not_matter() {
     says(
         script(
             "{ \"at\": \"2s\", \"restart\": { \"nodes\": \"n1\" } },\n{ \"at\": \"1s\", \"crash\": { \"nodes\": \"n1\" } }",
@@ -341,20 +341,20 @@ fn row_19_the_order_of_the_file_does_not_matter() {
 }
 
 #[test]
-fn row_20_nothing_at_all() {
+fn an_empty_scenario_is_refused() {
     for text in ["", " \n\t", "\u{feff}", "// nothing"] {
         says(errors(text), "x.json: empty scenario");
     }
 }
 
 #[test]
-fn row_24_too_large() {
+fn a_file_above_the_size_limit_is_refused() {
     let text = " ".repeat((64 << 20) + 1);
     says(errors(&text), "x.json: the file is 67 MB, the limit is 64 MiB");
 }
 
 #[test]
-fn row_26_seeds() {
+fn seeds_are_whole_numbers_of_64_bits() {
     let seed = |seed: &str| errors(&scenario(r#""nodes": 5"#, &format!(r#""seed": {seed}"#)));
     says(seed("\"0xFF\""), "");
     says(seed("18446744073709551615"), "");
@@ -373,7 +373,7 @@ fn row_26_seeds() {
 }
 
 #[test]
-fn row_27_versions() {
+fn a_missing_or_unknown_version_is_refused() {
     says(errors(r#"{ "cluster": { "nodes": 5 } }"#), "x.json:1:1: field `version` is missing");
     says(
         errors(r#"{ "version": 3, "cluster": { "nodes": 5 } }"#),
@@ -382,7 +382,7 @@ fn row_27_versions() {
 }
 
 #[test]
-fn row_29_files_that_cannot_be_read() {
+fn an_unreadable_file_is_refused_with_the_reason() {
     let folder = folder(&[]);
     let path = |name: &str| folder.path().join(name).to_str().expect("a text").to_string();
     let missing = Disk::open(&path("none.json")).expect_err("it is not there");
@@ -399,7 +399,7 @@ fn row_29_files_that_cannot_be_read() {
 }
 
 #[test]
-fn row_35_files_that_a_scenario_names() {
+fn errors_in_data_files_name_the_field_that_reads_them() {
     let text = scenario(
         r#""nodes": 3"#,
         "\"duration\": \"1s\", \"clients\": [\n{ \"name\": \"u\", \"arrival\": { \"trace\": { \"file\": \"ops.csv\" } } }\n]",
@@ -424,7 +424,7 @@ fn row_35_files_that_a_scenario_names() {
 }
 
 #[test]
-fn row_42_properties_that_cannot_hold() {
+fn a_property_that_cannot_hold_is_refused() {
     let expect = |cluster: &str, expect: &str| errors(&scenario(cluster, &format!("\"expect\": [\n{expect}\n]")));
     says(
         expect(r#""nodes": 5, "replication": { "r": 1, "w": 1 }"#, r#"{ "property": "linearizable" }"#),

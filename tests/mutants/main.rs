@@ -1,6 +1,6 @@
 //! Every seeded bug is caught by what must catch it, and nothing is caught where none is planted.
 //!
-//! `cargo test --test mutants -- --include-ignored --nocapture` prints a line for each bug; a name like `m17` at the
+//! `cargo test --test mutants -- --include-ignored --nocapture` prints a line for each bug; an id like `m17` at the
 //! end runs one. The bug that is planted is the process's, so that one test runs at a time; seeds run side by side.
 
 #![cfg(debug_assertions)]
@@ -177,16 +177,48 @@ macro_rules! each {
 }
 
 each! {
-    m01 = M01; m02 = M02; m03 = M03; m04 = M04; m06 = M06; m07 = M07; m08 = M08; m09 = M09; m10 = M10; m12 = M12; m13 = M13;
-    m14 = M14; m15 = M15; m17 = M17; m20 = M20; m22 = M22; m23 = M23; m25 = M25; m27 = M27; m28 = M28; m30 = M30; m32 = M32;
-    m33 = M33; m34 = M34; m35 = M35; m36 = M36; m37 = M37; m38 = M38; m39 = M39; m40 = M40; m41 = M41; m42 = M42; m43 = M43;
-    m44 = M44; m45 = M45; m46 = M46;
-    p01 = P01;
+    m01_counting_the_own_copy_twice_is_caught = M01;
+    m02_acknowledging_on_send_is_caught = M02;
+    m03_a_stand_in_in_a_strict_quorum_is_caught = M03;
+    m04_a_read_without_merging_is_caught = M04;
+    m06_comparing_a_missing_actor_as_equal_is_caught = M06;
+    m07_merging_to_the_last_counter_is_caught = M07;
+    m08_dropping_unseen_siblings_is_caught = M08;
+    m09_keeping_seen_siblings_is_caught = M09;
+    m10_reusing_counters_after_disk_loss_is_caught = M10;
+    m12_breaking_ties_by_arrival_is_caught = M12;
+    m13_a_node_twice_in_a_preference_list_is_caught = M13;
+    m14_a_ring_that_does_not_wrap_is_caught = M14;
+    m15_tokens_by_order_of_joins_is_caught = M15;
+    m17_deleting_unacknowledged_hints_is_caught = M17;
+    m20_a_stale_merkle_tree_is_caught = M20;
+    m22_hashing_keys_without_versions_is_caught = M22;
+    m23_read_repair_with_a_new_dot_is_caught = M23;
+    m25_an_unrefuted_suspicion_is_caught = M25;
+    m27_acknowledging_before_the_flush_is_caught = M27;
+    m28_a_one_way_cut_that_cuts_both_ways_is_caught = M28;
+    m30_gossip_in_hash_order_is_caught = M30;
+    m32_judging_a_timeout_as_a_failure_is_caught = M32;
+    m33_acknowledging_unstored_hints_is_caught = M33;
+    m34_deleting_hints_outside_the_batch_is_caught = M34;
+    m35_dropping_a_key_changed_since_handoff_is_caught = M35;
+    m36_counting_a_stand_in_twice_is_caught = M36;
+    m37_reusing_request_ids_after_a_crash_is_caught = M37;
+    m38_forgetting_membership_in_a_crash_is_caught = M38;
+    m39_gossip_that_takes_the_longer_view_is_caught = M39;
+    m40_believing_an_outdated_rumour_is_caught = M40;
+    m41_resetting_denials_in_a_crash_is_caught = M41;
+    m42_being_ready_after_the_first_range_is_caught = M42;
+    m43_a_replacement_that_ignores_racks_is_caught = M43;
+    m44_a_leave_that_ignores_capacity_is_caught = M44;
+    m45_truncating_the_least_counter_is_caught = M45;
+    m46_ending_an_exchange_early_is_caught = M46;
+    p01_a_panic_in_some_runs_is_caught = P01;
 }
 
 /// A bug that any judge must see, through the whole of the library: scenario, run, finding.
 #[test]
-fn the_canary_sings() {
+fn an_obvious_bug_is_caught_from_scenario_to_finding() {
     let turn = Planted::nothing();
     // Racks would keep the first N apart all the same.
     let config = || configs(&[("cluster.ring", r#"{"random_tokens": {"per_node": 8}}"#)], 1).remove(0);

@@ -4,7 +4,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 cargo fmt --check
-cargo clippy --all-targets -- -D warnings
+cargo clippy --workspace --all-targets -- -D warnings
 cargo clippy --lib --no-default-features --quiet -- -D warnings
+scripts/lint.sh
 RUSTDOCFLAGS="-D warnings" cargo doc --no-deps --quiet
 cargo test

@@ -73,7 +73,8 @@ def test_verify_starts_a_second_process_that_imports_nothing_from_the_folder(sho
 
 
 def test_a_reader_may_stop_early():
-    with subprocess.Popen([INSTALLED, "trace", "quickstart"], stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
+    command = [INSTALLED, "trace", "quickstart"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
         assert process.stdout.readline()
         process.stdout.close()
         assert (process.stderr.read(), process.wait()) == (b"", 0)

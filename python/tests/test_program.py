@@ -7,6 +7,7 @@ import subprocess
 import sys
 import sysconfig
 import time
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
@@ -80,24 +81,29 @@ def test_a_reader_may_stop_early():
         assert (process.stderr.read(), process.wait()) == (b"", 0)
 
 
-def test_closed_streams_leave_the_results_whole(shop):
-    Path("shop.json").write_text(json.dumps(shop))
-    assert installed("sweep", "shop.json", "--out", "open").returncode == 0
-    subprocess.run(["sh", "-c", '"$0" sweep shop.json --out closed <&- >&- 2>&-', INSTALLED], check=True)
-    wanted, got = ({path.name: path.read_bytes() for path in Path(name).iterdir()} for name in ("open", "closed"))
-    assert got == wanted
+@contextmanager
+def long_sweep(scenario, redirections=""):
+    """A process that has begun to write a sweep."""
+    Path("shop.json").write_text(json.dumps(scenario))
+    command = f'exec "$0" sweep shop.json --seeds 5000 --jobs 1 --out out {redirections}'
+    with subprocess.Popen(["sh", "-c", command, INSTALLED], stderr=subprocess.PIPE) as process:
+        try:
+            while not any(Path("out").glob("*")) and process.poll() is None:
+                time.sleep(0.05)
+            yield process
+        finally:
+            process.kill()
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="it reads /proc")
+def test_no_file_of_results_takes_the_place_of_a_closed_stream(shop):
+    with long_sweep(shop, "<&- >&- 2>&-") as process:
+        assert [os.readlink(f"/proc/{process.pid}/fd/{number}") for number in range(3)] == [os.devnull] * 3
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_a_signal_ends_a_sweep_with_status_130(number, shop):
-    Path("shop.json").write_text(json.dumps(shop))
-    command = [INSTALLED, "sweep", "shop.json", "--seeds", "5000", "--jobs", "1", "--out", "out"]
-    process = subprocess.Popen(command, stderr=subprocess.PIPE)
-    try:
-        while not any(Path("out").glob("*")) and process.poll() is None:
-            time.sleep(0.05)
+    with long_sweep(shop) as process:
         process.send_signal(number)
         _, said = process.communicate(timeout=60)
-    finally:
-        process.kill()
     assert process.returncode == 130 and b"interrupted" in said and b"Traceback" not in said, said

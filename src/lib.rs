@@ -1,6 +1,9 @@
-//! A deterministic discrete-event simulator of a Dynamo-style key-value cluster.
+#![doc = include_str!("../docs/rust.md")]
 
+pub use api::*;
 pub use dynamo_sim_core::{ring, store, version};
+
+mod api;
 pub mod history;
 
 // The layers of `docs/architecture.md`, and the paths of released versions.

@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use super::provenance::{Build, DataHashes, FIRST_RELEASE, Provenance, SECOND_RELEASE, changed_files, data_of};
+use super::provenance::{Build, DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, changed_files, data_of};
 
 /// The format that this program writes. Format 1 has no hash of the manifest and no confidence levels. Format 2 has both.
 /// Format 3 is the first to state its number, the build and the data files.
@@ -41,6 +41,20 @@ fn data(manifest: &Json) -> Option<DataHashes> {
     }
 }
 
+/// The origin of the runs, as a manifest of any format records it.
+pub(crate) fn provenance(manifest: &Json) -> Provenance {
+    let Build { program, mark } = build(manifest);
+    let scenario_hash = manifest["scenario_hash"].as_str().unwrap_or_default().into();
+    let header = Header { scenario_hash, program, seeds: seeds(manifest).unwrap_or_default(), shard: None };
+    let partial = manifest["partial"]["runs"].as_u64().zip(manifest["partial"]["of"].as_u64());
+    Provenance { header, mark, data: data(manifest), partial }
+}
+
+/// First and last seed.
+fn seeds(manifest: &Json) -> Option<(u64, u64)> {
+    manifest["seeds"].as_array().and_then(|seeds| Some((seeds.first()?.as_u64()?, seeds.last()?.as_u64()?)))
+}
+
 /// Records the origin of the runs in a manifest of this program.
 pub(super) fn record(manifest: &mut Json, runs: &Provenance) {
     manifest["program"] = json!(runs.header.program);
@@ -59,8 +73,6 @@ pub(super) fn record(manifest: &mut Json, runs: &Provenance) {
 /// What a manifest is of, unless it is of these runs.
 pub(super) fn other_runs(manifest: &Json, runs: &Provenance) -> Option<String> {
     let header = &runs.header;
-    let seeds =
-        manifest["seeds"].as_array().and_then(|seeds| Some((seeds.first()?.as_u64()?, seeds.last()?.as_u64()?)));
     let finished = manifest["partial"]["runs"].as_u64().unwrap_or(u64::MAX);
     Some(if build(manifest) != runs.build() {
         format!("results of {}, not of {}", build(manifest), runs.build())
@@ -68,7 +80,7 @@ pub(super) fn other_runs(manifest: &Json, runs: &Provenance) -> Option<String> {
         "results of another scenario, or of other values of --set".into()
     } else if let Some(files) = changed_files(data(manifest).as_ref(), runs.data.as_ref()) {
         format!("results that were run with other data in {files}")
-    } else if seeds != Some(header.seeds) {
+    } else if seeds(manifest) != Some(header.seeds) {
         "results of other seeds".into()
     } else if manifest["shard"] != json!(header.shard.map(|(number, of)| [number, of])) {
         "results of another shard".into()

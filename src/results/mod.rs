@@ -3,7 +3,7 @@
 pub mod command;
 pub mod files;
 pub mod journal;
-mod manifest;
+pub(crate) mod manifest;
 pub mod merge;
 pub mod ongoing;
 mod packed;

@@ -2,6 +2,7 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -186,12 +187,18 @@ impl Results {
     /// # Errors
     /// A file is missing, or is not what the page and the figures need.
     pub fn in_memory(manifest: &Manifest<'_>, files: &[(&'static str, Vec<u8>)]) -> Result<Results, String> {
+        Results::of_files(
+            manifest.json(),
+            &files.iter().map(|(name, bytes)| (name.to_string(), bytes.clone())).collect(),
+        )
+    }
+
+    pub(crate) fn of_files(manifest: Json, files: &BTreeMap<String, Vec<u8>>) -> Result<Results, String> {
         let text = |name: &str| {
-            let found = files.iter().find(|(file, _)| *file == name).ok_or_else(|| format!("{name}: is missing"))?;
-            String::from_utf8(found.1.clone()).map_err(|error| format!("{name}: {error}"))
+            let bytes = files.get(name).ok_or_else(|| format!("{name}: is missing"))?;
+            String::from_utf8(bytes.clone()).map_err(|error| format!("{name}: {error}"))
         };
-        let is_sweep = files.iter().any(|(name, _)| *name == "runs.csv");
-        Results::made(Path::new(""), manifest.json(), is_sweep, &text, &|_| Ok(()))
+        Results::made(Path::new(""), manifest, files.contains_key("runs.csv"), &text, &|_| Ok(()))
     }
 
     /// From the texts of files. What makes no sense is said with its place, before it is said that the file is another.

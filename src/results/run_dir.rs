@@ -16,7 +16,7 @@ use super::manifest::{self, FORMAT, other_runs};
 use super::provenance::{BUILD, Build, Header, Provenance, program};
 use crate::kernel::sort;
 
-const MANIFEST: &str = "manifest.json";
+pub(crate) const MANIFEST: &str = "manifest.json";
 
 /// A directory that may be written. While it exists, no other process gets it: the system frees it when this one ends,
 /// however it ends. Where directories cannot be locked, nothing is.
@@ -179,10 +179,7 @@ impl RunDir {
     /// As [`RunDir::write`].
     pub fn finish(&mut self, manifest: &Manifest<'_>) -> Result<(), OutputError> {
         sort::ascending(&mut self.written);
-        let mut json = manifest.json();
-        manifest::record(&mut json, &self.runs);
-        json["files"] = self.written.iter().map(|(name, hash)| (name.clone(), format!("{hash:032x}"))).collect();
-        self.write(MANIFEST, sealed(&json).as_bytes())
+        self.write(MANIFEST, manifest.text(&self.runs, &self.written).as_bytes())
     }
 }
 
@@ -300,6 +297,14 @@ pub struct Manifest<'a> {
 }
 
 impl Manifest<'_> {
+    /// The file, with the origin of the runs and the hashes of the other files in the order of their names.
+    pub(crate) fn text(&self, runs: &Provenance, files: &[(String, u128)]) -> String {
+        let mut json = self.json();
+        manifest::record(&mut json, runs);
+        json["files"] = files.iter().map(|(name, hash)| (name.clone(), format!("{hash:032x}"))).collect();
+        sealed(&json)
+    }
+
     /// What it says, and which program says it.
     pub fn json(&self) -> Json {
         let mut json =

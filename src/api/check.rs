@@ -1,0 +1,167 @@
+//! Properties over many seeds with random faults.
+//!
+//! Seeds run in parallel but are judged in order, so the result does not depend on the number of threads.
+
+use super::host::Abort;
+use super::{Error, Listing, Progress, Scenario, Status};
+use crate::campaign::seeds::{self, Outcome, SEEDS, SeedResult};
+use crate::campaign::swarm::{Additions, Swarm};
+use crate::check::Expectation;
+use crate::results::command;
+use crate::results::files::pretty;
+use crate::view::junit::{junit, junit_of_error};
+use crate::view::seeds as report;
+
+/// Options of [`Scenario::check_with`].
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct CheckOptions {
+    /// Runs the scenario as it is, without random faults and settings.
+    pub as_is: bool,
+    /// Stops after this number of failing seeds.
+    pub fail_fast: Option<u64>,
+}
+
+/// The result of checking properties over seeds.
+pub struct Check {
+    scenario: Scenario,
+    additions: Additions,
+    name: String,
+    notices: Vec<String>,
+    expectations: Vec<Expectation>,
+    seeds: seeds::Seeds,
+    outcome: Outcome,
+}
+
+/// A run that violated a property or an expectation.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct FailingRun {
+    /// Its seed.
+    pub seed: u64,
+    /// The first thing that it violated.
+    pub violated: String,
+    /// An example of the violation.
+    pub example: String,
+    /// The shell command that repeats it.
+    pub command: String,
+}
+
+impl Scenario {
+    /// Looks for seeds that violate a property, by default among 1 to 1000. Each seed draws faults of its own.
+    pub fn check(&self) -> Result<Check, Error> {
+        self.check_with(&CheckOptions::default())
+    }
+
+    /// The same with options.
+    pub fn check_with(&self, options: &CheckOptions) -> Result<Check, Error> {
+        self.refuse_a_choice()?;
+        let additions = if options.as_is { Additions::Expectation } else { Additions::Chaos };
+        let swarm = Swarm::read(self.source(), &self.set, additions)?;
+        let (first, last) = self.seed_bounds(swarm.own_seed())?.unwrap_or(SEEDS);
+        let loaded = self.affordable(swarm.loaded(first)?)?;
+        let check = seeds::Check::new(swarm, loaded, (first, last)).map_err(|reason| self.error(reason))?;
+        let host = &*self.host;
+        check.notices.iter().for_each(|notice| host.say(&format!("{}: note: {notice}", self.argument())));
+        let why = |abort| if let Abort::Panic(why) = abort { why } else { "stopped".into() };
+        let seeds = check.play(
+            &|config, setting, wanted| {
+                host.guarded(|| host.simulate(config, setting, wanted, false, None)).map_err(why)
+            },
+            &|batch, one| {
+                // A panic before or after the run is the result of the seed too.
+                let failed = |seed, abort| Ok(vec![SeedResult::failed(seed, 0, String::new(), why(abort))]);
+                host.map(batch, |seed| host.guarded(|| one(*seed)).unwrap_or_else(|abort| failed(*seed, abort)))
+            },
+            &mut |seeds, has_failed| {
+                if host.is_stopped() {
+                    return false;
+                }
+                let lines = has_failed.then(|| report::lines_of_last(seeds, &self.repeat(additions, seeds.last_seed)));
+                let (done, total, failing) = (seeds.count(), last - first + 1, seeds.failing());
+                host.progress(Progress::Seeds { done, total, failing, lines: lines.as_deref() });
+                failing < options.fail_fast.unwrap_or(u64::MAX).max(1)
+            },
+        );
+        if host.is_stopped() {
+            return Err(Error::interrupted());
+        }
+        let seeds = seeds.map_err(|reason| self.error(reason))?;
+        Ok(Check {
+            outcome: check.finish(&seeds),
+            scenario: self.clone(),
+            additions,
+            name: check.campaign.loaded.name,
+            notices: check.notices,
+            expectations: check.campaign.expectations,
+            seeds,
+        })
+    }
+
+    fn repeat(&self, additions: Additions, seed: u64) -> String {
+        command::of_seed(self.argument(), additions, &self.set, seed)
+    }
+}
+
+impl Check {
+    /// The overall verdict.
+    pub fn status(&self) -> Status {
+        Status::from_exit_code(self.outcome.status)
+    }
+
+    /// The number of seeds that were checked.
+    pub fn seed_count(&self) -> u64 {
+        self.seeds.count()
+    }
+
+    /// The failing runs, in the order of their seeds.
+    pub fn failing(&self) -> Vec<FailingRun> {
+        let failing = self.seeds.failures.iter().map(|failure| FailingRun {
+            seed: failure.seed,
+            violated: failure.broken[0].what.clone(),
+            example: failure.broken[0].example.clone(),
+            command: self.scenario.repeat(self.additions, failure.seed),
+        });
+        failing.collect()
+    }
+
+    /// The coverage points that the built-in profile must reach in this many seeds, and did not.
+    pub fn missed_coverage_points(&self) -> Vec<Listing> {
+        let marks = self.outcome.marks_broken().iter();
+        marks.map(|mark| Listing { name: mark.name().into(), about: mark.about().into() }).collect()
+    }
+
+    /// The number of events in all runs.
+    pub fn event_count(&self) -> u64 {
+        self.seeds.work().0
+    }
+
+    /// The virtual time of all runs, in milliseconds.
+    pub fn simulated_ms(&self) -> f64 {
+        self.seeds.work().1
+    }
+
+    /// The table of properties that the command line prints.
+    pub fn text(&self) -> String {
+        report::text(&self.seeds, &self.outcome)
+    }
+
+    /// Everything as JSON, with what each failing seed has drawn.
+    pub fn json(&self) -> String {
+        let Check { scenario, additions, .. } = self;
+        let swarm = Swarm::read(scenario.source(), &scenario.set, *additions).expect("it was read before");
+        let about = |seed| (scenario.repeat(*additions, seed), swarm.drawn(seed));
+        pretty(&report::json(&self.seeds, &self.name, &self.outcome, &self.notices, about))
+    }
+
+    /// JUnit XML for CI systems, with a test case for each property and expectation.
+    pub fn junit(&self) -> String {
+        let repeat = |seed| self.scenario.repeat(self.additions, seed);
+        junit(&self.seeds, &self.name, &self.expectations, &self.outcome, repeat)
+    }
+
+    /// JUnit XML for a check that could not be carried out. A CI system would ignore an empty report.
+    pub fn junit_of_error(scenario: &str, reason: &str) -> String {
+        junit_of_error(scenario, reason)
+    }
+}

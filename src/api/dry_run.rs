@@ -1,0 +1,170 @@
+//! The planned runs of a sweep and their estimated cost.
+
+use std::fmt::Write;
+use std::path::Path;
+
+use serde_json::json;
+
+use super::{Error, Host, Job, Plan, Shard, Threads};
+use crate::campaign::fold::Aggregate;
+use crate::campaign::play::rehearse;
+use crate::cluster::config::RunConfig;
+use crate::kernel::time::SimTime;
+use crate::protocol::config::Quorum;
+use crate::results::files::pretty;
+use crate::results::tables::{axes, of_setting};
+use crate::scenario::sweep::describe;
+use crate::view::terminal;
+
+/// The length of the measurement for the estimate, in seconds.
+const REHEARSAL: f64 = 0.3;
+
+/// The runs that a sweep or a shard would have, and an estimate of their cost on this machine.
+pub struct DryRun<'a> {
+    plan: &'a Plan,
+    shard: Option<Shard>,
+    runs: usize,
+    threads: usize,
+    cost: Cost,
+}
+
+impl Plan {
+    /// Estimates the cost from the beginning of the first run. `clock` tells the seconds since any fixed moment.
+    pub fn dry_run(&self, shard: Option<Shard>, clock: &dyn Fn() -> f64) -> Result<DryRun<'_>, Error> {
+        let jobs = self.jobs_of(shard, &Aggregate::default());
+        let cost = Cost::of(self, &jobs, clock).map_err(|reason| self.scenario.error(reason))?;
+        Ok(DryRun { plan: self, shard, runs: jobs.len(), threads: self.scenario.host.threads(), cost })
+    }
+}
+
+impl DryRun<'_> {
+    /// The estimated wall time in seconds.
+    pub fn seconds(&self) -> f64 {
+        // More threads than cores or runs are of no use.
+        self.cost.cpu_s / self.threads.min(Threads(0).threads()).min(self.runs).max(1) as f64
+    }
+
+    /// The plan as JSON, for results that would go to this directory.
+    pub fn json(&self, out: &Path) -> String {
+        let (loaded, (first, last)) = (&self.plan.campaign.loaded, self.plan.campaign.seeds);
+        let settings =
+            loaded.settings.iter().map(|one| json!({ "setting": one.number, "values": of_setting(one)[1..] }));
+        let skipped =
+            loaded.skipped.iter().map(|one| json!({ "values": describe(&one.values), "because": one.because }));
+        pretty(&json!({
+            "scenario": loaded.name, "axes": axes(loaded),
+            "settings": settings.collect::<Vec<_>>(), "skipped": skipped.collect::<Vec<_>>(),
+            "seeds": [first, last], "shard": self.shard.map(Shard::pair), "runs": self.runs,
+            "operations": self.cost.operations.map(f64::round), "cpu_s_estimate": self.cost.cpu_s, "jobs": self.threads,
+            "wall_s_estimate": self.seconds(), "out": out.display().to_string(),
+        }))
+    }
+
+    /// The same as text with ANSI styles.
+    pub fn text(&self, out: &Path) -> String {
+        let DryRun { plan, runs, threads, cost, .. } = self;
+        let (first, last) = plan.campaign.seeds;
+        let mut text = format!("{}: the plan; no results are written\n\n{}", plan.name(), table(plan));
+        for one in &plan.campaign.loaded.skipped {
+            let _ = writeln!(text, "  skipped {}: {}", describe(&one.values), one.because);
+        }
+        let seeds = if first == last { format!("seed {first}") } else { format!("seeds {first} to {last}") };
+        let part =
+            self.shard.map(Shard::pair).map_or(String::new(), |(number, of)| format!(", shard {number} of {of}"));
+        let _ = writeln!(text, "\n  runs        {runs} ({} settings, {seeds}{part})", plan.setting_count());
+        let operations = match cost.operations {
+            Some(operations) => format!("about {}", terminal::brief(operations)),
+            None => "unknown, since the rate of closed clients depends on latency".into(),
+        };
+        let _ = writeln!(text, "  operations  {operations}");
+        let [cpu, seen, wall] = [cost.cpu_s * 1e3, cost.seen.as_ms(), self.seconds() * 1e3].map(terminal::duration);
+        let took = cost.took_s;
+        let _ = writeln!(text, "  CPU time    about {cpu}: an estimate, from the first {seen} of run 1 ({took:.1} s)");
+        format!("{text}  wall time   about {wall} with {threads} at a time\n  results     {}\n", out.display())
+    }
+}
+
+/// The settings of a sweep, a row each.
+fn table(plan: &Plan) -> String {
+    let settings = plan.campaign.loaded.settings.iter();
+    let rows: Vec<Vec<String>> = settings
+        .zip(&plan.replication)
+        .map(|(setting, of)| {
+            let quorum = match of.quorum {
+                Quorum::Strict => "strict",
+                Quorum::Sloppy => "sloppy",
+            };
+            let own = [of.n, of.r, of.w].map(|number| number.to_string());
+            let mut cells = of_setting(setting);
+            cells.extend(own);
+            cells.extend([quorum.to_string(), of.nodes.to_string()]);
+            cells
+        })
+        .collect();
+    let mut header = vec!["#".to_string()];
+    header.extend(axes(&plan.campaign.loaded));
+    header.extend(["N", "R", "W", "quorum", "nodes"].map(String::from));
+    terminal::plan(&header, &rows)
+}
+
+/// The expected cost of a sweep.
+struct Cost {
+    /// The number of operations; `None` if it depends on latency.
+    operations: Option<f64>,
+    cpu_s: f64,
+    /// The simulated part of the first run, and the time that it took.
+    seen: SimTime,
+    took_s: f64,
+}
+
+impl Cost {
+    fn of(plan: &Plan, jobs: &[Job], clock: &dyn Fn() -> f64) -> Result<Cost, String> {
+        let (first, _) = plan.campaign.config(0, plan.campaign.seeds.0)?;
+        let since = clock();
+        let seen = rehearse(&first, &plan.campaign.wanted, |_| clock() - since > REHEARSAL);
+        let took_s = clock() - since;
+        let mut total = Work::default();
+        let mut of_setting = Vec::new();
+        for setting in 0..plan.campaign.loaded.settings.len() {
+            let (config, _) = plan.campaign.config(setting, plan.campaign.seeds.0)?;
+            of_setting.push(Work::before(&config, SimTime::MAX));
+        }
+        jobs.iter().for_each(|job| total.add(&of_setting[job.setting]));
+        let part = Work::before(&first, seen);
+        // The cost is proportional to operations, or to virtual time if their number is unknown or 0.
+        let times = match (part.operations, total.operations) {
+            (Some(part), Some(total)) if part >= 1.0 => total / part,
+            _ if part.virtual_ms > 0.0 => total.virtual_ms / part.virtual_ms,
+            _ => jobs.len() as f64,
+        };
+        Ok(Cost { operations: total.operations, cpu_s: took_s * times, seen, took_s })
+    }
+}
+
+/// The amount of work.
+struct Work {
+    operations: Option<f64>,
+    virtual_ms: f64,
+}
+
+impl Default for Work {
+    fn default() -> Work {
+        Work { operations: Some(0.0), virtual_ms: 0.0 }
+    }
+}
+
+impl Work {
+    /// The work of a run until some time.
+    fn before(config: &RunConfig, until: SimTime) -> Work {
+        let end = config.duration.map_or(until, |duration| until.min(duration + config.settle));
+        Work {
+            operations: config.operations_before(end),
+            virtual_ms: if end == SimTime::MAX { 0.0 } else { end.as_ms() },
+        }
+    }
+
+    fn add(&mut self, other: &Work) {
+        self.operations = self.operations.zip(other.operations).map(|(mine, theirs)| mine + theirs);
+        self.virtual_ms += other.virtual_ms;
+    }
+}

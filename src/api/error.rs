@@ -1,0 +1,144 @@
+//! Everything that can go wrong at the front door.
+
+#![allow(missing_docs, reason = "a field whose name says it has no comment")]
+
+use std::fmt;
+
+use crate::results::files::OutputError;
+use crate::scenario::errors::Errors;
+use crate::scenario::json::Origin;
+
+/// Why something could not be done. A violated expectation is no error, but a [`Status`](crate::Status).
+#[derive(Clone)]
+#[non_exhaustive]
+pub enum Error {
+    /// The scenario is invalid; [`Error::problems`] has each problem with its place.
+    Scenario(Box<Errors>),
+    /// An input cannot be read, or a request does not fit it.
+    #[non_exhaustive]
+    Input { file: Option<String>, reason: String },
+    /// One setting is needed, and there are `count`.
+    #[non_exhaustive]
+    SeveralSettings { file: String, count: usize, reason: String },
+    /// A run needs more than [`Scenario::max_memory`](crate::Scenario::max_memory) allows.
+    #[non_exhaustive]
+    Memory { bytes: u64, reason: String },
+    /// Stored results, shards or a journal are missing, damaged, or of other runs.
+    #[non_exhaustive]
+    Stored { file: Option<String>, reason: String },
+    /// Results cannot be written.
+    Output(OutputError),
+    /// The [`Host`](crate::Host) asked to stop. The text says what was kept.
+    Interrupted(String),
+    /// The simulator has panicked. The text has the command that repeats it.
+    Bug(String),
+}
+
+/// One thing that is wrong with a scenario.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Problem {
+    /// Line and column in the file, from 1; `None` for the value of an override.
+    pub position: Option<(u32, u32)>,
+    /// The path of the field; empty for the whole file.
+    pub path: String,
+    pub message: String,
+}
+
+impl Error {
+    /// The exit status of the program.
+    pub const fn exit_code(&self) -> u8 {
+        match self {
+            Error::Output(_) => 4,
+            Error::Bug(_) => 70,
+            Error::Interrupted(_) => 130,
+            _ => 2,
+        }
+    }
+
+    /// The problems of an invalid scenario; none for other errors.
+    pub fn problems(&self) -> Vec<Problem> {
+        let Error::Scenario(errors) = self else { return Vec::new() };
+        let problems = errors.problems().iter().map(|problem| Problem {
+            position: match problem.origin {
+                Origin::File { line, column, .. } => Some((line, column)),
+                _ => None,
+            },
+            path: problem.path.clone(),
+            message: problem.message.clone(),
+        });
+        problems.collect()
+    }
+
+    /// The message without the name of the scenario before it.
+    pub fn reason(&self) -> String {
+        match self {
+            Error::Scenario(errors) => errors.to_string(),
+            Error::Output(error) => error.to_string(),
+            Error::Input { reason, .. }
+            | Error::SeveralSettings { reason, .. }
+            | Error::Memory { reason, .. }
+            | Error::Stored { reason, .. }
+            | Error::Interrupted(reason)
+            | Error::Bug(reason) => reason.clone(),
+        }
+    }
+
+    /// The message for a terminal: in colour, with the lines of the scenario that it is about.
+    pub fn annotated(&self) -> String {
+        match self {
+            Error::Scenario(errors) => errors.render(),
+            other => other.to_string(),
+        }
+    }
+
+    pub(super) fn input(reason: impl Into<String>) -> Error {
+        Error::Input { file: None, reason: reason.into() }
+    }
+
+    pub(super) fn stored(reason: String) -> Error {
+        Error::Stored { file: None, reason }
+    }
+
+    /// Turns a reason into an error about a file.
+    pub(super) fn about(file: &str) -> impl Fn(String) -> Error {
+        move |reason| Error::Input { file: Some(file.into()), reason }
+    }
+
+    pub(super) fn interrupted() -> Error {
+        Error::Interrupted("interrupted".into())
+    }
+}
+
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Error::Input { file: Some(file), .. }
+        | Error::Stored { file: Some(file), .. }
+        | Error::SeveralSettings { file, .. } = self
+        {
+            write!(f, "{file}: ")?;
+        }
+        f.write_str(&self.reason())
+    }
+}
+
+/// The message, since that is what a `main` that returns the error prints.
+impl fmt::Debug for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}
+
+impl std::error::Error for Error {}
+
+impl From<Errors> for Error {
+    fn from(errors: Errors) -> Error {
+        Error::Scenario(Box::new(errors))
+    }
+}
+
+impl From<OutputError> for Error {
+    fn from(error: OutputError) -> Error {
+        Error::Output(error)
+    }
+}

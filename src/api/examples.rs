@@ -1,0 +1,97 @@
+//! Finding scenarios: the examples that are part of the program, and files.
+
+use std::path::{Path, PathBuf};
+
+use super::plan::may_write;
+use super::{Error, Scenario, Source};
+use crate::campaign::swarm::BUILT_IN;
+use crate::results::files::{sorted_entries, write_new};
+use crate::scenario::errors::{nearest, suggestion};
+use crate::scenario::examples::{find, names};
+use crate::scenario::source::Memory;
+
+/// A name with one line about it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Listing {
+    /// The name.
+    pub name: String,
+    /// The line.
+    pub about: String,
+}
+
+impl Scenario {
+    /// The names of the examples, in alphabetical order.
+    pub fn examples() -> impl Iterator<Item = &'static str> + Clone {
+        names()
+    }
+
+    /// The example of this name, such as `quickstart`.
+    pub fn example(name: &str) -> Result<Scenario, Error> {
+        example(name).map(Scenario::from_source)
+    }
+
+    /// The file of this name, or the example if there is no such file, as the command line has it.
+    pub fn open(name: &str) -> Result<Scenario, Error> {
+        let path = Path::new(name);
+        match find(name).filter(|_| !path.is_file()) {
+            Some(example) => Ok(Scenario::from_source(example)),
+            None if name == BUILT_IN => Ok(Scenario::profile()),
+            None if path.exists() => Scenario::load(path),
+            None => Scenario::load(path).map_err(|error| Error::input(format!("{error}{}", near(path)))),
+        }
+    }
+
+    /// The examples, each with its `about`.
+    pub fn list_examples() -> Vec<Listing> {
+        names().map(|name| listing(name, Scenario::example(name))).collect()
+    }
+
+    /// The scenario files of a directory, each with its `about`.
+    pub fn list(directory: impl AsRef<Path>) -> Result<Vec<Listing>, Error> {
+        let directory = directory.as_ref();
+        let files = sorted_entries(directory);
+        let files = files.map_err(|error| Error::about(&directory.to_string_lossy())(error.to_string()))?;
+        Ok(files.iter().filter_map(|file| Some(listing(stem(file)?, Scenario::load(directory.join(file))))).collect())
+    }
+
+    /// Writes an example to a file, and its data files beside it. Returns their paths.
+    pub fn save_example(name: &str, path: &Path, overwrite: bool) -> Result<Vec<PathBuf>, Error> {
+        let example = example(name)?;
+        let mut files = vec![(path.to_path_buf(), example.text().as_bytes())];
+        files.extend(example.files.iter().map(|(file, bytes)| (path.with_file_name(file), bytes.as_slice())));
+        if path.as_os_str() == "-" || files[1..].iter().any(|(other, _)| other == path) {
+            return Err(Error::input(format!("--out: {} cannot be the name of the scenario", path.display())));
+        }
+        files.iter().try_for_each(|(path, _)| may_write(path, overwrite))?;
+        files.iter().try_for_each(|(path, bytes)| write_new(path, bytes))?;
+        Ok(files.into_iter().map(|(path, _)| path).collect())
+    }
+}
+
+fn example(name: &str) -> Result<Memory, Error> {
+    find(name).ok_or_else(|| Error::input(format!("no example {name:?}{}", suggestion(name, names()))))
+}
+
+fn listing(name: &str, scenario: Result<Scenario, Error>) -> Listing {
+    let loaded = scenario.ok().and_then(|scenario| crate::scenario::load(scenario.source(), &[]).ok());
+    let about = loaded.map_or("(has errors: `dynamo-sim validate` names them)".into(), |loaded| loaded.about);
+    Listing { name: name.into(), about }
+}
+
+/// The name of a scenario file without its extension; `None` for other files.
+fn stem(file: &str) -> Option<&str> {
+    file.strip_suffix(".json").or_else(|| file.strip_suffix(".jsonc"))
+}
+
+/// The file or example that may be meant by the path of a missing file.
+fn near(path: &Path) -> String {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let files = sorted_entries(folder).unwrap_or_default();
+    let files = files.iter().filter_map(|file| Some((stem(file)?, path.with_file_name(file).display().to_string())));
+    let known: Vec<(&str, String)> = files.chain(names().map(|name| (name, name.to_string()))).collect();
+    let found = nearest(stem(&name).unwrap_or(&name), known.iter().map(|(stem, _)| *stem));
+    let meant = known.iter().find(|(stem, _)| Some(*stem) == found);
+    meant.map_or("; `dynamo-sim example` lists examples".into(), |(_, meant)| format!("; did you mean `{meant}`?"))
+}

@@ -1,0 +1,120 @@
+//! Recorded histories of operations, ours and those of Jepsen and Porcupine, and whether they are linearizable.
+
+use std::path::Path;
+
+use super::{Error, HistoryFormat, Status};
+use crate::check::linear::HistoryVerdict;
+use crate::history::export::{to_edn, to_jsonl};
+use crate::history::judge::{KeyReport, judge};
+use crate::history::{self, show};
+use crate::scenario::source::readable;
+
+/// The operations that clients have recorded.
+#[derive(Clone, Debug)]
+pub struct History {
+    name: String,
+    history: history::History,
+}
+
+/// Options of [`History::check_with`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct HistoryOptions {
+    /// The states that the search may visit for each key; by default a million.
+    pub budget: u64,
+    /// The initial value of registers; by default none.
+    pub initial: Option<String>,
+}
+
+impl Default for HistoryOptions {
+    fn default() -> HistoryOptions {
+        HistoryOptions { budget: 1_000_000, initial: None }
+    }
+}
+
+/// The verdicts on the keys of a history.
+#[derive(Clone, Debug)]
+pub struct HistoryCheck {
+    history: History,
+    keys: Vec<KeyReport>,
+}
+
+impl History {
+    /// Reads a file; without a format it is detected.
+    pub fn load(path: impl AsRef<Path>, format: Option<HistoryFormat>) -> Result<History, Error> {
+        let (path, name) = (path.as_ref(), path.as_ref().to_string_lossy());
+        let bytes = readable(path).and_then(|_| std::fs::read(path).map_err(|error| error.to_string()));
+        History::from_bytes(&name, bytes.map_err(Error::about(&name))?, format)
+    }
+
+    /// The same from its content, with the name that messages use.
+    pub fn from_bytes(name: &str, bytes: Vec<u8>, format: Option<HistoryFormat>) -> Result<History, Error> {
+        let text = String::from_utf8(bytes).map_err(|_| Error::about(name)("is no text in UTF-8".into()))?;
+        let history = history::parse(&text, format).map_err(|problems| Error::input(problems.text(name)))?;
+        Ok(History { name: name.into(), history })
+    }
+
+    /// The number of operations that a verdict depends on.
+    pub fn operation_count(&self) -> usize {
+        self.history.operations.len()
+    }
+
+    /// What is worth knowing about the file.
+    pub fn notices(&self) -> &[String] {
+        &self.history.notices
+    }
+
+    /// The history in this program's format.
+    pub fn jsonl(&self) -> String {
+        to_jsonl(&self.history)
+    }
+
+    /// The history for Jepsen's tools.
+    pub fn edn(&self) -> String {
+        to_edn(&self.history)
+    }
+
+    /// Checks whether the operations on each key are linearizable.
+    pub fn check(self) -> HistoryCheck {
+        self.check_with(&HistoryOptions::default()).expect("only an initial value can be wrong")
+    }
+
+    /// The same with options.
+    pub fn check_with(self, options: &HistoryOptions) -> Result<HistoryCheck, Error> {
+        let number = |value: &String| {
+            let wrong = || Error::input(format!("--initial: the values of {} are numbers (got {value:?})", self.name));
+            self.history.number(value).ok_or_else(wrong)
+        };
+        let keys = judge(&self.history, options.initial.as_ref().map(number).transpose()?, options.budget);
+        Ok(HistoryCheck { history: self, keys })
+    }
+}
+
+impl HistoryCheck {
+    /// Passed if all keys are linearizable. A history without operations is inconclusive.
+    pub fn status(&self) -> Status {
+        self.keys().map(|(_, status)| status).max().unwrap_or(Status::Inconclusive)
+    }
+
+    /// Each key with its verdict. A register that only needs another initial value is inconclusive.
+    pub fn keys(&self) -> impl Iterator<Item = (&str, Status)> {
+        self.keys.iter().map(|report| {
+            let status = match report.verdict {
+                HistoryVerdict::Illegal { .. } if report.begins_with.is_none() => Status::Violated,
+                _ if report.verdict.is_legal() => Status::Passed,
+                _ => Status::Inconclusive,
+            };
+            (report.key.as_str(), status)
+        })
+    }
+
+    /// What the command line prints, with the operations that cannot be ordered.
+    pub fn text(&self) -> String {
+        show::text(&self.history.name, &self.history.history, &self.keys)
+    }
+
+    /// The same as a JSON object.
+    pub fn json(&self) -> serde_json::Value {
+        show::json(&self.history.name, &self.history.history, &self.keys)
+    }
+}

@@ -1,0 +1,189 @@
+//! What differs between the programs that use the library: threads, stopping, panics and progress.
+
+use std::any::Any;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::mpsc::channel;
+use std::thread;
+use std::time::Duration;
+
+use crate::campaign::play::play_watched;
+use crate::campaign::{Checks, RunResult};
+use crate::cluster::config::RunConfig;
+use crate::cluster::observation::{Interest, Observation, Observer};
+use crate::kernel::time::SimTime;
+
+/// The program in which simulations run. Nothing that it decides changes a result.
+pub trait Host: Send + Sync {
+    /// The number of parallel runs, by default one for each CPU. With 1, no thread is started.
+    fn threads(&self) -> usize {
+        Threads(0).threads()
+    }
+
+    /// Whether to give up with [`Error::Interrupted`](crate::Error::Interrupted); once true, it must stay so. It is asked
+    /// for every operation. Runs in progress end by unwinding, so a program built with `panic = "abort"` cannot use it.
+    fn is_stopped(&self) -> bool {
+        false
+    }
+
+    /// Does some work and catches its panic, so that a bug in one run does not end the others.
+    ///
+    /// # Errors
+    /// The message of the panic.
+    fn catch(&self, work: &mut dyn FnMut()) -> Result<(), String> {
+        // A run shares no state, so nothing inconsistent remains.
+        catch_unwind(AssertUnwindSafe(work)).map_err(|payload| message(&*payload).into())
+    }
+
+    /// Reports progress, from any thread.
+    fn progress(&self, _progress: Progress<'_>) {}
+}
+
+fn message(payload: &(dyn Any + Send)) -> &str {
+    let text = payload.downcast_ref::<&str>().copied();
+    text.or_else(|| payload.downcast_ref::<String>().map(String::as_str)).unwrap_or("a panic without a message")
+}
+
+/// A host with this number of threads; 0 means one for each CPU that the process may use.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Threads(pub usize);
+
+impl Host for Threads {
+    fn threads(&self) -> usize {
+        if self.0 == 0 { thread::available_parallelism().map_or(1, usize::from) } else { self.0 }
+    }
+}
+
+/// What a [`Host`] learns while work goes on.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "a field whose name says it has no comment")]
+pub enum Progress<'a> {
+    /// A run with a `duration` has simulated this share of it, from 0 to 1.
+    Time(f64),
+    /// A sweep begins, or one of its runs has ended.
+    #[non_exhaustive]
+    Runs { done: usize, total: usize },
+    /// A check has judged another seed. If that one failed, `lines` describes it.
+    #[non_exhaustive]
+    Seeds { done: u64, total: u64, failing: u64, lines: Option<&'a str> },
+    /// Shrinking has found a smaller scenario.
+    #[non_exhaustive]
+    Shrinking { runs: u64, operations: usize, faults: usize },
+    /// A line that the user should read now.
+    Message(&'a str),
+}
+
+/// Why some work has no result.
+pub(super) enum Abort {
+    Stopped,
+    Panic(String),
+}
+
+/// How long results gather before they are taken. Waking the receiver for each short run would cost two system calls.
+const GATHERING: Duration = Duration::from_millis(5);
+
+impl dyn Host + '_ {
+    pub(super) fn guarded<T>(&self, work: impl FnOnce() -> T) -> Result<T, Abort> {
+        if self.is_stopped() {
+            return Err(Abort::Stopped);
+        }
+        let (mut work, mut result) = (Some(work), None);
+        match self.catch(&mut || result = work.take().map(|work| work())) {
+            Ok(()) => Ok(result.expect("a host does the work that it is given")),
+            Err(_) if self.is_stopped() => Err(Abort::Stopped),
+            Err(why) => Err(Abort::Panic(why)),
+        }
+    }
+
+    /// Simulates a run that reports its progress and can be stopped; call it within [`Self::guarded`].
+    pub(super) fn simulate(
+        &self,
+        config: &RunConfig,
+        setting: u32,
+        wanted: &Checks,
+        keeps_all: bool,
+        other: Option<&mut dyn Observer>,
+    ) -> RunResult {
+        let mut watcher = Watcher { host: self, end: config.duration.map(|duration| duration + config.settle) };
+        let mut observers: Vec<&mut dyn Observer> = vec![&mut watcher];
+        observers.extend(other.map(|other| other as &mut dyn Observer));
+        play_watched(config, setting, wanted, keeps_all, observers)
+    }
+
+    /// Works on the items in parallel, and gives each result to `take` on this thread as it comes. Its first error ends
+    /// the work.
+    pub(super) fn for_each<T: Sync, R: Send, E>(
+        &self,
+        items: &[T],
+        work: impl Fn(&T) -> R + Sync,
+        mut take: impl FnMut(usize, R) -> Result<(), E>,
+    ) -> Result<(), E> {
+        let threads = self.threads().min(items.len());
+        let counter = AtomicUsize::new(0);
+        let next = || {
+            let at = counter.fetch_add(1, Ordering::Relaxed);
+            items.get(at).map(|item| (at, work(item)))
+        };
+        if threads > 1 {
+            thread::scope(|scope| {
+                let (sender, receiver) = channel();
+                for _ in 0..threads {
+                    let (sender, next) = (sender.clone(), &next);
+                    // A worker ends with the items, or when the receiver is gone.
+                    let worker = move || std::iter::from_fn(next).try_for_each(|result| sender.send(result)).is_ok();
+                    if thread::Builder::new().spawn_scoped(scope, worker).is_err() {
+                        break;
+                    }
+                }
+                drop(sender);
+                while let Ok((at, result)) = receiver.try_recv().or_else(|_| {
+                    if items.len().saturating_sub(counter.load(Ordering::Relaxed)) > 64 {
+                        thread::park_timeout(GATHERING);
+                    }
+                    receiver.recv()
+                }) {
+                    take(at, result)?;
+                }
+                Ok(())
+            })?;
+        }
+        // All items are left if there is one thread, or if the system gives no other.
+        std::iter::from_fn(next).try_for_each(|(at, result)| take(at, result))
+    }
+
+    /// The results of parallel work, in the order of the items.
+    pub(super) fn map<T: Sync, R: Send>(&self, items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
+        let mut results: Vec<Option<R>> = items.iter().map(|_| None).collect();
+        let Ok(()) = self.for_each(items, work, |at, result| {
+            results[at] = Some(result);
+            Ok::<(), std::convert::Infallible>(())
+        });
+        results.into_iter().map(|result| result.expect("every item was worked on")).collect()
+    }
+
+    pub(super) fn say(&self, line: &str) {
+        self.progress(Progress::Message(line));
+    }
+}
+
+struct Watcher<'a> {
+    host: &'a dyn Host,
+    end: Option<SimTime>,
+}
+
+impl Observer for Watcher<'_> {
+    fn interest(&self) -> Interest {
+        Interest { operations: true, totals: true, ..Interest::default() }
+    }
+
+    fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
+        if self.host.is_stopped() {
+            // A run has no other way out between its events. This calls no panic hook.
+            resume_unwind(Box::new("stopped"));
+        }
+        if let (Observation::Bucket { .. }, Some(end)) = (observation, self.end) {
+            self.host.progress(Progress::Time((now.as_ms() / end.as_ms()).min(1.0)));
+        }
+    }
+}

@@ -1,0 +1,62 @@
+//! The front door: everything that the crate's root exports. The command line, Python and WebAssembly use nothing below it.
+
+mod check;
+#[cfg(feature = "cli")]
+mod dry_run;
+mod error;
+mod examples;
+mod figures;
+mod history;
+mod host;
+pub mod parse;
+mod plan;
+mod playback;
+#[cfg(not(target_family = "wasm"))]
+mod plot;
+mod predict;
+mod program;
+mod replay;
+mod results;
+mod run;
+mod scenario;
+mod selection;
+mod setting;
+mod shrink;
+mod status;
+mod sweep;
+mod trace;
+mod writer;
+
+pub use crate::check::Property;
+pub use crate::history::Format as HistoryFormat;
+pub use crate::results::files::OutputError;
+pub use crate::results::merge::Coverage;
+pub use crate::scenario::numbers::Seeds;
+pub use crate::scenario::source::Source;
+pub use crate::trace::Kind as EventKind;
+pub use check::{Check, CheckOptions, FailingRun};
+#[cfg(feature = "cli")]
+pub use dry_run::DryRun;
+pub use error::{Error, Problem};
+pub use examples::Listing;
+pub use figures::{Figure, Layout};
+pub use history::{History, HistoryCheck, HistoryOptions};
+pub use host::{Host, Progress, Threads};
+pub use plan::{Destination, Existing, Plan};
+pub use playback::{Playback, PlaybackOptions};
+#[cfg(not(target_family = "wasm"))]
+pub use plot::{FigureChoice, ImageFormat, PlotOptions, Plots, plot_all};
+pub use predict::{Comparison, PredictOptions, PredictedSetting, Prediction};
+pub use program::{BUILD, coverage_points, field_paths, figure_names, metric_paths, program, schema, write_file};
+#[cfg(debug_assertions)]
+pub use program::{SeededBug, plant_bug, seeded_bugs};
+pub use replay::Replay;
+pub use results::{Expectation, Results};
+pub use run::Run;
+pub use scenario::Scenario;
+pub use setting::Setting;
+pub use shrink::{Counterexample, CounterexampleFiles, ScenarioSize, ShrinkOptions};
+pub use status::Status;
+pub use sweep::{Shard, ShardResult, Sweep};
+pub use trace::{Finds, Trace, TraceFormat};
+pub use writer::{Job, SweepWriter, Worker};

@@ -1,0 +1,183 @@
+//! The runs of a valid scenario, and where their results go.
+
+use std::ops::RangeInclusive;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use super::{Error, Host, OutputError, Scenario};
+use crate::campaign::{Campaign, Replication, RunSummary};
+use crate::results::provenance::{DataHashes, Provenance};
+use crate::results::run_dir::OverwritePolicy;
+use crate::scenario::sweep::describe;
+
+/// The runs of a scenario that was found valid: each setting with each seed.
+#[derive(Clone, Debug)]
+pub struct Plan {
+    pub(super) scenario: Scenario,
+    pub(super) campaign: Arc<Campaign>,
+    pub(super) notices: Vec<String>,
+    /// N, R and W by setting.
+    pub(super) replication: Vec<Replication>,
+}
+
+impl Scenario {
+    /// Checks the scenario with its overrides and the first run of each setting, without simulating anything.
+    pub fn validate(&self) -> Result<Plan, Error> {
+        let campaign = self.campaign()?;
+        let (replication, mut notices) = campaign.first_runs().map_err(|reason| self.error(reason))?;
+        if !campaign.is_single() && (self.history || campaign.loaded.base.measure.history) {
+            notices.push("no history is written of more than one run; --seed picks one".into());
+        }
+        Ok(Plan { scenario: self.clone(), campaign: Arc::new(campaign), notices, replication })
+    }
+}
+
+impl Plan {
+    /// The name of the experiment.
+    pub fn name(&self) -> &str {
+        &self.campaign.loaded.name
+    }
+
+    /// What to know about the scenario before believing its numbers.
+    pub fn notices(&self) -> &[String] {
+        &self.notices
+    }
+
+    /// The number of settings.
+    pub fn setting_count(&self) -> usize {
+        self.campaign.loaded.settings.len()
+    }
+
+    /// The seeds of each setting.
+    pub fn seeds(&self) -> RangeInclusive<u64> {
+        self.campaign.seeds.0..=self.campaign.seeds.1
+    }
+
+    /// The number of runs.
+    pub fn run_count(&self) -> usize {
+        self.setting_count() * self.seeds().count()
+    }
+
+    /// Whether there are groups of clients, and not only a script.
+    pub fn has_clients(&self) -> bool {
+        !self.campaign.loaded.base.clients.is_empty()
+    }
+
+    /// The hash of the scenario and its overrides.
+    pub fn hash(&self) -> String {
+        format!("{:032x}", self.campaign.loaded.hash)
+    }
+
+    /// The hash of each data file, by name.
+    pub fn data_files(&self) -> DataHashes {
+        Provenance::of(&self.campaign, None).data.unwrap_or_default()
+    }
+
+    /// The same plan in another host.
+    pub fn host(self, host: Arc<dyn Host>) -> Plan {
+        Plan { scenario: self.scenario.host(host), ..self }
+    }
+
+    /// The same plan, whose single run records its operations.
+    pub fn history(self, history: bool) -> Plan {
+        Plan { scenario: self.scenario.history(history), ..self }
+    }
+
+    /// The command that repeats a run.
+    pub(super) fn replay_command(&self, setting: u32, seed: u64) -> String {
+        let setting = if self.setting_count() > 1 { format!(" --setting {setting}") } else { String::new() };
+        self.scenario.command_with("replay", &format!("{setting} --seed {seed}"))
+    }
+
+    /// The message about a run that panicked, if it did.
+    pub(super) fn bug_of(&self, run: &RunSummary) -> Option<String> {
+        let why = run.failed.as_ref()?;
+        let values = describe(&self.campaign.loaded.settings.get(run.setting as usize)?.values);
+        let setting = if values.is_empty() { values } else { format!(", setting {} ({values})", run.setting) };
+        let (file, replay) = (self.scenario.argument(), self.replay_command(run.setting, run.seed));
+        Some(format!("{file}{setting}, seed {}: a bug of the program: {why}; {replay}", run.seed))
+    }
+
+    pub(super) fn report_bug(&self, run: &RunSummary) {
+        self.bug_of(run).inspect(|bug| self.scenario.host.say(bug));
+    }
+
+    /// The same kind of error as [`Scenario::error`], about what was stored.
+    pub(super) fn stored_error(&self, reason: String) -> Error {
+        Error::Stored { file: Some(self.scenario.source.name().into()), reason }
+    }
+}
+
+/// A directory for results. A path converts into one with the defaults.
+#[derive(Clone, Debug)]
+pub struct Destination {
+    pub(super) path: PathBuf,
+    pub(super) existing: Existing,
+    pub(super) long_table: bool,
+}
+
+/// What happens if a directory is not empty. Complete results of the same runs are always replaced.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub enum Existing {
+    /// Anything else is an error.
+    #[default]
+    Refuse,
+    /// Other results are replaced.
+    Overwrite,
+    /// An interrupted sweep goes on; it is an error if there is none.
+    Resume,
+    /// An interrupted sweep goes on if there is one.
+    ResumeIfInterrupted,
+}
+
+impl Destination {
+    /// The directory is created if it is missing.
+    pub fn new(path: impl Into<PathBuf>) -> Destination {
+        Destination { path: path.into(), existing: Existing::Refuse, long_table: false }
+    }
+
+    /// Decides what happens to what is there.
+    pub fn existing(self, existing: Existing) -> Destination {
+        Destination { existing, ..self }
+    }
+
+    /// Lets a sweep also write `long.csv`, with a row for each run, window and metric.
+    pub fn long_table(self, long_table: bool) -> Destination {
+        Destination { long_table, ..self }
+    }
+
+    /// The directory.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    pub(super) fn may(&self) -> OverwritePolicy {
+        if self.existing == Existing::Overwrite { OverwritePolicy::Overwrite } else { OverwritePolicy::Begin }
+    }
+}
+
+impl<P: AsRef<Path>> From<P> for Destination {
+    fn from(path: P) -> Destination {
+        Destination::new(path.as_ref())
+    }
+}
+
+/// Makes sure that a file can be written, and that none is overwritten unasked.
+pub(super) fn may_write(path: &Path, overwrite: bool) -> Result<(), OutputError> {
+    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
+    let why = if path.is_dir() {
+        "is a directory"
+    } else if path.exists() && !overwrite {
+        "is there already; --force overwrites it"
+    } else if folder.is_some_and(|folder| !folder.is_dir()) {
+        "there is no such directory"
+    } else {
+        return Ok(());
+    };
+    Err(OutputError { path: path.to_path_buf(), reason: why.into() })
+}
+
+pub(super) fn is_same_place(one: &Path, other: &Path) -> bool {
+    matches!((one.canonicalize(), other.canonicalize()), (Ok(one), Ok(other)) if one == other)
+}

@@ -1,0 +1,137 @@
+//! An HTML page that animates a run, or the runs of a few settings side by side.
+
+use core::time::Duration;
+
+use serde_json::Value as Json;
+
+use super::results::text;
+use super::trace::stretch;
+use super::{Error, Results, Scenario};
+use crate::campaign::Campaign;
+use crate::kernel::time::SimTime;
+use crate::view::playback::{self, Opening, Runs, Visibility, played, recorded, together};
+
+/// Settings that a page may have, if none was chosen.
+const SETTINGS: usize = 12;
+/// The same if the script asks when a write is seen.
+const SETTINGS_ASKED: usize = 256;
+/// Seeds of which a page has the runs, if the script asks when a write is seen.
+const SEEDS: u64 = 20;
+/// Seeds that are counted.
+const COUNTED: u64 = 2_000;
+
+/// Where a playback opens.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct PlaybackOptions {
+    /// Messages sent before this virtual time are left out.
+    pub from: Option<Duration>,
+    /// So are those sent after this one.
+    pub to: Option<Duration>,
+    /// The key that is shown first.
+    pub key: Option<String>,
+}
+
+/// A self-contained page that animates runs.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Playback {
+    /// A name for its file.
+    pub file_name: String,
+    /// The page.
+    pub html: String,
+}
+
+impl Scenario {
+    /// Animates the run of the first seed, in the chosen settings or in up to twelve.
+    pub fn playback(&self, options: &PlaybackOptions) -> Result<Playback, Error> {
+        let (from, to) = stretch(options.from, options.to)?;
+        let selection = self.select(SETTINGS_ASKED)?;
+        let (campaign, settings, seed) = (&selection.campaign, &selection.settings, selection.seed);
+        let (loaded, host) = (&campaign.loaded, &*self.host);
+        let is_asked = Visibility::of(&selection.config).is_some();
+        if !is_asked && settings.len() > SETTINGS {
+            return Err(self.ambiguous(&loaded.settings, settings));
+        }
+        let stretch = from.or(to).map(|_| (from.unwrap_or(SimTime::ZERO), to.unwrap_or(SimTime::MAX)));
+        let opening = Opening { stretch, key: options.key.as_deref() };
+        let last = match self.seeds.unwrap_or(loaded.base.sweep.seeds) {
+            seeds if is_asked && !self.chaos => seeds.bounds(loaded.base.seed.0).1,
+            _ => seed,
+        };
+        let seeds: Vec<u64> = (seed..=last.min(seed.saturating_add(SEEDS - 1))).collect();
+        let counted = if is_asked { &settings[..] } else { &[] };
+        if is_asked {
+            let runs = COUNTED * counted.len() as u64;
+            host.say(&format!("{}: plays {runs} runs to count their stale reads", self.source.name()));
+        }
+        let all = |pages: Vec<Result<Json, String>>| {
+            pages.into_iter().collect::<Result<Vec<Json>, String>>().map_err(|reason| self.error(reason))
+        };
+        let page = Runs {
+            name: &loaded.name,
+            about: &loaded.about,
+            seeds: &seeds,
+            settings: settings.iter().map(|at| &loaded.settings[*at].values[..]).collect(),
+            // The page opens with the setting that the file has without its sweep.
+            opens: settings.iter().position(|at| loaded.settings[*at].spec.cluster == loaded.base.cluster).unwrap_or(0),
+            runs: all(host.map(&seeds, |seed| played(campaign, settings, *seed, &opening)))?,
+            visibility: all(host.map(counted, |at| visibility(campaign, *at)))?,
+        };
+        let is_one_of_many = settings.len() == 1 && loaded.settings.len() > 1;
+        let number = if is_one_of_many { format!("-{}", selection.setting().number) } else { String::new() };
+        Ok(Playback { file_name: format!("{}{number}-{seed}.html", loaded.name), html: page.page() })
+    }
+
+    /// A quicker page: the first seed in the first few settings, or in the first alone if they have no room together.
+    pub fn playback_of_first(&self, settings: usize) -> Result<String, Error> {
+        let campaign = self.campaign()?;
+        let settings: Vec<usize> = (0..settings.clamp(1, campaign.loaded.settings.len())).collect();
+        let page = |settings: &[usize]| playback::page(&campaign, settings, campaign.seeds.0);
+        let page =
+            page(&settings).or_else(|reason| if settings.len() == 1 { Err(reason) } else { page(&settings[..1]) });
+        page.map_err(|reason| self.error(reason))
+    }
+}
+
+impl Results {
+    /// Simulates the single run of a directory again, and animates it. Its estimated memory may be so many bytes.
+    ///
+    /// # Errors
+    /// Also if the scenario needs data files that are not there, or this build gives another run.
+    pub fn playback(&self, max_memory: u64) -> Result<String, Error> {
+        let (Some(path), Some(seed)) = (self.path(), self.summary["seed"].as_u64()) else {
+            return Err(Error::input("only the saved results of a single run can be played back"));
+        };
+        let set =
+            self.manifest["set"].as_object().into_iter().flatten().map(|(path, value)| (path.clone(), text(value)));
+        let scenario = Scenario::load(path.join("scenario.json"))?.overrides(set).seed(seed).max_memory(max_memory);
+        let selection = scenario.select(1)?;
+        let (run, _, digest) = recorded(&selection.config, &Opening::default()).map_err(|why| scenario.error(why))?;
+        if self.summary["digest"] != format!("{digest:032x}") {
+            let why = "the scenario beside these results plays another run: another build has made them, or `--chaos`, whose runs `trace --chaos --seed N --format html` plays";
+            return Err(Error::about(&path.to_string_lossy())(why.into()));
+        }
+        let page = Runs {
+            name: self.name(),
+            about: &selection.campaign.loaded.about,
+            seeds: &[seed],
+            settings: vec![&selection.setting().values[..]],
+            opens: 0,
+            runs: vec![together(vec![run])],
+            visibility: Vec::new(),
+        };
+        Ok(page.page())
+    }
+}
+
+/// How soon the write of a script is seen in a setting.
+fn visibility(campaign: &Campaign, setting: usize) -> Result<Json, String> {
+    let first = campaign.seeds.0;
+    let config = |seed: u64| campaign.config(setting, seed).map(|(config, _)| config);
+    let of_first = config(first)?;
+    let asked = Visibility::of(&of_first)
+        .ok_or("only some of these settings ask when a write is seen; --where or --setting chooses among them")?;
+    let counts = asked.count(first..first.saturating_add(COUNTED), config)?;
+    Ok(asked.data(&of_first, COUNTED, &counts))
+}

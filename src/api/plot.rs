@@ -1,0 +1,178 @@
+//! Writes the figures of results into files.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::{Error, Figure, Layout, OutputError, Results, write_file};
+use crate::plot::Sheet;
+use crate::results::reader;
+use crate::scenario::errors::nearest;
+use crate::view::figures;
+
+/// Which figures to draw.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub enum FigureChoice {
+    /// All that the results have data for.
+    #[default]
+    All,
+    /// Those of these names.
+    Named(Vec<String>),
+    /// One figure of a sweep.
+    Metric {
+        /// The metric.
+        y: String,
+        /// An axis, or another metric.
+        x: String,
+        /// An axis with a line for each of its values.
+        by: Option<String>,
+    },
+}
+
+/// The file formats of figures.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
+#[non_exhaustive]
+pub enum ImageFormat {
+    /// SVG
+    Svg,
+    /// PNG with twice the resolution
+    Png,
+    /// Both formats
+    #[default]
+    Both,
+}
+
+/// Options of [`plot_all`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct PlotOptions {
+    /// The directory; by default `figures` beside the results.
+    pub out: Option<PathBuf>,
+    /// The figures.
+    pub figures: FigureChoice,
+    /// The file formats.
+    pub format: ImageFormat,
+    /// Sizes and titles.
+    pub layout: Layout,
+}
+
+/// What [`plot_all`] has written.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Plots {
+    /// The files.
+    pub paths: Vec<PathBuf>,
+    /// The captions of figures without titles, and what could not be drawn.
+    pub notes: Vec<String>,
+}
+
+impl Results {
+    /// Writes all figures into a directory as SVG and PNG, and returns their paths.
+    pub fn plot(&self, directory: impl Into<PathBuf>) -> Result<Vec<PathBuf>, Error> {
+        Ok(plot_all([self], &PlotOptions { out: Some(directory.into()), ..PlotOptions::default() })?.paths)
+    }
+
+    fn place(&self) -> &Path {
+        self.path().unwrap_or(Path::new(self.name()))
+    }
+
+    fn chosen(&self, choice: &FigureChoice) -> Result<Vec<Figure>, Error> {
+        Ok(match (choice, self.tables()?) {
+            (FigureChoice::All, _) => self.figures()?,
+            (FigureChoice::Named(names), _) => {
+                self.figures()?.into_iter().filter(|figure| names.contains(&figure.0.name)).collect()
+            }
+            (FigureChoice::Metric { y, x, by }, reader::Results::Sweep(sweep)) => {
+                let figure = figures::against(sweep, y, x, by.as_deref());
+                vec![Figure(figure.map_err(Error::about(&self.place().to_string_lossy()))?)]
+            }
+            (FigureChoice::Metric { .. }, reader::Results::Run(_)) => Vec::new(),
+        })
+    }
+
+    /// The directory and the stem of the files of a figure.
+    fn file_of(&self, figure: &Figure, options: &PlotOptions) -> (PathBuf, String) {
+        let beside = self.path().and_then(Path::parent).filter(|parent| !parent.as_os_str().is_empty());
+        let directory = options.out.clone().unwrap_or_else(|| beside.unwrap_or(Path::new(".")).join("figures"));
+        let run = if self.is_sweep() { String::new() } else { format!("run-{}-", self.summary["seed"]) };
+        (directory, run + figure.name())
+    }
+}
+
+/// Results with their chosen figures.
+type Drawings<'a> = [(&'a Results, Vec<Figure>)];
+
+/// Writes the figures of several results. Everything is checked before anything is written.
+pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &PlotOptions) -> Result<Plots, Error> {
+    let PlotOptions { figures: choice, format, layout, .. } = options;
+    layout.sheet(Sheet::default().width).map_err(Error::input)?;
+    let chosen = results.into_iter().map(|results| Ok((results, results.chosen(choice)?)));
+    let chosen: Vec<_> = chosen.collect::<Result<_, Error>>()?;
+    each_figure_is_somewhere(choice, &chosen)?;
+    each_has_its_file(options, &chosen)?;
+    chosen.iter().flat_map(|(_, figures)| figures).try_for_each(|figure| figure.sheet(layout).map(drop))?;
+    let mut plots = Plots::default();
+    for (results, drawn) in &chosen {
+        for figure in drawn {
+            let (directory, stem) = results.file_of(figure, options);
+            fs::create_dir_all(&directory)
+                .map_err(|error| OutputError { path: directory.clone(), reason: error.to_string() })?;
+            let svg = (*format != ImageFormat::Png).then(|| ("svg", figure.svg(layout).map(String::into_bytes)));
+            let png = (*format != ImageFormat::Svg).then(|| ("png", figure.png(layout)));
+            for (extension, bytes) in svg.into_iter().chain(png) {
+                let path = directory.join(format!("{stem}.{extension}"));
+                write_file(&path, bytes?)?;
+                plots.paths.push(path);
+            }
+            plots.notes.extend(layout.no_title.then(|| format!("{}: {}", figure.name(), figure.caption())));
+        }
+        let (place, tables) = (results.place().display(), results.tables()?);
+        plots.notes.extend(tables.omissions().map(|omissions| format!("{place}: {omissions}")));
+        let mut absent = figures::names(tables);
+        absent.retain(|name| drawn.iter().all(|figure| figure.name() != *name));
+        if *choice == FigureChoice::All && !absent.is_empty() {
+            plots.notes.push(format!("{place}: nothing to show for {}", absent.join(", ")));
+        }
+    }
+    Ok(plots)
+}
+
+/// A requested figure that none of the results has is an error.
+fn each_figure_is_somewhere(choice: &FigureChoice, chosen: &Drawings<'_>) -> Result<(), Error> {
+    let mut drawn = chosen.iter().flat_map(|(_, figures)| figures);
+    let missing = match choice {
+        FigureChoice::Metric { .. } if drawn.next().is_none() => {
+            return Err(Error::input("--y and --x need results of a sweep; these are of one run"));
+        }
+        FigureChoice::Named(names) => names.iter().find(|name| drawn.clone().all(|figure| figure.name() != *name)),
+        _ => None,
+    };
+    let Some(name) = missing else { return Ok(()) };
+    let mut known: Vec<String> = Vec::new();
+    for (results, _) in chosen {
+        known.extend(results.figures()?.into_iter().map(|figure| figure.0.name));
+    }
+    known.dedup();
+    let hint = match nearest(name, known.iter().map(String::as_str)) {
+        Some(near) => format!("did you mean `{near}`?"),
+        None => format!("there are {}", known.join(", ")),
+    };
+    Err(Error::input(format!("no figure `{name}` of these results; {hint}")))
+}
+
+/// Figures of two results must not have the same path.
+fn each_has_its_file(options: &PlotOptions, chosen: &Drawings<'_>) -> Result<(), Error> {
+    let mut taken: Vec<(PathBuf, &Path)> = Vec::new();
+    for (results, figures) in chosen {
+        for (directory, stem) in figures.iter().map(|figure| results.file_of(figure, options)) {
+            let file = directory.join(stem);
+            if let Some((_, other)) = taken.iter().find(|(known, _)| *known == file) {
+                let (one, other) = (results.place().display(), other.display());
+                return Err(Error::input(format!("figures of {other} and {one} would both be {}", file.display())));
+            }
+            taken.push((file, results.place()));
+        }
+    }
+    Ok(())
+}

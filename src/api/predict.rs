@@ -1,0 +1,165 @@
+//! The WARS model for the network of a scenario, compared with simulated runs.
+
+use core::time::Duration;
+use std::cell::Cell;
+
+use super::trace::instant;
+use super::{Error, Scenario};
+use crate::campaign::Campaign;
+use crate::campaign::predict::{self, Numbers, PredictionOptions, Row, TRIALS_MAX, metrics, predictions};
+use crate::kernel::time::Span;
+use crate::measure::Metric;
+
+/// The runs that a prediction is compared with.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub enum Comparison {
+    /// None.
+    Nothing,
+    /// Those of the scenario.
+    #[default]
+    Scenario,
+    /// Also variants that add the mechanisms which the model omits, one by one.
+    Ladder,
+}
+
+/// Options of [`Scenario::predict_with`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct PredictOptions {
+    /// The number of trials of the model; by default a million.
+    pub trials: u64,
+    /// The seed of the trials; runs use those of the scenario.
+    pub seed: u64,
+    /// Times after the acknowledgement for the probability of a fresh read; by default 1, 10 and 100 ms.
+    pub after: Vec<Duration>,
+    /// Also predicts every R and W up to N.
+    pub all_quorums: bool,
+    /// The runs to compare with.
+    pub comparison: Comparison,
+}
+
+impl PredictOptions {
+    /// The limit of `trials`.
+    pub const MAX_TRIALS: u64 = TRIALS_MAX;
+}
+
+impl Default for PredictOptions {
+    fn default() -> PredictOptions {
+        let after = [1, 10, 100].map(Duration::from_millis).into();
+        PredictOptions { trials: 1_000_000, seed: 1, after, all_quorums: false, comparison: Comparison::Scenario }
+    }
+}
+
+/// Latency and staleness by the model, beside those of simulated runs.
+#[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the tables need the scenario"))]
+pub struct Prediction {
+    campaign: Campaign,
+    wish: PredictionOptions,
+    rows: Vec<Row>,
+}
+
+/// The prediction for a setting, or for one of its groups of clients if they differ in N, R or W.
+#[derive(Clone, Copy)]
+pub struct PredictedSetting<'a> {
+    row: &'a Row,
+    metrics: &'a [Metric],
+}
+
+impl Scenario {
+    /// Predicts latency and staleness by the WARS model (Bailis et al. 2012), and simulates the scenario to compare.
+    pub fn predict(&self) -> Result<Prediction, Error> {
+        self.predict_with(&PredictOptions::default())
+    }
+
+    /// The same with options.
+    pub fn predict_with(&self, options: &PredictOptions) -> Result<Prediction, Error> {
+        let PredictOptions { trials, seed, all_quorums: all, .. } = *options;
+        if !(1..=TRIALS_MAX).contains(&trials) {
+            return Err(Error::input(format!("trials: {trials} is not in 1 to {TRIALS_MAX}")));
+        }
+        let after: Vec<Span> = options.after.iter().map(|after| Span(instant(*after).0)).collect();
+        let wish = PredictionOptions { trials: trials as usize, seed, metrics: metrics(&after), all };
+        let simulate = match options.comparison {
+            Comparison::Nothing => predict::Comparison::Nothing,
+            Comparison::Scenario => predict::Comparison::Scenario,
+            Comparison::Ladder => predict::Comparison::Ladder,
+        };
+        let (campaign, host, aborted) = (self.campaign()?, &*self.host, Cell::new(None));
+        let rows = predictions(self.source(), &campaign, &wish, simulate, &|configs, wanted| {
+            let runs = host.map(configs, |(setting, config)| {
+                host.guarded(|| host.simulate(config, *setting, wanted, false, None))
+            });
+            runs.into_iter().collect::<Result<_, _>>().map_err(|abort| {
+                aborted.set(Some(Error::from(abort)));
+                String::new()
+            })
+        });
+        let rows = rows.map_err(|reason| aborted.take().unwrap_or_else(|| self.error(reason)))?;
+        Ok(Prediction { campaign, wish, rows })
+    }
+}
+
+impl Prediction {
+    /// The prediction for each setting.
+    pub fn settings(&self) -> impl Iterator<Item = PredictedSetting<'_>> {
+        self.rows.iter().map(|row| PredictedSetting { row, metrics: &self.wish.metrics })
+    }
+}
+
+#[cfg(feature = "cli")]
+impl Prediction {
+    /// What the command line prints, in this many columns, with ANSI styles.
+    pub fn text(&self, width: usize) -> String {
+        let loaded = &self.campaign.loaded;
+        crate::view::predict::text(&super::replay::title(loaded, &loaded.notices, width), &self.rows, &self.wish)
+    }
+
+    /// Everything as one JSON object.
+    pub fn json(&self) -> String {
+        let loaded = &self.campaign.loaded;
+        crate::results::files::pretty(&crate::view::predict::json(
+            &loaded.name,
+            &self.rows,
+            &self.wish,
+            &loaded.notices,
+        ))
+    }
+
+    /// A table with one number in each row.
+    pub fn csv(&self) -> Vec<u8> {
+        crate::view::predict::csv(&crate::results::tables::axes(&self.campaign.loaded), &self.rows, &self.wish)
+    }
+}
+
+impl PredictedSetting<'_> {
+    /// Each axis with its value here.
+    pub fn values(&self) -> &[(String, String)] {
+        &self.row.values
+    }
+
+    /// The group of clients that reads, if groups differ.
+    pub fn client(&self) -> Option<&str> {
+        self.row.client.as_deref()
+    }
+
+    /// What the model says of a metric, such as `get.latency.p999`.
+    pub fn predicted(&self, metric: &str) -> Option<f64> {
+        self.value(self.row.predicted.as_ref()?, metric)
+    }
+
+    /// The mean of the same metric over the simulated seeds.
+    pub fn simulated(&self, metric: &str) -> Option<f64> {
+        self.value(self.row.simulated.as_ref()?, metric)
+    }
+
+    /// Where the scenario departs from the model.
+    pub fn notes(&self) -> &[String] {
+        &self.row.notes
+    }
+
+    fn value(&self, numbers: &Numbers, metric: &str) -> Option<f64> {
+        let metric = Metric::from_path(metric)?;
+        numbers[self.metrics.iter().position(|known| *known == metric)?].as_ref().map(|estimate| estimate.value)
+    }
+}

@@ -1,0 +1,77 @@
+//! Repeats one run of a scenario or its sweep.
+
+use super::host::Abort;
+use super::selection::Selection;
+use super::{Error, Scenario, Status};
+use crate::campaign::{RunResult, RunSummaries};
+use crate::check::{Judgement, exit_status};
+#[cfg(feature = "cli")]
+use crate::{campaign::Campaign, cluster::config::RunConfig, scenario::Loaded, view::terminal};
+
+/// A run that was repeated.
+#[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the text needs the scenario"))]
+pub struct Replay {
+    selection: Selection,
+    run: RunResult,
+    judgements: Vec<Judgement>,
+}
+
+impl Scenario {
+    /// Repeats the run of the first seed in the chosen [`setting`](Scenario::setting).
+    pub fn replay(&self) -> Result<Replay, Error> {
+        let selection = self.select(1)?;
+        let (campaign, setting) = (&selection.campaign, selection.setting().number);
+        let simulate = || self.host.simulate(&selection.config, setting, &campaign.wanted, true, None);
+        let mut run = self.host.guarded(simulate)?;
+        campaign.explain_steps(&mut run);
+        let mut judgements = campaign.evaluate(&RunSummaries::new(&campaign.wanted, [run.kept()]));
+        judgements.retain(|judgement| judgement.setting == setting);
+        Ok(Replay { selection, run, judgements })
+    }
+}
+
+impl From<Abort> for Error {
+    fn from(abort: Abort) -> Error {
+        match abort {
+            Abort::Stopped => Error::interrupted(),
+            Abort::Panic(why) => Error::Bug(format!("a bug of the program: {why}; please report it with this command")),
+        }
+    }
+}
+
+impl Replay {
+    /// Identifies the run: equal digests mean equal events.
+    pub fn digest(&self) -> u128 {
+        self.run.end.digest
+    }
+
+    /// The verdict on this run alone.
+    pub fn status(&self) -> Status {
+        Status::from_exit_code(exit_status(&self.judgements, self.run.has_broken_step()))
+    }
+
+    /// What the command line prints, in this many columns, with ANSI styles.
+    #[cfg(feature = "cli")]
+    pub fn text(&self, width: usize) -> String {
+        let Selection { campaign, notices, config, .. } = &self.selection;
+        text(campaign, notices, config, &self.run, &self.judgements, width)
+    }
+}
+
+#[cfg(feature = "cli")]
+pub(super) fn text(
+    campaign: &Campaign,
+    notices: &[String],
+    config: &RunConfig,
+    run: &RunResult,
+    judgements: &[Judgement],
+    width: usize,
+) -> String {
+    let properties = crate::campaign::expect::looked_at(&campaign.loaded, &campaign.expectations, run);
+    terminal::run(&title(&campaign.loaded, notices, width), config, run, judgements, &properties)
+}
+
+#[cfg(feature = "cli")]
+pub(super) fn title<'a>(loaded: &'a Loaded, notices: &'a [String], width: usize) -> terminal::Title<'a> {
+    terminal::Title { name: &loaded.name, about: &loaded.about, notices, width }
+}

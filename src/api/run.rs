@@ -1,0 +1,168 @@
+//! A single run, with all its numbers.
+
+use std::fmt;
+use std::io::Write;
+use std::ops::Deref;
+
+use super::host::Abort;
+use super::{Destination, Error, History, HistoryFormat, Plan, Results, Scenario};
+use crate::campaign::fold::{Aggregate, Record};
+use crate::campaign::{Campaign, RunResult, RunSummary};
+use crate::cluster::config::RunConfig;
+use crate::cluster::observation::Observer;
+use crate::history::log::HistoryLog;
+use crate::results::provenance::Provenance;
+use crate::results::run_dir::RunDir;
+use crate::results::single::SingleRun;
+use crate::results::{ongoing, tables};
+
+const HISTORY: &str = "history.jsonl";
+
+/// A finished run. It dereferences to its [`Results`].
+pub struct Run {
+    results: Results,
+    simulation: Box<Simulation>,
+    run: Box<RunResult>,
+}
+
+impl Scenario {
+    /// Simulates the only run of the scenario.
+    ///
+    /// # Errors
+    /// Also if it has several: [`seed`](Scenario::seed) picks one, and [`sweep`](Scenario::sweep) simulates all.
+    pub fn run(&self) -> Result<Run, Error> {
+        self.validate()?.run()
+    }
+}
+
+impl Plan {
+    /// As [`Scenario::run`].
+    pub fn run(&self) -> Result<Run, Error> {
+        let simulation = Simulation::of(self)?;
+        let (run, history) = simulation.run(simulation.has_history().then(Vec::new))?;
+        let single = simulation.judged(&run);
+        let mut files = single.files();
+        files.extend(history.map(|history| (HISTORY, history.expect("memory can be written"))));
+        let results = self.results(files, &single.kept.digests())?;
+        Ok(Run { results, simulation: Box::new(simulation), run: Box::new(run) })
+    }
+
+    /// The same into a directory, which is checked before the run. A history is written as the run goes.
+    pub fn run_into(&self, destination: impl Into<Destination>) -> Result<Run, Error> {
+        let (destination, simulation) = (destination.into(), Simulation::of(self)?);
+        let provenance = Provenance::of(&self.campaign, None);
+        let mut directory = RunDir::prepare_for(&destination.path, &provenance, destination.may())?;
+        let history = simulation.has_history().then(|| directory.begin(HISTORY)).transpose()?;
+        // An incomplete history is useless.
+        let ended = simulation.run(history).inspect_err(|_| drop(directory.remove(&format!("{HISTORY}.partial"))));
+        let (run, history) = ended?;
+        history.map(|history| directory.keep(HISTORY, history)).transpose()?;
+        let single = simulation.judged(&run);
+        for (name, bytes) in single.files().into_iter().filter(|(name, _)| *name != "scenario.json") {
+            directory.write(name, &bytes)?;
+        }
+        ongoing::close(&mut directory, &self.campaign, &self.scenario.set, None, &single.kept.digests())?;
+        let results = Results::written(&destination.path)?;
+        Ok(Run { results, simulation: Box::new(simulation), run: Box::new(run) })
+    }
+}
+
+/// The only run of a plan.
+struct Simulation {
+    plan: Plan,
+    /// That of the plan, which also checks the properties that are not asserted.
+    campaign: Campaign,
+    config: RunConfig,
+}
+
+impl Simulation {
+    fn of(plan: &Plan) -> Result<Simulation, Error> {
+        if !plan.campaign.is_single() {
+            let runs = plan.run_count();
+            return Err(plan.scenario.error(format!("{runs} runs: `sweep` simulates them, or `seed` picks one")));
+        }
+        let campaign = Campaign::clone(&plan.campaign).with_unasserted();
+        let (config, _) = campaign.config(0, campaign.seeds.0).map_err(|reason| plan.scenario.error(reason))?;
+        Ok(Simulation { plan: plan.clone(), campaign, config })
+    }
+
+    fn has_history(&self) -> bool {
+        self.plan.scenario.history || self.config.measure.history
+    }
+
+    /// Returns the run, and what its history was written to.
+    fn run<W: Write>(&self, history: Option<W>) -> Result<(RunResult, Option<std::io::Result<W>>), Error> {
+        let Campaign { loaded, wanted, seeds: (seed, _), .. } = &self.campaign;
+        let (host, setting) = (&*self.plan.scenario.host, loaded.settings[0].number);
+        let mut log = history.map(|out| HistoryLog::new(&self.config, out));
+        let observer = log.as_mut().map(|log| log as &mut dyn Observer);
+        let mut run = match host.guarded(|| host.simulate(&self.config, setting, wanted, true, observer)) {
+            Ok(run) => run,
+            Err(Abort::Stopped) => return Err(Error::interrupted()),
+            Err(Abort::Panic(why)) => {
+                return Err(Error::Bug(
+                    self.plan.bug_of(&RunSummary::failed(setting, *seed, wanted, why)).unwrap_or_default(),
+                ));
+            }
+        };
+        self.campaign.explain_steps(&mut run);
+        Ok((run, log.map(HistoryLog::finish)))
+    }
+
+    fn judged<'a>(&'a self, run: &'a RunResult) -> SingleRun<'a> {
+        SingleRun::new(&self.campaign, &self.plan.notices, &self.config, run)
+    }
+}
+
+impl Run {
+    /// Its seed.
+    pub fn seed(&self) -> u64 {
+        self.run.seed
+    }
+
+    /// Identifies the run: equal digests mean equal events.
+    pub fn digest(&self) -> u128 {
+        self.run.end.digest
+    }
+
+    /// The value of a metric of the whole run, as [`Setting::metric`](crate::Setting::metric) has it.
+    pub fn metric(&self, name: &str) -> Option<f64> {
+        self.settings()[0].metric(name)
+    }
+
+    /// Its operations, if [`Scenario::history`] asked for them.
+    pub fn history(&self) -> Result<History, Error> {
+        History::from_bytes(HISTORY, self.file(HISTORY)?, Some(HistoryFormat::Jsonl))
+    }
+
+    /// The run as the header and one row of `runs.csv`.
+    pub fn csv(&self) -> Result<Vec<u8>, Error> {
+        let single = self.simulation.judged(&self.run);
+        let (mut folded, mut table) = (Aggregate::default(), Vec::new());
+        folded.add(Record::of(single.config, &self.run));
+        tables::runs(&single.campaign.loaded, &folded, &single.kept, &single.judgements, &mut table)
+            .map_err(Error::stored)?;
+        Ok(table)
+    }
+
+    /// What the command line prints, in this many columns, with ANSI styles.
+    #[cfg(feature = "cli")]
+    pub fn text(&self, width: usize) -> String {
+        let SingleRun { campaign, notices, config, run, judgements, .. } = self.simulation.judged(&self.run);
+        super::replay::text(campaign, notices, config, run, &judgements, width)
+    }
+}
+
+impl Deref for Run {
+    type Target = Results;
+
+    fn deref(&self) -> &Results {
+        &self.results
+    }
+}
+
+impl fmt::Debug for Run {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.results.fmt(f)
+    }
+}

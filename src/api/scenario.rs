@@ -1,0 +1,259 @@
+//! A scenario with its overrides, seeds and limits. Each verb is in a file of its own.
+
+use std::fmt::{self, Display};
+use std::ops::{Range, RangeInclusive};
+use std::path::Path;
+use std::sync::Arc;
+
+use serde_json::{Value as Json, json};
+
+use super::{Error, Host, Seeds, Source, Threads};
+use crate::campaign::{Campaign, swarm};
+use crate::results::command::{assignments, quoted};
+use crate::scenario::errors::Problem;
+use crate::scenario::json::MAX_BYTES;
+use crate::scenario::source::Disk;
+use crate::scenario::{self, Draft, Loaded, needs};
+
+/// The name of a scenario from standard input.
+const STANDARD_INPUT: &str = "<stdin>";
+
+/// An experiment: a cluster, its clients, faults and expectations, and perhaps the axes of a sweep.
+///
+/// It holds the text; each verb checks it together with the overrides, and reports all problems at once.
+#[derive(Clone)]
+pub struct Scenario {
+    pub(super) source: Arc<dyn Source + Send>,
+    pub(super) set: Vec<(String, String)>,
+    pub(super) seeds: Option<Seeds>,
+    pub(super) chaos: bool,
+    pub(super) history: bool,
+    pub(super) setting: Option<u32>,
+    pub(super) points: Vec<(String, String)>,
+    pub(super) max_memory: u64,
+    pub(super) host: Arc<dyn Host>,
+}
+
+impl Scenario {
+    /// The name of the [`profile`](Scenario::profile), which [`open`](Scenario::open) understands.
+    pub const PROFILE: &str = swarm::BUILT_IN;
+
+    /// Reads a file. The data files that it names are relative to it.
+    pub fn load(path: impl AsRef<Path>) -> Result<Scenario, Error> {
+        Disk::open(&path.as_ref().to_string_lossy()).map(Scenario::from_source).map_err(Error::input)
+    }
+
+    /// A scenario from its JSON, in which comments are allowed. Data files are relative to the working directory.
+    pub fn from_text(text: &str) -> Result<Scenario, Error> {
+        Scenario::from_bytes("scenario.jsonc", text.into(), Path::new("."))
+    }
+
+    /// The same with the name that messages use, and the directory of data files. Comments need a name with `.jsonc`.
+    pub fn from_bytes(name: &str, bytes: Vec<u8>, directory: &Path) -> Result<Scenario, Error> {
+        Disk::of(name, bytes, directory).map(Scenario::from_source).map_err(Error::input)
+    }
+
+    /// Reads a scenario from a stream, which messages call `<stdin>` and commands `-`.
+    pub fn from_reader(reader: impl std::io::Read) -> Result<Scenario, Error> {
+        let mut bytes = Vec::new();
+        let read = std::io::Read::read_to_end(&mut reader.take(MAX_BYTES as u64 + 1), &mut bytes);
+        read.map_err(|error| Error::about(STANDARD_INPUT)(error.to_string()))?;
+        Scenario::from_bytes(STANDARD_INPUT, bytes, Path::new("."))
+    }
+
+    /// The built-in profile of [`check`](Scenario::check), which draws the cluster's settings for each seed as well.
+    pub fn profile() -> Scenario {
+        Scenario::from_source(swarm::built_in())
+    }
+
+    /// A scenario whose text and data files come from somewhere else.
+    pub fn from_source(source: impl Source + Send + 'static) -> Scenario {
+        Scenario {
+            source: Arc::new(source),
+            set: Vec::new(),
+            seeds: None,
+            chaos: false,
+            history: false,
+            setting: None,
+            points: Vec::new(),
+            max_memory: needs::ALLOWED,
+            host: Arc::new(Threads::default()),
+        }
+    }
+
+    /// Its name, its text and its data files.
+    pub fn source(&self) -> &dyn Source {
+        &*self.source
+    }
+
+    /// Overrides a field, as `--set` does: the value is JSON, or else a text such as `5s`.
+    ///
+    /// # Errors
+    /// The text is no JSON, or there is no such field. Values are checked later, since they may depend on each other.
+    pub fn set(self, path: &str, value: impl Display) -> Result<Scenario, Error> {
+        let scenario = self.overrides([(path.into(), value.to_string())]);
+        let is_misspelled =
+            |problem: &Problem| path.starts_with(&problem.path) && problem.message.starts_with("unknown field");
+        match Draft::read(scenario.source(), &scenario.set)?.understand() {
+            Err(errors) if errors.problems().iter().any(is_misspelled) => Err(errors.into()),
+            _ => Ok(scenario),
+        }
+    }
+
+    /// Overrides several fields, whose problems are reported later with all others.
+    pub fn overrides(mut self, overrides: impl IntoIterator<Item = (String, String)>) -> Scenario {
+        self.set.extend(overrides);
+        self
+    }
+
+    /// Varies a field in a sweep. The axes that are given in this way replace those of the file.
+    pub fn axis(mut self, name: &str, path: &str, values: impl IntoIterator<Item: Display>) -> Result<Scenario, Error> {
+        const AXES: &str = "sweep.axes";
+        let earlier = self.set.iter().rposition(|(path, _)| path == AXES).map(|at| self.set.remove(at).1);
+        let mut axes: Vec<Json> = earlier.and_then(|axes| serde_json::from_str(&axes).ok()).unwrap_or_default();
+        let value = |text: String| serde_json::from_str(&text).unwrap_or(Json::String(text));
+        let values: Vec<Json> = values.into_iter().map(|one| value(one.to_string())).collect();
+        axes.push(json!({ "name": name, "path": path, "values": values }));
+        self.set(AXES, Json::Array(axes))
+    }
+
+    /// One seed, instead of those of the file.
+    pub fn seed(self, seed: u64) -> Scenario {
+        self.seeds(seed..=seed)
+    }
+
+    /// A range of seeds, or so many from the scenario's `seed` on.
+    pub fn seeds(self, seeds: impl Into<Seeds>) -> Scenario {
+        Scenario { seeds: Some(seeds.into()), ..self }
+    }
+
+    /// Adds the random faults and settings that [`check`](Scenario::check) draws for the seed.
+    pub fn chaos(self, chaos: bool) -> Scenario {
+        Scenario { chaos, ..self }
+    }
+
+    /// Records the operations of a single run, as `measure.history` does.
+    pub fn history(self, history: bool) -> Scenario {
+        Scenario { history, ..self }
+    }
+
+    /// Chooses the setting to trace, replay or shrink by its number, from 0.
+    pub fn setting(self, number: u32) -> Scenario {
+        Scenario { setting: Some(number), ..self }
+    }
+
+    /// Chooses it by its value on an axis.
+    pub fn setting_with(mut self, axis: &str, value: impl Display) -> Scenario {
+        self.points.push((axis.into(), value.to_string()));
+        self
+    }
+
+    /// The limit for the estimated memory of a run, in bytes; by default 4 GiB.
+    pub fn max_memory(self, bytes: u64) -> Scenario {
+        Scenario { max_memory: bytes, ..self }
+    }
+
+    /// Decides threads, stopping and progress; by default there is a thread for each CPU.
+    pub fn host(self, host: Arc<dyn Host>) -> Scenario {
+        Scenario { host, ..self }
+    }
+
+    /// The shell command that does something with this scenario, such as `run`.
+    pub fn command(&self, verb: &str) -> String {
+        self.command_with(verb, "")
+    }
+
+    pub(super) fn command_with(&self, verb: &str, options: &str) -> String {
+        let file = match self.argument() {
+            swarm::BUILT_IN => String::new(),
+            file => format!(" {}", quoted(file)),
+        };
+        let chaos = if self.chaos { " --chaos" } else { "" };
+        format!("dynamo-sim {verb}{file}{chaos}{options}{}", assignments(&self.set))
+    }
+
+    /// How the command line names it.
+    pub(super) fn argument(&self) -> &str {
+        if self.source.name() == STANDARD_INPUT { "-" } else { self.source.name() }
+    }
+
+    /// Turns a reason into an error about this scenario.
+    pub(super) fn error(&self, reason: String) -> Error {
+        Error::about(self.source.name())(reason)
+    }
+
+    /// First and last of the seeds that were asked for; a count begins at the scenario's own.
+    pub(super) fn seed_bounds(&self, own: u64) -> Result<Option<(u64, u64)>, Error> {
+        match self.seeds {
+            Some(Seeds::Count(0)) => Err(self.error("at least one seed is needed".into())),
+            Some(Seeds::Range(first, last)) if first > last => Err(self.error("the range of seeds is empty".into())),
+            seeds => Ok(seeds.map(|seeds| seeds.bounds(own))),
+        }
+    }
+
+    /// The checked scenario, with the seeds that replace its own.
+    pub(super) fn loaded(&self) -> Result<(Loaded, Option<(u64, u64)>), Error> {
+        let (loaded, seeds) = if self.chaos {
+            let seed = match self.seeds {
+                Some(Seeds::Range(first, last)) if first == last => Some(first),
+                Some(_) => return Err(self.error("random faults are drawn for one seed; `check` runs many".into())),
+                None => None,
+            };
+            let (loaded, seed) = swarm::load(self.source(), &self.set, seed)?;
+            (loaded, Some((seed, seed)))
+        } else {
+            let loaded = scenario::load(self.source(), &self.set)?;
+            let seeds = self.seed_bounds(loaded.base.seed.0)?;
+            (loaded, seeds)
+        };
+        Ok((self.affordable(loaded)?, seeds))
+    }
+
+    pub(super) fn affordable(&self, loaded: Loaded) -> Result<Loaded, Error> {
+        match loaded.settings.iter().map(|setting| &setting.needs).max_by_key(|needs| needs.bytes) {
+            Some(most) if most.bytes > self.max_memory => {
+                Err(Error::Memory { bytes: most.bytes, reason: most.said.clone() })
+            }
+            _ => Ok(loaded),
+        }
+    }
+
+    /// All settings with all seeds.
+    pub(super) fn campaign(&self) -> Result<Campaign, Error> {
+        self.refuse_a_choice()?;
+        let (loaded, seeds) = self.loaded()?;
+        Campaign::new(loaded, seeds).map_err(|reason| self.error(reason))
+    }
+
+    pub(super) fn refuse_a_choice(&self) -> Result<(), Error> {
+        if self.setting.is_some() || !self.points.is_empty() {
+            return Err(self.error("a setting is chosen only to trace, replay or shrink it".into()));
+        }
+        Ok(())
+    }
+}
+
+impl fmt::Debug for Scenario {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let name = self.source.name();
+        f.debug_struct("Scenario").field("name", &name).field("set", &self.set).finish_non_exhaustive()
+    }
+}
+
+impl From<u64> for Seeds {
+    fn from(count: u64) -> Seeds {
+        Seeds::Count(count)
+    }
+}
+
+impl From<RangeInclusive<u64>> for Seeds {
+    fn from(range: RangeInclusive<u64>) -> Seeds {
+        Seeds::Range(*range.start(), *range.end())
+    }
+}
+
+impl From<Range<u64>> for Seeds {
+    fn from(range: Range<u64>) -> Seeds {
+        if range.is_empty() { Seeds::Count(0) } else { Seeds::Range(range.start, range.end - 1) }
+    }
+}

@@ -1,0 +1,85 @@
+//! One run out of the settings and seeds of a scenario.
+
+use super::{Error, Scenario};
+use crate::campaign::Campaign;
+use crate::cluster::config::RunConfig;
+use crate::results::command::choices;
+use crate::scenario::Setting;
+use crate::scenario::errors::suggestion;
+use crate::scenario::sweep::{AxisValue, axis_called};
+
+/// The runs of one seed in the chosen settings.
+pub(super) struct Selection {
+    pub scenario: Scenario,
+    pub campaign: Campaign,
+    /// The places of the settings: at least one.
+    pub settings: Vec<usize>,
+    pub seed: u64,
+    /// The run of the first setting, and what to know about it.
+    pub config: RunConfig,
+    pub notices: Vec<String>,
+}
+
+impl Selection {
+    pub fn setting(&self) -> &Setting {
+        &self.campaign.loaded.settings[self.settings[0]]
+    }
+}
+
+impl Scenario {
+    /// Finds the runs of the first seed in at most so many settings.
+    pub(super) fn select(&self, most: usize) -> Result<Selection, Error> {
+        let (loaded, seeds) = self.loaded()?;
+        let settings = self.chosen_settings(&loaded.settings).map_err(|reason| self.error(reason))?;
+        if settings.len() > most {
+            return Err(self.ambiguous(&loaded.settings, &settings));
+        }
+        let (seed, _) = seeds.unwrap_or_else(|| loaded.base.sweep.seeds.bounds(loaded.base.seed.0));
+        let campaign = Campaign::new(loaded, Some((seed, seed))).map_err(|reason| self.error(reason))?;
+        let (config, more) = campaign.config(settings[0], seed).map_err(|reason| self.error(reason))?;
+        let own = &campaign.loaded.settings[settings[0]].notices;
+        let notices = campaign.loaded.notices.iter().chain(own).chain(&more).cloned().collect();
+        Ok(Selection { scenario: self.clone(), campaign, settings, seed, config, notices })
+    }
+
+    pub(super) fn ambiguous(&self, all: &[Setting], left: &[usize]) -> Error {
+        Error::SeveralSettings { file: self.source.name().into(), count: left.len(), reason: choices(all, left) }
+    }
+
+    fn chosen_settings(&self, settings: &[Setting]) -> Result<Vec<usize>, String> {
+        let fits = |at: &usize| self.points.iter().all(|(axis, value)| is_at(&settings[*at], axis, value));
+        if let Some(number) = self.setting {
+            let at = settings.iter().position(|setting| setting.number == number);
+            let last = settings.last().map_or(0, |setting| setting.number);
+            let at = at.ok_or_else(|| format!("no setting {number} (allowed 0 to {last})"))?;
+            return if fits(&at) { Ok(vec![at]) } else { Err(format!("setting {number} is not where --where says")) };
+        }
+        for (axis, value) in &self.points {
+            let axes = settings[0].values.iter().map(|value| value.axis.as_str());
+            if axis_called(axis, axes.clone()).is_none() {
+                return Err(format!("unknown axis {axis:?}{}", suggestion(axis, axes)));
+            }
+            if !settings.iter().any(|setting| is_at(setting, axis, value)) {
+                let mut labels: Vec<String> = Vec::new();
+                for label in settings.iter().filter_map(|setting| Some(value_on(setting, axis)?.value.label())) {
+                    if !labels.contains(&label) {
+                        labels.push(label);
+                    }
+                }
+                let hint = suggestion(value, labels.iter().map(String::as_str));
+                return Err(format!("no point {value:?} of {axis}{hint}"));
+            }
+        }
+        let left: Vec<usize> = (0..settings.len()).filter(fits).collect();
+        if left.is_empty() { Err("no setting is where --where says".into()) } else { Ok(left) }
+    }
+}
+
+fn is_at(setting: &Setting, axis: &str, value: &str) -> bool {
+    value_on(setting, axis).is_some_and(|at| at.value.label() == value)
+}
+
+fn value_on<'a>(setting: &'a Setting, axis: &str) -> Option<&'a AxisValue> {
+    let axis = axis_called(axis, setting.values.iter().map(|value| value.axis.as_str()))?;
+    setting.values.iter().find(|value| value.axis == axis)
+}

@@ -1,0 +1,194 @@
+//! Reduces a failing run to the smallest scenario with the same failure.
+
+use core::time::Duration;
+use std::fmt::Write;
+use std::path::{Path, PathBuf};
+
+use super::plan::may_write;
+use super::{Error, Layout, Progress, Property, Scenario, TraceFormat, write_file};
+use crate::campaign::shrink::search::{Verdict, judge_by};
+use crate::campaign::shrink::{self, Case, ShrinkResult, Size, script};
+use crate::scenario::scalars::duration_text;
+use crate::scenario::spec::Spec;
+
+/// Options of [`Scenario::shrink_with`].
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct ShrinkOptions {
+    /// The violated property; by default the first violated expectation.
+    pub property: Option<Property>,
+    /// The limit of runs; by default 3 000.
+    pub budget: u64,
+}
+
+impl Default for ShrinkOptions {
+    fn default() -> ShrinkOptions {
+        ShrinkOptions { property: None, budget: 3_000 }
+    }
+}
+
+/// A small scenario that still fails, and expects that failure.
+pub struct Counterexample(ShrinkResult);
+
+/// How large a scenario is.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct ScenarioSize {
+    /// Nodes, spares included.
+    pub nodes: usize,
+    /// Requests of clients: an update is two.
+    pub operations: usize,
+    /// Faults and membership changes.
+    pub faults: usize,
+    /// How long clients and faults go on.
+    pub duration: Duration,
+}
+
+/// Where [`Scenario::shrink_into`] has written a counterexample.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct CounterexampleFiles {
+    /// The scenario.
+    pub scenario: PathBuf,
+    /// Its sequence diagram, or why there is none.
+    pub diagram: Result<PathBuf, String>,
+}
+
+impl Scenario {
+    /// Shrinks the failing run of the first seed in the chosen [`setting`](Scenario::setting).
+    ///
+    /// # Errors
+    /// Also if the run does not fail.
+    pub fn shrink(&self) -> Result<Counterexample, Error> {
+        self.shrink_with(&ShrinkOptions::default())
+    }
+
+    /// The same with options.
+    pub fn shrink_with(&self, options: &ShrinkOptions) -> Result<Counterexample, Error> {
+        Ok(self.search(options, |_| Ok(()))?.0)
+    }
+
+    /// The same into a file, by default `NAME-SEED-PROPERTY.json`, with a diagram beside it.
+    pub fn shrink_into(
+        &self,
+        options: &ShrinkOptions,
+        path: Option<&Path>,
+        overwrite: bool,
+    ) -> Result<(Counterexample, CounterexampleFiles), Error> {
+        let (found, (path, picture)) = self.search(options, |name| {
+            let path = path.map_or(name.into(), Path::to_path_buf);
+            may_write(&path, overwrite)?;
+            let picture = path.with_extension("svg");
+            if picture == path {
+                let why = "the scenario needs another name; its diagram gets this one";
+                return Err(Error::about(&path.to_string_lossy())(why.into()));
+            }
+            may_write(&picture, overwrite)?;
+            Ok((path, picture))
+        })?;
+        let parent = |path: &Path| std::path::absolute(path).ok().and_then(|path| path.parent().map(Path::to_path_buf));
+        match (parent(Path::new(self.source.name())), parent(&path)) {
+            (Some(from), Some(to)) if from != to => write_file(&path, found.json_with_files_in(&from))?,
+            _ => write_file(&path, found.json())?,
+        }
+        let trace = Scenario::load(&path)?.max_memory(self.max_memory).trace()?;
+        let diagram = match trace.export(TraceFormat::Svg, &Layout::default()) {
+            Ok(svg) => Ok(write_file(&picture, svg).map(|()| picture)?),
+            Err(error) => Err(error.reason()),
+        };
+        Ok((found, CounterexampleFiles { scenario: path, diagram }))
+    }
+
+    /// `prepare` gets a name for the file before the search, which takes long.
+    fn search<T>(
+        &self,
+        options: &ShrinkOptions,
+        prepare: impl FnOnce(String) -> Result<T, Error>,
+    ) -> Result<(Counterexample, T), Error> {
+        let (selection, host) = (self.select(1)?, &*self.host);
+        let seed = selection.seed;
+        let of_seed = |reason: String| self.error(format!("seed {seed}: {reason}"));
+        let start = selection.setting().spec.single(seed);
+        let (target, start) = shrink::find(self.source(), &start, options.property).map_err(of_seed)?;
+        let case = Case::new(self.source(), target, &start).expect("it was found broken");
+        let prepared = prepare(format!("{}-{seed}-{}.json", selection.campaign.loaded.name, case.short(&start)))?;
+        let verdict = |text: &String| if host.is_stopped() { Verdict::NoScenario } else { case.verdict(text) };
+        let threads = host.threads().max(1);
+        let mut judge = |candidates: &[String]| judge_by(threads, candidates, |some| host.map(some, verdict));
+        let mut progress = |runs: u64, best: &Spec| {
+            let (operations, faults) = script::counts(best);
+            host.progress(Progress::Shrinking { runs, operations, faults });
+        };
+        let found = shrink::shrink(&case, &start, options.budget, &mut judge, &mut progress);
+        if host.is_stopped() {
+            return Err(Error::interrupted());
+        }
+        Ok((Counterexample(found.map_err(of_seed)?), prepared))
+    }
+}
+
+impl Counterexample {
+    /// The scenario as the text of a file.
+    pub fn json(&self) -> String {
+        self.0.spec.to_string()
+    }
+
+    /// The same, where its data files are in this directory.
+    pub fn json_with_files_in(&self, directory: &Path) -> String {
+        self.0.spec.with_files_in(directory).to_string()
+    }
+
+    /// What it violates, in words.
+    pub fn violated(&self) -> &str {
+        &self.0.broken
+    }
+
+    /// How the violation looks in its run.
+    pub fn example(&self) -> &str {
+        &self.0.example
+    }
+
+    /// The size of the scenario before shrinking.
+    pub fn size_before(&self) -> ScenarioSize {
+        size(&self.0.before)
+    }
+
+    /// Its own size.
+    pub fn size(&self) -> ScenarioSize {
+        size(&self.0.after)
+    }
+
+    /// The number of runs that the search took.
+    pub fn run_count(&self) -> u64 {
+        self.0.runs
+    }
+
+    /// Whether nothing smaller was left to try, before the budget was spent.
+    pub fn is_smallest(&self) -> bool {
+        self.0.is_smallest
+    }
+
+    /// What the command line prints about it.
+    pub fn text(&self) -> String {
+        let ShrinkResult { spec, broken, example, before, after, runs, is_smallest, .. } = &self.0;
+        let mut text = format!("{broken} still breaks: {example}\n");
+        let cells = |size: &Size| {
+            [size.nodes.to_string(), size.operations.to_string(), size.faults.to_string(), duration_text(size.duration)]
+        };
+        let sizes = cells(before).into_iter().zip(cells(after));
+        for (what, (before, after)) in ["nodes", "operations", "faults", "duration"].into_iter().zip(sizes) {
+            let _ = writeln!(text, "  {what:<11}{before:>10} -> {after}");
+        }
+        if spec.digest.is_some() {
+            text +=
+                "the failure depends on random draws, which another build may not repeat; the file names its digest\n";
+        }
+        let end = if *is_smallest { "nothing more could go" } else { "the budget is spent" };
+        format!("{text}{runs} runs, {end}")
+    }
+}
+
+fn size(size: &Size) -> ScenarioSize {
+    let Size { nodes, operations, faults, duration } = *size;
+    ScenarioSize { nodes, operations, faults, duration: Duration::from_nanos(duration.0) }
+}

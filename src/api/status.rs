@@ -1,0 +1,60 @@
+//! The overall verdict of a run, a sweep, a check or a history.
+
+use std::fmt;
+
+/// The overall verdict on the expectations.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub enum Status {
+    /// All expectations passed.
+    Passed,
+    /// None was violated, but at least one could not be judged, for example for lack of samples.
+    Inconclusive,
+    /// At least one was violated.
+    Violated,
+    /// The simulator itself failed in a run. This takes precedence over the verdicts of the others.
+    Failed,
+}
+
+impl Status {
+    const ALL: [Status; 4] = [Status::Passed, Status::Inconclusive, Status::Violated, Status::Failed];
+
+    /// The exit status of the program: 0, 3, 1 or 70.
+    pub const fn exit_code(self) -> u8 {
+        match self {
+            Status::Passed => 0,
+            Status::Inconclusive => 3,
+            Status::Violated => 1,
+            Status::Failed => 70,
+        }
+    }
+
+    /// The value in result files: `held`, `inconclusive`, `broken` or `failed`.
+    pub const fn key(self) -> &'static str {
+        match self {
+            Status::Passed => "held",
+            Status::Inconclusive => "inconclusive",
+            Status::Violated => "broken",
+            Status::Failed => "failed",
+        }
+    }
+
+    pub(super) fn from_key(key: &str) -> Option<Status> {
+        Status::ALL.into_iter().find(|status| status.key() == key)
+    }
+
+    pub(super) fn from_exit_code(code: u8) -> Status {
+        Status::ALL.into_iter().find(|status| status.exit_code() == code).expect("a verdict has one of these codes")
+    }
+}
+
+impl fmt::Display for Status {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(match self {
+            Status::Passed => "passed",
+            Status::Inconclusive => "inconclusive",
+            Status::Violated => "violated",
+            Status::Failed => "failed",
+        })
+    }
+}

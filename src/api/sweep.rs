@@ -1,0 +1,216 @@
+//! All settings of a scenario with all seeds: in memory, in a directory, or in shards that are merged.
+
+use std::fmt;
+use std::ops::Deref;
+use std::path::PathBuf;
+use std::str::FromStr;
+use std::sync::Arc;
+
+use super::plan::is_same_place;
+use super::{Coverage, Destination, Error, Existing, Plan, Results, Scenario, Status, SweepWriter};
+use crate::campaign::fold::Aggregate;
+use crate::campaign::{self, MAX_RUNS, RunSummary};
+use crate::results::merge::{MergedRuns, join, withdraw_unpaired};
+use crate::results::ongoing::{self, OpenSweep, SET_ASIDE};
+use crate::results::provenance::Provenance;
+use crate::results::run_dir::RunDir;
+use crate::results::run_dir::StoredResults;
+use crate::results::{journal, sweep};
+
+/// A finished sweep. It dereferences to its [`Results`].
+#[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the text needs the runs"))]
+pub struct Sweep {
+    results: Results,
+    plan: Plan,
+    judged: Box<campaign::Results>,
+}
+
+/// One of several equal parts of a sweep; it is written `2/4`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Shard {
+    number: u32,
+    of: u32,
+}
+
+/// A complete shard. Expectations are judged when all shards are [merged](Plan::merge).
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct ShardResult {
+    /// The number of its runs.
+    pub runs: usize,
+    /// The number of those in which the simulator failed.
+    pub failed: usize,
+    /// Whether it was complete before, so that nothing was simulated.
+    pub was_complete: bool,
+}
+
+impl Scenario {
+    /// Simulates all settings with all seeds, in memory. [`Plan::sweep_into`] suits sweeps that are long or large.
+    pub fn sweep(&self) -> Result<Sweep, Error> {
+        self.validate()?.sweep()
+    }
+}
+
+impl Plan {
+    /// As [`Scenario::sweep`].
+    pub fn sweep(&self) -> Result<Sweep, Error> {
+        let mut folded = Aggregate::default();
+        self.simulate(&self.jobs(), 0, |record| {
+            folded.add(record);
+            Ok(())
+        })?;
+        self.conclude(folded, |sweep| {
+            let mut files = sweep.files().map_err(Error::stored)?;
+            files.push(("scenario.json", self.campaign.loaded.text.clone().into_bytes()));
+            self.results(files, &sweep.results.kept.digests())
+        })
+    }
+
+    /// Simulates all runs into a directory. Their numbers stay on disk, and an interrupted sweep can be resumed.
+    pub fn sweep_into(&self, destination: impl Into<Destination>) -> Result<Sweep, Error> {
+        let mut writer = self.begin_sweep(destination)?;
+        writer.simulate_pending()?;
+        writer.finish()
+    }
+
+    /// Simulates one shard. When resuming, it begins a shard that is missing and leaves one that is complete, so that a
+    /// batch system can repeat the same command.
+    pub fn shard_into(&self, shard: Shard, destination: impl Into<Destination>) -> Result<ShardResult, Error> {
+        let destination = destination.into();
+        let (path, provenance) = (destination.path(), Provenance::of(&self.campaign, Some(shard.pair())));
+        if matches!(destination.existing, Existing::Resume | Existing::ResumeIfInterrupted) {
+            if ongoing::set_aside_headless(path, &provenance)? {
+                self.report_damage(path, 1, &format!("the file is now {SET_ASIDE}, and all runs are repeated"));
+            }
+            if !path.join(journal::NAME).is_file()
+                && let Some(written) = StoredResults::of_runs(path, &provenance)
+            {
+                // A run in which the program failed has no digest.
+                let digests = written.manifest["digests"].as_array().map_or(0, Vec::len);
+                let runs = self.jobs_of(Some(shard), &Aggregate::default()).len();
+                return Ok(ShardResult { runs, failed: runs.saturating_sub(digests), was_complete: true });
+            }
+        }
+        let mut writer = SweepWriter::open(self, &destination, Some(shard))?;
+        writer.simulate_pending()?;
+        let OpenSweep { mut directory, journal, folded, .. } = writer.ongoing;
+        let kept = folded.kept(&self.campaign.wanted);
+        directory.stream(journal::COMPLETE, |out| journal.sorted(out).map_err(|error| error.to_string()))?;
+        ongoing::close(&mut directory, &self.campaign, &self.scenario.set, Some(shard.pair()), &kept.digests())?;
+        Ok(ShardResult { runs: folded.count(), failed: kept.failed().count(), was_complete: false })
+    }
+
+    /// Joins the directories of shards, or that of an interrupted sweep, into results. Their seeds replace the plan's.
+    pub fn merge(
+        &self,
+        shards: &[PathBuf],
+        coverage: Coverage,
+        destination: impl Into<Destination>,
+    ) -> Result<Sweep, Error> {
+        let (destination, mut plan) = (destination.into(), self.clone());
+        let merged = join(Arc::make_mut(&mut plan.campaign), shards, coverage);
+        let MergedRuns { folded, provenance, notices } = merged.map_err(|reason| self.stored_error(reason))?;
+        plan.notices.extend(notices);
+        folded.runs().for_each(|run| plan.report_bug(run));
+        // Its journal would be taken away before it is read.
+        if shards.iter().any(|shard| is_same_place(shard, destination.path())) {
+            return Err(Error::input(format!("--out: {} is one of the shards", destination.path.display())));
+        }
+        let directory = RunDir::prepare_for(destination.path(), &provenance, destination.may())?;
+        plan.write_sweep(directory, folded, destination.long_table)
+    }
+
+    pub(super) fn write_sweep(
+        &self,
+        mut directory: RunDir,
+        folded: Aggregate,
+        long_table: bool,
+    ) -> Result<Sweep, Error> {
+        self.conclude(folded, |sweep| {
+            sweep.write(&mut directory, long_table)?;
+            let seeds: Vec<u64> = sweep.results.folded.seeds().into_iter().collect();
+            let digests = sweep.results.kept.digests();
+            ongoing::close_with_seeds(&mut directory, &self.campaign, &self.scenario.set, None, &seeds, &digests)?;
+            Results::written(directory.path())
+        })
+    }
+
+    /// Judges the runs, and lets `store` make their files.
+    fn conclude(
+        &self,
+        folded: Aggregate,
+        store: impl FnOnce(sweep::Sweep<'_>) -> Result<Results, Error>,
+    ) -> Result<Sweep, Error> {
+        let Plan { campaign, notices, replication, .. } = self;
+        let mut judged = campaign.judge(folded).map_err(|reason| self.stored_error(reason))?;
+        withdraw_unpaired(campaign, &mut judged);
+        let failure = |run: &RunSummary| {
+            (run.setting, run.seed, run.failed.clone().unwrap_or_default(), self.replay_command(run.setting, run.seed))
+        };
+        let failed: Vec<_> = judged.kept.failed().map(failure).collect();
+        let results = store(sweep::Sweep { campaign, results: &judged, replication, failed: &failed, notices })?;
+        Ok(Sweep { results, plan: self.clone(), judged: Box::new(judged) })
+    }
+}
+
+impl Sweep {
+    /// What the command line prints, in this many columns, with ANSI styles.
+    #[cfg(feature = "cli")]
+    pub fn text(&self, width: usize) -> Result<String, Error> {
+        let Plan { campaign, notices, .. } = &self.plan;
+        let mut asked: Vec<_> = campaign.wanted.queries.iter().map(|query| query.metric.clone()).collect();
+        asked.dedup();
+        let title = super::replay::title(&campaign.loaded, notices, width);
+        crate::view::terminal::sweep(&title, &campaign.loaded, &self.judged, &asked)
+            .map_err(|reason| self.plan.stored_error(reason))
+    }
+}
+
+impl Deref for Sweep {
+    type Target = Results;
+
+    fn deref(&self) -> &Results {
+        &self.results
+    }
+}
+
+impl fmt::Debug for Sweep {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.results.fmt(f)
+    }
+}
+
+const FORM: &str = "needs the form I/N, like 1/4 for the first of four";
+
+impl Shard {
+    /// The shard with this number, from 1, of so many.
+    pub fn new(number: u32, of: u32) -> Result<Shard, Error> {
+        match of {
+            0 => Err(Error::input(FORM)),
+            _ if u64::from(of) > MAX_RUNS => Err(Error::input(format!("there are at most {MAX_RUNS} shards"))),
+            _ if (1..=of).contains(&number) => Ok(Shard { number, of }),
+            _ => Err(Error::input(format!("shards of {of} have the numbers 1 to {of}"))),
+        }
+    }
+
+    /// Its number, and the number of shards.
+    pub fn pair(self) -> (u32, u32) {
+        (self.number, self.of)
+    }
+}
+
+impl FromStr for Shard {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<Shard, Error> {
+        let numbers = text.split_once('/').and_then(|(number, of)| Some((number.parse().ok()?, of.parse().ok()?)));
+        numbers.map_or(Err(Error::input(FORM)), |(number, of)| Shard::new(number, of))
+    }
+}
+
+impl ShardResult {
+    /// `Failed` if the simulator failed in a run.
+    pub fn status(&self) -> Status {
+        if self.failed > 0 { Status::Failed } else { Status::Passed }
+    }
+}

@@ -1,0 +1,258 @@
+//! The events of one run: as lines, as a diagram, or for other programs.
+
+use core::time::Duration;
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+use std::ops::ControlFlow;
+
+use super::selection::Selection;
+use super::{Error, EventKind, Layout, Scenario};
+use crate::check::expectation::Subject;
+use crate::cluster::Simulation;
+use crate::cluster::observation::Observer;
+use crate::history::with_faults::edn;
+use crate::kernel::time::SimTime;
+use crate::trace::diagram::Diagram;
+use crate::trace::exports::{operations, perfetto};
+use crate::trace::recording::{FindKind, Recording, record};
+use crate::trace::{self, FindFilter, Lines, Style, TraceFilter};
+use crate::view::playback::is_still;
+
+/// One run, and a filter for its events. The run is simulated when its events are asked for.
+pub struct Trace {
+    selection: Selection,
+    filter: TraceFilter,
+    recording: OnceCell<Recording>,
+}
+
+/// The forms of a trace.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum TraceFormat {
+    /// A line of text for each event.
+    Text,
+    /// A JSON object for each event.
+    Json,
+    /// A sequence diagram of at most 40 messages.
+    Svg,
+    /// The same as pixels.
+    #[cfg(not(target_family = "wasm"))]
+    Png,
+    /// The same as text that READMEs and wikis draw.
+    Mermaid,
+    /// Trace events for Perfetto.
+    Perfetto,
+    /// The history of the operations for Jepsen's tools.
+    Edn,
+    /// A row for each operation.
+    Csv,
+}
+
+/// The operations that [`Trace::find`] looks for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Finds {
+    /// Reads that missed an acknowledged write, with the writes that they missed.
+    pub stale: bool,
+    /// Acknowledged writes that were lost, with what took their place.
+    pub lost: bool,
+    /// Operations that failed.
+    pub failed: bool,
+    /// Writes that became siblings, with those concurrent with them.
+    pub conflicts: bool,
+    /// This many of the slowest operations that succeeded.
+    pub slowest: usize,
+    /// Only the first of all these, for which a diagram has room.
+    pub first_only: bool,
+}
+
+impl Scenario {
+    /// The events of the run of the first seed in the chosen [`setting`](Scenario::setting).
+    pub fn trace(&self) -> Result<Trace, Error> {
+        Ok(Trace { selection: self.select(1)?, filter: TraceFilter::default(), recording: OnceCell::new() })
+    }
+}
+
+/// A virtual time; those beyond its range are its end.
+pub(super) fn instant(since_start: Duration) -> SimTime {
+    u64::try_from(since_start.as_nanos()).map_or(SimTime::MAX, SimTime)
+}
+
+impl Trace {
+    /// Only events of these keys.
+    pub fn keys(mut self, keys: impl IntoIterator<Item: Into<String>>) -> Trace {
+        self.filter.keys.extend(keys.into_iter().map(Into::into));
+        self
+    }
+
+    /// Only events of these nodes.
+    pub fn nodes(mut self, nodes: impl IntoIterator<Item: Into<String>>) -> Trace {
+        self.filter.nodes.extend(nodes.into_iter().map(Into::into));
+        self
+    }
+
+    /// Only these operations: names of steps, or ids such as `users/2#17`.
+    pub fn operations(mut self, operations: impl IntoIterator<Item: Into<String>>) -> Trace {
+        self.filter.ops.extend(operations.into_iter().map(Into::into));
+        self
+    }
+
+    /// Only events of these kinds.
+    pub fn kinds(mut self, kinds: impl IntoIterator<Item = EventKind>) -> Trace {
+        self.filter.kinds.extend(kinds);
+        self
+    }
+
+    /// Only events from one virtual time up to another.
+    pub fn between(mut self, from: Option<Duration>, to: Option<Duration>) -> Result<Trace, Error> {
+        (self.filter.from, self.filter.to) = stretch(from, to)?;
+        Ok(self)
+    }
+
+    /// Also gossip, probes, anti-entropy, transfers and the arrival of each message.
+    pub fn background(mut self, background: bool) -> Trace {
+        self.filter.all = background;
+        self
+    }
+
+    /// Whether nothing happens in the run: it has no clients, and its script only inspects.
+    pub fn is_idle(&self) -> bool {
+        is_still(&self.selection.config)
+    }
+
+    /// Narrows the trace to some operations. Returns what was found in words; without any, `None`.
+    pub fn find(&mut self, finds: &Finds) -> Result<Option<String>, Error> {
+        let kinds = [
+            (finds.stale, FindKind::StaleRead),
+            (finds.lost, FindKind::LostWrite),
+            (finds.failed, FindKind::Failure),
+            (finds.conflicts, FindKind::Conflict),
+        ];
+        let kinds = kinds.into_iter().filter(|(is_asked, _)| *is_asked).map(|(_, kind)| kind).collect();
+        let looks = FindFilter { kinds, slowest: finds.slowest, most: if finds.first_only { 1 } else { usize::MAX } };
+        let Selection { scenario, config, .. } = &self.selection;
+        let recording = self.recording.get_or_init(|| record(config).0);
+        self.filter.look_for(&looks, recording, config).map_err(|reason| scenario.error(reason))
+    }
+
+    /// A line of text for each event.
+    pub fn lines(&self) -> Result<Vec<String>, Error> {
+        let mut lines = Vec::new();
+        self.for_each_line(false, |line| {
+            lines.push(line);
+            ControlFlow::Continue(())
+        })?;
+        Ok(lines)
+    }
+
+    /// Hands out the lines as the run goes, as text or as JSON objects, until `each` has seen enough.
+    pub fn for_each_line(&self, json: bool, mut each: impl FnMut(String) -> ControlFlow<()>) -> Result<(), Error> {
+        let Selection { scenario, config, .. } = &self.selection;
+        let style = if json { Style::Json } else { Style::Text };
+        let trace = trace::Trace::new(config, &self.filter, style, &Lines::default());
+        let trace = trace.map_err(|reason| scenario.error(reason))?;
+        let ended = trace.play(self.filter.to.unwrap_or(SimTime::MAX), |line| match scenario.host.is_stopped() {
+            true => Err(Some(Error::interrupted())),
+            false => each(line).continue_value().ok_or(None),
+        });
+        ended.err().flatten().map_or(Ok(()), Err)
+    }
+
+    /// The trace as the content of a file. The layout is that of diagrams.
+    pub fn export(&self, format: TraceFormat, layout: &Layout) -> Result<Vec<u8>, Error> {
+        if let TraceFormat::Text | TraceFormat::Json = format {
+            let mut text = Vec::new();
+            self.for_each_line(format == TraceFormat::Json, |line| {
+                text.extend(line.bytes().chain(*b"\n"));
+                ControlFlow::Continue(())
+            })?;
+            return Ok(text);
+        }
+        self.export_recording(format, layout).map_err(|reason| self.selection.scenario.error(reason))
+    }
+
+    fn export_recording(&self, format: TraceFormat, layout: &Layout) -> Result<Vec<u8>, String> {
+        let (Selection { campaign, config, .. }, filter) = (&self.selection, &self.filter);
+        let recording = self.recording.get_or_init(|| record(config).0);
+        let chosen = || filter.operations(recording, config);
+        let diagram = || Diagram::of(recording, config, filter, self.expected_properties());
+        let title = &campaign.loaded.name;
+        match format {
+            TraceFormat::Svg => diagram().and_then(|diagram| diagram.svg(title, &layout.sheet(diagram.width())?)),
+            #[cfg(not(target_family = "wasm"))]
+            TraceFormat::Png => diagram().and_then(|diagram| diagram.png(title, &layout.sheet(diagram.width())?)),
+            TraceFormat::Mermaid => Ok(diagram()?.mermaid().into_bytes()),
+            TraceFormat::Perfetto => {
+                Ok(perfetto(recording, config, (&filter.messages(recording, config)?, &chosen()?)).into_bytes())
+            }
+            TraceFormat::Edn => Ok(edn(recording, config, &chosen()?)?.into_bytes()),
+            TraceFormat::Csv => Ok(operations(recording, config, &chosen()?)),
+            TraceFormat::Text | TraceFormat::Json => unreachable!("these are written while the run goes on"),
+        }
+    }
+
+    /// The properties that the scenario has expectations about in this setting; a diagram marks their violations.
+    fn expected_properties(&self) -> BTreeSet<super::Property> {
+        let number = self.selection.setting().number;
+        let mut named = BTreeSet::new();
+        for expectation in &self.selection.campaign.expectations {
+            if let Subject::Property { properties, .. } = &expectation.subject
+                && let Some(place) = expectation.settings.iter().position(|setting| *setting == number)
+            {
+                named.extend(&properties[place]);
+            }
+        }
+        named
+    }
+
+    /// The number of the setting, and the seed.
+    pub fn run(&self) -> super::Job {
+        super::Job { setting: self.selection.setting().number as usize, seed: self.selection.seed }
+    }
+
+    /// Steps through the whole run, whatever the filter, for comparing it with another process. `each` gets the number of
+    /// events so far, the digest so far, and the lines of the last event. Returns the last two of these numbers.
+    ///
+    /// # Errors
+    /// The first error of `each`, which ends the run.
+    pub fn step_through<E>(
+        &self,
+        mut each: impl FnMut(u64, u128, &[String]) -> Result<(), E>,
+    ) -> Result<(u64, u128), E> {
+        let (config, lines) = (&self.selection.config, Lines::default());
+        let everything = TraceFilter { all: true, ..TraceFilter::default() };
+        let mut trace = trace::Trace::new(config, &everything, Style::Text, &lines).expect("it asks for no name");
+        let mut observers: [&mut dyn Observer; 1] = [&mut trace];
+        let mut simulation = Simulation::new(config, &mut observers);
+        let mut events = None;
+        loop {
+            let mut new: Vec<String> =
+                std::iter::from_fn(|| lines.take()).map(|line| line.trim_start().into()).collect();
+            // Obsolete timeouts do not count as events.
+            if events != Some(simulation.events()) || !new.is_empty() {
+                events = Some(simulation.events());
+                if new.is_empty() {
+                    new.push(format!("{:.3} ms  work inside a node", simulation.now().as_ms()));
+                }
+                each(simulation.events(), simulation.digest(), &new)?;
+            }
+            if !simulation.step() {
+                break;
+            }
+        }
+        let end = simulation.finish();
+        each(end.events, end.digest, &["the run ends".into()])?;
+        Ok((end.events, end.digest))
+    }
+}
+
+/// The ends of a stretch of virtual time, in the right order.
+pub(super) fn stretch(
+    from: Option<Duration>,
+    to: Option<Duration>,
+) -> Result<(Option<SimTime>, Option<SimTime>), Error> {
+    match (from.map(instant), to.map(instant)) {
+        (Some(from), Some(to)) if from > to => Err(Error::input(format!("--from {from} is after --to {to}"))),
+        ends => Ok(ends),
+    }
+}

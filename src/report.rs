@@ -84,16 +84,5 @@ pub mod sweep {
 }
 
 pub mod trace {
-    #[cfg(feature = "cli")]
-    pub(crate) use crate::trace::FindFilter as Looks;
     pub use crate::trace::{TraceFilter as Asked, *};
-}
-
-// Until the command line uses the new paths.
-#[cfg(feature = "cli")]
-pub(crate) use crate::{trace::diagram, trace::recording, view::terminal};
-#[cfg(feature = "cli")]
-pub(crate) mod exports {
-    pub(crate) use crate::history::with_faults::edn;
-    pub(crate) use crate::trace::exports::*;
 }

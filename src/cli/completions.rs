@@ -5,11 +5,7 @@ use clap::{Arg, Command, ValueHint};
 use clap_complete::Shell;
 
 use super::out::{Stop, print_data};
-use crate::check::Property;
-use crate::measure::Metric;
-use crate::report::figures;
-use crate::report::trace::Kind;
-use crate::scenario::{examples, paths, schema};
+use crate::{EventKind, Property, Scenario, field_paths, figure_names, metric_paths};
 
 /// Prints the script for a shell.
 pub(super) fn print(shell: Shell, command: Command) -> Result<u8, Stop> {
@@ -30,14 +26,14 @@ fn with_values(argument: Arg) -> Arg {
     let values: Vec<String> = match argument.get_id().as_str() {
         // No space follows, since a value does.
         "set" => {
-            let fields = paths::fields(&schema()).into_iter().map(|field| field + "=");
+            let fields = field_paths().into_iter().map(|field| field + "=");
             return argument.value_parser(known(fields)).value_hint(ValueHint::Other);
         }
-        "x" | "y" => Metric::all().iter().map(Metric::to_string).filter(|name| !name.contains('(')).collect(),
-        "figure" => figures::known().map(String::from).collect(),
-        "name" => examples::names().map(String::from).collect(),
+        "x" | "y" => metric_paths().into_iter().filter(|name| !name.contains('(')).collect(),
+        "figure" => figure_names().map(String::from).collect(),
+        "name" => Scenario::examples().map(String::from).collect(),
         "property" => Property::ALL.iter().map(|property| property.name().to_string()).collect(),
-        "kind" => Kind::ALL.iter().map(|kind| kind.name().to_string()).collect(),
+        "kind" => EventKind::ALL.iter().map(|kind| kind.name().to_string()).collect(),
         _ => return argument,
     };
     argument.value_parser(known(values))

@@ -2,12 +2,8 @@
 
 use std::path::PathBuf;
 
-use super::out::{Stop, may_write, print_data, say};
-use crate::report::command::quoted;
-use crate::report::run_dir::write_new;
-use crate::scenario::errors::suggestion;
-use crate::scenario::examples::{find, names};
-use crate::scenario::source::Source;
+use super::out::{Stop, print_paths, say};
+use crate::Scenario;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ExampleArguments {
@@ -23,19 +19,9 @@ pub(super) struct ExampleArguments {
 
 /// Lists the examples, or writes one and prints the paths of its files.
 pub(super) fn example(arguments: &ExampleArguments) -> Result<u8, Stop> {
-    let Some(name) = &arguments.name else { return super::list::examples() };
-    let example = find(name).ok_or_else(|| format!("no example {name:?}{}", suggestion(name, names())))?;
+    let Some(name) = &arguments.name else { return super::list::print(&Scenario::list_examples()) };
     let path = arguments.out.clone().unwrap_or_else(|| PathBuf::from(format!("{name}.json")));
-    let mut files = vec![(path.clone(), example.text().as_bytes())];
-    files.extend(example.files.iter().map(|(file, bytes)| (path.with_file_name(file), bytes.as_slice())));
-    if path.as_os_str() == "-" || files[1..].iter().any(|(other, _)| *other == path) {
-        return Err(format!("--out: {} cannot be the name of the scenario", path.display()).into());
-    }
-    files.iter().try_for_each(|(path, _)| may_write(path, arguments.force))?;
-    for (path, bytes) in &files {
-        write_new(path, bytes)?;
-        print_data(format!("{}\n", path.display()).as_bytes())?;
-    }
-    say(&format!("run it: dynamo-sim run {}", quoted(&path.to_string_lossy())));
+    print_paths(Scenario::save_example(name, &path, arguments.force)?)?;
+    say(&format!("run it: {}", Scenario::load(path)?.command("run")));
     Ok(super::HELD)
 }

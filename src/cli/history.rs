@@ -1,18 +1,13 @@
 //! `history`: verdicts on recorded histories, or the same histories in another format.
 
 use std::io::Read;
-use std::path::Path;
 
 use clap::ValueEnum;
+use serde_json::Value as Json;
 
-use super::out::{Stop, about, print_data, say};
+use super::out::{Stop, print_data, refuse, say};
 use super::{BAD_INPUT, BROKEN, HELD, NOT_JUDGED};
-use crate::check::linear::HistoryVerdict;
-use crate::report::histories::export::{to_edn, to_jsonl};
-use crate::report::histories::judge::{KeyReport, judge};
-use crate::report::histories::{self, Format, History, show};
-use crate::report::run_dir::pretty;
-use crate::scenario::source::readable;
+use crate::{History, HistoryFormat, HistoryOptions};
 
 /// The format of a file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
@@ -69,7 +64,7 @@ pub(super) struct HistoryArguments {
 /// Judges histories, or turns one into another format.
 pub(super) fn history(arguments: &HistoryArguments) -> Result<u8, Stop> {
     if arguments.to.is_some() && arguments.files.len() > 1 {
-        return Err("--to turns one file at a time".to_string().into());
+        return refuse("--to turns one file at a time");
     }
     let mut statuses = Vec::new();
     let mut judged = Vec::new();
@@ -81,67 +76,43 @@ pub(super) fn history(arguments: &HistoryArguments) -> Result<u8, Stop> {
                 continue;
             }
         };
-        for notice in &history.notices {
-            say(&format!("{file}: note: {notice}"));
-        }
+        history.notices().iter().for_each(|notice| say(&format!("{file}: note: {notice}")));
         match arguments.to {
-            Some(Target::Jsonl) => return print_data(to_jsonl(&history).as_bytes()),
-            Some(Target::Edn) => return print_data(to_edn(&history).as_bytes()),
+            Some(Target::Jsonl) => return print_data(history.jsonl().as_bytes()),
+            Some(Target::Edn) => return print_data(history.edn().as_bytes()),
             None => {}
         }
-        let initial = match &arguments.initial {
-            Some(value) => Some(
-                history
-                    .number(value)
-                    .ok_or_else(|| format!("--initial: the values of {file} are numbers (got {value:?})"))?,
-            ),
-            None => None,
-        };
-        let reports = judge(&history, initial, arguments.budget);
-        if history.operations.is_empty() {
+        let is_empty = history.operation_count() == 0;
+        let check =
+            history.check_with(&HistoryOptions { budget: arguments.budget, initial: arguments.initial.clone() })?;
+        if is_empty {
             say(&format!("{file}: note: there is nothing to judge"));
         }
-        statuses.push(status(&reports));
+        statuses.push(check.status().exit_code());
         match arguments.format {
-            Shown::Json => judged.push(show::json(file, &history, &reports)),
-            Shown::Text => _ = print_data(show::text(file, &history, &reports).as_bytes())?,
+            Shown::Json => judged.push(check.json()),
+            Shown::Text => _ = print_data(check.text().as_bytes())?,
         }
     }
     if arguments.format == Shown::Json {
-        print_data(pretty(&judged.into()).as_bytes())?;
+        print_data(format!("{:#}\n", Json::Array(judged)).as_bytes())?;
     }
     // An unreadable file takes precedence over a violation, and that over an undecided history.
     Ok([BAD_INPUT, BROKEN, NOT_JUDGED].into_iter().find(|status| statuses.contains(status)).unwrap_or(HELD))
 }
 
 fn load(file: &str, written: Option<Written>) -> Result<History, Stop> {
-    let bytes = match file {
-        "-" => {
-            let mut bytes = Vec::new();
-            std::io::stdin().lock().read_to_end(&mut bytes).map(|_| bytes).map_err(|error| error.to_string())
-        }
-        _ => readable(Path::new(file)).and_then(|_| std::fs::read(file).map_err(|error| error.to_string())),
-    };
-    let bytes = bytes.map_err(about(file))?;
-    let text = String::from_utf8(bytes).map_err(|_| about(file)("is no text in UTF-8".into()))?;
     let format = written.map(|written| match written {
-        Written::Etcd => Format::Etcd,
-        Written::Edn => Format::Edn,
-        Written::Jsonl => Format::Jsonl,
+        Written::Etcd => HistoryFormat::Etcd,
+        Written::Edn => HistoryFormat::Edn,
+        Written::Jsonl => HistoryFormat::Jsonl,
     });
-    histories::parse(&text, format).map_err(|problems| problems.text(file).into())
-}
-
-fn status(reports: &[KeyReport]) -> u8 {
-    let is_broken =
-        |report: &KeyReport| matches!(report.verdict, HistoryVerdict::Illegal { .. }) && report.begins_with.is_none();
-    if reports.iter().any(is_broken) {
-        BROKEN
-    } else if reports.is_empty() || reports.iter().any(|report| !report.verdict.is_legal()) {
-        NOT_JUDGED
-    } else {
-        HELD
+    if file != "-" {
+        return Ok(History::load(file, format)?);
     }
+    let mut bytes = Vec::new();
+    std::io::stdin().lock().read_to_end(&mut bytes).map_err(|error| format!("{file}: {error}"))?;
+    Ok(History::from_bytes(file, bytes, format)?)
 }
 
 #[cfg(test)]
@@ -176,8 +147,7 @@ mod tests {
     #[test]
     fn a_person_is_shown_the_operation_that_cannot_be_placed() {
         let text = LOG.replace("read, :value 1", "read, :value 2");
-        let history = histories::parse(&text, None).expect("it is a history");
-        let shown = show::text("h", &history, &judge(&history, None, 100));
+        let shown = History::from_bytes("h", text.into(), None).expect("it is a history").check().text();
         assert_eq!(
             shown,
             "h: register, 2 operations on 1 key\n  not linearizable, not regular\n    \

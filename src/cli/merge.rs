@@ -2,12 +2,9 @@
 
 use std::path::PathBuf;
 
-use super::out::{Stop, about};
-use super::plan::Plan;
-use super::sweep::finish;
-use super::{Common, Format};
-use crate::report::merge::{Coverage, Merged, join};
-use crate::report::{May, RunDir};
+use super::out::Stop;
+use super::{Common, Format, sweep};
+use crate::Coverage;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct MergeArguments {
@@ -49,20 +46,9 @@ pub(super) fn merge(arguments: &MergeArguments) -> Result<u8, Stop> {
         quiet: arguments.quiet,
         ..Common::default()
     };
-    let mut plan = Plan::read(&arguments.file, &common, false)?;
+    let plan = common.scenario(&arguments.file)?.host(sweep::host(&common)).validate()?;
     let (coverage, name) =
         if arguments.partial { (Coverage::Partial, "partial") } else { (Coverage::Complete, "sweep") };
-    let merged = join(&mut plan.campaign, &arguments.shards, coverage);
-    let Merged { folded, provenance, notices } = merged.map_err(about(&arguments.file))?;
-    plan.notices.extend(notices);
-    folded.runs().for_each(|run| plan.say_failed(run, &common.set));
-    let path = arguments.out.clone().unwrap_or_else(|| plan.results(name));
-    // Its journal would be taken away before it is read.
-    let is_shard = |shard: &PathBuf| matches!((shard.canonicalize(), path.canonicalize()), (Ok(a), Ok(b)) if a == b);
-    if arguments.shards.iter().any(is_shard) {
-        return Err(format!("--out: {} is one of the shards", path.display()).into());
-    }
-    let may = if arguments.force { May::Overwrite } else { May::Begin };
-    let directory = RunDir::prepare_for(&path, &provenance, may)?;
-    finish(&plan, &common, arguments.long, directory, folded)
+    let destination = common.destination(&plan, name).long_table(arguments.long);
+    sweep::print(&plan.merge(&arguments.shards, coverage, destination)?, &common)
 }

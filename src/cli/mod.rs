@@ -6,21 +6,18 @@
 
 mod check;
 mod completions;
-mod dry_run;
 mod example;
-mod export;
 mod help;
 mod history;
+mod host;
 mod list;
 mod load;
 mod merge;
 mod out;
 mod panics;
-mod plan;
-mod playback;
 mod plot;
 mod predict;
-mod progress;
+mod replay;
 mod report;
 mod run;
 mod shrink;
@@ -36,24 +33,21 @@ use std::process::ExitCode;
 use clap::builder::PossibleValue;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 
-#[cfg(debug_assertions)]
-use crate::kernel::mutant::{self, Mutant};
-use crate::report::provenance::BUILD;
-use crate::scenario;
+use crate::{BUILD, Destination, Existing, Scenario, Seeds, Status, parse};
 use out::{Stop, print_data, say};
 
 /// All expectations held.
-const HELD: u8 = 0;
+const HELD: u8 = Status::Passed.exit_code();
 /// An expectation was broken.
-const BROKEN: u8 = 1;
+const BROKEN: u8 = Status::Violated.exit_code();
 /// Bad usage, a bad scenario, or input that cannot be read.
 const BAD_INPUT: u8 = 2;
 /// An expectation could not be judged.
-const NOT_JUDGED: u8 = 3;
+const NOT_JUDGED: u8 = Status::Inconclusive.exit_code();
 /// Results could not be written.
 const NO_OUTPUT: u8 = 4;
 /// The program has panicked, perhaps in one of several runs. This takes precedence over the results of the others.
-const FAILED: u8 = 70;
+const FAILED: u8 = Status::Failed.exit_code();
 /// The program was interrupted.
 const INTERRUPTED: i32 = 130;
 
@@ -64,8 +58,8 @@ struct Arguments {
     #[command(subcommand)]
     command: Command,
     /// Limit for the estimated memory of a run
-    #[arg(long, global = true, value_name = "SIZE", default_value = "4GiB", value_parser = scenario::scalars::parse_size)]
-    max_memory: scenario::scalars::Size,
+    #[arg(long, global = true, value_name = "SIZE", default_value = "4GiB", value_parser = parse::size)]
+    max_memory: u64,
     /// Activate a seeded bug, to check that a property detects it
     #[cfg(debug_assertions)]
     #[arg(long, global = true, value_name = "ID", value_parser = mutant_ids(), ignore_case = true, help_heading = "Seeded bugs")]
@@ -86,7 +80,7 @@ enum Command {
     #[command(after_help = help::TRACE)]
     Trace(trace::TraceArguments),
     /// Repeat a run, or verify that two processes play the same run
-    Replay(trace::ReplayArguments),
+    Replay(replay::ReplayArguments),
     /// Predict staleness and latency by the WARS model, and compare with runs
     Predict(predict::PredictArguments),
     /// Check properties over many seeds with random faults
@@ -158,8 +152,8 @@ struct CheckArguments {
     /// Scenario file or name of an example; `-` is standard input. Without one, the built-in profile
     file: Option<String>,
     /// Seeds, instead of 1..1000: a count, or `first..last`
-    #[arg(long, value_name = "A..B", value_parser = scenario::numbers::parse_seeds)]
-    seeds: Option<scenario::numbers::Seeds>,
+    #[arg(long, value_name = "A..B", value_parser = parse::seeds)]
+    seeds: Option<Seeds>,
     /// Number of parallel runs; does not affect the results
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
@@ -182,7 +176,7 @@ struct RunArguments {
     /// Scenario file or name of an example; `-` is standard input. With --chaos and without a file: the built-in profile of `check`
     #[arg(
         required_unless_present = "chaos",
-        default_value_if("chaos", "true", crate::campaign::swarm::BUILT_IN),
+        default_value_if("chaos", "true", Scenario::PROFILE),
         default_value = "",
         hide_default_value = true
     )]
@@ -201,11 +195,11 @@ struct RunArguments {
 #[derive(Debug, Default, clap::Args)]
 struct Common {
     /// One seed, instead of those of the scenario
-    #[arg(long, value_name = "N", value_parser = scenario::numbers::parse_seed, conflicts_with = "seeds")]
+    #[arg(long, value_name = "N", value_parser = parse::seed, conflicts_with = "seeds")]
     seed: Option<u64>,
     /// Several seeds: a count, or `first..last`
-    #[arg(long, value_name = "A..B", value_parser = scenario::numbers::parse_seeds)]
-    seeds: Option<scenario::numbers::Seeds>,
+    #[arg(long, value_name = "A..B", value_parser = parse::seeds)]
+    seeds: Option<Seeds>,
     /// Number of parallel runs; does not affect the results
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
@@ -226,6 +220,19 @@ struct Common {
     quiet: bool,
 }
 
+impl Common {
+    /// Opens a scenario with these options.
+    fn scenario(&self, file: &str) -> Result<Scenario, Stop> {
+        load::open(file, &self.set, self.seed.map(|seed| Seeds::Range(seed, seed)).or(self.seeds))
+    }
+
+    /// The output directory; by default the one of this name among the results of the plan.
+    fn destination(&self, plan: &crate::Plan, name: &str) -> Destination {
+        let path = self.out.clone().unwrap_or_else(|| std::path::Path::new("results").join(plan.name()).join(name));
+        Destination::new(path).existing(if self.force { Existing::Overwrite } else { Existing::Refuse })
+    }
+}
+
 /// The version with the mark of the build. clap needs a text that lives as long as the program.
 fn version() -> &'static str {
     format!("{} (build {BUILD})", env!("CARGO_PKG_VERSION")).leak()
@@ -242,11 +249,7 @@ fn assignment(text: &str) -> Result<(String, String), String> {
 /// The ids of seeded bugs with their descriptions.
 #[cfg(debug_assertions)]
 fn mutant_ids() -> clap::builder::PossibleValuesParser {
-    Mutant::ALL
-        .iter()
-        .map(|bug| PossibleValue::new(bug.id()).help(format!("{}: {}", bug.place(), bug.what())))
-        .collect::<Vec<_>>()
-        .into()
+    crate::seeded_bugs().map(|bug| PossibleValue::new(bug.id).help(bug.about)).collect::<Vec<_>>().into()
 }
 
 /// Runs the program.
@@ -269,11 +272,10 @@ pub fn main_with(arguments: impl IntoIterator<Item = OsString>, launcher: Option
     panics::on_panics();
     let mut matches = help::grouped(Arguments::command()).get_matches_from(arguments);
     let arguments = Arguments::from_arg_matches_mut(&mut matches).unwrap_or_else(|error| error.exit());
-    load::allow(arguments.max_memory.0);
+    load::allow(arguments.max_memory);
     #[cfg(debug_assertions)]
-    if let Some(bug) = arguments.mutant.as_deref().and_then(Mutant::from_id) {
-        mutant::plant(Some(bug));
-        say(&mutant::notice(bug));
+    if let Some(notice) = arguments.mutant.as_deref().and_then(crate::plant_bug) {
+        say(&notice);
     }
     panics::caught(|| dispatch(arguments.command).unwrap_or_else(Stop::say)).unwrap_or_else(|why| {
         say(&format!("a bug of the program: {why}; please report it with this command"));
@@ -287,7 +289,7 @@ fn dispatch(command: Command) -> Result<u8, Stop> {
         Command::Sweep(arguments) => sweep::sweep(&arguments),
         Command::Merge(arguments) => merge::merge(&arguments),
         Command::Trace(arguments) => trace::trace(&arguments),
-        Command::Replay(arguments) => trace::replay(&arguments),
+        Command::Replay(arguments) => replay::replay(&arguments),
         Command::Predict(arguments) => predict::predict(&arguments),
         Command::Check(arguments) => check::check(&arguments),
         Command::Shrink(arguments) => shrink::shrink(&arguments),
@@ -297,8 +299,8 @@ fn dispatch(command: Command) -> Result<u8, Stop> {
             Ok(results.max().unwrap_or(HELD))
         }
         Command::Example(arguments) => example::example(&arguments),
-        Command::Schema => print_data(crate::report::run_dir::pretty(&scenario::schema()).as_bytes()),
-        Command::List { marks: true, .. } => list::marks(),
+        Command::Schema => print_data(crate::schema().as_bytes()),
+        Command::List { marks: true, .. } => list::print(&crate::coverage_points()),
         Command::List { directory, marks: false } => list::list(directory.as_deref()),
         Command::Report(arguments) => report::report(&arguments),
         Command::History(arguments) => history::history(&arguments),

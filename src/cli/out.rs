@@ -4,12 +4,10 @@ use std::io::{IsTerminal, Write};
 use std::path::Path;
 
 use super::{BAD_INPUT, HELD, NO_OUTPUT};
-use crate::report::OutputError;
-use crate::report::terminal::Title;
-use crate::scenario::Loaded;
-use crate::scenario::errors::Errors;
+use crate::{Error, Results};
 
 /// Why a command ends early.
+#[derive(Clone)]
 pub(super) struct Stop {
     /// The exit status.
     pub status: u8,
@@ -31,36 +29,39 @@ impl From<String> for Stop {
     }
 }
 
-impl From<Errors> for Stop {
-    fn from(errors: Errors) -> Stop {
-        Stop::from(if is_heard_by_a_person() { errors.render() } else { errors.to_string() })
+impl From<Error> for Stop {
+    fn from(error: Error) -> Stop {
+        Stop {
+            status: error.exit_code(),
+            why: if is_heard_by_a_person() { error.annotated() } else { error.to_string() },
+        }
     }
 }
 
-impl From<OutputError> for Stop {
-    fn from(error: OutputError) -> Stop {
-        Stop { status: NO_OUTPUT, why: error.to_string() }
-    }
+/// Refuses options that do not go together.
+pub(super) fn refuse<T>(why: impl Into<String>) -> Result<T, Stop> {
+    Err(why.into().into())
 }
 
-/// Turns what is wrong with a file into the reason to stop.
-pub(super) fn about(file: &str) -> impl Fn(String) -> Stop {
-    move |reason| Stop::from(format!("{file}: {reason}"))
+/// Writes a file, and prints its path.
+pub(super) fn write_and_name(path: &Path, bytes: impl AsRef<[u8]>) -> Result<u8, Stop> {
+    crate::write_file(path, bytes)?;
+    print_paths([path])
 }
 
-/// Makes sure that a file can be written, and that none is overwritten without being asked to.
-pub(super) fn may_write(path: &Path, force: bool) -> Result<(), Stop> {
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
-    let why = if path.is_dir() {
-        "is a directory"
-    } else if path.exists() && !force {
-        "is there already; --force overwrites it"
-    } else if folder.is_some_and(|folder| !folder.is_dir()) {
-        "there is no such directory"
-    } else {
-        return Ok(());
-    };
-    Err(OutputError { path: path.to_path_buf(), reason: why.into() }.into())
+/// Prints a line for each path.
+pub(super) fn print_paths(paths: impl IntoIterator<Item: AsRef<Path>>) -> Result<u8, Stop> {
+    print_data(paths.into_iter().map(|path| format!("{}\n", path.as_ref().display())).collect::<String>().as_bytes())
+}
+
+/// Prints a file of results, which may be larger than memory.
+pub(super) fn print_file(results: &Results, name: &str) -> Result<u8, Stop> {
+    written(std::io::copy(&mut results.reader(name)?, &mut std::io::stdout().lock()).map(drop))
+}
+
+/// Prints the text of results, and where they are.
+pub(super) fn print_results(results: &Results, text: &str) -> Result<u8, Stop> {
+    print_styled(&format!("{text}results in {}\n", results.path().unwrap_or(Path::new("")).display()))
 }
 
 /// Prints data as it is. Returns the exit status of a command that has done its work with it.
@@ -97,15 +98,10 @@ pub(super) fn say_again(text: &str) {
 }
 
 /// Columns of the terminal; 100 where there is none, so that files and pipes always get the same text.
-fn terminal_width() -> usize {
+pub(super) fn terminal_width() -> usize {
     let width =
         if std::io::stdout().is_terminal() { terminal_size::terminal_size().map(|(width, _)| width.0) } else { None };
     width.map_or(100, usize::from).max(40)
-}
-
-/// What stands above results on a terminal.
-pub(super) fn title<'a>(loaded: &'a Loaded, notices: &'a [String]) -> Title<'a> {
-    Title { name: &loaded.name, about: &loaded.about, notices, width: terminal_width() }
 }
 
 /// Whether standard error is a terminal.

@@ -1,20 +1,13 @@
 //! `predict`: the WARS model for the network of a scenario, compared with simulated runs.
 
+use std::time::Duration;
+
 use clap::ValueEnum;
 
-use super::assignment;
-use super::load::{load, open};
-use super::out::{Stop, about, print_data, print_styled, title};
-use super::plan::play_each;
-use crate::campaign::Campaign;
-use crate::campaign::predict::{Simulate, TRIALS_MAX, Wish, metrics, predictions};
-use crate::kernel::time::Span;
-use crate::report::predict;
-use crate::report::run_dir::pretty;
-use crate::report::tables::axes;
-use crate::scenario::numbers;
-use crate::scenario::scalars::parse_duration;
-use crate::scenario::source::Source;
+use super::host::{Display, Terminal};
+use super::out::{Stop, print_data, print_styled, terminal_width};
+use super::{assignment, load};
+use crate::{Comparison, PredictOptions, Seeds, parse};
 
 /// The output formats.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
@@ -32,14 +25,14 @@ pub(super) struct PredictArguments {
     /// Scenario file or name of an example; `-` is standard input
     file: String,
     /// Trials of the model
-    #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(1..=TRIALS_MAX))]
+    #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(1..=PredictOptions::MAX_TRIALS))]
     trials: u64,
     /// Seed of the trials; runs use the seeds of the scenario
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = numbers::parse_seed)]
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = parse::seed)]
     seed: u64,
     /// Additional times after the ack for the probability of a fresh read
-    #[arg(long, value_name = "DURATION", value_delimiter = ',', default_value = "1ms,10ms,100ms", value_parser = parse_duration)]
-    after: Vec<Span>,
+    #[arg(long, value_name = "DURATION", value_delimiter = ',', default_value = "1ms,10ms,100ms", value_parser = parse::duration)]
+    after: Vec<Duration>,
     /// Predict all R and W up to N
     #[arg(long)]
     all: bool,
@@ -50,8 +43,8 @@ pub(super) struct PredictArguments {
     #[arg(long)]
     no_simulation: bool,
     /// Seeds of the runs: a count, or `first..last`
-    #[arg(long, value_name = "A..B", value_parser = numbers::parse_seeds)]
-    seeds: Option<numbers::Seeds>,
+    #[arg(long, value_name = "A..B", value_parser = parse::seeds)]
+    seeds: Option<Seeds>,
     /// Number of parallel runs; does not affect the results
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
@@ -65,36 +58,18 @@ pub(super) struct PredictArguments {
 
 /// Predicts, simulates, compares and prints.
 pub(super) fn predict(arguments: &PredictArguments) -> Result<u8, Stop> {
-    let source = open(&arguments.file)?;
-    let loaded = load(&*source, &arguments.set)?;
-    let seeds = arguments.seeds.map(|seeds| seeds.bounds(loaded.base.seed.0));
-    let campaign = Campaign::new(loaded, seeds).map_err(about(&arguments.file))?;
-    let text = told(arguments, &*source, &campaign).map_err(about(&arguments.file))?;
+    let PredictArguments { trials, seed, all, .. } = *arguments;
+    let comparison = match (arguments.no_simulation, arguments.ladder) {
+        (true, _) => Comparison::Nothing,
+        (false, false) => Comparison::Scenario,
+        (false, true) => Comparison::Ladder,
+    };
+    let options = PredictOptions { trials, seed, after: arguments.after.clone(), all_quorums: all, comparison };
+    let scenario = load::open(&arguments.file, &arguments.set, arguments.seeds)?;
+    let prediction = scenario.host(Terminal::new(arguments.jobs, Display::Quiet)).predict_with(&options)?;
     match arguments.format {
-        PredictFormat::Text => print_styled(&text),
-        PredictFormat::Json | PredictFormat::Csv => print_data(text.as_bytes()),
+        PredictFormat::Text => print_styled(&prediction.text(terminal_width())),
+        PredictFormat::Json => print_data(prediction.json().as_bytes()),
+        PredictFormat::Csv => print_data(&prediction.csv()),
     }
-}
-
-/// The output, or an error.
-fn told(arguments: &PredictArguments, source: &dyn Source, campaign: &Campaign) -> Result<String, String> {
-    let loaded = &campaign.loaded;
-    let wish = Wish {
-        trials: arguments.trials as usize,
-        seed: arguments.seed,
-        metrics: metrics(&arguments.after),
-        all: arguments.all,
-    };
-    let simulate = match (arguments.no_simulation, arguments.ladder) {
-        (true, _) => Simulate::Nothing,
-        (false, false) => Simulate::Scenario,
-        (false, true) => Simulate::Ladder,
-    };
-    let play = |configs: &[_], wanted: &_| play_each(configs, wanted, arguments.jobs);
-    let rows = predictions(source, campaign, &wish, simulate, &play)?;
-    Ok(match arguments.format {
-        PredictFormat::Text => predict::text(&title(loaded, &loaded.notices), &rows, &wish),
-        PredictFormat::Json => pretty(&predict::json(&loaded.name, &rows, &wish, &loaded.notices)),
-        PredictFormat::Csv => String::from_utf8(predict::csv(&axes(loaded), &rows, &wish)).expect("tables are text"),
-    })
 }

@@ -1,13 +1,10 @@
 //! `report`: an HTML page for each result in a directory.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use super::out::{Stop, print_data};
-use super::{HELD, playback};
-use crate::report::figures;
-use crate::report::page::page_beside;
-use crate::report::results::Results;
-use crate::report::run_dir::write_new;
+use super::out::{Stop, refuse, write_and_name};
+use super::{HELD, load};
+use crate::Results;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ReportArguments {
@@ -23,43 +20,32 @@ pub(super) struct ReportArguments {
 
 /// Writes the pages and prints their paths. If one fails, none is written.
 pub(super) fn report(arguments: &ReportArguments) -> Result<u8, Stop> {
-    for (path, html) in pages(arguments)? {
-        write_new(&path, html.as_bytes())?;
-        print_data(format!("{}\n", path.display()).as_bytes())?;
-    }
-    Ok(HELD)
-}
-
-fn pages(arguments: &ReportArguments) -> Result<Vec<(PathBuf, String)>, Stop> {
-    let found = Results::open(&arguments.directory)?;
+    let found = Results::open_all(&arguments.directory)?;
+    let places: Vec<&Path> = found.iter().filter_map(Results::path).collect();
     if arguments.out.is_some() && found.len() > 1 {
-        let names: Vec<String> = found.iter().map(|results| results.path().display().to_string()).collect();
-        return Err(format!("--out names one file, and there are several results: {}", names.join(", ")).into());
+        let names: Vec<String> = places.iter().map(|place| place.display().to_string()).collect();
+        return refuse(format!("--out names one file, and there are several results: {}", names.join(", ")));
     }
-    if arguments.playback && !found.iter().any(|results| matches!(results, Results::Run(_))) {
-        let why = "--playback goes with the results of a single run; of a sweep, `dynamo-sim trace` plays one with --format html";
-        return Err(why.to_string().into());
+    if arguments.playback && found.iter().all(Results::is_sweep) {
+        return refuse(
+            "--playback goes with the results of a single run; of a sweep, `dynamo-sim trace` plays one with --format html",
+        );
     }
     let mut pages = Vec::new();
-    for results in &found {
-        let path = arguments.out.clone().unwrap_or_else(|| beside(results));
-        let played = match results {
-            Results::Run(run) if arguments.playback => {
-                let stem = path.file_stem().unwrap_or_default().to_string_lossy();
-                Some((format!("{stem}-playback.html"), playback::again(run)?))
-            }
-            _ => None,
-        };
-        let link = played.as_ref().map(|(name, _)| name.as_str());
-        pages.push((path.clone(), page_beside(results, &figures::all(results), link)?));
-        pages.extend(played.map(|(name, html)| (path.with_file_name(name), html)));
+    for (results, place) in found.iter().zip(places) {
+        let path = arguments.out.clone().unwrap_or_else(|| beside(place));
+        let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+        let link = (arguments.playback && !results.is_sweep()).then(|| format!("{stem}-playback.html"));
+        pages.push((path.clone(), results.report_beside(link.as_deref())?));
+        if let Some(link) = link {
+            pages.push((path.with_file_name(link), results.playback(load::allowed())?));
+        }
     }
-    Ok(pages)
+    pages.iter().try_fold(HELD, |_, (path, html)| write_and_name(path, html))
 }
 
 /// The file beside the directory of the results, with its name; `report.html` for a directory `sweep`.
-fn beside(results: &Results) -> PathBuf {
-    let place = results.path();
+fn beside(place: &Path) -> PathBuf {
     // `.` and `..` have no name.
     let place = match place.file_name() {
         Some(_) => place.to_path_buf(),
@@ -72,23 +58,11 @@ fn beside(results: &Results) -> PathBuf {
 
 #[cfg(test)]
 mod tests {
-    use std::path::Path;
-
     use super::*;
 
     #[test]
     fn a_page_lies_beside_its_results() {
-        let run = |path: &str| {
-            beside(&Results::Run(Box::new(crate::report::results::RunFiles {
-                path: path.into(),
-                manifest: serde_json::Value::Null,
-                summary: serde_json::Value::Null,
-                timeline: Default::default(),
-                latency: Default::default(),
-                staleness: Default::default(),
-                scenario: String::new(),
-            })))
-        };
+        let run = |path: &str| beside(Path::new(path));
         assert_eq!(run("results/quickstart/run-1"), Path::new("results/quickstart/run-1.html"));
         assert_eq!(run("results/quickstart/run-1/"), Path::new("results/quickstart/run-1.html"));
         assert_eq!(run("results/nrw-tradeoff/sweep"), Path::new("results/nrw-tradeoff/report.html"));

@@ -1,143 +1,36 @@
 //! `run` and `validate`.
 
-use super::load::{load, open};
-use super::out::{Stop, about, print_data, print_styled, say, title};
-use super::panics::caught;
-use super::plan::Plan;
-use super::progress::Progress;
+use super::host::{Display, Terminal};
+use super::out::{Stop, print_data, print_file, print_results, say, terminal_width};
 use super::sweep::{self, How};
-use super::{Common, FAILED, Format, HELD, RunArguments};
-use crate::campaign::fold::{Folded, Record};
-use crate::campaign::play::play_watched;
-use crate::campaign::{Campaign, Kept, Played, expect};
-use crate::cluster::config::RunConfig;
-use crate::cluster::observation::Observer;
-use crate::report::history_log::HistoryLog;
-use crate::report::journal;
-use crate::report::ongoing::REPORT;
-use crate::report::provenance::Provenance;
-use crate::report::single::Single;
-use crate::report::tables;
-use crate::report::terminal;
-use crate::report::{Manifest, May, OutputError, RunDir};
-
-/// The history of a run, in its directory.
-const HISTORY: &str = "history.jsonl";
+use super::{Format, HELD, RunArguments, load};
 
 /// Checks a scenario without simulating it.
 pub(super) fn validate(file: &str, set: &[(String, String)]) -> Result<u8, Stop> {
-    let campaign = Campaign::new(load(&*open(file)?, set)?, None).map_err(about(file))?;
-    let (_, notices) = campaign.first_runs().map_err(about(file))?;
-    let Campaign { loaded, seeds: (first, last), .. } = &campaign;
-    for notice in &notices {
-        say(&format!("{file}: note: {notice}"));
-    }
-    let (settings, seeds) = (loaded.settings.len(), last - first + 1);
-    say(&format!("{file}: valid, {settings} setting{}, {seeds} seed{}", plural(settings as u64), plural(seeds)));
+    let plan = load::open(file, set, None)?.validate()?;
+    plan.notices().iter().for_each(|notice| say(&format!("{file}: note: {notice}")));
+    let count = |count: usize, what: &str| format!("{count} {what}{}", if count == 1 { "" } else { "s" });
+    say(&format!("{file}: valid, {}, {}", count(plan.setting_count(), "setting"), count(plan.seeds().count(), "seed")));
     Ok(HELD)
-}
-
-fn plural(count: u64) -> &'static str {
-    if count == 1 { "" } else { "s" }
 }
 
 /// Runs a scenario and writes its results.
 pub(super) fn run(arguments: &RunArguments) -> Result<u8, Stop> {
     let common = &arguments.common;
-    let mut plan = Plan::read(&arguments.file, common, arguments.chaos)?;
-    match plan.campaign.is_single() {
-        true => {
-            plan.campaign = plan.campaign.with_unasserted();
-            single(&plan, common, arguments.history)
-        }
-        false => sweep::play(&mut plan, common, &How::default(), arguments.history),
+    let plan = common.scenario(&arguments.file)?.chaos(arguments.chaos).history(arguments.history).validate()?;
+    if plan.run_count() > 1 {
+        return sweep::simulate(plan, common, &How::default());
     }
-}
-
-/// Plays a single run and writes its results.
-fn single(plan: &Plan<'_>, common: &Common, wants_history: bool) -> Result<u8, Stop> {
-    let path = common.out.clone().unwrap_or_else(|| plan.results(&format!("run-{}", plan.campaign.seeds.0)));
-    let may = if common.force { May::Overwrite } else { May::Begin };
-    let (config, _) = plan.campaign.config(0, plan.campaign.seeds.0).expect("it was made before");
-    let mut directory = RunDir::prepare_for(&path, &Provenance::of(&plan.campaign, None), may)?;
-    let wants_history = wants_history || config.measure.history;
-    let mut run = match caught(|| play_one(plan, &config, &mut directory, wants_history, common.quiet)) {
-        Ok(run) => run?,
-        Err(why) => {
-            let setting = plan.campaign.loaded.settings[0].number;
-            plan.say_failed(&Kept::failed(setting, plan.campaign.seeds.0, &plan.campaign.wanted, why), &common.set);
-            // An incomplete history is useless.
-            let _ = directory.remove(&format!("{HISTORY}.partial"));
-            return Ok(FAILED);
-        }
-    };
-    plan.campaign.explain_steps(&mut run);
-    let single = Single::new(&plan.campaign, &plan.notices, &config, &run);
-    write_single(plan, common, directory, &single)?;
-    let status = single.exit_status();
-    if common.quiet {
-        return Ok(status);
-    }
-    let loaded = &plan.campaign.loaded;
+    let destination = common.destination(&plan, &format!("run-{}", plan.seeds().start()));
+    let host = Terminal::new(None, if common.quiet { Display::Quiet } else { Display::Time });
+    let run = host.end(plan.host(host.clone()).run_into(destination))?;
     match common.format {
-        Format::Text => {
-            let properties = expect::looked_at(loaded, &plan.campaign.expectations, &run);
-            let title = title(loaded, &plan.notices);
-            let text = terminal::run(&title, &config, &run, &single.judgements, &properties);
-            print_styled(&format!("{text}results in {}\n", path.display()))
-        }
-        Format::Json => print_data(single.summary().as_bytes()),
-        Format::Csv => {
-            let (mut folded, mut table) = (Folded::default(), Vec::new());
-            folded.add(Record::of(&config, &run));
-            tables::runs(loaded, &folded, &single.kept, &single.judgements, &mut table)?;
-            print_data(&table)
-        }
+        _ if common.quiet => Ok(HELD),
+        Format::Text => print_results(&run, &run.text(terminal_width())),
+        Format::Json => print_file(&run, "summary.json"),
+        Format::Csv => print_data(&run.csv()?),
     }?;
-    Ok(status)
-}
-
-/// Plays a single run, and writes its history if requested.
-fn play_one(
-    plan: &Plan<'_>,
-    config: &RunConfig,
-    directory: &mut RunDir,
-    wants_history: bool,
-    quiet: bool,
-) -> Result<Played, OutputError> {
-    let setting = plan.campaign.loaded.settings[0].number;
-    let mut progress = Progress::of(config, quiet);
-    let mut watchers: Vec<&mut dyn Observer> = Vec::new();
-    watchers.extend(progress.as_mut().map(|progress| progress as &mut dyn Observer));
-    if !wants_history {
-        return Ok(play_watched(config, setting, &plan.campaign.wanted, true, watchers));
-    }
-    let mut log = HistoryLog::new(config, directory.begin(HISTORY)?);
-    watchers.push(&mut log);
-    let run = play_watched(config, setting, &plan.campaign.wanted, true, watchers);
-    directory.keep(HISTORY, log.finish())?;
-    Ok(run)
-}
-
-fn write_single(
-    plan: &Plan<'_>,
-    common: &Common,
-    mut directory: RunDir,
-    single: &Single<'_>,
-) -> Result<(), OutputError> {
-    for (name, bytes) in single.files() {
-        directory.write(name, &bytes)?;
-    }
-    directory.finish(&Manifest {
-        scenario_hash: &plan.hash(),
-        set: &common.set,
-        shard: None,
-        seeds: &[single.run.seed],
-        digests: &single.kept.digests(),
-    })?;
-    // What an interrupted sweep has left there would be resumed over these results.
-    directory.remove(journal::NAME)?;
-    directory.remove(REPORT)
+    Ok(run.status().exit_code())
 }
 
 #[cfg(test)]
@@ -147,12 +40,11 @@ mod tests {
     use serde_json::{Value as Json, json};
 
     use super::*;
-    use crate::campaign::KeptRuns;
-    use crate::campaign::play::play;
-    use crate::check::evaluate;
-    use crate::cli::{BAD_INPUT, NO_OUTPUT};
-    use crate::report::run_dir::sorted_entries;
-    use crate::report::terminal::Title;
+    use crate::cli::{BAD_INPUT, Common, NO_OUTPUT};
+    use crate::results::files::sorted_entries;
+    use crate::{History, Scenario, Status};
+
+    const HISTORY: &str = "history.jsonl";
 
     /// The exit status.
     fn run(arguments: &RunArguments) -> u8 {
@@ -248,9 +140,8 @@ mod tests {
         assert_eq!(run(&arguments(path, &scenario, "out", |a| a.history = true)), HELD);
         let text = std::fs::read_to_string(path.join("out").join(HISTORY)).expect("it is there");
         assert_eq!(text, GOLDEN_HISTORY);
-        let history = crate::report::histories::parse(&text, None).expect("it is a history");
-        let reports = crate::report::histories::judge::judge(&history, None, 1_000);
-        assert!(reports.len() == 1 && reports[0].verdict.is_legal(), "{reports:?}");
+        let check = History::load(path.join("out").join(HISTORY), None).expect("it is a history").check();
+        assert_eq!(check.keys().collect::<Vec<_>>(), [("K", Status::Passed)]);
         // The run is the same, and the manifest names one file more.
         let manifest = |name: &str| -> Json {
             let text = std::fs::read_to_string(path.join(name).join("manifest.json")).expect("it is there");
@@ -455,14 +346,7 @@ mod tests {
         let scenario = PAIR
             .replace("EXPECT", r#"{ "metric": "get.count", "above": 1 }, { "metric": "lost.writes", "equals": 0 }"#);
         let arguments = arguments(directory.path(), &scenario, "out", |_| {});
-        let plan = Plan::read(&arguments.file, &arguments.common, false);
-        let plan = plan.unwrap_or_else(|stop| panic!("{}", stop.why));
-        let (config, _) = plan.campaign.config(0, 1).expect("it runs");
-        let run = play(&config, 0, &plan.campaign.wanted, true);
-        let judgements = evaluate(&plan.campaign.expectations, &KeptRuns::new(&plan.campaign.wanted, [run.kept()]));
-        let title =
-            Title { name: &plan.campaign.loaded.name, about: &plan.campaign.loaded.about, notices: &[], width: 80 };
-        let text = terminal::run(&title, &config, &run, &judgements, &[]);
+        let text = Scenario::load(&arguments.file).and_then(|scenario| scenario.run()).expect("it runs").text(80);
         let plain = anstream::adapter::strip_str(&text).to_string();
         let lines: Vec<&str> =
             plain.lines().filter(|line| !line.contains("digest") && !line.contains("events")).collect();
@@ -487,5 +371,7 @@ One write, one read.
 
   ✗ get.count above 1     it is 1
   ✓ lost.writes equals 0  0
+
+  note storage takes no time
 ";
 }

@@ -34,23 +34,16 @@ pub(super) fn on_signals() {
     let _ = signal_hook::flag::register(signal_hook::consts::SIGXFSZ, &TOO_LARGE);
 }
 
-/// While it exists, the first signal only sets a flag.
-pub(super) struct Listening(());
-
-impl Listening {
-    pub(super) fn begin() -> Listening {
-        STATE.store(HEARD, Ordering::SeqCst);
-        Listening(())
-    }
-
-    /// Whether a signal was received.
-    pub(super) fn is_asked(&self) -> bool {
-        STATE.load(Ordering::SeqCst) == ASKED
+/// While a sweep listens, the first signal only sets a flag.
+pub(super) fn listen(listens: bool) {
+    if listens {
+        let _ = STATE.compare_exchange(AT_ONCE, HEARD, Ordering::SeqCst, Ordering::SeqCst);
+    } else {
+        STATE.store(AT_ONCE, Ordering::SeqCst);
     }
 }
 
-impl Drop for Listening {
-    fn drop(&mut self) {
-        STATE.store(AT_ONCE, Ordering::SeqCst);
-    }
+/// Whether a signal was received.
+pub(super) fn is_asked() -> bool {
+    STATE.load(Ordering::Relaxed) == ASKED
 }

@@ -8,14 +8,12 @@ use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::process::{Child, ChildStdout, Command, Stdio};
 
 use super::out::{Stop, print_data, say, written};
+use super::trace::Which;
 use super::{NO_OUTPUT, load};
-use crate::cluster::Simulation;
-use crate::cluster::config::RunConfig;
-use crate::cluster::observation::Observer;
-use crate::report::trace::{Asked, Lines, Style, Trace};
+use crate::Trace;
 
 /// Separates the lines of an event; no line contains it.
-const BETWEEN: char = '\u{1e}';
+const BETWEEN: &str = "\u{1e}";
 
 /// The executable and the leading arguments that start this program, if it is not the current executable.
 #[expect(clippy::disallowed_types, reason = "it is a property of the process")]
@@ -36,53 +34,22 @@ fn this_program() -> io::Result<Command> {
 
 /// The run for the other process.
 pub(super) struct Twin<'a> {
-    /// Whether the run is as `check` draws it.
-    pub chaos: bool,
-    pub file: &'a str,
+    pub which: &'a Which,
     /// The scenario, since standard input can be read only once.
     pub text: &'a str,
     pub seed: u64,
-    pub setting: u32,
-    pub set: &'a [(String, String)],
+    pub setting: usize,
 }
 
 /// Plays a run and passes on one line for each event, until `each` fails. Returns the number of events and the digest.
-fn play<E>(config: &RunConfig, mut each: impl FnMut(&str) -> Result<(), E>) -> Result<(u64, u128), E> {
-    let lines = Lines::default();
-    let asked = Asked { all: true, ..Asked::default() };
-    let mut trace = Trace::new(config, &asked, Style::Text, &lines).expect("it asks for no name");
-    let mut observers: [&mut dyn Observer; 1] = [&mut trace];
-    let mut simulation = Simulation::new(config, &mut observers);
-    let mut events = None;
-    loop {
-        let mut text = String::new();
-        while let Some(line) = lines.take() {
-            if !text.is_empty() {
-                text.push(BETWEEN);
-            }
-            text.push_str(line.trim_start());
-        }
-        // Obsolete timeouts do not count as events.
-        if events != Some(simulation.events()) || !text.is_empty() {
-            events = Some(simulation.events());
-            if text.is_empty() {
-                text = format!("{:.3} ms  work inside a node", simulation.now().as_ms());
-            }
-            each(&format!("{}\t{:032x}\t{text}", simulation.events(), simulation.digest()))?;
-        }
-        if !simulation.step() {
-            break;
-        }
-    }
-    let end = simulation.finish();
-    each(&format!("{}\t{:032x}\tthe run ends", end.events, end.digest))?;
-    Ok((end.events, end.digest))
+fn play<E>(trace: &Trace, mut each: impl FnMut(&str) -> Result<(), E>) -> Result<(u64, u128), E> {
+    trace.step_through(|events, digest, lines| each(&format!("{events}\t{digest:032x}\t{}", lines.join(BETWEEN))))
 }
 
 /// The other process: prints a line an event.
-pub(super) fn stream(config: &RunConfig) -> Result<u8, Stop> {
+pub(super) fn stream(trace: &Trace) -> Result<u8, Stop> {
     let mut out = BufWriter::new(io::stdout().lock());
-    let played = play(config, |line| writeln!(out, "{line}"));
+    let played = play(trace, |line| writeln!(out, "{line}"));
     written(played.and_then(|_| out.flush()))
 }
 
@@ -101,15 +68,15 @@ impl Twin<'_> {
     fn start(&self) -> io::Result<(Other, BufReader<ChildStdout>)> {
         let mut command = this_program()?;
         command.args(["replay", "--stream", "--seed", &self.seed.to_string(), "--setting", &self.setting.to_string()]);
-        if self.chaos {
+        if self.which.chaos {
             command.arg("--chaos");
         }
-        for (path, value) in self.set {
+        for (path, value) in &self.which.set {
             command.arg(format!("--set={path}={value}"));
         }
         command.arg(format!("--max-memory={}B", load::allowed()));
-        command.arg("--").arg(self.file);
-        let is_piped = self.file == "-";
+        command.arg("--").arg(&self.which.file);
+        let is_piped = self.which.file == "-";
         command.stdin(if is_piped { Stdio::piped() } else { Stdio::null() }).stdout(Stdio::piped());
         let mut other = Other(command.spawn()?);
         if let Some(mut input) = other.0.stdin.take() {
@@ -122,12 +89,12 @@ impl Twin<'_> {
 }
 
 /// Plays a run and compares it with the other process. Returns the digest if both are equal.
-pub(super) fn verify(config: &RunConfig, twin: &Twin<'_>) -> Result<Option<u128>, Stop> {
+pub(super) fn verify(trace: &Trace, twin: &Twin<'_>) -> Result<Option<u128>, Stop> {
     let broken = |error: io::Error| Stop { status: NO_OUTPUT, why: format!("the second process: {error}") };
     let (mut other, mut output) = twin.start().map_err(broken)?;
     let mut theirs = String::new();
     // An error is the first difference, or that there is nothing to compare with.
-    let compared = play(config, |mine| {
+    let compared = play(trace, |mine| {
         theirs.clear();
         output.read_line(&mut theirs).map_err(Err)?;
         let theirs = theirs.trim_end_matches('\n');

@@ -5,33 +5,17 @@
 #![allow(missing_docs)]
 
 mod ask;
+mod error;
 mod plan;
 mod program;
 mod stop;
 mod what;
 
-use std::path::Path;
-
-use pyo3::call::PyCallArgs;
 use pyo3::prelude::*;
 
-use dynamo_sim::report::figures;
-use dynamo_sim::report::page::page;
-use dynamo_sim::report::plot::{self, Sheet};
-use dynamo_sim::report::results::Results;
-use dynamo_sim::report::run_dir::{pretty, program};
-use dynamo_sim::scenario;
+use dynamo_sim::{Figure, Host, Layout, Results, Threads};
 
-/// Raises `dynamo_sim.OutputError`.
-fn output_error(py: Python<'_>, why: impl ToString) -> PyErr {
-    raised(py, "OutputError", (why.to_string(),))
-}
-
-/// An exception of the Python half, which defines them all.
-fn raised<'py>(py: Python<'py>, class: &str, arguments: impl PyCallArgs<'py>) -> PyErr {
-    let made = py.import("dynamo_sim._errors").and_then(|module| module.getattr(class)?.call1(arguments));
-    made.map_or_else(|error| error, PyErr::from_value)
-}
+use error::detached;
 
 #[pymodule]
 mod _native {
@@ -49,39 +33,32 @@ mod _native {
     /// Name and version of the simulator.
     #[pyfunction(name = "program")]
     fn name_and_version() -> String {
-        program()
+        dynamo_sim::program()
     }
 
     /// The CPUs that this process may use, within its affinity mask and the quota of its control group.
     #[pyfunction]
     fn cpus() -> usize {
-        std::thread::available_parallelism().map_or(1, usize::from)
+        Threads::default().threads()
     }
 
     /// The JSON Schema of scenarios.
     #[pyfunction]
     fn schema() -> String {
-        pretty(&scenario::schema())
+        dynamo_sim::schema()
     }
 
     /// Name, title and SVG of each figure of the results in a directory.
     #[pyfunction]
     fn drawings(py: Python<'_>, directory: &str) -> PyResult<Vec<(String, String, String)>> {
-        let drawn = py.detach(|| {
-            let figures = figures::all(&Results::read(Path::new(directory))?);
-            let svg = |figure| String::from_utf8_lossy(&plot::svg(figure, &Sheet::default())).into_owned();
-            Ok(figures.iter().map(|figure| (figure.name.clone(), figure.title.clone(), svg(figure))).collect())
-        });
-        drawn.map_err(|why: String| output_error(py, why))
+        let drawing =
+            |figure: &Figure| Ok((figure.name().into(), figure.title().into(), figure.svg(&Layout::default())?));
+        detached(py, || Results::open(directory)?.figures()?.iter().map(drawing).collect())
     }
 
     /// The HTML page of the results in a directory.
     #[pyfunction]
     fn html(py: Python<'_>, directory: &str) -> PyResult<String> {
-        let made = py.detach(|| {
-            let results = Results::read(Path::new(directory))?;
-            page(&results, &figures::all(&results))
-        });
-        made.map_err(|why| output_error(py, why))
+        detached(py, || Results::open(directory)?.report())
     }
 }

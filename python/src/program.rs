@@ -5,7 +5,7 @@ use std::ffi::OsString;
 
 use pyo3::prelude::*;
 
-use dynamo_sim::scenario::examples::{find, names};
+use dynamo_sim::Scenario;
 
 /// Runs the command line in this process and returns its exit status. See [`dynamo_sim::cli::main_with`].
 #[pyfunction]
@@ -16,5 +16,6 @@ pub fn main(py: Python<'_>, arguments: Vec<OsString>, launcher: (OsString, Vec<O
 /// The text of each example, by name.
 #[pyfunction]
 pub fn examples() -> BTreeMap<String, String> {
-    names().filter_map(find).map(|example| (example.name, example.text)).collect()
+    let example = |name: &str| Some((name.into(), Scenario::example(name).ok()?.source().text().into()));
+    Scenario::examples().filter_map(example).collect()
 }

@@ -13,7 +13,7 @@ const bundle = async (name) => {
   return outputFiles[0].text.replaceAll("</", "<\\/").replaceAll("<!--", "<\\!--");
 };
 
-const pages = "../../src/report/html";
+const pages = "../../src/view/html";
 const bytes = readFileSync(module);
 // What the page shows before the module is compiled, it gets from the module now.
 const ask = await simulator(await WebAssembly.compile(bytes), () => {});

@@ -41,7 +41,7 @@ pub unsafe extern "C" fn answer(place: *mut u8, length: usize) -> u64 {
     }));
     // SAFETY: it is the box that `room` gave away.
     let request = unsafe { Box::from_raw(std::ptr::slice_from_raw_parts_mut(place, length)) };
-    let answer = answers::answer(&request, &|share| progress(share)).into_bytes().into_boxed_slice();
+    let answer = answers::answer(&request, |share| progress(share)).into_bytes().into_boxed_slice();
     let length = answer.len() as u64;
     (Box::into_raw(answer).cast::<u8>() as u64) << 32 | length
 }

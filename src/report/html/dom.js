@@ -1,1 +1,0 @@
-../../view/html/dom.js

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 /// Layers from the top down. Modules of one line may import each other, except where [`FORBIDDEN`] says no.
 const LAYERS: &[&[&str]] = &[
     &["cli"],
+    &["api"],
     &["report"],
     &["view"],
     &["history"],
@@ -153,11 +154,35 @@ const OF_THE_SYSTEM: &[&str] = &["thread", "time", "process", "env"];
 const STREAMS: &[&str] = &["print!(", "println!(", "dbg!(", "stdin()", "stdout()", "stderr()"];
 
 #[test]
-fn only_the_command_line_uses_threads_clocks_processes_and_standard_streams() {
+fn the_front_ends_use_the_front_door_only() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    for (folder, prefix) in [("src/cli", "crate::"), ("python/src", "dynamo_sim::"), ("wasm/src", "dynamo_sim::")] {
+        let mut files = Vec::new();
+        sources(&root.join(folder), &mut files);
+        let mut used = Vec::new();
+        for file in files {
+            let text = fs::read_to_string(&file).unwrap();
+            let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
+            // An import may span lines.
+            let code: String = code.lines().map(|line| line.split("//").next().unwrap()).collect();
+            assert!(!code.contains("super::super") && !code.contains("dynamo_sim_"), "{}", file.display());
+            used.extend(named(prefix, &code));
+        }
+        assert!(used.iter().any(|name| name == "Scenario"), "the test reads {folder}: {used:?}");
+        // The wheel brings the command line along.
+        used.retain(|name| name != "cli" && LAYERS.iter().any(|layer| layer.contains(&name.as_str())));
+        assert!(used.is_empty(), "{folder} reaches below the crate's root: {used:?}");
+    }
+}
+
+#[test]
+fn only_hosts_use_threads_clocks_processes_and_standard_streams() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let mut files = Vec::new();
     sources(&root, &mut files);
     files.retain(|file| !file.starts_with(root.join("cli")) && !file.ends_with("src/main.rs"));
+    // It starts threads only if a host asks for more than one.
+    files.retain(|file| !file.ends_with("src/api/host.rs"));
     assert!(files.len() > 100, "the test reads the library: {} files found", files.len());
     let mut wrong = Vec::new();
     for file in files {
@@ -176,7 +201,7 @@ fn only_the_command_line_uses_threads_clocks_processes_and_standard_streams() {
 
 /// Who may handle JSON: `scenario` knows how an experiment is spelled, the layers from `results` up write and read files, and
 /// `plot` tells the script of a page about its marks.
-const KNOW_JSON: &[&str] = &["scenario", "results", "trace", "history", "view", "cli", "plot"];
+const KNOW_JSON: &[&str] = &["api", "scenario", "results", "trace", "history", "view", "cli", "plot"];
 
 #[test]
 fn only_scenario_knows_how_an_experiment_is_spelled() {

@@ -14,6 +14,7 @@ mod diagrams;
 mod edges;
 mod examples;
 mod exports;
+mod front_door;
 mod fuzz;
 mod histories;
 mod history_of_runs;

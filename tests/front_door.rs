@@ -1,0 +1,222 @@
+//! The library as a program outside of it sees it: only names at the root.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+use std::time::Duration;
+
+use dynamo_sim::{
+    CheckOptions, Comparison, Coverage, Destination, Error, EventKind, Existing, History, Host, Layout, PredictOptions,
+    Progress, Results, Scenario, Shard, Status, Threads, TraceFormat,
+};
+
+use crate::common::folder;
+
+const LOAD: &str = r#"{
+  "version": 1, "name": "load", "duration": "1s", "cluster": { "nodes": 5 },
+  "network": { "within_region": { "exponential": { "mean": "2ms" } } },
+  "clients": [ { "name": "users", "count": 4, "arrival": { "open": { "rate": "300/s" } }, "keys": { "uniform": { "count": 5 } } } ],
+  "expect": [ { "metric": "get.success", "at_least": 0.9 } ]
+}"#;
+
+fn load() -> Scenario {
+    Scenario::from_text(LOAD).unwrap()
+}
+
+fn quorums() -> Scenario {
+    load().axis("r", "cluster.replication.r", [1, 3]).unwrap().axis("w", "cluster.replication.w", [1]).unwrap().seeds(3)
+}
+
+fn files(results: &Results) -> Vec<(String, Vec<u8>)> {
+    let names = results.file_names().chain(["manifest.json"]);
+    names.map(|name| (name.to_string(), results.file(name).unwrap())).collect()
+}
+
+#[test]
+fn a_sweep_has_typed_settings() {
+    let sweep = quorums().sweep().unwrap();
+    let [one, all] = sweep.settings() else { panic!("{:?}", sweep.settings()) };
+    assert_eq!((one.to_string().as_str(), all.value("r"), all.number()), ("r = 1, w = 1", Some("3"), 1));
+    assert!(one.metric("get.latency.p50").unwrap() < all.metric("get.latency.p50_ms").unwrap());
+    let counts = (1..=3).map(|seed| {
+        let run = load().set("cluster.replication", r#"{"r": 1, "w": 1}"#).unwrap().seed(seed).run().unwrap();
+        run.metric("get.count").unwrap() as u64
+    });
+    let mut counts: Vec<u64> = counts.collect();
+    counts.sort_unstable();
+    assert_eq!(one.metric("get.count"), Some(counts[1] as f64));
+    assert_eq!(one.interval("get.count"), Some((counts[0] as f64, counts[2] as f64)));
+    assert!(one.try_metric("get.latency.p999").unwrap_err().to_string().contains("too few samples"));
+    assert!(one.try_metric("get.latancy.p50").unwrap_err().to_string().contains("`get.latency.p50`"));
+    let verdicts: Vec<_> = sweep.expectations().iter().map(|one| (one.setting, one.status)).collect();
+    assert_eq!((sweep.status(), verdicts), (Status::Passed, vec![(0, Status::Passed), (1, Status::Passed)]));
+}
+
+#[test]
+fn results_in_memory_are_the_files_of_the_command_line() {
+    let place = folder(&[]);
+    place.write("load.json", LOAD);
+    let scenario = Scenario::load(place.join("load.json")).unwrap().set("cluster.nodes", 4).unwrap();
+    place.ok("run load.json --set cluster.nodes=4 --history -q -o run");
+    place.ok("sweep load.json --set cluster.nodes=4 --seeds 2..4 -q -o sweep");
+    let (run, sweep) = (scenario.clone().history(true).run().unwrap(), scenario.seeds(2..5).sweep().unwrap());
+    for (results, name) in [(&*run, "run"), (&*sweep, "sweep")] {
+        let opened = Results::open(place.join(name)).unwrap();
+        assert_eq!(files(results), files(&opened), "{name}");
+        assert_eq!(results.report().unwrap(), opened.report().unwrap());
+        results.save(place.join("saved").join(name)).unwrap();
+        assert_eq!(place.files(&format!("saved/{name}")), place.files(name));
+    }
+    assert!(matches!(run.save(place.join("sweep")), Err(Error::Output(_))), "other results are kept");
+    let figures = sweep.plot(place.join("figures")).unwrap();
+    assert!(!figures.is_empty() && figures.iter().all(|path| path.is_file()));
+}
+
+#[test]
+fn results_of_every_release_open_and_are_saved_as_they_are() {
+    let place = folder(&[]);
+    for name in ["be0eea6/run", "be0eea6/sweep", "1b82a3f/run", "1b82a3f/sweep"] {
+        let old = Results::open(format!("{}/tests/released/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap();
+        assert!(old.settings().iter().all(|setting| setting.metric("get.count").unwrap() > 0.0), "{name}");
+        old.save(place.join(name)).unwrap();
+        let copy = Results::open(place.join(name)).unwrap();
+        copy.save(place.join(name)).unwrap();
+        assert_eq!(files(&copy), files(&old), "{name}");
+    }
+}
+
+#[test]
+fn threads_shards_and_workers_give_the_same_files() {
+    let place = folder(&[]);
+    let plan = quorums().host(Arc::new(Threads(1))).validate().unwrap();
+    let whole = files(&plan.sweep().unwrap());
+    assert_eq!(files(&quorums().host(Arc::new(Threads(4))).sweep().unwrap()), whole);
+
+    let shards = ["1", "2"].map(|name| place.join(name));
+    for (number, path) in (1..).zip(&shards) {
+        assert_eq!(plan.shard_into(Shard::new(number, 2).unwrap(), path).unwrap().runs, 3);
+    }
+    assert_eq!(files(&plan.merge(&shards, Coverage::Complete, place.join("merged")).unwrap()), whole);
+
+    let mut writer = plan.begin_sweep(place.join("distributed")).unwrap();
+    for job in writer.pending().into_iter().rev() {
+        let line = plan.worker().simulate(job, &Threads(1)).unwrap();
+        writer.add(&line).unwrap();
+        assert!(matches!(writer.add(&line), Err(Error::Stored { .. })));
+    }
+    assert_eq!(files(&writer.finish().unwrap()), whole);
+    assert!(plan.begin_sweep(place.join("unfinished")).unwrap().finish().is_err());
+}
+
+/// Stops after two runs of a sweep.
+#[derive(Default)]
+struct Impatient(AtomicUsize);
+
+impl Host for Impatient {
+    fn threads(&self) -> usize {
+        1
+    }
+
+    fn is_stopped(&self) -> bool {
+        self.0.load(SeqCst) >= 2
+    }
+
+    fn progress(&self, progress: Progress<'_>) {
+        match progress {
+            Progress::Runs { done, .. } => self.0.store(done, SeqCst),
+            Progress::Seeds { done, .. } => self.0.store(done as usize, SeqCst),
+            _ => {}
+        }
+    }
+}
+
+#[test]
+fn a_host_stops_a_sweep_that_is_resumed_later() {
+    let place = folder(&[]);
+    let plan = quorums().validate().unwrap();
+    let stopped = plan.clone().host(Arc::new(Impatient::default())).sweep_into(place.path());
+    assert!(matches!(&stopped, Err(Error::Interrupted(text)) if text.contains("2 of 6")), "{stopped:?}");
+    let resumed = plan.sweep_into(Destination::new(place.path()).existing(Existing::Resume)).unwrap();
+    assert_eq!(files(&resumed), files(&plan.sweep().unwrap()));
+    let check = load().seeds(3).host(Arc::new(Impatient::default())).check();
+    assert!(matches!(check, Err(Error::Interrupted(_))));
+}
+
+#[test]
+fn a_host_stops_a_run_in_its_middle() {
+    struct Halfway(AtomicUsize);
+    impl Host for Halfway {
+        fn is_stopped(&self) -> bool {
+            self.0.fetch_add(1, SeqCst) > 100
+        }
+    }
+    let host = Arc::new(Halfway(0.into()));
+    assert!(matches!(load().host(host.clone()).run(), Err(Error::Interrupted(_))));
+    assert!(host.0.load(SeqCst) < 110, "the run went on");
+}
+
+#[test]
+fn errors_are_told_apart_by_their_variant() {
+    let misspelled = load().set("cluster.nodez", 3).unwrap_err();
+    assert!(matches!(misspelled, Error::Scenario(_)) && misspelled.to_string().contains("nodes"), "{misspelled}");
+    let problems = Scenario::from_text(&LOAD.replace("\"1s\"", "\"1x\"")).unwrap().run().unwrap_err().problems();
+    assert_eq!((problems[0].path.as_str(), problems[0].position.map(|(line, _)| line)), ("duration", Some(2)));
+    assert!(matches!(load().max_memory(1).run(), Err(Error::Memory { bytes: 2.., .. })));
+    assert!(matches!(quorums().replay(), Err(Error::SeveralSettings { count: 2, .. })));
+    assert!(matches!(Results::open("no-such-directory"), Err(Error::Stored { .. })));
+    for wrong in [quorums(), load().seeds(5..5), load().seeds(0), load().setting(0), load().chaos(true).seeds(2)] {
+        assert!(matches!(wrong.run(), Err(Error::Input { .. })), "{wrong:?}");
+    }
+    let violated = load().set("expect", r#"[{"metric": "get.count", "equals": 0}]"#).unwrap().run().unwrap();
+    assert_eq!((violated.status(), violated.status().exit_code()), (Status::Violated, 1));
+}
+
+#[test]
+fn a_run_of_a_sweep_is_replayed_and_traced() {
+    let digests = quorums().sweep().unwrap().digests();
+    let chosen = quorums().setting_with("r", 3).seed(2);
+    assert_eq!(format!("{:032x}", chosen.replay().unwrap().digest()), digests[4]);
+    let trace = chosen.trace().unwrap().between(None, Some(Duration::from_millis(20))).unwrap();
+    let all = trace.lines().unwrap();
+    assert!(trace.export(TraceFormat::Csv, &Layout::default()).unwrap().starts_with(b"at_ms,op,"));
+    let operations = trace.kinds([EventKind::Operations]).lines().unwrap();
+    let has = |lines: &[String], word: &str| lines.iter().any(|line| line.contains(word));
+    assert!(has(&all, "read request") && !has(&operations, "read request") && has(&operations, "begins: get"));
+}
+
+#[test]
+fn a_failing_seed_is_found_shrunk_and_still_fails() {
+    let scenario = load().set("cluster.replication", r#"{"r": 1, "w": 1}"#).unwrap();
+    let scenario = scenario.set("expect", r#"[{"metric": "stale.reads", "equals": 0}]"#).unwrap();
+    let mut options = CheckOptions::default();
+    (options.as_is, options.fail_fast) = (true, Some(1));
+    let check = scenario.clone().seeds(1..=20).check_with(&options).unwrap();
+    let [failing] = &check.failing()[..] else { panic!("{}", check.text()) };
+    assert_eq!((check.status(), check.seed_count()), (Status::Violated, failing.seed));
+    let smallest = scenario.seed(failing.seed).shrink().unwrap();
+    assert!(smallest.size().operations < smallest.size_before().operations / 10, "{}", smallest.text());
+    assert!(Scenario::from_text(&smallest.json()).unwrap().run().unwrap().metric("stale.reads").unwrap() > 0.0);
+}
+
+#[test]
+fn a_prediction_stands_beside_the_simulated_value() {
+    let mut options = PredictOptions::default();
+    options.trials = 20_000;
+    let prediction = load().predict_with(&options).unwrap();
+    let (setting, table) = (prediction.settings().next().unwrap(), String::from_utf8(prediction.csv()).unwrap());
+    let name = "get.latency.p50";
+    for (source, value) in [("predicted", setting.predicted(name)), ("simulated", setting.simulated(name))] {
+        let row = table.lines().find(|row| row.contains(&format!(",{source},{name}_ms,"))).unwrap();
+        let printed: f64 = row.rsplit(',').nth(1).unwrap().parse().unwrap();
+        assert!((value.unwrap() - printed).abs() < 1e-5, "{value:?} and {row}");
+    }
+    options.comparison = Comparison::Nothing;
+    assert_eq!(load().predict_with(&options).unwrap().settings().next().unwrap().simulated("get.latency.p50"), None);
+}
+
+#[test]
+fn the_history_of_a_run_is_checked() {
+    let history =
+        Scenario::example("ce-3-sloppy-stale-after-ack").unwrap().history(true).run().unwrap().history().unwrap();
+    let again = History::from_bytes("again", history.jsonl().into(), None).unwrap();
+    assert_eq!((history.check().status(), again.check().status()), (Status::Violated, Status::Violated));
+}

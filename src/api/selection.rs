@@ -17,6 +17,7 @@ pub(super) struct Selection {
     pub seed: u64,
     /// The run of the first setting, and what to know about it.
     pub config: RunConfig,
+    #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the text for a terminal has them"))]
     pub notices: Vec<String>,
 }
 

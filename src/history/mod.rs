@@ -14,7 +14,6 @@ pub mod judge;
 pub mod log;
 pub(crate) mod pairs;
 pub mod show;
-#[cfg_attr(not(feature = "cli"), allow(dead_code, reason = "only the command line uses all of it"))]
 pub(crate) mod with_faults;
 
 #[doc(inline)]

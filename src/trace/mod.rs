@@ -3,19 +3,15 @@
 //! Lines come out while the run goes on. What it remembers does not grow with the run: the latest operations, one view
 //! of the membership a node, and messages that wait at paused nodes.
 
-#[cfg_attr(not(feature = "cli"), allow(dead_code, reason = "only the command line uses all of it"))]
 pub(crate) mod diagram;
-#[cfg_attr(not(feature = "cli"), allow(dead_code, unused_imports, reason = "only the command line uses all of it"))]
 pub(crate) mod exports;
 mod filter;
 mod line;
 mod messages;
 pub(crate) mod names;
 mod notes;
-#[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "so far only the command line uses it"))]
 mod picked;
 mod recent;
-#[cfg_attr(not(feature = "cli"), allow(dead_code, reason = "only the command line uses all of it"))]
 pub(crate) mod recording;
 mod steps;
 mod words;
@@ -26,7 +22,6 @@ use serde_json::{Value as Json, json};
 
 pub use filter::{Kind, TraceFilter};
 pub use line::{Lines, Style};
-#[cfg_attr(not(feature = "cli"), expect(unused_imports, reason = "so far only the command line uses it"))]
 pub(crate) use picked::FindFilter;
 
 use crate::cluster::Simulation;

@@ -5,10 +5,6 @@ mod html;
 pub mod junit;
 mod numbers;
 pub mod page;
-#[cfg_attr(
-    not(feature = "cli"),
-    allow(dead_code, unused_imports, reason = "pages of many seeds are the command line's")
-)]
 pub mod playback;
 #[cfg(feature = "cli")]
 pub mod predict;

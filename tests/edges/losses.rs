@@ -35,3 +35,10 @@ fn a_write_that_a_failed_delete_has_removed_is_not_lost() {
         {"at": "2s", "client": "ann", "delete": {"key": "K", "legs": {"client_response": "lost"}}, "expect": {"outcome": "timeout"}}]"#;
     assert_eq!(run("paused-is-not-lost", &[script, "cluster.deletes=remove"]).must_exit(0).metric("lost.writes"), 0.0);
 }
+
+#[test]
+fn a_winner_that_only_a_loser_had_seen_is_lost_to_last_write_wins() {
+    let lost = run("winner-that-a-loser-had-seen", &[]);
+    lost.must_exit(0);
+    assert_eq!((lost.metric("lost.writes"), lost.metric("lost.last_write_wins")), (2.0, 2.0));
+}

@@ -310,7 +310,10 @@ impl Judge<'_> {
         if matches!(self.scheme, Scheme::LastWriteWins) {
             let newest = entry_of(&mut self.conditions.newest, key.index());
             if newest.as_ref().is_none_or(|newest| !covers(newest, version, self.scheme)) {
-                *newest = Some(version.clone());
+                // The winner so far does not stand if a write that lost against it had seen it.
+                if let Some(winner) = newest.replace(version.clone()) {
+                    self.ghost.key_mut(key).hides(version, &winner, LossCause::LastWriteWins);
+                }
                 // This includes writes that only stand-ins hold: their hints are outdated when they arrive.
                 self.ghost.key_mut(key).overtakes(version, self.scheme);
             } else {

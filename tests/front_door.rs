@@ -220,3 +220,13 @@ fn the_history_of_a_run_is_checked() {
     let again = History::from_bytes("again", history.jsonl().into(), None).unwrap();
     assert_eq!((history.check().status(), again.check().status()), (Status::Violated, Status::Violated));
 }
+
+#[test]
+fn a_check_outlives_the_files_of_its_scenario() {
+    let place = folder(&[]);
+    let path = place.join("replay.json");
+    Scenario::save_example("trace-replay", &path, false).unwrap();
+    let check = Scenario::load(&path).unwrap().seeds(1).check().unwrap();
+    drop(place);
+    assert!(check.json().contains("\"seeds\""), "{}", check.json());
+}

@@ -2,6 +2,8 @@
 //!
 //! Seeds run in parallel but are judged in order, so the result does not depend on the number of threads.
 
+use std::collections::BTreeMap;
+
 use super::host::Abort;
 use super::{Error, Listing, Progress, Scenario, Status};
 use crate::campaign::seeds::{self, Outcome, SEEDS, SeedResult};
@@ -9,6 +11,7 @@ use crate::campaign::swarm::{Additions, Swarm};
 use crate::check::Expectation;
 use crate::results::command;
 use crate::results::files::pretty;
+use crate::scenario::json::Node;
 use crate::view::junit::{junit, junit_of_error};
 use crate::view::seeds as report;
 
@@ -31,6 +34,8 @@ pub struct Check {
     expectations: Vec<Expectation>,
     seeds: seeds::Seeds,
     outcome: Outcome,
+    /// What each failing seed has drawn.
+    drawn: BTreeMap<u64, Vec<(String, Node)>>,
 }
 
 /// A run that violated a property or an expectation.
@@ -89,6 +94,7 @@ impl Scenario {
         let seeds = seeds.map_err(|reason| self.error(reason))?;
         Ok(Check {
             outcome: check.finish(&seeds),
+            drawn: seeds.failures.iter().map(|failure| (failure.seed, check.drawn(failure.seed))).collect(),
             scenario: self.clone(),
             additions,
             name: check.campaign.loaded.name,
@@ -148,9 +154,7 @@ impl Check {
 
     /// Everything as JSON, with what each failing seed has drawn.
     pub fn json(&self) -> String {
-        let Check { scenario, additions, .. } = self;
-        let swarm = Swarm::read(scenario.source(), &scenario.set, *additions).expect("it was read before");
-        let about = |seed| (scenario.repeat(*additions, seed), swarm.drawn(seed));
+        let about = |seed| (self.scenario.repeat(self.additions, seed), self.drawn[&seed].clone());
         pretty(&report::json(&self.seeds, &self.name, &self.outcome, &self.notices, about))
     }
 

@@ -230,3 +230,17 @@ fn a_check_outlives_the_files_of_its_scenario() {
     drop(place);
     assert!(check.json().contains("\"seeds\""), "{}", check.json());
 }
+
+#[test]
+fn results_whose_directory_has_changed_are_refused() {
+    let place = folder(&[]);
+    let first = load().validate().unwrap().run_into(place.join("run")).unwrap();
+    place.write("run/latency.hlog", "edited");
+    assert!(first.file("summary.json").is_ok() && first.file("latency.hlog").is_err());
+    let other = Destination::new(place.join("run")).existing(Existing::Overwrite);
+    load().seed(2).validate().unwrap().run_into(other).unwrap();
+    for error in [first.save(place.join("copy")).err(), first.file("summary.json").err(), first.figures().err()] {
+        assert!(error.unwrap().to_string().contains("other results"));
+    }
+    assert!(!place.join("copy").exists());
+}

@@ -68,7 +68,8 @@ impl Plan {
 }
 
 impl Results {
-    /// Opens the directory of a run or a sweep, which any release may have written. Edited or damaged files are refused.
+    /// Opens the directory of a run or a sweep, which any release may have written. A file that was edited or damaged is
+    /// refused when it is read.
     pub fn open(path: impl AsRef<Path>) -> Result<Results, Error> {
         Results::of_tables(files::Results::read(path.as_ref()).map_err(Error::stored)?)
     }
@@ -158,14 +159,30 @@ impl Results {
         self.manifest["files"].as_object().into_iter().flat_map(|files| files.keys()).map(String::as_str)
     }
 
-    /// The content of a file, such as `runs.csv`.
+    /// The content of a file, such as `runs.csv`. One that has changed on disk is refused.
     pub fn file(&self, name: &str) -> Result<Vec<u8>, Error> {
+        self.verify([name])?;
         self.store.bytes(name)
     }
 
     /// The same piece by piece.
     pub fn reader(&self, name: &str) -> Result<Box<dyn Read + '_>, Error> {
+        self.verify([name])?;
         self.store.reader(name)
+    }
+
+    /// Makes sure that a directory still holds these results, and that these of its files are as they were written.
+    fn verify<'a>(&self, names: impl IntoIterator<Item = &'a str>) -> Result<(), Error> {
+        let Some(path) = self.path() else { return Ok(()) };
+        let stored = StoredResults::open(path).map_err(Error::stored)?;
+        if stored.manifest != self.manifest {
+            return Err(Error::stored(format!("{}: holds other results by now", path.display())));
+        }
+        names
+            .into_iter()
+            .filter(|name| *name != MANIFEST)
+            .try_for_each(|name| stored.verify(name))
+            .map_err(Error::stored)
     }
 
     /// Writes all files into a directory, as the command line does.
@@ -174,17 +191,14 @@ impl Results {
         if destination.long_table && self.file_names().all(|name| name != "long.csv") {
             return Err(Error::input("these results have no long.csv; `sweep_into` and `merge` write it"));
         }
-        if let Some(path) = self.path() {
-            if is_same_place(path, destination.path()) {
-                return Ok(());
-            }
-            let written = StoredResults::open(path).map_err(Error::stored)?;
-            self.file_names().try_for_each(|name| written.verify(name)).map_err(Error::stored)?;
+        self.verify(self.file_names())?;
+        if self.path().is_some_and(|path| is_same_place(path, destination.path())) {
+            return Ok(());
         }
         let provenance = manifest::provenance(&self.manifest);
         let mut directory = RunDir::prepare_for(destination.path(), &provenance, destination.may())?;
         for name in self.file_names().chain([MANIFEST]) {
-            let mut file = self.reader(name)?;
+            let mut file = self.store.reader(name)?;
             directory.stream(name, |out| std::io::copy(&mut file, out).map(drop).map_err(|error| error.to_string()))?;
         }
         // What an interrupted sweep has left there would be resumed over these results.
@@ -196,6 +210,7 @@ impl Results {
         if let Some(tables) = self.tables.get() {
             return Ok(tables);
         }
+        self.verify([])?;
         let tables = match &self.store {
             Store::Directory(path) => files::Results::read(path),
             Store::Memory(files) => files::Results::of_files(self.manifest.clone(), files),

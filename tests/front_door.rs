@@ -166,6 +166,9 @@ fn errors_are_told_apart_by_their_variant() {
     for wrong in [quorums(), load().seeds(5..5), load().seeds(0), load().setting(0), load().chaos(true).seeds(2)] {
         assert!(matches!(wrong.run(), Err(Error::Input { .. })), "{wrong:?}");
     }
+    let (place, plan) = (folder(&[]), load().validate().unwrap());
+    let long = Destination::new(place.path()).long_table(true);
+    assert!(plan.run_into(long.clone()).is_err() && plan.shard_into(Shard::new(1, 1).unwrap(), long).is_err());
     let violated = load().set("expect", r#"[{"metric": "get.count", "equals": 0}]"#).unwrap().run().unwrap();
     assert_eq!((violated.status(), violated.status().exit_code()), (Status::Violated, 1));
 }

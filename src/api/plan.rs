@@ -116,7 +116,8 @@ pub struct Destination {
     pub(super) long_table: bool,
 }
 
-/// What happens if a directory is not empty. Complete results of the same runs are always replaced.
+/// What happens if a directory is not empty. Complete results of the same runs are always replaced. Only sweeps and shards
+/// are resumed; elsewhere, to resume is to refuse.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub enum Existing {
@@ -150,6 +151,11 @@ impl Destination {
     /// The directory.
     pub fn path(&self) -> &Path {
         &self.path
+    }
+
+    /// For results that have no rows of runs to make that table from.
+    pub(super) fn refuse_long_table(&self) -> Result<(), Error> {
+        if self.long_table { Err(Error::input("only `sweep_into` and `merge` write long.csv")) } else { Ok(()) }
     }
 
     pub(super) fn may(&self) -> OverwritePolicy {

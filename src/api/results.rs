@@ -188,9 +188,7 @@ impl Results {
     /// Writes all files into a directory, as the command line does.
     pub fn save(&self, destination: impl Into<Destination>) -> Result<(), Error> {
         let destination = destination.into();
-        if destination.long_table && self.file_names().all(|name| name != "long.csv") {
-            return Err(Error::input("these results have no long.csv; `sweep_into` and `merge` write it"));
-        }
+        destination.refuse_long_table()?;
         self.verify(self.file_names())?;
         if self.path().is_some_and(|path| is_same_place(path, destination.path())) {
             return Ok(());

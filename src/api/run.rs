@@ -50,6 +50,7 @@ impl Plan {
     /// The same into a directory, which is checked before the run. A history is written as the run goes.
     pub fn run_into(&self, destination: impl Into<Destination>) -> Result<Run, Error> {
         let (destination, simulation) = (destination.into(), Simulation::of(self)?);
+        destination.refuse_long_table()?;
         let provenance = Provenance::of(&self.campaign, None);
         let mut directory = RunDir::prepare_for(&destination.path, &provenance, destination.may())?;
         let history = simulation.has_history().then(|| directory.begin(HISTORY)).transpose()?;

@@ -77,6 +77,7 @@ impl Plan {
     /// batch system can repeat the same command.
     pub fn shard_into(&self, shard: Shard, destination: impl Into<Destination>) -> Result<ShardResult, Error> {
         let destination = destination.into();
+        destination.refuse_long_table()?;
         let (path, provenance) = (destination.path(), Provenance::of(&self.campaign, Some(shard.pair())));
         if matches!(destination.existing, Existing::Resume | Existing::ResumeIfInterrupted) {
             if ongoing::set_aside_headless(path, &provenance)? {

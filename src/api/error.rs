@@ -30,7 +30,8 @@ pub enum Error {
     Output(OutputError),
     /// The [`Host`](crate::Host) asked to stop. The text says what was kept.
     Interrupted(String),
-    /// The simulator has panicked. The text has the command that repeats it.
+    /// The simulator has panicked in `run`, `replay` or `predict`. In sweeps and checks that is the result of the run, and
+    /// in traces, playbacks and shrinking the panic goes on.
     Bug(String),
 }
 

@@ -20,8 +20,9 @@ pub trait Host: Send + Sync {
         Threads(0).threads()
     }
 
-    /// Whether to give up with [`Error::Interrupted`](crate::Error::Interrupted); once true, it must stay so. It is asked
-    /// for every operation. Runs in progress end by unwinding, so a program built with `panic = "abort"` cannot use it.
+    /// Whether to give up with [`Error::Interrupted`](crate::Error::Interrupted); once true, it must stay so. Measured runs ask
+    /// at every operation and end by unwinding, which `panic = "abort"` rules out. Shrinking asks between runs, and a trace
+    /// between lines; diagrams, exports, playbacks and the trials of a prediction run to their end.
     fn is_stopped(&self) -> bool {
         false
     }

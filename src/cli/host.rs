@@ -1,6 +1,7 @@
 //! The terminal as the host of simulations: progress on standard error, which never appears in files and pipes.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
@@ -29,6 +30,8 @@ pub(super) struct Terminal {
     threads: Threads,
     display: Display,
     bar: ProgressBar,
+    /// Whether a line of progress is on the screen.
+    has_line: AtomicBool,
     /// Why standard output cannot be written, which ends the work.
     #[expect(clippy::disallowed_types, reason = "a host is shared between threads")]
     unheard: std::sync::OnceLock<Stop>,
@@ -39,7 +42,7 @@ impl Terminal {
         let is_shown = display != Display::Quiet && is_heard_by_a_person();
         let target = if is_shown { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
         let (threads, bar) = (Threads(jobs.map_or(0, usize::from)), ProgressBar::with_draw_target(None, target));
-        Arc::new(Terminal { threads, display, bar, unheard: Default::default() })
+        Arc::new(Terminal { threads, display, bar, has_line: false.into(), unheard: Default::default() })
     }
 
     /// Does some work with a scenario in this host.
@@ -55,11 +58,16 @@ impl Terminal {
     pub fn end<T>(&self, result: Result<T, crate::Error>) -> Result<T, Stop> {
         if self.bar.length().is_some() {
             self.bar.finish_and_clear();
-        } else if !self.bar.is_hidden() && self.display != Display::Time {
+        } else if self.has_line.load(Ordering::Relaxed) {
             say_again("");
         }
         self.unheard.get().map_or(Ok(()), |stop| Err(stop.clone()))?;
         Ok(result?)
+    }
+
+    fn show_line(&self, line: &str) {
+        self.has_line.store(true, Ordering::Relaxed);
+        say_again(line);
     }
 
     fn show(&self, position: u64, length: u64, counts: &str) {
@@ -105,16 +113,17 @@ impl Host for Terminal {
                     self.unheard.get_or_init(|| stop);
                 }
                 if !self.bar.is_hidden() && done.is_multiple_of(64) {
-                    say_again(&format!("{done} of {total} seeds, {failing} failing"));
+                    self.show_line(&format!("{done} of {total} seeds, {failing} failing"));
                 }
             }
             _ if self.bar.is_hidden() => {}
             Progress::Time(share) if self.display == Display::Time && self.bar.elapsed() > SOON => {
                 self.show((share * 1e4) as u64, 10_000, "{percent} %");
             }
+            Progress::Time(_) if self.bar.length().is_some() => self.bar.tick(),
             Progress::Time(_) => {}
             Progress::Shrinking { runs, operations, faults } => {
-                say_again(&format!("{runs} runs, {operations} operations and {faults} faults written out"));
+                self.show_line(&format!("{runs} runs, {operations} operations and {faults} faults written out"));
             }
         }
     }

@@ -281,3 +281,20 @@ fn every_export_numbers_the_sessions_of_a_group_from_1() {
         assert_eq!(sessions, BTreeSet::from(["1", "2"]), "{}", &text[..400]);
     }
 }
+
+#[test]
+#[cfg(unix)]
+fn an_export_goes_through_a_named_pipe_and_leaves_it() {
+    use std::process::{Command, Stdio};
+    let place = folder(&[]);
+    let pipe = place.join("pipe");
+    assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    let mut reader = Command::new("cat").arg(&pipe).stdout(Stdio::piped()).spawn().unwrap();
+    let output = place.run("trace ce-2-failed-write-visible --format csv -o pipe");
+    if !output.status.success() || pipe.is_file() {
+        // Nobody will open its pipe.
+        reader.kill().unwrap();
+    }
+    let read = common::text(&reader.wait_with_output().unwrap().stdout);
+    assert_eq!(read, place.ok("trace ce-2-failed-write-visible --format csv"));
+}

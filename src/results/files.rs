@@ -25,11 +25,17 @@ impl fmt::Display for OutputError {
 
 impl std::error::Error for OutputError {}
 
-/// Writes one file under another name and renames it: it is there whole or not at all.
+/// Writes one file under another name and renames it: it is there whole or not at all. A pipe or device is written as it
+/// is, since the rename would replace it.
 ///
 /// # Errors
 /// What the operating system says, and of which file.
 pub fn write_new(path: &Path, bytes: &[u8]) -> Result<(), OutputError> {
+    // `/dev/stdout` is a link, to a regular file if the output is redirected.
+    let is_descriptor = path.starts_with("/dev") && path.is_symlink();
+    if is_descriptor || path.metadata().is_ok_and(|meta| !meta.is_file() && !meta.is_dir()) {
+        return fs::write(path, bytes).map_err(|error| OutputError { path: path.into(), reason: error.to_string() });
+    }
     let mut partial = path.as_os_str().to_owned();
     partial.push(".partial");
     let written = fs::File::create(&partial).and_then(|mut file| file.write_all(bytes).map(|()| file));

@@ -146,12 +146,12 @@ fn a_host_stops_a_run_in_its_middle() {
     struct Halfway(AtomicUsize);
     impl Host for Halfway {
         fn is_stopped(&self) -> bool {
-            self.0.fetch_add(1, SeqCst) > 100
+            self.0.fetch_add(1, SeqCst) > 1
         }
     }
     let host = Arc::new(Halfway(0.into()));
     assert!(matches!(load().host(host.clone()).run(), Err(Error::Interrupted(_))));
-    assert!(host.0.load(SeqCst) < 110, "the run went on");
+    assert!(host.0.load(SeqCst) < 5, "the run went on");
 }
 
 #[test]

@@ -70,9 +70,7 @@ impl Scenario {
         check.notices.iter().for_each(|notice| host.say(&format!("{}: note: {notice}", self.argument())));
         let why = |abort| if let Abort::Panic(why) = abort { why } else { "stopped".into() };
         let seeds = check.play(
-            &|config, setting, wanted| {
-                host.guarded(|| host.simulate(config, setting, wanted, false, None)).map_err(why)
-            },
+            &|config, setting, wanted| host.simulate(config, setting, wanted, false, None).map_err(why),
             &|batch, one| {
                 // A panic before or after the run is the result of the seed too.
                 let failed = |seed, abort| Ok(vec![SeedResult::failed(seed, 0, String::new(), why(abort))]);

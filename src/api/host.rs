@@ -1,16 +1,16 @@
 //! What differs between the programs that use the library: threads, stopping, panics and progress.
 
 use std::any::Any;
-use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::channel;
 use std::thread;
 use std::time::Duration;
 
-use crate::campaign::play::play_watched;
+use crate::campaign::play::play_while;
 use crate::campaign::{Checks, RunResult};
 use crate::cluster::config::RunConfig;
-use crate::cluster::observation::{Interest, Observation, Observer};
+use crate::cluster::observation::Observer;
 use crate::kernel::time::SimTime;
 
 /// The program in which simulations run. Nothing that it decides changes a result.
@@ -21,8 +21,8 @@ pub trait Host: Send + Sync {
     }
 
     /// Whether to give up with [`Error::Interrupted`](crate::Error::Interrupted); once true, it must stay so. Measured runs ask
-    /// at every operation and end by unwinding, which `panic = "abort"` rules out. Shrinking asks between runs, and a trace
-    /// between lines; diagrams, exports, playbacks and the trials of a prediction run to their end.
+    /// every thousand events, shrinking between runs, and a trace between lines. Diagrams, exports, playbacks and the trials
+    /// of a prediction run to their end.
     fn is_stopped(&self) -> bool {
         false
     }
@@ -92,12 +92,11 @@ impl dyn Host + '_ {
         let (mut work, mut result) = (Some(work), None);
         match self.catch(&mut || result = work.take().map(|work| work())) {
             Ok(()) => Ok(result.expect("a host does the work that it is given")),
-            Err(_) if self.is_stopped() => Err(Abort::Stopped),
             Err(why) => Err(Abort::Panic(why)),
         }
     }
 
-    /// Simulates a run that reports its progress and can be stopped; call it within [`Self::guarded`].
+    /// Simulates a run that reports its progress and can be stopped.
     pub(super) fn simulate(
         &self,
         config: &RunConfig,
@@ -105,11 +104,18 @@ impl dyn Host + '_ {
         wanted: &Checks,
         keeps_all: bool,
         other: Option<&mut dyn Observer>,
-    ) -> RunResult {
-        let mut watcher = Watcher { host: self, end: config.duration.map(|duration| duration + config.settle) };
-        let mut observers: Vec<&mut dyn Observer> = vec![&mut watcher];
-        observers.extend(other.map(|other| other as &mut dyn Observer));
-        play_watched(config, setting, wanted, keeps_all, observers)
+    ) -> Result<RunResult, Abort> {
+        let (end, mut reported) = (config.duration.map(|duration| duration + config.settle), 0.0);
+        let mut goes_on = |now: SimTime| {
+            let share = end.map_or(0.0, |end| (now.as_ms() / end.as_ms()).min(1.0));
+            if share >= reported + 0.01 {
+                reported = share;
+                self.progress(Progress::Time(share));
+            }
+            !self.is_stopped()
+        };
+        let others = other.into_iter().collect();
+        self.guarded(|| play_while(config, setting, wanted, keeps_all, others, &mut goes_on))?.ok_or(Abort::Stopped)
     }
 
     /// Works on the items in parallel, and gives each result to `take` on this thread as it comes. Its first error ends
@@ -165,26 +171,5 @@ impl dyn Host + '_ {
 
     pub(super) fn say(&self, line: &str) {
         self.progress(Progress::Message(line));
-    }
-}
-
-struct Watcher<'a> {
-    host: &'a dyn Host,
-    end: Option<SimTime>,
-}
-
-impl Observer for Watcher<'_> {
-    fn interest(&self) -> Interest {
-        Interest { operations: true, totals: true, ..Interest::default() }
-    }
-
-    fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
-        if self.host.is_stopped() {
-            // A run has no other way out between its events. This calls no panic hook.
-            resume_unwind(Box::new("stopped"));
-        }
-        if let (Observation::Bucket { .. }, Some(end)) = (observation, self.end) {
-            self.host.progress(Progress::Time((now.as_ms() / end.as_ms()).min(1.0)));
-        }
     }
 }

@@ -87,9 +87,7 @@ impl Scenario {
         };
         let (campaign, host, aborted) = (self.campaign()?, &*self.host, Cell::new(None));
         let rows = predictions(self.source(), &campaign, &wish, simulate, &|configs, wanted| {
-            let runs = host.map(configs, |(setting, config)| {
-                host.guarded(|| host.simulate(config, *setting, wanted, false, None))
-            });
+            let runs = host.map(configs, |(setting, config)| host.simulate(config, *setting, wanted, false, None));
             runs.into_iter().collect::<Result<_, _>>().map_err(|abort| {
                 aborted.set(Some(Error::from(abort)));
                 String::new()

@@ -21,8 +21,7 @@ impl Scenario {
     pub fn replay(&self) -> Result<Replay, Error> {
         let selection = self.select(1)?;
         let (campaign, setting) = (&selection.campaign, selection.setting().number);
-        let simulate = || self.host.simulate(&selection.config, setting, &campaign.wanted, true, None);
-        let mut run = self.host.guarded(simulate)?;
+        let mut run = self.host.simulate(&selection.config, setting, &campaign.wanted, true, None)?;
         campaign.explain_steps(&mut run);
         let mut judgements = campaign.evaluate(&RunSummaries::new(&campaign.wanted, [run.kept()]));
         judgements.retain(|judgement| judgement.setting == setting);

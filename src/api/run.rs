@@ -97,7 +97,7 @@ impl Simulation {
         let (host, setting) = (&*self.plan.scenario.host, loaded.settings[0].number);
         let mut log = history.map(|out| HistoryLog::new(&self.config, out));
         let observer = log.as_mut().map(|log| log as &mut dyn Observer);
-        let mut run = match host.guarded(|| host.simulate(&self.config, setting, wanted, true, observer)) {
+        let mut run = match host.simulate(&self.config, setting, wanted, true, observer) {
             Ok(run) => run,
             Err(Abort::Stopped) => return Err(Error::interrupted()),
             Err(Abort::Panic(why)) => {

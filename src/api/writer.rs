@@ -72,10 +72,10 @@ impl Plan {
         };
         let record = host.guarded(|| {
             let (config, _) = self.campaign.config(setting, seed)?;
-            Ok(Record::of(&config, &host.simulate(&config, number, wanted, true, None)))
+            Ok(host.simulate(&config, number, wanted, true, None).map(|run| Record::of(&config, &run)))
         });
-        match record {
-            Ok(record) => record.map_err(|reason| self.scenario.error(reason)),
+        match record.unwrap_or_else(|abort| Ok(Err(abort))).map_err(|reason| self.scenario.error(reason))? {
+            Ok(record) => Ok(record),
             Err(Abort::Panic(why)) => Ok(Record::failed(RunSummary::failed(number, seed, wanted, why))),
             Err(Abort::Stopped) => Err(Error::interrupted()),
         }

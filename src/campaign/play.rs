@@ -10,7 +10,6 @@ use crate::check::expectation::{Expectation, Narrow, Query, Subject};
 use crate::check::judge::{Judge, Wants};
 use crate::check::properties::{self, Finding, Property};
 use crate::check::{Judgement, Marker, Runs};
-use crate::cluster;
 use crate::cluster::Simulation;
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::Observer;
@@ -147,13 +146,32 @@ pub fn play_watched(
     keeps_all: bool,
     others: Vec<&mut dyn Observer>,
 ) -> RunResult {
+    play_while(config, setting, wanted, keeps_all, others, &mut |_| true).expect("nothing stops it")
+}
+
+/// Events between two questions whether a run goes on.
+const SLICE: u64 = 1_024;
+
+/// The same while `goes_on` agrees, which is told the virtual time; `None` if it has stopped the run.
+pub(crate) fn play_while(
+    config: &RunConfig,
+    setting: u32,
+    wanted: &Checks,
+    keeps_all: bool,
+    others: Vec<&mut dyn Observer>,
+    goes_on: &mut dyn FnMut(SimTime) -> bool,
+) -> Option<RunResult> {
     let mut watchers = Watchers::new(config, wanted, keeps_all);
     let mut end = {
         let mut observers = watchers.all();
         for other in others {
             observers.push(other);
         }
-        cluster::run(config, &mut observers)
+        let mut simulation = Simulation::new(config, &mut observers);
+        while simulation.steps(SLICE) {
+            goes_on(simulation.now()).then_some(())?;
+        }
+        simulation.finish()
     };
     let Watchers { recorder, judge, marker } = watchers;
     end.notices.extend(unhit(config, &end));
@@ -166,7 +184,7 @@ pub fn play_watched(
         _ => MetricValue::NothingToMeasure,
     };
     let rings = properties::Rings::of(config);
-    RunResult {
+    Some(RunResult {
         setting,
         seed: config.seed,
         answers: wanted.queries.iter().map(|query| (query.clone(), answer(query))).collect(),
@@ -183,7 +201,7 @@ pub fn play_watched(
             .find(|step| step.broken.as_ref().is_some_and(|broken| !broken.is_empty()))
             .map(|step| step_name(config, step.step)),
         end,
-    }
+    })
 }
 
 /// Plays the beginning of a run as [`play`] would, until somebody has seen enough; they are asked every thousand events
@@ -192,11 +210,7 @@ pub fn rehearse(config: &RunConfig, wanted: &Checks, mut enough: impl FnMut(SimT
     let mut watchers = Watchers::new(config, wanted, true);
     let mut observers = watchers.all();
     let mut simulation = Simulation::new(config, &mut observers);
-    while simulation.step() {
-        if simulation.events().is_multiple_of(1_024) && enough(simulation.now()) {
-            break;
-        }
-    }
+    while simulation.steps(SLICE) && !enough(simulation.now()) {}
     simulation.now()
 }
 

@@ -92,11 +92,16 @@ impl<'a> Simulation<'a> {
 
     /// Plays the next event. Returns false if the run is over.
     pub fn step(&mut self) -> bool {
-        let latest = if self.script.end_at.is_some() { SimTime::ZERO } else { latest_end(self.env.config) };
-        self.play_events(latest, 1)
+        self.steps(1)
     }
 
-    /// Plays so many events. Returns false if the run is over before. `latest` applies while the end is not known.
+    /// Plays so many events. Returns false if the run is over before.
+    pub fn steps(&mut self, count: u64) -> bool {
+        let latest = if self.script.end_at.is_some() { SimTime::ZERO } else { latest_end(self.env.config) };
+        self.play_events(latest, count)
+    }
+
+    /// `latest` applies while the end is not known.
     #[inline(never)]
     fn play_events(&mut self, latest: SimTime, count: u64) -> bool {
         for _ in 0..count {

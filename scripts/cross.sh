@@ -1,10 +1,14 @@
 #!/usr/bin/env bash
 # Runs cargo for another machine: with the target's standard library where rustup has installed it (`rustup target add TARGET`),
-# else with the one that Debian's packages rustc-web, cargo-web and rust-web-src build. Usage: scripts/cross.sh TARGET ARGUMENT…
+# else with a toolchain in target/rust-TARGET (.ci/run puts one there), else with the library that Debian's packages rustc-web,
+# cargo-web and rust-web-src build, if they are new enough. Usage: scripts/cross.sh TARGET ARGUMENT…
 # Exit status 4: there is no way to build for it.
 set -euo pipefail
 target=$1
 shift
+root=$(cd "$(dirname "$0")/.." && pwd)
+if [ -d "$root/target/rust-$target/lib/rustlib/$target" ]; then PATH=$root/target/rust-$target/bin:$PATH; fi
+needed=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' "$root/Cargo.toml")
 case $target in
   wasm32-*) std=std,panic_abort linker=$(find "$(rustc --print sysroot)" -name rust-lld | head -1) ;;
   *) std=std linker=${target%%-*}-linux-gnu-gcc ;;
@@ -15,7 +19,8 @@ if ! command -v "$linker" >/dev/null; then
   exit 4
 elif [ -d "$(rustc --print target-libdir --target "$target")" ]; then
   cargo "$@" --target "$target"
-elif [ -d /usr/lib/rustlib/src/rust/library ] && [ -x /usr/bin/cargo ]; then
+elif [ -d /usr/lib/rustlib/src/rust/library ] && [ -x /usr/bin/cargo ] &&
+  printf '%s\n' "$needed" "$(/usr/bin/rustc --version | cut -d' ' -f2)" | sort -V -C; then
   RUSTC_BOOTSTRAP=1 RUSTC=/usr/bin/rustc /usr/bin/cargo "$@" --target "$target" "-Zbuild-std=$std"
 else
   echo "SKIPPED: no Rust standard library for $target" >&2

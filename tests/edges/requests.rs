@@ -32,10 +32,11 @@ fn an_exchange_outlasts_a_throttle_that_keeps_it_waiting_for_longer_than_its_tim
 #[test]
 fn a_throttled_transfer_replaces_a_dead_source_after_the_usual_timeout() {
     let script = r#"script=[{"at": "1s", "join": {"node": "n5"}}, {"at": "3s", "crash": {"nodes": "n2"}}]"#;
-    let few_keys = "clients.app.keys.uniform.count=200";
-    let joined =
-        run("four-to-five", &[script, few_keys, "cluster.transfer.throttle=5kB/s", "settle=60s", "expect=null"]);
-    assert!(joined.metric("movement.time_ms") < 60_000.0, "{}", joined.screen);
+    // A batch takes 10 s at this rate, so the source dies between two of them.
+    let throttle = r#"cluster.transfer={"throttle": "5kB/s", "batch": "50kB"}"#;
+    let joined = run("four-to-five", &[script, "clients.app.keys.uniform.count=400", throttle, "expect=null"]);
+    let time = joined.metric("movement.time_ms");
+    assert!((10_000.0..20_000.0).contains(&time), "{time} ms: {}", joined.screen);
 }
 
 #[test]

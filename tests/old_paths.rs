@@ -74,7 +74,7 @@ resolve! {
     kernel::map: Map;
     kernel::math: ln ln_1p log10 exp exp_m1 pow sqrt erfc lgamma normal_density normal_cdf normal_quantile gamma_p_q
         gamma_p_inverse beta_p beta_p_inverse;
-    kernel::mutant: CaughtBy Mutant is plant planted notice in_no_order;
+    kernel::mutant: CaughtBy Mutant is planted notice in_no_order;
     kernel::queue: Queue;
     kernel::rng: Purpose Stream Keyed derive tag unit;
     kernel::sort: ascending by_key by;
@@ -226,4 +226,10 @@ resolve! {
     scenario::edit::rungs: Rung below;
     scenario::edit::steps: counts;
     scenario::swarm: BUILT_IN built_in Additions Swarm;
+}
+
+// A release build cannot plant bugs.
+#[cfg(debug_assertions)]
+resolve! {
+    kernel::mutant: plant;
 }

@@ -80,7 +80,7 @@ fn a_broken_expectation_is_told_with_the_command_that_shows_it() {
     let printed = text(&broken.stdout);
     assert_eq!(status(&broken), 1, "{printed}{}", text(&broken.stderr));
     let line = printed.lines().find(|line| line.starts_with("seed ")).expect("a line for a failing seed");
-    assert!(line.contains("faults.hits equals 0: it is "), "{line}");
+    assert!(line.contains("faults.hits equals 0: measured "), "{line}");
     let (_, command) = line.split_once("; dynamo-sim ").expect("it ends with the command");
     assert!(command.starts_with("run own.json --chaos --seed ") && command.ends_with(" --set cluster.nodes=4"));
     let mut again: Vec<&str> = command.split(' ').collect();
@@ -99,7 +99,7 @@ fn a_broken_expectation_is_told_with_the_command_that_shows_it() {
     let broken = run(&["check", "own.json", "--seeds", "1..2", "--set", mean], path);
     let printed = text(&broken.stdout);
     assert_eq!(status(&broken), 1, "{printed}{}", text(&broken.stderr));
-    assert!(printed.contains("ops.count above 100000, mean over seeds broken: it is "), "{printed}");
+    assert!(printed.contains("ops.count above 100000, mean over seeds broken: measured "), "{printed}");
 
     let step = run(&["check", "step.json", "--seeds", "1..2", "--fail-fast", "1"], path);
     let printed = text(&step.stdout);
@@ -125,7 +125,7 @@ fn a_ci_system_reads_each_property_as_a_test_case() {
     assert!(case("ops.count above 0").starts_with("/>") && case("lists_are_distinct").starts_with("/>"), "{xml}");
     assert!(case("get.latency.p9999 below 3600s").contains("<error message=\"inconclusive in 3 runs: "), "{xml}");
     let failure = case("faults.hits equals 0");
-    assert!(failure.contains("<failure message=\"seed 1: it is "), "{xml}");
+    assert!(failure.contains("<failure message=\"seed 1: measured "), "{xml}");
     let command = "\n  dynamo-sim run own.json --chaos --seed 1 --set 'expect=[{&quot;metric&quot;:";
     assert!(failure.contains(command), "{xml}");
 }

@@ -450,7 +450,7 @@ fn what_nothing_guarantees_is_noted_and_what_cannot_hold_is_an_error() {
     let noted = notices.iter().filter(|notice| notice.contains("nothing guarantees it: quorum is sloppy")).count();
     assert_eq!(noted, 1, "{notices:?}");
     let error = read("regular", 1, "").expect_err("R + W = N");
-    assert!(error.contains("cannot hold: R + W is not more than N"), "{error}");
+    assert!(error.contains("cannot hold: R + W is not greater than N"), "{error}");
     let notices = read("regular", 1, r#", "must": "break""#).expect("it may be asked to break");
     assert!(notices.iter().all(|notice| !notice.contains("guarantees")), "{notices:?}");
 }

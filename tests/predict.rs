@@ -521,12 +521,12 @@ fn what_cannot_be_predicted_is_said() {
         (
             r#""duration": "1s", "cluster": { "nodes": 3 }, "network": { "within_region": "0s" },
                "clients": [ { "name": "users", "arrival": { "closed": { "think": "1ms" } } } ]"#,
-            "the network takes no time between coordinators and replicas",
+            "there is no delay between coordinators and replicas",
         ),
         (
             r#""duration": "1s", "cluster": { "nodes": 3 },
                "clients": [ { "name": "users", "mix": { "get": 1 }, "arrival": { "closed": { "think": "1ms" } } } ]"#,
-            "nobody writes",
+            "no client writes",
         ),
         (
             r#""duration": "1s", "cluster": { "nodes": 3 }, "network": { "loss": 1 },

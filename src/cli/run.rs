@@ -369,7 +369,7 @@ One write, one read.
 
   ✓ step r
 
-  ✗ get.count above 1     it is 1
+  ✗ get.count above 1     measured 1
   ✓ lost.writes equals 0  0
 
   note storage takes no time

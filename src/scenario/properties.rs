@@ -407,13 +407,13 @@ mod tests {
         };
         assert_eq!(regular(r#""quorum": "strict""#), Guaranteed);
         assert_eq!(regular(r#""quorum": "sloppy""#), NotGuaranteed("quorum is sloppy"));
-        assert_eq!(regular(r#""r": 1"#), CannotHold("R + W is not more than N"));
+        assert_eq!(regular(r#""r": 1"#), CannotHold("R + W is not greater than N"));
         let kept = |versioning: &str| {
             standing(Property::NoLostAcknowledgedWrites, &format!(r#""versioning": "{versioning}""#))
         };
         assert_eq!(kept("dotted"), Guaranteed);
         let of_clocks = kept("vector_clock");
-        assert!(matches!(of_clocks, NotGuaranteed(why) if why.starts_with("vector clocks with several writers")));
+        assert!(matches!(of_clocks, NotGuaranteed(why) if why.contains("with several writers")));
         assert!(matches!(kept("last_write_wins"), CannotHold(_)));
     }
 

@@ -35,7 +35,7 @@ fn what_can_never_end_is_unfinished_and_leaves_the_latencies_open_that_it_decide
     assert!(stuck.summary["virtual_ms"].as_f64().is_some_and(|ms| ms < 10_010.0), "nothing is left to wait for");
     assert_accounted(&stuck, "get");
     expecting(r#"{"metric": "get.latency.p50", "at_most": "5ms"}"#).must_exit(0);
-    expecting(r#"{"metric": "get.latency.p99", "at_most": "0.1ms"}"#).must_exit(1).must_say("it is at least");
+    expecting(r#"{"metric": "get.latency.p99", "at_most": "0.1ms"}"#).must_exit(1).must_say("measured at least");
     expecting(r#"{"metric": "get.latency.max", "at_least": "0.1ms"}"#).must_exit(0);
     expecting(r#"{"metric": "get.success_worst", "at_least": 0.999}"#).must_exit(1);
 }
@@ -79,7 +79,7 @@ fn a_step_without_an_answer_does_not_meet_its_expectation() {
         {"name": "g", "at": "1s", "client": "ann", "get": {"key": "K", "via": "n1", "timeout": "never"}, "expect": {"values": []}},
         {"name": "h", "after": "g", "client": "ann", "get": {"key": "K"}}]"#;
     let stuck = run("never-answered", &[NO_TIMEOUTS[1], script, "clients=null", "expect=null"]);
-    stuck.must_exit(1).must_say("step g: it got no answer").must_say("step h did not begin");
+    stuck.must_exit(1).must_say("step g: it got no response").must_say("step h did not begin");
 }
 
 #[test]

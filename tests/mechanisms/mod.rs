@@ -331,7 +331,7 @@ fn steps() {
     assert_eq!(play(&steps, &[("script.g.get.legs", r#"{"client_response": "30ms"}"#)]).latency_ms(1), 31.0);
     let late =
         play(&steps, &[("script.g.expect", r#"{ "latency": { "at_least": "1s" } }"#)]).end.steps[1].broken.clone();
-    assert_eq!(late, Some(vec!["latency: expected at least 1s, was 2ms".to_string()]));
+    assert_eq!(late, Some(vec!["latency: expected at least 1s, got 2ms".to_string()]));
     let plus = |plus| play(&steps, &[("script.g.plus", plus)]).end.ended_at.0;
     assert!(plus(r#"{"uniform": {"min": "1s", "max": "2s"}}"#) >= plus(r#""10ms""#) + 990_000_000);
     let looks = script(
@@ -342,7 +342,7 @@ fn steps() {
     let looks = play(&looks, &[]);
     assert_eq!(looks.values(1)[..3], ["A has v1", "B has v0", "C has v1"]);
     assert_eq!(looks.values(2), ["members [A, B, C, D]", "suspects []"]);
-    assert_eq!(looks.end.notices, ["step p sets a fate for forward of D, and no such message was sent"]);
+    assert_eq!(looks.end.notices, ["step p sets a fate for forward of D, but no such message was sent"]);
     // One round of each background task, and what it does.
     let task = |task: &str, switch: (&str, &str)| {
         let steps = script(&format!(

@@ -6,6 +6,7 @@
 
 use super::expectation::{Bound, BoundKind, Comparison, Expectation, Over, Query, Subject, Within, shown};
 use super::properties::{Finding, Property};
+use crate::check::wording::times;
 use crate::kernel::math::sqrt;
 use crate::measure::MetricValue;
 use crate::measure::metrics::Unit;
@@ -88,6 +89,7 @@ struct Evaluation<'a> {
 type SeedVerdict = (Verdict, String);
 
 const HELD: SeedVerdict = (Verdict::Held, String::new());
+const NO_VIOLATION: &str = "no violation was found";
 
 impl Evaluation<'_> {
     fn setting(&self) -> u32 {
@@ -161,12 +163,12 @@ impl Evaluation<'_> {
         let this = known(self.runs.value(self.setting(), seed, query), query)?;
         let Some(versus) = versus else { return Ok(this) };
         let Some(setting) = versus.settings[self.place] else {
-            return Err("there is no setting to compare it with".into());
+            return Err("there is no setting to compare with".into());
         };
         let that = known(self.runs.value(setting, seed, &versus.query), &versus.query)?;
         match versus.comparison {
             Comparison::Difference => Ok(this - that),
-            Comparison::Ratio if that == 0.0 => Err("the other is 0".into()),
+            Comparison::Ratio if that == 0.0 => Err("the ratio is undefined: its denominator is 0".into()),
             Comparison::Ratio => Ok(this / that),
         }
     }
@@ -209,7 +211,7 @@ impl Evaluation<'_> {
         let verdict = |value, bound: &(BoundKind, f64)| holds(value, &[*bound], within, None, unit).0;
         let always = |wanted, bound: &_| verdict(least, bound) == wanted && verdict(f64::INFINITY, bound) == wanted;
         if bounds.iter().any(|bound| least >= bound.1 && always(Verdict::Broken, bound)) {
-            return Some((Verdict::Broken, format!("it is at least {}", shown(least, unit))));
+            return Some((Verdict::Broken, format!("measured at least {}", shown(least, unit))));
         }
         bounds.iter().all(|bound| always(Verdict::Held, bound)).then_some(HELD)
     }
@@ -217,7 +219,7 @@ impl Evaluation<'_> {
     /// Mean or median of the seeds, and the standard error of the mean.
     fn middle(&self, all: &[f64]) -> Result<(f64, Option<f64>), String> {
         if all.is_empty() {
-            return Err("no run".into());
+            return Err("no runs".into());
         }
         if self.expectation.over == Some(Over::Median) {
             return Ok((median(all), None));
@@ -252,7 +254,7 @@ fn of_findings(findings: Vec<(Property, Finding)>, must_break: bool) -> SeedVerd
         match finding {
             Finding::Violated { .. } if must_break => return HELD,
             Finding::Violated { violations, example } => {
-                let because = format!("{} was violated {violations} times: {example}", property.name());
+                let because = format!("{} was violated {}: {example}", property.name(), times(*violations));
                 return (Verdict::Broken, because);
             }
             Finding::NotJudged(because) => {
@@ -263,12 +265,12 @@ fn of_findings(findings: Vec<(Property, Finding)>, must_break: bool) -> SeedVerd
         }
     }
     let because = match unknown.as_slice() {
-        [] if must_break => return (Verdict::Broken, "no violation was found".into()),
+        [] if must_break => return (Verdict::Broken, NO_VIOLATION.into()),
         [] => return HELD,
         // The text of the expectation names the property already.
         [_] if findings.len() == 1 => reason.to_string(),
         [one] => format!("{one}: {reason}"),
-        [one, ..] => format!("{} of {} properties, {one} among them: {reason}", unknown.len(), findings.len()),
+        [one, ..] => format!("{} of {} properties, including {one}: {reason}", unknown.len(), findings.len()),
     };
     (Verdict::NotJudged, because)
 }
@@ -287,7 +289,7 @@ fn over_seeds(seeds: &[SeedVerdict], over: Over) -> (SeedVerdict, Option<u32>) {
         Over::Share(share) => (share * seeds.len() as f64 - 1e-9).ceil().max(0.0) as usize,
     };
     if seeds.is_empty() {
-        return ((Verdict::NotJudged, "no run".into()), None);
+        return ((Verdict::NotJudged, "no runs".into()), None);
     }
     if held >= needed {
         return (HELD, None);
@@ -296,20 +298,24 @@ fn over_seeds(seeds: &[SeedVerdict], over: Over) -> (SeedVerdict, Option<u32>) {
         return ((Verdict::NotJudged, first(Verdict::NotJudged).1.clone()), None);
     }
     let (by, because) = first(Verdict::Broken);
-    let of = if seeds.len() > 1 { format!(" (held in {held} of {} seeds)", seeds.len()) } else { String::new() };
+    let of = match (count(Verdict::Broken), seeds.len()) {
+        (_, 1) => String::new(),
+        (broken, all) if because == NO_VIOLATION => format!(" in {broken} of {all} runs"),
+        (broken, all) => format!(" (violated in {broken} of {all} runs)"),
+    };
     ((Verdict::Broken, format!("{because}{of}")), Some(by))
 }
 
 fn known(value: MetricValue, query: &Query) -> Result<f64, String> {
     match value {
         MetricValue::Number(number) => Ok(number),
-        MetricValue::TooFewSamples => Err(format!("too few samples: it needs {}", query.metric.samples_needed())),
+        MetricValue::TooFewSamples => Err(format!("too few samples: {} are needed", query.metric.samples_needed())),
         MetricValue::Never => Ok(f64::INFINITY),
         MetricValue::AtLeast(least) => {
-            Err(format!("operations that never ended decide it; of the others it is {}", shown(least, Unit::Ms)))
+            Err(format!("depends on unfinished operations; the finished ones give {}", shown(least, Unit::Ms)))
         }
-        MetricValue::NotJudged => Err("nobody has judged it".into()),
-        MetricValue::NothingToMeasure => Err("there was nothing to measure it of".into()),
+        MetricValue::NotJudged => Err("not measured: the run was not checked".into()),
+        MetricValue::NothingToMeasure => Err("no data".into()),
     }
 }
 
@@ -336,7 +342,7 @@ fn holds(
                     (Some(Within::Relative(share)), _) => share * bound.abs(),
                     (Some(Within::StandardErrors(times)), Some(error)) => times * error,
                     (Some(Within::StandardErrors(_)), None) => {
-                        return (Verdict::NotJudged, "a standard error needs two seeds or more".into());
+                        return (Verdict::NotJudged, "a standard error needs at least two seeds".into());
                     }
                     (None, _) => 0.0,
                 };
@@ -344,7 +350,7 @@ fn holds(
             }
         };
         if !ok {
-            return (Verdict::Broken, format!("it is {}", shown(value, unit)));
+            return (Verdict::Broken, format!("measured {}", shown(value, unit)));
         }
     }
     HELD
@@ -420,7 +426,7 @@ mod tests {
         assert_eq!(exit_status(&judged, false), 0);
         let judged = evaluate(&[expectation], &Table(vec![numbers(&[1.0, 3.0, 1.0])], Finding::Held));
         assert_eq!((judged[0].verdict, judged[0].broken_by), (Verdict::Broken, Some(1)));
-        assert_eq!(judged[0].because, "it is 3 (held in 2 of 3 seeds)");
+        assert_eq!(judged[0].because, "measured 3 (violated in 1 of 3 runs)");
         assert_eq!(exit_status(&judged, false), 1);
     }
 

@@ -154,8 +154,8 @@ impl Expectation {
                 let mut unit = query.metric.unit();
                 if let Some(versus) = versus {
                     let word = match versus.comparison {
-                        Comparison::Ratio => "over",
-                        Comparison::Difference => "less",
+                        Comparison::Ratio => "divided by",
+                        Comparison::Difference => "minus",
                     };
                     if versus.comparison == Comparison::Ratio {
                         unit = Unit::Ratio;
@@ -210,6 +210,9 @@ fn push_narrow(text: &mut String, narrow: &Narrow) {
 
 /// A number with its unit.
 pub fn shown(value: f64, unit: Unit) -> String {
+    if value == f64::INFINITY {
+        return "infinity".into();
+    }
     if unit == Unit::Ms && value.abs() >= 1_000.0 {
         return format!("{}s", plain(value / 1_000.0));
     }

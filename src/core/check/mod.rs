@@ -9,6 +9,7 @@ pub mod judge;
 pub mod linear;
 pub(crate) mod marks;
 pub mod properties;
+pub mod wording;
 
 pub use evaluate::{Judgement, Runs, Verdict, evaluate, exit_status};
 pub use expectation::Expectation;

@@ -50,9 +50,9 @@ macro_rules! properties {
 }
 
 properties! {
-    /// In the end every acknowledged write, or one that descends from it, is on the disk of some node.
+    /// At the end every acknowledged write, or one that descends from it, is on the disk of some node.
     NoLostAcknowledgedWrites = "no_lost_acknowledged_writes", Safety;
-    /// In the end the write with the newest timestamp is there.
+    /// At the end the write with the newest timestamp is there.
     NewestWriteWins = "newest_write_wins", Safety;
     /// A read returns every write acknowledged before it began, or newer.
     Regular = "regular", Safety;
@@ -66,7 +66,7 @@ properties! {
     MonotonicWrites = "monotonic_writes", Safety;
     /// A write comes after what its session has read.
     WritesFollowReads = "writes_follow_reads", Safety;
-    /// A write that was refused never appears.
+    /// A refused write never takes effect.
     RefusedWritesNeverAppear = "refused_writes_never_appear", Safety;
     /// At an ack, W nodes hold the write durably.
     AcksAreHonest = "acks_are_honest", Safety;
@@ -78,15 +78,15 @@ properties! {
     NoInventedValues = "no_invented_values", Safety;
     /// An operation succeeds if enough nodes are reachable, and only then.
     AvailableWhenReachable = "available_when_reachable", Safety;
-    /// A replica's versions of a key never go back.
+    /// A replica never returns to an older version of a key.
     ReplicasNeverGoBack = "replicas_never_go_back", Safety;
     /// Clocks order versions as causality does.
     CausalityTracked = "causality_tracked", Versions;
-    /// As many siblings as there are writers, at most.
+    /// A key has at most as many siblings as writers.
     SiblingsBounded = "siblings_bounded", Versions;
     /// No dot is given to two values.
     DotsUnique = "dots_unique", Versions;
-    /// Truncation makes siblings, and loses nothing.
+    /// Truncating clocks may create siblings, but loses no write.
     PruningIsSafe = "pruning_is_safe", Versions;
     /// Truncation drops the oldest entries of a clock.
     TruncationDropsOldest = "truncation_drops_oldest", Versions;
@@ -96,33 +96,33 @@ properties! {
     TombstonesWin = "tombstones_win", Versions;
     /// A deleted key does not come back.
     NoResurrectedDeletes = "no_resurrected_deletes", Versions;
-    /// A key that is written again after its delete stays.
+    /// A write that follows a delete is not lost to its tombstone.
     RecreatedKeysSurvive = "recreated_keys_survive", Versions;
-    /// In the end all replicas of a key are equal.
+    /// At the end all replicas of a key are equal.
     Convergence = "convergence", Repair;
     /// Every hint is delivered, expired, dropped, lost or pending.
     HintsConserved = "hints_conserved", Repair;
-    /// Trees are equal if and only if the keys are.
+    /// Merkle trees are equal if and only if the keys are.
     TreesAgree = "trees_agree", Repair;
     /// Read repair writes only to stale replicas, and nothing new.
     ReadRepairIsSound = "read_repair_is_sound", Repair;
-    /// In the end all live nodes have one view of the members.
+    /// At the end all live nodes have one view of the members.
     ViewsConverge = "views_converge", Repair;
-    /// In the end no node that has long run without a fault is suspected.
+    /// At the end no node that has long been healthy is suspected.
     DetectorIsSound = "detector_is_sound", Repair;
-    /// At rest nothing is left over.
+    /// At the end no request or exchange is left open.
     NothingLeaks = "nothing_leaks", Repair;
-    /// In the end no hint waits for a node that runs or has left.
+    /// At the end no hint is held for a node that is up or has left.
     HintsFindOwners = "hints_find_owners", Repair;
     /// A hint is deleted as delivered only when an owner has its write.
     HintsReachOwners = "hints_reach_owners", Repair;
     /// An acknowledged batch deletes only what it carried.
     BatchesDeleteWhatTheyCarried = "batches_delete_what_they_carried", Repair;
-    /// A view of the members never shrinks, and the number of a suspicion never falls.
+    /// A node never forgets a membership change, and incarnation numbers never decrease.
     ViewsNeverFall = "views_never_fall", Repair;
-    /// An exchange of anti-entropy sends nothing that the last one has sent and nobody has changed since.
+    /// An exchange of anti-entropy does not resend a key that is unchanged since the last one.
     SecondExchangeIsQuiet = "second_exchange_is_quiet", Repair;
-    /// A preference list has no node twice, and enough of them.
+    /// A preference list has enough nodes, and none twice.
     ListsAreDistinct = "lists_are_distinct", World;
     /// A join or leave moves no more than it must.
     MinimalMovement = "minimal_movement", World;
@@ -134,7 +134,7 @@ properties! {
     ReadyNodesAreWhole = "ready_nodes_are_whole", World;
     /// Preference lists use all racks that they can, and nodes have their fair part of the partitions.
     PlacementIsFair = "placement_is_fair", World;
-    /// Every message is delivered, lost, cut or under way.
+    /// Every message is delivered, lost, cut or in flight.
     MessagesConserved = "messages_conserved", World;
     /// Nothing crosses a cut.
     CutsHold = "cuts_hold", World;
@@ -176,7 +176,7 @@ pub fn judge(property: Property, rings: &Rings<'_>, violations: Option<&Violatio
         return Finding::NotJudged("the run has no clients");
     };
     if property == Property::Linearizable && violations.undecided() > 0 && violations.of(property).is_none() {
-        return Finding::NotJudged("the checker of histories gave up on a key: measure.check_budget");
+        return Finding::NotJudged("the linearizability check exceeded measure.check_budget on a key");
     }
     match violations.of(property) {
         Some((violations, example)) => Finding::Violated { violations, example: example.to_string() },
@@ -243,7 +243,7 @@ fn when(names: &[String], command: Option<Admin>) -> String {
 
 fn listed(names: &[String], nodes: &[NodeId]) -> String {
     let names: Vec<&str> = nodes.iter().map(|node| names[node.index()].as_str()).collect();
-    if names.is_empty() { "nobody".into() } else { names.join(", ") }
+    if names.is_empty() { "no node".into() } else { names.join(", ") }
 }
 
 fn lists_are_distinct(_: &Layout, ring: &Ring) -> Vec<String> {
@@ -256,7 +256,9 @@ fn lists_are_distinct(_: &Layout, ring: &Ring) -> Vec<String> {
         nodes.dedup();
         let (distinct, length) = (nodes.len(), list.len());
         (distinct != length || length < wanted).then(|| {
-            format!("the list of segment {end} has {distinct} distinct nodes among {length}; {wanted} were asked for")
+            format!(
+                "the preference list of segment {end} has {distinct} distinct of {length} entries; it needs {wanted}"
+            )
         })
     });
     ends.collect()
@@ -304,7 +306,7 @@ fn minimal_movement(rings: &Rings<'_>) -> Finding {
             if !minimal {
                 let (gainers, losers) = (listed(names, &change.gainers), listed(names, &change.losers));
                 let (when, segment) = (when(names, Some(*command)), change.segment);
-                wrong.push(format!("{when} segment {segment} goes from {losers} to {gainers}"));
+                wrong.push(format!("{when} segment {segment} moves from {losers} to {gainers}"));
             }
         }
     }
@@ -332,7 +334,7 @@ fn placement_is_fair(rings: &Rings<'_>) -> Finding {
                 let list = ring.replicas_of(end, ring_config.replicas);
                 if racks(list) < all.min(list.len()) {
                     let (when, owners, racks) = (when(names, *command), listed(names, list), racks(list));
-                    wrong.push(format!("{when} {owners} of segment {end} are in {racks} of {all} racks"));
+                    wrong.push(format!("{when} the owners of segment {end} ({owners}) span {racks} of {all} racks"));
                 }
             }
         }
@@ -350,7 +352,7 @@ fn placement_is_fair(rings: &Rings<'_>) -> Finding {
                 let held = (0..ring.segments()).filter(|&segment| ring.primary(SegmentId(segment)) == member).count();
                 if (held as f64 - fair).abs() >= off {
                     let (when, member) = (when(names, *command), &names[member.index()]);
-                    wrong.push(format!("{when} {member} owns {held} partitions where {fair:.1} are fair"));
+                    wrong.push(format!("{when} {member} owns {held} of the partitions; its fair share is {fair:.1}"));
                 }
             }
         }

@@ -87,7 +87,7 @@ fn clock_text(config: &RunConfig, clock: &BTreeMap<NodeId, u32>) -> String {
 
 fn differs<T: PartialEq>(broken: &mut Vec<String>, what: &str, expected: &T, seen: &T, show: impl Fn(&T) -> String) {
     if expected != seen {
-        broken.push(format!("{what}: expected {}, was {}", show(expected), show(seen)));
+        broken.push(format!("{what}: expected {}, got {}", show(expected), show(seen)));
     }
 }
 
@@ -121,7 +121,7 @@ pub(super) fn judge(config: &RunConfig, result: &mut StepResult, answer: &Siblin
             (_, Span::MAX) => format!("at least {least}"),
             _ => format!("{least} to {most}"),
         };
-        broken.push(format!("latency: expected {expected}, was {latency}"));
+        broken.push(format!("latency: expected {expected}, got {latency}"));
     }
     if expect.coordinator.is_some() {
         differs(&mut broken, "coordinator", &expect.coordinator, &result.coordinator, |node| {
@@ -130,7 +130,7 @@ pub(super) fn judge(config: &RunConfig, result: &mut StepResult, answer: &Siblin
     }
     if expect.stale.is_some() {
         differs(&mut broken, "stale", &expect.stale, &result.stale, |stale| {
-            stale.map_or("not judged".into(), |stale| stale.to_string())
+            stale.map_or("unknown".into(), |stale| stale.to_string())
         });
     }
     result.broken = Some(broken);
@@ -168,11 +168,7 @@ fn judge_versions(config: &RunConfig, broken: &mut Vec<String>, expected: &[Expe
                 format!("{} {clock} dot {name}:{}", text_of(config, version.value()), dot.counter)
             })
             .collect();
-        broken.push(format!(
-            "versions: {missing} of {} expected are missing; there are: {}",
-            expected.len(),
-            seen.join("; ")
-        ));
+        broken.push(format!("versions: missing {missing} of {} expected; got: {}", expected.len(), seen.join("; ")));
     }
 }
 

@@ -143,7 +143,7 @@ impl Script {
         let step = step_name(env.config, number);
         let node = &env.config.node_names[via.index()];
         if !env.processes.is_up(via) {
-            self.notices.push(format!("{step}: {node} is down, the command was not heard"));
+            self.notices.push(format!("{step}: {node} is down and did not receive the command"));
             self.step_over(env, number);
             return;
         }
@@ -160,7 +160,7 @@ impl Script {
             self.changes.remove(&change);
             self.commands.remove(&change);
             self.moves.pop();
-            self.notices.push(format!("{step}: {node} saw nothing to change"));
+            self.notices.push(format!("{step}: the command changes nothing in the membership view of {node}"));
             self.windows.close_all(env, |span| span == WindowSpan::Step(number));
             self.step_over(env, number);
         }
@@ -194,7 +194,7 @@ impl Script {
         for (step, number) in config.steps.iter().zip(0..) {
             let what = match (self.progress[number as usize], &step.action) {
                 (Progress::ToCome | Progress::Scheduled, _) => "did not begin before the run ended",
-                (Progress::UnderWay, Action::Operation(_)) => "got no answer before the run ended",
+                (Progress::UnderWay, Action::Operation(_)) => "got no response before the run ended",
                 _ => continue,
             };
             if step.expect.is_some() {
@@ -215,7 +215,7 @@ impl Script {
                 let (leg, node, _) = operation.fates.legs[place];
                 let whose = node.map_or(String::new(), |node| format!(" of {}", config.node_names[node.index()]));
                 let step = step_name(config, number);
-                format!("{step} sets a fate for {}{whose}, and no such message was sent", leg.name())
+                format!("{step} sets a fate for {}{whose}, but no such message was sent", leg.name())
             }));
         }
     }
@@ -263,7 +263,7 @@ impl Listener for Script {
                 && let Some(place) = self.changes.remove(&change)
             {
                 let step = step_name(env.config, self.moves[place].step);
-                self.notices.push(format!("{step} was cancelled out by another change of the membership"));
+                self.notices.push(format!("{step} was cancelled out by another membership change"));
                 self.end_move(env, place);
             }
         }

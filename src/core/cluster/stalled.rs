@@ -20,7 +20,7 @@ pub(super) fn notices(env: &mut Environment<'_>, script: &Script) -> Vec<String>
         let cause = match &step {
             Some(step) if step.changes.contains(change) => obstacle(env, step),
             Some(step) if script.changes.contains_key(&step.change) => {
-                format!("it waits behind {}", described(env, script.moves[script.changes[&step.change]].step))
+                format!("it is queued behind {}", described(env, script.moves[script.changes[&step.change]].step))
             }
             _ => "gossip has not spread it".into(),
         };
@@ -44,7 +44,7 @@ fn obstacle(env: &Environment<'_>, step: &Step) -> String {
     let stopped: BTreeSet<NodeId> = late.iter().copied().filter(is_stopped).collect();
     if !stopped.is_empty() {
         return format!(
-            "it waits for {} to take over ranges; a `leave` or a `restart` lets it go on",
+            "it is waiting for {} to receive ranges; a `leave` or a `restart` unblocks it",
             listed(env, &stopped)
         );
     }
@@ -55,15 +55,15 @@ fn obstacle(env: &Environment<'_>, step: &Step) -> String {
         awaited.filter_map(|moved| step.before.as_ref().map(|ring| ring.replicas_of(moved.segment, ring.replicas())));
     let stopped: BTreeSet<NodeId> = sources.filter(|owners| owners.iter().all(is_stopped)).flatten().copied().collect();
     if !stopped.is_empty() {
-        return format!("it waits for ranges that only {} can send", listed(env, &stopped));
+        return format!("it is waiting for ranges that only {} can send", listed(env, &stopped));
     }
     let is_unaware =
         |node: &NodeId| !step.changes.iter().all(|&change| env.nodes[node.index()].view().contains(change));
     let unaware: BTreeSet<NodeId> = late.iter().copied().filter(is_unaware).collect();
     match (unaware.is_empty(), late.is_empty()) {
-        (false, _) => format!("gossip has not brought it to {}", listed(env, &unaware)),
-        (true, false) => format!("it waits for ranges to arrive at {}", listed(env, &late)),
-        (true, true) => "all ranges have arrived, and gossip has not spread that".into(),
+        (false, _) => format!("gossip has not reached {}", listed(env, &unaware)),
+        (true, false) => format!("it is waiting for ranges to arrive at {}", listed(env, &late)),
+        (true, true) => "all ranges have arrived, but gossip has not yet told all nodes".into(),
     }
 }
 

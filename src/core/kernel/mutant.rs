@@ -73,17 +73,17 @@ mutants! {
     /// The identity of a node outlives its data (riak_kv issue 679).
     M10 = "replica", "counts from 1 again under its old identity after it has lost its disk", Seeds("dots_unique", 100);
     /// Replicas that heard in different orders differ for ever. It takes a clock so coarse that stamps are equal.
-    M12 = "last write wins", "keeps of two versions with one stamp the one that came first", Seeds("convergence", 20);
+    M12 = "last write wins", "keeps the first to arrive of two versions with the same timestamp", Seeds("convergence", 20);
     /// A list of three vnodes may be one machine.
-    M13 = "ring", "walks over vnodes without skipping a node that it has met", Check("lists_are_distinct");
+    M13 = "ring", "does not skip the vnodes of a node that is already in the list", Check("lists_are_distinct");
     /// Of the two ways to get the wrap-around wrong this one is not an index out of bounds.
-    M14 = "ring", "gives positions behind the last token to its owner instead of the first's", Check("ranges_cover_ring");
+    M14 = "ring", "does not wrap around: positions after the last token go to its owner", Check("ranges_cover_ring");
     /// Tokens are drawn before anybody joins; here they depend on the order in which the first members are named.
     M15 = "ring", "derives tokens from the order of joins", Check("placement_depends_on_members");
     /// A batch that is lost on its way is gone.
     M17 = "hinted handoff", "deletes hints when they are sent, before the owner has acknowledged them", Seeds("hints_conserved", 50);
     /// Ranges that differ look alike.
-    M20 = "Merkle trees", "leaves the sums as they were on writes by hints and read repair", Seeds("trees_agree", 50);
+    M20 = "Merkle trees", "does not update the hashes on writes by hints and read repair", Seeds("trees_agree", 50);
     /// Sums cannot see that versions differ.
     M22 = "Merkle trees", "hashes a leaf's keys without their versions", Seeds("convergence", 20);
     /// Repair makes new siblings, and the next repair more of them.
@@ -91,7 +91,7 @@ mutants! {
     /// Here any message is a sign of life too, so that as well is not believed.
     M25 = "failure detector", "never refutes a suspicion", Seeds("detector_is_sound", 50);
     /// Nothing is flushed: a crash that loses the tail loses all since the process began.
-    M27 = "crash", "acknowledges writes that are not flushed although the scenario says so", Seeds("acks_are_honest", 30);
+    M27 = "crash", "acknowledges writes without the flush that the scenario requires", Seeds("acks_are_honest", 30);
     /// Both directions are cut.
     M28 = "network", "cuts both directions where one was to be cut", Check("cuts_hold");
     /// Peers for gossip are chosen by the order of a hash set, which differs per process and per set.
@@ -100,35 +100,35 @@ mutants! {
     /// effect at any time after its call or never: wrong is to leave it out.
     M32 = "checker", "treats a write that timed out as failed", Check("a history with a write that timed out");
     /// The answer overtakes the disk. Anti-entropy hides it as a rule.
-    M33 = "hinted handoff", "acknowledges a batch of hints when it comes, not when it is stored", Seeds("hints_reach_owners", 200);
+    M33 = "hinted handoff", "acknowledges a batch of hints on arrival, before it is stored", Seeds("hints_reach_owners", 200);
     /// Hints that came while the batch was under way are gone with it.
     M34 = "hinted handoff", "deletes all of the owner's hints up to the last of an acknowledged batch", Seeds("batches_delete_what_they_carried", 200);
     /// What has changed since has no copy more than the others have.
-    M35 = "range transfer", "drops a key that was handed over though it has changed since", Seeds("batches_delete_what_they_carried", 200);
+    M35 = "range transfer", "drops a transferred key although it has changed since", Seeds("batches_delete_what_they_carried", 200);
     /// Only where stand-ins are asked, where nothing promises that reads meet writes.
     M36 = "read", "counts the answer of a stand-in for its owner as well", Seeds("answers_count_once", 200);
     /// What was asked in an earlier life is answered in this one.
-    M37 = "coordinator", "names its requests anew as in its last life after a crash", Check("answers_count_once");
+    M37 = "coordinator", "reuses request ids after a crash", Check("answers_count_once");
     /// Gossip tells it again, so that in the end all views are equal.
-    M38 = "membership", "begins after a crash with the members of the installation", Seeds("views_never_fall", 200);
+    M38 = "membership", "restarts with the initial membership after a crash", Seeds("views_never_fall", 200);
     /// What only this node had heard of is forgotten, and then by all.
-    M39 = "gossip", "takes over a longer view instead of uniting both", Seeds("views_never_fall", 200);
+    M39 = "gossip", "adopts the longer membership view instead of merging both", Seeds("views_never_fall", 200);
     /// An old rumour that travels slowly replaces a newer one.
-    M40 = "failure detector", "believes a rumour that says something else, whatever its number", Seeds("views_never_fall", 200);
+    M40 = "failure detector", "accepts gossip about a peer whatever its incarnation number", Seeds("views_never_fall", 200);
     /// The next suspicion is denied under a number that everybody has heard before.
-    M41 = "failure detector", "counts its denials from 0 again after a crash", Seeds("views_never_fall", 200);
+    M41 = "failure detector", "restarts its incarnation number at 0 after a crash", Seeds("views_never_fall", 200);
     /// What has not come yet is fetched later, or not.
-    M42 = "range transfer", "says that it is ready when the first of its ranges is whole", Seeds("ready_nodes_are_whole", 200);
+    M42 = "range transfer", "reports ready as soon as its first range is complete", Seeds("ready_nodes_are_whole", 200);
     /// The new node may be in another rack.
-    M43 = "ring", "puts a replacement into the lists in which its predecessor was", Check("placement_is_fair");
+    M43 = "ring", "puts a replacement into its predecessor's lists, ignoring racks", Check("placement_is_fair");
     /// Strong and weak nodes inherit alike.
-    M44 = "ring", "returns partitions to whoever has fewest, whatever its capacity", Check("placement_is_fair");
+    M44 = "ring", "gives partitions to the node with the fewest, ignoring capacity", Check("placement_is_fair");
     /// The least counter is not the oldest entry.
-    M45 = "vector clock", "truncates the entry with the least counter, not the oldest", Seeds("truncation_drops_oldest", 200);
+    M45 = "vector clock", "truncates the entry with the smallest counter, not the oldest", Seeds("truncation_drops_oldest", 200);
     /// An exchange in which the roles are the other way round brings it, so that in the end all replicas are equal.
     M46 = "anti-entropy", "ends an exchange instead of sending what the other asks for", Seeds("second_exchange_is_quiet", 200);
     /// No property sees it: it shows that a run in which the program fails does not take the others with it.
-    P01 = "engine", "panics in the hundredth event of runs with N = 1 whose seed five divides", Check("panic");
+    P01 = "engine", "panics at the 100th event of runs with N = 1 and a seed divisible by 5", Check("panic");
 }
 
 impl Mutant {

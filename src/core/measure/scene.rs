@@ -96,10 +96,10 @@ pub fn trial_setup(config: &RunConfig, question: &Question) -> Result<TrialSetup
     }
     let seats = seats(&mut places, question);
     if seats.iter().all(|seat| seat.writes == 0.0) {
-        return Err("nobody writes".into());
+        return Err("no client writes".into());
     }
     if seats.iter().all(|seat| seat.reads == 0.0 && seat.follows == 0.0) {
-        return Err("nobody reads".into());
+        return Err("no client reads".into());
     }
     let layout = Layout::new(config.ring.clone());
     let ring = layout.initial_ring(&config.ring.initial_members);
@@ -111,15 +111,15 @@ pub fn trial_setup(config: &RunConfig, question: &Question) -> Result<TrialSetup
     let lists: Vec<(f64, Vec<u32>)> = lists.into_iter().map(|(list, share)| (share, list)).collect();
     let n = usize::from(question.n);
     if lists.iter().any(|(_, list)| list.len() < n) {
-        return Err(format!("lists have fewer than n = {n} nodes"));
+        return Err(format!("preference lists have fewer than n = {n} nodes"));
     }
     let spots = places.spots;
     if spots.len() * config.node_names.len() > PAIRS_MAX {
-        return Err(format!("{} places of coordinators and nodes are too many", spots.len()));
+        return Err(format!("too many distinct locations of coordinators and nodes ({})", spots.len()));
     }
     let (legs, between) = legs(&network, config, &spots);
     if legs.iter().all(|legs| [&legs.write, &legs.ack, &legs.read, &legs.response].iter().all(|leg| leg.is_zero())) {
-        return Err("the network takes no time between coordinators and replicas – give `network` a delay".into());
+        return Err("there is no delay between coordinators and replicas – give `network` a delay".into());
     }
     let (least, loss) = losses(&network, &spots, &seats, &lists);
     if least >= 1.0 {

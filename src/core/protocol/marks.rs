@@ -40,17 +40,17 @@ marks! {
     HintDelivered = "hint_delivered";
     /// A hint is delivered to a new owner, because the old one has left the ring.
     HintRedirected = "hint_redirected";
-    /// An owner receives a hint that it has already.
+    /// An owner receives a hint that it already has.
     HintDuplicate = "hint_duplicate";
     /// A hint expires.
     HintExpired = "hint_expired";
-    /// A hint is not stored because the store is full.
+    /// A hint is dropped because the hint store is full.
     HintDropped = "hint_dropped";
     /// Hints are lost with a disk.
     HintsLost = "hints_lost";
     /// A batch of hints is not acknowledged in time.
     HintsRetried = "hints_retried";
-    /// A node starts again with hints on its disk.
+    /// A node restarts with hints on its disk.
     RestartedWithHints = "restarted_with_hints";
 
     /// A stand-in answers a read with a version.
@@ -67,7 +67,7 @@ marks! {
     BlockingRepairWaited = "blocking_repair_waited";
     /// A read times out at its coordinator.
     ReadTimedOut = "read_timed_out";
-    /// A node that waits for its hints does not answer a read.
+    /// A node that is waiting for its hints does not answer a read.
     ReadWhileRecovering = "read_while_recovering";
 
     /// A node forwards a write to one that may coordinate it.
@@ -76,15 +76,15 @@ marks! {
     ForwardSilent = "forward_silent";
     /// A stand-in is asked while a request is in progress.
     StandInCalled = "stand_in_called";
-    /// A suspect is asked because no other node is left.
+    /// A suspected node is asked because no other node is left.
     SuspectTriedAfterAll = "suspect_tried_after_all";
     /// The acknowledgement of a stand-in counts towards W.
     AckedWithStandIn = "acked_with_stand_in";
     /// A write times out although some replica has stored it.
     TimedOutThoughStored = "timed_out_though_stored";
-    /// An answer arrives after the end of its request.
+    /// A response arrives after its request has ended.
     AnswerAfterEnd = "answer_after_end";
-    /// An answer arrives at a node that has restarted since its request.
+    /// A response arrives at a node that has restarted since it sent the request.
     AnswerToEarlierLife = "answer_to_earlier_life";
     /// A coordinator crashes with requests in progress.
     LeaderCrashed = "leader_crashed";
@@ -96,7 +96,7 @@ marks! {
     NoCoordinator = "no_coordinator";
     /// A client's second attempt is answered.
     SecondTryAnswered = "second_try_answered";
-    /// A request reaches a node that does not own the key by its own ring.
+    /// A request reaches a node that does not own the key according to its own ring.
     Misrouted = "misrouted";
     /// A client finds its ring stale and refreshes it.
     RingRefreshed = "ring_refreshed";
@@ -109,11 +109,11 @@ marks! {
     SiblingsMerged = "siblings_merged";
     /// A clock loses entries to truncation.
     ClockTruncated = "clock_truncated";
-    /// A coordinator's counter is beyond every dot that it stores.
+    /// A coordinator's counter is higher than every dot that it stores.
     DotBeyondStored = "dot_beyond_stored";
     /// A write arrives at a replica that holds a newer one.
     ObsoleteWrite = "obsolete_write";
-    /// A coordinator's clock gives a write an older stamp than that of the version it should replace.
+    /// A coordinator's clock gives a write an older timestamp than the version it should replace.
     StampBehind = "stamp_behind";
 
     /// A tombstone replaces a value.
@@ -133,7 +133,7 @@ marks! {
     FalseSuspicion = "false_suspicion";
     /// A running node that was suspected is trusted again.
     FalseSuspicionWithdrawn = "false_suspicion_withdrawn";
-    /// A node is suspected because of a rumour.
+    /// A node is suspected because of gossip from a third node.
     SuspectedByRumour = "suspected_by_rumour";
     /// A node refutes a suspicion of itself.
     RumourDenied = "rumour_denied";
@@ -155,20 +155,20 @@ marks! {
     ExchangeFoundDifferences = "exchange_found_differences";
     /// Anti-entropy sends a key that the other replica has received meanwhile.
     ExchangeSentEqual = "exchange_sent_equal";
-    /// An exchange of anti-entropy times out.
+    /// An anti-entropy exchange times out.
     ExchangeSilent = "exchange_silent";
-    /// A crash ends an exchange.
+    /// A crash interrupts an anti-entropy exchange.
     ExchangeCutShort = "exchange_cut_short";
 
-    /// A write goes also to a node that is about to own its key.
+    /// A write also goes to a node that is about to own its key.
     WriteToFutureOwner = "write_to_future_owner";
     /// A new owner has received a whole range.
     RangeArrived = "range_arrived";
-    /// A batch of a transfer is sent again.
+    /// A batch of a range transfer is retried.
     BatchRetried = "batch_retried";
-    /// The receiver of a range gives up a source that does not answer.
+    /// The receiver of a range gives up on a source that does not respond.
     DonorGivenUp = "donor_given_up";
-    /// A node hands versions over that it no longer owns.
+    /// A node hands over versions that it no longer owns.
     LeftoverHandedOver = "leftover_handed_over";
     /// Two nodes gossip, and each knows a membership change that the other does not.
     ViewsMerged = "views_merged";

@@ -26,7 +26,8 @@ pub(super) fn violations(recording: &Recording, config: &RunConfig, run: &RunRes
     let mut all = Vec::new();
     for (property, finding) in &run.findings {
         let Finding::Violated { example, .. } = finding else { continue };
-        let (at, example) = split_time(example).unwrap_or((recording.end, example));
+        let (at, example) =
+            split_time(example).map_or((recording.end, example.as_str()), |(at, rest)| (exact(recording, at), rest));
         let mut keys = recording.keys();
         keys.retain(|key| mentions(example, &names.plain_key(*key)));
         all.push(Violation { at, keys, subject: property.name().into(), example: example.into() });
@@ -49,11 +50,26 @@ pub(super) fn violations(recording: &Recording, config: &RunConfig, run: &RunRes
     all
 }
 
-/// The judge describes a violation as `at 8.000250ms …`, unless it is found in the final state.
+/// The judge describes a violation as `at 31 min 4.5 s: …`, unless it is found in the final state.
 fn split_time(example: &str) -> Option<(SimTime, &str)> {
-    let (time, rest) = example.strip_prefix("at ")?.split_once("ms ")?;
-    let ms: f64 = time.parse().ok()?;
-    Some((SimTime((ms * 1e6).round() as u64), rest))
+    let (time, rest) = example.strip_prefix("at ")?.split_once(": ")?;
+    let mut words = time.split(' ');
+    let mut us = 0;
+    while let Some(number) = words.next() {
+        let unit_us = [("ms", 1e3), ("s", 1e6), ("min", 60e6)];
+        let unit = words.next()?;
+        let (_, unit_us) = unit_us.into_iter().find(|(name, _)| *name == unit)?;
+        us += (number.parse::<f64>().ok()? * unit_us).round() as u64;
+    }
+    Some((SimTime(us.saturating_mul(1_000)), rest))
+}
+
+/// The last recorded event in the microsecond that the judge names, so that the violation is drawn after its cause.
+fn exact(recording: &Recording, at: SimTime) -> SimTime {
+    let messages = recording.messages.iter().flat_map(|message| [message.sent, message.arrives]);
+    let ends = recording.operations.iter().filter_map(|operation| operation.ends);
+    let times = messages.chain(ends).chain(recording.stored.iter().map(|stored| stored.at));
+    times.filter(|time| time.0 / 1_000 == at.0 / 1_000).max().unwrap_or(at)
 }
 
 /// Whether a text contains a name as a whole word. `n1:4` is a version, and does not mention `n1`.

@@ -7,6 +7,7 @@ use smallvec::SmallVec;
 
 use super::{Judge, entry_of};
 use crate::check::properties::Property;
+use crate::check::wording::counted;
 use crate::kernel::ids::{NodeId, OpId};
 use crate::protocol::operation::RequestId;
 
@@ -58,13 +59,13 @@ impl Judge<'_> {
             return;
         }
         let (node, session) = (self.node_name(node), self.session_name(asked.0.session()));
-        let what = format!("{node} counts for operation {} of {session}", asked.0.number());
+        let what = format!("for operation {} of {session}, {node} counts", asked.0.number());
         if is_short {
-            let count = replicas.len();
-            self.violated(Property::AnswersCountOnce, || format!("{what} answers of {count} replicas as {need}"));
+            let replicas = counted(replicas.len() as u64, "replica");
+            self.violated(Property::AnswersCountOnce, || format!("{what} the responses of {replicas} as {need}"));
         }
         if let Some(replica) = stray {
-            self.violated(Property::AnswersCountOnce, || format!("{what} an answer of {replica} to something else"));
+            self.violated(Property::AnswersCountOnce, || format!("{what} a response of {replica} to another request"));
         }
     }
 }

@@ -91,10 +91,10 @@ impl Judge<'_> {
         let what = format!("{node} deleted its hint {dot} of {key} for {owner}");
         if !is_carried {
             let property = Property::BatchesDeleteWhatTheyCarried;
-            self.violated(property, || format!("{what}, which the batch had not carried"));
+            self.violated(property, || format!("{what}, although it was not in the acknowledged batch"));
         }
         if !is_there {
-            self.violated(Property::HintsReachOwners, || format!("{what} as delivered, and no owner has it"));
+            self.violated(Property::HintsReachOwners, || format!("{what} as delivered, but no owner has the write"));
         }
     }
 
@@ -110,7 +110,7 @@ impl Judge<'_> {
         let dots: Vec<String> = held.iter().map(|version| self.dot_name(version.dot()).to_string()).collect();
         let (node, key, dots) = (self.node_name(node), self.key_name(key), dots.join(", "));
         self.violated(Property::BatchesDeleteWhatTheyCarried, || {
-            format!("{node} gave up [{dots}] of {key}, which is not what it had handed over")
+            format!("{node} dropped [{dots}] of {key}, which differs from what it had transferred")
         });
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::Judge;
 use crate::check::properties::Property;
+use crate::check::wording::counted;
 use crate::cluster::config::{Action, Fates, Fault, RunConfig};
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Header, Reception};
@@ -140,7 +141,7 @@ impl Judge<'_> {
     pub(super) fn is_running(&mut self, node: NodeId) {
         if self.conditions.crashed.get(node.index()).copied().unwrap_or(false) {
             let node = self.node_name(node);
-            self.violated(Property::CrashesHold, || format!("{node} acts though it has crashed"));
+            self.violated(Property::CrashesHold, || format!("{node} is active although it has crashed"));
         }
     }
 
@@ -193,7 +194,8 @@ impl Judge<'_> {
         if count < usize::from(needed) {
             let (node, key) = (self.node_name(coordinator), self.key_name(key));
             self.violated(Property::AvailableWhenReachable, || {
-                format!("{node} answered an operation on {key} that needs {needed} nodes; {count} could be reached")
+                let needed = counted(needed.into(), "node");
+                format!("{node} completed an operation on {key} that needs {needed}, but could reach only {count}")
             });
         }
     }
@@ -207,7 +209,7 @@ impl Judge<'_> {
             && self.conditions.crashed.get(node.index()).copied().unwrap_or(false)
         {
             let node = self.node_name(node);
-            self.violated(Property::CrashesHold, || format!("{node} sends though it has crashed"));
+            self.violated(Property::CrashesHold, || format!("{node} sends a message although it has crashed"));
         }
     }
 

@@ -7,6 +7,7 @@ use super::ghost::{Fate, Write};
 use super::widening::Widenings;
 use crate::check::linear::online::KeyVerdict;
 use crate::check::properties::Property;
+use crate::check::wording::{counted, length};
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::Ending;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
@@ -60,7 +61,7 @@ impl Judge<'_> {
                 let (name, op) = (self.key_name(key), OpId(witness));
                 let session = self.session_name(op.session());
                 self.found.add(Property::Linearizable, || {
-                    format!("operation {session}#{} on {name} fits into no order", op.number() / 2)
+                    format!("operation {session}#{} on {name} cannot be linearized", op.number() / 2)
                 });
             }
         }
@@ -71,7 +72,7 @@ impl Judge<'_> {
         let open = self.sessions.open_count();
         if open != unfinished {
             self.found.add(Property::OperationsConserved, || {
-                format!("{open} began and never ended; {unfinished} are counted as unfinished")
+                format!("operations do not add up: {open} still open, {unfinished} counted as unfinished")
             });
         }
     }
@@ -82,7 +83,10 @@ impl Judge<'_> {
         if traffic.messages + traffic.duplicated != arrived + traffic.lost() + under_way {
             self.found.add(Property::MessagesConserved, || {
                 let sent = traffic.messages + traffic.duplicated;
-                format!("{sent} were sent; {arrived} arrived, {} were lost, {under_way} are under way", traffic.lost())
+                format!(
+                    "messages do not add up: {sent} sent, {arrived} arrived, {} lost, {under_way} in flight",
+                    traffic.lost()
+                )
             });
         }
     }
@@ -94,7 +98,7 @@ impl Judge<'_> {
         let gone = sums.hints_delivered + sums.hints_expired + sums.hints_lost + sums.hints_replaced;
         if sums.hints_created != gone + pending {
             self.found.add(Property::HintsConserved, || {
-                format!("{} were created; {gone} are gone in known ways and {pending} wait", sums.hints_created)
+                format!("hints do not add up: {} created, {gone} accounted for, {pending} pending", sums.hints_created)
             });
         }
     }
@@ -109,11 +113,14 @@ impl Judge<'_> {
             for owner in node.hints().owners() {
                 let has_left = !placement.ring.is_member(owner);
                 if has_left || up[owner.index()] {
-                    let why = if has_left { "has left" } else { "runs" };
+                    let why = if has_left { "has left" } else { "is up" };
                     let (count, node) = (node.hints().of_owner(owner).count(), self.node_name(node.id()));
                     let owner = self.node_name(owner);
                     self.found.add(Property::HintsFindOwners, || {
-                        format!("in the end {count} hints for {owner}, which {why}, wait at {node}")
+                        format!(
+                            "at the end {node} still holds {} for {owner}, which {why}",
+                            counted(count as u64, "hint")
+                        )
                     });
                 }
             }
@@ -136,7 +143,7 @@ impl Judge<'_> {
             if let Some(segment) = wrong {
                 let name = self.node_name(node.id());
                 self.found.add(Property::TreesAgree, || {
-                    format!("the tree of {name} for range {} is not that of its keys", segment.0)
+                    format!("the Merkle tree of {name} for range {} does not match its keys", segment.0)
                 });
             }
         }
@@ -151,7 +158,7 @@ impl Judge<'_> {
         views.dedup();
         if views.len() > 1 {
             self.found.add(Property::ViewsConverge, || {
-                format!("in the end the members that run hold {} different views", views.len())
+                format!("at the end the running members have {} different membership views", views.len())
             });
         }
         let is_calm = !self.conditions.has_faults();
@@ -161,7 +168,9 @@ impl Judge<'_> {
             if requests > 0 || exchanges > nodes.count() {
                 let name = self.node_name(node.id());
                 self.found.add(Property::NothingLeaks, || {
-                    format!("in the end {name} has {requests} requests and {exchanges} exchanges open")
+                    let (requests, exchanges) =
+                        (counted(requests as u64, "request"), counted(exchanges as u64, "exchange"));
+                    format!("at the end {name} still has {requests} and {exchanges} open")
                 });
             }
             if !is_calm || !placement.ring.is_member(node.id()) {
@@ -173,7 +182,7 @@ impl Judge<'_> {
                 if self.conditions.is_up(suspect) && placement.ring.is_member(suspect) && age >= STUBBORN {
                     let (node, suspect) = (self.node_name(node.id()), self.node_name(suspect));
                     self.found.add(Property::DetectorIsSound, || {
-                        format!("in the end {node} suspects {suspect}, which has run in peace for {age}")
+                        format!("at the end {node} suspects {suspect}, which has been healthy for {}", length(age))
                     });
                 }
             }
@@ -203,7 +212,7 @@ impl Judge<'_> {
                     false => (Property::NoResurrectedSiblings, "write"),
                 };
                 let (key, old) = (self.key_name(key), self.dot_name(old.dot()));
-                let example = || format!("in the end {key} holds {old}, which an acknowledged {by} had replaced");
+                let example = || format!("at the end {key} holds {old}, which an acknowledged {by} had replaced");
                 self.found.add(property, example);
             }
         }
@@ -221,11 +230,12 @@ impl Judge<'_> {
         });
         let mut hints: Vec<String> = waiting
             .map(|(node, owner, count)| {
-                format!("{count} hints wait {}→{}", self.node_name(node.id()), self.node_name(owner))
+                let hints = counted(count as u64, "hint");
+                format!("{} holds {hints} for {}", self.node_name(node.id()), self.node_name(owner))
             })
             .collect();
         if self.conditions.has_faults() {
-            hints.push("a fault is still on".into());
+            hints.push("a fault is still active".into());
         }
         let hints = if hints.is_empty() { String::new() } else { format!("; {}", hints.join(", ")) };
         format!("key {}: {one}, {other}{hints}", self.key_name(key))
@@ -263,8 +273,12 @@ impl Judge<'_> {
             self.numbers.lost[cause as usize] += u64::from(count);
             let (key, dot, session) = (self.key_name(key), self.dot_name(put.dot), self.session_name(put.op.session()));
             let example = || {
-                let more = if count > 1 { format!(" and {} more", count - 1) } else { String::new() };
-                format!("{dot} of {key}, acknowledged to {session},{more} is on no node ({})", cause.word())
+                let more = if count > 1 {
+                    format!(", nor {}", counted(u64::from(count - 1), "other write"))
+                } else {
+                    String::new()
+                };
+                format!("no node holds write {dot} of {key}, acknowledged to {session}{more} (cause: {})", cause.word())
             };
             self.found.add(Property::NoLostAcknowledgedWrites, example);
             if cause == LossCause::Unexplained {
@@ -294,7 +308,7 @@ impl Judge<'_> {
             {
                 let (owner, key, dot) = (self.node_name(owner), self.key_name(key), self.dot_name(newest.dot()));
                 self.found.add(Property::NewestWriteWins, || {
-                    format!("in the end {owner} has not the newest write of {key}, {dot}")
+                    format!("at the end {owner} lacks the newest write of {key}, {dot}")
                 });
             }
         }

@@ -65,7 +65,7 @@ impl Judge<'_> {
         if let Some(key) = again {
             let (node, to, key) = (self.node_name(node), self.node_name(to), self.key_name(key));
             self.violated(Property::SecondExchangeIsQuiet, || {
-                format!("{node} sends {key} to {to} again, which neither has changed since the last exchange")
+                format!("{node} sends {key} to {to} again, although neither has changed it since the last exchange")
             });
         }
     }

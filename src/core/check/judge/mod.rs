@@ -29,6 +29,7 @@ mod vulnerable;
 mod widening;
 
 use crate::check::properties::Property;
+use crate::check::wording::instant;
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Ending, Finished, Interest, Observation, Observer};
@@ -179,7 +180,7 @@ impl<'a> Judge<'a> {
     /// Adds a violation at this time; `example` describes the first one of a property.
     #[cold]
     fn violated(&mut self, property: Property, example: impl FnOnce() -> String) {
-        self.found.add(property, || format!("at {} {}", self.now, example()));
+        self.found.add(property, || format!("at {}: {}", instant(self.now), example()));
     }
 
     #[inline(always)]

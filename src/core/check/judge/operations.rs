@@ -11,6 +11,7 @@ use super::items::Items;
 use super::known::{Knowledge, Turn};
 use super::{Judge, entry_of};
 use crate::check::properties::Property;
+use crate::check::wording::{counted, length};
 use crate::cluster::observation::Finished;
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId};
 use crate::kernel::map::Map;
@@ -204,12 +205,12 @@ impl Judge<'_> {
         self.sessions.items.made(key, open.map(|_| op), version, context);
         if flaws.reused_dot {
             let (node, key, dot) = (self.node_name(leader), self.key_name(key), self.dot_name(version.dot()));
-            self.violated(Property::DotsUnique, || format!("{node} gave {key} the dot {dot} again"));
+            self.violated(Property::DotsUnique, || format!("{node} reused the dot {dot} for {key}"));
         }
         if let Some(other) = flaws.misordered {
             let (name, one, other) = (self.key_name(key), self.dot_name(version.dot()), self.dot_name(other.dot()));
             self.violated(Property::CausalityTracked, || {
-                format!("{name}: the clocks of {one} and {other} say other than their contexts")
+                format!("{name}: the clocks of {one} and {other} contradict their contexts")
             });
         }
         if flaws.dominated > 0
@@ -223,7 +224,7 @@ impl Judge<'_> {
         {
             let name = self.key_name(key);
             self.violated(Property::RefusedWritesNeverAppear, || {
-                format!("{name}: a write whose client was told that it did not happen was led after all")
+                format!("{name}: a write was coordinated after its client was told that it had not been applied")
             });
         }
     }
@@ -249,7 +250,7 @@ impl Judge<'_> {
             }
             if !ghost.answers_once(op, (leader, attempt)) {
                 let node = self.node_name(leader);
-                self.violated(Property::OneReplyPerRequest, || format!("{node} answered one request a second time"));
+                self.violated(Property::OneReplyPerRequest, || format!("{node} answered the same request twice"));
             }
             self.is_honest(leader, key, version, profile, disks);
         }
@@ -287,7 +288,8 @@ impl Judge<'_> {
         if holders < usize::from(profile.w) {
             let (node, key) = (self.node_name(leader), self.key_name(key));
             self.violated(Property::AcksAreHonest, || {
-                format!("{node} acknowledged a write of {key} with W = {}; {holders} nodes hold it", profile.w)
+                let holders = counted(holders as u64, "node");
+                format!("{node} acknowledged a write of {key} with W = {}, but it is on {holders}", profile.w)
             });
         }
     }
@@ -312,9 +314,10 @@ impl Judge<'_> {
             }
             let (name, key) = (self.session_name(finished.session), self.key_name(key));
             self.violated(Property::Regular, || {
-                let age = verdict.age(sent_at);
-                let missed = verdict.missed;
-                format!("{name} read {key} and missed {missed} acknowledged writes, the oldest for {age}")
+                let age = length(verdict.age(sent_at));
+                let missed = counted(verdict.missed.into(), "acknowledged write");
+                let oldest = if verdict.missed == 1 { "" } else { "the oldest " };
+                format!("{name} read {key} and missed {missed}, {oldest}{age} old")
             });
         }
         let ended = Ended { op, key, outcome, sent_at, windows, group };
@@ -340,7 +343,7 @@ impl Judge<'_> {
         {
             let (name, key) = (self.session_name(ended.op.session()), self.key_name(key));
             self.violated(Property::AvailableWhenReachable, || {
-                format!("an operation of {name} on {key} failed ({}) though nothing was wrong", ended.outcome.word())
+                format!("an operation of {name} on {key} failed ({}) although there was no fault", ended.outcome.word())
             });
         }
         began
@@ -377,7 +380,7 @@ impl Judge<'_> {
         if refused_led {
             let (name, key) = (self.session_name(ended.op.session()), self.key_name(key));
             self.violated(Property::RefusedWritesNeverAppear, || {
-                format!("{name} was told that its write of {key} did not happen; it had been led")
+                format!("{name} was told that its write of {key} was not applied, but it had been coordinated")
             });
         }
         if ended.outcome != Outcome::Ok {
@@ -431,12 +434,12 @@ impl Judge<'_> {
         });
         for (property, missing, what) in [
             (Property::ReadYourWrites, own_missing, "its own acknowledged write"),
-            (Property::MonotonicReads, read_missing, "what it had read before"),
+            (Property::MonotonicReads, read_missing, "a version that it had read before"),
         ] {
             if let Some(missing) = missing {
                 let (name, key) = (self.session_name(ended.op.session()), self.key_name(key));
                 let dot = self.dot_name(missing.dot());
-                self.violated(property, || format!("{name} read {key} without {what}, {dot}"));
+                self.violated(property, || format!("{name} read {key} and missed {what}, {dot}"));
             }
         }
         self.numbers.resurrected += self.sessions.items.returned(key, ended.sent_at, read);
@@ -449,9 +452,9 @@ impl Judge<'_> {
         for version in read {
             let write = self.ghost.key_mut(key).find_mut(version);
             let wrong = match &write {
-                None => Some((Property::NoInventedValues, "what nobody wrote")),
+                None => Some((Property::NoInventedValues, "a value that was never written")),
                 Some(write) if write.fate == Fate::Refused => {
-                    Some((Property::RefusedWritesNeverAppear, "a write that was refused"))
+                    Some((Property::RefusedWritesNeverAppear, "a refused write"))
                 }
                 Some(_) => None,
             };
@@ -464,7 +467,7 @@ impl Judge<'_> {
             }
             if let Some((property, what)) = wrong {
                 let (name, key) = (self.session_name(ended.op.session()), self.key_name(key));
-                self.violated(property, || format!("{name} read of {key} {what}"));
+                self.violated(property, || format!("{name} read {key} and got {what}"));
             }
         }
     }

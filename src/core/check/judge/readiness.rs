@@ -10,6 +10,7 @@ use smallvec::SmallVec;
 use super::Judge;
 use super::ghost::is_covered;
 use crate::check::properties::Property;
+use crate::check::wording::counted;
 use crate::cluster::inspector::Inspector;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::ring::Placement;
@@ -85,7 +86,8 @@ impl Judge<'_> {
         if let Some(&key) = lacking.first() {
             let (node, key, count) = (self.node_name(node), self.key_name(key), lacking.len());
             self.violated(Property::ReadyNodesAreWhole, || {
-                format!("{node} says that it is ready and lacks {count} writes that all owners had, one of {key}")
+                let writes = counted(count as u64, "write");
+                format!("{node} reports ready but lacks {writes} that all owners had, first on key {key}")
             });
         }
     }

@@ -8,6 +8,7 @@ use super::holdings::{Disks, Replicated};
 use super::past::Event;
 use super::{Judge, entry_of};
 use crate::check::properties::Property;
+use crate::check::wording::counted;
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
@@ -141,7 +142,7 @@ impl Judge<'_> {
         {
             let (node, key, lost) = (self.node_name(node), self.key_name(key), self.dot_name(lost.dot()));
             self.violated(Property::ReplicasNeverGoBack, || {
-                format!("{node} has no longer {lost} of {key}, nor anything newer")
+                format!("{node} no longer holds {lost} of {key} or anything newer")
             });
         }
         if !held.contains(version) {
@@ -178,14 +179,16 @@ impl Judge<'_> {
         let (node, key) = (self.node_name(node), self.key_name(key));
         let is_repair = by == AppliedBy::ReadRepair;
         let property = if is_repair { Property::ReadRepairIsSound } else { Property::NoInventedValues };
-        self.violated(property, || format!("{node} stored of {key} what no coordinator had made"));
+        self.violated(property, || format!("{node} stored a version of {key} that no coordinator had created"));
     }
 
     /// Read repair sends existing versions only.
     pub(super) fn on_repair_sent(&mut self, node: NodeId, key: KeyId, version: &Version) {
         if self.ghost.key_mut(key).find(version).is_none() {
             let (node, key) = (self.node_name(node), self.key_name(key));
-            self.violated(Property::ReadRepairIsSound, || format!("{node} repairs {key} with a version of its own"));
+            self.violated(Property::ReadRepairIsSound, || {
+                format!("{node} repairs {key} with a version that no coordinator had created")
+            });
         }
     }
 
@@ -199,8 +202,13 @@ impl Judge<'_> {
             is_missing && !std::mem::replace(&mut rare.out_of_order[which], true)
         });
         for (violated, property, guarantee, what) in [
-            (violated[0], Property::MonotonicWrites, SessionGuarantee::MonotonicWrites, "its write before"),
-            (violated[1], Property::WritesFollowReads, SessionGuarantee::WritesFollowReads, "what it had read before"),
+            (violated[0], Property::MonotonicWrites, SessionGuarantee::MonotonicWrites, "the session's previous write"),
+            (
+                violated[1],
+                Property::WritesFollowReads,
+                SessionGuarantee::WritesFollowReads,
+                "a version that the session had read",
+            ),
         ] {
             if !violated {
                 continue;
@@ -209,7 +217,7 @@ impl Judge<'_> {
                 self.numbers.each_open(place, |tally| tally.guarantees[guarantee as usize][1] += 1);
             }
             let (node, key, session) = (self.node_name(node), self.key_name(key), self.session_name(op.session()));
-            self.violated(property, || format!("{node} holds a write of {session} to {key} without {what}"));
+            self.violated(property, || format!("{node} holds a write by {session} to {key} but not {what}"));
         }
     }
 
@@ -222,12 +230,15 @@ impl Judge<'_> {
         if held.len() as u64 > u64::from(chains) {
             let (node, key, count) = (self.node_name(node), self.key_name(key), held.len());
             self.violated(Property::SiblingsBounded, || {
-                format!("{node} holds {count} siblings of {key}, of {chains} chains of writes")
+                let (siblings, chains) = (counted(count as u64, "sibling"), counted(chains.into(), "chain"));
+                format!("{node} holds {siblings} of {key} from only {chains} of writes")
             });
         }
         if is_covered {
             let (node, key) = (self.node_name(node), self.key_name(key));
-            self.violated(Property::TombstonesWin, || format!("{node} holds of {key} what its tombstone had seen"));
+            self.violated(Property::TombstonesWin, || {
+                format!("{node} holds a version of {key} that its tombstone covers")
+            });
         }
     }
 
@@ -264,7 +275,7 @@ impl Judge<'_> {
         if let Some(version) = missed {
             let (node, key, dot) = (self.node_name(node), self.key_name(key), self.dot_name(version.dot()));
             self.violated(Property::OwnershipKept, || {
-                format!("{node} gave up {dot} of {key}, and nobody else holds it")
+                format!("{node} dropped {dot} of {key}, which no other node holds")
             });
         }
     }
@@ -278,7 +289,7 @@ impl Judge<'_> {
         if oldest_kept.is_some_and(|kept| youngest_gone > kept) {
             let (node, key) = (self.node_name(node), self.key_name(key));
             self.violated(Property::TruncationDropsOldest, || {
-                format!("{node} truncated the clock of a write of {key}, and an older entry stayed")
+                format!("{node} truncated the clock of a write of {key} but kept an older entry than it removed")
             });
         }
     }

@@ -4,6 +4,7 @@
 
 use super::Judge;
 use crate::check::properties::Property;
+use crate::check::wording::counted;
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::NodeId;
@@ -40,7 +41,7 @@ impl Judge<'_> {
         if forgotten > 0 {
             let node = self.node_name(node);
             self.violated(Property::ViewsNeverFall, || {
-                format!("{node} has forgotten {forgotten} changes of the membership that it had heard of")
+                format!("{node} has forgotten {}", counted(forgotten as u64, "membership change"))
             });
         }
     }
@@ -52,7 +53,7 @@ impl Judge<'_> {
         if let Some(before) = before.filter(|before| *before >= number) {
             let node = self.node_name(node);
             self.violated(Property::ViewsNeverFall, || {
-                format!("{node} denies a suspicion under number {number}, after one under {before}")
+                format!("{node} refutes a suspicion with incarnation number {number} after using {before}")
             });
         }
     }
@@ -64,7 +65,7 @@ impl Judge<'_> {
         if let Some(before) = before.filter(|before| *before > number) {
             let (node, peer) = (self.node_name(node), self.node_name(peer));
             self.violated(Property::ViewsNeverFall, || {
-                format!("{node} believes a rumour of number {number} about {peer}, after one of {before}")
+                format!("{node} accepts gossip about {peer} with incarnation number {number} after seeing {before}")
             });
         }
     }

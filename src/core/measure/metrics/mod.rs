@@ -115,37 +115,37 @@ fn filled(pattern: &str, parts: &[impl AsRef<str>]) -> String {
 }
 
 metrics! {
-    /// Started in the window.
+    /// Operations started in the window.
     Count(op: MetricOp) = "{}.count", Count, Client;
-    /// Started in the window, a second.
+    /// Operations started per second.
     Rate(op: MetricOp) = "{}.rate", PerSecond, Client;
-    /// Answered `ok` of those started.
+    /// Share of started operations that succeeded.
     Success(op: MetricOp) = "{}.success", Fraction, Client;
-    /// Of the worst session.
+    /// Share of operations that succeeded in the worst session.
     SuccessWorst(op: MetricOp) = "{}.success_worst", Fraction, Client;
-    /// Failed for this reason.
+    /// Operations that failed for this reason.
     Failures(op: MetricOp, reason: FailureReason) = "{}.failures.{}", Count, Client;
-    /// `ok` and, for reads, not stale.
+    /// Operations per second that succeeded and, for reads, were not stale.
     Goodput(op: MetricOp) = "{}.goodput", PerSecond, Client;
     /// From the intended start to the answer; a timeout counts as its length.
     Latency(op: MetricOp, stat: Stat) = "{}.latency.{}", Ms, Client;
-    /// From the moment it was really sent.
+    /// Latency from the moment the request was sent.
     LatencySent(op: MetricOp, stat: Stat) = "{}.latency_sent.{}", Ms, Client;
     /// Reads that miss a version acknowledged before they began.
     StaleReads = "stale.reads", Count, Client;
-    /// Share of such reads.
+    /// Share of reads that are stale.
     StaleFraction = "stale.fraction", Fraction, Client;
     /// Acknowledged versions newer than the newest returned.
     StaleVersions(stat: Stat) = "stale.versions.{}", Count, Client;
-    /// Since the oldest acknowledged write that the read misses.
+    /// Age of the oldest acknowledged write that the read misses.
     StaleAge(stat: Stat) = "stale.age.{}", Ms, Client;
     /// P(a read that begins T after the ack returns it or newer).
     FreshAt(after: After) = "fresh_at({})", Fraction, Client;
     /// Smallest T with `fresh_at(T)` at least q.
     Visibility(quantile: VisibilityQuantile) = "visibility.{}", Ms, Client;
-    /// Returned at most K versions old.
+    /// Share of reads that return a value at most K versions old.
     WithinVersions(versions: Versions) = "within_versions({})", Fraction, Client;
-    /// Counting only those acknowledged T before.
+    /// The same, counting only versions acknowledged at least T before the read.
     WithinVersionsAt(versions: Versions, after: After) = "within_versions({}@{})", Fraction, Client;
     /// Least widening of operations that makes the key's history atomic.
     AtomicityWidening(stat: Stat) = "atomicity.widening.{}", Ms, Client, Judge;
@@ -157,19 +157,19 @@ metrics! {
     RegularViolations = "regular.violations", Count, Run, Judge;
     /// Violations of a session guarantee.
     SessionViolations(guarantee: SessionGuarantee) = "session.{}.violations", Count, Client, Judge;
-    /// Violations of a million opportunities.
+    /// Violations per million opportunities.
     SessionPerMillion(guarantee: SessionGuarantee) = "session.{}.per_million", Count, Client, Judge;
-    /// Acknowledged writes that no node holds in the end, and that no later write has seen.
+    /// Acknowledged writes that no node holds at the end, and that no later write has seen.
     LostWrites = "lost.writes", Count, Run, Judge;
     /// Share of acknowledged writes that are lost.
     LostFraction = "lost.fraction", Fraction, Run, Judge;
-    /// Lost for this cause.
+    /// Lost writes with this cause.
     Lost(cause: LossCause) = "lost.{}", Count, Run, Judge;
-    /// Failed writes that appear.
+    /// Failed writes that took effect.
     PhantomWrites = "phantom.writes", Count, Client, Judge;
     /// Deleted items that return.
     ResurrectedItems = "resurrected.items", Count, Run, Judge;
-    /// Versions per read.
+    /// Siblings per read.
     Siblings(stat: Stat) = "siblings.{}", Count, Client;
     /// Reads with exactly K versions.
     SiblingsShare(versions: Versions) = "siblings.share({})", Fraction, Client;
@@ -187,9 +187,9 @@ metrics! {
     RecoveryTime = "recovery.time", Ms, Step, Judge;
     /// Last heal, acknowledged write or change of a view until all live replicas are equal.
     ConvergenceTime = "convergence.time", Ms, Run, Judge;
-    /// Keys whose replicas differ, at most.
+    /// Maximum number of keys whose replicas differ.
     DivergentKeysMax = "divergent_keys.max", Count, Run, Judge;
-    /// Keys whose replicas differ, on the mean.
+    /// Mean number of keys whose replicas differ.
     DivergentKeysMean = "divergent_keys.mean", Count, Run, Judge;
     /// Keys whose replicas differ at the end.
     DivergentKeysEnd = "divergent_keys.end", Count, Run, Judge;
@@ -213,25 +213,25 @@ metrics! {
     LoadCv(load: LoadKind) = "{}.cv", Ratio, Node;
     /// Jain's index of fairness.
     LoadJain(load: LoadKind) = "{}.jain", Ratio, Node;
-    /// Share of the whole of one node; needs `node`.
+    /// One node's share of the total; needs `node`.
     LoadShare(load: LoadKind) = "{}.share", Ratio, Node;
-    /// Of nodes 15 % or more off the mean, mean over `load_window`s.
+    /// Share of nodes 15 % or more from the mean, averaged over `load_window`s.
     LoadImbalanced(load: LoadKind) = "{}.imbalanced", Fraction, Node;
     /// Preference lists with too few failure domains.
     SpreadViolations = "ring.spread_violations", Count, Run;
     /// Hints by their result.
     Hints(what: HintCount) = "hints.{}", Count, Node;
-    /// Hints held at once, at most.
+    /// Maximum number of hints held.
     HintsHeldMax = "hints.held_max", Count, Node;
-    /// Bytes of hints held at once, at most.
+    /// Maximum bytes of hints held.
     HintsBytesMax = "hints.bytes_max", Bytes, Node;
-    /// The oldest hint.
+    /// Age of the oldest hint.
     HintsAgeMax = "hints.age_max", Ms, Node;
-    /// From recovery to none left.
+    /// Time from a node's recovery until no hint for it is left.
     HintsDrainTime = "hints.drain_time", Ms, Node;
     /// Writes to stale replicas after reads.
     ReadRepairWrites = "read_repair.writes", Count, Run;
-    /// The same for each read.
+    /// Read repair writes per read.
     ReadRepairWritesPerRead = "read_repair.writes_per_read", Ratio, Run;
     /// What anti-entropy did.
     AntiEntropy(what: AntiEntropyCount) = "anti_entropy.{}", Count, Run;
@@ -247,17 +247,17 @@ metrics! {
     MovementKeys = "movement.keys", Count, Run;
     /// Keys read to find what moves.
     MovementScanned = "movement.scanned", Count, Run;
-    /// Keys sent that were there.
+    /// Keys sent that the receiver already had.
     MovementDuplicates = "movement.duplicates", Count, Run;
     /// Nodes that sent or received.
     MovementNodesAffected = "movement.nodes_affected", Count, Run;
-    /// Of all replicas.
+    /// Share of all replicas that moved.
     MovementShare = "movement.share", Fraction, Run;
-    /// Moved over had to move.
+    /// Replicas moved, divided by those that had to move.
     MovementRatio = "movement.ratio", Ratio, Run;
     /// Bytes moved.
     MovementBytes = "movement.bytes", Bytes, Run;
-    /// Until all copies are in place.
+    /// Time until all copies are in place.
     MovementTime = "movement.time", Ms, Run;
     /// Gossip messages.
     GossipMessages = "gossip.messages", Count, Run;
@@ -273,49 +273,49 @@ metrics! {
     GossipAgreementEnd = "gossip.agreement.end", Fraction, Run;
     /// Groups of nodes with equal views at the end.
     GossipSplitRings = "gossip.split_rings", Count, Run;
-    /// Crash to suspicion.
+    /// Time from a crash until the node is suspected.
     DetectionLatency(stat: Stat) = "detection.latency.{}", Ms, Node;
     /// Length of false suspicions.
     DetectionMistake(stat: Stat) = "detection.mistake.{}", Ms, Node;
-    /// Falsely suspected, of alive node-time.
+    /// Share of live node-time under false suspicion.
     DetectionFalsePositive = "detection.false_positive", Fraction, Node;
-    /// Falsely suspected, of suspicions.
+    /// Share of suspicions that are false.
     DetectionFalseShare = "detection.false_share", Fraction, Node;
-    /// Pairs that disagree.
+    /// Share of pairs of nodes that disagree on who is up.
     DetectionDisagreement = "detection.disagreement", Fraction, Node;
-    /// Forwarded.
+    /// Forwarded requests per operation.
     RoutingExtraHops = "routing.extra_hops", PerOp, Client;
-    /// Sent to a wrong owner.
+    /// Share of requests sent to a node that does not own the key.
     RoutingMisrouted = "routing.misrouted", Fraction, Client;
     /// Refreshes of a stale ring.
     RoutingRedirects = "routing.redirects", Count, Client;
-    /// Messages of a class for each client operation.
+    /// Messages of a class per client operation.
     Messages(class: MessageClass) = "messages.{}", PerOp, Run;
-    /// Bytes of a class for each client operation.
+    /// Bytes of a class per client operation.
     Bytes(class: MessageClass) = "bytes.{}", PerOp, Run;
-    /// Waiting for the nodes' storage.
+    /// Time spent in the nodes' storage queues.
     QueueWait(stat: Stat) = "queue.wait.{}", Ms, Node;
-    /// Waiting at once, at most.
+    /// Maximum length of a storage queue.
     QueueLengthMax = "queue.length_max", Count, Node;
-    /// Share of their time for which the workers of the busiest node's storage are busy.
+    /// Utilization of the storage workers of the busiest node.
     StorageUtilization = "storage.utilization", Fraction, Node;
-    /// Share of its time for which the busiest link with a bandwidth is used.
+    /// Utilization of the busiest link that has a bandwidth.
     NetworkUtilization = "network.utilization", Fraction, Run;
-    /// Accesses of storage by background tasks, a second.
+    /// Storage accesses by background tasks per second.
     BackgroundRate = "background.rate", PerSecond, Node;
     /// Mean slices granted.
     BackgroundSlices = "background.slices", Count, Node;
     /// How often faults took effect.
     FaultsHits = "faults.hits", Count, Step;
-    /// Operations under way during faults that failed.
+    /// Failed operations that were in progress during a fault.
     FaultsFailures = "faults.failures", Count, Step;
     /// Faults without effect.
     FaultsUnhit = "faults.unhit", Count, Run;
-    /// Rare states reached.
+    /// How often a coverage point was reached.
     Marks(mark: Mark) = "marks.{}", Count, Run;
     /// Events of the run.
     RunEvents = "run.events", Count, Run;
-    /// Begun, and without an answer or a timeout when the run ended.
+    /// Operations without a response or a timeout when the run ended.
     Unfinished(op: MetricOp) = "{}.unfinished", Count, Client;
     /// Initial values that no node holds in the end, and that no write has replaced.
     LostInitialValues = "lost.initial_values", Count, Run, Judge;
@@ -323,7 +323,7 @@ metrics! {
     UnreachableWrites = "unreachable.writes", Count, Run, Judge;
     /// Hints that a newer write of the same key replaced before they were delivered.
     HintsReplaced = "hints.replaced", Count, Node;
-    /// From the intended start to the answer, of those answered `ok`.
+    /// From the intended start to the response, for successful operations only.
     LatencyOk(op: MetricOp, stat: Stat) = "{}.latency_ok.{}", Ms, Client;
 }
 

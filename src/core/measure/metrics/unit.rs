@@ -51,7 +51,7 @@ impl Unit {
             Unit::Ms => "a duration like \"5ms\"",
             Unit::Bytes => "a size like \"4kB\"",
             Unit::PerSecond => "a rate like \"10/s\"",
-            Unit::PerOp => "a number for each operation",
+            Unit::PerOp => "a number per operation",
             Unit::Ratio => "a ratio like 1.5",
         }
     }

@@ -70,7 +70,7 @@ fn more_replicas_than_members_are_refused() {
             r#""nodes": 4"#,
             "\"script\": [\n{ \"name\": \"a\", \"at\": \"1s\", \"leave\": { \"node\": \"n1\" } },\n{ \"at\": \"2s\", \"leave\": { \"node\": \"n2\" } }\n]",
         )),
-        "x.json:6:24: script.1.leave: steps a, 1: 2 members are left, fewer than cluster.replication.n 3",
+        "x.json:6:24: script.1.leave: steps a, 1 would leave 2 members, fewer than cluster.replication.n 3",
     );
 }
 
@@ -80,8 +80,8 @@ fn a_partial_quorum_is_a_notice() {
     assert_eq!(
         notices,
         [
-            "cluster.replication: partial quorum (r 1 + w 1 ≤ n 3): reads may be stale, regular and linearizable are not asserted",
-            "cluster.replication.w: 1 is not more than half of n 3: two writes may meet no common replica",
+            "cluster.replication: partial quorum (r 1 + w 1 ≤ n 3): reads may be stale, so `regular` and `linearizable` are not asserted",
+            "cluster.replication.w: 1 is not a majority of n 3: two writes may have no replica in common",
         ]
     );
 }
@@ -132,7 +132,9 @@ fn a_node_is_on_at_most_one_side_of_a_cut() {
         "x.json:5:55: script.c.cut.between.1: node \"n1\" is also in script.c.cut.between.0",
     );
     let text = scenario(r#""nodes": 5"#, r#""script": [{ "at": "0s", "cut": { "between": ["n1", "n2"] } }]"#);
-    assert!(notices(&text).contains(&"script.0.cut: n3, n4, n5 in no group: sees everyone".to_string()));
+    assert!(
+        notices(&text).contains(&"script.0.cut: in no group, so not cut off from any node: n3, n4, n5".to_string())
+    );
 }
 
 #[test]
@@ -180,15 +182,15 @@ fn impossible_distributions_are_refused() {
         |dist: &str| errors(&scenario(r#""nodes": 5"#, &format!(r#""network": {{ "within_region": {dist} }}"#)));
     says(
         delay(r#"{ "uniform": { "min": "5ms", "max": "1ms" } }"#),
-        "x.json:4:44: network.within_region.uniform: `min` is more than `max`",
+        "x.json:4:44: network.within_region.uniform: `min` is greater than `max`",
     );
     says(
         delay(r#"{ "uniform": { "min": "0s", "max": "0s" } }"#),
-        "x.json:4:44: network.within_region.uniform: `max` must be more than 0",
+        "x.json:4:44: network.within_region.uniform: `max` must be greater than 0",
     );
     says(
         delay(r#"{ "pareto": { "scale": "1ms", "shape": 0 } }"#),
-        "x.json:4:70: network.within_region.pareto.shape: must be more than 0 (got 0)",
+        "x.json:4:70: network.within_region.pareto.shape: must be greater than 0 (got 0)",
     );
     says(
         delay(r#"{ "normal": { "mean": "1ms", "sd": "-1ms" } }"#),
@@ -299,7 +301,7 @@ fn contradictory_steps_are_refused() {
         script(
             "{ \"name\": \"a\", \"at\": \"1s\", \"crash\": { \"nodes\": \"n1\" } },\n{ \"name\": \"b\", \"at\": \"2s\", \"crash\": { \"nodes\": \"n1\" } }",
         ),
-        "x.json:6:48: script.b.crash.nodes: node \"n1\" is down already, since step a",
+        "x.json:6:48: script.b.crash.nodes: node \"n1\" is already down, since step a",
     );
     // A crash that has ended may happen again, and `for` ends it.
     says(
@@ -310,7 +312,7 @@ fn contradictory_steps_are_refused() {
     );
     says(
         script(r#"{ "at": "1s", "join": { "node": "n1" } }"#),
-        "x.json:5:33: script.0.join.node: node \"n1\" is a member already",
+        "x.json:5:33: script.0.join.node: node \"n1\" is already a member",
     );
     says(
         script(
@@ -428,11 +430,11 @@ fn a_property_that_cannot_hold_is_refused() {
     let expect = |cluster: &str, expect: &str| errors(&scenario(cluster, &format!("\"expect\": [\n{expect}\n]")));
     says(
         expect(r#""nodes": 5, "replication": { "r": 1, "w": 1 }"#, r#"{ "property": "linearizable" }"#),
-        "x.json:5:15: expect.0.property: `linearizable` cannot hold: R + W is not more than N – take it out, or say `must`: \"break\"",
+        "x.json:5:15: expect.0.property: `linearizable` cannot hold: R + W is not greater than N – remove it, or set `must` to \"break\"",
     );
     says(
         expect(r#""nodes": 5, "versioning": "last_write_wins""#, r#"{ "property": "no_lost_acknowledged_writes" }"#),
-        "x.json:5:15: expect.0.property: `no_lost_acknowledged_writes` cannot hold: the last write wins, and the other is thrown away – take it out, or say `must`: \"break\"",
+        "x.json:5:15: expect.0.property: `no_lost_acknowledged_writes` cannot hold: last_write_wins discards one of two concurrent writes – remove it, or set `must` to \"break\"",
     );
     says(
         expect(
@@ -461,7 +463,7 @@ fn expectations_speak_of_what_there_is() {
     );
     says(
         expect(r#"{ "metric": "stale.reads", "equals": 0, "where": { "w": 4 } }"#),
-        "x.json:5:50: expect.0.where: is only about combinations that break a rule and are skipped (w=4)",
+        "x.json:5:50: expect.0.where: matches only combinations that are invalid and skipped (w=4)",
     );
     says(
         expect(r#"{ "metric": "stale.reads", "equals": 0, "where": { "v": 4 } }"#),

@@ -63,7 +63,7 @@ fn a_released_playground_link_carries_a_valid_scenario() {
 fn an_axis_that_is_called_like_a_column_gets_another_name_in_results() {
     let workspace = with(&stored("old-axis-level.json"));
     let printed = workspace.exits("run x.json -o out", 0, &[]);
-    assert!(printed.contains(r#"results have a column "level" of their own, so they call this axis "level_axis""#));
+    assert!(printed.contains(r#"results already have a column "level", so this axis is called "level_axis""#));
     assert!(workspace.read("out/runs.csv").starts_with("setting,level_axis,seed,"));
     assert!(workspace.read("out/staleness.csv").starts_with("setting,level_axis,after_ms,fresh,low,high,level,"));
 }
@@ -135,5 +135,5 @@ fn a_very_narrow_gamma_distribution_keeps_its_mean_and_variance() {
             { "metric": "get.latency.p99", "close_to": "201.645ms", "within": "0.4ms" }
         ]
     }));
-    assert!(workspace.exits("run x.json", 0, &[]).contains("is drawn as a normal one"));
+    assert!(workspace.exits("run x.json", 0, &[]).contains("so narrow that a normal one"));
 }

@@ -350,7 +350,7 @@ macro_rules! declare_object {
         #[derive(Clone, Debug, PartialEq)]
         pub struct $name $(<$g: $bound>)? {
             $( $(#[doc = $field_doc])+ pub $field: $ty, )*
-            $( #[doc = "The one of its forms that is there."] pub $form: $forms, )?
+            $( #[doc = "Whichever form is given."] pub $form: $forms, )?
         }
     };
 }

@@ -12,6 +12,7 @@ use super::sweep::{AxisValue, describe, points_of};
 use crate::check::Property;
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{BoundKind, Comparison, Over, Within};
+use crate::check::wording::counted;
 use crate::measure::metrics::{Metric, Narrowing, Unit};
 
 /// Bounds with their values: one, or one for each point along the axis (`None` skips).
@@ -68,7 +69,7 @@ pub fn resolve(expectation: &Expectation) -> Result<Option<Resolved>, Vec<(Strin
         match versus.as_ {
             Comparison::Ratio => unit = Unit::Ratio,
             Comparison::Difference if other.as_ref().is_some_and(|other| other.unit() != unit) => {
-                wrong.push(("versus.metric".into(), "a difference needs two metrics of one unit".into()));
+                wrong.push(("versus.metric".into(), "a difference needs two metrics with the same unit".into()));
             }
             Comparison::Difference => {}
         }
@@ -98,7 +99,7 @@ pub fn resolve(expectation: &Expectation) -> Result<Option<Resolved>, Vec<(Strin
         (Some(_), None) => {
             wrong.push(("close_to".into(), "needs `within`: \"2%\", a value in the metric's unit, or \"4se\"".into()))
         }
-        (None, Some(_)) => wrong.push(("within".into(), "goes with `close_to`".into())),
+        (None, Some(_)) => wrong.push(("within".into(), "requires `close_to`".into())),
         _ => {}
     }
     if matches!(within, Some(Within::StandardErrors(_))) && expectation.over != Some(Over::Mean) {
@@ -207,7 +208,7 @@ fn check_needs_no_judge(checker: &mut Checker<'_>, expectation: &Expectation) {
     ];
     for (field, asked) in fields {
         if asked {
-            checker.fail(field, "needs a judge, and `measure.judge` is false".into());
+            checker.fail(field, "needs the judge (checker), but `measure.judge` is false".into());
         }
     }
 }
@@ -219,7 +220,7 @@ pub(crate) fn is_ignored(window: &str, metric: &Metric) -> bool {
 
 fn check_narrowing(checker: &mut Checker<'_>, expectation: &Expectation) {
     if expectation.must.is_some() {
-        checker.fail("must", "goes with `property`".into());
+        checker.fail("must", "requires `property`".into());
     }
     let Some(metric) = expectation.metric.as_deref().and_then(Metric::from_path) else { return };
     let narrowed = [
@@ -230,7 +231,7 @@ fn check_narrowing(checker: &mut Checker<'_>, expectation: &Expectation) {
     for (field, given, scope, of) in narrowed {
         // A node also narrows what its own background work did.
         if given && metric.narrowing() != scope {
-            checker.fail(field, format!("`{metric}` is not measured by {field} (allowed for {of})"));
+            checker.fail(field, format!("`{metric}` is not measured per {field} (allowed for {of})"));
         }
     }
     let versus = expectation.versus.as_ref();
@@ -265,12 +266,12 @@ fn check_property(checker: &mut Checker<'_>, name: &str, expectation: &Expectati
     ];
     for (field, given) in foreign {
         if given {
-            checker.fail(field, "goes with `metric`".into());
+            checker.fail(field, "requires `metric`".into());
         }
     }
     if name == "all" {
         if expectation.must == Some(Must::Break) {
-            checker.fail("must", "\"all\" cannot be asked to break – name the property".into());
+            checker.fail("must", "\"all\" cannot be expected to break – name a property".into());
         }
         return;
     }
@@ -296,7 +297,7 @@ fn check_property(checker: &mut Checker<'_>, name: &str, expectation: &Expectati
     }
     // In a sweep the settings where it cannot hold are passed over, as long as some are left.
     if let Some(reason) = reasons.first().filter(|_| reasons.len() == named.len()) {
-        checker.fail("property", format!("`{name}` cannot hold: {reason} – take it out, or say `must`: \"break\""));
+        checker.fail("property", format!("`{name}` cannot hold: {reason} – remove it, or set `must` to \"break\""));
     }
 }
 
@@ -314,7 +315,15 @@ fn check_along(checker: &mut Checker<'_>, base: &Spec, expectation: &Expectation
             None => checker.fail(field, "a list of bounds needs `along`".into()),
             Some(axis) if points_of(axis).len() != values.len() => {
                 let points = points_of(axis).len();
-                checker.fail(field, format!("{} bounds for {points} points of axis \"{}\"", values.len(), axis.name));
+                checker.fail(
+                    field,
+                    format!(
+                        "{} for {} of axis \"{}\"",
+                        counted(values.len() as u64, "bound"),
+                        counted(points as u64, "point"),
+                        axis.name
+                    ),
+                );
             }
             Some(_) => {}
         }
@@ -351,9 +360,9 @@ fn check_settings(checker: &mut Checker<'_>, expectation: &Expectation, settings
     if named.is_empty() {
         let message = match skipped.iter().map(|one| &one.values).find(|values| matches(values, condition)) {
             Some(values) => {
-                format!("is only about combinations that break a rule and are skipped ({})", describe(values))
+                format!("matches only combinations that are invalid and skipped ({})", describe(values))
             }
-            None => "is about no combination of the sweep".into(),
+            None => "matches no combination of the sweep".into(),
         };
         checker.fail("where", message);
         return;

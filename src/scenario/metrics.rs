@@ -19,7 +19,7 @@ pub fn parse(path: &str) -> Result<Metric, String> {
     }
     if let Some(name) = path.strip_prefix("marks.") {
         let hint = suggestion(name, Mark::ALL.iter().map(|mark| mark.name()));
-        return Err(format!("unknown mark {name:?}{hint}"));
+        return Err(format!("unknown coverage point {name:?}{hint}"));
     }
     let known: Vec<String> = Metric::all().iter().map(Metric::to_string).collect();
     Err(match nearest(path, known.iter().map(String::as_str)) {
@@ -112,7 +112,7 @@ mod tests {
         assert!(message.contains("did you mean `get.latency.p99"), "{message}");
         assert_eq!(
             parse("marks.hint_store").expect_err("there is no such mark"),
-            "unknown mark \"hint_store\"; did you mean `hint_stored`?"
+            "unknown coverage point \"hint_store\"; did you mean `hint_stored`?"
         );
         assert!(parse("marks.hint_stored").is_ok());
         assert!(parse("fresh_at(x)").is_err() && parse("").is_err());

@@ -319,7 +319,7 @@ pub fn schema() -> Json {
     defs["Expectation"]["properties"]["property"]["enum"] = properties.collect();
     json!({
         "$schema": "https://json-schema.org/draft/2020-12/schema",
-        "title": "A scenario of dynamo-sim",
+        "title": "A dynamo-sim scenario",
         "$ref": root["$ref"],
         "$defs": defs,
     })

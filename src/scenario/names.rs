@@ -47,7 +47,7 @@ pub fn parse_name(text: &str) -> Result<Name, String> {
 
 impl Decode for Name {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        from_text(node, cx, "not a name", "a text in quotes", parse_name)
+        from_text(node, cx, "not a name", "a string in quotes", parse_name)
     }
     fn encode(&self) -> Json {
         json!(self.0)
@@ -131,9 +131,9 @@ impl Decode for Selector {
         let items = match &node.value {
             Value::Text(_) => std::slice::from_ref(node),
             Value::List(list) => list.as_slice(),
-            _ => return wrong(node, cx, "not a selector", "a text like \"n3\" or \"rack:r1\", or a list of such"),
+            _ => return wrong(node, cx, "not a selector", "a string like \"n3\" or \"rack:r1\", or a list of them"),
         };
-        let part = |item| from_text(item, cx, "not a selector", "a text like \"n3\" or \"rack:r1\"", parse_select);
+        let part = |item| from_text(item, cx, "not a selector", "a string like \"n3\" or \"rack:r1\"", parse_select);
         // What is wrong with each of them is said, not only with the first.
         let parts: Vec<Option<Select>> = items.iter().map(part).collect();
         parts.into_iter().collect::<Option<_>>().map(Selector)
@@ -146,7 +146,7 @@ impl Decode for Selector {
     }
     fn schema(defs: &mut Definitions) -> Json {
         defs.define("Selector", &|_| {
-            json!({ "description": "Which nodes or clients, or a list of such.",
+            json!({ "description": "A selector of nodes or clients, or a list of selectors.",
                 "oneOf": [{ "type": "string" }, { "type": "array", "items": { "type": "string" } }] })
         })
     }

@@ -64,10 +64,10 @@ pub fn estimate(spec: &Spec) -> (u64, String, String) {
         let keys = group.keys.count().map_or(0.0, f64::from);
         let of_key = KEY + if group.preload { FIRST + n * COPY } else { 0.0 };
         let of_its_keys = keys * of_key + used(keys, operations);
-        parts.push((of_its_keys, format!("{path}.keys"), format!("{keys} keys at {n} nodes each")));
+        parts.push((of_its_keys, format!("{path}.keys"), format!("{keys} keys with N = {n}")));
     }
     let of_nodes = nodes * NODE + nodes * nodes * PEER;
-    parts.push((of_nodes, "cluster.nodes".into(), format!("{nodes} nodes that know of each other")));
+    parts.push((of_nodes, "cluster.nodes".into(), format!("the membership state of {nodes} nodes")));
     let ranges = match &spec.cluster.ring {
         Ring::RandomTokens(ring) => f64::from(ring.per_node) * nodes,
         Ring::RandomTokensOverPartitions(ring) => f64::from(ring.per_node) * nodes + f64::from(ring.partitions),
@@ -86,8 +86,8 @@ impl Needs {
     pub fn message(bytes: u64, what: &str) -> String {
         let gib = bytes as f64 / f64::from(1 << 30);
         format!(
-            "the run needs about {gib:.1} GiB of memory, most of it for {what} (allowed 4 GiB, or what --max-memory says); \
-             `--max-memory {}GiB` runs it",
+            "the run needs about {gib:.1} GiB of memory, most of it for {what} (allowed 4 GiB, or the value of --max-memory); \
+             use `--max-memory {}GiB` to run it",
             gib.ceil()
         )
     }

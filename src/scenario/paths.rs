@@ -110,7 +110,7 @@ fn open_up(
             // `*` means the form that is there, and a form that is there by default is there.
             Some(default) if step == "*" => *node = Node::from_json(default, origin),
             Some(Json::String(text)) if text == "off" => *node = Node::new(Value::Text("off".into()), origin.clone()),
-            _ if step == "*" => return Err(format!("`{above}` is not given, so `*` stands for no form")),
+            _ if step == "*" => return Err(format!("`{above}` is not given, so `*` matches no form")),
             _ => *node = Node::empty_map(origin.clone()),
         }
     }

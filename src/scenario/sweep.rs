@@ -60,7 +60,7 @@ pub(super) fn rename_clashing_axes(
         }
         let new = renamed(&old, |name| base.sweep.axes.iter().any(|axis| axis.name.0 == name));
         cx.notice(format!(
-            "sweep.axes.{old}: results have a column {old:?} of their own, so they call this axis {new:?}"
+            "sweep.axes.{old}: results already have a column {old:?}, so this axis is called {new:?} there"
         ));
         base.sweep.axes[number].name.0.clone_from(&new);
         let values = settings.iter_mut().map(|setting| &mut setting.values);
@@ -132,7 +132,7 @@ pub fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
     if let super::spec::Seeds::Count(count) = spec.sweep.seeds
         && base.checked_add(count - 1).is_none()
     {
-        cx.error_in(tree, "sweep.seeds", format!("{count} seeds from {base} on go beyond 2^64−1"));
+        cx.error_in(tree, "sweep.seeds", format!("{count} seeds starting at {base} go beyond 2^64−1"));
     }
 }
 

@@ -33,8 +33,8 @@ fn a_collapse_below_capacity_is_put_down_to_the_peer_timeout() {
 #[test]
 fn a_cluster_of_n_nodes_is_told_that_it_makes_no_hints() {
     let [three, four] = ["cluster.nodes=3", "cluster.nodes=4"].map(|nodes| run("three-nodes-make-no-hints", &[nodes]));
-    assert_eq!(three.must_say("none are made while all 3 nodes are replicas").metric("hints.created"), 0.0);
-    assert!(!four.says("none are made") && four.metric("hints.created") > 0.0);
+    assert_eq!(three.must_say("no hints are stored: with N = 3 every node is a replica").metric("hints.created"), 0.0);
+    assert!(!four.says("no hints are stored") && four.metric("hints.created") > 0.0);
 }
 
 #[test]
@@ -44,7 +44,7 @@ fn crashes_that_down_at_once_leaves_out_are_mentioned() {
         let chaos = format!(r#"chaos={{"present": 1, "down_at_once": {most}, "crash": {crash}, "pause": "off"}}"#);
         run("hints-none-replaced", &["script=null", &chaos])
     };
-    chaos(1).must_say("overlapped others and were left out; raise it above 1");
+    chaos(1).must_say("overlapping faults are skipped unless you raise it above 1");
     assert!(!chaos(5).says("down_at_once"));
 }
 

@@ -21,16 +21,13 @@ impl Builder<'_> {
         let n = self.profiles.iter().map(|profile| u32::from(profile.n)).max().unwrap_or(0);
         let nodes = Candidates { members, spares, seeds: self.seeds(), n };
         let Some(drawn) = to::draw_counting(&config, self.seed, &nodes) else {
-            self.fail(
-                "chaos",
-                format!("more than {} faults in this run: let them come at longer intervals", to::DRAWS_MAX),
-            );
+            self.fail("chaos", format!("more than {} faults in this run: make `every` longer", to::DRAWS_MAX));
             return Vec::new();
         };
         if drawn.left_out > 0 {
             self.notices.push(format!(
-                "chaos.down_at_once: {} of the crashes, pauses and wipes drawn with seed {} overlapped others and were left \
-                 out; raise it above {} to let more nodes be down together",
+                "chaos.down_at_once: {} of the crashes, pauses and wipes drawn with seed {} overlapped others; \
+                 overlapping faults are skipped unless you raise it above {}",
                 drawn.left_out, self.seed, config.down_at_once
             ));
         }
@@ -103,7 +100,7 @@ impl Builder<'_> {
     ) -> Occurrence {
         let every = self.dist(&format!("chaos.{class}.every"), every);
         if every.compile().is_zero() {
-            self.fail(&format!("chaos.{class}.every"), "must be more than 0");
+            self.fail(&format!("chaos.{class}.every"), "must be greater than 0");
         }
         // "all" leaves it to the class whom it can meet: a spare has nothing to lose.
         let (among, clients) = match among.0[..] {

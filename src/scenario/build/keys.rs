@@ -74,7 +74,7 @@ impl Builder<'_> {
         for (prefix, count) in prefixes {
             let clash = self.keys.add_counted(&prefix, count).map(str::to_string);
             if let Some(other) = clash {
-                self.fail("clients", format!("the prefixes {other:?} and {prefix:?} give one name to two keys"));
+                self.fail("clients", format!("the prefixes {other:?} and {prefix:?} give two keys the same name"));
             }
         }
     }

@@ -84,8 +84,8 @@ impl Builder<'_> {
         if let Some(most @ &[from, over, to]) = detours.iter().max_by_key(|detour| gain(detour)) {
             let direct = map.mean_ns(from, to);
             notices.push(format!(
-                "network: {} of the links between regions take longer than the way over a third region, most of all {} to {} \
-                 ({}, over {} {}); messages take the link",
+                "network: a detour through a third region would be faster for {} of the links between regions, most of all \
+                 {} to {} ({}; through {} {}); messages still take the direct link",
                 detours.len(), name(from), name(to), time(direct), name(over), time(direct - gain(most)),
             ));
         }
@@ -97,8 +97,8 @@ impl Builder<'_> {
             && patience.0 <= trip
         {
             notices.push(format!(
-                "cluster.coordination.peer_timeout: {patience} is over before {} has an answer from {} ({}), so that its \
-                 nodes count as silent (allow {})",
+                "cluster.coordination.peer_timeout: {patience} is shorter than the round trip from {} to {} ({}), so remote \
+                 replicas will time out (try {})",
                 name(from),
                 name(to),
                 time(trip),
@@ -177,11 +177,7 @@ mod tests {
             let mean_ns = (entry(from, to) + entry(to, from)) as u64 * 50_000;
             assert!((way(from, to) + way(to, from)).abs_diff(mean_ns) < 1_000, "{from} to {to}");
         }
-        assert!(
-            built.notices[0].contains("links between regions take longer than the way over a third"),
-            "{:?}",
-            built.notices
-        );
+        assert!(built.notices[0].contains("a detour through a third region would be faster"), "{:?}", built.notices);
     }
 
     #[test]
@@ -197,8 +193,8 @@ mod tests {
         assert_eq!(
             notices,
             [
-                "cluster.coordination.peer_timeout: 100ms is over before a has an answer from b (110ms), so that its nodes \
-              count as silent (allow 200ms)"
+                "cluster.coordination.peer_timeout: 100ms is shorter than the round trip from a to b (110ms), so remote replicas \
+              will time out (try 200ms)"
             ]
         );
     }

@@ -103,7 +103,7 @@ impl Builder<'_> {
             })
         });
         if parsed.is_none() {
-            self.fail(path, format!("no operation of a client (got {text:?}, allowed a group, a session from 1 and a number, like \"users/2#17\", or a session of all, like \"session 7#17\")"));
+            self.fail(path, format!("not an operation of a client (got {text:?}, allowed a group, a session from 1 and a number, like \"users/2#17\", or a session counted over all groups, like \"session 7#17\")"));
         }
         parsed
     }

@@ -111,7 +111,7 @@ impl Builder<'_> {
                 among.retain(|end| !taken.contains(end));
                 sort::ascending(&mut among);
                 if among.len() < *count as usize {
-                    self.fail(path, format!("{count} of {} are needed (there are {})", of, among.len()));
+                    self.fail(path, format!("cannot pick {count} of {} (only {} available)", of, among.len()));
                 }
                 Stream::new(self.seed, Purpose::Selector, number).shuffle(&mut among);
                 among.truncate(*count as usize);
@@ -144,7 +144,7 @@ impl Builder<'_> {
             Place::First(node) => match layout.position_owned_by(ring, node) {
                 Some(position) => position,
                 None => {
-                    self.fail(path, format!("the place of the key {key:?} is nowhere"));
+                    self.fail(path, format!("the key {key:?} has no position: its first node owns no range"));
                     return Vec::new();
                 }
             },

@@ -24,7 +24,7 @@ impl Builder<'_> {
         if windows.len() > WINDOWS_MAX {
             self.fail(
                 "windows",
-                format!("{} windows (allowed at most {WINDOWS_MAX}, `all` and its kin included)", windows.len()),
+                format!("{} windows (allowed at most {WINDOWS_MAX}, including the built-in ones)", windows.len()),
             );
         }
         for (number, step) in steps[..script_steps].iter().enumerate() {

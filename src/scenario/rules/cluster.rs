@@ -1,6 +1,7 @@
 //! Rules about nodes, ring, quorums, network and distributions.
 
 use super::Rules;
+use crate::check::wording::counted;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::network::Leg;
@@ -37,7 +38,11 @@ fn nodes(rules: &mut Rules<'_>) {
     } else if count + u64::from(spec.cluster.spares) > MAX_NODES {
         rules.fail(
             "cluster.spares",
-            format!("{count} nodes and {} spares (allowed at most {MAX_NODES})", spec.cluster.spares),
+            format!(
+                "{} and {} (allowed at most {MAX_NODES})",
+                counted(count, "node"),
+                counted(spec.cluster.spares.into(), "spare")
+            ),
         );
     } else if !any_member {
         rules.fail("cluster.nodes", "no node is a member");
@@ -67,7 +72,11 @@ fn nodes(rules: &mut Rules<'_>) {
     if let Some(racks) = spec.cluster.racks.filter(|racks| (*racks as usize) < regions.len()) {
         rules.fail(
             "cluster.racks",
-            format!("{racks} racks for {} regions (allowed at least one for each)", regions.len()),
+            format!(
+                "{} for {} (allowed at least one for each)",
+                counted(racks.into(), "rack"),
+                counted(regions.len() as u64, "region")
+            ),
         );
     }
     if let Some(racks) = spec.cluster.racks.filter(|racks| u64::from(*racks) > MAX_NODES) {
@@ -97,7 +106,8 @@ fn ring(rules: &mut Rules<'_>) {
         _ => (format!("{path}.partitions"), partitions.map(u64::from)),
     };
     if let Some(partitions) = partitions.filter(|partitions| *partitions < members) {
-        rules.fail(path, format!("{partitions} partitions for {members} members (allowed at least one for each)"));
+        let (partitions, members) = (counted(partitions.into(), "partition"), counted(members.into(), "member"));
+        rules.fail(path, format!("{partitions} for {members} (allowed at least one for each)"));
     }
 }
 
@@ -106,7 +116,7 @@ fn owner_is_member(rules: &mut Rules<'_>, path: &str, name: &str) {
         let node = &rules.world.nodes[node];
         if !node.member || node.capacity <= 0.0 {
             let why = if node.member { "has capacity 0" } else { "is not a member" };
-            rules.fail(path, format!("node {name:?} {why} and can own nothing"));
+            rules.fail(path, format!("node {name:?} {why}, so it cannot own a range"));
         }
     }
 }
@@ -137,22 +147,21 @@ fn replication(rules: &mut Rules<'_>) {
     let holders = rules.world.holders();
     if n as usize > holders {
         let members = rules.world.nodes.iter().filter(|node| node.member).count();
-        let what =
-            if members == holders { format!("{members} members") } else { format!("{holders} members that hold data") };
+        let what = counted(holders as u64, if members == holders { "member" } else { "data-holding member" });
         rules.fail("cluster.replication.n", format!("{n} is more than the {what}"));
     }
     if r > 0 && w > 0 && u64::from(r) + u64::from(w) <= u64::from(n) {
         rules.notice(
             "cluster.replication",
             format!(
-                "partial quorum (r {r} + w {w} ≤ n {n}): reads may be stale, regular and linearizable are not asserted"
+                "partial quorum (r {r} + w {w} ≤ n {n}): reads may be stale, so `regular` and `linearizable` are not asserted"
             ),
         );
     }
     if w > 0 && w <= n / 2 {
         rules.notice(
             "cluster.replication.w",
-            format!("{w} is not more than half of n {n}: two writes may meet no common replica"),
+            format!("{w} is not a majority of n {n}: two writes may have no replica in common"),
         );
     }
 }
@@ -172,14 +181,14 @@ fn hints(rules: &mut Rules<'_>) {
     if !has_stand_ins && are_given {
         rules.notice(
             "cluster.hints",
-            "none are made: a strict quorum has no stand-ins (`cluster.replication.stand_in_acks` \"ignore\" has them \
-             keep hints that count for nothing)",
+            "no hints are stored: a strict quorum has no stand-ins (with `cluster.replication.stand_in_acks` \"ignore\" \
+             they store hints that do not count towards W)",
         );
     } else if has_stand_ins && (are_given || are_needed) && holders == cluster.replication.n as usize {
         rules.notice(
             "cluster.hints",
             format!(
-                "none are made while all {holders} nodes are replicas of every key: a stand-in is a node beyond the first N; \
+                "no hints are stored: with N = {holders} every node is a replica of every key, so none can be a stand-in; \
                  raise `cluster.nodes` above N"
             ),
         );
@@ -291,7 +300,7 @@ fn network(rules: &mut Rules<'_>) {
             Some(link) => rules.fail(
                 format!("network.links.{link}"),
                 format!(
-                    "{missing}: a link between nodes joins no regions (give \"region:{from}\" and \"region:{to}\")"
+                    "{missing}: a link between single nodes does not connect regions (give \"region:{from}\" and \"region:{to}\")"
                 ),
             ),
             None => rules.fail("network.between_regions", format!("missing: {missing}")),
@@ -365,7 +374,7 @@ fn shape<T: Quantity>(rules: &mut Rules<'_>, path: &str, dist: &DistSpec<T>) {
         DistSpec::Gamma(gamma) if gamma.is_nearly_normal() => {
             rules.notice(
                 path,
-                "a gamma distribution this narrow is drawn as a normal one of the same mean and variance",
+                "this gamma distribution is so narrow that a normal one with the same mean and variance is used",
             );
         }
         DistSpec::Pareto(pareto) if pareto.shape <= 1.0 => {
@@ -377,10 +386,12 @@ fn shape<T: Quantity>(rules: &mut Rules<'_>, path: &str, dist: &DistSpec<T>) {
 
 fn legs<T: Quantity>(rules: &mut Rules<'_>, path: &str, dist: &DistSpec<T>, is_delay: bool, outside: bool) {
     match dist {
-        DistSpec::Published(_) if !is_delay => rules.fail(format!("{path}.published"), "only a delay has legs"),
-        DistSpec::ByLeg(_) if !is_delay => rules.fail(format!("{path}.by_leg"), "only a delay has legs"),
+        DistSpec::Published(_) if !is_delay => {
+            rules.fail(format!("{path}.published"), "applies only to network delays")
+        }
+        DistSpec::ByLeg(_) if !is_delay => rules.fail(format!("{path}.by_leg"), "applies only to network delays"),
         DistSpec::ByLeg(_) if !outside => {
-            rules.fail(format!("{path}.by_leg"), "stands outermost, or inside `shifted` and `scaled`");
+            rules.fail(format!("{path}.by_leg"), "must be outermost, or inside `shifted` and `scaled`");
         }
         DistSpec::ByLeg(by_leg) => {
             for (leg, dist) in by_leg.iter() {
@@ -393,7 +404,10 @@ fn legs<T: Quantity>(rules: &mut Rules<'_>, path: &str, dist: &DistSpec<T>, is_d
             let missing: Vec<&str> =
                 Leg::ALL.iter().map(|leg| leg.name()).filter(|leg| by_leg.get(leg).is_none()).collect();
             if by_leg.get("other").is_none() && !missing.is_empty() {
-                rules.fail(format!("{path}.by_leg"), format!("`other` is missing, and with it {}", missing.join(", ")));
+                rules.fail(
+                    format!("{path}.by_leg"),
+                    format!("give `other`, or a delay for each of {}", missing.join(", ")),
+                );
             }
         }
         DistSpec::Mixture(parts) => {

@@ -139,7 +139,7 @@ impl Rules<'_> {
                 self.select(path, of, false);
                 let there = world.nodes_of(&Selector(vec![(**of).clone()])).map(|nodes| nodes.len());
                 if there.is_some_and(|there| there < *count as usize) {
-                    self.fail(path, format!("{part} selects more than the {} there are", there.unwrap_or(0)));
+                    self.fail(path, format!("{part} selects more nodes than there are ({})", there.unwrap_or(0)));
                 }
             }
         }

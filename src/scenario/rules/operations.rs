@@ -2,6 +2,7 @@
 
 use super::Rules;
 use super::cluster::{finite, quorum};
+use crate::check::wording::counted;
 use crate::kernel::time::Span;
 use crate::scenario::spec::*;
 
@@ -38,11 +39,11 @@ fn client(rules: &mut Rules<'_>, group: &ClientGroup) {
     if let KeyChoice::Hot(HotKeys { count, hot, .. }) = group.keys
         && !(1..=count).contains(&hot)
     {
-        rules.fail(format!("{path}.keys.hot.hot"), format!("{hot} hot keys of {count} (allowed 1 to all)"));
+        rules.fail(format!("{path}.keys.hot.hot"), format!("{hot} of {count} keys cannot be hot (allowed 1 to all)"));
     }
     if let Arrival::Open(open) = &group.arrival {
         if open.rate.events <= 0.0 {
-            rules.fail(format!("{path}.arrival.open.rate"), "must be more than 0");
+            rules.fail(format!("{path}.arrival.open.rate"), "must be greater than 0");
         }
         for (number, phase) in open.phases.iter().enumerate() {
             let path = format!("{path}.arrival.open.phases.{number}");
@@ -78,7 +79,7 @@ fn longest_list(rules: &mut Rules<'_>, path: &str, n: Option<u32>) -> u32 {
     let (usual, holders) = (rules.spec.cluster.replication.n, rules.world.holders());
     let longest = n.unwrap_or(usual);
     if longest > usual && longest as usize > holders {
-        rules.fail(format!("{path}.n"), format!("{longest} is more than the {holders} members"));
+        rules.fail(format!("{path}.n"), format!("{longest} is more than the {}", counted(holders as u64, "member")));
     }
     longest
 }
@@ -118,7 +119,7 @@ fn chaos(rules: &mut Rules<'_>, chaos: &Chaos) {
     if let Some(to) = chaos.to.or(rules.spec.duration).filter(|to| *to <= from) {
         rules.fail(
             if chaos.to.is_some() { "chaos.to" } else { "chaos.from" },
-            format!("chaos ends at {to} and begins at {from}"),
+            format!("chaos ends at {to}, which is not after its start at {from}"),
         );
     }
 }

@@ -50,7 +50,7 @@ fn clients(rules: &mut Rules<'_>) {
                 .map(|(_, region)| region.as_str())
                 .collect();
             if regions.len() > 1 {
-                let message = format!("the regions {} have a rack \"{name}\" each (give a region)", regions.join(", "));
+                let message = format!("the regions {} each have a rack \"{name}\" (give a region)", regions.join(", "));
                 rules.fail(format!("{path}.location"), message);
             }
         }
@@ -132,7 +132,7 @@ fn operation(rules: &mut Rules<'_>, here: &str, number: usize) {
     if let Some(found) = earlier_step(rules, &path, name, number)
         && !rules.spec.script[found].action.is_operation()
     {
-        rules.fail(path, format!("step {:?} is no operation and has no answer", name.0));
+        rules.fail(path, format!("step {:?} is not an operation, so it has no context", name.0));
     }
 }
 
@@ -179,7 +179,7 @@ fn groups(rules: &mut Rules<'_>, here: &str, between: &[Selector], cut: bool) {
         if !seen_by_all.is_empty() {
             let shown = seen_by_all.iter().take(8).copied().collect::<Vec<_>>().join(", ");
             let more = if seen_by_all.len() > 8 { " …" } else { "" };
-            rules.notice(here, format!("{shown}{more} in no group: sees everyone"));
+            rules.notice(here, format!("in no group, so not cut off from any node: {shown}{more}"));
         }
     }
 }
@@ -220,7 +220,7 @@ fn unique_steps(rules: &mut Rules<'_>) {
             rules.fail(rules.steps[number].clone(), format!("steps {first} and {number} have the name {name:?}"));
         }
         if RESERVED_WINDOWS.contains(&name) && step.action.may_last() {
-            rules.fail(format!("{}.name", rules.steps[number]), format!("{name:?} is a window already"));
+            rules.fail(format!("{}.name", rules.steps[number]), format!("{name:?} is the name of a built-in window"));
         }
     }
 }
@@ -241,14 +241,14 @@ fn windows(rules: &mut Rules<'_>) {
             rules.fail(path.clone(), message);
         }
         if RESERVED_WINDOWS.contains(&name) {
-            rules.fail(path.clone(), "this window exists already");
+            rules.fail(path.clone(), "this is the name of a built-in window");
         }
         let lasting = |step: &&Step| step.name.as_ref().is_some_and(|step| step.0 == name) && lasts(step);
         if rules.spec.script.iter().any(|step| lasting(&step)) {
-            rules.fail(path.clone(), "a step of this name is a window already");
+            rules.fail(path.clone(), "a step with this name already defines a window");
         }
         if window.from >= window.to {
-            rules.fail(path, format!("ends at {} and begins at {}", window.to, window.from));
+            rules.fail(path, format!("ends at {}, which is not after its start at {}", window.to, window.from));
         }
     }
 }
@@ -301,7 +301,7 @@ fn known_window(rules: &mut Rules<'_>, path: &str, name: &str) {
     }
     let endless = spec.script.iter().any(|step| step.name.as_deref() == Some(name));
     let message = match endless {
-        true => format!("step {name:?} has no end, so it is no window – give it `for`"),
+        true => format!("step {name:?} has no end, so it is not a window – give it `for`"),
         false => format!("unknown window {name:?}{}", suggestion(name, known)),
     };
     rules.fail(path, message);

@@ -1,6 +1,7 @@
 //! Rules about time: what happens when, and to whom it can happen then.
 
 use super::Rules;
+use crate::check::wording::counted;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::spec::*;
@@ -65,7 +66,7 @@ fn steps(rules: &mut Rules<'_>) {
             && let Some([old, new]) = rules.world.in_different_racks(&replace.node, &replace.with)
         {
             let message = format!(
-                "{} is in rack {} and {} in {}, so more may move than {} held; give it that rack in `cluster.nodes`",
+                "{} is in rack {} and {} in {}, so more data may move than {} held; give it that rack in `cluster.nodes`",
                 new.name, new.rack, old.name, old.rack, old.name
             );
             rules.notice(&format!("{path}.replace.with"), message);
@@ -92,7 +93,7 @@ fn steps(rules: &mut Rules<'_>) {
         if last.is_some_and(|last| last >= duration.0 && at < duration) {
             rules.fail(
                 format!("{path}.repeat"),
-                format!("the last time is not before the end of `duration` {duration}"),
+                format!("the last repetition is not before the end of `duration` {duration}"),
             );
         }
     }
@@ -148,7 +149,7 @@ fn lives(rules: &mut Rules<'_>) {
                 for node in world.nodes_of(nodes).into_iter().flatten() {
                     if let (Some((earlier, _)), false) = (lives[node].down, lives[node].uncertain) {
                         let (name, earlier) = (&world.nodes[node].name, rules.step_name(earlier));
-                        let message = format!("node {name:?} is down already, since step {earlier}");
+                        let message = format!("node {name:?} is already down, since step {earlier}");
                         rules.fail(format!("{path}.crash.nodes"), message);
                     }
                     lives[node].down = Some((number, until));
@@ -201,7 +202,7 @@ fn membership(rules: &mut Rules<'_>, path: &str, name: &str, member: bool, numbe
     let life = &mut lives[node];
     if life.member == member && !life.uncertain {
         let since = life.changed_by.map(|earlier| format!(", since step {}", rules.step_name(earlier)));
-        let what = if member { "is a member already" } else { "is not a member" };
+        let what = if member { "is already a member" } else { "is not a member" };
         rules.fail(path, format!("node {name:?} {what}{}", since.unwrap_or_default()));
     }
     life.member = member;
@@ -217,6 +218,7 @@ fn enough_left(rules: &mut Rules<'_>, path: &str, leaves: &[usize], lives: &[Lif
     }
     let names: Vec<&str> = leaves.iter().map(|number| rules.step_name(*number)).collect();
     let steps = if names.len() == 1 { format!("step {}", names[0]) } else { format!("steps {}", names.join(", ")) };
-    let message = format!("{steps}: {left} members are left, fewer than cluster.replication.n {n}");
+    let message =
+        format!("{steps} would leave {}, fewer than cluster.replication.n {n}", counted(left as u64, "member"));
     rules.fail(path, message);
 }

@@ -8,33 +8,33 @@ use super::distribution::DistSpec;
 use crate::kernel::time::Span;
 
 object! {
-    /// Faults drawn from the seed.
+    /// Random faults, drawn from the seed.
     pub struct Chaos {
-        /// When faults may begin; default: `warmup`.
+        /// Faults may begin from this time. Default: `warmup`.
         from: Option<Span>,
-        /// When all are healed; default: `duration`.
+        /// All faults are healed at this time. Default: `duration`.
         to: Option<Span>,
-        /// Chance that a class exists in a run.
+        /// The probability that a class occurs in a run at all.
         present: Fraction = 0.5,
-        /// At most so many nodes crashed, paused or wiped together.
+        /// The most nodes that are crashed, paused or wiped at the same time. Faults beyond it are skipped.
         down_at_once: u32 = 1,
-        /// Processes die and are restarted.
+        /// Crashes and restarts.
         crash: Mechanism<ChaosCrash> = {},
-        /// Processes stop, then go on.
+        /// Paused processes.
         pause: Mechanism<ChaosPause> = {},
-        /// Nodes are slow.
+        /// Slow nodes.
         slow: Mechanism<ChaosSlow> = {},
-        /// Nothing passes.
+        /// Network partitions.
         cut: Mechanism<ChaosCut> = {},
-        /// Messages suffer.
+        /// Degraded links.
         link: Mechanism<ChaosLink> = {},
-        /// Clocks are wrong.
+        /// Clock offsets.
         skew: Mechanism<ChaosSkew> = "off",
-        /// Data is lost.
+        /// Data loss.
         wipe: Mechanism<ChaosWipe> = "off",
-        /// Nodes become members.
+        /// Nodes join.
         join: Mechanism<ChaosAdmin> = "off",
-        /// Nodes are members no more.
+        /// Members leave.
         leave: Mechanism<ChaosAdmin> = "off",
     }
 }
@@ -69,15 +69,15 @@ impl Chaos {
 pub type ChaosClass<'a> = (&'static str, &'a Selector, Vec<(&'static str, &'a DistSpec<Span>)>);
 
 object! {
-    /// Processes die and are restarted.
+    /// Random crashes and restarts.
     pub struct ChaosCrash {
-        /// From one to the next.
+        /// The time from one fault to the next.
         every: DistSpec<Span> = {"exponential": {"mean": "10s"}},
-        /// How long it lasts.
+        /// How long a fault lasts.
         for_ "for": DistSpec<Span> = {"exponential": {"mean": "3s"}},
-        /// Whom it may meet.
+        /// The nodes that may be affected.
         among: Selector = "all",
-        /// What is left on disk, by weight.
+        /// Weights of what a crash does to the disk.
         disk: DiskWeights = {"kept": 1},
     }
 }
@@ -85,53 +85,53 @@ object! {
 object! {
     /// Weights of what a crash leaves on disk.
     pub struct DiskWeights {
-        /// Everything.
+        /// Everything is kept.
         kept: f64 = 0,
-        /// All but what was not flushed.
+        /// Unflushed writes are lost.
         tail_lost: f64 = 0,
-        /// Nothing.
+        /// Everything is lost.
         lost: f64 = 0,
     }
 }
 
 object! {
-    /// Processes stop, then go on.
+    /// Random process pauses.
     pub struct ChaosPause {
-        /// From one to the next.
+        /// The time from one fault to the next.
         every: DistSpec<Span> = {"exponential": {"mean": "10s"}},
-        /// How long it lasts.
+        /// How long a fault lasts.
         for_ "for": DistSpec<Span> = {"exponential": {"mean": "3s"}},
-        /// Whom it may meet.
+        /// The nodes that may be affected.
         among: Selector = "all",
     }
 }
 
 object! {
-    /// Nodes are slow.
+    /// Random slowdowns of nodes.
     pub struct ChaosSlow {
-        /// From one to the next.
+        /// The time from one fault to the next.
         every: DistSpec<Span> = {"exponential": {"mean": "10s"}},
-        /// How long it lasts.
+        /// How long a fault lasts.
         for_ "for": DistSpec<Span> = {"exponential": {"mean": "3s"}},
-        /// Whom it may meet.
+        /// The nodes that may be affected.
         among: Selector = "all",
-        /// Times slower: the storage.
+        /// Multiplies service times.
         storage: f64 = 10,
-        /// Times slower: the messages.
+        /// Multiplies message delays.
         network: f64 = 10,
     }
 }
 
 object! {
-    /// Nothing passes.
+    /// Random network partitions.
     pub struct ChaosCut {
-        /// From one to the next.
+        /// The time from one fault to the next.
         every: DistSpec<Span> = {"exponential": {"mean": "10s"}},
-        /// How long it lasts.
+        /// How long a fault lasts.
         for_ "for": DistSpec<Span> = {"exponential": {"mean": "3s"}},
-        /// Whom it may meet.
+        /// The nodes that may be affected.
         among: Selector = "all",
-        /// What it looks like, by weight.
+        /// Weights of the shapes of a cut.
         shapes: ShapeWeights = {},
     }
 }
@@ -139,71 +139,71 @@ object! {
 object! {
     /// Weights of the shapes of a cut.
     pub struct ShapeWeights {
-        /// One half from the other.
+        /// One half is cut from the other.
         halves: f64 = 1,
-        /// One node from the others.
+        /// One node is cut from the rest.
         isolate: f64 = 1,
-        /// One direction only.
+        /// Only one direction is cut.
         one_way: f64 = 1,
-        /// Two halves that only one node sees both of.
+        /// Two halves, and one node that reaches both.
         bridge: f64 = 1,
-        /// Every node sees a majority, no two the same.
+        /// Every node reaches a majority, and no two reach the same one.
         majorities_ring: f64 = 1,
     }
 }
 
 object! {
-    /// Messages suffer.
+    /// Random message loss, duplication and delay.
     pub struct ChaosLink {
-        /// From one to the next.
+        /// The time from one fault to the next.
         every: DistSpec<Span> = {"exponential": {"mean": "10s"}},
-        /// How long it lasts.
+        /// How long a fault lasts.
         for_ "for": DistSpec<Span> = {"exponential": {"mean": "3s"}},
-        /// Whom it may meet.
+        /// The nodes that may be affected.
         among: Selector = "all",
-        /// Chance that a message is lost.
+        /// The probability that a message is lost.
         loss: Fraction = 0.05,
-        /// Chance that a message arrives twice.
+        /// The probability that a message arrives twice.
         duplicate: Fraction = 0.02,
-        /// Times slower.
+        /// Multiplies delays.
         slower: Option<f64>,
-        /// Delay added.
+        /// Added to delays.
         extra: Option<DistSpec<Span>>,
     }
 }
 
 object! {
-    /// Clocks are wrong.
+    /// Random clock offsets.
     pub struct ChaosSkew {
-        /// From one to the next.
+        /// The time from one fault to the next.
         every: DistSpec<Span> = {"exponential": {"mean": "10s"}},
-        /// How long it lasts.
+        /// How long a fault lasts.
         for_ "for": DistSpec<Span> = {"exponential": {"mean": "3s"}},
-        /// Whom it may meet.
+        /// The nodes that may be affected.
         among: Selector = "all",
-        /// By how much, ahead or behind.
+        /// The offset, ahead or behind.
         by: DistSpec<Span> = {"exponential": {"mean": "100ms"}},
     }
 }
 
 object! {
-    /// Data is lost.
+    /// Random data loss.
     pub struct ChaosWipe {
-        /// From one to the next.
+        /// The time from one fault to the next.
         every: DistSpec<Span> = {"exponential": {"mean": "10s"}},
-        /// Whom it may meet.
+        /// The nodes that may be affected.
         among: Selector = "all",
-        /// How much of it.
+        /// The share of a node's data that is lost.
         fraction: Fraction = 1,
     }
 }
 
 object! {
-    /// Nodes join or leave.
+    /// Random joins or leaves.
     pub struct ChaosAdmin {
-        /// From one to the next.
+        /// The time from one fault to the next.
         every: DistSpec<Span> = {"exponential": {"mean": "10s"}},
-        /// Whom it may meet.
+        /// The nodes that may be affected.
         among: Selector = "all",
     }
 }

@@ -20,53 +20,53 @@ pub use crate::workload::config::Data;
 use crate::workload::config::{ContextRule, Failover, Pick, Spacing};
 
 object! {
-    /// A group of like sessions that work by chance.
+    /// A group of identical sessions that issue random operations.
     pub struct ClientGroup {
-        /// Its name; sessions are `users/1 …` in results.
+        /// The name of the group; results call its sessions `users/1`, `users/2` and so on.
         name: Name,
-        /// Sessions.
+        /// The number of sessions.
         count: u32 = 1,
-        /// Where they are.
+        /// Where the sessions are: spread over the regions, in a region or rack, or equally far from all nodes.
         location: Location = "spread",
-        /// When they begin.
+        /// When the group starts.
         start: Span = "0s",
-        /// When they stop; default: `duration`.
+        /// When the group stops. Default: `duration`.
         stop: Option<Span>,
-        /// Operations per session, then it stops.
+        /// A session stops after this many operations.
         operations: OrUnlimited<u64> = "unlimited",
         /// When operations begin.
         arrival: Arrival,
-        /// Which keys they touch; 1000 keys alike unless `arrival` is a trace.
+        /// Which keys the operations use; not with a trace.
         keys: KeyChoice = {"uniform": {"count": 1000}},
-        /// Groups with one prefix share their keys.
+        /// Groups with the same prefix share their keys.
         key_prefix: Name = "k",
-        /// Keys exist at the start; not for `new`.
+        /// Whether the keys exist at the start; does not apply to `new`.
         preload: bool = true,
         /// Weights of the operations.
         mix: Mix = {"get": 0.9, "update": 0.1},
-        /// `write_then_read`: from the write's answer to the read.
+        /// In `write_then_read`, the time from the write's response to the read.
         read_after: DistSpec<Span> = "0s",
-        /// What a value is, and how siblings are merged.
+        /// The type of values, and how siblings are merged.
         data: Data = "blob",
-        /// Size of a value.
+        /// The size of a value.
         value_size: DistSpec<Size> = "1kB",
-        /// What a `put` carries.
+        /// The context that a `put` carries: that of the last response, that of the last read, or none.
         context: ContextRule = "last_seen",
-        /// Which node an operation goes to.
+        /// Which node receives an operation.
         routing: Routing = "load_balancer",
-        /// How far down the list operations go; default: the cluster's.
+        /// How far down the preference list this group's operations go. Default: the cluster's.
         n: Option<u32>,
-        /// Answers a read waits for; default: the cluster's.
+        /// Responses that a read waits for. Default: the cluster's.
         r: Option<u32>,
-        /// Acks a write waits for; default: the cluster's.
+        /// Acknowledgements that a write waits for. Default: the cluster's.
         w: Option<u32>,
-        /// Whether stand-ins take part; default: the cluster's.
+        /// Whether the quorum is sloppy or strict. Default: the cluster's.
         quorum: Option<Quorum>,
-        /// Until the client gives up.
+        /// Time until the client gives up.
         timeout: OrNever = "2s",
-        /// How often it tries again; a retry is a new write.
+        /// Further attempts after a failure; a retried write is a new write.
         retries: u32 = 0,
-        /// A perfect lock: one operation of the group at a time.
+        /// A perfect lock: the group runs one operation at a time.
         one_at_a_time: bool = false,
     }
     check check_client;
@@ -85,7 +85,9 @@ fn check_client(client: &ClientGroup, node: &Node, cx: &mut Errors) {
     }
     for name in ["keys", "mix"] {
         if let Some(field) = node.get(name).filter(|field| field.value != super::Value::Null) {
-            cx.within(name, |cx| cx.error(&field.origin, "a trace says keys and operations itself"));
+            cx.within(name, |cx| {
+                cx.error(&field.origin, "cannot be used with a trace, which names the keys and operations")
+            });
         }
     }
 }
@@ -129,11 +131,11 @@ impl Decode for Location {
 choice! {
     /// When operations begin.
     pub enum Arrival {
-        /// At a rate, whatever becomes of them.
+        /// Open loop: operations begin at a rate, regardless of responses, so those of one session may overlap.
         open => Open(OpenArrival),
-        /// Each session after its last answer.
+        /// Closed loop: each session waits for its previous response.
         closed => Closed(ClosedArrival),
-        /// As a CSV file says: `at,op,key,size,client`.
+        /// Replays operations from a CSV file with the columns `at,op,key,size,client`.
         trace => Trace(TraceArrival),
     }
 }
@@ -141,13 +143,13 @@ choice! {
 object! {
     /// Recorded operations.
     pub struct TraceArrival {
-        /// A CSV file of them, relative to the scenario.
+        /// The CSV file, relative to the scenario.
         file: String,
-        /// Added to the time of each row; with a minus sign the beginning of the trace is left out.
+        /// Added to all recorded times; a negative offset skips the start of the trace.
         offset: SignedSpan = "0s",
         /// How many times faster than recorded.
         speed: f64 = 1,
-        /// The trace begins again so long after it began, as recorded.
+        /// The trace restarts after this much recorded time.
         period "loop": Option<Span>,
     }
     check check_trace;
@@ -156,60 +158,60 @@ object! {
 fn check_trace(trace: &TraceArrival, node: &Node, cx: &mut Errors) {
     if trace.speed <= 0.0 {
         let origin = node.get("speed").map_or(&node.origin, |speed| &speed.origin);
-        cx.within("speed", |cx| cx.error(origin, "must be more than 0 (got 0)"));
+        cx.within("speed", |cx| cx.error(origin, "must be greater than 0 (got 0)"));
     }
 }
 
 object! {
-    /// At a rate, whatever becomes of the operations.
+    /// Open loop: operations begin at a rate, regardless of responses.
     pub struct OpenArrival {
-        /// Of the group.
+        /// The rate of the whole group.
         rate: Rate,
-        /// How they are spaced.
+        /// How arrivals are spaced.
         spacing: Spacing = "poisson",
-        /// Times at which the rate is multiplied; phases that overlap multiply.
+        /// Periods in which the rate is multiplied; the factors of overlapping phases multiply.
         phases: Vec<Phase> = [],
     }
 }
 
 object! {
-    /// A time at which the rate is multiplied.
+    /// A period in which the rate is multiplied.
     pub struct Phase {
-        /// Its beginning.
+        /// When the phase begins.
         from: Span,
         /// How long it lasts.
         for_ "for": Span,
-        /// And again so often.
+        /// The period with which it repeats.
         every: Option<Span>,
-        /// By how much.
+        /// Multiplies the rate.
         factor: f64,
     }
 }
 
 object! {
-    /// Each session after its last answer.
+    /// Closed loop: each session waits for its previous response.
     pub struct ClosedArrival {
-        /// Time between an answer and the next operation.
+        /// The time between a response and the next operation.
         think: DistSpec<Span> = "0s",
     }
 }
 
 choice! {
-    /// Which keys a group touches.
+    /// Which keys a group uses.
     pub enum KeyChoice {
-        /// All alike.
+        /// All keys are equally likely.
         uniform => Uniform(KeyCount),
-        /// The first most, by a power law.
+        /// A power law that favours the first keys.
         zipf => Zipf(Zipf),
-        /// The newest most, by a power law.
+        /// A power law that favours the newest keys.
         latest => Latest(Zipf),
-        /// Some much, the others little.
+        /// A set of hot keys.
         hot => Hot(HotKeys),
-        /// One after the other.
+        /// One key after another.
         sequential => Sequential(KeyCount),
-        /// Every write a new key.
+        /// Every write uses a new key.
         new => New,
-        /// These.
+        /// Only these keys.
         only => Only(Vec<String>),
     }
 }
@@ -237,27 +239,27 @@ impl KeyChoice {
 }
 
 object! {
-    /// How many keys.
+    /// A number of keys.
     pub struct KeyCount {
-        /// How many.
+        /// The number of keys.
         count: u32,
     }
 }
 
 object! {
-    /// Keys by a power law.
+    /// Keys whose popularity follows a power law.
     pub struct Zipf {
-        /// How many.
+        /// The number of keys.
         count: u32,
-        /// Of the power law.
+        /// The exponent of the power law.
         exponent: f64 = 0.99,
     }
 }
 
 object! {
-    /// Some keys are touched much.
+    /// A few hot keys that get a large share of the traffic.
     pub struct HotKeys {
-        /// All keys.
+        /// The total number of keys.
         count: u32,
         /// How many of them are hot.
         hot: u32,
@@ -267,19 +269,19 @@ object! {
 }
 
 object! {
-    /// Weights of operations.
+    /// Relative weights of the operations.
     pub struct Mix {
-        /// A read.
+        /// Weight of reads.
         get: f64 = 0,
-        /// Get, merge, change, put.
+        /// Weight of read-modify-write cycles: get, merge, change, put.
         update: f64 = 0,
-        /// An update that takes an item out.
+        /// Weight of updates that remove an item.
         remove: f64 = 0,
-        /// A write with the context at hand.
+        /// Weight of writes that use the context that the session already has.
         put: f64 = 0,
-        /// A delete.
+        /// Weight of deletes.
         delete: f64 = 0,
-        /// A write, and then a read of it.
+        /// Weight of writes that are read back `read_after` later.
         write_then_read: f64 = 0,
     }
 }
@@ -288,15 +290,10 @@ object! {
 type DataForm = (&'static str, &'static str, fn(MergeRule) -> Data, &'static [(&'static str, MergeRule)]);
 
 const DATA: [DataForm; 3] = [
-    (
-        "blob",
-        "Bytes that mean nothing.",
-        Data::Blob,
-        &[("newest", MergeRule::BlobNewest), ("first", MergeRule::BlobFirst)],
-    ),
+    ("blob", "Opaque bytes.", Data::Blob, &[("newest", MergeRule::BlobNewest), ("first", MergeRule::BlobFirst)]),
     (
         "set",
-        "A set of items: the cart.",
+        "A set of items, such as a shopping cart.",
         Data::Set,
         &[("union", MergeRule::SetUnion), ("or_set", MergeRule::SetOrSet), ("newest", MergeRule::SetNewest)],
     ),
@@ -326,12 +323,13 @@ impl Decode for Data {
         defs.define("Data", &|_| {
             let kinds = DATA.map(|(form, doc, _, rules)| {
                 let words: Vec<&str> = rules.iter().map(|(word, _)| *word).collect();
-                let merge = json!({ "enum": words, "default": words[0], "description": "How siblings become one." });
+                let merge =
+                    json!({ "enum": words, "default": words[0], "description": "How a client merges siblings." });
                 let fields =
                     json!({ "type": "object", "additionalProperties": false, "properties": { "merge": merge } });
                 form_schema(form, fields, &[doc])
             });
-            let doc = "What a value is, and how a client merges siblings.";
+            let doc = "The type of values, and how a client merges siblings.";
             choice_schema(&[doc], kinds.into(), DATA.map(|(form, ..)| form).into())
         })
     }
@@ -340,9 +338,9 @@ impl Decode for Data {
 choice! {
     /// Which node an operation goes to.
     pub enum Routing {
-        /// Any, forwards where it must.
+        /// Sends to any node, which forwards if necessary.
         load_balancer => LoadBalancer(LoadBalancer),
-        /// A replica.
+        /// Sends to a replica of the key.
         ring_aware => RingAware(Polling),
         /// The client coordinates by itself (Dynamo §6.4).
         client_driven => ClientDriven(Polling),
@@ -350,13 +348,14 @@ choice! {
 }
 
 object! {
-    /// Any node, forwards where it must.
+    /// Requests go to any node, which forwards them if necessary.
     pub struct LoadBalancer {
-        /// Among these.
+        /// The candidate nodes. `"near"` is the session's region, or all nodes for `"nowhere"`.
         among: Among = "near",
-        /// Which of them.
+        /// How a node is picked: at random, round robin, or always the same for a session.
         pick: Pick = "random",
-        /// Where requests go while none of the region's nodes can be reached.
+        /// Only with `"near"`: where requests go while no node of the region is reachable. With `"never"` they fail as
+        /// `no_coordinator`.
         failover: Failover = "nearest",
     }
 }
@@ -391,7 +390,7 @@ impl Decode for Among {
 object! {
     /// A client that knows the ring.
     pub struct Polling {
-        /// How often it asks for the ring.
+        /// How often the client fetches the ring.
         poll: Span = "10s",
     }
 }

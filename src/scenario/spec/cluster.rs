@@ -14,41 +14,42 @@ use crate::scenario::containers::Mechanism;
 use crate::version::NextCounter;
 
 object! {
-    /// The cluster: with defaults, the numbers of the Dynamo paper.
+    /// The nodes and their protocol. The defaults are those of the Dynamo paper.
     pub struct Cluster {
-        /// A count makes `n1 … nS`; a list has names, or objects.
+        /// A count S creates `n1` … `nS`; a list holds names or node objects.
         nodes: Nodes,
-        /// Nodes that run but are not members, named on from the members; `join` adds them.
+        /// Nodes that run but are not members until a `join`; their names continue those of the members.
         spares: u32 = 0,
-        /// Names of the regions.
+        /// The names of the regions (data centers).
         regions: Vec<Name> = ["local"],
-        /// Racks `r1 …`; rack j lies in region j mod regions, node i in rack i mod racks. Default: number of regions.
+        /// Creates racks `r1`, `r2` and so on; rack j is in region j mod regions, node i in rack i mod racks. Default: one
+        /// per region.
         racks: Option<u32>,
-        /// How the key space is dealt out.
+        /// How the key space is divided.
         ring: Ring = "equal_partitions",
-        /// Which nodes a key's list has.
+        /// How preference lists are built.
         placement: Placement = {},
-        /// How many copies, and how many answers are waited for.
+        /// N, R, W and the kind of quorum.
         replication: Replication = {},
-        /// How versions of a key are told apart.
+        /// How versions of a key are ordered.
         versioning: Versioning = "vector_clock",
-        /// Who leads a request, and how long it waits.
+        /// Which node coordinates, and its timeouts.
         coordination: Coordination = {},
         /// Hinted handoff (Dynamo §4.6).
         hints: Mechanism<Hints> = "on",
-        /// Stale replicas are written to after a read (Dynamo §5).
+        /// Read repair (Dynamo §5).
         read_repair: Mechanism<ReadRepair> = "on",
-        /// Merkle trees compared between replicas (Dynamo §4.7).
+        /// Anti-entropy repair with Merkle trees (Dynamo §4.7).
         anti_entropy: Mechanism<AntiEntropy> = "on",
-        /// Gossip of the members (Dynamo §4.8).
+        /// Membership gossip (Dynamo §4.8).
         membership: Membership = {},
-        /// Who is believed to be down.
+        /// Failure detection.
         detector: Detector = "local",
-        /// How ranges are handed over (Dynamo §4.9).
+        /// Streaming of ranges to their new owners (Dynamo §4.9).
         transfer: Transfer = {},
         /// What a delete leaves behind.
         deletes: Deletes = {"tombstone": {"keep": "forever"}},
-        /// What reading and writing costs a node.
+        /// Service times and durability.
         storage: Storage = {},
     }
 }
@@ -104,17 +105,17 @@ impl Decode for NodeEntry {
 }
 
 object! {
-    /// A node, or several alike.
+    /// A node, or several identical ones.
     pub struct NodeSpec {
-        /// Its name.
+        /// The name of the node.
         name: Name,
-        /// More than 1 makes `name1 …`.
+        /// More than 1 creates identical nodes `name1`, `name2` and so on.
         count: u32 = 1,
         /// Its region.
         region: Option<Name>,
-        /// Its rack; a rack is in one region.
+        /// Its rack within that region.
         rack: Option<Name>,
-        /// 0: holds no data, only coordinates; service times are divided by it.
+        /// Divides its service times; with 0 the node holds no data and only coordinates.
         capacity: f64 = 1,
         /// Whether it is a member from the start.
         member: bool = true,
@@ -129,19 +130,20 @@ impl NodeSpec {
 }
 
 choice! {
-    /// How the key space is dealt out (Dynamo §6.2).
+    /// How the key space is divided among the nodes (Dynamo §6.2).
     pub enum Ring {
-        /// Strategy 1: random tokens, ranges by token.
+        /// Strategy 1: random tokens, which delimit the ranges.
         random_tokens => RandomTokens(RandomTokens),
-        /// Strategy 2: random tokens, equal partitions.
+        /// Strategy 2: random tokens over equal partitions.
         random_tokens_over_partitions => RandomTokensOverPartitions(RandomTokensOverPartitions),
-        /// Strategy 3: Q/S partitions a node; join steals, leave returns.
+        /// Strategy 3: Q/S partitions per node; a joining node takes partitions from the others, and a leaving node returns
+        /// them.
         equal_partitions => EqualPartitions(EqualPartitions),
-        /// Strategy 1 with these tokens; numbers are those of Cassandra's Murmur3 partitioner.
+        /// Strategy 1 with explicit tokens; integers are tokens of Cassandra's Murmur3 partitioner.
         tokens => Tokens(Map<Vec<Token>>),
-        /// Strategy 3: as many equal partitions, with these owners in this order.
+        /// Strategy 3 with one equal partition per entry, owned in this order.
         owners => Owners(Vec<Name>),
-        /// Hash mod S, the baseline that reshuffles.
+        /// Hash mod S, a baseline that reshuffles keys when the membership changes.
         modulo => Modulo,
     }
 }
@@ -159,62 +161,63 @@ impl Ring {
 }
 
 object! {
-    /// Strategy 1.
+    /// Strategy 1: random tokens, which delimit the ranges.
     pub struct RandomTokens {
-        /// Tokens of a node.
+        /// Tokens (vnodes) per node.
         per_node: u32 = 128,
     }
 }
 
 object! {
-    /// Strategy 2.
+    /// Strategy 2: random tokens over equal partitions.
     pub struct RandomTokensOverPartitions {
-        /// Tokens of a node.
+        /// Tokens (vnodes) per node.
         per_node: u32 = 64,
-        /// Equal partitions.
+        /// The number of equal partitions of the ring.
         partitions: u32 = 1024,
     }
 }
 
 object! {
-    /// Strategy 3. Without either count, 32 partitions a node.
+    /// Strategy 3: equal partitions, 32 per node by default.
     pub struct EqualPartitions {
-        /// Partitions of a node; 32 unless `partitions` is given.
+        /// Partitions per node; excludes `partitions`. Default: 32.
         per_node: Option<u32>,
-        /// Partitions of the ring.
+        /// The number of partitions of the ring; excludes `per_node`.
         partitions: Option<u32>,
-        /// Who gets which partition at the start.
+        /// How partitions are assigned at the start.
         assignment: Assignment = "random",
     }
     at_most_one ["per_node", "partitions"];
 }
 
 object! {
-    /// Which nodes a key's list has.
+    /// How preference lists are built.
     pub struct Placement {
-        /// The hash that places a key.
+        /// The hash that places a key on the ring.
         hash: HashKind = "md5",
-        /// Whether a token equal to the key owns it.
+        /// Whether a key belongs to the first token at or after it, or strictly after it.
         boundary: Boundary = "at_or_after",
-        /// What a list keeps apart where there are enough.
+        /// What a preference list keeps distinct where there are enough; `"regions"` spreads over regions, then racks.
         spread: Spread = "regions",
-        /// Tokens in proportion to capacity.
+        /// Whether nodes get tokens in proportion to their capacity.
         by_capacity: bool = true,
     }
 }
 
 object! {
-    /// How many copies, and how many answers are waited for.
+    /// The number of replicas, and how many responses reads and writes wait for.
     pub struct Replication {
-        /// Copies of a key.
+        /// Replicas of a key (the replication factor).
         n: u32 = 3,
-        /// Answers a read waits for.
+        /// Responses that a read waits for.
         r: u32 = 2,
-        /// Acks a write waits for.
+        /// Acknowledgements that a write waits for.
         w: u32 = 2,
-        /// Whether stand-ins take part.
+        /// Whether stand-ins (fallback nodes) take the place of unreachable replicas.
         quorum: Quorum = "sloppy",
-        /// Whether a stand-in's ack counts.
+        /// Whether the acknowledgement of a stand-in (fallback node) counts towards W. With `"ignore"` it stores a hint
+        /// that does not count, even under a strict quorum.
         stand_in_acks: Counting = "count",
         /// Whether the coordinator's own copy counts.
         own_ack: Counting = "count",
@@ -222,13 +225,13 @@ object! {
 }
 
 choice! {
-    /// How versions of a key are told apart (Dynamo §4.4).
+    /// How versions of a key are ordered (Dynamo §4.4).
     pub enum Versioning {
-        /// Dynamo's vector clocks.
+        /// The vector clocks of Dynamo §4.4.
         vector_clock => VectorClock(VectorClock),
         /// Dotted version vectors.
         dotted => Dotted(Dotted),
-        /// The newest timestamp wins.
+        /// The latest timestamp wins.
         last_write_wins => LastWriteWins(LastWriteWins),
     }
 }
@@ -236,11 +239,12 @@ choice! {
 object! {
     /// Dynamo's vector clocks.
     pub struct VectorClock {
-        /// What a coordinator's next count follows.
+        /// A coordinator's next counter is one more than its largest in the stored versions and the context, in the context
+        /// alone, or in their merged clock.
         next: NextCounter = "local_max",
-        /// Entries kept; the oldest is not stored.
+        /// A clock with more entries than this loses the oldest.
         max_entries: OrUnlimited<u32> = 10,
-        /// A node that lost its disk counts under a new identity.
+        /// Whether a node that lost its disk takes a new identity in clocks.
         new_id_after_wipe: bool = true,
     }
 }
@@ -248,7 +252,7 @@ object! {
 object! {
     /// Dotted version vectors.
     pub struct Dotted {
-        /// A node that lost its disk counts under a new identity.
+        /// Whether a node that lost its disk takes a new identity in clocks.
         new_id_after_wipe: bool = true,
     }
 }
@@ -256,21 +260,22 @@ object! {
 object! {
     /// Last write wins.
     pub struct LastWriteWins {
-        /// Whose clock stamps a write.
+        /// The source of timestamps: the coordinator's clock (`"node"` only increases, `"wall"` can go back), the client's
+        /// clock, or a Lamport counter.
         clock: StampClock = "node",
-        /// The clock's resolution.
+        /// The resolution of the clock.
         tick: Span = "1ns",
     }
 }
 
 object! {
-    /// A key that matters by itself.
+    /// A key with a chosen position or an initial value.
     pub struct KeySpec {
-        /// It lies in the first range of this node, so its list starts there.
+        /// The key lies in the first range of this node, so its preference list starts there; excludes `at`.
         first: Option<Name>,
-        /// It lies at this position.
+        /// The position of the key. Default: the key's hash.
         at: Option<Position>,
-        /// What all replicas hold at the start; left out: the key does not exist yet.
+        /// The initial value, which all replicas hold at the start. Default: the key does not exist.
         value: Option<ItemValue>,
     }
     at_most_one ["first", "at"];

@@ -49,46 +49,46 @@ impl Quantity for Size {
 }
 
 choice! {
-    /// A duration or a size by chance.
+    /// A distribution of durations or sizes.
     pub enum DistSpec<T: Quantity> {
-        plain "Always the same." => Constant(T),
-        /// Between two bounds.
+        plain "A constant." => Constant(T),
+        /// Uniform between two bounds.
         uniform => Uniform(Uniform<T>),
-        /// Memoryless.
+        /// Exponential; takes either `mean` or `rate`.
         exponential => Exponential(Exponential<T>),
-        /// The normal distribution, cut at 0.
+        /// Normal, cut off at 0.
         normal => Normal(Normal<T>),
-        /// Its logarithm is normal.
+        /// Lognormal; takes `median` and either `sigma` or `p99`.
         lognormal => Lognormal(Lognormal<T>),
-        /// A power law.
+        /// Pareto, a power law.
         pareto => Pareto(ScaleShape<T>),
         /// Weibull.
         weibull => Weibull(ScaleShape<T>),
         /// Gamma.
         gamma => Gamma(Gamma<T>),
-        /// One of several, by weight.
+        /// Draws from one of several distributions.
         mixture => Mixture(Vec<Part<T>>),
-        /// By quantiles, linear between them.
+        /// Linear between given quantiles; takes either `points` or `file`.
         quantiles => Quantiles(Quantiles<T>),
-        /// Values that were measured.
+        /// Draws from measured values.
         samples => Samples(Samples),
-        /// Another, and so much more.
+        /// Another distribution plus a constant.
         shifted => Shifted(Shifted<T>),
-        /// Another, so many times.
+        /// Another distribution times a factor.
         scaled => Scaled(Scaled<T>),
         /// The fits of the paper on probabilistically bounded staleness; only for delays, knows its legs.
         published => Published(Published),
-        /// A distribution for each leg; only for delays.
+        /// A distribution for each leg (message type); `other` covers the rest. Only for delays.
         by_leg => ByLeg(Map<DistSpec<Span>>),
     }
 }
 
 object! {
-    /// Between two bounds.
+    /// The uniform distribution.
     pub struct Uniform<T: Quantity> {
-        /// The least.
+        /// The lower bound.
         min: T,
-        /// The most.
+        /// The upper bound.
         max: T,
     }
     check check_uniform;
@@ -96,18 +96,18 @@ object! {
 
 fn check_uniform<T: Quantity>(value: &Uniform<T>, node: &Node, cx: &mut Errors) {
     if value.min > value.max {
-        cx.error(&node.origin, "`min` is more than `max`");
+        cx.error(&node.origin, "`min` is greater than `max`");
     } else if value.max.amount() == 0 {
-        cx.error(&node.origin, "`max` must be more than 0");
+        cx.error(&node.origin, "`max` must be greater than 0");
     }
 }
 
 object! {
-    /// Memoryless.
+    /// The exponential distribution.
     pub struct Exponential<T: Quantity> {
-        /// Its mean.
+        /// The mean.
         mean: Option<T>,
-        /// One over its mean; for durations.
+        /// The inverse of the mean; only for durations.
         rate: Option<Rate>,
     }
     exactly_one ["mean", "rate"];
@@ -119,28 +119,28 @@ fn check_exponential<T: Quantity>(value: &Exponential<T>, node: &Node, cx: &mut 
         cx.error(&node.origin, "a size has no rate – give its `mean`");
     }
     if value.rate.is_some_and(|rate| rate.events <= 0.0) {
-        cx.error(&node.origin, "`rate` must be more than 0");
+        cx.error(&node.origin, "`rate` must be greater than 0");
     }
 }
 
 object! {
-    /// The normal distribution, cut at 0.
+    /// The normal distribution, cut off at 0.
     pub struct Normal<T: Quantity> {
-        /// Its mean, before the cut.
+        /// The mean before the cut-off.
         mean: T,
-        /// Its standard deviation, before the cut.
+        /// The standard deviation before the cut-off.
         sd: T,
     }
 }
 
 object! {
-    /// Its logarithm is normal.
+    /// The lognormal distribution.
     pub struct Lognormal<T: Quantity> {
-        /// Its median.
+        /// The median.
         median: T,
-        /// The standard deviation of its logarithm.
+        /// The standard deviation of the logarithm.
         sigma: Option<f64>,
-        /// Its 99th percentile.
+        /// The 99th percentile.
         p99: Option<T>,
     }
     exactly_one ["sigma", "p99"];
@@ -149,7 +149,7 @@ object! {
 
 fn check_lognormal<T: Quantity>(value: &Lognormal<T>, node: &Node, cx: &mut Errors) {
     if value.median.amount() == 0 {
-        cx.error(&node.origin, "`median` must be more than 0");
+        cx.error(&node.origin, "`median` must be greater than 0");
     }
     if value.p99.is_some_and(|p99| p99 < value.median) {
         cx.error(&node.origin, "`p99` is less than `median`");
@@ -157,11 +157,11 @@ fn check_lognormal<T: Quantity>(value: &Lognormal<T>, node: &Node, cx: &mut Erro
 }
 
 object! {
-    /// By scale and shape.
+    /// A distribution with a scale and a shape parameter.
     pub struct ScaleShape<T: Quantity> {
-        /// Pareto: the least value; Weibull: its scale.
+        /// The scale parameter; for Pareto, the minimum.
         scale: T,
-        /// How heavy the tail is.
+        /// The shape parameter; a smaller one gives a heavier tail.
         shape: f64,
     }
     check check_shape;
@@ -170,23 +170,23 @@ object! {
 fn check_shape<T: Quantity>(value: &ScaleShape<T>, node: &Node, cx: &mut Errors) {
     positive_shape(value.shape, node, cx);
     if value.scale.amount() == 0 {
-        cx.error(&node.origin, "`scale` must be more than 0");
+        cx.error(&node.origin, "`scale` must be greater than 0");
     }
 }
 
 fn positive_shape(shape: f64, node: &Node, cx: &mut Errors) {
     if shape <= 0.0 {
         let origin = node.get("shape").map_or(&node.origin, |shape| &shape.origin);
-        cx.within("shape", |cx| cx.error(origin, "must be more than 0 (got 0)"));
+        cx.within("shape", |cx| cx.error(origin, "must be greater than 0 (got 0)"));
     }
 }
 
 object! {
-    /// Gamma.
+    /// The gamma distribution.
     pub struct Gamma<T: Quantity> {
-        /// Its shape.
+        /// The shape parameter.
         shape: f64,
-        /// Its mean.
+        /// The mean.
         mean: T,
     }
     check check_gamma;
@@ -205,21 +205,21 @@ fn check_gamma<T: Quantity>(value: &Gamma<T>, node: &Node, cx: &mut Errors) {
 }
 
 object! {
-    /// One of several.
+    /// A component of a mixture.
     pub struct Part<T: Quantity> {
-        /// How often, against the others.
+        /// The relative weight of this component.
         weight: f64,
-        /// Which.
+        /// Its distribution.
         of: Box<DistSpec<T>>,
     }
 }
 
 object! {
-    /// By quantiles, linear between them.
+    /// A distribution that is linear between given quantiles.
     pub struct Quantiles<T: Quantity> {
-        /// `[fraction, value]` from 0 to 1.
+        /// `[fraction, value]` pairs, rising from fraction 0 to 1.
         points: Option<Vec<QuantilePoint<T>>>,
-        /// A CSV file of the same, relative to the scenario.
+        /// A CSV file of the same points, relative to the scenario.
         file: Option<String>,
     }
     exactly_one ["points", "file"];
@@ -243,7 +243,7 @@ pub fn check_points<T: Quantity>(points: &[QuantilePoint<T>]) -> Result<(), Stri
         return Err(format!("the points must go from 0 to 1 (got {} to {})", first.at.0, last.at.0));
     }
     match points.windows(2).position(|pair| pair[0].at >= pair[1].at || pair[0].value > pair[1].value) {
-        Some(at) => Err(format!("the points must rise (point {} does not)", at + 1)),
+        Some(at) => Err(format!("the points must be increasing (point {} is not)", at + 1)),
         None => Ok(()),
     }
 }
@@ -278,39 +278,39 @@ impl<T: Quantity> Decode for QuantilePoint<T> {
 }
 
 object! {
-    /// Values that were measured.
+    /// Measured values.
     pub struct Samples {
-        /// A file of them, relative to the scenario: one a line, or a log of HdrHistogram.
+        /// A list of values or an HdrHistogram log, relative to the scenario.
         file: String,
-        /// Those of this tag, where a log has several.
+        /// Selects one of several tags in a log.
         tag: Option<String>,
     }
 }
 
 object! {
-    /// A file, named relative to the scenario.
+    /// A data file.
     pub struct FileRef {
-        /// Its name.
+        /// The file name, relative to the scenario.
         file: String,
     }
 }
 
 object! {
-    /// Another, and so much more.
+    /// Another distribution plus a constant.
     pub struct Shifted<T: Quantity> {
-        /// How much more.
+        /// The constant.
         by: T,
-        /// Than which.
+        /// The distribution.
         of: Box<DistSpec<T>>,
     }
 }
 
 object! {
-    /// Another, so many times.
+    /// Another distribution times a factor.
     pub struct Scaled<T: Quantity> {
-        /// How many times.
+        /// The factor.
         by: f64,
-        /// Which.
+        /// The distribution.
         of: Box<DistSpec<T>>,
     }
 }
@@ -318,7 +318,7 @@ object! {
 object! {
     /// A published fit.
     pub struct Published {
-        /// Which.
+        /// The environment whose latencies were fitted.
         fit: Fit,
     }
 }

@@ -15,63 +15,63 @@ use crate::kernel::time::Span;
 object! {
     /// How results are measured.
     spells Measure {
-        /// Of the timeline.
+        /// The resolution of the timeline.
         bucket: Span = "1s",
-        /// A window of `imbalanced`.
+        /// The period over which `imbalanced` compares loads.
         load_window: Span = "30min",
-        /// How far off the mean a node is imbalanced.
+        /// How far from the mean a node counts as imbalanced.
         load_tolerance: f64 = 0.15,
-        /// Of the keys, until convergence has come.
+        /// The share of keys that must agree for `convergence.time`.
         converged_share: f64 as Fraction = 1.0,
-        /// States of a key that a checker may visit.
+        /// The states per key that the linearizability check may visit.
         check_budget: u64 = 1000000,
-        /// Watch replicas and sessions for what properties and some metrics need.
+        /// Runs the judge (checker).
         judge: bool = true,
-        /// Write the history of all operations.
+        /// A single run writes `history.jsonl`, as with `run --history`.
         history: bool = false,
     }
 }
 
 object! {
-    /// What must come out: about a metric or a property.
+    /// An expectation (assertion) about a metric or a property.
     pub struct Expectation {
-        /// A metric's path.
+        /// The path of a metric.
         metric: Option<String>,
-        /// This or more.
+        /// The metric must be at least this.
         at_least: Option<Bounds>,
-        /// This or less.
+        /// The metric must be at most this.
         at_most: Option<Bounds>,
-        /// More than this.
+        /// The metric must be greater than this.
         above: Option<Bounds>,
-        /// Less than this.
+        /// The metric must be less than this.
         below: Option<Bounds>,
-        /// Exactly this.
+        /// The metric must be exactly this.
         equals: Option<Bounds>,
-        /// Near this, by `within`.
+        /// The metric must be near this, as `within` defines.
         close_to: Option<Bounds>,
-        /// How near: `"2%"`, a value in the metric's unit, or `"4se"`.
+        /// The tolerance of `close_to`: `"2%"`, a value in the metric's unit, or standard errors such as `"4se"`.
         within: Option<Scalar>,
-        /// In which window; default: `all`.
+        /// Measures in this window. Default: `all`.
         window: Option<Name>,
-        /// Of which group.
+        /// Measures one client group: operations, staleness, sessions, siblings.
         client: Option<Name>,
-        /// Of which nodes.
+        /// Measures these nodes: load, hints, queues, detection.
         node: Option<Selector>,
-        /// Of which fault.
+        /// Measures one fault.
         step: Option<Name>,
-        /// Only these settings of the sweep.
+        /// Applies only to these settings (configurations) of the sweep.
         where_ "where": Option<Where>,
-        /// Compared with what.
+        /// Compares with another measurement, paired by seed. The bounds apply to the comparison.
         versus: Option<Versus>,
-        /// An axis; bounds may be lists, one value a point.
+        /// The name of an axis; bounds may then be lists with one value per point.
         along: Option<Name>,
-        /// Of the seeds.
+        /// How the seeds are combined.
         over: Option<Over>,
-        /// A property's name, or `all`.
+        /// The name of a property, or `"all"` for those that the configuration guarantees.
         property: Option<String>,
-        /// Whether the property holds.
+        /// With `"break"` a violation must be found, in at least one seed unless `over` asks for more.
         must: Option<Must>,
-        /// The ledger's row that gets this number.
+        /// The id of the claim that this result supports.
         claim: Option<String>,
     }
     exactly_one ["metric", "property"];
@@ -134,7 +134,7 @@ impl Decode for Scalar {
             Value::Number(text) => Some(Scalar::Number(text.clone())),
             Value::Text(text) => Some(Scalar::Text(text.clone())),
             Value::Bool(value) => Some(Scalar::Bool(*value)),
-            _ => wrong(node, cx, "not a value", "a number, a text, true or false"),
+            _ => wrong(node, cx, "not a value", "a number, a string, true or false"),
         }
     }
     fn encode(&self) -> Json {
@@ -150,19 +150,19 @@ impl Decode for Scalar {
 }
 
 object! {
-    /// What an expectation compares with; what is left out is the same.
+    /// What an expectation compares with; omitted fields are the same on both sides.
     pub struct Versus {
-        /// Another metric.
+        /// The other metric.
         metric: Option<String>,
-        /// Another window.
+        /// The other window.
         window: Option<Name>,
-        /// Another group.
+        /// The other client group.
         client: Option<Name>,
-        /// Other nodes.
+        /// The other nodes.
         node: Option<Selector>,
-        /// Other settings.
+        /// The other settings.
         where_ "where": Option<Where>,
-        /// How they are compared.
+        /// This measurement divided by the other, or minus the other.
         as_ "as": Comparison = "ratio",
     }
 }
@@ -180,7 +180,7 @@ words! {
 object! {
     /// A share of the seeds.
     pub struct OverShare {
-        /// Which share.
+        /// This share of the seeds must pass: `{"share": 0.99}`.
         share: Fraction,
     }
 }
@@ -207,25 +207,25 @@ impl Decode for Over {
 }
 
 object! {
-    /// Fields that take several values, and seeds.
+    /// Seeds, and fields that take several values.
     pub struct Sweep {
-        /// A count, from `seed` on; or `"1..20"`.
+        /// A count, starting at `seed`, or a range such as `"1..20"`.
         seeds: Seeds = 1,
-        /// All points of all axes are crossed, the last axis fastest.
+        /// The settings are all combinations of the axes' points; the last axis varies fastest.
         axes: Vec<Axis> = [],
     }
 }
 
 object! {
-    /// Fields that take several values.
+    /// A dimension of a sweep.
     pub struct Axis {
-        /// How expectations, columns and plots call it.
+        /// Names the axis in expectations, columns and plots.
         name: Name,
-        /// The one field.
+        /// The field that varies.
         path: Option<String>,
         /// Its values.
         values: Option<Vec<Scalar>>,
-        /// Fields that move together.
+        /// Labelled sets of values, for fields that vary together.
         points: Option<Vec<Point>>,
     }
     exactly_one ["path", "points"];
@@ -234,7 +234,7 @@ object! {
 
 fn check_axis(axis: &Axis, node: &Node, cx: &mut Errors) {
     if axis.path.is_some() != axis.values.is_some() {
-        cx.error(&node.origin, "`path` and `values` go together");
+        cx.error(&node.origin, "`path` and `values` must be given together");
     }
     let points = axis.values.as_ref().map(Vec::len).or(axis.points.as_ref().map(Vec::len));
     if points == Some(0) {
@@ -245,9 +245,9 @@ fn check_axis(axis: &Axis, node: &Node, cx: &mut Errors) {
 object! {
     /// A point of an axis.
     pub struct Point {
-        /// How it is called.
+        /// Names the point in expectations, columns and plots.
         label: String,
-        /// What it sets: path → value.
+        /// The fields that the point sets.
         set: Map<Node>,
     }
 }

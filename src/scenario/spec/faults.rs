@@ -15,78 +15,78 @@ use crate::protocol::admin::Task;
 use crate::protocol::disk::{DiskFate, FailingAccess};
 
 object! {
-    /// The processes die; with `for` they are restarted.
+    /// Processes crash; with `for` they restart.
     pub struct Crash {
-        /// Which.
+        /// The nodes.
         nodes: Selector,
-        /// What is left on disk.
+        /// Whether the disk keeps everything, loses what was not flushed, or loses everything.
         disk: DiskFate = "kept",
     }
 }
 
 object! {
-    /// Nodes to do something with.
+    /// The nodes that an action applies to.
     pub struct NodesOnly {
-        /// Which.
+        /// The nodes.
         nodes: Selector,
     }
 }
 
 object! {
-    /// Data lost from a running node; without either field, all of it.
+    /// Running nodes lose data: all of it, unless `keys` or `fraction` is given.
     pub struct Wipe {
-        /// Which.
+        /// The nodes.
         nodes: Selector,
-        /// These keys.
+        /// Only these keys; excludes `fraction`.
         keys: Option<Vec<String>>,
-        /// So much.
+        /// Only this share of the data.
         fraction: Option<Fraction>,
     }
     at_most_one ["keys", "fraction"];
 }
 
 object! {
-    /// Times slower.
+    /// Nodes slow down.
     pub struct Slow {
-        /// Which.
+        /// The nodes.
         nodes: Selector,
-        /// Its storage.
+        /// Multiplies their service times.
         storage: f64 = 1,
-        /// Its messages.
+        /// Multiplies the delays of their messages.
         network: f64 = 1,
     }
 }
 
 object! {
-    /// The disk answers with errors.
+    /// Disks return errors.
     pub struct DiskError {
-        /// Which.
+        /// The nodes.
         nodes: Selector,
-        /// Of what.
+        /// The accesses that fail.
         on: FailingAccess,
-        /// How often.
+        /// The probability that an access fails.
         chance: Fraction = 1,
     }
 }
 
 object! {
-    /// A clock is wrong.
+    /// Clocks are offset.
     pub struct Skew {
-        /// Whose.
+        /// The nodes.
         nodes: Selector,
-        /// By how much; may have a minus sign.
+        /// The offset; may be negative.
         by: SignedSpan,
     }
 }
 
 object! {
-    /// Nothing passes from one group to another; whoever is in no group sees all.
+    /// A network partition.
     pub struct Cut {
-        /// Groups.
+        /// No message passes from one group to another. A node or client in no group reaches all.
         between: Option<Vec<Selector>>,
-        /// One way, from here.
+        /// The senders of a one-way cut.
         from: Option<Selector>,
-        /// One way, to here.
+        /// The receivers of a one-way cut.
         to: Option<Selector>,
     }
     exactly_one ["between", "from"];
@@ -99,7 +99,7 @@ fn check_cut(cut: &Cut, node: &Node, cx: &mut Errors) {
 
 fn check_ends(between: Option<&[Selector]>, both: bool, node: &Node, cx: &mut Errors) {
     if !both {
-        cx.error(&node.origin, "`from` and `to` go together");
+        cx.error(&node.origin, "`from` and `to` must be given together");
     }
     if between.is_some_and(|groups| groups.len() < 2) {
         let origin = node.get("between").map_or(&node.origin, |between| &between.origin);
@@ -108,21 +108,21 @@ fn check_ends(between: Option<&[Selector]>, both: bool, node: &Node, cx: &mut Er
 }
 
 object! {
-    /// Messages between groups suffer.
+    /// Links lose, duplicate or delay messages.
     pub struct LinkFault {
-        /// Groups.
+        /// The links between these groups.
         between: Option<Vec<Selector>>,
-        /// One way, from here.
+        /// The senders, in one direction.
         from: Option<Selector>,
-        /// One way, to here.
+        /// The receivers.
         to: Option<Selector>,
-        /// Chance that a message is lost.
+        /// The probability that a message is lost.
         loss: Option<Fraction>,
-        /// Chance that a message arrives twice.
+        /// The probability that a message arrives twice.
         duplicate: Option<Fraction>,
-        /// Times slower.
+        /// Multiplies delays.
         slower: Option<f64>,
-        /// Delay added.
+        /// Added to delays.
         extra: Option<super::distribution::DistSpec<Span>>,
     }
     exactly_one ["between", "from"];
@@ -139,33 +139,33 @@ fn check_link_fault(link: &LinkFault, node: &Node, cx: &mut Errors) {
 object! {
     /// A node joins or leaves by an administrator's command.
     pub struct Admin {
-        /// Which.
+        /// The node.
         node: Name,
-        /// Where the administrator says so; default: a seed.
+        /// The node that receives the command. Default: a gossip seed.
         via: Option<Name>,
     }
 }
 
 object! {
-    /// A node takes another's place.
+    /// A node takes the place of a member.
     pub struct Replace {
-        /// The one that goes.
+        /// The member that leaves.
         node: Name,
-        /// The one that comes.
+        /// Its replacement.
         with: Name,
-        /// Where the administrator says so; default: a seed.
+        /// The node that receives the command. Default: a gossip seed.
         via: Option<Name>,
     }
 }
 
 object! {
-    /// One background round now.
+    /// Runs one round of a background task now.
     pub struct RunTask {
-        /// Of what.
+        /// The task.
         task: Task,
-        /// At whom.
+        /// The node that runs it.
         node: Name,
-        /// With whom; default: as the task chooses.
+        /// The peer. Default: chosen by the task.
         with: Option<Name>,
     }
 }

@@ -17,17 +17,19 @@ use crate::protocol::config::{
 };
 
 object! {
-    /// Who leads a request, and how long it waits.
+    /// Which node coordinates a request, and its timeouts.
     pub struct Coordination {
-        /// Who leads a write.
+        /// Who coordinates a write: any owner; the first healthy node of the preference list; the node that answered the
+        /// preceding read first; or the contacted node, even outside the list.
         write_coordinator: WriteCoordinator = "any_of_list",
-        /// Until a request has failed.
+        /// Time until the request fails.
         timeout: OrNever = "1s",
-        /// Until the next node of the list is tried.
+        /// Time until the next node of the preference list is tried.
         peer_timeout: OrNever = "100ms",
-        /// What becomes of a write that conflicts with what is stored.
+        /// Whether a write that conflicts with the stored versions is kept or refused.
         conflicts: Conflicts = "kept",
-        /// What becomes of a request for which too few nodes are trusted.
+        /// What happens if too few nodes seem to be up for R or W: `"at_once"` refuses the operation immediately, `"tried"`
+        /// asks the suspected nodes anyway.
         unavailable: Unavailable = "tried",
     }
 }
@@ -35,33 +37,33 @@ object! {
 object! {
     /// Hinted handoff.
     spells Hints {
-        /// How often a stand-in looks for hints to deliver.
+        /// How often a stand-in (fallback node) looks for hints to deliver.
         scan_every: Option<Span> as OrNever = "10s",
-        /// When hints are delivered.
+        /// When hints are delivered: at each scan, or also as soon as the owner is seen again.
         deliver: Deliver = "scan",
-        /// A hint is dropped after this long.
+        /// A hint expires after this time.
         ttl: Option<Span> as OrNever = "never",
-        /// Hints that a node holds at most.
+        /// The most hints that a node holds.
         max_per_node: Option<u64> as OrUnlimited<u64> = "unlimited",
         /// How fast hints are sent.
         throttle: Option<f64> as Throttle = "unlimited",
-        /// Whether a node that is back serves before its hints have come.
+        /// Whether a restarted node serves reads immediately or waits for its hints.
         recovered_node: RecoveredNode = "serves",
-        /// For how long at most.
+        /// The longest that a restarted node waits for its hints.
         wait_at_most: Span = "5min",
     }
 }
 
 object! {
-    /// Stale replicas are written to after a read.
+    /// The coordinator of a read updates replicas that returned stale data.
     spells ReadRepair {
-        /// Whether the client waits for it.
+        /// Whether the client waits for the repair.
         mode: RepairMode = "async",
-        /// How long late answers are waited for.
+        /// How long the coordinator waits for late responses.
         wait: Span = "100ms",
-        /// The chance that a read repairs.
+        /// The probability that a read repairs.
         chance: f64 as Fraction = 1.0,
-        /// Whether stand-ins that lack what others hold get it too, as a hint.
+        /// Whether a stand-in whose response lacks a version receives it as a hint for the owner, or is skipped.
         stand_ins: StandIns = "repaired",
     }
 }
@@ -69,9 +71,9 @@ object! {
 object! {
     /// Replicas compare Merkle trees.
     spells AntiEntropy {
-        /// How often, per node.
+        /// How often each node starts an exchange.
         every: Option<Span> as OrNever = "1min",
-        /// With whom.
+        /// Whether the peer is chosen at random or round robin.
         pairs: Pairs = "random",
         /// Levels below the root of a range's tree.
         depth: u8 = 10,
@@ -81,80 +83,80 @@ object! {
 }
 
 object! {
-    /// Gossip of the members.
+    /// Nodes gossip their views of the ring.
     pub struct Membership {
-        /// How often, per node.
+        /// How often each node gossips.
         gossip_every: OrNever = "1s",
-        /// Who learns from whom.
+        /// The direction in which views travel.
         mode: GossipMode = "push_pull",
-        /// How many others are told at once.
+        /// Peers per round.
         fan_out: u32 = 1,
-        /// Whether the nodes gossip at one moment.
+        /// Whether the nodes' rounds are spread over the period or simultaneous.
         rounds: Rounds = "spread",
-        /// Nodes that every node knows; default: the first.
+        /// Seed nodes, which every node knows. Default: the first node.
         seeds: Option<Vec<Name>>,
     }
 }
 
 choice! {
-    /// Who is believed to be down.
+    /// The failure detector.
     spells Detector {
-        /// By unanswered requests, each node for itself (Dynamo §4.8.3).
+        /// Each node suspects peers that leave its requests unanswered (Dynamo §4.8.3).
         local => Local {
-            /// Unanswered requests in a row.
+            /// Consecutive unanswered requests that cause suspicion.
             failures: u32 = 1,
-            /// How often a suspect is tried again.
+            /// How often a suspected node is tried again.
             retry_every: Span = "1s",
         },
         /// Phi accrual over heartbeats.
         phi => Phi {
-            /// Suspicion above this.
+            /// A peer is suspected when phi exceeds this.
             threshold: f64 = 8,
-            /// Heartbeats remembered.
+            /// The number of heartbeats remembered.
             window: u32 = 1000,
-            /// How often a node is heard of.
+            /// The time between heartbeats.
             heartbeat_every: Span = "1s",
         },
-        /// As `local`; suspicion is gossiped.
+        /// Like `local`, and suspicion is gossiped.
         gossiped => Gossiped {
-            /// Unanswered requests in a row.
+            /// Consecutive unanswered requests that cause suspicion.
             failures: u32 = 1,
-            /// How often a suspect is tried again.
+            /// How often a suspected node is tried again.
             retry_every: Span = "1s",
         },
-        /// Knows at once; for exact scripts and as a baseline.
+        /// Knows of every failure immediately; for exact scripts and as a baseline.
         perfect => Perfect {},
     }
 }
 
 object! {
-    /// How ranges are handed over.
+    /// How ranges are streamed to their new owners.
     spells Transfer {
-        /// Ask before a range is sent.
+        /// Whether the source asks the receiver before it sends a range.
         confirm: bool = true,
-        /// How much is sent at once.
+        /// How much is sent at a time.
         batch: u64 as Size = "1MB",
-        /// How fast.
+        /// How fast ranges are sent.
         throttle: Option<f64> as Throttle = "unlimited",
     }
 }
 
 object! {
-    /// What reading and writing costs a node.
+    /// Service times and durability of a node's storage.
     pub struct Storage {
-        /// Time of a read.
+        /// The service time of a read.
         read: DistSpec<Span> = "0s",
-        /// Time of a write.
+        /// The service time of a write.
         write: DistSpec<Span> = "0s",
-        /// Requests served at once.
+        /// Requests that a node serves concurrently.
         workers: OrUnlimited<u32> = 1,
-        /// When a write is safe from a crash.
+        /// Writes become durable before they are acknowledged, or periodically, each node at its own phase.
         flush: Flush = "before_ack",
-        /// Objects in memory before they are written (Dynamo §6.1).
+        /// A write buffer in memory (Dynamo §6.1).
         buffer: Mechanism<Buffer> = "off",
-        /// Objects in memory to be read again.
+        /// A read cache.
         cache: Mechanism<Cache> = "off",
-        /// What background work may take (Dynamo §6.5).
+        /// Limits background work.
         background: Background = "unlimited",
     }
 }
@@ -182,44 +184,44 @@ impl Decode for Flush {
 }
 
 object! {
-    /// Objects in memory before they are written.
+    /// A write buffer in memory.
     spells Buffer {
-        /// How many.
+        /// Objects in the buffer.
         count: u32 = 1000,
-        /// Copies of a write that are written through.
+        /// Copies of a write that are written through to disk.
         durable_copies: u8 = 0,
     }
 }
 
 object! {
-    /// Objects in memory to be read again.
+    /// A read cache.
     pub struct Cache {
-        /// How many.
+        /// Objects in the cache.
         count: u32 = 1000,
-        /// Time of a read that finds its object there.
+        /// The service time of a cache hit.
         hit: DistSpec<Span> = "50us",
     }
 }
 
 choice! {
-    /// What background work may take.
+    /// Limits background work.
     spells Background {
-        /// As much as there is.
+        /// No limit.
         unlimited => Unlimited {},
-        /// A fixed number of background tasks at once.
+        /// A fixed limit.
         slices => Slices {
-            /// How many.
+            /// The number of concurrent slices (batches of background work).
             count: u32 = 4,
         },
-        /// As many as foreground latency allows: the paper's controller (Dynamo §6.5).
+        /// The admission controller of Dynamo §6.5, which grants as many slices as foreground latency allows.
         admission => Admission {
             /// The latency to stay below.
             target: Span = "50ms",
-            /// Of this quantile.
+            /// The quantile that is compared with `target`.
             percentile: f64 as Fraction = 0.99,
-            /// Measured over this long.
+            /// The period over which the latency is measured.
             over: Span = "60s",
-            /// At most so many at once.
+            /// The most concurrent slices.
             slices: u32 = 16,
         },
     }
@@ -228,12 +230,12 @@ choice! {
 choice! {
     /// What a delete leaves behind.
     spells Deletes {
-        /// A mark, kept for a while.
+        /// A delete leaves a tombstone.
         tombstone => Tombstone {
-            /// For how long after the delete.
+            /// How long after the delete the tombstone is kept.
             keep: Option<Span> as OrForever = "forever",
         },
-        /// Nothing.
+        /// A delete leaves nothing.
         remove => Remove {},
     }
 }

@@ -35,47 +35,47 @@ pub use super::scalars::{Position, Rate, SignedSpan, Size, Throughput, Token};
 use crate::kernel::time::Span;
 
 object! {
-    /// A scenario: everything about an experiment.
+    /// A scenario: the complete description of an experiment.
     pub struct Spec {
         /// The JSON Schema, for editors; ignored.
         schema "$schema": Option<String>,
-        /// Of this format.
+        /// The version of this format; files stay valid until it changes.
         version: Version,
-        /// Names the results; default: the file's stem.
+        /// Results go to `results/<name>/`. Default: the file's stem.
         name: Option<Name>,
-        /// One line; `list` shows it.
+        /// A one-line description, shown by `list`.
         about: String = "",
-        /// Rows of the claims ledger that this file decides.
+        /// The statements about Dynamo that this file tests, by their ids in the ledger of claims.
         claims: Map<Claim> = {},
-        /// The seed of all chance.
+        /// The seed that determines all random draws.
         seed: Seed = 1,
-        /// The digest of the run that `shrink` saw, where its failure depends on random draws.
+        /// Written by `shrink`: the digest of its run, if the failure depends on random draws.
         digest: Option<Digest>,
-        /// The default window starts here.
+        /// The warm-up period, which measurements exclude by default.
         warmup: Span = "0s",
-        /// Clients start at 0 and stop here; chaos heals everything it did. Required with `clients` or `chaos`.
+        /// Clients run from 0 until this time, and chaos heals all its faults here. Required with `clients` or `chaos`.
         duration: Option<Span>,
-        /// The cluster runs on without new operations; convergence is judged at its end.
+        /// A cool-down without new operations; convergence is checked at its end.
         settle: Span = "0s",
-        /// The nodes and how they work together.
+        /// The nodes and protocol.
         cluster: Cluster,
-        /// Delays and losses between them.
+        /// Network delays and losses.
         network: Network = {},
-        /// Keys with a chosen place or a first value.
+        /// Keys with a chosen position or an initial value.
         keys: Map<KeySpec> = {},
-        /// Groups of like sessions that work by chance.
+        /// Groups of sessions that issue random operations.
         clients: Vec<ClientGroup> = [],
-        /// What happens at a set time.
+        /// Operations, faults and commands at set times.
         script: Vec<Step> = [],
-        /// Faults drawn from the seed; default: none.
+        /// Random faults.
         chaos: Option<Chaos>,
-        /// Named stretches of time, to measure in.
+        /// Named intervals to measure in.
         windows: Map<Window> = {},
         /// How results are measured.
         measure: Measure = {},
-        /// What must come out.
+        /// Expectations (assertions).
         expect: Vec<Expectation> = [],
-        /// Fields that take several values, and seeds; default: one run.
+        /// Seeds, and fields that take several values.
         sweep: Sweep = {},
     }
 }
@@ -127,7 +127,7 @@ impl Decode for Digest {
 }
 
 words! {
-    /// What a claim of the ledger is expected to do.
+    /// The expected verdict on a claim of the ledger.
     pub enum Claim {
         /// It holds.
         Holds = "holds",
@@ -139,9 +139,9 @@ words! {
 }
 
 object! {
-    /// A named stretch of time.
+    /// A named time interval.
     pub struct Window {
-        /// Its beginning.
+        /// The start of the window.
         from: Span,
         /// Its end.
         to: Span,

@@ -14,48 +14,48 @@ pub type Delay = DistSpec<Span>;
 object! {
     /// Delays and losses between nodes and clients.
     pub struct Network {
-        /// One way between two nodes of a region.
+        /// One-way delay between two nodes of a region.
         within_region: Delay = {"lognormal": {"median": "250us", "sigma": 0.4}},
-        /// One way between two nodes of a rack; default: as `within_region`.
+        /// One-way delay between two nodes of a rack. Default: as `within_region`.
         within_rack: Option<Delay>,
-        /// One way between two regions; required with several, unless `round_trips` or `links` says it.
+        /// One-way delay between two regions. Several regions require this field, `round_trips` or `links`.
         between_regions: Option<Delay>,
-        /// Measured round trips between regions in milliseconds: a row and a column for each. One way is half of them.
+        /// A table of measured round trips between regions; excludes `between_regions`.
         round_trips: Option<FileRef>,
-        /// Between a client and the nodes of its region; default: as `within_region`.
+        /// One-way delay between a client and the nodes of its region. Default: as `within_region`.
         client: Option<Delay>,
-        /// Overrides.
+        /// Overrides for some links.
         links: Vec<Link> = [],
-        /// Chance that a message is lost.
+        /// The probability that a message is lost.
         loss: Fraction = 0,
-        /// Chance that a message arrives twice.
+        /// The probability that a message arrives twice.
         duplicate: Fraction = 0,
-        /// Of a node, outgoing.
+        /// Outgoing bandwidth per node.
         bandwidth: OrUnlimited<Throughput> = "unlimited",
-        /// Messages of one link may not overtake.
+        /// Whether each link delivers messages in order.
         fifo: bool = false,
     }
     at_most_one ["between_regions", "round_trips"];
 }
 
 object! {
-    /// An override for the links between some ends.
+    /// Overrides for the links between some nodes or clients.
     pub struct Link {
-        /// Two selectors, both ways.
+        /// Two selectors: the ends of the links, in both directions.
         between: Option<Vec<Selector>>,
-        /// One way, from here.
+        /// The senders, in one direction.
         from: Option<Selector>,
-        /// One way, to here.
+        /// The receivers.
         to: Option<Selector>,
-        /// One way.
+        /// The one-way delay.
         delay: Option<Delay>,
-        /// Chance that a message is lost.
+        /// The probability that a message is lost.
         loss: Option<Fraction>,
-        /// Chance that a message arrives twice.
+        /// The probability that a message arrives twice.
         duplicate: Option<Fraction>,
-        /// Of the link.
+        /// The bandwidth of the link.
         bandwidth: Option<OrUnlimited<Throughput>>,
-        /// Messages may not overtake.
+        /// Whether the link delivers messages in order.
         fifo: Option<bool>,
     }
     exactly_one ["between", "from"];
@@ -64,7 +64,7 @@ object! {
 
 fn check_link(link: &Link, node: &super::super::json::Node, cx: &mut super::super::errors::Errors) {
     if link.from.is_some() != link.to.is_some() {
-        cx.error(&node.origin, "`from` and `to` go together");
+        cx.error(&node.origin, "`from` and `to` must be given together");
     }
     if link.between.as_ref().is_some_and(|ends| ends.len() != 2) {
         let origin = node.get("between").map_or(&node.origin, |between| &between.origin);

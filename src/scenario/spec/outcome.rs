@@ -13,45 +13,45 @@ use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
 
 object! {
-    /// What must come out of a step.
+    /// The expected result of a step.
     pub struct StepExpect {
-        /// How an operation ends; default: `ok`.
+        /// How the operation ends. Default: `ok`.
         outcome: Option<Outcome>,
-        /// Exactly these, in any order; `[]`: not found.
+        /// The values that a `get` returns, in any order; `[]` is not found.
         values: Option<Vec<ItemValue>>,
-        /// Exactly these versions.
+        /// The versions that a `get` returns.
         versions: Option<Vec<VersionSpec>>,
-        /// The clock that came back.
+        /// The clock that an operation returns.
         context: Option<Map<u64>>,
-        /// How long it took.
+        /// The exact latency of an operation, or bounds.
         latency: Option<LatencyBound>,
-        /// Who led it.
+        /// The coordinator of an operation.
         coordinator: Option<Name>,
-        /// What the judge says of the read.
+        /// Whether a `get` is stale.
         stale: Option<bool>,
-        /// Value → number of replicas that hold it, stand-ins apart.
+        /// `inspect` of a key: the replicas that hold each value, without stand-ins.
         copies: Option<Map<u32>>,
-        /// Node → values it holds.
+        /// `inspect` of a key: what each node holds.
         holders: Option<Map<Vec<ItemValue>>>,
-        /// Stand-in → owners it holds a hint for.
+        /// `inspect` of a key: the owners for which each stand-in holds a hint.
         hints: Option<Map<Vec<Name>>>,
-        /// How the preference list begins.
+        /// `inspect` of a key: the start of its preference list.
         list: Option<Vec<Name>>,
-        /// The members in a node's view.
+        /// `inspect` of a node: the members in its view.
         members: Option<Vec<Name>>,
-        /// Whom a node believes to be down.
+        /// `inspect` of a node: the peers that it suspects.
         suspects: Option<Vec<Name>>,
     }
 }
 
 object! {
-    /// A version that is expected.
+    /// An expected version.
     pub struct VersionSpec {
-        /// Its value.
+        /// The value.
         value: ItemValue,
-        /// Its clock: node → count.
+        /// Its clock: `{"A": 2}`.
         clock: Option<Map<u64>>,
-        /// Its dot, `A:2`.
+        /// Its dot: `"A:2"`.
         dot: Option<String>,
     }
     check check_version;
@@ -85,9 +85,9 @@ impl LatencyBound {
 object! {
     /// Bounds of a latency.
     pub struct LatencyBounds {
-        /// At least so long.
+        /// The lower bound.
         at_least: Option<Span>,
-        /// At most so long.
+        /// The upper bound.
         at_most: Option<Span>,
     }
 }
@@ -137,7 +137,7 @@ pub(super) fn check_expect(expect: &StepExpect, action: &Action, node: &Node, cx
             let place = node.get("expect").and_then(|expect| expect.get(name)).unwrap_or(node);
             cx.within("expect", |cx| {
                 cx.within(name, |cx| {
-                    cx.error(&place.origin, format!("is for {of} (the action is `{}`)", action.name()))
+                    cx.error(&place.origin, format!("applies only to {of} (the action is `{}`)", action.name()))
                 })
             });
         }

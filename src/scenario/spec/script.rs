@@ -17,25 +17,25 @@ use crate::protocol::config::Quorum;
 use crate::workload::config::ContextRule;
 
 object! {
-    /// One thing at one time.
+    /// An operation, fault or command at a set time.
     pub struct Step {
-        /// To refer to it.
+        /// Lets `after`, `context`, windows and paths refer to the step.
         name: Option<Name>,
-        /// When.
+        /// When the step runs.
         at: Option<Span>,
-        /// After this earlier step's operation is answered or has timed out, or its fault ends.
+        /// The step runs when that step's operation is answered or times out, or when its fault ends.
         after: Option<Name>,
-        /// So much later, with `after`.
+        /// A delay added to `after`.
         plus: Option<DistSpec<Span>>,
-        /// How long a fault lasts; default: to the end of the run, a crash until `restart`.
+        /// How long a fault lasts; not for `wipe`. Default: to the end of the run; a crash until `restart`.
         for_ "for": Option<Span>,
-        /// A fault again and again.
+        /// Repeats a fault.
         repeat: Option<Repeat>,
-        /// A scripted client; it exists by being named.
+        /// A scripted client. Naming it creates it; it cannot be a group of `clients`.
         client: Option<Name>,
-        /// The operation whose chance delays it has, `users/2#17`.
+        /// Reuses the random delays of another operation, such as `users/2#17`.
         draws: Option<String>,
-        /// What must come out.
+        /// The expected result of an operation or an `inspect`.
         expect: Option<StepExpect>,
     }
     exactly_one ["at", "after"];
@@ -94,41 +94,41 @@ macro_rules! actions {
 }
 
 actions! {
-    /// Reads.
+    /// A read.
     get => Get(Get), Operation;
-    /// Writes.
+    /// A write.
     put => Put(Put), Operation;
-    /// Deletes.
+    /// A delete.
     delete => Delete(Delete), Operation;
-    /// Gets, merges, puts.
+    /// Get, merge, put; takes either `add` or `remove`.
     update => Update(Update), Operation;
-    /// Looks inside, changes nothing.
+    /// Reads internal state; needs no client and changes nothing. Takes either `key` or `node`.
     inspect => Inspect(Inspect), Other;
-    /// Processes die.
+    /// Processes stop and lose their memory; with `for` they restart.
     crash => Crash(Crash), Fault;
     /// Crashed processes start again.
     restart => Restart(NodesOnly), Other;
-    /// Data is lost.
+    /// Running nodes lose data: all of it, unless `keys` or `fraction` is given.
     wipe => Wipe(Wipe), Fault;
-    /// Processes stop, then go on.
+    /// Processes stop, then resume.
     pause => Pause(NodesOnly), Fault;
-    /// Nodes are slow.
+    /// Nodes slow down.
     slow => Slow(Slow), Fault;
-    /// Disks answer with errors.
+    /// Disks return errors.
     disk_error => DiskError(DiskError), Fault;
-    /// Clocks are wrong.
+    /// Clocks are offset.
     skew => Skew(Skew), Fault;
-    /// Nothing passes.
+    /// A network partition, which also drops messages in flight. Takes `between`, or `from` and `to`.
     cut => Cut(Cut), Fault;
-    /// Messages suffer.
+    /// Links lose, duplicate or delay messages.
     link => Link(LinkFault), Fault;
     /// A node becomes a member.
     join => Join(Admin), Command;
-    /// A node is a member no more.
+    /// A member leaves the ring.
     leave => Leave(Admin), Command;
-    /// A node takes another's place.
+    /// A node takes the place of a member.
     replace => Replace(Replace), Command;
-    /// One background round now.
+    /// Runs one round of a background task now.
     run => Run(RunTask), Other;
 }
 
@@ -231,14 +231,14 @@ fn check_step(step: &Step, node: &Node, cx: &mut Errors) {
             cx.within(name, |cx| cx.error(origin(name), format!("{reason} (the action is `{}`)", action.name())));
         }
     };
-    misplaced("for", step.for_.is_some() && !action.may_last(), "only a fault that lasts has an end");
-    misplaced("repeat", step.repeat.is_some() && !action.is_fault(), "only a fault is repeated");
+    misplaced("for", step.for_.is_some() && !action.may_last(), "only a fault with a duration can have `for`");
+    misplaced("repeat", step.repeat.is_some() && !action.is_fault(), "only a fault can be repeated");
     misplaced("client", step.client.is_some() && !action.is_operation(), "only an operation has a client");
     misplaced("draws", step.draws.is_some() && !action.is_operation(), "only an operation has draws");
     let may_expect = action.is_operation() || matches!(action, Action::Inspect(_));
-    misplaced("expect", step.expect.is_some() && !may_expect, "only an operation or an inspect has an answer");
+    misplaced("expect", step.expect.is_some() && !may_expect, "only an operation or an inspect has a result to expect");
     if step.plus.is_some() && step.after.is_none() {
-        cx.within("plus", |cx| cx.error(origin("plus"), "goes with `after`"));
+        cx.within("plus", |cx| cx.error(origin("plus"), "requires `after`"));
     }
     if action.is_operation() && step.client.is_none() {
         cx.error(&node.origin, format!("field `client` is missing: `{}` is an operation", action.name()));
@@ -249,11 +249,11 @@ fn check_step(step: &Step, node: &Node, cx: &mut Errors) {
 }
 
 object! {
-    /// A fault again and again.
+    /// Repeats a fault.
     pub struct Repeat {
-        /// From one beginning to the next.
+        /// The time from one start to the next.
         every: Span,
-        /// How often in all.
+        /// The total number of times.
         times: u32,
     }
 }
@@ -261,21 +261,21 @@ object! {
 object! {
     /// A read.
     pub struct Get {
-        /// Of which key.
+        /// The key.
         key: String,
-        /// The node that the client contacts.
+        /// The node that the client contacts. Default: picked by a load balancer.
         via: Option<Name>,
-        /// Answers it waits for.
+        /// Responses that the read waits for. Default: the cluster's.
         r: Option<u32>,
-        /// How far down the list it goes.
+        /// How far down the preference list the operation goes. Default: the cluster's.
         n: Option<u32>,
-        /// Whether stand-ins take part.
+        /// Whether the quorum is sloppy or strict. Default: the cluster's.
         quorum: Option<Quorum>,
-        /// Until the client gives up.
+        /// Time until the client gives up.
         timeout: Option<OrNever>,
-        /// Requests to all other nodes are lost.
+        /// The nodes that its requests reach; requests to all others are lost.
         reaches: Option<Vec<Name>>,
-        /// Exact fates of its messages.
+        /// The delay of its messages, or `"lost"`, by leg (message type) and optionally by replica.
         legs: Option<Legs>,
     }
     check check_legs, of legs;
@@ -284,25 +284,25 @@ object! {
 object! {
     /// A write.
     pub struct Put {
-        /// Of which key.
+        /// The key.
         key: String,
-        /// What is written.
+        /// The value to write.
         value: ItemValue,
-        /// The node that the client contacts.
+        /// The node that the client contacts. Default: picked by a load balancer.
         via: Option<Name>,
-        /// Acks it waits for.
+        /// Acknowledgements that the write waits for. Default: the cluster's.
         w: Option<u32>,
-        /// How far down the list it goes.
+        /// How far down the preference list the operation goes. Default: the cluster's.
         n: Option<u32>,
-        /// Whether stand-ins take part.
+        /// Whether the quorum is sloppy or strict. Default: the cluster's.
         quorum: Option<Quorum>,
-        /// Until the client gives up.
+        /// Time until the client gives up.
         timeout: Option<OrNever>,
-        /// Requests to all other nodes are lost.
+        /// The nodes that its requests reach; requests to all others are lost.
         reaches: Option<Vec<Name>>,
-        /// Exact fates of its messages.
+        /// The delay of its messages, or `"lost"`, by leg (message type) and optionally by replica.
         legs: Option<Legs>,
-        /// What it carries; default: what the client saw last.
+        /// The context that it carries: `"last_seen"`, `"last_read"`, `"none"`, or that of a named step.
         context: PutContext = "last_seen",
     }
     check check_legs, of legs;
@@ -311,23 +311,23 @@ object! {
 object! {
     /// A delete.
     pub struct Delete {
-        /// Of which key.
+        /// The key.
         key: String,
-        /// The node that the client contacts.
+        /// The node that the client contacts. Default: picked by a load balancer.
         via: Option<Name>,
-        /// Acks it waits for.
+        /// Acknowledgements that the write waits for. Default: the cluster's.
         w: Option<u32>,
-        /// How far down the list it goes.
+        /// How far down the preference list the operation goes. Default: the cluster's.
         n: Option<u32>,
-        /// Whether stand-ins take part.
+        /// Whether the quorum is sloppy or strict. Default: the cluster's.
         quorum: Option<Quorum>,
-        /// Until the client gives up.
+        /// Time until the client gives up.
         timeout: Option<OrNever>,
-        /// Requests to all other nodes are lost.
+        /// The nodes that its requests reach; requests to all others are lost.
         reaches: Option<Vec<Name>>,
-        /// Exact fates of its messages.
+        /// The delay of its messages, or `"lost"`, by leg (message type) and optionally by replica.
         legs: Option<Legs>,
-        /// What it carries; default: what the client saw last.
+        /// The context that it carries: `"last_seen"`, `"last_read"`, `"none"`, or that of a named step.
         context: PutContext = "last_seen",
     }
     check check_legs, of legs;
@@ -344,40 +344,40 @@ fn check_legs(legs: &Option<Legs>, node: &Node, cx: &mut Errors) {
 }
 
 object! {
-    /// Get, merge, put.
+    /// A read-modify-write cycle: get, merge, put.
     pub struct Update {
-        /// Of which key.
+        /// The key.
         key: String,
-        /// Items that come into the set.
+        /// Items that an `update` adds to a set.
         add: Option<ItemValue>,
-        /// Items that go out of the set.
+        /// Items that an `update` removes from a set.
         remove: Option<ItemValue>,
-        /// How siblings become one.
+        /// How siblings are merged.
         merge: Option<UpdateMerge>,
-        /// The node that the client contacts.
+        /// The node that the client contacts. Default: picked by a load balancer.
         via: Option<Name>,
-        /// Answers its get waits for.
+        /// Responses that the read waits for. Default: the cluster's.
         r: Option<u32>,
-        /// Acks its put waits for.
+        /// Acknowledgements that the write waits for. Default: the cluster's.
         w: Option<u32>,
-        /// Until the client gives up.
+        /// Time until the client gives up.
         timeout: Option<OrNever>,
     }
     exactly_one ["add", "remove"];
 }
 
 words! {
-    /// How siblings become one in an update.
+    /// How an update merges siblings.
     pub enum UpdateMerge {
         /// All items.
         Union = "union",
-        /// All items but those that were removed knowingly.
+        /// All items except those whose removal was observed.
         OrSet = "or_set",
         /// The newest sibling.
         Newest = "newest",
         /// The first sibling.
         First = "first",
-        /// What each added.
+        /// The sum of what each sibling added.
         Sum = "sum",
     }
 }
@@ -411,11 +411,11 @@ impl Decode for PutContext {
 }
 
 object! {
-    /// A look inside.
+    /// Reads internal state without changing it.
     pub struct Inspect {
-        /// At a key.
+        /// The key to inspect.
         key: Option<String>,
-        /// At a node.
+        /// The node to inspect.
         node: Option<Name>,
     }
     exactly_one ["key", "node"];

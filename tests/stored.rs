@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use dynamo_sim::campaign::fold::headline;
+use dynamo_sim::campaign::fold::window_vocabulary;
 use dynamo_sim::measure::Metric;
 use dynamo_sim::report::provenance::{BUILD, Build};
 use dynamo_sim::report::run_dir::sealed;
@@ -107,7 +107,7 @@ fn assert_same_values(found: &[BTreeMap<String, String>], wanted: &[BTreeMap<Str
 #[test]
 fn the_mark_of_the_build_follows_the_golden_digests_and_the_metrics() {
     let digests = fs::read_to_string(root().join("tests/golden/digests.txt")).expect("they are there");
-    let columns = Metric::all().into_iter().chain(headline()).map(|metric| metric.column());
+    let columns = Metric::all().into_iter().chain(window_vocabulary()).map(|metric| metric.column());
     let all: Vec<String> = digests.lines().map(String::from).chain(columns).collect();
     let mark = format!("{:012x}", xxh3_64(all.join("\n").as_bytes()) >> 16);
     assert!(BUILD == mark, "runs or metrics have changed: set BUILD in src/results/provenance.rs to \"{mark}\"");
@@ -121,7 +121,7 @@ fn the_version_and_the_manifest_name_the_build_and_the_data() {
     for (command, out) in [("run data.json --seed 1", "one"), ("sweep data.json", "all")] {
         folder.exits(&format!("{command} -o {out}"), 0, &[]);
         let manifest = folder.json(&format!("{out}/manifest.json"));
-        assert_eq!([&manifest["format"], &manifest["build"], &manifest["data"]], [&json!(3), &json!(BUILD), &data]);
+        assert_eq!([&manifest["format"], &manifest["build"], &manifest["data"]], [&json!(4), &json!(BUILD), &data]);
     }
 }
 

@@ -477,12 +477,12 @@ fn the_summary_says_which_settings_are_worth_having() {
     let skipped = json(br#"{ "values": { "n": "1", "w": "2", "r": "1" }, "because": "cluster.replication.w: 2 exceeds cluster.replication.n 1" }"#);
     assert_eq!(summary["skipped"], serde_json::Value::Array(vec![skipped]));
     assert_eq!((&summary["status"], summary["expect"].as_array().map(Vec::len)), (&"held".into(), Some(3)));
-    // One copy is away with its node, and two acks cost time against one.
+    // N=3 W=1 is the fastest, but each of the others promises something that it does not.
     let frontier = &summary["frontier"];
     assert_eq!(frontier["of"].as_array().map(Vec::len), Some(5), "vector clocks lose writes: {frontier}");
-    assert_eq!(frontier["best"], json(b"[1]"), "{frontier}");
-    assert!(summary["statements"][0].as_str().expect("a sentence").starts_with("On the frontier: n=3 w=1 r=1"));
-    for text in ["On the frontier: n=3 w=1 r=1", "skipped n=1, w=2, r=1", "medians over the seeds"] {
+    assert_eq!(frontier["best"], json(b"[0, 1, 2]"), "{frontier}");
+    assert!(summary["statements"][0].as_str().expect("a sentence").starts_with("On the frontier: all settings"));
+    for text in ["On the frontier: all settings", "skipped n=1, w=2, r=1", "medians over the seeds"] {
         assert!(printed.contains(text), "{printed}");
     }
 }

@@ -27,6 +27,10 @@ mod sweep;
 mod trace;
 mod writer;
 
+pub use crate::campaign::answer::{Answer, Bound, BoundFit, Fit, SettingFit};
+pub use crate::campaign::frontier::{DominatedSetting, Frontier, TradeOff};
+pub use crate::campaign::harms::{Harm, HarmKind};
+pub use crate::campaign::precision::{LatencyEstimate, Precision, SettingPrecision};
 pub use crate::check::Property;
 pub use crate::history::Format as HistoryFormat;
 pub use crate::results::files::OutputError;

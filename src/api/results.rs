@@ -11,12 +11,12 @@ use serde_json::Value as Json;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::plan::is_same_place;
-use super::{Destination, Error, Plan, Setting, Status};
+use super::{Answer, Destination, Error, Frontier, Harm, Plan, Precision, Setting, Status};
 use crate::results::provenance::Provenance;
 use crate::results::reader as files;
 use crate::results::run_dir::{MANIFEST, StoredResults};
 use crate::results::run_dir::{Manifest, RunDir};
-use crate::results::{journal, manifest, ongoing};
+use crate::results::{advice, journal, manifest, ongoing};
 
 /// The judged results of a run or a sweep, in memory or in a directory.
 pub struct Results {
@@ -80,7 +80,11 @@ impl Results {
     }
 
     fn of_tables(tables: files::Results) -> Result<Results, Error> {
-        let results = Results::written(tables.path())?;
+        let mut results = Results::written(tables.path())?;
+        // That of an earlier format has got its advice there.
+        if let files::Results::Sweep(sweep) = &tables {
+            results.summary = sweep.summary.clone();
+        }
         Ok(Results { tables: tables.into(), ..results })
     }
 
@@ -142,6 +146,27 @@ impl Results {
             reason: text(&json["because"]),
         };
         list(&self.summary["expect"]).map(expectation).collect()
+    }
+
+    /// Which settings of a sweep meet its bounds. There is none without bounds, or with one setting or one seed, unless a
+    /// setting was to be chosen.
+    pub fn answer(&self) -> Option<Answer> {
+        advice::answer(&self.summary)
+    }
+
+    /// The lost writes, stale reads and failed operations of each setting of a sweep, in all its runs.
+    pub fn harms(&self) -> Vec<Harm> {
+        advice::harms(&self.summary)
+    }
+
+    /// The settings of a sweep that no other dominates, if any compete.
+    pub fn frontier(&self) -> Option<Frontier> {
+        advice::frontier(&self.summary)
+    }
+
+    /// The headline latencies of a sweep that was asked for a precision.
+    pub fn precision(&self) -> Option<Precision> {
+        advice::precision(&self.summary)
     }
 
     /// What to know before believing the numbers.

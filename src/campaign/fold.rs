@@ -84,7 +84,7 @@ pub type UnknownValues = Vec<(String, MetricValue)>;
 pub struct Row {
     /// The columns of files, in the order of the vocabulary.
     pub columns: Values,
-    /// Headline numbers by window, without `all` and `settle`.
+    /// The numbers of [`window_vocabulary`] by window, without `all` and `settle`.
     pub windows: Vec<(String, Values)>,
     /// Share of operations that failed in the worst window of a fault; without faults, of all.
     pub unavailability: Option<f64>,
@@ -214,7 +214,7 @@ impl Record {
         });
         let values = |number: usize| {
             let scope = Scope { window: number as u32, ..Scope::default() };
-            measured.values(&scope, is_headline)
+            measured.values(&scope, is_of_windows)
         };
         Record {
             kept: played.kept(),
@@ -262,6 +262,15 @@ fn is_headline(metric: &Metric) -> bool {
 /// The metrics that windows and differences are told in.
 pub fn headline() -> Vec<Metric> {
     Metric::all().into_iter().filter(is_headline).collect()
+}
+
+fn is_of_windows(metric: &Metric) -> bool {
+    is_headline(metric) || matches!(metric, Metric::Count(_))
+}
+
+/// The metrics that a row has of each window: the headline, and the counts by which shares are pooled.
+pub fn window_vocabulary() -> Vec<Metric> {
+    Metric::all().into_iter().filter(is_of_windows).collect()
 }
 
 /// A number of every run, by number of the setting, then by seed: as many for each setting as any of them has.
@@ -364,9 +373,9 @@ impl Aggregate {
         self.columns.clone()
     }
 
-    /// The metrics that any window of a run has, in the order of the vocabulary.
+    /// The headline metrics that any window of a run has, in the order of the vocabulary.
     pub fn window_metrics(&self) -> Vec<Metric> {
-        self.headline.clone()
+        self.headline.iter().filter(|metric| is_headline(metric)).cloned().collect()
     }
 
     /// Notes columns that stored runs have and this build has no metric for.

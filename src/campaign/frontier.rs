@@ -1,84 +1,54 @@
-//! Which settings are worth having: those that no other beats in everything that counts.
+//! The Pareto frontier of a sweep: the settings that no other is shown to dominate.
 //!
-//! Latency is that before the first fault, if there are any: what fails while nodes are down counts as unavailability,
-//! and the timeouts of those operations would hide how fast the others are. Smaller is better throughout. A difference
-//! counts only if the interval of the median of the differences paired by seed lies on one side of zero, which with fewer
-//! than nine seeds is if they all agree in sign. How sure that is depends on the seeds, and is said. Everything else is a
-//! tie.
+//! One setting dominates another if it promises as much, did no more harm, is shown not to be slower, and is shown to be
+//! better in something.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 #[doc(hidden)]
 pub use self::DominatedSetting as Dominated;
+use super::axes::Contender;
+pub use super::dominance::dominators;
+use super::dominance::{Contest, Criterion, Lead, MARGIN};
+use super::estimate::{Events, SEEDS_MIN};
+use super::evidence::{Evidence, Latencies, Questions, Sample, percentile};
 use super::fold::{Aggregate, Numbers};
-use super::statistics::{level, middle, paired};
-use crate::check::expectation::shown;
+use super::harms::HarmKind;
+use super::play::Checks;
+use super::wording::{count, counted, list, share, significant};
+use crate::kernel::math::exp;
 use crate::kernel::sort;
 use crate::measure::Metric;
-use crate::measure::metrics::{MetricOp, Stat, Unit};
-use crate::measure::share::percent;
 use crate::scenario::Loaded;
-use crate::scenario::spec::Axis;
 
-/// What a setting loses by comparison with another.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Compared {
-    Better,
-    Tie,
-    Worse,
-}
+/// The most settings that are named as dominating one. All of them would be quadratic in a large sweep.
+const DOMINATORS_MAX: usize = 10;
 
-fn compared(a: &[Option<f64>], b: &[Option<f64>]) -> Compared {
-    match paired(a, b) {
-        Some(difference) if difference.low > 0.0 => Compared::Worse,
-        Some(difference) if difference.high < 0.0 => Compared::Better,
-        _ => Compared::Tie,
-    }
-}
-
-/// For each setting by place, the settings that are nowhere worse and somewhere better. Smaller numbers are better.
-pub fn dominators(criteria: &[Numbers], settings: usize) -> Vec<Vec<usize>> {
-    let dominates = |other: usize, one: usize| {
-        let all = || criteria.iter().map(|numbers| compared(&numbers[other], &numbers[one]));
-        other != one && all().all(|it| it != Compared::Worse) && all().any(|it| it == Compared::Better)
-    };
-    (0..settings).map(|one| (0..settings).filter(|other| dominates(*other, one)).collect()).collect()
-}
-
-/// The whole of a run.
-const ALL: &str = "all";
-/// The window before the first fault.
-const BEFORE: &str = "before";
-/// Column of the share of acknowledged writes that were lost.
-const LOST: &str = "lost.fraction";
-
-/// The window that latency is compared in.
-fn calm(loaded: &Loaded, folded: &Aggregate) -> &'static str {
-    let windows = loaded.settings.iter().flat_map(|setting| folded.windows(setting.number));
-    let before: u64 = windows.filter(|(name, _)| *name == BEFORE).map(|(_, window)| window.seeds).sum();
-    if before > 0 && before == folded.count() as u64 { BEFORE } else { ALL }
-}
-
-/// What settings are compared by.
-#[derive(Clone, PartialEq, Debug)]
-struct Criterion {
-    /// How files call it.
-    name: String,
-    unit: Unit,
-    numbers: Numbers,
-}
-
-/// A setting that another one beats.
+/// A setting that another one dominates.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DominatedSetting {
     /// Its number.
     pub setting: u32,
-    /// Numbers of those that beat it.
+    /// The numbers of those that dominate it, at most ten.
     pub by: Vec<u32>,
-    /// A sentence about it and the first of those, one on the frontier if there is one.
+    /// A sentence about it and one of those, which is on the frontier if any is.
     pub text: String,
 }
 
-/// The settings that no other beats.
+/// A setting that stays on the frontier only because a faster one promises less or did more harm.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct TradeOff {
+    /// Its number.
+    pub setting: u32,
+    /// The number of the faster one.
+    pub by: u32,
+    /// The same as a sentence.
+    pub text: String,
+}
+
+/// The settings that no other dominates.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Frontier {
     /// What they are compared by, as files call it.
     pub of: Vec<String>,
@@ -86,263 +56,253 @@ pub struct Frontier {
     pub best: Vec<u32>,
     /// The others.
     pub dominated: Vec<DominatedSetting>,
-    /// Which are the best, a sentence for each group of settings that are compared with one another.
+    /// Which are on the frontier: a sentence for each group of settings that are compared with one another.
     pub statements: Vec<String>,
-    /// What to know of the comparison.
+    /// What to know about the comparison.
     pub notes: Vec<String>,
-    /// The window that latency is of.
+    /// The window in which latency is compared.
     pub window: &'static str,
+    /// False if there are too few seeds or no latency, so that nothing could be compared.
+    pub conclusive: bool,
+    /// Why slower settings are on it.
+    pub trade_offs: Vec<TradeOff>,
 }
 
-/// Compares the settings of a sweep that is over. `None` if there is nothing to compare.
+/// Compares the settings of a finished sweep. `None` if no two of them compete.
 ///
 /// # Errors
 /// A row cannot be read.
 pub fn frontier(loaded: &Loaded, folded: &Aggregate) -> Result<Option<Frontier>, String> {
-    let groups = groups(loaded);
-    if groups.iter().all(|(_, members)| members.len() < 2) {
-        return Ok(None);
-    }
-    let window = calm(loaded, folded);
-    let (criteria, mut notes) = criteria(folded, window)?;
-    if criteria.is_empty() || criteria[0].numbers.len() < loaded.settings.len() {
-        return Ok(None);
-    }
-    let mut found = Frontier {
-        of: criteria.iter().map(|criterion| criterion.name.clone()).collect(),
-        best: Vec::new(),
-        dominated: Vec::new(),
-        statements: Vec::new(),
-        notes: Vec::new(),
-        window,
-    };
-    for (name, members) in &groups {
-        if members.len() < 2 {
-            continue;
+    let questions = Questions { checks: &Checks::default(), requirements: &[], rank_by: None };
+    let evidence = Evidence::of(folded, loaded.settings.len(), questions)?;
+    let seed = folded.seeds().first().copied().unwrap_or(loaded.base.seed.0);
+    Ok(Frontier::of(&Contender::all(loaded, seed)?, &evidence))
+}
+
+impl Frontier {
+    /// `None` if no two settings compete, if one has no run, or if nothing was measured.
+    pub fn of(contenders: &[Contender], evidence: &Evidence) -> Option<Frontier> {
+        let (groups, latencies) = (groups(contenders), Latencies::of(&evidence.settings));
+        let measures = Measure::all(&latencies, evidence);
+        if groups.is_empty() || measures.is_empty() || evidence.settings.iter().any(Vec::is_empty) {
+            return None;
         }
-        let own: Vec<Criterion> = criteria
-            .iter()
-            .map(|criterion| Criterion {
-                numbers: members.iter().map(|place| criterion.numbers[*place].clone()).collect(),
-                ..criterion.clone()
-            })
-            .collect();
-        let numbers: Vec<Numbers> = own.iter().map(|criterion| criterion.numbers.clone()).collect();
-        let dominators = dominators(&numbers, members.len());
-        let described: Vec<String> = members.iter().map(|place| described(loaded, *place)).collect();
-        let is_best = |place: &usize| dominators[*place].is_empty();
-        let best: Vec<&str> = (0..members.len()).filter(is_best).map(|place| described[place].as_str()).collect();
-        let of = if name.is_empty() { String::new() } else { format!(" ({name})") };
-        found.statements.push(match best.as_slice() {
-            [] => format!("On the frontier{of}: none, each is beaten by another"),
-            all if all.len() == members.len() => format!("On the frontier{of}: all of them, none beats another"),
-            some => format!("On the frontier{of}: {}", some.join(", ")),
-        });
-        for (place, by) in dominators.iter().enumerate() {
-            let number = |place: &usize| loaded.settings[members[*place]].number;
-            let Some(first) = by.iter().find(|other| is_best(other)).or(by.first()) else {
-                found.best.push(number(&place));
-                continue;
-            };
-            let why = reasons(&own, place, *first);
-            let text = format!("{} is dominated by {}: {why}", described[place], described[*first]);
-            found.dominated.push(DominatedSetting {
-                setting: number(&place),
-                by: by.iter().map(number).collect(),
-                text,
-            });
+        let seeds = evidence.settings.iter().map(Vec::len).max().unwrap_or(0);
+        let obstacle = match () {
+            () if latencies.metrics.is_empty() => Some("the runs have too few operations to compare latency".into()),
+            () if seeds < SEEDS_MIN => Some(format!("it takes {SEEDS_MIN} seeds to compare settings, not {seeds}")),
+            () => None,
+        };
+        let of = measures.iter().map(Measure::column).collect();
+        let mut found =
+            Frontier { of, window: latencies.window, conclusive: obstacle.is_none(), ..Frontier::default() };
+        if let Some(obstacle) = obstacle {
+            found.best = groups.iter().flatten().map(|setting| *setting as u32).collect();
+            found.statements.push(format!("No frontier: {obstacle}"));
+        } else {
+            for members in &groups {
+                Group::new(members, contenders, evidence, &measures).compare(&mut found);
+            }
+            found.notes = notes(&latencies, seeds);
         }
+        sort::ascending(&mut found.best);
+        sort::by_key(&mut found.dominated, |one| one.setting);
+        sort::by_key(&mut found.trade_offs, |one| one.setting);
+        Some(found)
     }
-    sort::ascending(&mut found.best);
-    sort::by_key(&mut found.dominated, |one| one.setting);
-    let count = folded.seeds().len();
-    notes.push(match count {
-        1 => "compared by one seed: differences may be chance".into(),
-        _ => format!(
-            "compared over {count} seeds: a difference counts if its interval, paired by seed, is off zero (level {} each)",
-            percent(level(count))
-        ),
-    });
-    found.notes = notes;
-    Ok(Some(found))
 }
 
-/// In which numbers `other` is better than `one`, and how far the rest ties.
-fn reasons(criteria: &[Criterion], one: usize, other: usize) -> String {
-    let mut better = Vec::new();
-    let mut ties = Vec::new();
-    for criterion in criteria {
-        let (own, others) = (&criterion.numbers[one], &criterion.numbers[other]);
-        match compared(others, own) {
-            Compared::Better => better.push(format!("{} {}", criterion.name, difference(own, others, criterion.unit))),
-            Compared::Tie | Compared::Worse => ties.push(criterion.name.as_str()),
-        }
+fn notes(latencies: &Latencies, seeds: usize) -> Vec<String> {
+    let rule = format!(
+        "a setting dominates another if it promises as much, did no more harm, is not slower, and is more than 5% better \
+         in something, at 95 % confidence over {}",
+        counted(seeds, "seed")
+    );
+    [vec![format!("latency is compared {}", latencies.place())], latencies.notes.clone(), vec![rule]].concat()
+}
+
+/// The settings with equal conditions, in their order, where there are at least two.
+fn groups(contenders: &[Contender]) -> Vec<Vec<usize>> {
+    let mut groups: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+    for (setting, contender) in contenders.iter().enumerate() {
+        groups.entry(&contender.conditions).or_default().push(setting);
     }
-    let ties = if ties.is_empty() { String::new() } else { format!("; no clear difference in {}", ties.join(", ")) };
-    format!("{}{ties}", better.join(", "))
-}
-
-/// The medians of two settings, the greater first, or how far they differ seed by seed where the medians do not show it.
-fn difference(own: &[Option<f64>], others: &[Option<f64>], unit: Unit) -> String {
-    let median = |numbers: &[Option<f64>]| {
-        let known: Vec<f64> = numbers.iter().copied().flatten().collect();
-        middle(&known).map_or(f64::NAN, |middle| brief(middle.median))
-    };
-    let (own_median, others_median) = (median(own), median(others));
-    if own_median > others_median {
-        return format!("{} against {}", shown(own_median, unit), shown(others_median, unit));
-    }
-    let paired = paired(own, others).map_or(f64::NAN, |difference| difference.median);
-    format!("greater by {}", shown(brief(paired), unit))
-}
-
-/// Three digits that say something.
-fn brief(value: f64) -> f64 {
-    let scale = match value.abs() {
-        size if size >= 100.0 => 1.0,
-        size if size >= 10.0 => 10.0,
-        size if size >= 1.0 => 100.0,
-        size if size >= 0.001 => 10_000.0,
-        _ => return value,
-    };
-    (value * scale).round() / scale
-}
-
-/// `n=3 r=1 w=2`.
-fn described(loaded: &Loaded, place: usize) -> String {
-    let values = loaded.settings[place].values.iter();
-    values.map(|value| format!("{}={}", value.axis, value.value.label())).collect::<Vec<_>>().join(" ")
-}
-
-/// Whether an axis sets N, R or W.
-fn is_of_replication(axis: &Axis) -> bool {
-    let is = |path: &str| {
-        ["replication", "replication.n", "replication.r", "replication.w"].iter().any(|end| path.ends_with(end))
-    };
-    let points = axis.points.iter().flatten();
-    axis.path.as_deref().is_some_and(is) || points.flat_map(|point| point.set.names()).any(is)
-}
-
-/// Settings that are compared with one another, by place: those that agree in all axes other than N, R and W, if there
-/// are such axes; else all. Each with what its members have in common.
-fn groups(loaded: &Loaded) -> Vec<(String, Vec<usize>)> {
-    let is_free: Vec<bool> = loaded.base.sweep.axes.iter().map(is_of_replication).collect();
-    let all_free = !is_free.contains(&true);
-    let mut groups: Vec<(String, Vec<usize>)> = Vec::new();
-    for (place, setting) in loaded.settings.iter().enumerate() {
-        let fixed = setting.values.iter().zip(&is_free).filter(|(_, is_free)| !all_free && !**is_free);
-        let name: Vec<String> = fixed.map(|(value, _)| format!("{}={}", value.axis, value.value.label())).collect();
-        let name = name.join(" ");
-        match groups.iter_mut().find(|(known, _)| *known == name) {
-            Some((_, members)) => members.push(place),
-            None => groups.push((name, vec![place])),
-        }
-    }
+    let mut groups: Vec<Vec<usize>> = groups.into_values().filter(|members| members.len() > 1).collect();
+    sort::ascending(&mut groups);
     groups
 }
 
-/// What the settings of this sweep can be compared by, and what to know of it.
-fn criteria(folded: &Aggregate, window: &str) -> Result<(Vec<Criterion>, Vec<String>), String> {
-    const OPS: [MetricOp; 3] = [MetricOp::Get, MetricOp::Put, MetricOp::Update];
-    const STATS: [(Stat, &str); 3] = [(Stat::P999, "P99.9"), (Stat::P99, "P99"), (Stat::P50, "the median")];
-    let latencies = OPS.iter().flat_map(|op| STATS.map(|(stat, _)| Metric::Latency(*op, stat)));
-    let metrics: Vec<Metric> = OPS.map(Metric::Success).into_iter().chain(latencies).collect();
-    // All with one look at the rows. What has no metric is the unavailability.
-    let mut wanted: Vec<(&str, Option<&Metric>)> = metrics.iter().map(|metric| (window, Some(metric))).collect();
-    wanted.extend([(ALL, Some(&Metric::LostFraction)), (ALL, Some(&Metric::StaleFraction)), (ALL, None)]);
-    let mut numbers = folded.some_columns(&wanted, |row, (window, metric)| match metric {
-        Some(metric) => row.number_about(window, metric),
-        None => row.unavailability,
-    })?;
-    let has_any = |numbers: &Numbers| numbers.iter().flatten().any(Option::is_some);
-    let has_all = |numbers: &Numbers| numbers.iter().flatten().flatten().count() == folded.count();
-    let mut found = Vec::new();
-    let mut notes = Vec::new();
-    if window != ALL {
-        notes.push(
-            "latency is compared before the first fault, staleness in all of the run, failures in the worst fault"
-                .into(),
-        );
-    }
-    let writes = if has_any(&numbers[1]) { 1 } else { 2 };
-    let ops: Vec<usize> = [0, writes].into_iter().filter(|place| has_any(&numbers[*place])).collect();
-    for place in ops {
-        let first = OPS.len() + place * STATS.len();
-        match (0..STATS.len()).find(|stat| has_all(&numbers[first + stat])) {
-            Some(stat) => {
-                if stat > 0 {
-                    let (name, op) = (STATS[stat].1, OPS[place].word());
-                    notes.push(format!("{name} of {op}s stands for their P99.9, as some runs have too few of them"));
-                }
-                let metric = &metrics[first + stat];
-                let numbers = std::mem::take(&mut numbers[first + stat]);
-                found.push(Criterion { name: metric.column(), unit: metric.unit(), numbers });
-            }
-            None => notes.push(format!("too few {}s in some runs to compare their latency", OPS[place].word())),
-        }
-    }
-    // Most sweeps lose nothing, and need not say so of each pair.
-    let is_worth_it = |name: &str, numbers: &Numbers| match name {
-        LOST => numbers.iter().flatten().flatten().any(|number| *number > 0.0),
-        _ => has_any(numbers),
-    };
-    let names = [LOST.into(), Metric::StaleFraction.column(), "unavailability".into()];
-    let others = names.into_iter().zip(numbers.split_off(metrics.len()));
-    for (name, numbers) in others.filter(|(name, all)| is_worth_it(name, all)) {
-        found.push(Criterion { name, unit: Unit::Fraction, numbers });
-    }
-    Ok((found, notes))
+/// What settings are compared by.
+#[derive(Clone, PartialEq, Debug)]
+enum Measure {
+    Latency(&'static str, Metric),
+    Harm(HarmKind),
+    Unavailability,
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn one_seed(values: &[f64]) -> Numbers {
-        values.iter().map(|value| vec![Some(*value)]).collect()
+impl Measure {
+    fn all(latencies: &Latencies, evidence: &Evidence) -> Vec<Measure> {
+        let any = |measure: &Measure, is_wanted: fn(f64) -> bool| {
+            evidence.settings.iter().flatten().any(|sample| measure.of(sample).is_some_and(is_wanted))
+        };
+        let times = latencies.metrics.iter().map(|metric| Measure::Latency(latencies.window, metric.clone()));
+        // Most sweeps lose nothing, and each criterion makes the others harder to show.
+        let lost = Some(Measure::Harm(HarmKind::LostWrites)).filter(|lost| any(lost, |share| share > 0.0));
+        let others = [Measure::Harm(HarmKind::StaleReads), Measure::Unavailability];
+        times.chain(lost).chain(others.into_iter().filter(|measure| any(measure, |_| true))).collect()
     }
 
-    #[test]
-    fn a_setting_that_is_nowhere_better_and_somewhere_worse_is_dominated() {
-        // Fast and stale, slow and fresh, in between, and as fast as the first but more stale.
-        let latency = one_seed(&[1.0, 9.0, 5.0, 1.0]);
-        let stale = one_seed(&[0.5, 0.0, 0.1, 0.6]);
-        assert_eq!(dominators(&[latency.clone(), stale.clone()], 4), [vec![], vec![], vec![], vec![0]]);
-        // A third number in which the last is best saves it.
-        let failed = one_seed(&[0.2, 0.2, 0.2, 0.1]);
-        assert_eq!(dominators(&[latency, stale, failed], 4), vec![Vec::<usize>::new(); 4]);
+    fn of(&self, sample: &Sample) -> Option<f64> {
+        match self {
+            Measure::Latency(window, metric) => sample.latency(window, metric),
+            Measure::Harm(kind) => sample.harm(*kind).map(Events::fraction),
+            Measure::Unavailability => sample.unavailability,
+        }
     }
 
-    #[test]
-    fn what_does_not_agree_over_the_seeds_is_a_tie() {
-        let seeds = |values: &[f64]| values.iter().map(|value| Some(*value)).collect::<Vec<_>>();
-        // The second is faster with all three seeds, and more stale with one and less with two.
-        let latency = vec![seeds(&[5.0, 6.0, 7.0]), seeds(&[4.0, 5.9, 6.0])];
-        let stale = vec![seeds(&[0.1, 0.2, 0.3]), seeds(&[0.2, 0.1, 0.2])];
-        assert_eq!(dominators(&[latency.clone(), stale], 2), [vec![1], vec![]]);
-        // Faster with two of three seeds is a tie as well: nobody is beaten.
-        let other = vec![seeds(&[5.0, 6.0, 7.0]), seeds(&[4.0, 6.1, 6.0])];
-        assert_eq!(dominators(&[other], 2), vec![Vec::<usize>::new(); 2]);
-        // With ten seeds the least and the greatest of the differences say nothing.
-        let zeros = seeds(&[0.0; 10]);
-        let mut mostly = seeds(&[-1.0; 10]);
-        mostly[3] = Some(5.0);
-        assert_eq!(dominators(&[vec![zeros.clone(), mostly.clone()]], 2), [vec![1], vec![]]);
-        mostly[4] = Some(5.0);
-        assert_eq!(dominators(&[vec![zeros, mostly]], 2), vec![Vec::<usize>::new(); 2]);
+    fn column(&self) -> String {
+        match self {
+            Measure::Latency(_, metric) => metric.column(),
+            Measure::Harm(HarmKind::LostWrites) => Metric::LostFraction.column(),
+            Measure::Harm(_) => Metric::StaleFraction.column(),
+            Measure::Unavailability => "unavailability".into(),
+        }
+    }
+}
+
+/// A setting in its group.
+struct Member<'a> {
+    number: u32,
+    contender: &'a Contender,
+    /// In the order of [`HarmKind::ALL`].
+    harms: [Events; 3],
+    /// The mean over the runs.
+    unavailability: f64,
+}
+
+impl Member<'_> {
+    /// Why it may not dominate another, however fast it is.
+    fn shortfall(&self, other: &Member<'_>) -> Option<&'static str> {
+        const WORSE: [&str; 3] = ["lost more writes", "had more stale reads", "had more failed operations"];
+        let is_worse = |kind: &usize| {
+            let (own, others) = (self.harms[*kind], other.harms[*kind]);
+            // What was not measured is not known to be harmless.
+            own.fraction() > MARGIN * others.fraction() || own.operations == 0 && others.operations > 0
+        };
+        let less_available = (self.unavailability > MARGIN * other.unavailability).then_some(WORSE[2]);
+        let more_harm = || (0..WORSE.len()).find(is_worse).map(|kind| WORSE[kind]).or(less_available);
+        self.contender.shortfall(other.contender).or_else(more_harm)
+    }
+}
+
+/// Settings that compete.
+struct Group<'a> {
+    members: Vec<Member<'a>>,
+    measures: &'a [Measure],
+    contest: Contest,
+}
+
+impl<'a> Group<'a> {
+    fn new(settings: &[usize], contenders: &'a [Contender], evidence: &Evidence, measures: &'a [Measure]) -> Group<'a> {
+        let runs = || settings.iter().map(|setting| &evidence.settings[*setting]);
+        let seeds: BTreeSet<u64> = runs().flatten().map(|sample| sample.seed).collect();
+        let by_seed = |samples: &'_ [Sample], number: &dyn Fn(&Sample) -> Option<f64>| -> Vec<Option<f64>> {
+            let place = |seed: &u64| samples.binary_search_by_key(seed, |sample| sample.seed).ok();
+            seeds.iter().map(|seed| number(&samples[place(seed)?])).collect()
+        };
+        let criterion = |measure: &Measure| {
+            let numbers: Numbers = runs().map(|samples| by_seed(samples, &|sample| measure.of(sample))).collect();
+            let kind = match measure {
+                Measure::Latency(..) => return Criterion::latency(&numbers),
+                Measure::Harm(kind) => *kind,
+                Measure::Unavailability => HarmKind::FailedOperations,
+            };
+            let mut operations = vec![0; seeds.len()];
+            for own in runs().map(|samples| by_seed(samples, &|run| Some(run.harm(kind)?.operations as f64))) {
+                operations.iter_mut().zip(own).for_each(|(most, own)| *most = (own.unwrap_or(0.0) as u64).max(*most));
+            }
+            Criterion::harm(&numbers, &operations)
+        };
+        let member = |(setting, samples): (&usize, &Vec<Sample>)| {
+            let total = |kind| Events::sum(&samples.iter().filter_map(|sample| sample.harm(kind)).collect::<Vec<_>>());
+            let shares: Vec<f64> = samples.iter().filter_map(|sample| sample.unavailability).collect();
+            let unavailability = shares.iter().sum::<f64>() / shares.len().max(1) as f64;
+            let (contender, harms) = (&contenders[*setting], HarmKind::ALL.map(total));
+            Member { number: *setting as u32, contender, harms, unavailability }
+        };
+        let contest = Contest::new(measures.iter().map(criterion).collect(), settings.len());
+        Group { members: settings.iter().zip(runs()).map(member).collect(), measures, contest }
     }
 
-    #[test]
-    fn a_difference_that_medians_do_not_show_is_told_by_itself() {
-        let seeds = |values: [f64; 3]| values.map(Some);
-        let text = |own, others| difference(&seeds(own), &seeds(others), Unit::Ms);
-        assert_eq!(text([8.0, 9.0, 9.5], [7.0, 7.5, 8.0]), "9ms against 7.5ms");
-        assert_eq!(text([1001.2, 1001.3, 1001.4], [1001.0, 1001.1, 1001.1]), "greater by 0.2ms");
+    /// Adds its settings to a frontier.
+    fn compare(&self, frontier: &mut Frontier) {
+        let members = &self.members;
+        let scores: Vec<f64> = (0..members.len()).map(|member| self.contest.score(member)).collect();
+        let mut rivals: Vec<usize> = (0..members.len()).collect();
+        sort::by(&mut rivals, |a, b| scores[*a].total_cmp(&scores[*b]).then(a.cmp(b)));
+        let dominators = (0..members.len()).map(|one| {
+            let may_dominate =
+                rivals.iter().copied().filter(|rival| members[*rival].shortfall(&members[one]).is_none());
+            may_dominate.filter(|rival| !self.contest.leads(*rival, one).is_empty()).take(DOMINATORS_MAX).collect()
+        });
+        let dominators: Vec<Vec<usize>> = dominators.collect();
+        let mut best = Vec::new();
+        for (one, by) in dominators.iter().enumerate() {
+            let Some(named) = by.iter().find(|rival| dominators[**rival].is_empty()).or(by.first()) else {
+                best.push(&members[one]);
+                frontier.trade_offs.extend(rivals.iter().rev().find_map(|rival| self.trade_off(*rival, one)));
+                continue;
+            };
+            let mut by: Vec<u32> = by.iter().map(|rival| members[*rival].number).collect();
+            sort::ascending(&mut by);
+            frontier.dominated.push(DominatedSetting {
+                setting: members[one].number,
+                by,
+                text: self.reason(*named, one),
+            });
+        }
+        frontier.best.extend(best.iter().map(|member| member.number));
+        let conditions = &members[0].contender.conditions;
+        let of = if conditions.is_empty() { String::new() } else { format!(" ({conditions})") };
+        frontier.statements.push(match best.len() {
+            0 => format!("On the frontier{of}: none, each is dominated by another"),
+            all if all == members.len() => format!("On the frontier{of}: all settings, none dominates another"),
+            _ => format!("On the frontier{of}: {}", list(best.iter().map(|member| member.contender.name.as_str()), 30)),
+        });
     }
 
-    #[test]
-    fn equal_settings_do_not_beat_each_other() {
-        assert_eq!(dominators(&[one_seed(&[1.0, 1.0])], 2), vec![Vec::<usize>::new(); 2]);
-        assert_eq!(dominators(&[vec![vec![Some(1.0)], vec![None]]], 2), vec![Vec::<usize>::new(); 2]);
+    fn trade_off(&self, rival: usize, one: usize) -> Option<TradeOff> {
+        let (faster, own) = (&self.members[rival], &self.members[one]);
+        let shortfall = faster.shortfall(own)?;
+        let is_of_latency = |lead: &Lead| matches!(self.measures[lead.criterion], Measure::Latency(..));
+        self.contest.leads(rival, one).iter().any(is_of_latency).then(|| TradeOff {
+            setting: own.number,
+            by: faster.number,
+            text: format!("{} is faster than {}, but {shortfall}", faster.contender.name, own.contender.name),
+        })
+    }
+
+    /// Latencies are given as ratios, so that the sentence agrees with any table of them.
+    fn reason(&self, winner: usize, loser: usize) -> String {
+        let (better, worse) = (&self.members[winner], &self.members[loser]);
+        let reason = |lead: Lead| match &self.measures[lead.criterion] {
+            Measure::Latency(_, metric) => {
+                let Metric::Latency(op, stat) = metric else { unreachable!("settings are compared by percentiles") };
+                let (name, ratio) = (format!("its {} {}", op.word(), percentile(*stat)), exp(lead.log_ratio));
+                match ratio < 2.0 {
+                    true => format!("{name} is {:.0}% higher", 100.0 * (ratio - 1.0)),
+                    false => format!("{name} is {} times as high", significant(ratio, 2)),
+                }
+            }
+            Measure::Harm(kind) => {
+                let [own, others] = [worse, better].map(|member| count(member.harms[*kind as usize].count));
+                format!("{own} {} against {others}", kind.words())
+            }
+            Measure::Unavailability => {
+                format!("unavailability {} against {}", share(worse.unavailability), share(better.unavailability))
+            }
+        };
+        let reasons: Vec<String> = self.contest.leads(winner, loser).into_iter().map(reason).collect();
+        format!("{} is dominated by {}: {}", worse.contender.name, better.contender.name, reasons.join(", "))
     }
 }

@@ -25,23 +25,36 @@
 //! # Ok::<(), String>(())
 //! ```
 
+pub mod advice;
+pub mod answer;
+pub mod axes;
+pub mod bounds;
+mod dominance;
+pub mod estimate;
+pub mod evidence;
 pub mod expect;
 pub mod fold;
 pub mod frontier;
+pub mod harms;
 pub mod ladder;
 mod outlook;
 pub mod play;
+pub mod precision;
 pub mod predict;
+pub mod promise;
+pub mod sampling;
 pub mod seeds;
 pub mod shrink;
 mod shrunk;
 pub mod statistics;
 pub mod swarm;
 mod sweep_notices;
+pub mod wording;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use crate::check::expectation::Query;
 use crate::check::{Expectation, Judgement, exit_status};
 use crate::cluster::config::RunConfig;
 use crate::cluster::precomputed::Precomputed;
@@ -49,11 +62,17 @@ use crate::kernel::mutant;
 use crate::protocol::config::Quorum;
 use crate::scenario::source::Source;
 use crate::scenario::{Loaded, build, load};
+use advice::Advice;
+use answer::Fit;
+use axes::Contender;
+use bounds::Requirement;
+use evidence::{Evidence, Questions};
 use fold::{Aggregate, Record};
-use frontier::{Frontier, frontier};
+use frontier::Frontier;
 pub use play::{Checks, RunResult, RunSummaries, RunSummary, play};
 #[doc(hidden)]
 pub use play::{Kept, KeptRuns, Played, Wanted};
+use sampling::Sampling;
 
 /// The greatest number of runs in one campaign; more are taken for a typing error.
 pub const MAX_RUNS: u64 = 1_000_000;
@@ -69,6 +88,12 @@ pub struct Campaign {
     pub wanted: Checks,
     /// First and last seed.
     pub seeds: (u64, u64),
+    /// How many of these seeds each setting gets.
+    pub sampling: Sampling,
+    /// The expectations that are bounds for all settings.
+    pub requirements: Vec<Requirement>,
+    /// The metric that orders the settings of the answer, instead of their cost.
+    pub rank_by: Option<Query>,
     /// From the first run, if there are several.
     precomputed: Arc<Precomputed>,
 }
@@ -82,8 +107,10 @@ pub struct Results {
     pub kept: RunSummaries,
     /// What became of the expectations.
     pub judgements: Vec<Judgement>,
-    /// The settings that no other beats, if the scenario varies N, R or W.
+    /// The settings that no other dominates, if any compete.
     pub frontier: Option<Frontier>,
+    /// The harms of each setting, and which settings meet the bounds.
+    pub advice: Advice,
     /// Disks and links that were asked for too much.
     pub notices: Vec<String>,
 }
@@ -100,8 +127,16 @@ impl Campaign {
             return Err(format!("{runs} runs are more than {MAX_RUNS}"));
         }
         let expectations = expect::expectations(&loaded)?;
-        let mut campaign =
-            Campaign { wanted: Checks::of(&expectations), loaded, expectations, seeds, precomputed: Arc::default() };
+        let mut campaign = Campaign {
+            wanted: Checks::of(&expectations),
+            requirements: bounds::requirements(&loaded, &expectations),
+            loaded,
+            expectations,
+            seeds,
+            sampling: Sampling::Fixed,
+            rank_by: None,
+            precomputed: Arc::default(),
+        };
         // An invalid configuration is reported later, when its run is to be played.
         if runs > 1
             && let Ok((first, _)) = campaign.config(0, seeds.0)
@@ -179,15 +214,38 @@ impl Campaign {
         let kept = folded.kept(&self.wanted);
         let judgements = self.evaluate(&kept);
         let notices = sweep_notices::of_settings(&self.loaded, &folded)?;
-        Ok(Results { frontier: frontier(&self.loaded, &folded)?, folded, kept, judgements, notices })
+        let (contenders, evidence) = (Contender::all(&self.loaded, self.seeds.0)?, self.evidence(&folded)?);
+        let frontier = Frontier::of(&contenders, &evidence);
+        let advice = Advice::new(contenders, &evidence, self.questions(), self.sampling, self.budget());
+        Ok(Results { folded, kept, judgements, frontier, advice, notices })
+    }
+
+    /// The numbers of the runs that advice is made from.
+    ///
+    /// # Errors
+    /// Numbers that lie outside of memory cannot be read.
+    pub fn evidence(&self, folded: &Aggregate) -> Result<Evidence, String> {
+        Evidence::of(folded, self.loaded.settings.len(), self.questions())
+    }
+
+    fn questions(&self) -> Questions<'_> {
+        Questions { checks: &self.wanted, requirements: &self.requirements, rank_by: self.rank_by.as_ref() }
     }
 }
 
 impl Results {
-    /// `held`, `broken`, `inconclusive`, or `failed` if the program failed in a run.
+    /// `held`, `broken`, `inconclusive`, or `failed` if the program failed in a run. A choice has held if some setting meets
+    /// its bounds, and is broken if all fail.
     pub fn status(&self) -> &'static str {
         if self.kept.failed().next().is_some() {
             return "failed";
+        }
+        if let Some(answer) = self.advice.answer.as_ref().filter(|_| self.advice.sampling == Sampling::Choice) {
+            return match answer.settings.first().map(|setting| setting.fit) {
+                Some(Fit::Meets) => "held",
+                Some(Fit::Fails) => "broken",
+                Some(Fit::Undecided) | None => "inconclusive",
+            };
         }
         match exit_status(&self.judgements, self.kept.runs().iter().any(|run| run.broken_step.is_some())) {
             0 => "held",

@@ -3,6 +3,8 @@
 //! All settings meet the same luck with one seed, so a difference within a seed is that of the settings. Its spread is
 //! much smaller than that of the values themselves.
 
+use std::collections::BTreeMap;
+
 use crate::check::evaluate::median;
 use crate::kernel::math::{normal_cdf, sqrt};
 use crate::scenario::Loaded;
@@ -81,16 +83,13 @@ pub fn neighbours(loaded: &Loaded) -> Vec<(u32, u32, usize)> {
         .iter()
         .map(|setting| setting.values.iter().map(|value| value.value.label()).collect())
         .collect();
+    // The last setting so far on each line along an axis. Settings are in the order of the points, so it is the nearest.
+    let mut last: BTreeMap<(&[String], &[String]), u32> = BTreeMap::new();
     let mut pairs = Vec::new();
-    for (at, setting) in loaded.settings.iter().enumerate() {
-        for axis in 0..labels[at].len() {
-            let is_other = |before: &usize| {
-                (0..labels[at].len()).all(|other| (labels[*before][other] == labels[at][other]) == (other != axis))
-            };
-            // Settings stand in the order of the points, so the last one before is the nearest.
-            if let Some(before) = (0..at).rev().find(is_other) {
-                pairs.push((setting.number, loaded.settings[before].number, axis));
-            }
+    for (setting, labels) in loaded.settings.iter().zip(&labels) {
+        for axis in 0..labels.len() {
+            let before = last.insert((&labels[..axis], &labels[axis + 1..]), setting.number);
+            pairs.extend(before.map(|before| (setting.number, before, axis)));
         }
     }
     pairs

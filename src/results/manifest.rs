@@ -5,8 +5,9 @@ use serde_json::{Value as Json, json};
 use super::provenance::{Build, DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, changed_files, data_of};
 
 /// The format that this program writes. Format 1 has no hash of the manifest and no confidence levels. Format 2 has both.
-/// Format 3 is the first to state its number, the build and the data files.
-pub(super) const FORMAT: u64 = 3;
+/// Format 3 is the first to state its number, the build and the data files. In format 4 a sweep has its harms, its answer
+/// and its journal, and its frontier has the present rules.
+pub(super) const FORMAT: u64 = 4;
 
 /// All fields of format 1.
 const FIRST_FIELDS: [&str; 7] = ["scenario_hash", "program", "set", "shard", "seeds", "digests", "files"];

@@ -211,13 +211,10 @@ fn unknown(codec: &Codec, folded: &Aggregate) -> Vec<String> {
     lists.into_iter().filter(|(_, names, _)| !names.is_empty()).map(notice).collect()
 }
 
-/// Withdraws the comparisons that partial results cannot support: of settings that lack runs, or have different seeds.
+/// Withdraws the comparisons that partial results cannot support: those of settings with different seeds.
 pub fn withdraw_unpaired(campaign: &Campaign, results: &mut Results) {
-    let Results { kept, judgements, frontier, .. } = results;
+    let Results { kept, judgements, .. } = results;
     let seeds = |setting: u32| kept.of(setting).iter().map(|run| run.seed);
-    if campaign.loaded.settings.iter().any(|setting| kept.of(setting.number).is_empty()) {
-        *frontier = None;
-    }
     for judgement in judgements {
         let expectation = &campaign.expectations[judgement.expectation as usize];
         let Subject::Metric { versus: Some(versus), .. } = &expectation.subject else { continue };

@@ -1,5 +1,6 @@
 //! Results on disk: JSON, CSV and HDR files, the same bytes for the same seed. None holds a time of day, host or path.
 
+pub mod advice;
 pub mod command;
 pub mod files;
 pub mod journal;
@@ -14,3 +15,4 @@ pub mod single;
 pub mod summary;
 pub mod sweep;
 pub mod tables;
+mod upgrade;

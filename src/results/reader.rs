@@ -11,10 +11,14 @@ use serde_json::Value as Json;
 
 use super::files::sorted_entries;
 use super::journal::COMPLETE;
-use super::manifest;
 use super::provenance::Build;
 use super::run_dir::{Manifest, StoredResults};
 use super::tables::unguarded;
+use super::{advice, manifest, upgrade};
+use crate::campaign::answer::Answer;
+use crate::campaign::frontier::Frontier;
+use crate::campaign::harms::Harm;
+use crate::campaign::precision::Precision;
 
 /// Rows of a CSV file under their names.
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -119,6 +123,25 @@ pub struct SweepFiles {
     /// `differences.csv`: neighbouring settings, paired by seed.
     pub differences: Table,
     pub scenario: String,
+}
+
+impl SweepFiles {
+    /// By setting, then by kind.
+    pub fn harms(&self) -> Vec<Harm> {
+        advice::harms(&self.summary)
+    }
+
+    pub fn frontier(&self) -> Option<Frontier> {
+        advice::frontier(&self.summary)
+    }
+
+    pub fn answer(&self) -> Option<Answer> {
+        advice::answer(&self.summary)
+    }
+
+    pub fn precision(&self) -> Option<Precision> {
+        advice::precision(&self.summary)
+    }
 }
 
 /// Columns that hold texts, besides those of axes.
@@ -235,7 +258,7 @@ impl Results {
         let summary = json("summary.json")?;
         let axes = summary["axes"].as_array().map_or(&[][..], Vec::as_slice);
         let axes: Vec<String> = axes.iter().filter_map(|axis| axis["name"].as_str().map(String::from)).collect();
-        Ok(Results::Sweep(Box::new(SweepFiles {
+        let mut sweep = SweepFiles {
             summary,
             runs: table("runs.csv", &axes)?,
             settings: table("summary.csv", &axes)?,
@@ -246,7 +269,11 @@ impl Results {
             scenario: scenario()?,
             path: path.to_path_buf(),
             manifest,
-        })))
+        };
+        if manifest::format(&sweep.manifest) < 4 {
+            upgrade::add_advice(&mut sweep);
+        }
+        Ok(Results::Sweep(Box::new(sweep)))
     }
 
     /// The results below a directory: itself if it is one of a run or a sweep, else all such in it, sorted by name.

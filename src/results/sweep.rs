@@ -13,6 +13,7 @@ use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, Unit};
 use crate::measure::number::decimal;
 use crate::protocol::config::Quorum;
+use crate::results::advice;
 use crate::results::files::{OutputError, pretty};
 use crate::results::run_dir::RunDir;
 use crate::results::summary::{held, number};
@@ -81,8 +82,10 @@ impl Sweep<'_> {
     /// The files whose length is that of the settings.
     fn medians(&self) -> Result<Vec<(&'static str, Vec<u8>)>, String> {
         let Results { folded, kept, judgements, .. } = self.results;
+        let mut settings = tables::summary_rows(&self.campaign.loaded, folded, kept, judgements)?;
+        advice::append_harms(&mut settings, &self.results.advice.harms);
         Ok(vec![
-            ("summary.csv", tables::summary(&self.campaign.loaded, folded, kept, judgements)?),
+            ("summary.csv", csv(settings)),
             ("summary.json", self.summary().into_bytes()),
             ("latency.csv", self.latency()),
             ("staleness.csv", self.staleness()),
@@ -122,19 +125,7 @@ impl Sweep<'_> {
             "skipped": skipped.collect::<Vec<_>>(),
             "expect": self.results.judgements.iter().map(expectation).collect::<Vec<_>>(),
         });
-        let mut statements: Vec<&String> = Vec::new();
-        if let Some(frontier) = &self.results.frontier {
-            let dominated = frontier.dominated.iter();
-            let dominated = dominated.map(|one| json!({ "setting": one.setting, "by": one.by, "text": one.text }));
-            json["frontier"] = json!({
-                "of": frontier.of, "window": frontier.window, "best": frontier.best,
-                "dominated": dominated.collect::<Vec<_>>(),
-            });
-            statements.extend(&frontier.statements);
-            statements.extend(frontier.dominated.iter().map(|one| &one.text));
-            statements.extend(&frontier.notes);
-        }
-        json["statements"] = json!(statements);
+        advice::write_frontier(&mut json, self.results.frontier.as_ref());
         if !self.failed.is_empty() {
             let failed = self.failed.iter().map(|(setting, seed, because, replay)| {
                 json!({ "setting": setting, "seed": seed, "because": because, "replay": replay })
@@ -142,6 +133,7 @@ impl Sweep<'_> {
             json["failed"] = failed.collect();
         }
         json["notices"] = self.notices.iter().chain(&self.results.notices).cloned().collect();
+        advice::write(&mut json, &self.results.advice);
         pretty(&json)
     }
 
@@ -268,8 +260,7 @@ pub fn unfinished(campaign: &Campaign, runs: usize, folded: &Aggregate) -> Resul
         }
     })?;
     let settings = loaded.settings.iter().zip(metrics).map(|(setting, metrics)| {
-        let seeds = folded.runs().filter(|run| run.setting == setting.number).map(|run| run.seed);
-        let seeds: Vec<u64> = seeds.collect();
+        let seeds: Vec<u64> = (seeds.0..=seeds.1).filter(|seed| folded.has(setting.number, *seed)).collect();
         json!({ "setting": setting.number, "values": by_axis(&setting.values), "seeds_done": seeds, "metrics": metrics })
     });
     Ok(pretty(&json!({

@@ -242,7 +242,7 @@ pub fn runs(
     judgements: &[Judgement],
     out: &mut dyn Write,
 ) -> Result<(), String> {
-    let columns = folded.metrics();
+    let (columns, judgements) = (folded.metrics(), by_setting(loaded, judgements));
     let mut header = header(loaded, &["seed", "digest", "status"]);
     header.extend(columns.iter().map(Metric::column));
     header.extend(folded.unknown_columns().map(String::from));
@@ -252,7 +252,7 @@ pub fn runs(
     folded.each(|run, row| {
         let mut cells = of_setting(&loaded.settings[run.setting as usize]);
         let digest = if run.failed.is_some() { String::new() } else { format!("{:032x}", run.digest) };
-        cells.extend([run.seed.to_string(), digest, kept.status(run, judgements).to_string()]);
+        cells.extend([run.seed.to_string(), digest, kept.status(run, &judgements[run.setting as usize]).to_string()]);
         cells.extend(row.numbers(&columns).zip(&formats).map(|(number, format)| number.map_or(String::new(), format)));
         match folded.unknown_numbers(run) {
             Ok(numbers) => cells.extend(numbers.into_iter().map(|number| number.map_or(String::new(), decimal))),
@@ -273,13 +273,23 @@ pub fn summary(
     kept: &RunSummaries,
     judgements: &[Judgement],
 ) -> Result<Vec<u8>, String> {
-    let columns = folded.metrics();
+    summary_rows(loaded, folded, kept, judgements).map(csv)
+}
+
+/// The same as cells, the header first.
+pub(super) fn summary_rows(
+    loaded: &Loaded,
+    folded: &Aggregate,
+    kept: &RunSummaries,
+    judgements: &[Judgement],
+) -> Result<Vec<Vec<String>>, String> {
+    let (columns, judgements) = (folded.metrics(), by_setting(loaded, judgements));
     let mut header = header(loaded, &["seeds", "broken"]);
     header.extend(columns.iter().flat_map(middle_columns));
     let mut rows = vec![header];
     for setting in &loaded.settings {
         let runs = kept.of(setting.number);
-        let broken = runs.iter().filter(|run| kept.status(run, judgements) == "broken").count();
+        let broken = runs.iter().filter(|run| kept.status(run, &judgements[run.setting as usize]) == "broken").count();
         let seeds = runs.iter().filter(|run| run.failed.is_none()).count();
         rows.push([of_setting(setting), vec![seeds.to_string(), broken.to_string()]].concat());
     }
@@ -288,7 +298,14 @@ pub fn summary(
             row.extend(middle_cells(numbers.get(place).map_or(&[], Vec::as_slice)));
         }
     })?;
-    Ok(csv(rows))
+    Ok(rows)
+}
+
+/// Looking through all judgements for each run would be quadratic in the settings.
+fn by_setting(loaded: &Loaded, judgements: &[Judgement]) -> Vec<Vec<Judgement>> {
+    let mut all = vec![Vec::new(); loaded.settings.len()];
+    judgements.iter().for_each(|judgement| all[judgement.setting as usize].push(judgement.clone()));
+    all
 }
 
 /// Names of the axes, in order.

@@ -192,6 +192,12 @@ impl<'a> Draft<'a> {
         }
     }
 
+    /// The scenario without its axes applied and its files read; `None` if it has errors.
+    pub fn base(&self) -> Option<Spec> {
+        let mut cx = Errors::new(self.source.name(), self.source.text());
+        Spec::decode(&self.tree, &mut cx).filter(|_| cx.is_empty())
+    }
+
     /// Understands the scenario and reads its files.
     ///
     /// # Errors

@@ -9,7 +9,7 @@ use super::format1;
 use super::head::{Format, Schema};
 use super::layout::{Column, Layout, split};
 use crate::campaign::Campaign;
-use crate::campaign::fold::{Cells, Distributions, OUTCOMES, Record, Row, UnknownValues, Values, headline};
+use crate::campaign::fold::{Cells, Distributions, OUTCOMES, Record, Row, UnknownValues, Values, window_vocabulary};
 use crate::campaign::play::{Checks, RunSummary};
 use crate::check::{Finding, Property};
 use crate::kernel::time::Span;
@@ -23,7 +23,7 @@ use crate::results::packed::{Packer, Unpacker};
 #[derive(Clone, Debug)]
 struct Vocabulary {
     all: Vec<Metric>,
-    headline: Vec<Metric>,
+    windows: Vec<Metric>,
 }
 
 /// The numbers of a stored run, with those that this build has no metric for.
@@ -77,7 +77,7 @@ impl Codec {
     fn of(wanted: Checks, settings: usize, seeds: (u64, u64)) -> Codec {
         let own = Arc::new(Layout::new(Schema::current(Some(&wanted))));
         Codec {
-            vocabulary: Arc::new(Vocabulary { all: Metric::all(), headline: headline() }),
+            vocabulary: Arc::new(Vocabulary { all: Metric::all(), windows: window_vocabulary() }),
             last: Arc::clone(&own),
             own,
             unknown: BTreeSet::new(),
@@ -146,7 +146,7 @@ impl Codec {
         put("columns", if row.columns.is_empty() { Json::Null } else { columns.into() });
         let windows = row.windows.iter();
         let window = |(name, values): &(String, Values)| {
-            json!([name, packed(&|to| to.values(&self.vocabulary.headline, values))])
+            json!([name, packed(&|to| to.values(&self.vocabulary.windows, values))])
         };
         put("windows", windows.map(window).collect());
         let unavailability = row.unavailability.map(MetricValue::Number);

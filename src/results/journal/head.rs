@@ -3,7 +3,7 @@
 use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::campaign::fold::headline;
+use crate::campaign::fold::window_vocabulary;
 use crate::campaign::play::Checks;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
@@ -39,7 +39,7 @@ impl Schema {
         Schema {
             format: Format::Six,
             columns: Metric::all().iter().map(Metric::column).collect(),
-            window_columns: headline().iter().map(Metric::column).collect(),
+            window_columns: window_vocabulary().iter().map(Metric::column).collect(),
             answers: wanted.map(|wanted| wanted.queries.iter().map(query_name).collect()),
             findings: wanted.map(|wanted| wanted.properties.iter().map(|one| one.name().into()).collect()),
         }

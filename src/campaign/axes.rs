@@ -1,0 +1,119 @@
+//! What the axes of a sweep mean for a comparison: which settings compete, and what they are called.
+
+use super::Replication;
+use super::promise::Promise;
+use crate::scenario::spec::Axis;
+use crate::scenario::{Loaded, build};
+
+/// The name of the axis that `choose` adds to a scenario without any.
+pub const CANDIDATES: &str = "nrw";
+
+/// The fields that [`CANDIDATES`] sets.
+pub const QUORUM_PATHS: [&str; 3] = ["cluster.replication.n", "cluster.replication.r", "cluster.replication.w"];
+
+/// What an axis varies.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Role {
+    /// N, R or W.
+    Replication,
+    /// How much the clients ask for. Nobody chooses that, so settings with different loads never compete.
+    Load,
+    /// Anything else.
+    Other,
+}
+
+impl Role {
+    /// By the fields that the axis sets.
+    pub fn of(axis: &Axis) -> Role {
+        let paths =
+            || axis.path.as_deref().into_iter().chain(axis.points.iter().flatten().flat_map(|at| at.set.names()));
+        let is_replication = |path: &str| {
+            let parts: Vec<&str> = path.split('.').collect();
+            matches!(
+                parts[..],
+                [.., "replication"] | [.., "replication", "n" | "r" | "w"] | ["clients", _, "n" | "r" | "w"]
+            )
+        };
+        let is_load = |path: &str| {
+            let parts: Vec<&str> = path.split('.').collect();
+            matches!(parts[..], ["clients", _, "arrival" | "count" | "operations", ..])
+        };
+        match () {
+            () if paths().any(is_replication) => Role::Replication,
+            () if paths().any(is_load) => Role::Load,
+            () => Role::Other,
+        }
+    }
+}
+
+/// A setting as it competes with others.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Contender {
+    /// `N=3 R=1 W=2`, and `axis=value` for other axes.
+    pub name: String,
+    /// Its values on the axes of load.
+    pub load: String,
+    /// Its values on the axes that must be equal for one setting to dominate another: the load, and if any axis varies
+    /// N, R or W, all others.
+    pub conditions: String,
+    /// One for each group of clients.
+    pub promises: Vec<Promise>,
+}
+
+impl Contender {
+    /// The setting with these labels, one for each axis.
+    pub fn new(axes: &[Axis], labels: &[String], replication: Replication, promises: Vec<Promise>) -> Contender {
+        let described = |is_wanted: &dyn Fn(&Axis) -> bool| {
+            let values = axes.iter().zip(labels).filter(|(axis, _)| is_wanted(axis));
+            values.map(|(axis, label)| format!("{}={label}", axis.name)).collect::<Vec<_>>().join(" ")
+        };
+        let Replication { n, r, w, .. } = replication;
+        let quorum = if axes.iter().any(sets_only_quorums) { format!("N={n} R={r} W={w}") } else { String::new() };
+        let name = format!("{quorum} {}", described(&|axis| !sets_only_quorums(axis))).trim().to_string();
+        let varies_replication = axes.iter().any(|axis| Role::of(axis) == Role::Replication);
+        Contender {
+            name: if name.is_empty() { format!("N={n} R={r} W={w}") } else { name },
+            load: described(&|axis| Role::of(axis) == Role::Load),
+            conditions: described(&|axis| match Role::of(axis) {
+                Role::Replication => false,
+                Role::Load => true,
+                Role::Other => varies_replication,
+            }),
+            promises,
+        }
+    }
+
+    /// All settings of a scenario.
+    ///
+    /// # Errors
+    /// What makes no run although no rule forbids it.
+    pub fn all(loaded: &Loaded, seed: u64) -> Result<Vec<Contender>, String> {
+        let settings = loaded.settings.iter().map(|setting| {
+            let config =
+                build::run_config(&setting.spec, seed, &loaded.files).map_err(|wrong| wrong.join("\n"))?.config;
+            let labels: Vec<String> = setting.values.iter().map(|value| value.value.label()).collect();
+            Ok(Contender::new(&loaded.base.sweep.axes, &labels, Replication::of(&config), Promise::of_clients(&config)))
+        });
+        settings.collect()
+    }
+
+    /// What it lacks of another's promises, if anything.
+    pub fn shortfall(&self, other: &Contender) -> Option<&'static str> {
+        self.promises.iter().zip(&other.promises).find_map(|(own, other)| own.shortfall(*other))
+    }
+
+    /// The most copies, then the answers that all groups of clients wait for.
+    pub fn cost(&self) -> (u32, u32) {
+        let costs = self.promises.iter().map(|promise| promise.cost());
+        costs.fold((0, 0), |(copies, answers), cost| (copies.max(cost.0), answers + cost.1))
+    }
+}
+
+/// Whether N, R and W say everything about an axis. Labels that the user has written are kept.
+fn sets_only_quorums(axis: &Axis) -> bool {
+    let mut set = axis.points.iter().flatten().flat_map(|point| point.set.names());
+    match &axis.path {
+        Some(path) => QUORUM_PATHS.contains(&path.as_str()),
+        None => axis.name.0 == CANDIDATES && set.all(|path| QUORUM_PATHS.contains(&path)),
+    }
+}

@@ -1,0 +1,409 @@
+//! The bounds of a scenario, and the verdict on one of them over some runs of a setting.
+//!
+//! A verdict is about the pooled share, the geometric mean of a time, or the mean of anything else. It is not about each
+//! run: enough seeds would break every bound on something that varies.
+
+#![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
+
+use super::estimate::{Estimate, Events, RUNS_WITH_EVENTS_MIN, SEEDS_MIN, geometric_mean, mean, pooled};
+use super::evidence::{events, number, successes};
+use super::fold::Row;
+use super::harms::{HarmKind, unseen};
+use super::play::{Checks, RunSummary};
+use super::wording::{self, counted, share};
+use crate::check::expectation::{BoundKind, Expectation, Over, Query, Subject};
+use crate::check::{Finding, Property};
+use crate::measure::metrics::{MetricOp, Unit};
+use crate::measure::{Metric, MetricValue};
+use crate::scenario::Loaded;
+
+/// How a setting stands to a bound, or to all of them.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Fit {
+    /// The whole confidence interval is on the good side.
+    Meets,
+    /// More seeds, or longer runs, are needed to tell.
+    Undecided,
+    /// The whole interval is on the other side.
+    Fails,
+}
+
+impl Fit {
+    pub const ALL: [Fit; 3] = [Fit::Meets, Fit::Undecided, Fit::Fails];
+
+    /// Its name in result files.
+    pub const fn key(self) -> &'static str {
+        match self {
+            Fit::Meets => "meets",
+            Fit::Undecided => "undecided",
+            Fit::Fails => "fails",
+        }
+    }
+}
+
+/// A limit on a metric, or a property, that every setting is held to.
+#[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct Bound {
+    /// `get.latency.p999 in down < 20 ms`.
+    pub text: String,
+    /// The number of the expectation that it comes from, from 0.
+    pub expectation: usize,
+    /// The metric's column; `None` for a property.
+    pub metric: Option<String>,
+    /// `None` for the whole run.
+    pub window: Option<String>,
+    /// In the metric's unit; `None` for a property.
+    pub limit: Option<f64>,
+    /// Whether smaller values meet it.
+    pub is_upper: bool,
+}
+
+/// The verdict on one bound in one setting.
+#[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct BoundFit {
+    pub fit: Fit,
+    /// The pooled share, the geometric mean of a time, or else the mean; for a property, the share of runs that violate it.
+    pub value: Option<f64>,
+    /// The ends of its interval, which is wider than one of 95 % so that all verdicts together are that sure.
+    pub low: Option<f64>,
+    pub high: Option<f64>,
+    /// The runs whose own value breaks the bound.
+    pub violated_runs: usize,
+    /// Why there is no verdict, or how few runs it rests on.
+    pub note: String,
+}
+
+/// What one run says of a bound.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum Reading {
+    /// A share with its counts. For a share of successes the events are the failures.
+    Events(Events),
+    /// Any other number; for a property, 1 if it was violated.
+    Value(f64),
+    /// A latency that unfinished operations decide.
+    AtLeast(f64),
+    /// The run had nothing to measure.
+    Absent,
+    TooFewSamples,
+    /// The run failed, or did not keep the value.
+    Unknown,
+    /// The configuration rules the property out.
+    Impossible,
+}
+
+/// A bound with what it takes to judge it.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Requirement {
+    pub bound: Bound,
+    target: Target,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+enum Target {
+    Metric {
+        query: Query,
+        kind: BoundKind,
+        limit: f64,
+    },
+    /// What is asserted in each setting.
+    Properties {
+        asserted: Vec<Vec<Property>>,
+        is_all: bool,
+    },
+}
+
+/// The verdict after some runs.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Look {
+    pub verdict: BoundFit,
+    /// Whether more seeds cannot make the bound hold.
+    pub is_stuck: bool,
+    /// The runs with an event, if they are too few to rule out a rare bad run.
+    pub rare: Option<usize>,
+}
+
+/// The expectations that ask the same of every setting. Those with `where`, `versus` or `along` describe particular
+/// settings, and those that need only some seeds are demonstrations.
+pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requirement> {
+    let mut found = Vec::new();
+    for (number, (written, expectation)) in loaded.base.expect.iter().zip(expectations).enumerate() {
+        let is_particular = written.where_.is_some() || written.versus.is_some() || written.along.is_some();
+        if is_particular || matches!(expectation.over, Some(Over::Some | Over::Share(_))) {
+            continue;
+        }
+        match &expectation.subject {
+            Subject::Property { must_break: true, .. } => {}
+            Subject::Property { properties, is_all, .. } => {
+                let text = if *is_all { "all properties".into() } else { written.property.clone().unwrap_or_default() };
+                let bound =
+                    Bound { text, expectation: number, metric: None, window: None, limit: None, is_upper: true };
+                let target = Target::Properties { asserted: properties.clone(), is_all: *is_all };
+                found.push(Requirement { bound, target });
+            }
+            Subject::Metric { query, bounds, .. } => {
+                let limits = bounds.iter().filter_map(|bound| Some((bound.kind, expectation.bound_at(bound, 0)?)));
+                found.extend(limits.filter_map(|(kind, limit)| Requirement::new(number, query, kind, limit)));
+            }
+        }
+    }
+    found
+}
+
+impl Requirement {
+    /// `None` for a comparison that has no good side, such as `close_to`.
+    pub fn new(expectation: usize, query: &Query, kind: BoundKind, limit: f64) -> Option<Requirement> {
+        let unit = query.metric.unit();
+        let (kind, sign) = match kind {
+            BoundKind::Below => (kind, "<"),
+            BoundKind::AtMost => (kind, "≤"),
+            BoundKind::Above => (kind, ">"),
+            BoundKind::AtLeast => (kind, "≥"),
+            BoundKind::Equals if limit == 0.0 => (BoundKind::AtMost, "="),
+            BoundKind::Equals if limit == 1.0 && unit == Unit::Fraction => (BoundKind::AtLeast, "="),
+            BoundKind::Equals | BoundKind::CloseTo => return None,
+        };
+        let bound = Bound {
+            text: format!("{} {sign} {}", subject(query), wording::limit(limit, unit)),
+            expectation,
+            metric: Some(query.metric.column()),
+            window: query.narrow.window.clone(),
+            limit: Some(limit),
+            is_upper: matches!(kind, BoundKind::Below | BoundKind::AtMost),
+        };
+        Some(Requirement { bound, target: Target::Metric { query: query.clone(), kind, limit } })
+    }
+
+    /// What is measured; `None` for a property.
+    pub fn query(&self) -> Option<&Query> {
+        match &self.target {
+            Target::Metric { query, .. } => Some(query),
+            Target::Properties { .. } => None,
+        }
+    }
+
+    /// What a run says of it. `checks` are what the run was asked.
+    pub fn read(&self, run: &RunSummary, row: &Row, checks: &Checks) -> Reading {
+        match &self.target {
+            _ if run.failed.is_some() => Reading::Unknown,
+            Target::Metric { query, .. } => {
+                match checks
+                    .queries
+                    .iter()
+                    .zip(&run.answers)
+                    .find(|(asked, _)| *asked == query)
+                    .map(|(_, value)| *value)
+                {
+                    Some(MetricValue::Number(value)) => {
+                        counts(query, value, row).map_or(Reading::Value(value), Reading::Events)
+                    }
+                    Some(MetricValue::Never) => Reading::Value(f64::INFINITY),
+                    Some(MetricValue::AtLeast(least)) => Reading::AtLeast(least),
+                    Some(MetricValue::TooFewSamples) => Reading::TooFewSamples,
+                    Some(MetricValue::NothingToMeasure) => Reading::Absent,
+                    Some(MetricValue::NotJudged) | None => Reading::Unknown,
+                }
+            }
+            Target::Properties { asserted, is_all } => {
+                let asserted = asserted.get(run.setting as usize).map_or(&[][..], Vec::as_slice);
+                let findings = checks.properties.iter().zip(&run.findings).filter(|(one, _)| asserted.contains(one));
+                let findings: Vec<&Finding> = findings.map(|(_, finding)| finding).collect();
+                match () {
+                    () if asserted.is_empty() && !is_all => Reading::Impossible,
+                    () if findings.iter().any(|one| matches!(one, Finding::Violated { .. })) => Reading::Value(1.0),
+                    () if findings.iter().all(|one| **one == Finding::Held) => Reading::Value(0.0),
+                    () => Reading::Unknown,
+                }
+            }
+        }
+    }
+
+    /// Whether a value is on the good side.
+    pub fn allows(&self, value: f64) -> bool {
+        let Target::Metric { kind, limit, .. } = self.target else { return value == 0.0 };
+        // As in the judgement of expectations.
+        let slack = 1e-9 * limit.abs().max(1.0);
+        match kind {
+            BoundKind::Below => value < limit,
+            BoundKind::Above => value > limit,
+            BoundKind::AtLeast => value >= limit - slack,
+            BoundKind::AtMost | BoundKind::Equals | BoundKind::CloseTo => value <= limit + slack,
+        }
+    }
+
+    /// The verdict over some runs. `tail` is the chance of error of each end of the interval. A bound on something rare holds
+    /// only at the last look, since stopping at the first quiet runs would nearly always miss the bad ones.
+    pub fn look(&self, readings: &[Reading], tail: f64, is_last: bool) -> Look {
+        let values: Vec<f64> = readings.iter().filter_map(|reading| self.value(*reading)).collect();
+        let violated_runs = values.iter().filter(|value| !self.allows(**value)).count();
+        let gap = self.gap(readings, values.len());
+        let estimate = (!values.is_empty()).then(|| self.estimate(readings, &values, tail));
+        let interval = estimate.and_then(|estimate| estimate.interval).filter(|_| !self.forbids_any());
+        let sides =
+            interval.filter(|_| values.len() >= SEEDS_MIN).map(|ends| [ends.0, ends.1].map(|end| self.allows(end)));
+        let rare = self.rare(readings, &values);
+        let is_open_above = readings.iter().any(|reading| matches!(reading, Reading::AtLeast(_)));
+        let holds = sides == Some([true; 2]) || self.forbids_any() && values.len() >= SEEDS_MIN;
+        let fit = match () {
+            () if readings.contains(&Reading::Impossible) || self.forbids_any() && violated_runs > 0 => Fit::Fails,
+            () if sides == Some([false; 2]) && (self.bound.is_upper || !is_open_above) => Fit::Fails,
+            () if holds && gap.is_none() && (is_last || rare.is_none()) => Fit::Meets,
+            () => Fit::Undecided,
+        };
+        let runs = counted(values.len(), "run");
+        let note = match rare.filter(|_| fit == Fit::Meets) {
+            Some(0) => format!("seen in 0 of {runs}; up to {} of runs may have some", share(unseen(values.len()))),
+            Some(with) => format!("seen in {with} of {runs}"),
+            None => gap.clone().unwrap_or_default(),
+        };
+        let (value, (low, high)) = (estimate.map(|estimate| estimate.value), interval.unzip());
+        Look { verdict: BoundFit { fit, value, low, high, violated_runs, note }, is_stuck: gap.is_some(), rare }
+    }
+
+    /// Whether one event breaks the bound, so that no interval can lie on its good side.
+    pub fn forbids_any(&self) -> bool {
+        match &self.target {
+            Target::Properties { .. } => true,
+            Target::Metric { query, kind, limit } => match kind {
+                BoundKind::AtMost => *limit == 0.0,
+                BoundKind::Below => *limit <= 1.0 && query.metric.is_whole(),
+                _ => *limit >= 1.0 && query.metric.unit() == Unit::Fraction,
+            },
+        }
+    }
+
+    fn counts_failures(&self) -> bool {
+        self.query().is_some_and(|query| matches!(query.metric, Metric::Success(_)))
+    }
+
+    fn value(&self, reading: Reading) -> Option<f64> {
+        match reading {
+            Reading::Events(events) if self.counts_failures() => Some(1.0 - events.fraction()),
+            Reading::Events(events) => Some(events.fraction()),
+            Reading::Value(value) | Reading::AtLeast(value) => Some(value),
+            Reading::Absent | Reading::TooFewSamples | Reading::Unknown | Reading::Impossible => None,
+        }
+    }
+
+    fn estimate(&self, readings: &[Reading], values: &[f64], tail: f64) -> Estimate {
+        let events = readings.iter().filter_map(|reading| match reading {
+            Reading::Events(events) => Some(*events),
+            _ => None,
+        });
+        let events: Vec<Events> = events.collect();
+        if events.len() == values.len() {
+            let Estimate { value, interval } = pooled(&events, tail);
+            return match self.counts_failures() {
+                true => Estimate { value: 1.0 - value, interval: interval.map(|(low, high)| (1.0 - high, 1.0 - low)) },
+                false => Estimate { value, interval },
+            };
+        }
+        let unit = self.query().map(|query| query.metric.unit());
+        let estimate = if unit == Some(Unit::Ms) { geometric_mean(values, tail) } else { mean(values, tail) };
+        let most = if unit == Some(Unit::Fraction) { 1.0 } else { f64::INFINITY };
+        Estimate { interval: estimate.interval.map(|(low, high)| (low.max(0.0), high.min(most))), ..estimate }
+    }
+
+    /// The number of runs with an event, if the bound limits events and few runs had any.
+    fn rare(&self, readings: &[Reading], values: &[f64]) -> Option<usize> {
+        let harmless = match self.query().map(|query| query.metric.unit()) {
+            Some(Unit::Fraction) if !self.bound.is_upper => 1.0,
+            _ if self.bound.is_upper => 0.0,
+            _ => return None,
+        };
+        let with = values.iter().filter(|value| **value != harmless).count();
+        let has_counts = readings.iter().any(|reading| matches!(reading, Reading::Events(_)));
+        (with < RUNS_WITH_EVENTS_MIN && (has_counts || with < values.len())).then_some(with)
+    }
+
+    /// Why these runs cannot show that the bound holds, however many follow.
+    fn gap(&self, readings: &[Reading], known: usize) -> Option<String> {
+        let needed = self.query().map_or(1, |query| query.metric.samples_needed());
+        let gap = readings.iter().find_map(|reading| match reading {
+            Reading::Impossible => Some("cannot hold with this configuration".into()),
+            Reading::TooFewSamples => Some(format!("too few samples: a run needs {}", wording::count(needed))),
+            Reading::AtLeast(_) if self.bound.is_upper => Some("operations that never ended decide it".into()),
+            Reading::Unknown => Some("some runs have no value for it".into()),
+            _ => None,
+        });
+        gap.or_else(|| (known == 0).then(|| "no data".into()))
+    }
+}
+
+/// A metric with its window, group of clients, nodes or fault.
+pub fn subject(query: &Query) -> String {
+    let (narrow, nodes) = (&query.narrow, query.narrow.nodes.as_ref().map(|nodes| nodes.join(" ")));
+    let parts = [("in", &narrow.window), ("of", &narrow.client), ("at", &nodes), ("of", &narrow.step)];
+    let parts = parts.into_iter().filter_map(|(word, name)| Some(format!(" {word} {}", name.as_ref()?)));
+    std::iter::once(query.metric.to_string()).chain(parts).collect()
+}
+
+/// The counts behind a share, where the row has them.
+fn counts(query: &Query, share: f64, row: &Row) -> Option<Events> {
+    let window = query.narrow.window.as_deref();
+    let (share, operations) = match query.metric {
+        _ if query.narrow.client.is_some() => return None,
+        Metric::LostFraction => return events(row, HarmKind::LostWrites),
+        Metric::StaleFraction => (share, successes(row, window, MetricOp::Get)?),
+        Metric::Success(op) => (1.0 - share, number(row, window, &Metric::Count(op))?),
+        _ => return None,
+    };
+    Some(Events { count: (share * operations).round() as u64, operations: operations.round() as u64 })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::campaign::estimate::TAIL;
+
+    fn required(path: &str, kind: BoundKind, limit: f64) -> Requirement {
+        let query = Query { metric: Metric::from_path(path).expect("a metric"), narrow: Default::default() };
+        Requirement::new(0, &query, kind, limit).expect("it has a good side")
+    }
+
+    fn fit(requirement: &Requirement, readings: &[Reading]) -> [Fit; 2] {
+        [false, true].map(|is_last| requirement.look(readings, TAIL, is_last).verdict.fit)
+    }
+
+    #[test]
+    fn a_latency_is_judged_by_the_interval_of_its_geometric_mean() {
+        let runs = [18.0, 18.5, 19.0, 18.2, 20.1, 18.4].map(Reading::Value);
+        let verdicts =
+            [20.0, 18.7, 17.0].map(|limit| fit(&required("get.latency.p99", BoundKind::Below, limit), &runs));
+        assert_eq!(verdicts, [[Fit::Meets; 2], [Fit::Undecided; 2], [Fit::Fails; 2]]);
+        let bound = required("get.latency.p99", BoundKind::Below, 20.0);
+        assert_eq!(bound.look(&runs, TAIL, true).verdict.violated_runs, 1);
+        assert_eq!(fit(&required("get.latency.p99", BoundKind::Below, 99.0), &runs[..4]), [Fit::Undecided; 2]);
+        for gap in [Reading::TooFewSamples, Reading::Unknown, Reading::AtLeast(18.0)] {
+            let look = bound.look(&[&runs[..], &[gap]].concat(), TAIL, true);
+            assert!(look.is_stuck && look.verdict.fit == Fit::Undecided, "{gap:?}");
+        }
+        assert_eq!(fit(&bound, &[&runs[..], &[Reading::Absent]].concat()), [Fit::Meets; 2]);
+    }
+
+    #[test]
+    fn a_share_with_events_in_few_runs_holds_only_at_the_last_look() {
+        let runs = |with: usize| -> Vec<Reading> {
+            (0..20).map(|run| Reading::Events(Events { count: u64::from(run < with), operations: 10_000 })).collect()
+        };
+        let bounds =
+            [required("stale.fraction", BoundKind::Below, 0.001), required("ops.success", BoundKind::AtLeast, 0.999)];
+        for bound in bounds {
+            assert_eq!(fit(&bound, &runs(9)), [Fit::Undecided, Fit::Meets]);
+            assert_eq!(fit(&bound, &runs(10)), [Fit::Meets; 2]);
+            assert_eq!(bound.look(&runs(3), TAIL, true).verdict.note, "seen in 3 of 20 runs");
+            assert!(bound.look(&runs(0), TAIL, true).verdict.note.contains("up to 16.8% of runs"));
+        }
+    }
+
+    #[test]
+    fn one_event_breaks_a_bound_that_allows_none() {
+        let none = [Reading::Value(0.0); 40];
+        for bound in [required("lost.writes", BoundKind::Equals, 0.0), required("lost.writes", BoundKind::Below, 1.0)] {
+            assert_eq!(fit(&bound, &none), [Fit::Undecided, Fit::Meets]);
+            assert_eq!(fit(&bound, &[&none[..], &[Reading::Value(1.0)]].concat()), [Fit::Fails; 2]);
+            assert_eq!(fit(&bound, &[Reading::Value(1.0)]), [Fit::Fails; 2]);
+        }
+    }
+}

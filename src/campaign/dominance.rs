@@ -1,0 +1,172 @@
+//! Whether one setting is shown to be better than another, from the logarithms of their ratios, seed by seed.
+//!
+//! Only the claim that something is better is corrected for the number of comparisons (Bonferroni). Conditions that must
+//! all hold need no correction (Berger 1982).
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+
+use super::estimate::{SEEDS_MIN, mean_and_error, student};
+use super::fold::Numbers;
+use crate::kernel::math::ln;
+
+/// Ratios up to this are no difference.
+pub const MARGIN: f64 = 1.05;
+
+/// The chance that any setting of a group is wrongly called better than another.
+const ERROR: f64 = 0.05;
+
+/// A number of each run, of which less is better.
+#[derive(Clone, Debug)]
+pub struct Criterion {
+    /// By setting, then by seed; NaN where there is none.
+    logs: Vec<Vec<f64>>,
+    /// By setting; NaN where a seed is missing.
+    means: Vec<f64>,
+    is_latency: bool,
+}
+
+impl Criterion {
+    /// A latency, which must be shown not to be worse.
+    pub fn latency(times: &Numbers) -> Criterion {
+        // The resolution of virtual time, so that operations that take no time compare as equal.
+        const NANOSECOND: f64 = 1e-6;
+        Criterion::new(times, |time, _| time.max(NANOSECOND), true)
+    }
+
+    /// A share of so many operations in each seed. One operation is added to it, so that zeros have a ratio.
+    pub fn harm(shares: &Numbers, operations: &[u64]) -> Criterion {
+        Criterion::new(shares, |share, seed| share + 1.0 / operations[seed].max(1) as f64, false)
+    }
+
+    fn new(numbers: &Numbers, positive: impl Fn(f64, usize) -> f64, is_latency: bool) -> Criterion {
+        let log = |(seed, number): (usize, &Option<f64>)| number.map_or(f64::NAN, |number| ln(positive(number, seed)));
+        let logs: Vec<Vec<f64>> = numbers.iter().map(|seeds| seeds.iter().enumerate().map(log).collect()).collect();
+        let means = logs.iter().map(|logs| logs.iter().sum::<f64>() / logs.len() as f64).collect();
+        Criterion { logs, means, is_latency }
+    }
+}
+
+/// The settings of one group.
+#[derive(Debug)]
+pub struct Contest {
+    criteria: Vec<Criterion>,
+    tail: f64,
+    /// Student's t for "not worse" and for "better", by the number of seeds.
+    thresholds: RefCell<BTreeMap<usize, [f64; 2]>>,
+}
+
+/// A criterion in which one setting is shown to be better than another.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct Lead {
+    /// Its place among the criteria.
+    pub criterion: usize,
+    /// The mean logarithm of the other's value over its own.
+    pub log_ratio: f64,
+}
+
+impl Contest {
+    /// Of so many settings.
+    pub fn new(criteria: Vec<Criterion>, settings: usize) -> Contest {
+        let comparisons = settings * settings.saturating_sub(1) * criteria.len();
+        Contest { criteria, tail: ERROR / comparisons.max(1) as f64, thresholds: RefCell::default() }
+    }
+
+    /// The sum of a setting's mean logarithms. Those with a small one are the likeliest to dominate.
+    pub fn score(&self, setting: usize) -> f64 {
+        self.criteria.iter().map(|criterion| criterion.means[setting]).filter(|mean| !mean.is_nan()).sum()
+    }
+
+    /// Where `one` is shown to be better than `other`. Empty unless all its latencies are shown not to be worse.
+    pub fn leads(&self, one: usize, other: usize) -> Vec<Lead> {
+        let margin = ln(MARGIN);
+        // The means rule out most pairs of a large sweep without a look at their seeds.
+        let gap = |criterion: &Criterion| criterion.means[other] - criterion.means[one];
+        if self.criteria.iter().any(|criterion| criterion.is_latency && gap(criterion) < -margin)
+            || self.criteria.iter().all(|criterion| gap(criterion) <= margin)
+        {
+            return Vec::new();
+        }
+        let mut leads = Vec::new();
+        for (at, criterion) in self.criteria.iter().enumerate() {
+            let ratios = criterion.logs[other].iter().zip(&criterion.logs[one]).map(|(other, own)| other - own);
+            let ratios: Vec<f64> = ratios.filter(|ratio| !ratio.is_nan()).collect();
+            let paired = (ratios.len() >= SEEDS_MIN).then(|| (mean_and_error(&ratios), self.thresholds(ratios.len())));
+            let is_not_worse = paired.is_some_and(|((mean, error), [t, _])| mean - t * error >= -margin);
+            if criterion.is_latency && !is_not_worse {
+                return Vec::new();
+            }
+            let better = paired.filter(|((mean, error), [_, t])| *mean > margin && *mean > t * error);
+            leads.extend(better.map(|((log_ratio, _), _)| Lead { criterion: at, log_ratio }));
+        }
+        leads
+    }
+
+    fn thresholds(&self, seeds: usize) -> [f64; 2] {
+        *self
+            .thresholds
+            .borrow_mut()
+            .entry(seeds)
+            .or_insert_with(|| [ERROR, self.tail].map(|tail| student(tail, seeds - 1)))
+    }
+}
+
+/// For each setting by place, those that dominate it by these numbers alone, of which less is better. A criterion with a
+/// zero counts as a harm, any other as a latency.
+pub fn dominators(criteria: &[Numbers], settings: usize) -> Vec<Vec<usize>> {
+    let values = |numbers: &Numbers| numbers.iter().flatten().flatten().copied().collect::<Vec<f64>>();
+    let (harms, latencies): (Vec<&Numbers>, Vec<&Numbers>) =
+        criteria.iter().partition(|all| values(all).contains(&0.0));
+    let harm = |shares: &&Numbers| {
+        let least = values(shares).into_iter().filter(|share| *share > 0.0).fold(1.0, f64::min);
+        Criterion::harm(shares, &vec![(1.0 / least) as u64; shares.iter().map(Vec::len).max().unwrap_or(0)])
+    };
+    let contest =
+        Contest::new(latencies.into_iter().map(Criterion::latency).chain(harms.iter().map(harm)).collect(), settings);
+    let total = |shares: &Numbers, setting: usize| shares[setting].iter().flatten().sum::<f64>();
+    let dominates = |one: usize, other: usize| {
+        harms.iter().all(|shares| total(shares, one) <= MARGIN * total(shares, other))
+            && !contest.leads(one, other).is_empty()
+    };
+    (0..settings).map(|other| (0..settings).filter(|one| dominates(*one, other)).collect()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn numbers<const SEEDS: usize>(settings: &[[f64; SEEDS]]) -> Numbers {
+        settings.iter().map(|seeds| seeds.map(Some).to_vec()).collect()
+    }
+
+    const FAST: [f64; 6] = [1.0, 1.2, 0.9, 1.1, 1.0, 1.3];
+    const NONE: [Vec<usize>; 2] = [Vec::new(), Vec::new()];
+
+    #[test]
+    fn a_setting_that_is_clearly_faster_dominates() {
+        let slow = [1.5, 1.7, 1.4, 1.7, 1.5, 2.0];
+        assert_eq!(dominators(&[numbers(&[FAST, slow])], 2), [vec![], vec![0]]);
+        let four_seeds = numbers(&[[1.0; 4], [2.0; 4]]);
+        assert_eq!(dominators(&[four_seeds], 2), NONE);
+    }
+
+    #[test]
+    fn a_difference_within_the_margin_or_the_noise_is_none() {
+        assert_eq!(dominators(&[numbers(&[FAST, FAST.map(|time| time * 1.04)])], 2), NONE);
+        assert_eq!(dominators(&[numbers(&[FAST, [1.01, 1.21, 0.91, 1.11, 1.01, 9.0]])], 2), NONE);
+    }
+
+    #[test]
+    fn a_harm_in_one_run_is_not_averaged_away() {
+        let latency = numbers(&[FAST, FAST.map(|time| time * 2.0)]);
+        let lost = numbers(&[[0.0, 0.0, 0.0, 0.001, 0.0, 0.0], [0.0; 6]]);
+        assert_eq!(dominators(&[latency, lost], 2), NONE);
+    }
+
+    #[test]
+    fn a_latency_that_may_be_worse_stands_in_the_way() {
+        let reads = numbers(&[FAST, FAST.map(|time| time * 2.0)]);
+        assert_eq!(dominators(&[reads.clone(), numbers(&[FAST, FAST])], 2), [vec![], vec![0]]);
+        assert_eq!(dominators(&[reads, numbers(&[FAST, [1.5, 0.8, 1.3, 0.7, 1.4, 0.9]])], 2), NONE);
+    }
+}

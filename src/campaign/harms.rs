@@ -1,0 +1,113 @@
+//! Lost writes, stale reads and failed operations of each setting. They are totals, since a median hides a harm that
+//! comes in fewer than half of the runs.
+
+#![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
+
+use super::estimate::{Events, RUNS_WITH_EVENTS_MIN, TAIL, pooled};
+use super::evidence::{Evidence, Sample};
+use super::wording::{count, counted, share};
+use crate::measure::share::exact;
+
+/// What can go wrong for an operation.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum HarmKind {
+    /// Of the acknowledged writes.
+    LostWrites,
+    /// Of the reads that succeeded.
+    StaleReads,
+    /// Of all operations; those that never ended count too.
+    FailedOperations,
+}
+
+impl HarmKind {
+    pub const ALL: [HarmKind; 3] = [HarmKind::LostWrites, HarmKind::StaleReads, HarmKind::FailedOperations];
+
+    /// Its name in result files.
+    pub const fn key(self) -> &'static str {
+        match self {
+            HarmKind::LostWrites => "lost_writes",
+            HarmKind::StaleReads => "stale_reads",
+            HarmKind::FailedOperations => "failed_operations",
+        }
+    }
+
+    /// Its name in sentences.
+    pub const fn words(self) -> &'static str {
+        match self {
+            HarmKind::LostWrites => "lost writes",
+            HarmKind::StaleReads => "stale reads",
+            HarmKind::FailedOperations => "failed operations",
+        }
+    }
+}
+
+/// One kind of harm in all runs of a setting.
+#[derive(Clone, Copy, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct Harm {
+    pub setting: usize,
+    pub kind: HarmKind,
+    pub total: u64,
+    /// The operations that it could have happened to.
+    pub operations: u64,
+    /// The runs that had any.
+    pub runs_with: usize,
+    /// The runs that had such operations.
+    pub runs: usize,
+    /// `total` over `operations`.
+    pub fraction: f64,
+    /// The lower end of its 95 % interval.
+    pub low: f64,
+    /// The upper end. If `total` is 0 it bounds the share of runs with any, since one bad run may harm all its operations.
+    pub high: f64,
+}
+
+impl Harm {
+    /// Of the runs of a setting; `None` if none had such operations.
+    pub fn of(setting: usize, kind: HarmKind, samples: &[Sample]) -> Option<Harm> {
+        let runs: Vec<Events> = samples.iter().filter_map(|sample| sample.harm(kind)).collect();
+        let Events { count: total, operations } = Events::sum(&runs);
+        if runs.is_empty() {
+            return None;
+        }
+        let (fraction, interval) = match total {
+            0 => (0.0, Some((0.0, unseen(runs.len())))),
+            _ => Some(pooled(&runs, TAIL)).map(|estimate| (estimate.value, estimate.interval))?,
+        };
+        let (low, high) = interval.unwrap_or((0.0, 1.0));
+        let runs_with = runs.iter().filter(|run| run.count > 0).count();
+        Some(Harm { setting, kind, total, operations, runs_with, runs: runs.len(), fraction, low, high })
+    }
+
+    /// Whether so few runs had any that the interval may miss a rare bad run.
+    pub fn is_rough(&self) -> bool {
+        (1..RUNS_WITH_EVENTS_MIN).contains(&self.runs_with)
+    }
+
+    /// `25,687 in 42 of 100 runs`, or the upper bound of a zero.
+    pub fn text(&self) -> String {
+        let runs = counted(self.runs, "run");
+        match self.total {
+            0 => format!("0 in {runs}; up to {} of runs may have some", share(self.high)),
+            total => {
+                let rough = if self.is_rough() { "; rough: few runs had any" } else { "" };
+                format!("{} in {} of {runs}{rough}", count(total), count(self.runs_with as u64))
+            }
+        }
+    }
+}
+
+/// The upper end of the 95 % interval for the share of runs with something that so many runs did not show.
+pub fn unseen(runs: usize) -> f64 {
+    exact(0.0, runs as f64).1
+}
+
+/// By setting, then by kind.
+pub fn harms(evidence: &Evidence) -> Vec<Harm> {
+    let settings = evidence.settings.iter().enumerate();
+    settings
+        .flat_map(|(setting, samples)| HarmKind::ALL.map(|kind| Harm::of(setting, kind, samples)))
+        .flatten()
+        .collect()
+}

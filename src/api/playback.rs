@@ -9,7 +9,7 @@ use super::trace::stretch;
 use super::{Error, Results, Scenario};
 use crate::campaign::Campaign;
 use crate::kernel::time::SimTime;
-use crate::view::playback::{self, Opening, Runs, Visibility, played, recorded, together};
+use crate::view::playback::{self, Opening, Runs, SeedRuns, Visibility, played, recorded, together};
 
 /// Settings that a page may have, if none was chosen.
 const SETTINGS: usize = 12;
@@ -63,20 +63,23 @@ impl Scenario {
         let counted = if is_asked { &settings[..] } else { &[] };
         if is_asked {
             let runs = COUNTED * counted.len() as u64;
-            host.say(&format!("{}: plays {runs} runs to count their stale reads", self.source.name()));
+            host.say(&format!("{}: simulating {runs} runs to count their stale reads", self.source.name()));
         }
-        let all = |pages: Vec<Result<Json, String>>| {
-            pages.into_iter().collect::<Result<Vec<Json>, String>>().map_err(|reason| self.error(reason))
-        };
+        let runs = host.map(&seeds, |seed| played(campaign, settings, *seed, &opening)).into_iter();
+        let runs: Vec<SeedRuns> = runs.collect::<Result<_, _>>().map_err(|reason| self.error(reason))?;
+        let counts = host.map(counted, |at| visibility(campaign, *at)).into_iter();
+        let counts: Vec<Json> = counts.collect::<Result<_, _>>().map_err(|reason| self.error(reason))?;
+        // The setting that the file has without its sweep.
+        let usual =
+            settings.iter().position(|at| loaded.settings[*at].spec.cluster == loaded.base.cluster).unwrap_or(0);
         let page = Runs {
             name: &loaded.name,
             about: &loaded.about,
             seeds: &seeds,
             settings: settings.iter().map(|at| &loaded.settings[*at].values[..]).collect(),
-            // The page opens with the setting that the file has without its sweep.
-            opens: settings.iter().position(|at| loaded.settings[*at].spec.cluster == loaded.base.cluster).unwrap_or(0),
-            runs: all(host.map(&seeds, |seed| played(campaign, settings, *seed, &opening)))?,
-            visibility: all(host.map(counted, |at| visibility(campaign, *at)))?,
+            opens: runs.first().filter(|_| !is_asked).map_or(usual, |first| first.opens(usual)),
+            runs: runs.into_iter().map(|runs| runs.data).collect(),
+            visibility: counts,
         };
         let is_one_of_many = settings.len() == 1 && loaded.settings.len() > 1;
         let number = if is_one_of_many { format!("-{}", selection.setting().number) } else { String::new() };
@@ -107,9 +110,9 @@ impl Results {
             self.manifest["set"].as_object().into_iter().flatten().map(|(path, value)| (path.clone(), text(value)));
         let scenario = Scenario::load(path.join("scenario.json"))?.overrides(set).seed(seed).max_memory(max_memory);
         let selection = scenario.select(1)?;
-        let (run, _, digest) = recorded(&selection.config, &Opening::default()).map_err(|why| scenario.error(why))?;
-        if self.summary["digest"] != format!("{digest:032x}") {
-            let why = "the scenario beside these results plays another run: another build has made them, or `--chaos`, whose runs `trace --chaos --seed N --format html` plays";
+        let run = recorded(&selection.config, &Opening::default()).map_err(|why| scenario.error(why))?;
+        if self.summary["digest"] != format!("{:032x}", run.digest) {
+            let why = "the scenario stored with these results gives a different run: they come from another build, or from `--chaos` (for that, use `trace --chaos --seed N --format html`)";
             return Err(Error::about(&path.to_string_lossy())(why.into()));
         }
         let page = Runs {
@@ -118,7 +121,7 @@ impl Results {
             seeds: &[seed],
             settings: vec![&selection.setting().values[..]],
             opens: 0,
-            runs: vec![together(vec![run])],
+            runs: vec![together(vec![run.data])],
             visibility: Vec::new(),
         };
         Ok(page.page())
@@ -130,8 +133,9 @@ fn visibility(campaign: &Campaign, setting: usize) -> Result<Json, String> {
     let first = campaign.seeds.0;
     let config = |seed: u64| campaign.config(setting, seed).map(|(config, _)| config);
     let of_first = config(first)?;
-    let asked = Visibility::of(&of_first)
-        .ok_or("only some of these settings ask when a write is seen; --where or --setting chooses among them")?;
+    let asked = Visibility::of(&of_first).ok_or(
+        "only some of these settings measure when a write becomes visible; select them with --where or --setting",
+    )?;
     let counts = asked.count(first..first.saturating_add(COUNTED), config)?;
     Ok(asked.data(&of_first, COUNTED, &counts))
 }

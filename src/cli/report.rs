@@ -8,12 +8,12 @@ use crate::Results;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ReportArguments {
-    /// Results of a run or a sweep, or a directory that holds such: results/NAME
+    /// Results of a run or a sweep, or a directory that contains them: results/NAME
     directory: PathBuf,
-    /// Output file, instead of one beside the results
+    /// Output file [default: next to the results]
     #[arg(short, long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Also play a single run once more, on a page of its own that the first one leads to
+    /// Also simulate a single run again and write its playback page, linked from the report
     #[arg(long)]
     playback: bool,
 }
@@ -28,7 +28,7 @@ pub(super) fn report(arguments: &ReportArguments) -> Result<u8, Stop> {
     }
     if arguments.playback && found.iter().all(Results::is_sweep) {
         return refuse(
-            "--playback goes with the results of a single run; of a sweep, `dynamo-sim trace` plays one with --format html",
+            "--playback needs the results of a single run; for a run of a sweep, use `dynamo-sim trace --format html`",
         );
     }
     let mut pages = Vec::new();

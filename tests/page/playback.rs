@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use super::browser::{all_seen, seen};
+use super::browser::{all_seen, data, seen};
 use crate::common::{folder, json_files, run, text};
 
 /// The page of a run, made in a folder of its own.
@@ -78,8 +78,38 @@ fn a_cart_written_on_both_sides_of_a_cut_is_shown() {
     assert!(said.contains("ben") && said.contains("STALE: misses an acknowledged write"), "{said}");
     let (conflicts, said) = found(&seen, "conflict");
     assert_eq!(conflicts, 1);
-    assert!(said.contains("BESIDE"), "{said}");
+    assert!(said.contains("concurrent with"), "{said}");
     assert_eq!(seen["lanes"], json!(["ann", "A", "C", "B", "ben"]), "both sides of the cut, and clients beside them");
+}
+
+#[test]
+fn a_page_of_several_settings_opens_on_one_with_an_anomaly() {
+    let data = data(&page(&["cart-split-brain"]));
+    assert_eq!(data["settings"][0], json!([["variant", "with_context"]]), "the first has no conflict");
+    assert_eq!(data["settings"][data["opens"].as_u64().expect("a number") as usize], json!([["variant", "missed"]]));
+}
+
+/// What a page says when it opens, and how far from the nearest lane each lost message ends, in lanes.
+const OPENING: &str = r##"
+  const player = await playback;
+  player.draw(1000);
+  const { run, space, words } = player;
+  const offLane = (y) => Math.min(...run.lanes.map((_, lane) => Math.abs(space.y(lane) - y))) / space.lane;
+  const crosses = space.messages.filter((at) => words.isLost(at)).map((at) => offLane(space.arrow(at)[3]));
+  return { at_ms: run.ms(player.at), moment: document.getElementById("moment").textContent, crosses };
+"##;
+
+#[test]
+#[ignore = "needs Chromium"]
+fn a_page_opens_on_what_the_fault_causes_and_no_cross_lies_on_a_lane() {
+    let cart = seen(&page(&["cart-split-brain"]), OPENING, &[]);
+    assert!(cart["moment"].as_str().is_some_and(|said| said.contains("concurrent with")), "{cart}");
+    let crosses = cart["crosses"].as_array().expect("a list");
+    assert!(crosses.len() >= 3 && crosses.iter().all(|off| off.as_f64() > Some(0.49)), "{cart}");
+    // Updates of hot keys conflict from the start; the cut begins at 20 s.
+    let shop = seen(&page(&["quickstart", "--set", "duration=31s", "--set", "settle=1s"]), OPENING, &[]);
+    assert!(shop["at_ms"].as_f64().is_some_and(|at| (20_000.0..21_000.0).contains(&at)), "{}", shop["at_ms"]);
+    assert!(shop["moment"].as_str().is_some_and(|said| said.contains("STALE")), "{}", shop["moment"]);
 }
 
 #[test]
@@ -140,7 +170,7 @@ fn a_cut_leaves_two_siblings_or_a_lost_write() {
         let one = &seen[clocks];
         assert_eq!((&one["seen"], &one["lost"]), (&json!(2), &json!(false)), "{seen}");
         assert_eq!(one["cart"], "[bread, eggs, milk, tea]", "{seen}");
-        assert!(compared(clocks).contains("Concurrent") && compared(clocks).contains("has seen"), "{seen}");
+        assert!(compared(clocks).contains("Concurrent") && compared(clocks).contains("descends from"), "{seen}");
     }
     let one = &seen["last_write_wins"];
     assert_eq!((&one["seen"], &one["lost"], &one["cart"]), (&json!(1), &json!(true), &json!("[eggs, milk, tea]")));

@@ -167,7 +167,7 @@ fn what_cannot_be_read_or_written_is_said_and_leaves_nothing() {
     };
     refused(2, "holds no results", &["results"]);
     refused(2, "nowhere", &["nowhere"]);
-    refused(2, "--playback goes with the results of a single run", &["results/choice", "--playback"]);
+    refused(2, "--playback needs the results of a single run", &["results/choice", "--playback"]);
     refused(4, "no/such/page.html", &["results/choice", "-o", "no/such/page.html"]);
     let damage = |file: &str, from: &str, to: &str, says: &str| {
         let path = folder.path().join("results/choice/sweep").join(file);

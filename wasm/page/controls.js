@@ -92,24 +92,24 @@ const upTo = (most) => Array.from({ length: Math.max(most, 1) }, (_, at) => at +
 const copies = (text) => text.get([...REPLICATION, "n"]) ?? 3;
 
 const CONTROLS = [
-  { ...choice("N", [...REPLICATION, "n"], 3, (text) => upTo(Math.min(5, nodes(text).length || 5)), "copies of each key"),
+  { ...choice("N", [...REPLICATION, "n"], 3, (text) => upTo(Math.min(5, nodes(text).length || 5)), "replicas of each key"),
     // Nobody waits for more answers than there are copies.
     write: (text, n) => ["r", "w"].map((name) => [...REPLICATION, name]).reduce(
       (rest, path) => ((rest.get(path) ?? 2) > n ? rest.with(path, n) : rest), text.with([...REPLICATION, "n"], n)) },
-  choice("R", [...REPLICATION, "r"], 2, (text) => upTo(copies(text)), "answers that a read waits for"),
+  choice("R", [...REPLICATION, "r"], 2, (text) => upTo(copies(text)), "responses that a read waits for"),
   choice("W", [...REPLICATION, "w"], 2, (text) => upTo(copies(text)), "acknowledgements that a write waits for"),
-  choice("quorum", [...REPLICATION, "quorum"], "sloppy", () => ["sloppy", "strict"], "sloppy: other nodes stand in for silent ones"),
+  choice("quorum", [...REPLICATION, "quorum"], "sloppy", () => ["sloppy", "strict"], "sloppy: stand-ins (fallback nodes) replace unreachable replicas"),
   { ...choice("nodes", ["cluster", "nodes"], 5, (text) => [3, 5, 8, 12, 20, 50].filter((count) => count >= copies(text))),
     isOpen: (text) => typeof text.get(["cluster", "nodes"]) === "number" },
-  delay("delay", ["network", "within_region"], [0.1, 0.5, 1, 5, 20], "mean of one way within a region, exponential"),
-  { ...delay("between regions", ["network", "between_regions"], [5, 20, 50, 100], "mean of one way between regions, exponential"),
+  delay("delay", ["network", "within_region"], [0.1, 0.5, 1, 5, 20], "mean one-way delay within a region, exponentially distributed"),
+  { ...delay("between regions", ["network", "between_regions"], [5, 20, 50, 100], "mean one-way delay between regions, exponentially distributed"),
     isOpen: (text) => (text.get(["cluster", "regions"]) ?? []).length > 1 },
-  fault("cut", "the first half of the nodes and the rest lose each other", (text) => {
+  fault("cut", "a network partition between the two halves of the cluster", (text) => {
     const names = nodes(text);
     const half = Math.ceil(names.length / 2);
     return { cut: { between: [names.slice(0, half), names.slice(half)] } };
   }),
-  fault("crash", "a node is down", (text) => ({ crash: { nodes: nodes(text)[0] } })),
+  fault("crash", "one node is down", (text) => ({ crash: { nodes: nodes(text)[0] } })),
 ];
 
 /** Shows the settings of a text. `change` gets the text that a choice makes. */
@@ -129,7 +129,7 @@ export function showControls(place, source, change) {
       onchange: () => change(control.write(text, options[select.selectedIndex - (known ? 0 : 1)]).text),
     }, !known && el("option", { selected: true, disabled: true }, isVaried ? "varied" : now === undefined ? "–" : "as written"),
     options.map((value) => el("option", { selected: value === now }, label(value))));
-    const title = isVaried ? "the sweep of this scenario varies it" : control.title;
+    const title = isVaried ? "varied by the scenario's sweep" : control.title;
     return el("label", { class: "control", title }, el("span", {}, control.name), select);
   }));  if (focused >= 0) place.querySelectorAll("select")[focused].focus();
 }

@@ -63,7 +63,7 @@ async function asked(request, what) {
   if (!answer) say("stopped");
   else if (answer.panic !== undefined) {
     const of = seeds ? `seed ${seeds[0]}` : "the scenario's own seeds";
-    say(`The program has a bug and stopped, with ${of} of this scenario. Please report both. It said: ${answer.panic}`, "bad");
+    say(`The program has a bug and stopped, with ${of} of this scenario. Please report the scenario and the seed. The error: ${answer.panic}`, "bad");
   } else if (answer.errors) say(answer.errors[0].text ?? answer.errors[0].message, "bad");
   else return { ...answer, seconds };
   return undefined;
@@ -98,7 +98,8 @@ async function play(wanted, expected) {
   frame("results", answer.page);
   const [first, last] = seeds;
   const of = first === last ? `seed ${first}` : `seeds ${first} to ${last}`;
-  const line = `${JSON.parse(answer.summary).status} · ${of} · digest ${answer.digest} · ${answer.seconds} s`;
+  const { status } = JSON.parse(answer.summary);
+  const line = `${{ held: "passed", broken: "violated" }[status] ?? status} · ${of} · digest ${answer.digest} · ${answer.seconds} s`;
   if (!expected) say(line);
   else if (expected.digest === answer.digest) say(`${line} · the same as in the link`, "good");
   else {
@@ -122,7 +123,7 @@ const next = () => {
 };
 
 refill($("example"),
-  [["Begin here", FIRST], ["All examples", examples.map((one) => one.name).filter((one) => !FIRST.includes(one))]]
+  [["Start here", FIRST], ["All examples", examples.map((one) => one.name).filter((one) => !FIRST.includes(one))]]
     .map(([label, names]) => el("optgroup", { label }, names.map((one) => el("option", {}, one)))));
 $("example").onchange = () => open($("example").value);
 $("run").onclick = () => play(seeds);
@@ -133,7 +134,7 @@ $("share").onclick = async () => {
   if (!shown) return;
   location.hash = await toLink({ ...shown, isPlayed: undefined });
   const copied = await navigator.clipboard?.writeText(location.href).then(() => true, () => false);
-  say(copied ? "The link is copied. It carries scenario, seed and digest." : "The address of this page now carries scenario, seed and digest.");
+  say(copied ? "Link copied. It contains the scenario, the seed and the digest." : "The address of this page now contains the scenario, the seed and the digest.");
 };
 $("to-results").onclick = () => show("results");
 $("to-playback").onclick = () => show("playback");

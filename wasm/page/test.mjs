@@ -41,7 +41,7 @@ const tests = {
   async "the first example runs by itself"() {
     const { page, state, picture, close } = await open();
     const said = await state(QUICKSTART);
-    assert.match(said, /^held · seed 1 · digest/);
+    assert.match(said, /^passed · seed 1 · digest/);
     await page.frameLocator("#results iframe").locator("h2", { hasText: "Figures" }).waitFor();
     await picture("quickstart");
     await close();
@@ -134,7 +134,7 @@ const tests = {
   async "a link of a released version opens"() {
     const link = readFileSync(new URL("../../tests/released/1b82a3f/playground-link.txt", import.meta.url), "utf8");
     const { state, close } = await open(link.trim());
-    assert.match(await state(/the link/), /^held · seed 2 · digest/);
+    assert.match(await state(/the link/), /^passed · seed 2 · digest/);
     await close();
   },
 

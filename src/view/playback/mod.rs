@@ -6,6 +6,7 @@
 mod columns;
 mod data;
 mod lanes;
+mod opening;
 mod overview;
 mod played;
 mod thin;
@@ -22,7 +23,7 @@ use crate::trace::recording::Recording;
 use columns::packed;
 use data::Numbers;
 pub use played::page;
-pub(crate) use played::{is_still, played, recorded};
+pub(crate) use played::{SeedRuns, is_still, played, recorded};
 use thin::Limits;
 pub(crate) use visibility::Visibility;
 
@@ -78,6 +79,7 @@ pub(crate) fn data(config: &RunConfig, recording: &Recording, opening: &Opening<
     data["opens"] = json!({
         "stretch": opening.stretch.map(|(from, to)| [numbers.at(from), numbers.at(to.min(recording.end))]),
         "key": key,
+        "find": opening::first_find(recording),
     });
     Ok(data)
 }
@@ -114,8 +116,8 @@ impl Runs<'_> {
             "opens": self.opens, "visibility": self.visibility,
         });
         let title = match self.seeds {
-            [seed] => format!("{} – run of seed {seed}", self.name),
-            seeds => format!("{} – runs of {} seeds", self.name, seeds.len()),
+            [seed] => format!("{} – seed {seed}", self.name),
+            seeds => format!("{} – {} seeds", self.name, seeds.len()),
         };
         Page { title: &title, style: STYLE, body: BODY.into(), data: &data, scripts: &SCRIPTS }.document()
     }

@@ -44,9 +44,9 @@ class Moment {
     const operation = messages.operation[message];
     const took = words.isLost(message) ? "never arrives" : `takes ${words.length(messages.takes[message])}`;
     const line = (label, text) => el("p", { class: "when" }, `${label}: `, text);
-    return [this.sentence({ kind: "message", of: message }), line("On its way", `sent at ${words.time(messages.sent[message], 1000)}, ${took}`),
-      cause > 0 && line("Sent because of", el("button", { type: "button", class: "link", onclick: () => this.player.select(message - cause) }, `${words.lane(messages.from[message - cause])} → ${words.lane(messages.to[message - cause])} ${words.leg(message - cause)}`)),
-      run.isOfTimer(message) && !run.left_out && line("Sent because of", "a timer"),
+    return [this.sentence({ kind: "message", of: message }), line("Timing", `sent at ${words.time(messages.sent[message], 1000)}, ${took}`),
+      cause > 0 && line("Triggered by", el("button", { type: "button", class: "link", onclick: () => this.player.select(message - cause) }, `${words.lane(messages.from[message - cause])} → ${words.lane(messages.to[message - cause])} ${words.leg(message - cause)}`)),
+      run.isOfTimer(message) && !run.left_out && line("Triggered by", "a timer"),
       operation >= 0 && line("Part of", `${words.client(operation)}: ${words.operation(operation)}`)].filter(Boolean);
   }
 

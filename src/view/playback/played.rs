@@ -1,7 +1,8 @@
-//! Plays runs for a page.
+//! Simulates and records the runs of a page.
 
 use serde_json::Value as Json;
 
+use super::opening::anomaly_count;
 use super::{Opening, Runs, data, together};
 use crate::campaign::Campaign;
 use crate::cluster::config::{Action, RunConfig};
@@ -20,17 +21,45 @@ pub(crate) fn is_still(config: &RunConfig) -> bool {
         && config.steps.iter().all(|step| matches!(step.action, Action::Inspect(_)))
 }
 
-/// A run as a page has it, with the number of its messages and its digest.
-pub(crate) fn recorded(config: &RunConfig, opening: &Opening<'_>) -> Result<(Json, usize, u128), String> {
+/// A run as a page has it.
+pub(crate) struct RecordedRun {
+    pub data: Json,
+    pub digest: u128,
+    message_count: usize,
+    /// How many kinds of anomalies it has.
+    anomaly_count: usize,
+}
+
+/// The runs of one seed in the settings of a page.
+pub(crate) struct SeedRuns {
+    pub data: Json,
+    anomaly_counts: Vec<usize>,
+}
+
+impl SeedRuns {
+    /// The setting to open with: `usual`, unless it has no anomaly and another has.
+    pub fn opens(&self, usual: usize) -> usize {
+        let counts = &self.anomaly_counts;
+        let most = counts.iter().copied().max().filter(|most| *most > 0 && counts[usual] == 0);
+        counts.iter().position(|count| Some(*count) == most).unwrap_or(usual)
+    }
+}
+
+pub(crate) fn recorded(config: &RunConfig, opening: &Opening<'_>) -> Result<RecordedRun, String> {
     if is_still(config) {
-        return Err("there is nothing to play: no clients, and a script that only looks".into());
+        return Err("there is nothing to play back: the scenario has no clients, and its script only inspects".into());
     }
     let nodes = config.node_names.len();
     if nodes > NODES {
         return Err(format!("{nodes} nodes are too many for a page (at most {NODES}); trace prints them as text"));
     }
     let (recording, end) = record(config);
-    Ok((data(config, &recording, opening)?, recording.messages.len(), end.digest))
+    Ok(RecordedRun {
+        data: data(config, &recording, opening)?,
+        digest: end.digest,
+        message_count: recording.messages.len(),
+        anomaly_count: anomaly_count(&recording),
+    })
 }
 
 /// The runs of a seed.
@@ -39,18 +68,20 @@ pub(crate) fn played(
     settings: &[usize],
     seed: u64,
     opening: &Opening<'_>,
-) -> Result<Json, String> {
+) -> Result<SeedRuns, String> {
     let mut messages = 0;
     let one = |at: &usize| {
-        let (run, count, _) = recorded(&campaign.config(*at, seed)?.0, opening)?;
-        messages += count;
+        let run = recorded(&campaign.config(*at, seed)?.0, opening)?;
+        messages += run.message_count;
         if messages > MESSAGES && settings.len() > 1 {
             let choices = choices(&campaign.loaded.settings, settings);
             return Err(format!("more than {MESSAGES} messages in {choices}"));
         }
         Ok(run)
     };
-    settings.iter().map(one).collect::<Result<Vec<Json>, String>>().map(together)
+    let runs: Vec<RecordedRun> = settings.iter().map(one).collect::<Result<_, String>>()?;
+    let anomaly_counts = runs.iter().map(|run| run.anomaly_count).collect();
+    Ok(SeedRuns { data: together(runs.into_iter().map(|run| run.data).collect()), anomaly_counts })
 }
 
 /// The page of the runs that some settings, by their places in the list of the scenario's, have with a seed.
@@ -59,14 +90,14 @@ pub(crate) fn played(
 /// There is nothing to play, or too much for a page.
 pub fn page(campaign: &Campaign, settings: &[usize], seed: u64) -> Result<String, String> {
     let loaded = &campaign.loaded;
-    let runs = vec![played(campaign, settings, seed, &Opening::default())?];
+    let runs = played(campaign, settings, seed, &Opening::default())?;
     let page = Runs {
         name: &loaded.name,
         about: &loaded.about,
         seeds: &[seed],
         settings: settings.iter().map(|at| &loaded.settings[*at].values[..]).collect(),
-        opens: 0,
-        runs,
+        opens: runs.opens(0),
+        runs: vec![runs.data],
         visibility: Vec::new(),
     };
     Ok(page.page())

@@ -47,17 +47,16 @@ class Player {
     return [...finds.kind.keys()].filter((at) => finds.kind[at] === kind && !hidden.has(finds.operation[at]));
   }
 
-  /** Opens at the stretch and the key that were asked for, or else at the first thing that somebody may look for. */
+  /** Opens at the stretch and the key that were asked for, or else at what the run is about. */
   begin() {
-    const { finds, operations, opens } = this.run;
+    const { operations, opens } = this.run;
     if (opens.stretch || opens.key !== null) {
       this.choose(opens.key ?? operations.key[0] ?? 0);
       if (opens.stretch) this.look(...opens.stretch.map((time) => this.scale.place(time)));
       this.go(opens.stretch ? opens.stretch[0] : this.story.times[0] ?? 0);
       return;
     }
-    const first = this.finds.slice(0, SLOWEST).flat().sort((a, b) => finds.at[a] - finds.at[b])[0] ?? this.finds[SLOWEST][0];
-    if (first !== undefined) this.show(first);
+    if (opens.find !== null) this.show(opens.find);
     else {
       this.choose(operations.key[0] ?? 0);
       this.go(operations.begins.length ? this.run.endOf(0) : 0);
@@ -69,7 +68,7 @@ class Player {
     const button = (label, title, act, attributes = {}) => el("button", { type: "button", title, "aria-label": title, onclick: act, ...attributes }, label);
     this.playButton = button("▶ Play", "Play (space)", () => this.play(!this.isPlaying), { class: "play", id: "play" });
     this.clock = el("output", { class: "clock", for: "play" });
-    this.foldButton = button("Fold quiet time", "Press stretches together in which nothing happens", () => this.fold(!this.isFolded), { id: "fold", hidden: !run.quiet });
+    this.foldButton = button("Fold quiet time", "Compress the periods in which nothing happens", () => this.fold(!this.isFolded), { id: "fold", hidden: !run.quiet });
     this.findButtons = this.finds.map((found, kind) => el("button", { type: "button", "data-find": FINDS[kind], "aria-label": `Next ${FINDS[kind]}, ${found.length} in all`, disabled: !found.length, onclick: () => this.next(kind) }, kind === SLOWEST ? "slowest operation" : [`${FINDS[kind]} `, el("b", {}, plain(found.length))]));
     const counts = new Map();
     for (const key of run.finds.key) counts.set(key, (counts.get(key) || 0) + 1);
@@ -83,7 +82,7 @@ class Player {
     const kinds = new Set(run.legs.filter((_, leg) => run.messages.leg.includes(leg)).map(([, kind]) => kind));
     const legend = el("ul", { class: "kinds" }, [...KINDS.filter((kind) => kinds.has(kind)), "lost"].map((kind) => el("li", { class: `of-${kind}` }, kind === "lost" ? "✕ lost" : kind)));
     // Of what was left out nobody knows whether it was a cause.
-    this.timersButton = button("Timers", "Show where a timer made a node send something", () => this.showTimers(!this.space.hasTimers), { id: "timers", class: "small", "aria-pressed": "false", hidden: Boolean(run.left_out) });
+    this.timersButton = button("Timers", "Mark the messages that a timer triggered", () => this.showTimers(!this.space.hasTimers), { id: "timers", class: "small", "aria-pressed": "false", hidden: Boolean(run.left_out) });
     refill(document.getElementById("play-run"), controls, this.strip.element, this.strip.caption,
       el("div", { class: "views" }, el("div", { class: "wide" }, el("div", { class: "legend" }, legend, this.timersButton), this.space.element, this.space.caption, this.versions.element), el("div", { class: "side" }, this.ring.element, this.moment.element)));
   }

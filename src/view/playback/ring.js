@@ -47,7 +47,7 @@ class Ring {
     const hints = player.space.hints.filter((hint) => hint.from <= at && at < hint.to);
     const texts = owners.map((owner) => String(held.get(owner) || []));
     const siblings = (held.get(owners[0]) || []).length;
-    const state = texts.every((text) => text === texts[0]) ? (siblings > 1 ? `agree, ${siblings} siblings` : siblings ? "copies agree" : words.key(player.key) && "nobody has it") : "copies differ";
+    const state = texts.every((text) => text === texts[0]) ? (siblings > 1 ? `agree, ${siblings} siblings` : siblings ? "copies agree" : words.key(player.key) && "not stored") : "copies differ";
     refill(this.title, ...(words.key(player.key) ? ["Who holds ", el("b", {}, words.key(player.key))] : ["Nodes"]));
     const [x, y] = [RING.width / 2, RING.height / 2];
     refill(this.root,
@@ -63,7 +63,7 @@ class Ring {
       svg("text", { class: state === "copies differ" ? "state differ" : "state", x, y: y + 13 }, state));
     const said = owners.map((owner) => `${words.lane(owner)} has ${words.versions(held.get(owner) || [])}`).join("; ");
     this.root.setAttribute("aria-label", `${words.key(player.key)}, ${state}: ${said}`);
-    this.note.textContent = ["Numbers: the preference list", "colours: versions", cut && "coloured outlines: sides of the cut", suspicions.length > 0 && (areFew ? "dotted: who suspects whom" : "?2: suspected by 2 others"), hints.length > 0 && "pill: it keeps a hint for another"].filter(Boolean).join(" · ");
+    this.note.textContent = ["Numbers: position in the preference list", "colours: versions", cut && "coloured outlines: sides of the cut (network partition)", suspicions.length > 0 && (areFew ? "dotted: who suspects whom" : "?2: suspected by 2 others"), hints.length > 0 && "pill: a stand-in (fallback node) stores a hint for that node"].filter(Boolean).join(" · ");
   }
 
   /** A line between the edges of two nodes. */

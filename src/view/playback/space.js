@@ -77,8 +77,8 @@ class Space extends Lanes {
     const key = this.words.key(this.player.key);
     const left = this.run.left_out ? ` ${this.run.left_out}` : "";
     const count = this.messages.length;
-    const text = isCrowd ? `${plain(inView)} messages in view: too dense for arrows. Each lane shows how many it sends, by kind${key && `, and what it stores of ${key}`}. Zoom in for single messages.`
-      : `${plain(count)} ${count === 1 ? "message" : "messages"} in view, all drawn${count > SPARSE ? `; those about ${key} strong, the others pale` : ""}.`;
+    const text = isCrowd ? `${plain(inView)} messages in view: too dense for arrows. Each lane shows its message rate by type${key && `, and its copy of ${key}`}. Zoom in to see single messages.`
+      : `${plain(count)} ${count === 1 ? "message" : "messages"} in view, all drawn${count > SPARSE ? `; those about ${key} are highlighted` : ""}.`;
     this.caption.textContent = text + left;
   }
 
@@ -133,11 +133,13 @@ class Space extends Lanes {
     return this.y(lane) + Math.sign(towards - lane) * half;
   }
 
-  /** Both ends of a message on the screen; a lost one gets half way. */
+  /** Both ends of a message on the screen; a lost one ends between two lanes, just before its receiver's. */
   arrow(at) {
     const { from, to, sent, arrives } = this.run.messages;
     const [x, y, toX, toY] = [this.view.x(sent[at]), this.edge(from[at], to[at]), this.view.x(Math.min(arrives[at], this.run.end)), this.edge(to[at], from[at])];
-    return this.words.isLost(at) ? [x, y, (x + toX) / 2, (y + toY) / 2] : [x, y, toX, toY];
+    if (!this.words.isLost(at) || from[at] === to[at]) return [x, y, toX, toY];
+    const gap = this.y(to[at]) + (Math.sign(from[at] - to[at]) * this.lane) / 2;
+    return [x, y, x + ((toX - x) * (gap - y)) / (toY - y || 1), gap];
   }
 
   drawMessages() {
@@ -222,7 +224,7 @@ class Space extends Lanes {
     return true;
   }
 
-  /** Texts beside arrows, in the first gap beside the sender: lost ones first, then requests, then answers. */
+  /** Texts beside arrows, in the first gap beside the sender or the ✕: lost ones first, then requests, then answers. */
   label() {
     const { scene, ink, run, words, view } = this;
     const { leg, from, to } = run.messages;
@@ -236,8 +238,7 @@ class Space extends Lanes {
       if (!text) continue;
       const width = scene.context.measureText(text).width;
       for (let gap = 0; gap < Math.abs(to[at] - from[at]); gap += 1) {
-        const middle = this.y(from[at]) + way * (gap + 0.5) * this.lane;
-        if (isLost && Math.abs(middle - y) > Math.abs(toY - y)) break;
+        const middle = isLost ? toY - way * gap * this.lane : this.y(from[at]) + way * (gap + 0.5) * this.lane;
         const left = x + ((toX - x) * (middle - y)) / (toY - y || 1) + (isLost ? 9 : 5);
         if (left < view.left || left + width > view.right || !this.take(left, middle - 7, width, 14)) continue;
         scene.text(text, left, middle, ink[isLost ? "lost" : run.legs[leg[at]][1]], { halo: ink.paper });

@@ -36,19 +36,19 @@ pub(super) fn kept(recording: &Recording, (from, to): (SimTime, SimTime), limits
     let begins = all.partition_point(|message| message.sent < from);
     let ends = all.partition_point(|message| message.sent <= to);
     let mut messages: Vec<usize> = (begins..ends).collect();
-    let part = if messages.len() < all.len() { "Only messages sent from --from to --to are on this page." } else { "" };
+    let part = if messages.len() < all.len() { "Only messages sent between --from and --to are shown." } else { "" };
     if messages.len() <= limits.whole {
         return Kept { messages, left_out: part.into() };
     }
-    let mut left_out = format!("Of {} messages the background is left out", messages.len());
+    let mut left_out = format!("The run has {} messages, so background traffic is omitted", messages.len());
     messages.retain(|at| is_of_clients(&all[*at]) || all[*at].end.is_lost());
     if messages.len() > limits.most {
         messages.select_nth_unstable_by_key(limits.most, |at| (from_the_nearest(recording, all[*at].sent), *at));
         messages.truncate(limits.most);
         messages.sort_unstable();
-        left_out.push_str(&format!(", and all but the {} that are nearest to what went wrong", limits.most));
+        left_out.push_str(&format!(", as are all but the {} messages closest to an anomaly", limits.most));
     }
-    left_out.push_str("; --from and --to show a shorter stretch whole. ");
+    left_out.push_str("; use --from and --to to see a shorter period in full. ");
     left_out.push_str(part);
     Kept { messages, left_out: left_out.trim_end().into() }
 }
@@ -85,7 +85,7 @@ mod tests {
         assert_eq!((whole.messages.len(), whole.left_out.as_str()), (count, ""));
         let stale = recording.finds.first().expect("a read is stale").at;
         let rest = kept(&recording, (stale, SimTime::MAX), Limits { whole: count, most: count });
-        assert!(rest.messages.len() < count && rest.left_out.starts_with("Only messages sent from"), "{rest:?}");
+        assert!(rest.messages.len() < count && rest.left_out.starts_with("Only messages sent between"), "{rest:?}");
         let foreground = kept_of(count - 1, count);
         let is_background = |at: &usize| !is_of_clients(&recording.messages[*at]);
         let (background, lost): (Vec<usize>, Vec<usize>) =

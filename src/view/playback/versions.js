@@ -9,7 +9,7 @@ class Versions {
     this.title = el("h2", {});
     this.root = svg("svg", { class: "versions", role: "group" });
     this.clocks = el("div", { class: "clocks" });
-    this.scroller = scroller("Versions by who had seen whom", this.root);
+    this.scroller = scroller("Causal history of the versions", this.root);
     this.element = el("section", { "aria-label": "Versions of the key" }, this.title, this.scroller, this.clocks);
   }
 
@@ -106,7 +106,7 @@ class Versions {
     const isAcked = versions.acked[version] > 0 && versions.at[version] + versions.acked[version] - 1 <= at;
     const tick = isAcked ? "✓ " : "";
     if (versions.lost[version] > 0 && versions.at[version] + versions.lost[version] - 1 <= at) return `${tick}LOST: no copy is left`;
-    if (!places) return tick + (this.wasHeld(version, at) ? "no node has it any more" : "no node has stored it");
+    if (!places) return tick + (this.wasHeld(version, at) ? "no longer stored" : "not stored yet");
     const { stored, hinted } = places;
     if (!stored.length) return `${tick}only as a hint at ${names(hinted)}`;
     return `${tick}at ${names(stored)}${hinted.length ? ` · hint at ${names(hinted)}` : ""}`;
@@ -178,11 +178,11 @@ class Versions {
     const [old, young] = [el("b", {}, words.value(earlier)), el("b", {}, words.value(later))];
     if (!compared) return "They are too far apart to be compared here.";
     const { says, seen } = compared;
-    if (says === "concurrent") return seen ? [el("b", { class: "bad" }, "Siblings, wrongly"), ": the writer of ", young, " had seen ", old, ", but its clock does not say so any more."] : [el("b", { class: "bad" }, "Concurrent"), ": each has what the other lacks, so a replica that gets both keeps both."];
+    if (says === "concurrent") return seen ? [el("b", { class: "bad" }, "False siblings"), ": the writer of ", young, " had seen ", old, ", but its clock has lost that entry."] : [el("b", { class: "bad" }, "Concurrent"), ": neither descends from the other, so a replica that receives both keeps them as siblings."];
     const [winner, loser] = says === "replaces" ? [young, old] : [old, young];
     if (says === "equal") return [el("b", { class: "bad" }, "Equal"), ": the store cannot tell them apart, and a replica keeps the one that it has."];
-    if (says === "replaces" && seen) return [winner, " has seen ", loser, ": it replaces it wherever it arrives."];
-    return [winner, " replaces ", loser, " wherever it arrives, ", el("b", { class: "bad" }, "though its writer had never seen it"), "."];
+    if (says === "replaces" && seen) return [winner, " descends from ", loser, " and replaces it on every replica."];
+    return [winner, " replaces ", loser, " on every replica, ", el("b", { class: "bad" }, "although its writer had never seen it"), "."];
   }
 
   grid(label, head, rows) {
@@ -203,13 +203,13 @@ class Versions {
     const row = (version, other) => {
       const actor = actors[versions.actor[version]];
       const seen = new Map(this.words.entries(versions.clock.of(other))).get(actor) || 0;
-      return el("tr", {}, el("th", { scope: "row" }, this.words.value(version)), el("td", {}, this.words.event(version)), el("td", {}, seen ? `${actor} up to ${seen}` : `nothing of ${actor}`), el("td", {}, seen >= versions.counter[version] ? "seen" : "not seen"));
+      return el("tr", {}, el("th", { scope: "row" }, this.words.value(version)), el("td", {}, this.words.event(version)), el("td", {}, seen ? `${actor} up to ${seen}` : `no entry for ${actor}`), el("td", {}, seen >= versions.counter[version] ? "seen" : "not seen"));
     };
-    return this.grid("Dotted version vectors", ["", "the write's event", "the other has seen", "so"], [row(pair[0], pair[1]), row(pair[1], pair[0])]);
+    return this.grid("Dotted version vectors", ["", "dot", "the other's context", "result"], [row(pair[0], pair[1]), row(pair[1], pair[0])]);
   }
 
   stamps(pair) {
     const row = (version) => el("tr", {}, el("th", { scope: "row" }, this.words.value(version)), el("td", {}, this.words.clock(version)));
-    return this.grid("Time stamps", ["", "stamp"], pair.map(row));
+    return this.grid("Timestamps", ["", "timestamp"], pair.map(row));
   }
 }

@@ -12,8 +12,8 @@ class Visibility {
     this.verdict = el("div", { class: "verdict", role: "status" });
     this.share = el("p", {});
     const again = () => stage.play(stage.setting, (stage.seed + 1) % DATA.seeds.length);
-    this.element = el("section", { class: "visibility", style: `--reads: ${count}`, "aria-label": "Is the write seen?" },
-      el("div", {}, this.verdict, DATA.seeds.length > 1 && el("button", { type: "button", id: "again", onclick: again }, "Again, with other delays")),
+    this.element = el("section", { class: "visibility", style: `--reads: ${count}`, "aria-label": "Does the read see the write?" },
+      el("div", {}, this.verdict, DATA.seeds.length > 1 && el("button", { type: "button", id: "again", onclick: again }, "Next seed")),
       el("div", {}, this.shares, this.slider, this.share));
   }
 
@@ -50,18 +50,18 @@ class Visibility {
     const names = (lanes) => lanes.map((lane) => words.lane(lane)).join(", ");
     const [acked, answered] = [written, read].map((operation) => [...counted.of(operation)]);
     const failed = [written, read].find((operation) => outcome[operation] !== 1);
-    if (failed !== undefined) return [el("strong", { class: "bad" }, failed === read ? "No answer" : "Not written"), el("p", {}, `The ${failed === read ? "read" : "write"} fails: ${OUTCOMES[outcome[failed]] || "no answer yet"}.`)];
+    if (failed !== undefined) return [el("strong", { class: "bad" }, failed === read ? "Read failed" : "Write failed"), el("p", {}, `The ${failed === read ? "read" : "write"} fails: ${OUTCOMES[outcome[failed]] || "no response yet"}.`)];
     const { from, leg, operation } = run.messages;
     const said = (lane) => {
       const answer = [...from.keys()].find((at) => operation[at] === read && from[at] === lane && run.legs[leg[at]][0] === "read response");
-      return answer === undefined ? "" : `: ${run.carried(answer).map((version) => words.value(version)).join(" | ") || "nothing"}`;
+      return answer === undefined ? "" : `: ${run.carried(answer).map((version) => words.value(version)).join(" | ") || "not found"}`;
     };
     const common = answered.filter((lane) => acked.includes(lane));
     const isStale = run.isStale(read);
-    const why = isStale ? `The write had not reached ${names(answered)} when the read did.` : common.length ? `${names(common)} ${common.length > 1 ? "are" : "is"} in both quorums.` : `The write had reached ${names(answered)} by then, though it did not wait for that.`;
+    const why = isStale ? `The write had not reached ${names(answered)} when the read did.` : common.length ? `${names(common)} ${common.length > 1 ? "are" : "is"} in both quorums.` : `The write had reached ${names(answered)} by then, outside its quorum.`;
     return [el("strong", { class: isStale ? "bad" : "good" }, isStale ? "Stale" : "Fresh"),
-      el("p", {}, `The write was done when ${names(acked)} had acknowledged it.`),
-      el("p", {}, `The read took ${answered.length > 1 ? "the first answers" : "the first answer"}, of ${answered.map((lane) => words.lane(lane) + said(lane)).join(", of ")}.`), el("p", {}, why)];
+      el("p", {}, `The write completed when ${names(acked)} had acknowledged it.`),
+      el("p", {}, `The read used the first ${answered.length > 1 ? "responses" : "response"}, from ${answered.map((lane) => words.lane(lane) + said(lane)).join(", from ")}.`), el("p", {}, why)];
   }
 
   /** How often each of the reads is stale, and what the model says. */
@@ -71,9 +71,9 @@ class Visibility {
     refill(this.shares, reads.map((read, at) => el("button", { type: "button", tabindex: -1, "aria-pressed": String(at === this.read), title: `${plain(read.after_ms)} ms: ${plain(read.stale)} of ${plain(read.ok)} are stale`, onclick: () => this.to(at) },
       el("span", { class: "bar" }, el("i", { style: `height: ${100 * share(read)}%` }), predicted && el("b", { style: `bottom: ${100 * predicted[at]}%` })), plain(read.after_ms), el("span", { class: "unit" }, " ms"))));
     const now = reads[this.read];
-    const after = now.after_ms ? `${plain(now.after_ms)} ms after the write's answer` : "at the instant of the write's answer";
-    const model = predicted ? [" PBS says ", el("b", {}, percent(predicted[this.read])), " (the line)."] : " PBS says nothing of such a run.";
+    const after = now.after_ms ? `${plain(now.after_ms)} ms after the write completes` : "as the write completes";
+    const model = predicted ? [" The PBS model predicts ", el("b", {}, percent(predicted[this.read])), " (the line)."] : " The PBS model does not cover this case.";
     const failed = [["writes", written], ["reads", now.ok]].filter(([, ok]) => ok < runs).map(([what, ok]) => `${plain(runs - ok)} ${what} failed. `);
-    refill(this.share, `In ${plain(runs)} seeds `, el("b", { id: "share" }, percent(share(now))), ` of the reads that begin ${after} are stale.`, model, " ", failed);
+    refill(this.share, `Over ${plain(runs)} seeds, `, el("b", { id: "share" }, percent(share(now))), ` of the reads that begin ${after} are stale.`, model, " ", failed);
   }
 }

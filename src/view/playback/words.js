@@ -2,8 +2,8 @@
 
 const VERBS = ["get", "put", "update", "delete"];
 const OUTCOMES = ["", "ok", "timeout", "too few replicas", "no coordinator", "refused"];
-const FATES = ["under way", "", "its receiver is paused", "", "receiver down", "cut", "chance", "script"];
-const ENDS_OF_HINTS = ["", "handed over", "replaced by a newer one", "expired", "dropped, the store was full", "lost with the disk"];
+const FATES = ["in flight", "", "receiver paused", "", "receiver down", "cut", "at random", "script"];
+const ENDS_OF_HINTS = ["", "delivered", "replaced by a newer one", "expired", "dropped: the hint store is full", "lost with the disk"];
 const BROUGHT_BY = ["", "", ", by read repair", ", from a hint", ", by anti-entropy", ", by a transfer"];
 
 class Words {
@@ -68,7 +68,7 @@ class Words {
   }
 
   versions(versions) {
-    return versions.length ? versions.map((version) => this.version(version)).join(" | ") : "nothing";
+    return versions.length ? versions.map((version) => this.version(version)).join(" | ") : "not found";
   }
 
   leg(message) {
@@ -86,7 +86,7 @@ class Words {
     const carried = this.run.carried(message);
     const hint = owner[message] ? ` → hint for ${this.lane(owner[message] - 1)}` : "";
     if (carried.length) return this.versions(carried) + hint;
-    const names = { "client request": "", "client response": this.isFoundNothing(message) ? "nothing" : "", "read request": "read", "read response": "nothing", "write ack": "ack" };
+    const names = { "client request": "", "client response": this.isFoundNothing(message) ? "not found" : "", "read request": "read", "read response": "not found", "write ack": "ack" };
     return names[this.leg(message)] ?? this.leg(message);
   }
 
@@ -104,7 +104,7 @@ class Words {
     const says = carried.length || this.isFoundNothing(message) ? `: ${this.versions(carried)}` : "";
     const hint = owner[message] ? `, a hint for ${this.lane(owner[message] - 1)}` : "";
     const leg = this.leg(message);
-    const what = leg === "client request" && operation[message] >= 0 ? VERBS[this.run.operations.kind[operation[message]]] : leg.replace("client response", "answer");
+    const what = leg === "client request" && operation[message] >= 0 ? VERBS[this.run.operations.kind[operation[message]]] : leg.replace("client response", "response");
     return `${what}${about}${says}${hint}${FATES[fate[message]] && fate[message] !== 0 ? ` ${this.isLost(message) ? "LOST" : ""} (${FATES[fate[message]]})` : ""}`;
   }
 
@@ -126,12 +126,12 @@ class Words {
     const { kind, key, outcome, lasts, waited, missed, missedFor } = this.run.operations;
     const said = `${VERBS[kind[operation]]} ${this.key(key[operation])}: `;
     const isRead = kind[operation] === 0 && outcome[operation] === 1;
-    const result = isRead ? this.versions(this.run.read(operation)) : OUTCOMES[outcome[operation]] || "no answer yet";
+    const result = isRead ? this.versions(this.run.read(operation)) : OUTCOMES[outcome[operation]] || "no response yet";
     // A client may have wanted it before it could send its request, and latency counts from there.
     const after = lasts[operation] ? `, after ${this.length(waited[operation] + lasts[operation] - 1)}` : "";
     const count = missed[operation];
-    const ago = missedFor[operation] ? `${this.length(missedFor[operation])} before` : "just before";
-    const stale = count ? ` STALE: misses ${count === 1 ? "an acknowledged write" : `${count} acknowledged writes`}, ${count === 1 ? "done" : "the oldest done"} ${ago}` : "";
+    const ago = missedFor[operation] ? `${this.length(missedFor[operation])} earlier` : "just before";
+    const stale = count ? ` STALE: misses ${count === 1 ? "an acknowledged write" : `${count} acknowledged writes`}, ${count === 1 ? "completed" : "the oldest completed"} ${ago}` : "";
     return said + result + after + stale;
   }
 
@@ -139,7 +139,7 @@ class Words {
   counted(operation) {
     const { counted, kind } = this.run.operations;
     const lanes = [...counted.of(operation)].map((lane) => this.lane(lane));
-    return lanes.length ? `${kind[operation] === 0 ? "Answers" : "Acknowledgements"} that counted: ${lanes.join(", ")}` : null;
+    return lanes.length ? `${kind[operation] === 0 ? "Responses" : "Acknowledgements"} in the quorum: ${lanes.join(", ")}` : null;
   }
 
   /** An event of a story: who, what, and whether something went wrong. */
@@ -153,20 +153,20 @@ class Words {
       case "stored": {
         const fresh = of.versions.filter((version) => !of.before.includes(version));
         const kept = of.versions.filter((version) => of.before.includes(version));
-        const beside = fresh.length && kept.length ? `, BESIDE ${this.versions(kept)}` : "";
-        const news = of.versions.length ? `stores ${this.versions(fresh.length ? fresh : kept)}${BROUGHT_BY[of.by]}${beside}` : "has no copy any more";
+        const beside = fresh.length && kept.length ? `, concurrent with ${this.versions(kept)}` : "";
+        const news = of.versions.length ? `stores ${this.versions(fresh.length ? fresh : kept)}${BROUGHT_BY[of.by]}${beside}` : "drops its copy";
         return { who: this.lane(of.lane), what: news };
       }
       case "hint":
-        return { who: this.lane(of.holder), what: `keeps a hint for ${this.lane(of.owner)}${of.version >= 0 ? `: ${this.version(of.version)}` : ""}` };
+        return { who: this.lane(of.holder), what: `stores a hint for ${this.lane(of.owner)}${of.version >= 0 ? `: ${this.version(of.version)}` : ""}` };
       case "hintEnd":
-        return { who: this.lane(of.holder), what: `its hint for ${this.lane(of.owner)} is ${ENDS_OF_HINTS[of.end]}`, isBad: of.end > 2 };
+        return { who: this.lane(of.holder), what: `hint for ${this.lane(of.owner)} ${ENDS_OF_HINTS[of.end]}`, isBad: of.end > 2 };
       case "lost":
-        return { who: this.value(of), what: "is LOST: its last copy is gone, and nobody who wrote later had seen it", isBad: true };
+        return { who: this.value(of), what: "is LOST: its last copy is gone, and no later writer had read it", isBad: true };
       case "suspicion":
         return { who: this.lane(run.suspicions.who[of]), what: `suspects ${this.lane(run.suspicions.whom[of])}` };
       default: {
-        const [begins, ends] = of.down !== undefined ? ["crashes", "is back"] : of.paused !== undefined ? ["is paused", "goes on"] : ["begins", "is over"];
+        const [begins, ends] = of.down !== undefined ? ["crashes", "restarts"] : of.paused !== undefined ? ["is paused", "resumes"] : ["begins", "ends"];
         const who = of.down ?? of.paused;
         return { who: who === undefined ? of.name : this.lane(who), what: `${kind === "begins" ? begins : ends}${of.text ? `: ${of.text}` : ""}`, isBad: kind === "begins" };
       }

@@ -207,7 +207,7 @@ fn visibility_leaves_out_what_is_always_fresh_and_says_so() {
     // The median of 3/2/2 is 0, but one of its runs had stale reads.
     let notes = [
         "No read was stale with 3/3/3.",
-        "At 100% at each of these times, but not without stale reads: 3/2/2 (2 stale in all).",
+        "Not drawn, because their stale reads fall outside these times: 3/2/2 (2 stale).",
     ];
     assert_eq!(figure.notes, notes);
 }
@@ -219,8 +219,8 @@ fn what_never_converged_is_said_not_drawn() {
     assert_eq!(places(&figure.panels[0].series[0]), [(500.0, 0.0)]);
     assert_eq!(figure.panels[0].series[0].points[0].x_interval, Some((400.0, f64::INFINITY)));
     let notes = [
-        "Not by the end of the run with 3/2/2.",
-        "An interval that reaches the edge has no end: some runs never came so far.",
+        "Not reached by the end of the run: 3/2/2.",
+        "An interval that reaches the edge is unbounded: some runs never got there.",
     ];
     assert_eq!(figure.notes, notes);
 }
@@ -254,8 +254,12 @@ fn the_timeline_has_gaps_where_there_is_no_value_and_shades_where_there_is_a_fau
     assert_eq!(names, ["timeline", "latency", "load"]);
     let figure = named(&figures, "timeline");
     let labels: Vec<&str> = figure.panels.iter().map(|panel| panel.y.label.as_str()).collect();
-    assert_eq!(labels, ["Operations per second", "P99 (ms)", "Success", "Stale reads"], "no hints, nobody compared");
-    assert_eq!(figure.about, "small, seed 7. One value a bucket of time.");
+    assert_eq!(
+        labels,
+        ["Operations per second", "P99 (ms)", "Success rate", "Stale reads"],
+        "no hints, nobody compared"
+    );
+    assert_eq!(figure.about, "small, seed 7. One value per time bucket.");
     let latency = &figure.panels[1].series;
     assert_eq!(latency.len(), 1, "no put has a P99");
     assert_eq!(latency[0].points.iter().map(|point| point.x).collect::<Vec<_>>(), [0.0, 1.0, 2.0, 3.0, 4.0]);
@@ -381,10 +385,7 @@ fn figures_go_beside_the_results_and_are_named() {
     assert_eq!(lines[3], "small/figures/trade-off-get.svg");
     assert!(lines.iter().all(|line| directory.path().join(line).is_file()));
     let said = text(&output.stderr);
-    assert!(
-        said.contains("small/sweep: nothing to show for lost-writes, latency-put, latency-update, balance"),
-        "{said}"
-    );
+    assert!(said.contains("small/sweep: no data for lost-writes, latency-put, latency-update, balance"), "{said}");
     let again = common::run(&["plot", "small/sweep", "--figure", "visibility", "-o", "out"], directory.path());
     assert_eq!(text(&again.stdout), "out/visibility.svg\nout/visibility.png\n");
     let read = |path: &str| fs::read(directory.path().join(path)).expect("it is there");

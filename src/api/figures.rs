@@ -1,13 +1,13 @@
 //! Figures and the HTML report of results.
 
 use super::{Error, Results};
-use crate::plot::{self, Sheet, figure};
+use crate::plot::{Caption, Drawing, Sheet};
 use crate::view::figures;
-use crate::view::page::page_beside;
+use crate::view::page::page_of;
 
 /// A figure of results.
 #[derive(Clone, Debug)]
-pub struct Figure(pub(super) figure::Figure);
+pub struct Figure(pub(super) Drawing);
 
 /// What a figure or diagram is drawn for. Lengths are in pixels, 96 to an inch.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
@@ -50,34 +50,35 @@ impl Layout {
 impl Figure {
     /// Its name, such as `trade-off-get`.
     pub fn name(&self) -> &str {
-        &self.0.name
+        self.0.caption().name
     }
 
     /// Its title.
     pub fn title(&self) -> &str {
-        &self.0.title
+        self.0.caption().title
     }
 
     /// Title and notes as one paragraph.
     pub fn caption(&self) -> String {
-        format!("{}. {} {}", self.0.title, self.0.about, self.0.notes.join(" "))
+        let Caption { title, about, notes, .. } = self.0.caption();
+        format!("{title}. {about} {}", notes.join(" "))
     }
 
     /// The figure as an SVG file.
     pub fn svg(&self, layout: &Layout) -> Result<String, Error> {
-        Ok(String::from_utf8_lossy(&plot::svg(&self.0, &self.sheet(layout)?)).into_owned())
+        Ok(String::from_utf8_lossy(&self.0.svg(&self.sheet(layout)?)).into_owned())
     }
 
     /// The figure as a PNG file, with twice the resolution.
     #[cfg(not(target_family = "wasm"))]
     pub fn png(&self, layout: &Layout) -> Result<Vec<u8>, Error> {
-        Ok(plot::png(&self.0, &self.sheet(layout)?))
+        Ok(self.0.png(&self.sheet(layout)?))
     }
 
     /// A figure is never higher than it was asked to be.
     pub(super) fn sheet(&self, layout: &Layout) -> Result<Sheet, Error> {
         let sheet = layout.sheet(Sheet::default().width).map_err(Error::input)?;
-        match sheet.height.map(|height| (height, plot::height(&self.0, &sheet))) {
+        match sheet.height.map(|height| (height, self.0.height(&sheet))) {
             Some((height, least)) if least > height + 0.5 => {
                 Err(Error::input(format!("--height: {} needs {}mm", self.name(), (least * 25.4 / 96.0).ceil())))
             }
@@ -89,7 +90,7 @@ impl Figure {
 impl Results {
     /// All figures that these results have data for.
     pub fn figures(&self) -> Result<Vec<Figure>, Error> {
-        Ok(figures::all(self.tables()?).into_iter().map(Figure).collect())
+        Ok(figures::drawings(self.tables()?).into_iter().map(Figure).collect())
     }
 
     /// A self-contained HTML page with the figures, the tables and the scenario.
@@ -100,6 +101,6 @@ impl Results {
     /// The same with a link to the file of its [`playback`](Results::playback).
     pub fn report_beside(&self, playback: Option<&str>) -> Result<String, Error> {
         let tables = self.tables()?;
-        page_beside(tables, &figures::all(tables), playback).map_err(Error::stored)
+        page_of(tables, &figures::drawings(tables), playback).map_err(Error::stored)
     }
 }

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::{Error, Figure, Layout, OutputError, Results, write_file};
-use crate::plot::Sheet;
+use crate::plot::{Drawing, Sheet};
 use crate::results::reader;
 use crate::scenario::errors::nearest;
 use crate::view::figures;
@@ -81,11 +81,11 @@ impl Results {
         Ok(match (choice, self.tables()?) {
             (FigureChoice::All, _) => self.figures()?,
             (FigureChoice::Named(names), _) => {
-                self.figures()?.into_iter().filter(|figure| names.contains(&figure.0.name)).collect()
+                self.figures()?.into_iter().filter(|figure| names.iter().any(|name| name == figure.name())).collect()
             }
             (FigureChoice::Metric { y, x, by }, reader::Results::Sweep(sweep)) => {
                 let figure = figures::against(sweep, y, x, by.as_deref());
-                vec![Figure(figure.map_err(Error::about(&self.place().to_string_lossy()))?)]
+                vec![Figure(Drawing::Chart(figure.map_err(Error::about(&self.place().to_string_lossy()))?))]
             }
             (FigureChoice::Metric { .. }, reader::Results::Run(_)) => Vec::new(),
         })
@@ -132,7 +132,7 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
         let mut absent = figures::names(tables);
         absent.retain(|name| drawn.iter().all(|figure| figure.name() != *name));
         if *choice == FigureChoice::All && !absent.is_empty() {
-            plots.notes.push(format!("{place}: nothing to show for {}", absent.join(", ")));
+            plots.notes.push(format!("{place}: no data for {}", absent.join(", ")));
         }
     }
     Ok(plots)
@@ -143,7 +143,7 @@ fn each_figure_is_somewhere(choice: &FigureChoice, chosen: &Drawings<'_>) -> Res
     let mut drawn = chosen.iter().flat_map(|(_, figures)| figures);
     let missing = match choice {
         FigureChoice::Metric { .. } if drawn.next().is_none() => {
-            return Err(Error::input("--y and --x need results of a sweep; these are of one run"));
+            return Err(Error::input("--y and --x need results of a sweep, not of a single run"));
         }
         FigureChoice::Named(names) => names.iter().find(|name| drawn.clone().all(|figure| figure.name() != *name)),
         _ => None,
@@ -151,14 +151,14 @@ fn each_figure_is_somewhere(choice: &FigureChoice, chosen: &Drawings<'_>) -> Res
     let Some(name) = missing else { return Ok(()) };
     let mut known: Vec<String> = Vec::new();
     for (results, _) in chosen {
-        known.extend(results.figures()?.into_iter().map(|figure| figure.0.name));
+        known.extend(results.figures()?.iter().map(|figure| figure.name().to_string()));
     }
     known.dedup();
     let hint = match nearest(name, known.iter().map(String::as_str)) {
         Some(near) => format!("did you mean `{near}`?"),
-        None => format!("there are {}", known.join(", ")),
+        None => format!("available: {}", known.join(", ")),
     };
-    Err(Error::input(format!("no figure `{name}` of these results; {hint}")))
+    Err(Error::input(format!("these results have no figure `{name}`; {hint}")))
 }
 
 /// Figures of two results must not have the same path.

@@ -7,10 +7,10 @@ use crate::{FigureChoice, ImageFormat, Layout, PlotOptions, Results, plot_all};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct PlotArguments {
-    /// Directories of results: of a run, of a sweep, or one that holds such
+    /// Results of runs or sweeps, or directories that contain them
     #[arg(required = true, value_name = "DIR")]
     directories: Vec<PathBuf>,
-    /// Output directory, instead of `figures` beside the results
+    /// Output directory [default: `figures` next to the results]
     #[arg(short, long, value_name = "DIR")]
     out: Option<PathBuf>,
     /// File format
@@ -19,7 +19,7 @@ pub(super) struct PlotArguments {
     /// Only these figures
     #[arg(long, value_name = "NAME", num_args = 1.., value_delimiter = ',', conflicts_with = "y")]
     figure: Vec<String>,
-    /// One figure instead: this metric of a sweep …
+    /// Draw one custom figure: this metric of a sweep …
     #[arg(long, value_name = "METRIC", requires = "x")]
     y: Option<String>,
     /// … against this axis or metric
@@ -28,7 +28,7 @@ pub(super) struct PlotArguments {
     /// … with a line for each value on this axis
     #[arg(long, value_name = "AXIS", requires = "y")]
     by: Option<String>,
-    /// Height on paper; else as high as the figure needs
+    /// Height on paper [default: what the figure needs]
     #[arg(long, value_name = "LENGTH", value_parser = length)]
     height: Option<f64>,
     #[command(flatten)]
@@ -41,13 +41,13 @@ pub(super) struct SheetArguments {
     /// Width on paper, like 84mm, 3.3in, 240pt or 320px
     #[arg(long, value_name = "LENGTH", value_parser = length)]
     width: Option<f64>,
-    /// Size of the smallest text; 9pt, and 7pt with --width
+    /// Size of the smallest text [default: 9pt, or 7pt with --width]
     #[arg(long, value_name = "LENGTH", value_parser = length)]
     font_size: Option<f64>,
-    /// Without title and notes, which belong into a caption
+    /// Omit title and notes, and print them for use in a caption
     #[arg(long)]
     no_title: bool,
-    /// Texts of SVG files stay texts, which need the reader's fonts
+    /// Keep text in SVG files as text, which needs the reader's fonts
     #[arg(long)]
     text: bool,
 }

@@ -7,7 +7,7 @@ use super::canvas::{Align, At, Canvas, Dashes, Ink};
 use super::escaped;
 use super::font::width;
 use super::labels::{Rect, Segment, Side, Wanted, placed};
-use super::layout::{LINE, Layout, Place, SMALL, TEXT, TITLE, end_shown, is_named_at_its_end, name_shown};
+use super::layout::{Frame, LINE, Layout, Place, SMALL, TEXT, TITLE, end_shown, is_named_at_its_end, name_shown};
 use crate::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale, Series, stairs};
 
 /// The paper.
@@ -23,7 +23,7 @@ const SHADE: Ink = GRAY.clear(0.14);
 
 /// The palette of Okabe and Ito (2008), which people with any kind of colour vision tell apart. Its yellow is left out:
 /// it is too light for lines on white.
-const COLORS: [Ink; 7] = [
+pub const COLORS: [Ink; 7] = [
     Ink::solid("c0", (0, 114, 178)),
     Ink::solid("c1", (213, 94, 0)),
     Ink::solid("c2", (0, 158, 115)),
@@ -34,7 +34,7 @@ const COLORS: [Ink; 7] = [
 ];
 
 /// The same colours for texts: darker, for contrast.
-const TEXT_COLORS: [Ink; 7] = [
+pub const TEXT_COLORS: [Ink; 7] = [
     Ink::solid("t0", (0, 99, 156)),
     Ink::solid("t1", (179, 79, 0)),
     Ink::solid("t2", (0, 122, 89)),
@@ -104,19 +104,31 @@ pub fn mark_size(is_small: bool) -> f64 {
     if is_small { 3.2 } else { DOT }
 }
 
-/// Draws all of it.
-pub fn figure(figure: &Figure, layout: &Layout, canvas: &mut dyn Canvas) {
-    let Layout { margin, size: (full, _), .. } = *layout;
-    let mut y = margin + TITLE * 0.8;
-    for line in &layout.title {
-        canvas.text(line, (margin, y), Align::Left, TITLE, BLACK);
+/// Draws the title and the lines below it.
+pub fn heading(frame: &Frame, canvas: &mut dyn Canvas) {
+    let mut y = frame.margin + TITLE * 0.8;
+    for line in &frame.title {
+        canvas.text(line, (frame.margin, y), Align::Left, TITLE, BLACK);
         y += 26.0;
     }
     y -= 4.0;
-    for line in &layout.about {
-        canvas.text(line, (margin, y), Align::Left, TEXT, GRAY);
+    for line in &frame.about {
+        canvas.text(line, (frame.margin, y), Align::Left, TEXT, GRAY);
         y += 19.0;
     }
+}
+
+/// Draws the notes from a base line down.
+pub fn notes(frame: &Frame, first: f64, canvas: &mut dyn Canvas) {
+    for (number, note) in frame.notes.iter().enumerate() {
+        canvas.text(note, (frame.margin, first + number as f64 * LINE), Align::Left, SMALL, GRAY);
+    }
+}
+
+/// Draws all of it.
+pub fn figure(figure: &Figure, layout: &Layout, canvas: &mut dyn Canvas) {
+    let full = layout.size.0;
+    heading(&layout.frame, canvas);
     for (x, y, panel, number) in &layout.legend {
         let series = &figure.panels[*panel].series[*number];
         match series.mark {
@@ -126,10 +138,7 @@ pub fn figure(figure: &Figure, layout: &Layout, canvas: &mut dyn Canvas) {
         canvas.text(&end_shown(&series.name, full), (x + 16.0, y + 4.5), Align::Left, SMALL, BLACK);
     }
     panels(figure, layout, canvas);
-    let (notes, first) = &layout.notes;
-    for (number, note) in notes.iter().enumerate() {
-        canvas.text(note, (margin, first + number as f64 * LINE), Align::Left, SMALL, GRAY);
-    }
+    notes(&layout.frame, layout.notes, canvas);
 }
 
 /// Draws the panels with their axes.
@@ -167,7 +176,7 @@ pub fn panels(figure: &Figure, layout: &Layout, canvas: &mut dyn Canvas) {
             canvas.text(&name_shown(&tick.text, full), at, Align::Right, SMALL, GRAY);
         }
         canvas.close();
-        canvas.text(&label, (layout.margin, place.label), Align::Left, TEXT, BLACK);
+        canvas.text(&label, (layout.frame.margin, place.label), Align::Left, TEXT, BLACK);
         canvas.close();
     }
     let Some(Place { area, x, .. }) = layout.panels.last() else { return };
@@ -232,7 +241,7 @@ fn ink(series: &Series) -> Ink {
     COLORS[series.color % COLORS.len()].clear(if series.pale { 0.5 } else { 1.0 })
 }
 
-fn rectangle(from: At, to: At, ink: Ink, canvas: &mut dyn Canvas) {
+pub fn rectangle(from: At, to: At, ink: Ink, canvas: &mut dyn Canvas) {
     canvas.area(&[from, (to.0, from.1), to, (from.0, to.1)], ink);
 }
 

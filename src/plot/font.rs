@@ -42,7 +42,7 @@ pub fn glyphs(font: &FontRef<'_>, text: &str) -> Vec<(GlyphId, f64, f64)> {
 
 /// The text, shortened to a width.
 pub fn fitting(text: &str, size: f64, most: f64) -> String {
-    if width(text, size) <= most {
+    if width(text, size) <= most + 1e-6 {
         return text.to_string();
     }
     let mut kept = text.to_string();
@@ -85,7 +85,7 @@ mod tests {
     #[test]
     fn every_letter_of_a_figure_is_in_the_font() {
         let font = font();
-        for c in "aZ09 …–×≤≥µλσ²₂→∞%/()[]{}#@é".chars() {
+        for c in "aZ09 <>…–×≤≥µλσ²₂→∞%/()[]{}#@é".chars() {
             assert_ne!(font.glyph_id(c), GlyphId(0), "{c}");
         }
     }

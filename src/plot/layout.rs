@@ -56,14 +56,48 @@ impl Sheet {
     }
 }
 
+/// The texts above and below a drawing, in lines.
+pub struct Frame {
+    pub width: f64,
+    /// Free on all sides.
+    pub margin: f64,
+    pub title: Vec<String>,
+    pub about: Vec<String>,
+    pub notes: Vec<String>,
+    /// Where the drawing begins.
+    pub top: f64,
+}
+
+impl Frame {
+    pub fn of(title: &str, about: &str, notes: &[String], sheet: &Sheet) -> Frame {
+        let width = sheet.width / sheet.scale();
+        let margin = match sheet.has_title {
+            true if width >= GROWN => 24.0,
+            true => 12.0,
+            false => 6.0,
+        };
+        let lines =
+            |text: &str, size| if sheet.has_title { wrapped(text, size, width - 2.0 * margin) } else { Vec::new() };
+        let (title, about) = (lines(title, TITLE), lines(about, TEXT));
+        let top = match sheet.has_title {
+            true => margin + TITLE + (title.len().max(1) - 1) as f64 * 26.0 + about.len() as f64 * 19.0 + 16.0,
+            false => margin,
+        };
+        let notes = notes.iter().flat_map(|note| lines(note, SMALL)).collect();
+        Frame { width, margin, title, about, notes, top }
+    }
+
+    /// The height of the picture, from the end of the drawing and the base line of the first note.
+    pub fn bottom(&self, drawing: f64, first_note: f64) -> f64 {
+        let end = if self.notes.is_empty() { drawing } else { first_note + (self.notes.len() - 1) as f64 * LINE };
+        (end + self.margin * 0.75).ceil()
+    }
+}
+
 pub struct Layout {
     /// Size of the picture.
     pub size: (f64, f64),
-    /// Free on all sides.
-    pub margin: f64,
-    /// Lines of the title.
-    pub title: Vec<String>,
-    pub about: Vec<String>,
+    pub frame: Frame,
     /// Series that are named above the panels, and where: the mark's middle; the base line is that of the text.
     pub legend: Vec<(f64, f64, usize, usize)>,
     /// The panels, from the top.
@@ -74,8 +108,8 @@ pub struct Layout {
     pub x_apart: f64,
     /// Base line of the horizontal axis' name.
     pub x_label: f64,
-    /// Lines of the notes and the base line of the first.
-    pub notes: (Vec<String>, f64),
+    /// Base line of the first note.
+    pub notes: f64,
 }
 
 /// Where a panel is.
@@ -143,15 +177,8 @@ impl Layout {
     }
 
     fn stretched(figure: &Figure, sheet: &Sheet, stretch: f64) -> Layout {
-        let full = sheet.width / sheet.scale();
-        let margin = if sheet.has_title { 24.0 } else { 6.0 };
-        let inner = full - 2.0 * margin;
-        let said = |text: &str, size| if sheet.has_title { wrapped(text, size, inner) } else { Vec::new() };
-        let (title, about) = (said(&figure.title, TITLE), said(&figure.about, TEXT));
-        let y = match sheet.has_title {
-            true => margin + TITLE + (title.len().max(1) - 1) as f64 * 26.0 + about.len() as f64 * 19.0 + 16.0,
-            false => margin,
-        };
+        let frame = Frame::of(&figure.title, &figure.about, &figure.notes, sheet);
+        let Frame { width: full, margin, top: y, .. } = frame;
         let height = |panel: &Panel| height(figure, panel, full) * stretch;
         let left = margin + left_width(figure, full, &height);
         let right = full - margin - right_width(figure, full);
@@ -179,12 +206,9 @@ impl Layout {
             panels.push(Place { width: full, area, label, x: x.clone(), y, y_apart });
         }
         let x_label = top - 16.0 + 20.0 + 22.0;
-        let notes: Vec<String> = figure.notes.iter().flat_map(|note| said(note, SMALL)).collect();
-        let first_note = x_label + 26.0;
-        let end = if notes.is_empty() { x_label } else { first_note + (notes.len() - 1) as f64 * LINE };
-        let bottom = (end + margin * 0.75).ceil();
-        let (size, notes, x_apart) = ((full, bottom), (notes, first_note), x_apart(&figure.x, full));
-        Layout { size, margin, title, about, legend, panels, shades, x_apart, x_label, notes }
+        let notes = x_label + 26.0;
+        let (size, x_apart) = ((full, frame.bottom(x_label, notes)), x_apart(&figure.x, full));
+        Layout { size, frame, legend, panels, shades, x_apart, x_label, notes }
     }
 }
 

@@ -7,12 +7,14 @@
 mod axis;
 mod canvas;
 mod draw;
+mod drawing;
 pub mod figure;
 mod font;
 mod labels;
 mod layout;
 #[cfg(not(target_family = "wasm"))]
 mod pixels;
+pub mod scorecard;
 mod svg;
 
 use figure::Figure;
@@ -21,6 +23,7 @@ use svg::Svg;
 
 pub use canvas::{Align, At, Canvas, Dashes, Ink};
 pub use draw::{BLACK, GRAY, GRID, PAPER, WHOLE};
+pub use drawing::{Caption, Drawing};
 pub use font::{fitting, width, wrapped};
 pub use layout::Sheet;
 pub use layout::{SMALL, TITLE};
@@ -42,7 +45,7 @@ pub fn svg_of(title: &str, size: At, sheet: &Sheet, draw: impl FnOnce(&mut dyn C
 /// The panels and axes of the figure as an element of a page, which says title and notes in words of its own.
 pub fn element(figure: &Figure) -> String {
     let layout = Layout::of(figure, &Sheet::default());
-    let (margin, full) = (layout.margin, layout.size.0);
+    let (margin, full) = (layout.frame.margin, layout.size.0);
     let mut svg = Svg::in_page();
     draw::panels(figure, &layout, &mut svg);
     let top = layout.panels.first().map_or(0.0, |place| place.label - margin / 2.0);

@@ -18,6 +18,7 @@ use crate::results::files::{OutputError, pretty};
 use crate::results::run_dir::RunDir;
 use crate::results::summary::{held, number};
 use crate::results::tables::{self, Lines, axes, csv, header, of_setting, texts};
+use crate::scenario::quantity::AxisUnit;
 use crate::scenario::sweep::{AxisValue, points_of};
 
 /// Quantiles of `latency.csv`: finer than those of a run, as many runs have more samples.
@@ -98,7 +99,12 @@ impl Sweep<'_> {
     pub fn summary(&self) -> String {
         let axes = self.campaign.loaded.base.sweep.axes.iter().map(|axis| {
             let points: Vec<String> = points_of(axis).iter().map(|point| point.label()).collect();
-            json!({ "name": axis.name.to_string(), "values": points })
+            let mut json = json!({ "name": axis.name.to_string(), "values": points });
+            if let Some(unit) = AxisUnit::of(&points).filter(|unit| *unit != AxisUnit::None) {
+                json["unit"] = json!(unit.name());
+                json["numbers"] = points.iter().map(|label| unit.number(label)).collect();
+            }
+            json
         });
         let settings = self.campaign.loaded.settings.iter().zip(self.replication).map(|(setting, of)| {
             let quorum = match of.quorum {

@@ -22,6 +22,7 @@ pub mod needs;
 pub mod numbers;
 pub mod paths;
 pub mod properties;
+pub mod quantity;
 pub mod rules;
 pub mod scalars;
 pub mod source;

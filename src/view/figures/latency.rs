@@ -1,9 +1,10 @@
 //! Latencies as the share of operations that are slower: the tail is what is seen.
 
-use super::common::{MOST_LINES, MOST_PANELS, OPERATIONS, Setting, Settings, about_run, axis, capital, distinct};
-use super::common::{finite, listed, not_drawn, rows_of, series, value_label};
+use super::common::{MOST_LINES, MOST_PANELS, OPERATIONS, about_run, axis, distinct};
+use super::common::{finite, listed, not_drawn, series, value_label};
+use super::settings::{Setting, Settings};
 use crate::plot::figure::{Figure, Form, Mark, Panel, Point, Scale};
-use crate::results::reader::{Row, RunFiles, SweepFiles};
+use crate::results::reader::{Row, RunFiles};
 
 /// The quantiles of one kind of operation that succeeded; those without enough samples are left out.
 fn points<'a>(rows: impl Iterator<Item = Row<'a>>, op: &str) -> Vec<Point> {
@@ -39,29 +40,28 @@ pub fn of_run(run: &RunFiles) -> Option<Figure> {
     if lines.is_empty() {
         return None;
     }
-    let y = axis("Operations that are slower", Scale::Log, Form::Percent);
+    let y = axis("Share of operations that are slower", Scale::Log, Form::Percent);
     let panel = Panel { title: String::new(), y, series: lines };
-    let about = about_run(run, "Operations that succeeded; a line ends where fewer than ten are slower.");
-    Some(figure("latency", "Latency, and how many operations take longer".into(), about, vec![panel], Vec::new()))
+    let about = about_run(run, "Successful operations only; a line ends where fewer than ten are slower.");
+    Some(figure("latency", "Latency distribution".into(), about, vec![panel], Vec::new()))
 }
 
 /// Up to five settings have a line each. Of more, a panel has those of one value on one axis, and lines of one value on
 /// another have one colour: `by` if it is an axis. With a single axis each panel has the next few settings.
-pub fn of_sweep(sweep: &SweepFiles, op: &str, by: &str) -> Option<Figure> {
-    let settings = Settings::of(sweep);
+pub fn of_sweep(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
     let curves: Vec<(&Setting, Vec<Point>)> = settings
         .list
         .iter()
-        .map(|setting| (setting, points(rows_of(&sweep.latency, setting), op)))
+        .map(|setting| (setting, points(setting.latency.iter().copied(), op)))
         .filter(|(_, points)| !points.is_empty())
         .collect();
     if curves.is_empty() {
         return None;
     }
-    let y = || axis(format!("{}s that are slower", capital(op)), Scale::Log, Form::Percent);
+    let y = || axis(format!("Share of {op}s that are slower"), Scale::Log, Form::Percent);
     let mut notes = Vec::new();
     let mut panels = Vec::new();
-    const ABOUT: &str = "Operations of all seeds together that succeeded.";
+    const ABOUT: &str = "Successful operations, pooled over all seeds.";
     let about = if curves.len() <= MOST_LINES || settings.axes.len() < 2 {
         settings.about_labelled(ABOUT)
     } else {
@@ -97,10 +97,10 @@ pub fn of_sweep(sweep: &SweepFiles, op: &str, by: &str) -> Option<Figure> {
         }
         notes.extend(not_drawn(&groups, MOST_PANELS));
         if settings.axes.len() > 2 {
-            notes.push(format!("Lines of one colour are settings that differ in other axes than {by}."));
+            notes.push(format!("Lines of one colour are settings that differ in axes other than {by}."));
         }
     }
-    let title = format!("Latency of {op}s, and how many take longer");
+    let title = format!("Latency distribution of {op}s");
     Some(figure(&format!("latency-{op}"), title, about, panels, notes))
 }
 

@@ -5,9 +5,9 @@ use crate::plot::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale};
 use crate::results::reader::RunFiles;
 
 const SHARES: [(&str, &str); 3] = [
-    ("load.share", "Of all requests served"),
-    ("coordinator.share", "Of all coordination"),
-    ("stored.share", "Of all stored data"),
+    ("load.share", "Share of requests served"),
+    ("coordinator.share", "Share of requests coordinated"),
+    ("stored.share", "Share of stored data"),
 ];
 
 /// A bar a node, and the share each would have if all had the same.
@@ -37,7 +37,7 @@ pub fn load(run: &RunFiles) -> Option<Figure> {
     Some(Figure {
         name: "load".into(),
         title: "Load of each node".into(),
-        about: about_run(run, "A bar a node, in the order of the cluster; dashed: the mean."),
+        about: about_run(run, "One bar per node; the dashed line is the mean."),
         x: axis("Node", Scale::Names(names), Form::Plain),
         panels,
         shades: Vec::new(),

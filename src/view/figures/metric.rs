@@ -2,9 +2,12 @@
 
 use serde_json::Value as Json;
 
-use super::common::{self, MOST_PANELS, MOST_SERIES, Setting, Settings, axes, axis, distinct, listed, lower};
+use super::common::{self, MOST_PANELS, MOST_SERIES, axis, distinct, listed, lower};
 use super::common::{metric_axis, metric_label, not_drawn, series, value_label, with_interval};
+use super::settings::{Setting, Settings};
+use super::units::NumericAxis;
 use crate::kernel::sort;
+use crate::plot::Drawing;
 use crate::plot::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale};
 use crate::results::reader::{Row, SweepFiles};
 use crate::scenario::errors::nearest;
@@ -20,7 +23,7 @@ const MOST_OF_EXPECTATIONS: usize = 6;
 /// No such metric or axis, with the nearest there is.
 pub fn against(sweep: &SweepFiles, y: &str, x: &str, by: Option<&str>) -> Result<Figure, String> {
     let settings = Settings::of(sweep);
-    let all_axes = axes(sweep);
+    let all_axes = &settings.all_axes;
     let called = |name| axis_called(name, all_axes.iter().map(String::as_str)).unwrap_or(name);
     let (x, by) = (called(x), by.map(called));
     let metrics = metrics(sweep);
@@ -47,14 +50,14 @@ pub fn against(sweep: &SweepFiles, y: &str, x: &str, by: Option<&str>) -> Result
         Some(metric) => Horizontal::Metric(metric),
         None => Horizontal::of_axis(&settings, x),
     };
-    Ok(figure(sweep, &settings, &y, &horizontal, by))
+    Ok(figure(&settings, &y, &horizontal, by))
 }
 
 /// Where the horizontal places come from.
 enum Horizontal {
     Metric(String),
-    /// An axis of numbers.
-    Numbers(String),
+    /// An axis of numbers, rates, durations or sizes.
+    Numbers(NumericAxis),
     /// An axis of names.
     Names(String, Vec<String>),
     /// Positions on the ring altogether: nodes times an axis.
@@ -63,26 +66,23 @@ enum Horizontal {
 
 impl Horizontal {
     fn of_axis(settings: &Settings, name: &str) -> Horizontal {
-        let values = settings.values(name);
-        if values.iter().all(|value| number(value).is_some()) {
-            Horizontal::Numbers(name.to_string())
-        } else {
-            Horizontal::Names(name.to_string(), values)
-        }
+        let names = || Horizontal::Names(name.to_string(), settings.values(name));
+        NumericAxis::of(settings, name).map_or_else(names, Horizontal::Numbers)
     }
 
     /// The axis of the sweep that is used up.
     fn used(&self) -> &str {
         match self {
             Horizontal::Metric(_) => "",
-            Horizontal::Numbers(axis) | Horizontal::Names(axis, _) | Horizontal::Positions(axis) => axis,
+            Horizontal::Numbers(axis) => &axis.name,
+            Horizontal::Names(axis, _) | Horizontal::Positions(axis) => axis,
         }
     }
 
-    fn place(&self, setting: &Setting, row: &Row<'_>) -> Option<(f64, Option<(f64, f64)>)> {
+    fn place(&self, setting: &Setting) -> Option<(f64, Option<(f64, f64)>)> {
         match self {
-            Horizontal::Metric(column) => with_interval(row, column),
-            Horizontal::Numbers(axis) => Some((number(setting.value(axis))?, None)),
+            Horizontal::Metric(column) => with_interval(&setting.summary, column),
+            Horizontal::Numbers(axis) => Some((axis.place(setting)?, None)),
             Horizontal::Names(axis, names) => {
                 let at = names.iter().position(|name| name == setting.value(axis))?;
                 Some((at as f64, None))
@@ -92,9 +92,9 @@ impl Horizontal {
     }
 
     /// The point of a setting, unless it has no value.
-    fn point(&self, setting: &Setting, row: &Row<'_>, y: &str) -> Option<Point> {
-        let (x, x_interval) = self.place(setting, row)?;
-        let (y, y_interval) = with_interval(row, y)?;
+    fn point(&self, setting: &Setting, y: &str) -> Option<Point> {
+        let (x, x_interval) = self.place(setting)?;
+        let (y, y_interval) = with_interval(&setting.summary, y)?;
         Some(Point { x, y, x_interval, y_interval, ..setting.point() })
     }
 
@@ -109,7 +109,8 @@ impl Horizontal {
     fn label(&self) -> String {
         match self {
             Horizontal::Metric(column) => metric_label(column),
-            Horizontal::Numbers(axis) | Horizontal::Names(axis, _) => axis.clone(),
+            Horizontal::Numbers(axis) => axis.label(),
+            Horizontal::Names(axis, _) => axis.clone(),
             Horizontal::Positions(axis) => format!("Size of the metadata: nodes × {axis}"),
         }
     }
@@ -120,21 +121,21 @@ fn number(text: &str) -> Option<f64> {
 }
 
 /// Numbers over more than a decade have a logarithmic axis.
-fn scale_of(values: impl Iterator<Item = f64> + Clone) -> Scale {
+pub fn scale_of(values: impl Iterator<Item = f64> + Clone) -> Scale {
     let least = values.clone().fold(f64::INFINITY, f64::min);
     let most = values.fold(0.0, f64::max);
     if least > 0.0 && most / least >= 10.0 { Scale::Log } else { Scale::Linear }
 }
 
-fn figure(sweep: &SweepFiles, settings: &Settings, y: &str, x: &Horizontal, by: Option<&str>) -> Figure {
+fn figure(settings: &Settings, y: &str, x: &Horizontal, by: Option<&str>) -> Figure {
     let others: Vec<String> = settings.axes.iter().filter(|axis| *axis != x.used()).cloned().collect();
     let few = |axis: &&String| settings.has_colors_for(axis);
     let by = by.map(String::from).or_else(|| others.iter().rev().find(few).cloned()).unwrap_or_default();
     let rest: Vec<String> = others.into_iter().filter(|axis| *axis != by).collect();
     let is_panel_label =
         |setting: &Setting| if rest.is_empty() { String::new() } else { settings.label_on(setting, &rest) };
-    let groups: Vec<String> = settings.list.iter().map(is_panel_label).collect();
-    let groups = distinct(groups.iter().map(String::as_str));
+    let panel_labels: Vec<String> = settings.list.iter().map(is_panel_label).collect();
+    let groups = distinct(panel_labels.iter().map(String::as_str));
     let colors = settings.values(&by);
     let mut notes = Vec::new();
     let mut never = Vec::new();
@@ -143,12 +144,12 @@ fn figure(sweep: &SweepFiles, settings: &Settings, y: &str, x: &Horizontal, by: 
     for group in groups.iter().take(MOST_PANELS) {
         let mut drawn = Vec::new();
         for (color, value) in colors.iter().take(MOST_SERIES).enumerate() {
-            let rows = settings.list.iter().zip(sweep.settings.rows());
-            let own = rows.filter(|(setting, _)| is_panel_label(setting) == *group && setting.value(&by) == value);
-            let own: Vec<(&Setting, Row<'_>)> = own.collect();
-            let is_never = |row: &Row<'_>| row.number(y) == Some(f64::INFINITY);
-            never.extend(own.iter().filter(|(_, row)| is_never(row)).map(|(setting, _)| settings.label(setting)));
-            let mut points: Vec<Point> = own.iter().filter_map(|(setting, row)| x.point(setting, row, y)).collect();
+            let own = settings.list.iter().zip(&panel_labels);
+            let own = own.filter(|(setting, label)| *label == group && setting.value(&by) == value);
+            let own: Vec<&Setting> = own.map(|(setting, _)| setting).collect();
+            let is_never = |setting: &&&Setting| setting.summary.number(y) == Some(f64::INFINITY);
+            never.extend(own.iter().filter(is_never).map(|setting| settings.label(setting)));
+            let mut points: Vec<Point> = own.iter().filter_map(|setting| x.point(setting, y)).collect();
             if points.is_empty() {
                 continue;
             }
@@ -202,8 +203,8 @@ fn file_name(text: &str) -> String {
 
 /// The metrics of a sweep: columns with a `.low` beside them.
 fn metrics(sweep: &SweepFiles) -> Vec<String> {
-    let header = sweep.settings.header();
-    header.iter().filter(|name| sweep.settings.has(&format!("{name}.low"))).cloned().collect()
+    let pairs = sweep.settings.header().windows(2);
+    pairs.filter(|pair| pair[1].strip_suffix(".low") == Some(&pair[0])).map(|pair| pair[0].clone()).collect()
 }
 
 /// The column of a metric, whose name need not have its unit.
@@ -213,11 +214,12 @@ fn column(metrics: &[String], name: &str) -> Option<String> {
 }
 
 /// A metric of every setting, a row each.
-fn by_setting(sweep: &SweepFiles, settings: &Settings, metric: &str) -> Option<Figure> {
+fn by_setting(settings: &Settings, metric: &str) -> Option<Figure> {
     let y = settings.as_axis()?;
     let mut points = Vec::new();
     let mut never = Vec::new();
-    for (at, (setting, row)) in settings.list.iter().zip(sweep.settings.rows()).enumerate() {
+    for (at, setting) in settings.list.iter().enumerate() {
+        let row = setting.summary;
         if row.number(metric) == Some(f64::INFINITY) {
             never.push(settings.label(setting));
         }
@@ -232,7 +234,7 @@ fn by_setting(sweep: &SweepFiles, settings: &Settings, metric: &str) -> Option<F
     let is_open = |point: &Point| point.x_interval.is_some_and(|(_, high)| high.is_infinite());
     let mut notes: Vec<String> = common::never(&never).into_iter().collect();
     if points.iter().any(is_open) {
-        notes.push("An interval that reaches the edge has no end: some runs never came so far.".into());
+        notes.push("An interval that reaches the edge is unbounded: some runs never got there.".into());
     }
     Some(Figure {
         name: file_name(metric),
@@ -246,15 +248,15 @@ fn by_setting(sweep: &SweepFiles, settings: &Settings, metric: &str) -> Option<F
 }
 
 /// Time from the end of the last fault until all replicas agree, by setting.
-pub fn convergence(sweep: &SweepFiles) -> Option<Figure> {
+pub fn convergence(settings: &Settings) -> Option<Figure> {
     const TIME: &str = "convergence.time_ms";
-    let settings = Settings::of(sweep);
+    let sweep = settings.files;
     // In a run without writes after a fault there is nothing to agree on.
     let is_some = |row: Row<'_>| row.number(TIME).is_some_and(|time| time > 0.0);
     if !sweep.settings.rows().any(is_some) {
         return None;
     }
-    by_setting(sweep, &settings, TIME).map(|figure| Figure {
+    by_setting(settings, TIME).map(|figure| Figure {
         name: "convergence".into(),
         title: "Time until all replicas agree".into(),
         ..figure
@@ -262,36 +264,36 @@ pub fn convergence(sweep: &SweepFiles) -> Option<Figure> {
 }
 
 /// Acknowledged writes that are lost, if there are any.
-pub fn lost_writes(sweep: &SweepFiles) -> Option<Figure> {
+pub fn lost_writes(settings: &Settings) -> Option<Figure> {
     const LOST: &str = "lost.writes";
     let is_any = |row: Row<'_>| row.number(LOST).is_some_and(|lost| lost > 0.0);
-    if sweep.settings.rows().any(is_any) { by_setting(sweep, &Settings::of(sweep), LOST) } else { None }
+    if settings.files.settings.rows().any(is_any) { by_setting(settings, LOST) } else { None }
 }
 
 /// Balance of the ring against the size of its metadata (Dynamo, Figure 8).
-pub fn balance(sweep: &SweepFiles) -> Option<Figure> {
+pub fn balance(settings: &Settings) -> Option<Figure> {
     const BALANCE: &str = "ring.efficiency";
     const AXIS: &str = "per_node";
-    let settings = Settings::of(sweep);
+    let sweep = settings.files;
     let is_there = settings.axes.iter().any(|axis| axis == AXIS) && sweep.settings.has(BALANCE);
     let is_numeric = |setting: &Setting| number(setting.value(AXIS)).is_some() && setting.nodes.is_some();
     if !is_there || !settings.list.iter().all(is_numeric) {
         return None;
     }
-    let figure = figure(sweep, &settings, BALANCE, &Horizontal::Positions(AXIS.into()), None);
+    let figure = figure(settings, BALANCE, &Horizontal::Positions(AXIS.into()), None);
     let title = "Balance of the ring against the size of its metadata (Dynamo, Figure 8)".into();
     Some(Figure { name: "balance".into(), title, ..figure })
 }
 
 /// The metrics that the scenario expects something of: against the longest axis of numbers, or by setting if there is
 /// none. What another figure shows already is left out, and what is always 0.
-pub fn of_expectations(sweep: &SweepFiles, others: &[Figure]) -> Vec<Figure> {
-    let settings = Settings::of(sweep);
+pub fn of_expectations(settings: &Settings, others: &[Drawing]) -> Vec<Figure> {
+    let sweep = settings.files;
     let metrics = metrics(sweep);
     let expectations = sweep.summary["expect"].as_array().map_or(&[][..], Vec::as_slice);
     let words = expectations.iter().filter_map(|one| Json::as_str(&one["text"])?.split_whitespace().next());
     let is_shown = |metric: &str| {
-        let is_drawn = |name: &str| others.iter().any(|figure| figure.name.starts_with(name));
+        let is_drawn = |name: &str| others.iter().any(|figure| figure.caption().name.starts_with(name));
         (is_drawn("trade-off") && (metric.starts_with("stale.") || metric.contains("latency.p999")))
             || (is_drawn("availability") && metric.ends_with(".success"))
             || (is_drawn("lost-writes") && metric == "lost.writes")
@@ -302,20 +304,16 @@ pub fn of_expectations(sweep: &SweepFiles, others: &[Figure]) -> Vec<Figure> {
     let columns: Vec<String> = words.filter_map(|word| column(&metrics, word)).collect();
     let wanted = columns.iter().map(String::as_str).filter(|column| !is_shown(column) && is_something(column));
     let columns = distinct(wanted);
-    let longest = settings
-        .axes
-        .iter()
-        .map(|axis| (axis, settings.values(axis)))
-        .filter(|(axis, values)| {
-            values.len() >= 3 && !["n", "r", "w"].contains(&axis.as_str()) && values.iter().all(|v| number(v).is_some())
-        })
-        .max_by_key(|(_, values)| values.len());
+    let axes = settings.axes.iter().filter(|axis| !["n", "r", "w"].contains(&axis.as_str()));
+    let numeric = axes.filter_map(|axis| Some((NumericAxis::of(settings, axis)?, settings.values(axis).len())));
+    let longest = numeric.filter(|(_, count)| *count >= 3).max_by_key(|(_, count)| *count);
+    let longest = longest.map(|(axis, _)| Horizontal::Numbers(axis));
     let make = |metric: &String| match &longest {
-        Some((axis, _)) => {
-            let figure = figure(sweep, &settings, metric, &Horizontal::Numbers(axis.to_string()), None);
+        Some(axis) => {
+            let figure = figure(settings, metric, axis, None);
             figure.panels.iter().any(|panel| !panel.series.is_empty()).then_some(figure)
         }
-        None => by_setting(sweep, &settings, metric),
+        None => by_setting(settings, metric),
     };
     columns.iter().filter_map(make).take(MOST_OF_EXPECTATIONS).collect()
 }

@@ -6,47 +6,62 @@ mod common;
 mod latency;
 mod load;
 mod metric;
+mod settings;
 mod timeline;
 mod trade_off;
+mod units;
 mod visibility;
 
+use crate::plot::Drawing;
 use crate::plot::figure::Figure;
-use crate::results::reader::{Results, RunFiles, SweepFiles};
+use crate::results::reader::{Results, RunFiles};
+use settings::Settings;
 
 pub use metric::against;
 
-type Maker<Files> = (&'static str, fn(&Files) -> Option<Figure>);
+type OfRun = fn(&RunFiles) -> Option<Figure>;
+type OfSweep = fn(&Settings<'_>) -> Option<Drawing>;
 
-const OF_RUNS: &[Maker<RunFiles>] = &[
+const OF_RUNS: &[(&str, OfRun)] = &[
     ("timeline", timeline::timeline),
     ("latency", latency::of_run),
     ("visibility", visibility::of_run),
     ("load", load::load),
 ];
 
-const OF_SWEEPS: &[Maker<SweepFiles>] = &[
-    ("trade-off-get", |sweep| trade_off::trade_off(sweep, "get")),
-    ("trade-off-put", |sweep| trade_off::trade_off(sweep, "put")),
-    ("lost-writes", metric::lost_writes),
-    ("availability", trade_off::availability),
-    ("latency-get", |sweep| latency::of_sweep(sweep, "get", "r")),
-    ("latency-put", |sweep| latency::of_sweep(sweep, "put", "w")),
-    ("latency-update", |sweep| latency::of_sweep(sweep, "update", "w")),
-    ("visibility", visibility::of_sweep),
-    ("convergence", metric::convergence),
-    ("balance", metric::balance),
+const OF_SWEEPS: &[(&str, OfSweep)] = &[
+    ("trade-off-get", |sweep| trade_off::trade_off(sweep, "get").map(Drawing::Chart)),
+    ("trade-off-put", |sweep| trade_off::trade_off(sweep, "put").map(Drawing::Chart)),
+    ("lost-writes", |sweep| metric::lost_writes(sweep).map(Drawing::Chart)),
+    ("availability", |sweep| trade_off::availability(sweep).map(Drawing::Chart)),
+    ("latency-get", |sweep| latency::of_sweep(sweep, "get", "r").map(Drawing::Chart)),
+    ("latency-put", |sweep| latency::of_sweep(sweep, "put", "w").map(Drawing::Chart)),
+    ("latency-update", |sweep| latency::of_sweep(sweep, "update", "w").map(Drawing::Chart)),
+    ("visibility", |sweep| visibility::of_sweep(sweep).map(Drawing::Chart)),
+    ("convergence", |sweep| metric::convergence(sweep).map(Drawing::Chart)),
+    ("balance", |sweep| metric::balance(sweep).map(Drawing::Chart)),
 ];
 
 /// All figures that the results have data for, in the order in which a reader wants them.
-pub fn all(results: &Results) -> Vec<Figure> {
+pub fn drawings(results: &Results) -> Vec<Drawing> {
     match results {
-        Results::Run(run) => OF_RUNS.iter().filter_map(|(_, make)| make(run)).collect(),
+        Results::Run(run) => OF_RUNS.iter().filter_map(|(_, make)| make(run)).map(Drawing::Chart).collect(),
         Results::Sweep(sweep) => {
-            let mut figures: Vec<Figure> = OF_SWEEPS.iter().filter_map(|(_, make)| make(sweep)).collect();
-            figures.extend(metric::of_expectations(sweep, &figures));
-            figures
+            let settings = Settings::of(sweep);
+            let mut drawings: Vec<Drawing> = OF_SWEEPS.iter().filter_map(|(_, make)| make(&settings)).collect();
+            drawings.extend(metric::of_expectations(&settings, &drawings).into_iter().map(Drawing::Chart));
+            drawings
         }
     }
+}
+
+/// Those of the [`drawings`] that are charts.
+pub fn all(results: &Results) -> Vec<Figure> {
+    let chart = |drawing| match drawing {
+        Drawing::Chart(figure) => Some(figure),
+        Drawing::Scorecard(_) => None,
+    };
+    drawings(results).into_iter().filter_map(chart).collect()
 }
 
 /// Names of the figures that results of this kind may have, besides those of single metrics.

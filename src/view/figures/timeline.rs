@@ -1,8 +1,10 @@
 //! A run over time, with its faults shaded.
 
 use super::common::{about_run, axis, finite, series};
+use crate::measure::number::plain;
+use crate::plot::apart;
 use crate::plot::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale, Shade};
-use crate::results::reader::RunFiles;
+use crate::results::reader::{Row, RunFiles};
 
 /// A panel: its axis, and the columns with the names of their lines.
 type Strip = (Axis, &'static [(&'static str, &'static str)]);
@@ -13,27 +15,32 @@ fn strips() -> Vec<Strip> {
     vec![
         (count("Operations per second"), &[("ops.rate_per_s", "")]),
         (axis("P99 (ms)", Scale::Log, Form::Plain), &[("get.latency.p99_ms", "get"), ("put.latency.p99_ms", "put")]),
-        (percent("Success", None, Some(1.0)), &[("get.success", "get"), ("put.success", "put")]),
+        (percent("Success rate", None, Some(1.0)), &[("get.success", "get"), ("put.success", "put")]),
         (percent("Stale reads", Some(0.0), None), &[("stale.fraction", "")]),
-        (count("Hints pending"), &[("hints.pending", "")]),
-        (count("Keys whose replicas differ"), &[("divergent_keys", "")]),
+        (count("Pending hints"), &[("hints.pending", "")]),
+        (count("Divergent keys"), &[("divergent_keys", "")]),
     ]
 }
 
 /// Latency, success, staleness, hints and divergence by bucket of time.
 pub fn timeline(run: &RunFiles) -> Option<Figure> {
-    let end = run.summary["virtual_ms"].as_f64().filter(|end| end.is_finite()).map(|ms| ms / 1e3);
+    let mut end = run.summary["virtual_ms"].as_f64().filter(|end| end.is_finite()).map(|ms| ms / 1e3);
+    let mut rows: Vec<Row> = run.timeline.rows().collect();
     let mut panels = Vec::new();
     let mut notes = Vec::new();
+    if let (Some(shown), Some(whole)) = (before_idle_end(&rows), end) {
+        end = finite(&rows[shown], "at_ms").map(|ms| ms / 1e3);
+        rows.truncate(shown);
+        notes.push(format!("Not drawn: the idle end of the run, up to {} s.", apart(&plain(whole))));
+    }
     for (y, columns) in strips() {
         let mut drawn = Vec::new();
         for (color, (column, name)) in columns.iter().enumerate() {
-            let mut points: Vec<Point> = run
-                .timeline
-                .rows()
+            let mut points: Vec<Point> = rows
+                .iter()
                 .filter_map(|row| {
-                    let x = finite(&row, "at_ms")? / 1e3;
-                    Some(Point { x, y: finite(&row, column).unwrap_or(f64::NAN), ..Point::default() })
+                    let x = finite(row, "at_ms")? / 1e3;
+                    Some(Point { x, y: finite(row, column).unwrap_or(f64::NAN), ..Point::default() })
                 })
                 .collect();
             if points.iter().all(|point| point.y.is_nan()) {
@@ -50,9 +57,9 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
         let is_count = y.least == Some(0.0);
         let all_zero = !drawn.iter().flat_map(|series| &series.points).any(|point| point.y > 0.0);
         if drawn.is_empty() {
-            notes.push(format!("No panel {:?}: no bucket has a value.", y.label));
+            notes.push(format!("{}: no data.", y.label));
         } else if is_count && all_zero {
-            notes.push(format!("No panel {:?}: always 0.", y.label));
+            notes.push(format!("{}: always 0.", y.label));
         } else {
             panels.push(Panel { title: String::new(), y, series: drawn });
         }
@@ -61,13 +68,13 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
         return None;
     }
     if panels.iter().any(|panel| panel.y.label == "P99 (ms)") {
-        notes.push("P99 is of as many buckets together as have 1,000 operations.".into());
+        notes.push("Each P99 pools enough buckets to cover 1,000 operations.".into());
     }
     let x = axis("Virtual time (s)", Scale::Linear, Form::Plain);
     Some(Figure {
         name: "timeline".into(),
         title: "The run over time, faults shaded".into(),
-        about: about_run(run, "One value a bucket of time."),
+        about: about_run(run, "One value per time bucket."),
         x: Axis { least: Some(0.0), most: end, ..x },
         panels,
         shades: shades(run, end),
@@ -75,12 +82,27 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
     })
 }
 
+/// How many buckets to draw, if the run ends with many in which no operation runs and nothing changes. A few of those
+/// stay, to show the final state.
+fn before_idle_end(rows: &[Row<'_>]) -> Option<usize> {
+    let last = rows.last()?;
+    let is_final = |row: &Row<'_>, column: &&str| row.text(column) == last.text(column);
+    let is_idle = |row: &Row<'_>| {
+        row.number("ops.rate_per_s").is_none_or(|rate| rate == 0.0)
+            && ["hints.pending", "divergent_keys", "faults"].iter().all(|column| is_final(row, column))
+    };
+    let busy = rows.iter().rposition(|row| !is_idle(row))? + 1;
+    let shown = busy + 1 + busy / 30;
+    (shown * 10 < rows.len() * 9).then_some(shown)
+}
+
 fn shades(run: &RunFiles, end: Option<f64>) -> Vec<Shade> {
     let faults = run.summary["faults"].as_array().map_or(&[][..], Vec::as_slice);
     let one = |fault: &serde_json::Value| {
         let from = fault["from_ms"].as_f64()? / 1e3;
         let to = fault["to_ms"].as_f64().map(|ms| ms / 1e3).or(end).unwrap_or(from);
-        Some(Shade { from, to, label: fault["step"].as_str().unwrap_or("fault").to_string() })
+        let to = end.map_or(to, |end| to.min(end));
+        (from <= to).then(|| Shade { from, to, label: fault["step"].as_str().unwrap_or("fault").to_string() })
     };
     faults.iter().filter_map(one).collect()
 }

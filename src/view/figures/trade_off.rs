@@ -1,9 +1,12 @@
 //! What a choice of N, R and W buys and costs: latency, staleness and availability of every setting.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value as Json;
 
-use super::common::{MOST_SERIES, OPERATIONS, Setting, Settings, as_text, axis, distinct, finite, metric_axis};
-use super::common::{metric_words, rows_of, series, value_label, with_interval};
+use super::common::{MOST_SERIES, OPERATIONS, axis, distinct, finite, metric_axis};
+use super::common::{metric_words, series, value_label, with_interval};
+use super::settings::{Setting, Settings};
 use crate::kernel::sort;
 use crate::plot::figure::{self, Axis, Figure, Form, Mark, Panel, Point, Scale, Series};
 use crate::results::reader::{Row, SweepFiles};
@@ -13,14 +16,14 @@ const STALE: &str = "stale.fraction";
 const MOST_LABELS: usize = 30;
 
 /// The tail of the latency of one kind of operation against stale reads, and against what fails during a fault.
-pub fn trade_off(sweep: &SweepFiles, op: &str) -> Option<Figure> {
-    let settings = Settings::of(sweep);
+pub fn trade_off(settings: &Settings, op: &str) -> Option<Figure> {
+    let sweep = settings.files;
     let calm = sweep.summary["frontier"]["window"].as_str().filter(|window| *window != "all");
     // P99 where some settings have too few operations for a P99.9.
     let tails = ["p999", "p99"].map(|quantile| format!("{op}.latency.{quantile}_ms"));
-    let count = |latency: &String| placed(sweep, &settings, latency, calm, stale).len();
+    let count = |latency: &String| placed(settings, latency, calm, stale).len();
     let latency = tails.iter().rev().max_by_key(|latency| count(latency))?;
-    let placed = placed(sweep, &settings, latency, calm, stale);
+    let placed = placed(settings, latency, calm, stale);
     if placed.len() < 2 || placed.iter().all(|(_, point)| point.y == 0.0) {
         return None;
     }
@@ -32,7 +35,7 @@ pub fn trade_off(sweep: &SweepFiles, op: &str) -> Option<Figure> {
         }
         None => {
             let beaten = (0..placed.len()).filter(|at| !best.contains(at));
-            let beaten = beaten.map(|at| placed[at].0.number.clone()).collect();
+            let beaten = beaten.map(|at| placed[at].0.number).collect();
             (beaten, "Pale: another setting is as good in both and better in one.".into())
         }
     };
@@ -45,12 +48,12 @@ pub fn trade_off(sweep: &SweepFiles, op: &str) -> Option<Figure> {
         notes.push("Dashed: nothing lies to the left of it and below.".into());
     }
     let mut series = vec![stairs(&best.iter().map(|at| (placed[*at].1.x, placed[*at].1.y)).collect::<Vec<_>>())];
-    series.extend(dots(&settings, &placed, &beaten));
+    series.extend(dots(settings, &placed, &beaten));
     let mut panels = vec![Panel { title: String::new(), y: metric_axis(STALE, Scale::Log), series }];
-    let failing = self::placed(sweep, &settings, latency, calm, failing);
+    let failing = self::placed(settings, latency, calm, failing);
     if failing.iter().any(|(_, point)| point.y > 0.0) {
         let y = axis("Operations that fail, in the worst window of a fault", Scale::Log, Form::Percent);
-        panels.push(Panel { title: String::new(), y, series: dots(&settings, &failing, &beaten) });
+        panels.push(Panel { title: String::new(), y, series: dots(settings, &failing, &beaten) });
     }
     match [&placed, &failing].map(|all| all.iter().filter(|(_, point)| point.y == 0.0).count()).into_iter().max() {
         None | Some(0) => {}
@@ -75,8 +78,9 @@ pub fn trade_off(sweep: &SweepFiles, op: &str) -> Option<Figure> {
 }
 
 /// A dot a setting, with a colour for each value on one axis; those that are beaten are pale.
-fn dots(settings: &Settings, placed: &[(&Setting, Point)], beaten: &[String]) -> Vec<Series> {
+fn dots(settings: &Settings, placed: &[(&Setting, Point)], beaten: &BTreeSet<usize>) -> Vec<Series> {
     let color_axis = color_axis(settings);
+    let best = placed.iter().filter(|(setting, _)| !beaten.contains(&setting.number)).count();
     let mut drawn = Vec::new();
     for (color, value) in distinct(placed.iter().map(|(setting, _)| setting.value(&color_axis))).iter().enumerate() {
         // With one axis the labels say it all.
@@ -85,7 +89,7 @@ fn dots(settings: &Settings, placed: &[(&Setting, Point)], beaten: &[String]) ->
             let is_own =
                 |setting: &Setting| setting.value(&color_axis) == value && beaten.contains(&setting.number) == pale;
             let own = placed.iter().filter(|(setting, _)| is_own(setting)).map(|(_, point)| point.clone());
-            let has_label = placed.len() <= MOST_LABELS || !pale;
+            let has_label = placed.len() <= MOST_LABELS || !pale && best <= MOST_LABELS;
             let own = own.map(|point| if has_label { point } else { Point { label: None, ..point } });
             let own: Vec<Point> = own.collect();
             if !own.is_empty() {
@@ -97,15 +101,15 @@ fn dots(settings: &Settings, placed: &[(&Setting, Point)], beaten: &[String]) ->
 }
 
 /// A number of a setting with its interval.
-type Height = fn(&SweepFiles, &Setting, &Row<'_>) -> Option<(f64, Option<(f64, f64)>)>;
+type Height = fn(&Setting) -> Option<(f64, Option<(f64, f64)>)>;
 
-fn stale(_: &SweepFiles, _: &Setting, whole: &Row<'_>) -> Option<(f64, Option<(f64, f64)>)> {
-    with_interval(whole, STALE)
+fn stale(setting: &Setting) -> Option<(f64, Option<(f64, f64)>)> {
+    with_interval(&setting.summary, STALE)
 }
 
 /// The share of operations that failed in the window of a fault where it is greatest.
-fn failing(sweep: &SweepFiles, setting: &Setting, _: &Row<'_>) -> Option<(f64, Option<(f64, f64)>)> {
-    let (success, interval) = with_interval(&worst(sweep, setting, "ops.success")?, "ops.success")?;
+fn failing(setting: &Setting) -> Option<(f64, Option<(f64, f64)>)> {
+    let (success, interval) = with_interval(&worst(setting, "ops.success")?, "ops.success")?;
     // Without the error of a subtraction from 1.
     let failing = |success: f64| ((1.0 - success) * 1e9).round() / 1e9;
     Some((failing(success), interval.map(|(low, high)| (failing(high), failing(low)))))
@@ -113,22 +117,17 @@ fn failing(sweep: &SweepFiles, setting: &Setting, _: &Row<'_>) -> Option<(f64, O
 
 /// The point of each setting at a height, with its latency in the window `calm`, if there is one.
 fn placed<'s>(
-    sweep: &SweepFiles,
     settings: &'s Settings,
     latency: &str,
     calm: Option<&str>,
     height: Height,
-) -> Vec<(&'s Setting, Point)> {
-    let place = |(setting, whole): (&'s Setting, Row<'_>)| {
-        let before = match calm {
-            Some(window) => Some(rows_of(&sweep.windows, setting).find(|row| row.text("window") == window)?),
-            None => None,
-        };
-        let (x, x_interval) = with_interval(before.as_ref().unwrap_or(&whole), latency)?;
-        let (y, y_interval) = height(sweep, setting, &whole)?;
+) -> Vec<(&'s Setting<'s>, Point)> {
+    let place = |setting: &'s Setting| {
+        let (x, x_interval) = with_interval(setting.medians(calm.unwrap_or("all"))?, latency)?;
+        let (y, y_interval) = height(setting)?;
         Some((setting, Point { x, y, x_interval, y_interval, label: Some(settings.label(setting)), ..setting.point() }))
     };
-    settings.list.iter().zip(sweep.settings.rows()).filter_map(place).collect()
+    settings.list.iter().filter_map(place).collect()
 }
 
 /// N if it varies, else the first axis with few enough values; empty if there is none.
@@ -139,9 +138,9 @@ fn color_axis(settings: &Settings) -> String {
 }
 
 /// Numbers of the settings that another one beats, as the sweep says.
-fn dominated(sweep: &SweepFiles) -> Option<Vec<String>> {
+fn dominated(sweep: &SweepFiles) -> Option<BTreeSet<usize>> {
     let list = sweep.summary["frontier"]["dominated"].as_array()?;
-    Some(list.iter().map(|one| as_text(&one["setting"])).collect())
+    Some(list.iter().filter_map(|one| one["setting"].as_u64()).map(|number| number as usize).collect())
 }
 
 fn measures(sweep: &SweepFiles) -> String {
@@ -181,15 +180,15 @@ fn is_fault(window: &str) -> bool {
 }
 
 /// The window of a fault in which a share is least.
-fn worst<'a>(sweep: &'a SweepFiles, setting: &'a Setting, column: &str) -> Option<Row<'a>> {
-    let rows = rows_of(&sweep.windows, setting).filter(|row| is_fault(row.text("window")));
+fn worst<'a>(setting: &Setting<'a>, column: &str) -> Option<Row<'a>> {
+    let rows = setting.windows.iter().copied().filter(|row| is_fault(row.text("window")));
     let with_value = rows.filter_map(|row| Some((finite(&row, column)?, row)));
     with_value.min_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, row)| row)
 }
 
 /// Success of every setting in the window where it is worst.
-pub fn availability(sweep: &SweepFiles) -> Option<Figure> {
-    let settings = Settings::of(sweep);
+pub fn availability(settings: &Settings) -> Option<Figure> {
+    let sweep = settings.files;
     let y = settings.as_axis()?;
     let windows = distinct(sweep.windows.rows().map(|row| row.text("window")).filter(|window| is_fault(window)));
     let mut drawn: Vec<Series> = Vec::new();
@@ -197,7 +196,7 @@ pub fn availability(sweep: &SweepFiles) -> Option<Figure> {
         let column = format!("{op}.success");
         let mut points = Vec::new();
         for (at, setting) in settings.list.iter().enumerate() {
-            let Some(row) = worst(sweep, setting, &column) else { continue };
+            let Some(row) = worst(setting, &column) else { continue };
             let Some((x, x_interval)) = with_interval(&row, &column) else { continue };
             let place = (x, at as f64);
             let window = row.text("window");
@@ -219,10 +218,10 @@ pub fn availability(sweep: &SweepFiles) -> Option<Figure> {
         return None;
     }
     let title = match &windows[..] {
-        [one] => format!("Operations that succeed in window {one:?}"),
-        _ => "Operations that succeed, in the worst window".to_string(),
+        [one] => format!("Success rate during {one:?}"),
+        _ => "Success rate during the worst fault".to_string(),
     };
-    let x = axis("Operations that succeed", Scale::Linear, Form::Percent);
+    let x = axis("Success rate", Scale::Linear, Form::Percent);
     Some(Figure {
         name: "availability".into(),
         title,

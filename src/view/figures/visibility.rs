@@ -1,11 +1,12 @@
 //! How soon a write is seen: the share of reads that are fresh, against the time since the acknowledgement.
 
-use super::common::{MOST_PANELS, Setting, Settings, about_run, axis, finite, listed, rows_of, series};
+use super::common::{MOST_PANELS, about_run, axis, finite, listed, series};
+use super::settings::{Setting, Settings};
 use crate::kernel::sort;
 use crate::measure::number::plain;
 use crate::measure::share::percent;
 use crate::plot::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale};
-use crate::results::reader::{Row, RunFiles, SweepFiles};
+use crate::results::reader::{Row, RunFiles};
 
 /// Lines with bands that are told apart in one panel.
 const MOST_BANDS: usize = 3;
@@ -33,15 +34,15 @@ fn band<'a>(mut rows: impl Iterator<Item = Row<'a>>) -> String {
     let Some(row) = rows.find(has_band) else { return String::new() };
     let level = percent(row.number("level").unwrap_or_default());
     match row.text("independent") {
-        "pairs" => format!("Band: {level}, exact."),
-        of => format!("Band: {level}, by the spread over {of}."),
+        "pairs" => format!("Band: exact {level} confidence interval."),
+        of => format!("Band: {level} confidence interval, from the variation between {of}."),
     }
 }
 
 fn figure(about: String, panels: Vec<Panel>, notes: Vec<String>) -> Figure {
     Figure {
         name: "visibility".into(),
-        title: "How soon a write is seen".into(),
+        title: "How soon a write becomes visible (t-visibility)".into(),
         about,
         x: axis("Time from the acknowledgement to the read (ms)", Scale::Log, Form::Plain),
         panels,
@@ -51,7 +52,7 @@ fn figure(about: String, panels: Vec<Panel>, notes: Vec<String>) -> Figure {
 }
 
 fn y() -> Axis {
-    Axis { most: Some(1.0), ..axis("Reads that see it", Scale::Linear, Form::Percent) }
+    Axis { most: Some(1.0), ..axis("Reads that see the write", Scale::Linear, Form::Percent) }
 }
 
 pub fn of_run(run: &RunFiles) -> Option<Figure> {
@@ -64,27 +65,26 @@ pub fn of_run(run: &RunFiles) -> Option<Figure> {
 }
 
 /// Stale reads of all runs of a setting.
-fn stale_reads(sweep: &SweepFiles, setting: &Setting) -> f64 {
-    rows_of(&sweep.runs, setting).filter_map(|row| row.number("stale.reads")).sum()
+fn stale_reads(setting: &Setting) -> f64 {
+    setting.runs.iter().filter_map(|row| row.number("stale.reads")).sum()
 }
 
 /// A curve a setting, where reads can be stale; of more than a few each has a panel, since their bands overlap.
-pub fn of_sweep(sweep: &SweepFiles) -> Option<Figure> {
-    let settings = Settings::of(sweep);
+pub fn of_sweep(settings: &Settings) -> Option<Figure> {
     let mut curves: Vec<(&Setting, Vec<Point>)> = Vec::new();
     let (mut never_stale, mut fresh_here) = (Vec::new(), Vec::new());
     for setting in &settings.list {
-        let points = points(rows_of(&sweep.staleness, setting));
+        let points = points(setting.staleness.iter().copied());
         if points.is_empty() {
             continue;
         }
         if points.iter().any(|point| point.y < 1.0) {
             curves.push((setting, points));
-        } else if stale_reads(sweep, setting) == 0.0 {
+        } else if stale_reads(setting) == 0.0 {
             never_stale.push(settings.label(setting));
         } else {
-            let stale = plain(stale_reads(sweep, setting));
-            fresh_here.push(format!("{} ({stale} stale in all)", settings.label(setting)));
+            let stale = plain(stale_reads(setting));
+            fresh_here.push(format!("{} ({stale} stale)", settings.label(setting)));
         }
     }
     // One time makes no curve.
@@ -96,7 +96,7 @@ pub fn of_sweep(sweep: &SweepFiles) -> Option<Figure> {
         notes.push(format!("No read was stale with {}.", listed(&never_stale)));
     }
     if !fresh_here.is_empty() {
-        notes.push(format!("At 100% at each of these times, but not without stale reads: {}.", listed(&fresh_here)));
+        notes.push(format!("Not drawn, because their stale reads fall outside these times: {}.", listed(&fresh_here)));
     }
     let panels: Vec<Panel> = if curves.len() <= MOST_BANDS {
         let lines = curves.into_iter().enumerate();
@@ -110,7 +110,7 @@ pub fn of_sweep(sweep: &SweepFiles) -> Option<Figure> {
         let (drawn, left) = order.split_at(curves.len().min(MOST_PANELS));
         if !left.is_empty() {
             let left: Vec<String> = left.iter().map(|at| settings.label(curves[*at].0)).collect();
-            notes.push(format!("Not drawn, because more often fresh: {}.", listed(&left)));
+            notes.push(format!("Not drawn, because they have fewer stale reads: {}.", listed(&left)));
         }
         let panel = |at: &usize| Panel {
             title: settings.label(curves[*at].0),
@@ -119,7 +119,7 @@ pub fn of_sweep(sweep: &SweepFiles) -> Option<Figure> {
         };
         drawn.iter().map(panel).collect()
     };
-    let band = band(sweep.staleness.rows());
-    let about = settings.about_labelled(format!("Reads of all seeds together. {band}").trim_end());
+    let band = band(settings.files.staleness.rows());
+    let about = settings.about_labelled(format!("Reads pooled over all seeds. {band}").trim_end());
     Some(figure(about, panels, notes))
 }

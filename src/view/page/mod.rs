@@ -6,7 +6,7 @@ mod data;
 
 use super::html::{Page, filled};
 use crate::plot::figure::Figure;
-use crate::plot::{element, escaped, marks};
+use crate::plot::{Drawing, escaped, marks};
 use crate::results::provenance::program;
 use crate::results::reader::Results;
 
@@ -29,6 +29,11 @@ pub fn page(results: &Results, figures: &[Figure]) -> Result<String, String> {
 /// # Errors
 /// As [`page`].
 pub fn page_beside(results: &Results, figures: &[Figure], playback: Option<&str>) -> Result<String, String> {
+    page_of(results, &figures.iter().cloned().map(Drawing::Chart).collect::<Vec<_>>(), playback)
+}
+
+/// The same with figures of any kind.
+pub(crate) fn page_of(results: &Results, figures: &[Drawing], playback: Option<&str>) -> Result<String, String> {
     let mut data = data::of(results)?;
     data["build"] = results.build().to_string().into();
     data["made_by"] = program().into();
@@ -40,13 +45,15 @@ pub fn page_beside(results: &Results, figures: &[Figure], playback: Option<&str>
 }
 
 /// The drawing of a figure with its words around it.
-fn chart(figure: &Figure) -> String {
-    let (name, title, about) = (escaped(&figure.name), escaped(&figure.title), escaped(&figure.about));
-    let notes: String = figure.notes.iter().map(|note| format!("<li>{}</li>", escaped(note))).collect();
+fn chart(figure: &Drawing) -> String {
+    let caption = figure.caption();
+    let class = if matches!(figure, Drawing::Scorecard(_)) { "chart scorecard" } else { "chart" };
+    let [name, title, about] = [caption.name, caption.title, caption.about].map(escaped);
+    let notes: String = caption.notes.iter().map(|note| format!("<li>{}</li>", escaped(note))).collect();
     format!(
-        "<figure class=\"chart\" id=\"figure-{name}\" data-figure=\"{name}\">\n<h3>{title}</h3>\n<p class=\"about\">{about}</p>\n\
+        "<figure class=\"{class}\" id=\"figure-{name}\" data-figure=\"{name}\">\n<h3>{title}</h3>\n<p class=\"about\">{about}</p>\n\
          <div class=\"plot\">{}</div>\n<ul class=\"notes\">{notes}</ul>\n</figure>\n",
-        element(figure)
+        figure.element()
     )
 }
 

@@ -1,0 +1,146 @@
+//! Draws a scorecard.
+
+use super::layout::{CELL_LINE, ColumnPlace, Layout, SIGN, note_lines};
+use super::{Cell, Column, Row, Scorecard, Verdict};
+use crate::canvas::{Align, At, Canvas, Ink};
+use crate::draw::{self, BLACK, COLORS, GRAY, GRID, TEXT_COLORS, WHOLE, rectangle};
+use crate::font::{fitting, width};
+use crate::layout::{LINE, SMALL, TEXT};
+
+/// Places in the palette.
+const BLUE: usize = 0;
+const RED: usize = 1;
+const GREEN: usize = 2;
+const AMBER: usize = 4;
+
+/// Draws all of it.
+pub fn figure(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
+    draw::heading(&layout.frame, canvas);
+    table(card, layout, canvas);
+    draw::notes(&layout.frame, layout.notes, canvas);
+}
+
+/// Draws the headings and the rows.
+pub fn table(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
+    let (left, right) = (layout.frame.margin, layout.size.0 - layout.frame.margin);
+    let (first, last) = (layout.edges[0], layout.edges[layout.edges.len() - 1]);
+    for (key, (x, wide)) in card.keys.iter().zip(&layout.keys) {
+        canvas.text(&fitting(key, TEXT, *wide), (*x, first - 8.0), Align::Left, TEXT, BLACK);
+    }
+    for place in &layout.columns {
+        let mut y = layout.top - 4.0;
+        for line in &place.title {
+            y += LINE;
+            canvas.text(line, (place.left, y), Align::Left, TEXT, BLACK);
+        }
+        for line in &place.details {
+            y += CELL_LINE;
+            canvas.text(line, (place.left, y), Align::Left, SMALL, GRAY);
+        }
+    }
+    for (at, (row, edges)) in card.rows.iter().zip(layout.edges.windows(2)).enumerate() {
+        let (top, bottom) = (edges[0], edges[1]);
+        // Rows that share their first label form a group.
+        let begins_group = at == 0 || card.keys.len() > 1 && card.rows[at - 1].labels.first() != row.labels.first();
+        canvas.line(&[(left, top), (right, top)], if begins_group { GRAY } else { GRID.clear(0.6) }, 1.0, WHOLE);
+        let setting = row.setting.map_or(String::new(), |setting| format!(" data-setting=\"{setting}\""));
+        canvas.open(&|| format!("class=\"row\"{setting} data-area=\"{left} {top} {right} {bottom}\""));
+        if row.is_highlighted {
+            rectangle((left, top), (right, bottom), COLORS[GREEN].clear(0.16), canvas);
+        }
+        self::row(card, row, layout, (top, bottom), canvas);
+        canvas.close();
+    }
+    canvas.line(&[(left, last), (right, last)], GRAY, 1.0, WHOLE);
+}
+
+fn row(card: &Scorecard, row: &Row, layout: &Layout, (top, bottom): (f64, f64), canvas: &mut dyn Canvas) {
+    let lines = row.cells.iter().zip(&layout.columns).map(|(cell, place)| note_lines(cell, place).len()).max();
+    let content = (1 + lines.unwrap_or(0)) as f64 * CELL_LINE + if layout.is_stacked { 4.0 } else { 0.0 };
+    let base = (top + bottom - content) / 2.0 + 11.4;
+    let is_pale = row.verdict == Verdict::Dominated;
+    for (label, (x, wide)) in row.labels.iter().zip(&layout.keys) {
+        canvas.text(&fitting(label, TEXT, *wide), (*x, base), Align::Left, TEXT, if is_pale { GRAY } else { BLACK });
+    }
+    for ((cell, column), place) in row.cells.iter().zip(&card.columns).zip(&layout.columns) {
+        let verdict = if is_pale { Verdict::Dominated } else { cell.verdict };
+        let band = if layout.is_stacked { (base + 2.5, base + 6.5) } else { (base - 10.0, base + 1.6) };
+        bar(cell, verdict, column, place, band, canvas);
+        // Below a number the line of a bound would strike it through.
+        let (from, to) = if layout.is_stacked { (band.0 - 1.5, band.1 + 1.5) } else { (top + 1.0, band.1 + 6.0) };
+        for x in column.bounds.iter().filter_map(|bound| along(*bound, column, place)) {
+            canvas.line(&[(x, from), (x, to)], BLACK, 1.2, if layout.is_stacked { WHOLE } else { (3, 2) });
+        }
+        let text = fitting(&cell.text, SMALL, place.width);
+        let (x, ink) = (place.left, text_ink(verdict));
+        canvas.text(&text, (x, base), Align::Left, SMALL, ink);
+        if matches!(verdict, Verdict::Violated | Verdict::Undecided) {
+            sign(verdict, (x + width(&text, SMALL) + 4.0, base), canvas);
+        }
+        let below = base + if layout.is_stacked { 4.0 } else { 0.0 };
+        for (number, line) in note_lines(cell, place).iter().enumerate() {
+            canvas.text(line, (x, below + (number + 1) as f64 * CELL_LINE), Align::Left, SMALL, GRAY);
+        }
+    }
+    sign(row.verdict, (layout.verdicts, base), canvas);
+    if layout.has_remarks && !row.remark.is_empty() {
+        let x = layout.verdicts + if is_pale || row.verdict == Verdict::None { 0.0 } else { SIGN };
+        let remark = fitting(&row.remark, SMALL, layout.size.0 - layout.frame.margin - x);
+        let ink = if row.verdict == Verdict::Passed { TEXT_COLORS[GREEN] } else { text_ink(row.verdict) };
+        canvas.text(&remark, (x, base), Align::Left, SMALL, ink);
+    }
+}
+
+fn text_ink(verdict: Verdict) -> Ink {
+    match verdict {
+        Verdict::None | Verdict::Passed => BLACK,
+        Verdict::Undecided => TEXT_COLORS[AMBER],
+        Verdict::Violated => TEXT_COLORS[RED],
+        Verdict::Dominated => GRAY,
+    }
+}
+
+/// Where a value lies along the bars of a column; what is beyond a full bar is at its end.
+fn along(value: f64, column: &Column, place: &ColumnPlace) -> Option<f64> {
+    let share = value / column.most.filter(|most| *most > 0.0)?;
+    (!share.is_nan()).then(|| place.bar.0 + place.bar.1 * share.clamp(0.0, 1.0))
+}
+
+/// The bar of a cell between two heights, and its interval.
+fn bar(cell: &Cell, verdict: Verdict, column: &Column, place: &ColumnPlace, band: (f64, f64), canvas: &mut dyn Canvas) {
+    let Some(value) = cell.value.filter(|value| *value > 0.0) else { return };
+    let Some(end) = along(value, column, place) else { return };
+    let ink = match verdict {
+        Verdict::None | Verdict::Passed => COLORS[BLUE].clear(0.55),
+        Verdict::Undecided => COLORS[AMBER],
+        Verdict::Violated => COLORS[RED],
+        Verdict::Dominated => GRAY.clear(0.3),
+    };
+    let (begin, (top, bottom)) = (place.bar.0, band);
+    let middle = (top + bottom) / 2.0;
+    if column.most.is_some_and(|most| value > most) {
+        let neck = end - (bottom - top).max(6.0);
+        return canvas.area(&[(begin, top), (neck, top), (end, middle), (neck, bottom), (begin, bottom)], ink);
+    }
+    // The smallest harm must not look like none.
+    rectangle((begin, top), (end.max(begin + 1.5), bottom), ink, canvas);
+    let ends = cell.interval.and_then(|(low, high)| along(low, column, place).zip(along(high, column, place)));
+    if let Some((low, high)) = ends.filter(|(low, high)| high - low > 2.0) {
+        canvas.line(&[(low, middle), (high, middle)], BLACK.clear(0.7), 1.0, WHOLE);
+    }
+}
+
+/// A tick, a cross or a question mark that begins at a place on a base line. The font has only the last.
+fn sign(verdict: Verdict, (x, y): At, canvas: &mut dyn Canvas) {
+    match verdict {
+        Verdict::Passed => {
+            canvas.line(&[(x, y - 4.5), (x + 3.0, y - 1.0), (x + 9.0, y - 9.5)], TEXT_COLORS[GREEN], 2.0, WHOLE);
+        }
+        Verdict::Violated => {
+            canvas.line(&[(x, y - 8.0), (x + 7.0, y - 1.0)], TEXT_COLORS[RED], 1.6, WHOLE);
+            canvas.line(&[(x, y - 1.0), (x + 7.0, y - 8.0)], TEXT_COLORS[RED], 1.6, WHOLE);
+        }
+        Verdict::Undecided => canvas.text("?", (x, y), Align::Left, TEXT, TEXT_COLORS[AMBER]),
+        Verdict::None | Verdict::Dominated => {}
+    }
+}

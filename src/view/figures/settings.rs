@@ -1,0 +1,229 @@
+//! The settings of a sweep as figures need them: their labels, and their rows of each table.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value as Json;
+
+use super::common::{MOST_NAMES, MOST_SERIES, as_text, axis, distinct, list, shortened, value_label};
+use crate::campaign::statistics::level;
+use crate::measure::share::percent;
+use crate::plot::apart;
+use crate::plot::figure::{Axis, Form, Point, Scale};
+use crate::results::reader::{Row, SweepFiles, Table};
+
+/// The axes that are N, R and W.
+const QUORUM_AXES: [&str; 3] = ["n", "r", "w"];
+/// The axis that `choose` adds, with labels like `3/1/2`.
+const CHOSEN_AXIS: &str = "nrw";
+
+/// One setting of a sweep.
+pub struct Setting<'a> {
+    pub number: usize,
+    /// Name and value on each axis.
+    values: Vec<(String, &'a str)>,
+    /// N, R and W as the scenario spells them, which need not be numbers.
+    quorum: Option<[String; 3]>,
+    pub nodes: Option<u64>,
+    /// Its row of `summary.csv`.
+    pub summary: Row<'a>,
+    pub windows: Vec<Row<'a>>,
+    pub latency: Vec<Row<'a>>,
+    pub staleness: Vec<Row<'a>>,
+    pub runs: Vec<Row<'a>>,
+}
+
+impl<'a> Setting<'a> {
+    /// A point that shows it.
+    pub fn point(&self) -> Point {
+        Point { setting: Some(self.number as u64), ..Point::default() }
+    }
+
+    /// The value on an axis; empty if there is no such axis.
+    pub fn value(&self, axis: &str) -> &'a str {
+        self.values.iter().find(|(name, _)| name == axis).map_or("", |(_, value)| value)
+    }
+
+    /// Its medians in a window; `all` is the whole run.
+    pub fn medians(&self, window: &str) -> Option<&Row<'a>> {
+        match window {
+            "all" => Some(&self.summary),
+            _ => self.windows.iter().find(|row| row.text("window") == window),
+        }
+    }
+}
+
+/// The settings of a sweep and how they are named.
+pub struct Settings<'a> {
+    pub files: &'a SweepFiles,
+    /// In the order of the files.
+    pub list: Vec<Setting<'a>>,
+    pub all_axes: Vec<String>,
+    /// Axes with more than one value.
+    pub axes: Vec<String>,
+    /// Whether the axes are N, R and W and nothing else: then labels are like `3/1/2`.
+    pub are_quorums: bool,
+    /// The fewest and the most seeds of a setting.
+    pub seeds: (u64, u64),
+}
+
+/// The rows of a table by setting. Searching the table for each setting would take quadratic time.
+fn by_setting(table: &Table) -> BTreeMap<&str, Vec<Row<'_>>> {
+    let mut rows: BTreeMap<&str, Vec<Row<'_>>> = BTreeMap::new();
+    table.rows().for_each(|row| rows.entry(row.text("setting")).or_default().push(row));
+    rows
+}
+
+/// Names of the axes: as the summary says; else the columns between the setting's number and its seeds.
+fn axis_names(sweep: &SweepFiles) -> Vec<String> {
+    match sweep.summary["axes"].as_array() {
+        Some(axes) => axes.iter().map(|axis| as_text(&axis["name"])).collect(),
+        None => sweep.settings.header().iter().skip(1).take_while(|name| *name != "seeds").cloned().collect(),
+    }
+}
+
+/// N, R and W: the label on an axis of that name, else what took effect.
+fn quorum(row: &Row<'_>, about: &Json) -> Option<[String; 3]> {
+    if let [n, r, w] = row.text(CHOSEN_AXIS).split('/').collect::<Vec<_>>()[..] {
+        return Some([n, r, w].map(String::from));
+    }
+    let part = |name: &str| match (row.text(name), &about[name]) {
+        ("", Json::Null | Json::Object(_) | Json::Array(_)) => None,
+        ("", value) => Some(as_text(value)),
+        (label, _) => Some(label.to_string()),
+    };
+    Some([part("n")?, part("r")?, part("w")?])
+}
+
+impl<'a> Settings<'a> {
+    pub fn of(files: &'a SweepFiles) -> Settings<'a> {
+        let all_axes = axis_names(files);
+        let described = list(&files.summary["settings"]).map(|one| (as_text(&one["setting"]), one));
+        let described: BTreeMap<String, &Json> = described.collect();
+        let mut tables = [&files.windows, &files.latency, &files.staleness, &files.runs].map(by_setting);
+        let setting = |(at, summary): (usize, Row<'a>)| {
+            let number = summary.text("setting");
+            let about = described.get(number).copied().unwrap_or(&Json::Null);
+            let [windows, latency, staleness, runs] =
+                tables.each_mut().map(|table| table.remove(number).unwrap_or_default());
+            Setting {
+                number: number.parse().unwrap_or(at),
+                values: all_axes.iter().map(|axis| (axis.clone(), summary.text(axis))).collect(),
+                quorum: quorum(&summary, about),
+                nodes: about["nodes"].as_u64(),
+                summary,
+                windows,
+                latency,
+                staleness,
+                runs,
+            }
+        };
+        let list: Vec<Setting> = files.settings.rows().enumerate().map(setting).collect();
+        let varies = |axis: &&String| list.iter().any(|setting| setting.value(axis) != list[0].value(axis));
+        let axes: Vec<String> = all_axes.iter().filter(varies).cloned().collect();
+        let is_of_quorums = |axis: &String| QUORUM_AXES.contains(&axis.as_str()) || axis == CHOSEN_AXIS;
+        let are_quorums =
+            !axes.is_empty() && axes.iter().all(is_of_quorums) && list.iter().all(|setting| setting.quorum.is_some());
+        let seeds = || list.iter().filter_map(|setting| setting.summary.number("seeds")).map(|seeds| seeds as u64);
+        let seeds = (seeds().min().unwrap_or(0), seeds().max().unwrap_or(0));
+        Settings { files, list, all_axes, axes, are_quorums, seeds }
+    }
+
+    /// The values on an axis in the order they come.
+    pub fn values(&self, axis: &str) -> Vec<String> {
+        distinct(self.list.iter().map(|setting| setting.value(axis)))
+    }
+
+    /// Whether the values on an axis can be told apart by colours.
+    pub fn has_colors_for(&self, axis: &str) -> bool {
+        self.values(axis).len() <= MOST_SERIES
+    }
+
+    /// The settings as an axis with a name each, if there are several and not too many.
+    pub fn as_axis(&self) -> Option<Axis> {
+        // The name of the axis says what the values are of.
+        let name = |setting: &Setting| self.parts(setting).join(if self.are_quorums { "/" } else { ", " });
+        let names = || Scale::Names(self.list.iter().map(name).collect());
+        (2..=MOST_NAMES).contains(&self.list.len()).then(|| axis(self.of_what(), names(), Form::Plain))
+    }
+
+    /// What the [`parts`](Settings::parts) of a label are called.
+    pub fn keys(&self) -> Vec<String> {
+        if self.are_quorums { QUORUM_AXES.map(str::to_uppercase).to_vec() } else { self.axes.clone() }
+    }
+
+    /// N, R and W of a setting, or its values on the axes that vary.
+    pub fn parts(&self, setting: &Setting) -> Vec<String> {
+        match &setting.quorum {
+            Some(quorum) if self.are_quorums => quorum.iter().map(|part| shortened(part)).collect(),
+            _ => self.axes.iter().map(|axis| shortened(setting.value(axis))).collect(),
+        }
+    }
+
+    /// What an axis of settings is called.
+    pub fn of_what(&self) -> String {
+        self.keys().join(if self.are_quorums { "/" } else { ", " })
+    }
+
+    /// What a setting is called: `3/1/2`, or the values on the axes that vary.
+    pub fn label(&self, setting: &Setting) -> String {
+        if self.are_quorums {
+            return self.parts(setting).join("/");
+        }
+        if self.axes.len() < 2 {
+            return self.label_on(setting, &self.axes);
+        }
+        // With the names of switches labels are too long for a column of a paper; the line below the title has them.
+        let part = |axis: &String| match setting.value(axis) {
+            value @ ("on" | "off" | "true" | "false") => value.to_string(),
+            value => value_label(axis, value),
+        };
+        self.axes.iter().map(part).collect::<Vec<_>>().join(", ")
+    }
+
+    /// The values on some axes.
+    pub fn label_on(&self, setting: &Setting, axes: &[String]) -> String {
+        let parts: Vec<String> = axes.iter().map(|axis| value_label(axis, setting.value(axis))).collect();
+        if parts.is_empty() { format!("setting {}", setting.number) } else { parts.join(", ") }
+    }
+
+    /// The line below a title of a figure whose labels are those of settings.
+    pub fn about_labelled(&self, points: &str) -> String {
+        let has_key = self.are_quorums || self.axes.len() > 1;
+        let key = if has_key { format!(" Labels are {}.", self.of_what()) } else { String::new() };
+        format!("{}{key}", self.about(points))
+    }
+
+    /// The line below a title, ending in what points and intervals are.
+    pub fn about(&self, points: &str) -> String {
+        let settings = match self.list.len() {
+            1 => "one setting".to_string(),
+            count => format!("{} settings", apart(&count.to_string())),
+        };
+        let scenario = as_text(&self.files.summary["scenario"]);
+        format!("{scenario}: {settings}, {}. {points}", self.seeds_text()).trim_end().to_string()
+    }
+
+    /// `seed 1`, `seeds 1–5` or how many.
+    fn seeds_text(&self) -> String {
+        let seeds: Vec<u64> = list(&self.files.manifest["seeds"]).filter_map(Json::as_u64).collect();
+        match (self.seeds, &seeds[..]) {
+            ((least, most), _) if least < most => format!("{least} to {most} seeds each"),
+            (_, []) => "no seed".into(),
+            (_, [one]) => format!("seed {one}"),
+            (_, [first, .., last]) if last - first + 1 == seeds.len() as u64 => format!("seeds {first}–{last}"),
+            _ => format!("{} seeds", seeds.len()),
+        }
+    }
+
+    /// What points and intervals of medians over seeds are.
+    pub fn of_medians(&self) -> String {
+        let (least, most) = self.seeds;
+        let levels = (least..=most).map(|seeds| level(seeds.max(2) as usize));
+        let level = percent(levels.fold(1.0, f64::min));
+        match most {
+            0 | 1 => "One run per setting, so no intervals.".into(),
+            _ if least < most => format!("Medians over the seeds, with confidence intervals of at least {level}."),
+            _ => format!("Medians over the seeds, with {level} confidence intervals."),
+        }
+    }
+}

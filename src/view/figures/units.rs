@@ -1,0 +1,42 @@
+//! An axis of a sweep as numbers, in a unit that suits their size.
+
+use super::settings::{Setting, Settings};
+use crate::scenario::quantity::AxisUnit;
+
+/// An axis whose labels are numbers, rates, durations or sizes.
+pub struct NumericAxis {
+    pub name: String,
+    pub unit: AxisUnit,
+    /// The unit that is drawn, and how many of `unit` it has.
+    pub shown: (&'static str, f64),
+}
+
+impl NumericAxis {
+    pub fn of(settings: &Settings, name: &str) -> Option<NumericAxis> {
+        let labels = settings.values(name);
+        let unit = AxisUnit::of(&labels)?;
+        let units: &[(&str, f64)] = match unit {
+            AxisUnit::None => &[("", 1.0)],
+            AxisUnit::Ms => &[("µs", 1e-3), ("ms", 1.0), ("s", 1e3), ("min", 6e4), ("h", 3.6e6), ("days", 8.64e7)],
+            AxisUnit::PerSecond => &[("per hour", 1.0 / 3_600.0), ("per minute", 1.0 / 60.0), ("per second", 1.0)],
+            AxisUnit::Bytes => &[("bytes", 1.0), ("kB", 1e3), ("MB", 1e6), ("GB", 1e9)],
+            AxisUnit::BytesPerSecond => &[("bytes/s", 1.0), ("kB/s", 1e3), ("MB/s", 1e6), ("GB/s", 1e9)],
+        };
+        let most = labels.iter().filter_map(|label| unit.number(label)).fold(0.0, f64::max);
+        let shown = units.iter().rev().find(|(_, size)| most >= 3.0 * size).unwrap_or(&units[0]);
+        Some(NumericAxis { name: name.into(), unit, shown: *shown })
+    }
+
+    /// Where a setting lies.
+    pub fn place(&self, setting: &Setting) -> Option<f64> {
+        Some(self.unit.number(setting.value(&self.name))? / self.shown.1)
+    }
+
+    /// Its name with the unit.
+    pub fn label(&self) -> String {
+        match self.shown.0 {
+            "" => self.name.clone(),
+            unit => format!("{} ({unit})", self.name),
+        }
+    }
+}

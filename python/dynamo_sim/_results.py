@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 
 from . import _native
 from ._errors import ExpectationError
-from ._table import Table, column_types, is_integer, is_number
+from ._table import Table, column_types, is_integer, is_number, numeric_columns
 
 
 class Figure(NamedTuple):
@@ -127,7 +127,7 @@ class Result:
         return [axis["name"] for axis in self.summary.get("axes", ()) if all(map(is_integer, axis["values"]))]
 
     def _table(self, name: str) -> Table:
-        return Table(self.files[name], self._texts, self._integers)
+        return Table(self.files[name], self._texts, self._integers, self.summary.get("axes", ()))
 
     @cached_property
     def latency(self) -> Table:
@@ -228,9 +228,13 @@ class Sweep(Result):
         kinds = {int: pyarrow.int64(), float: pyarrow.float64(), str: pyarrow.string()}
         types = {name: kinds[kind] for name, kind in column_types(columns, self._texts, self._integers).items()}
         convert = csv.ConvertOptions(column_types=types, null_values=[""], strings_can_be_null=True)
-        with csv.open_csv(source, convert_options=convert) as parts, parquet.ParquetWriter(path, parts.schema) as writer:
-            for part in parts:
-                writer.write_batch(part)
+        added = numeric_columns(columns, self.summary["axes"])
+        with csv.open_csv(source, convert_options=convert) as parts:
+            schema = pyarrow.schema([*parts.schema, *((name, pyarrow.float64()) for name in added)])
+            with parquet.ParquetWriter(path, schema) as writer:
+                for part in parts:
+                    numbers = [[of[label] for label in part[axis].to_pylist()] for axis, of in added.values()]
+                    writer.write_batch(pyarrow.record_batch([*part.columns, *numbers], schema=schema))
         return Path(path)
 
     def __repr__(self) -> str:

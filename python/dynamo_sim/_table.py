@@ -5,7 +5,7 @@ from __future__ import annotations
 import csv
 import io
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -38,14 +38,25 @@ def is_number(cell: str) -> bool:
     return True
 
 
+def numeric_columns(columns: Sequence[str], axes: Sequence[Mapping[str, Any]]) -> dict[str, tuple[str, dict[str, float]]]:
+    """A column for each axis of rates, durations or sizes: its name, the axis, and the number of each label."""
+    return {
+        name: (axis["name"], dict(zip(axis["values"], axis["numbers"], strict=True)))
+        for axis in axes
+        if "unit" in axis and axis["name"] in columns and (name := f"{axis['name']}_{axis['unit']}") not in columns
+    }
+
+
 class Table:
     """A table with a header; one type a column.
 
     Cells are numbers, texts, or None where there was nothing to measure.
     """
 
-    def __init__(self, data: bytes, texts: Sequence[str] = (), integers: Sequence[str] = ()) -> None:
-        """Reads CSV. `texts` and `integers` are the columns that hold those in this sweep."""
+    def __init__(
+        self, data: bytes, texts: Sequence[str] = (), integers: Sequence[str] = (), axes: Sequence[Mapping[str, Any]] = ()
+    ) -> None:
+        """Reads CSV. `texts` and `integers` are the columns that hold those in this sweep; `axes` are its axes."""
         self.columns, *rows = csv.reader(io.StringIO(data.decode(), newline=""))
         self._types = column_types(self.columns, texts, integers)
         cells = zip(*rows, strict=True) if rows else [()] * len(self.columns)
@@ -53,6 +64,10 @@ class Table:
             name: [self._types[name](text) if text else None for text in column]
             for name, column in zip(self.columns, cells, strict=True)
         }
+        for name, (axis, numbers) in numeric_columns(self.columns, axes).items():
+            self.columns.append(name)
+            self._types[name] = float
+            self._cells[name] = [numbers[label] for label in self._cells[axis]]
 
     def __len__(self) -> int:
         return len(self._cells[self.columns[0]])

@@ -31,3 +31,15 @@ def test_an_axis_has_one_type_in_every_table_and_library(labels, kind, shop, tmp
 def test_an_integer_axis_of_a_prediction_holds_integers(shop):
     table = ds.predict(shop, trials=1000, simulate=False, overrides={"sweep.axes.0.name": "quorum"}).table
     assert {repr(value) for value in table["quorum"]} == {"1", "2"}
+
+
+def test_an_axis_of_durations_has_a_numeric_column_after_the_others(shop, tmp_path):
+    parquet = pytest.importorskip("pyarrow.parquet")
+    axes = [{"name": "delay", "path": "network.within_region", "values": ["500us", "2ms"]}]
+    sweep = ds.sweep(shop, seeds=2, overrides={"duration": "200ms", "sweep.axes": axes})
+    assert sweep.settings["delay"] == ["500us", "2ms"]
+    assert (sweep.settings.columns[-1], sweep.settings["delay_ms"]) == ("delay_ms", [0.5, 2.0])
+    assert str(sweep.latency.to_pandas()["delay_ms"].dtype) == "float64"
+    assert "delay_ms" not in sweep.differences.columns
+    written = parquet.read_table(sweep.to_parquet(tmp_path / "runs.parquet"))
+    assert written["delay_ms"].to_pylist() == sweep.runs["delay_ms"] == [0.5, 0.5, 2.0, 2.0]

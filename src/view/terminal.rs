@@ -3,6 +3,7 @@
 //! A text with styles; whoever prints it takes them out where they do not belong. It fits into the columns it is given.
 
 mod numbers;
+mod operations;
 mod sweep;
 
 use std::collections::BTreeSet;
@@ -19,7 +20,8 @@ use crate::cluster::outcome::StepResult;
 use crate::measure::metrics::Unit;
 use crate::measure::number::plain;
 use crate::plot::apart;
-use numbers::{facts, operations};
+use numbers::facts;
+use operations::operations;
 pub use sweep::sweep;
 
 pub(super) const BOLD: &str = "\u{1b}[1m";
@@ -61,7 +63,7 @@ fn count(number: u64) -> String {
 }
 
 /// So many things, in the right number: `1 node`, `1,200 nodes`.
-fn things(number: u64, thing: &str) -> String {
+pub(super) fn things(number: u64, thing: &str) -> String {
     format!("{} {thing}{}", count(number), if number == 1 { "" } else { "s" })
 }
 
@@ -85,7 +87,11 @@ fn columns(text: &str) -> usize {
 /// Breaks a text into lines of so many columns.
 fn wrapped(text: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = vec![String::new()];
-    for word in text.split_whitespace() {
+    let is_unit = |word: &&str| ["ms", "s", "min", "h", "%"].contains(&word.trim_end_matches([',', ';', ':', ')']));
+    let mut words = text.split_whitespace().peekable();
+    while let Some(word) = words.next() {
+        // A unit stays with its number.
+        let word = &words.next_if(is_unit).map_or(word.to_string(), |unit| format!("{word} {unit}"));
         let line = lines.last_mut().expect("there is a first");
         if !line.is_empty() && columns(line) + 1 + columns(word) > width {
             lines.push(word.to_string());
@@ -171,13 +177,13 @@ pub fn run(
         format!("seed {}", run.seed),
     ];
     paragraph(&mut out, "", 0, &about.join(", "), title.width, DIM);
-    operations(&mut out, measured);
+    operations(&mut out, config, run, measured, title.width);
     facts(&mut out, config, run, measured, title.width);
     steps(&mut out, config, run, title.width);
     let own: Vec<&Judgement> = judgements.iter().filter(|judgement| judgement.setting == run.setting).collect();
     expectations(&mut out, &own, title.width);
     if own.is_empty() && run.end.steps.iter().all(|step| step.broken.is_none()) {
-        let _ = writeln!(out, "\n  {DIM}the scenario expects nothing, so nothing was tested{RESET}");
+        let _ = writeln!(out, "\n  {DIM}the scenario has no expectations, so nothing was tested{RESET}");
     }
     unasserted(&mut out, properties, title.width);
     notices(&mut out, "\n", title.notices.iter().chain(&run.end.notices), title.width);
@@ -218,7 +224,7 @@ fn steps(out: &mut String, config: &RunConfig, run: &RunResult, width: usize) {
     }
     let is_look = |step: &&StepResult| matches!(config.steps[step.step as usize].action, Action::Inspect(_));
     for step in run.end.steps.iter().filter(is_look).filter(|step| step.broken.is_none()) {
-        let found = if step.values.is_empty() { "nothing is there".into() } else { step.values.join(", ") };
+        let found = if step.values.is_empty() { "not found".into() } else { step.values.join(", ") };
         let text = format!("{}: {found}", called(&step_name(config, step.step)));
         paragraph(out, &format!("  {DIM}·{RESET} "), 4, &text, width, "");
     }
@@ -232,26 +238,31 @@ fn sign(verdict: Verdict) -> (&'static str, &'static str) {
     }
 }
 
-/// An expectation, or what is true instead.
-fn said(judgement: &Judgement) -> String {
-    let text = &judgement.text;
-    let instead = [(" holds", " does not hold"), (" breaks", " does not break")];
-    let broken = instead.iter().filter(|_| judgement.verdict == Verdict::Broken);
-    let mut said = broken.filter_map(|(expected, is)| Some(format!("{}{is}", text.strip_suffix(expected)?)));
-    said.next().unwrap_or_else(|| text.clone())
-}
-
-/// What a judgement says at the end of its line.
-fn outcome(judgement: &Judgement) -> String {
-    match judgement.verdict {
-        Verdict::Held => judgement.value.map_or(String::new(), |value| seen(value, judgement.unit)),
-        Verdict::Broken | Verdict::NotJudged => judgement.because.clone(),
+/// An expectation, and what came of it.
+fn said(judgement: &Judgement) -> (String, String) {
+    let Judgement { text, because, verdict, .. } = judgement;
+    match (verdict, text.strip_suffix(" holds"), text.strip_suffix(" breaks")) {
+        (Verdict::Broken, Some(name), _) => {
+            // Of one property the reason is `NAME was violated once: EXAMPLE`.
+            match because.strip_prefix(&format!("{name} was ")).and_then(|rest| rest.split_once(": ")) {
+                Some((how_often, example)) => (format!("{name}: {how_often}"), example.into()),
+                None => (format!("{name}: violated"), because.clone()),
+            }
+        }
+        (Verdict::Broken, _, Some(name)) => (format!("{name}: expected a violation"), because.clone()),
+        (Verdict::Held, Some("all properties"), _) => ("all properties hold".into(), String::new()),
+        (Verdict::Held, _, Some(name)) => (format!("{name}: violated, as expected"), String::new()),
+        (Verdict::Held, ..) => {
+            (text.clone(), judgement.value.map_or(String::new(), |value| seen(value, judgement.unit)))
+        }
+        (Verdict::Broken, ..) => (text.clone(), because.clone()),
+        (Verdict::NotJudged, ..) => (text.clone(), format!("inconclusive: {because}")),
     }
 }
 
 fn seen(value: f64, unit: Unit) -> String {
     match unit {
-        Unit::Ms => duration(value),
+        Unit::Ms if value.is_finite() => duration(value),
         Unit::Count => brief(value),
         _ => shown(value, unit),
     }
@@ -263,13 +274,13 @@ fn expectations(out: &mut String, judgements: &[&Judgement], width: usize) {
         return;
     }
     out.push('\n');
-    let length = |judgement: &&Judgement| judgement.text.chars().count();
+    let length = |judgement: &&Judgement| said(judgement).0.chars().count();
     // Where the longest text leaves no room for what came out, that goes to a line of its own.
     let column = judgements.iter().map(length).filter(|length| *length <= width / 2 + 4).max().unwrap_or(0);
     let mut shown = BTreeSet::new();
     for judgement in judgements {
         let (color, sign) = sign(judgement.verdict);
-        let (text, outcome) = (said(judgement), outcome(judgement));
+        let (text, outcome) = said(judgement);
         // Who expects a thing twice hears of it once.
         if !shown.insert((text.clone(), outcome.clone())) {
             continue;
@@ -297,8 +308,7 @@ fn unasserted(out: &mut String, properties: &[Inspection], width: usize) {
         .map(|looked| looked.property.name())
         .collect();
     if !violated.is_empty() {
-        let text =
-            format!("{} of {all} properties not asserted were violated: {}", violated.len(), violated.join(", "));
+        let text = format!("violated, but not asserted ({} of {all}): {}", violated.len(), violated.join(", "));
         paragraph(out, &format!("  {DIM}·{RESET} "), 4, &text, width, DIM);
     }
 }
@@ -321,6 +331,7 @@ mod tests {
     #[test]
     fn long_texts_are_broken_between_words() {
         assert_eq!(wrapped("one two three", 7), ["one two", "three"]);
+        assert_eq!(wrapped("after 9.36 s, then", 10), ["after", "9.36 s,", "then"]);
         let mut out = String::new();
         paragraph(&mut out, "- ", 2, "one two three", 9, "");
         assert_eq!(out, "- one two\n  three\n");

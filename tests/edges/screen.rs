@@ -1,6 +1,8 @@
 //! What the first screen says follows from the numbers, and names what they hide.
 
-use super::run;
+use super::{Run, run};
+
+const OPEN: &str = r#"clients.u.arrival={"open": {"rate": "2000/s"}}"#;
 
 #[test]
 fn quick_failures_do_not_hide_the_latency_of_successes() {
@@ -14,7 +16,7 @@ fn quick_failures_do_not_hide_the_latency_of_successes() {
 #[test]
 fn closed_clients_are_said_to_hide_a_stall_that_open_ones_show() {
     let closed = run("closed-pause", &[]);
-    let open = run("closed-pause", &[r#"clients.u.arrival={"open": {"rate": "2000/s"}}"#]);
+    let open = run("closed-pause", &[OPEN]);
     closed.must_say("their p99 hides the stall").must_say("`open` arrival");
     assert!(closed.metric("get.latency.p99_ms") < 5.0 && open.metric("get.latency.p99_ms") > 300.0);
     assert!(!open.says("hides the stall") && !run("closed-pause", &["script=null"]).says("hides the stall"));
@@ -71,7 +73,7 @@ fn a_fault_says_which_of_its_failures_began_before_it() {
     let crashed =
         run("never-answered", &[brief, among_all, "clients.u.arrival.open.rate=10000/s", "duration=6s", "expect=null"]);
     assert_eq!(crashed.summary["windows"]["out"]["ops.success"], 1.0);
-    crashed.must_say("that began before it failed");
+    crashed.must_say("failed (begun before the fault)");
 }
 
 #[test]
@@ -90,4 +92,48 @@ fn a_skew_takes_effect_only_where_a_clock_decides() {
     };
     assert_eq!((hits("dotted"), hits(r#"{"last_write_wins": {"clock": "client"}}"#)), (0.0, 0.0));
     assert!((1_900.0..2_100.0).contains(&hits("last_write_wins")), "500 puts a second for four seconds");
+}
+
+/// The cells of the row of a phase below that of gets.
+fn phase_of_gets<'a>(run: &'a Run, phase: &str) -> Vec<&'a str> {
+    let (_, gets) = run.screen.split_once("max ms get ").expect("the table begins with gets");
+    gets.split(' ').skip_while(|word| *word != phase).skip(1).take(6).collect()
+}
+
+#[test]
+fn a_run_with_a_fault_prints_its_percentiles_before_during_and_after() {
+    let slow = r#"script=[{"at": "2s", "for": "3s", "slow": {"nodes": "all", "network": 20}}]"#;
+    let slowed = run("closed-pause", &[slow, OPEN, "warmup=1s", "duration=6s"]);
+    let number = |cell: &str| cell.replace(',', "").parse::<f64>().expect("a number");
+    let [before, during, after] = ["before", "during", "after"].map(|phase| {
+        let (cells, stored) = (phase_of_gets(&slowed, phase), &slowed.summary["windows"][phase]);
+        assert_eq!(stored["get.count"], number(cells[0]), "{phase}: {}", slowed.screen);
+        for (cell, column) in [(2, "p50"), (3, "p99"), (5, "max")] {
+            let stored = stored[format!("get.latency.{column}_ms")].as_f64().expect("the window has it");
+            assert!((number(cells[cell]) / stored - 1.0).abs() < 0.01, "{phase} {column}: {}", slowed.screen);
+        }
+        (number(cells[0]), number(cells[3]))
+    });
+    assert_eq!(before.0 + during.0 + after.0, slowed.metric("get.count"));
+    assert!(during.1 > 5.0 * before.1.max(after.1), "{}", slowed.screen);
+}
+
+#[test]
+fn only_phases_with_operations_have_a_row() {
+    let with = |script: &str| run("closed-pause", &[&format!("script={script}"), OPEN, "warmup=1s", "duration=3s"]);
+    let to_the_end = with(r#"[{"at": "2s", "crash": {"nodes": "n1"}}]"#);
+    assert!(!phase_of_gets(&to_the_end, "during").is_empty() && phase_of_gets(&to_the_end, "after").is_empty());
+    assert!(!to_the_end.says("warm-up included"), "{}", to_the_end.screen);
+    with(r#"[{"at": "0s", "for": "2s", "crash": {"nodes": "n1"}}]"#).must_say("lasts, warm-up included");
+    for one_phase in ["null", r#"[{"at": "0s", "crash": {"nodes": "n1"}}]"#] {
+        assert!(!with(one_phase).says("during"), "{one_phase}");
+    }
+}
+
+#[test]
+fn failed_writes_that_took_effect_are_counted_beside_the_failures() {
+    let cut = r#"script=[{"at": "1s", "for": "10ms", "cut": {"from": "all", "to": "clients"}}]"#;
+    let unanswered = run("phantoms-without-a-failure", &[cut, "expect=null"]);
+    unanswered.must_say(&format!("; {} failed writes took effect", unanswered.metric("phantom.writes")));
+    assert!(!run("phantoms-without-a-failure", &[]).says("took effect"));
 }

@@ -1,8 +1,8 @@
-//! The numbers of one run: the table of operations, and a line for each other fact.
+//! The facts of one run below its table of operations, a line each.
 
 use std::fmt::Write;
 
-use super::{DIM, RED, RESET, YELLOW, align, brief, count, duration, paragraph, percent, table, things};
+use super::{RED, RESET, YELLOW, brief, count, duration, paragraph, percent, things};
 use crate::campaign::play::{RunResult, step_name};
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::outcome::FaultResult;
@@ -11,57 +11,6 @@ use crate::measure::{Measured, Metric, MetricValue, Scope};
 
 fn value(measured: &Measured, metric: Metric) -> Option<f64> {
     measured.value(&metric, &Scope::default()).number()
-}
-
-/// A row for each kind of operation, and below it one of its successes if failures change its latencies.
-pub(super) fn operations(out: &mut String, measured: &Measured) {
-    let header = ["", "count", "success", "p50 ms", "p99 ms", "p99.9 ms", "max ms"];
-    let mut rows = table(&header.map(String::from));
-    let mut shown: Vec<MetricValue> = Vec::new();
-    let latencies = |metric: &dyn Fn(Stat) -> Metric| {
-        [Stat::P50, Stat::P99, Stat::P999, Stat::Max].map(|stat| measured.value(&metric(stat), &Scope::default()))
-    };
-    let mut add_row = |first: [String; 3], latencies: [MetricValue; 4]| {
-        shown.extend(latencies);
-        rows.add_row(first.into_iter().chain(latencies.map(|value| match value {
-            MetricValue::AtLeast(least) => format!("≥ {}", brief(least)),
-            value => value.number().map_or("–".into(), brief),
-        })));
-    };
-    for op in MetricOp::ALL.iter().copied().filter(|op| *op != MetricOp::Ops) {
-        let [begun, ok] = measured.tally(0, None).started_and_ok(op as usize);
-        if begun == 0 {
-            continue;
-        }
-        let all = latencies(&|stat| Metric::Latency(op, stat));
-        add_row([op.word().to_string(), count(begun), percent(ok as f64 / begun as f64)], all);
-        let of_successes = latencies(&|stat| Metric::LatencyOk(op, stat));
-        // One timeout changes the maximum, so only percentiles decide.
-        if 0 < ok && ok < begun && all[..3].iter().zip(of_successes).any(|(all, ok)| are_apart(*all, ok)) {
-            add_row(["  ok only".into(), count(ok), String::new()], of_successes);
-        }
-    }
-    if !shown.is_empty() {
-        let _ = write!(out, "\n{}", align(&mut rows, 1));
-    }
-    let has_updates = value(measured, Metric::Count(MetricOp::Update)).is_some_and(|updates| updates > 0.0);
-    let notes = [
-        (has_updates, "an update is a get and a put, which count in their rows too"),
-        (shown.contains(&MetricValue::TooFewSamples), "– too few samples: p50 needs 20, p99 1,000, p99.9 10,000"),
-        (shown.iter().any(|value| matches!(value, MetricValue::AtLeast(_))), "≥ unfinished operations decide it"),
-    ];
-    for (_, note) in notes.iter().filter(|(applies, _)| *applies) {
-        let _ = writeln!(out, "  {DIM}{note}{RESET}");
-    }
-}
-
-/// Whether a latency of successes is more than a tenth away from that of all operations, or is known where that is not.
-fn are_apart(all: MetricValue, of_successes: MetricValue) -> bool {
-    match (all, of_successes) {
-        (MetricValue::Number(all), MetricValue::Number(ok)) => (all - ok).abs() > 0.1 * all.min(ok),
-        (MetricValue::AtLeast(_), MetricValue::Number(_)) => true,
-        _ => false,
-    }
 }
 
 /// What went wrong, by reason; `0` if nothing did.
@@ -78,19 +27,20 @@ fn losses(facts: &mut Vec<(String, String)>, measured: &Measured) {
     if of(Metric::Count(MetricOp::Ops)).is_some_and(|begun| begun > 0.0) {
         let reasons = FailureReason::ALL.iter();
         let reasons = reasons.map(|reason| (reason.word(), of(Metric::Failures(MetricOp::Ops, *reason))));
-        facts.push(("failed".into(), by_reason(reasons)));
+        let applied = of(Metric::PhantomWrites).filter(|writes| *writes > 0.0);
+        let applied = applied.map(|writes| format!("; {} took effect", things(writes as u64, "failed write")));
+        facts.push(("failed".into(), by_reason(reasons) + &applied.unwrap_or_default()));
     }
     let harm = |metric: Metric| {
         of(metric).filter(|number| *number > 0.0).map(|number| format!("{RED}{}{RESET}", brief(number)))
     };
     if let Some(unfinished) = harm(Metric::Unfinished(MetricOp::Ops)) {
-        facts.push(("unfinished".into(), format!("{unfinished} had neither an answer nor a timeout")));
+        facts.push(("unfinished".into(), format!("{unfinished} had neither a response nor a timeout")));
     }
     // Without a judge, or an acknowledged write, there is nothing to say of them.
     if of(Metric::LostWrites).is_some() {
         let causes = LossCause::ALL.iter().map(|cause| (cause.word(), of(Metric::Lost(*cause))));
         facts.push(("lost writes".into(), by_reason(causes)));
-        facts.push(("phantom writes".into(), of(Metric::PhantomWrites).map_or("0".into(), brief)));
     }
     if let Some(lost) = harm(Metric::LostInitialValues) {
         facts.push(("lost initial values".into(), lost));
@@ -172,7 +122,7 @@ fn hints(run: &RunResult, measured: &Measured) -> Option<String> {
         let _ = write!(text, ": {}", parts.join(", "));
     }
     if stats.hints_dropped > 0 {
-        let _ = write!(text, "; {} more dropped by full stores", count(stats.hints_dropped));
+        let _ = write!(text, "; {} more dropped because a hint store was full", count(stats.hints_dropped));
     }
     (all + stats.hints_dropped > 0).then_some(text)
 }
@@ -201,8 +151,8 @@ fn failures_during(config: &RunConfig, measured: &Measured, fault: &FaultResult)
     match earlier {
         _ if failed == 0 => String::new(),
         0 => format!(", {operations} failed{warm_up}"),
-        _ if earlier == failed => format!(", {operations} that began before it failed{warm_up}"),
-        _ => format!(", {operations} failed ({} began before it{warm_up})", count(earlier)),
+        _ if earlier == failed => format!(", {operations} failed (begun before the fault{warm_up})"),
+        _ => format!(", {operations} failed ({} begun before the fault{warm_up})", count(earlier)),
     }
 }
 
@@ -210,15 +160,19 @@ fn failures_during(config: &RunConfig, measured: &Measured, fault: &FaultResult)
 fn faults(facts: &mut Vec<(String, String)>, config: &RunConfig, run: &RunResult, measured: &Measured) {
     for fault in &run.end.faults {
         let to = fault.to.map_or("the end".into(), |to| duration(to.as_ms()));
-        let failed = failures_during(config, measured, fault);
+        let mut failed = failures_during(config, measured, fault);
+        // Other faults have caused them.
+        if fault.hits == 0 {
+            failed = failed.replacen(", ", "; meanwhile ", 1);
+        }
         let recovery = match measured.recovery_from(fault) {
             None => String::new(),
-            Some(MetricValue::Number(0.0)) => ", no copy missing at its end".into(),
-            Some(MetricValue::Number(ms)) => format!(", all copies restored {} later", duration(ms)),
-            Some(_) => format!(", {RED}some copies never restored{RESET}"),
+            Some(MetricValue::Number(0.0)) => ", no copies missing when it ended".into(),
+            Some(MetricValue::Number(ms)) => format!(", recovered after {}", duration(ms)),
+            Some(_) => format!(", {RED}did not recover{RESET}"),
         };
         let effect = match (&config.steps[fault.step as usize].action, fault.hits) {
-            (_, 0) => format!("{YELLOW}without effect{RESET}"),
+            (_, 0) => format!("{YELLOW}had no effect{RESET}"),
             (Action::Fault(Fault::Cut(_)), hits) => format!("dropped {}", things(hits, "message")),
             (Action::Fault(Fault::Link { .. }), hits) => format!("affected {}", things(hits, "message")),
             (Action::Fault(Fault::Wipe { .. }), hits) => format!("deleted {}", things(hits, "key")),

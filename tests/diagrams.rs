@@ -125,3 +125,20 @@ fn a_fault_that_repeats_does_not_fill_the_diagram() {
     let diagram = scripted(steps, &[]);
     assert!(diagram.contains("not shown: 940 fault events") && diagram.lines().count() < 150, "{diagram}");
 }
+
+#[test]
+fn an_operation_that_a_violation_names_has_that_name_at_its_arrow() {
+    let inversion = traced("ce-1-new-old-inversion", "mermaid", &["--setting", "0"]);
+    assert_in_order(&inversion, &[": get K", ": reader#35;1: get K", "operation reader#35;1 on K"]);
+    assert_eq!(inversion.matches("reader#").count(), 2, "{inversion}");
+    let get =
+        r#"{ "name": "look", "at": "1s", "client": "bob", "get": { "key": "K" }, "expect": { "values": ["v0"] } }"#;
+    assert_in_order(&scripted(get, &[]), &[": put K", ": look: get K", "VIOLATED step look"]);
+}
+
+#[test]
+fn a_violation_follows_its_operation_although_its_time_is_rounded() {
+    let late = ["--set", "script.g1.at=1860.0000005s", "--set", "script.split.for=1h", "--set", "script.g2=null"];
+    let diagram = traced("ce-3-sloppy-stale-after-ack", "mermaid", &[&late[..], &["--op", "g1"]].concat());
+    assert_in_order(&diagram, &["STALE", "VIOLATED regular: bob read K and missed 1 acknowledged write, 31 min old"]);
+}

@@ -18,6 +18,7 @@ use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{Endpoint, KeyId, NodeId};
 use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
+use crate::network::Leg;
 use crate::trace::TraceFilter;
 use crate::trace::names::Names;
 use crate::trace::recording::{Made, Message, Recording};
@@ -424,13 +425,21 @@ impl<'a> Draft<'a> {
             (false, true) => Fate::ArrivesLater,
             (false, false) => Fate::Arrives,
         };
+        let text = labels::message(self.recording, self.names, message, &self.scope.keys);
         Arrow {
             from: diagram.column(message.from, self.names),
             to: diagram.column(message.to, self.names),
-            text: labels::message(self.recording, self.names, message, &self.scope.keys),
+            text: self.name_in_violations(message).map_or(text.clone(), |name| format!("{name}: {text}")),
             is_answer: labels::is_answer(self.recording, message),
             fate,
         }
+    }
+
+    /// What a violation calls the operation of this request, so that a reader finds its arrow.
+    fn name_in_violations(&self, message: &Message) -> Option<String> {
+        let of = message.operation.filter(|_| message.leg == Leg::ClientRequest)?;
+        let operation = &self.recording.operations[of as usize];
+        self.scope.violations.iter().find_map(|violation| violation.name_of(operation, self.names))
     }
 }
 

@@ -8,7 +8,7 @@ use crate::cluster::config::{Action, Inspect, RunConfig};
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::SimTime;
 use crate::trace::names::Names;
-use crate::trace::recording::Recording;
+use crate::trace::recording::{Operation, Recording};
 
 #[derive(Clone, Debug)]
 pub(super) struct Violation {
@@ -18,6 +18,18 @@ pub(super) struct Violation {
     /// The property or the step.
     pub subject: String,
     pub example: String,
+    /// The step that did not go as expected.
+    step: Option<u32>,
+}
+
+impl Violation {
+    /// The name under which it mentions an operation, if it does.
+    pub fn name_of(&self, operation: &Operation, names: Names<'_>) -> Option<String> {
+        match self.step {
+            Some(step) => (operation.step == Some(step)).then(|| names.step(step)),
+            None => Some(names.op(operation.id, None)).filter(|id| mentions(&self.example, id)),
+        }
+    }
 }
 
 /// The first violation of each property that was judged, and every step that did not go as expected.
@@ -30,7 +42,7 @@ pub(super) fn violations(recording: &Recording, config: &RunConfig, run: &RunRes
             split_time(example).map_or((recording.end, example.as_str()), |(at, rest)| (exact(recording, at), rest));
         let mut keys = recording.keys();
         keys.retain(|key| mentions(example, &names.plain_key(*key)));
-        all.push(Violation { at, keys, subject: property.name().into(), example: example.into() });
+        all.push(Violation { at, keys, subject: property.name().into(), example: example.into(), step: None });
     }
     for result in &run.end.steps {
         let Some(deviations) = result.broken.as_ref().filter(|deviations| !deviations.is_empty()) else { continue };
@@ -45,6 +57,7 @@ pub(super) fn violations(recording: &Recording, config: &RunConfig, run: &RunRes
             keys: key.into_iter().collect(),
             subject: format!("step {}", names.step(result.step)),
             example: deviations.join("; "),
+            step: Some(result.step),
         });
     }
     all

@@ -464,7 +464,7 @@ fn the_same_seed_gives_the_same_bytes() {
     assert_eq!(one, with(&["-j", "2"]));
     assert_ne!(one, with(&["--seed", "2"]));
     assert!(
-        one.starts_with("setting,w,client,n,r,w,source,metric,value,error\n0,1,,3,1,1,predicted,fresh_at(0s),0."),
+        one.starts_with("setting,w_axis,client,n,r,w,source,metric,value,error\n0,1,,3,1,1,predicted,fresh_at(0s),0."),
         "{one}"
     );
 }

@@ -29,7 +29,7 @@ class Figure(NamedTuple):
 
 
 class Figures(dict[str, Figure]):
-    """Drawings by name. There is none of what did not happen, such as stale reads."""
+    """Figures by name. There is none for what did not happen, such as stale reads."""
 
     def __missing__(self, name: str) -> Figure:
         raise KeyError(f"there is no figure {name}; these results have {', '.join(self)}")
@@ -66,7 +66,7 @@ class Result:
 
     @property
     def notices(self) -> list[str]:
-        """What to know about the scenario before believing the numbers."""
+        """Notices: what to know about the scenario before trusting the numbers."""
         return self.summary["notices"]
 
     @cached_property
@@ -76,19 +76,19 @@ class Result:
 
     @property
     def expectations(self) -> list[dict[str, Any]]:
-        """Each expectation of the scenario: its text, the value, and whether it held (None: it could not be judged)."""
+        """Each expectation of the scenario: its text, the value, and whether it passed (`held`; None if inconclusive)."""
         return self.summary["expect"]
 
     @property
     def ok(self) -> bool:
-        """Whether no expectation and no step was broken, and no run failed."""
+        """Whether no expectation and no step was violated, and no run failed."""
         return self.status not in ("broken", "failed")
 
     def raise_for_expectations(self) -> None:
         """Raises `ExpectationError` unless `ok`."""
         if not self.ok:
             broken = [expected["text"] for expected in self.expectations if expected["held"] is False]
-            raise ExpectationError("; ".join(broken) or f"the runs are {self.status}")
+            raise ExpectationError("; ".join(broken) or f"the status of the runs is {self.status}")
 
     def save(self, directory: str | Path, *, force: bool = False) -> Path:
         """Writes the files and a manifest, as the command line does.
@@ -247,7 +247,7 @@ class Sweep(Result):
 
 
 class Check:
-    """What many seeds came to. `summary` is the JSON of `dynamo-sim check`."""
+    """The result of a check over many seeds. `summary` is the JSON of `dynamo-sim check`."""
 
     def __init__(self, summary: dict[str, Any]) -> None:
         self.summary = summary
@@ -258,17 +258,17 @@ class Check:
 
     @property
     def ok(self) -> bool:
-        """Whether no seed broke anything."""
+        """Whether no seed violated anything."""
         return self.status not in ("broken", "failed")
 
     @property
     def failing(self) -> list[dict[str, Any]]:
-        """Each failing run: its seed, what it broke, and what was drawn for it. `shrink(…, seed=…, chaos=True)` takes it."""
+        """Each failing run: its seed, what it violated, and what was drawn for it. `shrink(…, seed=…, chaos=True)` takes it."""
         return self.summary["failing"]
 
     @property
     def properties(self) -> list[dict[str, Any]]:
-        """In how many runs each property was asserted, held, violated and not judged."""
+        """In how many runs each property was asserted, passed, violated and inconclusive."""
         return self.summary["properties"]
 
     def __repr__(self) -> str:
@@ -285,10 +285,12 @@ class Prediction:
 
     @cached_property
     def table(self) -> Table:
-        """A row for each number, with its standard error; `source` is who says it."""
+        """A row for each number, with its standard error; `source` tells predicted from simulated."""
         values = [setting["values"] for setting in self.summary["settings"]]
-        axes = [axis for axis in values[0] if not all(is_number(of[axis]) for of in values)]
-        integers = [axis for axis in values[0] if all(is_integer(of[axis]) for of in values)]
+        # The columns of the axes follow `setting`. One that is called like a fixed column has another name there.
+        columns = dict(zip(values[0], self._csv.partition(b"\n")[0].decode().split(",")[1:], strict=False))
+        axes = [column for axis, column in columns.items() if not all(is_number(of[axis]) for of in values)]
+        integers = [column for axis, column in columns.items() if all(is_integer(of[axis]) for of in values)]
         return Table(self._csv, ["source", *axes], integers)
 
     def __repr__(self) -> str:

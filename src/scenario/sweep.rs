@@ -31,7 +31,7 @@ pub fn is_column(name: &str) -> bool {
 }
 
 /// The name in results of an axis that is called like another column, so that a new column never invalidates a scenario.
-fn renamed(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
+pub(crate) fn renamed(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
     let mut name = format!("{name}_axis");
     while is_column(&name) || is_taken(&name) {
         name.push_str("_axis");

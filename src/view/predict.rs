@@ -15,6 +15,7 @@ use crate::measure::scene::Question;
 use crate::measure::wars::Estimate;
 use crate::results::summary::number;
 use crate::results::tables::{self, texts};
+use crate::scenario::sweep::renamed;
 
 /// The four numbers that the ladder shows.
 fn headlines() -> [Metric; 4] {
@@ -46,9 +47,8 @@ fn name(row: &Row) -> String {
 fn said(metric: &Metric) -> String {
     let quantile = |stat: &str| format!("P{}", stat.strip_prefix('p').map_or(stat.into(), with_point));
     match metric {
-        Metric::FreshAt(After(after)) => {
-            format!("fresh at {}", if after.0 == 0 { "once".into() } else { after.to_string() })
-        }
+        Metric::FreshAt(After(Span::ZERO)) => "fresh at 0ms".into(),
+        Metric::FreshAt(After(after)) => format!("fresh at {after}"),
         Metric::Visibility(q) => format!("{} % fresh after, ms", with_point(&q.word()[1..])),
         Metric::Latency(op, stat) => format!("{} {}, ms", op.word(), quantile(stat.word())),
         other => other.to_string(),
@@ -100,8 +100,11 @@ fn difference(from: Option<Estimate>, to: Option<Estimate>, unit: Unit) -> Strin
 pub fn text(title: &Title<'_>, rows: &[Row], wish: &PredictionOptions) -> String {
     let mut out = String::new();
     terminal::head(&mut out, title);
-    let about =
-        format!("WARS by {} trials, seed {}; ± is one standard error", terminal::brief(wish.trials as f64), wish.seed);
+    let about = format!(
+        "WARS model, {}, seed {}; ± is one standard error",
+        terminal::things(wish.trials as u64, "trial"),
+        wish.seed
+    );
     paragraph(&mut out, "", 0, &about, title.width, DIM);
     for (number, row) in rows.iter().enumerate() {
         let _ = writeln!(out, "\n{}{}{RESET}", terminal::BOLD, name(row));
@@ -155,7 +158,7 @@ fn every_pair(out: &mut String, row: &Row, wish: &PredictionOptions) {
             )
         })
         .collect();
-    let _ = writeln!(out, "\n  {DIM}every R and W of N = {}, from the same trials{RESET}", row.question.n);
+    let _ = writeln!(out, "\n  {DIM}every R and W for N = {}, from the same trials{RESET}", row.question.n);
     let names = columns.iter().map(|&at| match &wish.metrics[at] {
         Metric::Visibility(q) => format!("{} % after", with_point(&q.word()[1..])),
         metric => said(metric).trim_end_matches(", ms").to_string(),
@@ -167,6 +170,15 @@ fn every_pair(out: &mut String, row: &Row, wish: &PredictionOptions) {
         rows.add_row([r.to_string(), w.to_string()].into_iter().chain(cells).collect::<Vec<_>>());
     }
     out.push_str(&align(&mut rows, 0));
+}
+
+/// A step of the ladder for people. JSON and CSV keep the names that programs select by.
+fn rung_name(brings: &str) -> &str {
+    match brings {
+        "its conditions" => "model, simulated",
+        "+ loss, order, pipes" => "+ loss, order, bandwidth",
+        other => other,
+    }
 }
 
 fn ladder(out: &mut String, row: &Row, wish: &PredictionOptions) {
@@ -184,16 +196,16 @@ fn ladder(out: &mut String, row: &Row, wish: &PredictionOptions) {
         }
         rows.add_row(cells);
     };
-    line("the model", model, None);
+    line("model", model, None);
     let mut before = model;
     for (brings, numbers) in &row.ladder {
-        line(brings, numbers, Some(before));
+        line(rung_name(brings), numbers, Some(before));
         before = numbers;
     }
-    line("in all", &top.1, Some(model));
+    line("total", &top.1, Some(model));
     let _ = writeln!(
         out,
-        "\n  {DIM}from the model to the scenario, a thing a line: fresh at once, 99 % fresh after, latencies; ms{RESET}"
+        "\n  {DIM}one effect per line: share of reads fresh at 0ms, time until 99 % are fresh, latencies (ms){RESET}"
     );
     out.push_str(&align(&mut rows, 1));
 }
@@ -230,7 +242,10 @@ pub fn json(name: &str, rows: &[Row], wish: &PredictionOptions, notices: &[Strin
 /// A line a number.
 pub fn csv(axes: &[String], rows: &[Row], wish: &PredictionOptions) -> Vec<u8> {
     let head = ["client", "n", "r", "w", "source", "metric", "value", "error"];
-    let mut lines = vec![[texts(&["setting"]), axes.to_vec(), texts(&head)].concat()];
+    // An axis that is called like a fixed column gets another name, as in the tables of a sweep.
+    let is_taken = |name: &str| head.contains(&name) || axes.iter().any(|axis| axis == name);
+    let column = |axis: &String| if head.contains(&axis.as_str()) { renamed(axis, is_taken) } else { axis.clone() };
+    let mut lines = vec![[texts(&["setting"]), axes.iter().map(column).collect(), texts(&head)].concat()];
     for row in rows {
         let Question { n, r, w, .. } = row.question;
         let mut write = |r: usize, w: usize, source: &str, numbers: &Numbers| {

@@ -21,7 +21,7 @@ campaign() {
         echo "held    $name, $count seeds"
     else
         echo "FAILED  $name, $count seeds (status $status)"
-        printf '%s\n' "$printed" | grep -E '^(seed |mark |not judged)|error|seeds, ' | head -20
+        printf '%s\n' "$printed" | grep -E '^(seed |coverage point |inconclusive)|error|seeds, ' | head -20
         failed=1
     fi
 }

@@ -99,7 +99,7 @@ fn a_broken_expectation_is_told_with_the_command_that_shows_it() {
     let broken = run(&["check", "own.json", "--seeds", "1..2", "--set", mean], path);
     let printed = text(&broken.stdout);
     assert_eq!(status(&broken), 1, "{printed}{}", text(&broken.stderr));
-    assert!(printed.contains("ops.count above 100000, mean over seeds broken: measured "), "{printed}");
+    assert!(printed.contains("ops.count above 100000, mean over seeds: violated: measured "), "{printed}");
 
     let step = run(&["check", "step.json", "--seeds", "1..2", "--fail-fast", "1"], path);
     let printed = text(&step.stdout);
@@ -170,7 +170,7 @@ fn where_everybody_is_dead_for_ever_liveness_is_not_judged() {
     let output = run(&["check", "dead.json", "--seeds", "1..2"], directory.path());
     let printed = text(&output.stdout);
     assert_eq!(status(&output), 3, "{printed}{}", text(&output.stderr));
-    assert!(printed.contains("not judged: liveness: liveness not assertable: no healed core"), "{printed}");
+    assert!(printed.contains("inconclusive: liveness: too few nodes are running at the end"), "{printed}");
 }
 
 #[test]

@@ -161,7 +161,7 @@ fn examples_need_no_files() {
     let directory = folder(&[]);
     let path = directory.path();
     let listed = text(&run(&["example"], path).stdout);
-    assert!(listed.contains("\ntrace-replay ") && listed.contains("Ten operations from a CSV file"), "{listed}");
+    assert!(listed.contains("\ntrace-replay ") && listed.contains("ten operations from a CSV file"), "{listed}");
     let output = run(&["run", "trace-replay"], path);
     assert_eq!(status(&output), 0, "{}", text(&output.stderr));
     assert!(path.join("results/trace-replay/run-1/manifest.json").exists());
@@ -179,7 +179,7 @@ fn an_example_is_written_once_with_the_files_that_it_names() {
     let directory = folder(&[("trace-replay.csv", "mine")]);
     let path = directory.path();
     let read = |name: &str| std::fs::read_to_string(path.join(name)).expect("it is there");
-    refused(&run(&["example", "trace-replay"], path), 4, "trace-replay.csv: is there already; --force");
+    refused(&run(&["example", "trace-replay"], path), 4, "trace-replay.csv: already exists; --force");
     assert!(!path.join("trace-replay.json").exists() && read("trace-replay.csv") == "mine", "nothing is written");
     refused(&run(&["example", "trace-repaly"], path), 2, "did you mean `trace-replay`?");
     refused(&run(&["example", "trace-replay", "-o", "no/where.json"], path), 4, "there is no such directory");

@@ -89,7 +89,7 @@ fn a_diagram_has_room_for_forty_messages() {
     let (status, out, said) = run_in_root(&["trace", "quickstart", "--to", "1s", "--format", "svg"]);
     assert_eq!((status, &*out), (2, ""), "{said}");
     assert!(
-        said.contains("a diagram has room for 40: choose with --op") && said.contains("like --op shoppers/"),
+        said.contains("a diagram has room for 40: narrow it with --op") && said.contains("like --op shoppers/"),
         "{said}"
     );
     let folder = folder(&[]);

@@ -447,7 +447,7 @@ fn what_nothing_guarantees_is_noted_and_what_cannot_hold_is_an_error() {
         load(&Memory::new("x.json", &scenario), &set).map(|loaded| loaded.notices).map_err(|errors| errors.to_string())
     };
     let notices = read("regular", 2, "").expect("it may hold");
-    let noted = notices.iter().filter(|notice| notice.contains("nothing guarantees it: quorum is sloppy")).count();
+    let noted = notices.iter().filter(|notice| notice.contains("nothing guarantees it: the quorum is sloppy")).count();
     assert_eq!(noted, 1, "{notices:?}");
     let error = read("regular", 1, "").expect_err("R + W = N");
     assert!(error.contains("cannot hold: R + W is not greater than N"), "{error}");
@@ -455,7 +455,7 @@ fn what_nothing_guarantees_is_noted_and_what_cannot_hold_is_an_error() {
     assert!(notices.iter().all(|notice| !notice.contains("guarantees")), "{notices:?}");
 }
 
-/// The files of a run: what never came about, the properties, the curve of divergence, the faults that never bit.
+/// The files of a run: what never came about, the properties, the curve of divergence, the faults that had no effect.
 #[test]
 fn files_tell_it_all() {
     let directory = folder(&[]);
@@ -492,7 +492,7 @@ fn files_tell_it_all() {
     assert_eq!((&measured["asserted"], &measured["because"]), (&false.into(), &"disks lose data".into()));
 
     let notices = summary["notices"].to_string();
-    assert!(notices.contains("faults that never bit: idle"), "{notices}");
+    assert!(notices.contains("faults that had no effect: idle"), "{notices}");
     assert!(notices.contains("property convergence is asserted, but nothing guarantees it"), "{notices}");
     assert!(!shown.contains("✗ replicas_never_go_back"), "{shown}");
 

@@ -460,7 +460,7 @@ fn bad_results_are_refused_with_their_place() {
             |at| write(&at.join("r"), &[("staleness.csv", "after_ms,fresh\n0,1\n1,x1\n")]),
             &["r"],
             2,
-            "staleness.csv:3: fresh is no number (got \"x1\")",
+            "staleness.csv:3: fresh is not a number (got \"x1\")",
         ),
         ("no JSON", |at| write(&at.join("r"), &[("summary.json", "{")]), &["r"], 2, "summary.json: "),
         ("missing", |at| fs::remove_file(at.join("r/latency.csv")).unwrap(), &["r"], 2, "latency.csv: "),

@@ -249,7 +249,7 @@ fn a_failing_run_becomes_a_small_file_that_proves_it() {
     };
     let one = shrink("1", "one.json");
     assert_eq!(status(&one), 0, "{}", said(&one));
-    assert!(said(&one).contains("stale.reads") && said(&one).contains("still breaks"), "{}", said(&one));
+    assert!(said(&one).contains("stale.reads") && said(&one).contains("is still violated"), "{}", said(&one));
     let tree = read(&path.join("one.json"));
     let (operations, faults) = script::counts(&tree);
     let built = build(&tree);
@@ -311,7 +311,7 @@ fn a_property_that_is_broken_stays_the_one_that_is_broken() {
     let tree = read(&path.join("stale-3-regular.json"));
     let text = tree.to_string();
     assert_eq!(tree.expect.encode(), json!([{ "property": "regular", "must": "break" }]), "{text}");
-    assert!(tree.about.starts_with("Broken: regular: "), "{text}");
+    assert!(tree.about.starts_with("Violates regular: "), "{text}");
     let nodes = build(&tree).config.node_names.len();
     let (operations, faults) = script::counts(&tree);
     assert!(nodes <= 6 && operations <= 10 && faults <= 4, "{text}");
@@ -434,7 +434,10 @@ fn a_failure_that_needs_other_draws_names_its_digest() {
         Some(verdict("later.json", &[], path)).filter(|(status, _)| *status == 1)
     });
     let (_, printed) = printed.next().expect("some draws miss the failure");
-    assert!(printed.contains("another build drew this") && printed.contains(&digest.to_string()), "{printed}");
+    assert!(
+        printed.contains("the file was shrunk by another build") && printed.contains(&digest.to_string()),
+        "{printed}"
+    );
 }
 
 #[test]
@@ -444,7 +447,7 @@ fn a_step_that_comes_out_differently_under_another_digest_says_so() {
     let blames_the_build = |tree: &Json, more: &[&str]| {
         let (status, printed) = verdict("x.json", more, folder("x.json", tree).path());
         assert_eq!(status, 1, "{printed}");
-        printed.contains("another build drew this")
+        printed.contains("the file was shrunk by another build")
     };
     assert!(blames_the_build(&tree, &[]));
     assert!(!blames_the_build(&tree, &["--seed", "2"]) && !blames_the_build(&tree, &["--set", "cluster.nodes=4"]));
@@ -461,7 +464,7 @@ fn a_file_that_an_earlier_release_shrank_is_not_called_fixed() {
     let doubts = |tree: &Json| {
         let (status, printed) = verdict("x.json", &[], folder("x.json", tree).path());
         assert!(status == 1 && printed.contains("no violation was found"), "{printed}");
-        printed.contains("if another build drew this")
+        printed.contains("if it was shrunk by another build")
     };
     assert!(doubts(&tree));
     tree["script"][0]["draws"] = Json::Null;
@@ -483,10 +486,10 @@ fn bad_usage_is_refused() {
         assert!(said(&output).contains(says), "{arguments:?}: {}", said(&output));
         assert!(output.stdout.is_empty());
     };
-    refused(&["shrink", "held.json"], "nothing is broken in this run");
+    refused(&["shrink", "held.json"], "nothing is violated in this run");
     refused(
         &["shrink", "held.json", "--property", "lists_are_distinct"],
-        "lists_are_distinct is not broken in this run",
+        "lists_are_distinct is not violated in this run",
     );
     refused(&["shrink", "held.json", "--property", "convergense"], "did you mean `convergence`?");
     refused(&["shrink", "held.json", "--setting", "1"], "no setting 1");

@@ -301,7 +301,8 @@ fn a_property_that_another_build_did_not_check_is_not_passed() {
 
 #[test]
 fn journals_in_formats_that_no_release_wrote_are_refused_with_the_reason() {
-    for (field, value, says) in [("journal", json!(99), "format 99"), ("metrics", json!("00"), "metrics of no release")]
+    for (field, value, says) in
+        [("journal", json!(99), "format 99"), ("metrics", json!("00"), "metrics that match no release")]
     {
         let folder = Folder::of("1b82a3f");
         folder.edit_journal("shard-1-of-2/runs.jsonl", |_, line| line[field] = value.clone());

@@ -143,15 +143,19 @@ fn a_sweep_is_the_same_however_it_is_played() {
     place.refused(&format!("merge small.jsonc {} {0} {} -o no", shards[0], shards[1]), 2, "the same shard as");
     place.refused(&format!("merge small.jsonc {} one -o no", shards[0]), 2, "one: holds no shard");
     place.write("other.jsonc", SMALL.replace("500ms", "501ms"));
-    place.refused(&format!("merge other.jsonc {} -o no", shards.join(" ")), 2, "of another scenario");
-    place.refused(&format!("merge small.jsonc {} --set cluster.nodes=6 -o no", shards.join(" ")), 2, "of --set");
+    place.refused(&format!("merge other.jsonc {} -o no", shards.join(" ")), 2, "another scenario");
+    place.refused(&format!("merge small.jsonc {} --set cluster.nodes=6 -o no", shards.join(" ")), 2, "other --set");
     place.ok("sweep small.jsonc --shard 1/2 --seeds 2 -q -o half");
-    place.refused(&format!("merge small.jsonc {} half -o no", shards[0]), 2, "of the seeds");
+    place.refused(&format!("merge small.jsonc {} half -o no", shards[0]), 2, "has the seeds");
     // Results of another version of the program are not mixed in.
     let journal = place.join(&shards[1]).join("runs.jsonl");
     let whole = std::fs::read_to_string(&journal).expect("it is there");
     std::fs::write(&journal, whole.replacen("dynamo-sim 0.", "dynamo-sim 9.", 1)).expect("it can be written");
-    place.refused(&format!("merge small.jsonc {} -o no", shards.join(" ")), 2, "runs.jsonl: it is of dynamo-sim 9.");
+    place.refused(
+        &format!("merge small.jsonc {} -o no", shards.join(" ")),
+        2,
+        "runs.jsonl: it was written by dynamo-sim 9.",
+    );
     let cut: String = whole.lines().take(3).map(|line| format!("{line}\n")).collect();
     std::fs::write(&journal, cut).expect("it can be written");
     place.refused(&format!("merge small.jsonc {} -o no", shards.join(" ")), 2, "runs are missing");
@@ -328,9 +332,9 @@ fn an_interrupted_sweep_goes_on_where_it_stopped() {
 
         place.refused("sweep small.jsonc -o out", 4, "--resume");
         place.refused("run small.jsonc -o out", 4, "--resume");
-        place.refused("sweep small.jsonc -o out --resume --seeds 3", 2, "of the seeds 1..12");
-        place.refused("sweep small.jsonc -o out --resume --set cluster.nodes=6", 2, "of --set");
-        place.refused("sweep small.jsonc -o out --resume --shard 1/2", 2, "not of shard 1/2");
+        place.refused("sweep small.jsonc -o out --resume --seeds 3", 2, "has the seeds 1..12");
+        place.refused("sweep small.jsonc -o out --resume --set cluster.nodes=6", 2, "other --set");
+        place.refused("sweep small.jsonc -o out --resume --shard 1/2", 2, "not to shard 1/2");
         assert_same_files(&left, &place.files("out"));
         place.ok("sweep small.jsonc -o out --resume -q -j 2");
         assert_same_files(&whole, &place.files("out"));
@@ -368,9 +372,9 @@ fn what_a_killed_sweep_leaves_is_taken_up() {
     std::fs::write(&journal, damaged).expect("it can be written");
     place.refused("sweep small.jsonc -o out --resume", 2, "journal.partial:2: the line is damaged");
     std::fs::write(&journal, text(&lines).replacen("dynamo-sim 0.", "dynamo-sim 9.", 1)).expect("it can be written");
-    place.refused("sweep small.jsonc -o out --resume", 2, "it is of dynamo-sim 9.");
+    place.refused("sweep small.jsonc -o out --resume", 2, "it was written by dynamo-sim 9.");
     std::fs::write(&journal, "no journal\n").expect("it can be written");
-    place.refused("sweep small.jsonc -o out --resume", 2, "journal.partial:1: is no journal");
+    place.refused("sweep small.jsonc -o out --resume", 2, "journal.partial:1: is not the journal");
     // A killed writing of the files themselves: the journal has all runs, and some files are there.
     std::fs::write(&journal, &lines).expect("it can be written");
     std::fs::remove_file(place.join("out/manifest.json")).expect("it is there");
@@ -513,7 +517,7 @@ fn bad_input_is_told_before_anything_is_played() {
     for shard in ["0/3", "4/3", "x", "1/0", "1", "-1/3", "1/3/5"] {
         place.refused(&format!("sweep small.jsonc --shard={shard}"), 2, "--shard");
     }
-    place.refused("sweep small.jsonc --shard 4/3", 2, "shards of 3 have the numbers 1 to 3");
+    place.refused("sweep small.jsonc --shard 4/3", 2, "the shard number must be from 1 to 3");
     place.refused("sweep small.jsonc --resume --force", 2, "cannot be used with");
     place.write(
         "typo.json",

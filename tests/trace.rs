@@ -71,7 +71,7 @@ fn filters_leave_what_was_asked_for() {
     assert!(operations.contains("begins: put K"), "{operations}");
 
     let more = traced(&[CE3, "--all"]);
-    assert!(more.contains("(taken)") && !all.contains("(taken)"), "{more}");
+    assert!(more.contains("(received)") && !all.contains("(received)"), "{more}");
 
     let of_key = traced(&[QUICKSTART, &["--key", "k7", "--format", "json"]].concat());
     let is_frame = |event: &Json| event["kind"] == "faults";
@@ -89,7 +89,7 @@ fn a_session_of_a_group_can_be_followed() {
     assert!(told(&followed).len() >= 4, "{followed}");
     assert!(told(&followed).iter().all(|line| line.contains("shoppers/2#3")), "{followed}");
     let split = traced(&[QUICKSTART, &["--kind", "messages"]].concat());
-    for says in ["LOST: cut", "LOST, cut on its way", "passes on: put"] {
+    for says in ["LOST: cut", "LOST, cut in flight", "forwards: put"] {
         assert!(split.contains(says), "nobody says {says:?}");
     }
 }
@@ -124,7 +124,7 @@ fn of_several_settings_one_is_chosen() {
 fn where_nothing_happens_it_is_said() {
     let (status, out, said) = run_in_root(&["trace", "scenarios/ring-example.json", "--setting", "0"]);
     assert_eq!((status, out.as_str()), (0, ""));
-    assert!(said.contains("nothing to play"), "{said}");
+    assert!(said.contains("nothing to animate"), "{said}");
     let (status, out, said) = run_in_root(&["trace", CE3, "--kind", "repair"]);
     assert_eq!((status, out.as_str()), (0, ""));
     assert!(said.contains("nothing of that kind"), "{said}");
@@ -192,7 +192,7 @@ fn what_waits_at_a_paused_node_is_told_and_what_a_crash_takes_too() {
     let paused = nap("");
     let at = |says: &str| paused.find(says).unwrap_or_else(|| panic!("nobody says {says:?}:\n{paused}"));
     let waits = at("3.000 ms  A -> B  w    write request K = v {A: 1}  (waits, B is paused)");
-    assert!(waits < at("20.000 ms  A -> B  w    write request K = v {A: 1}  (taken, B goes on)"));
+    assert!(waits < at("20.000 ms  A -> B  w    write request K = v {A: 1}  (received, B resumes)"));
     let crashed = nap(r#"{ "name": "dies", "at": "10ms", "crash": { "nodes": "B" } },"#);
     assert!(crashed.contains("10.000 ms  A -> B  w     write request K = v {A: 1}  (LOST, B is down)"), "{crashed}");
 }
@@ -231,7 +231,7 @@ fn the_first_event_that_differs_is_named() {
     assert_eq!((status, said.as_str()), (1, ""), "{out}");
     let lines: Vec<&str> = out.lines().collect();
     assert_eq!(lines.len(), 5, "{out}");
-    assert!(lines[0].starts_with("the runs differ first at event "), "{out}");
+    assert!(lines[0].starts_with("the runs first differ at event "), "{out}");
     assert!(lines[1].starts_with("  here:  event ") && lines[3].starts_with("  there: event "), "{out}");
     assert_ne!(lines[2], lines[4], "both say what they saw");
 }

@@ -1,4 +1,4 @@
-"""Scenarios of a Dynamo-style key-value cluster, played and measured.
+"""Scenarios of a Dynamo-style key-value cluster, simulated and measured.
 
     import dynamo_sim as ds
 

@@ -180,7 +180,7 @@ def _runs(tasks: _Tasks, left: list[tuple[int, int]]) -> Generator[str, None, No
         if name and name not in played:
             played[name] = runs
         elif name and played.pop(name) != runs:
-            why = "is one of the machines broken? What it has played is in the results: begin anew with `force`"
+            why = "one of the machines may be faulty, and its runs are in the results: start over with `force`"
             raise ClusterError(f"two workers disagree about task {name}: {why}")
         else:
             yield from runs

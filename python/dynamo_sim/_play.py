@@ -40,7 +40,7 @@ def _read(scenario: Source | None) -> tuple[str, str, str]:
 def _seeds(seeds: Seeds) -> str | None:
     if isinstance(seeds, range):
         if seeds.step != 1 or not seeds:
-            raise ValueError("seeds are a range without gaps")
+            raise ValueError("seeds must be a range without gaps")
         return f"{seeds.start}..{seeds.stop - 1}"
     return None if seeds is None else str(seeds)
 
@@ -84,7 +84,7 @@ def _jobs(jobs: int | None) -> int:
 
 
 def validate(scenario: Source, *, overrides: Mapping[str, Any] | None = None) -> list[str]:
-    """Checks a scenario without playing it, and returns what is worth knowing about it.
+    """Checks a scenario without running it, and returns its notices.
 
     Raises `ScenarioError` with everything that is wrong.
     """
@@ -104,14 +104,14 @@ def run(
     history: bool = False,
     max_memory: int = MAX_MEMORY,
 ) -> Run:
-    """Plays a single run.
+    """Simulates a single run.
 
     `overrides` are values by path, like `{"cluster.replication.r": 1}`. With `history` the result has every operation.
     `max_memory` is in bytes. Raises `ScenarioError`.
     """
     planned = _native.Plan(_what(scenario, overrides, _of(seed), max_memory))
     if len(planned.jobs()) != 1:
-        raise ValueError(f"the scenario has {len(planned.jobs())} runs: `sweep` plays them, or `seed` and `overrides` pick one")
+        raise ValueError(f"the scenario has {len(planned.jobs())} runs: `sweep` runs them, or `seed` and `overrides` pick one")
     status, digests, files = _stoppable(lambda stop: planned.single(stop, history))
     return Run(planned, status, digests, dict(files))
 
@@ -128,14 +128,14 @@ def sweep(
     out: str | os.PathLike[str] | None = None,
     force: bool = False,
 ) -> Sweep:
-    """Plays all settings of a scenario with all seeds.
+    """Runs all settings of a scenario with all seeds.
 
     `seeds` is how many, a range, or a text like "1..20". `jobs` is the number of threads, by default one for each CPU
-    that the process may use; with a Dask `client` its workers play the runs instead. `progress` shows a bar if tqdm is
-    installed. The results do not depend on who plays how much.
+    that the process may use; with a Dask `client` its workers simulate the runs instead. `progress` shows a bar if tqdm is
+    installed. The results do not depend on how the runs are distributed.
 
     Runs are written into the directory `out` as they end, by default a temporary one. A sweep that was interrupted there
-    goes on; `force` begins anew, over whatever the directory holds. Raises `ScenarioError`, `OutputError` and
+    resumes; `force` starts over and overwrites the directory. Raises `ScenarioError`, `OutputError` and
     `ClusterError`.
     """
     what = _what(scenario, overrides, _seeds(seeds), max_memory)
@@ -232,7 +232,7 @@ def predict(
     `ladder` that is not simulated.
     """
     if ladder and not simulate:
-        raise ValueError("`ladder` simulates variants, and `simulate` is off")
+        raise ValueError("`ladder` simulates variants, but `simulate` is off")
     what = _what(scenario, overrides, _seeds(seeds))
     played = "ladder" if ladder else "scenario" if simulate else "nothing"
     model = (trials, seed, all)
@@ -253,9 +253,9 @@ def shrink(
 ) -> Shrunk:
     """Makes a failing run as small as it can be while it still fails, in at most `budget` runs.
 
-    `chaos` plays the run with what `check` has drawn for its seed; without a scenario it is the built-in profile of
-    `check`, always with that. `property` is the one to look at, by default the first broken expectation. Raises
-    `ScenarioError`, also if nothing is broken.
+    `chaos` adds the faults that `check` draws for the seed; without a scenario it is the built-in profile of
+    `check`, which always has them. `property` is the one to keep, by default the first violated expectation. Raises
+    `ScenarioError`, also if nothing is violated.
     """
     what = _what(scenario, overrides, _of(seed))
     which = (chaos or scenario is None, setting)
@@ -281,8 +281,8 @@ def trace(
 ) -> list[dict[str, Any]]:
     """What happens in a run, event by event, as far as it is about these keys, nodes, operations and kinds of events.
 
-    `chaos` plays the run with what `check` has drawn for its seed; without a scenario it is the built-in profile of
-    `check`, always with that. `start` and `end` are virtual times like "1500ms"; `all` adds gossip and other
+    `chaos` adds the faults that `check` draws for the seed; without a scenario it is the built-in profile of
+    `check`, which always has them. `start` and `end` are virtual times like "1500ms"; `all` adds gossip and other
     background. Raises `ScenarioError`.
     """
     what = _what(scenario, overrides, _of(seed))

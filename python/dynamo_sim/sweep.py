@@ -1,4 +1,4 @@
-"""Plays a sweep from a shell: `python -m dynamo_sim.sweep FILE --local 8`, or `--scheduler tcp://…`.
+"""Runs a sweep from a shell: `python -m dynamo_sim.sweep FILE --local 8`, or `--scheduler tcp://…`.
 
 Started again with the same arguments, it goes on where it was interrupted.
 """
@@ -34,16 +34,16 @@ def assignment(text: str) -> tuple[str, str]:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python -m dynamo_sim.sweep", description="Plays a sweep on a Dask cluster.")
+    parser = argparse.ArgumentParser(prog="python -m dynamo_sim.sweep", description="Runs a sweep on a Dask cluster.")
     parser.add_argument("file", help="scenario file or name of an example")
     where = parser.add_mutually_exclusive_group(required=True)
-    where.add_argument("--local", type=int, metavar="N", help="play with N processes of this machine")
-    where.add_argument("--scheduler", metavar="ADDRESS", help="play on the workers of this Dask scheduler")
+    where.add_argument("--local", type=int, metavar="N", help="run with N processes on this machine")
+    where.add_argument("--scheduler", metavar="ADDRESS", help="run on the workers of this Dask scheduler")
     parser.add_argument("--seeds", metavar="A..B", help="seeds, instead of the scenario's")
     parser.add_argument("--set", type=assignment, action="append", default=[], metavar="PATH=VALUE", help="override a field")
     parser.add_argument("-o", "--out", metavar="DIR", help="output directory, instead of results/NAME/sweep")
     parser.add_argument("--parquet", action="store_true", help="write DIR-runs.parquet as well")
-    parser.add_argument("--force", action="store_true", help="begin anew, over what is there")
+    parser.add_argument("--force", action="store_true", help="start over and overwrite existing results")
     given = parser.parse_args()
     if given.parquet and importlib.util.find_spec("pyarrow") is None:
         parser.error("--parquet needs pyarrow: pip install './python[parquet]'")

@@ -8,6 +8,7 @@ use serde_json::json;
 use super::{Error, Host, Job, Plan, Shard, Threads};
 use crate::campaign::fold::Aggregate;
 use crate::campaign::play::rehearse;
+use crate::check::wording::counted;
 use crate::cluster::config::RunConfig;
 use crate::kernel::time::SimTime;
 use crate::protocol::config::Quorum;
@@ -71,7 +72,8 @@ impl DryRun<'_> {
         let seeds = if first == last { format!("seed {first}") } else { format!("seeds {first} to {last}") };
         let part =
             self.shard.map(Shard::pair).map_or(String::new(), |(number, of)| format!(", shard {number} of {of}"));
-        let _ = writeln!(text, "\n  runs        {runs} ({} settings, {seeds}{part})", plan.setting_count());
+        let settings = counted(plan.setting_count() as u64, "setting");
+        let _ = writeln!(text, "\n  runs        {runs} ({settings}, {seeds}{part})");
         let operations = match cost.operations {
             Some(operations) => format!("about {}", terminal::brief(operations)),
             None => "unknown, since the rate of closed clients depends on latency".into(),

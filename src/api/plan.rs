@@ -26,7 +26,7 @@ impl Scenario {
         let campaign = self.campaign()?;
         let (replication, mut notices) = campaign.first_runs().map_err(|reason| self.error(reason))?;
         if !campaign.is_single() && (self.history || campaign.loaded.base.measure.history) {
-            notices.push("no history is written of more than one run; --seed picks one".into());
+            notices.push("a history is written only for a single run; --seed picks one".into());
         }
         Ok(Plan { scenario: self.clone(), campaign: Arc::new(campaign), notices, replication })
     }
@@ -175,7 +175,7 @@ pub(super) fn may_write(path: &Path, overwrite: bool) -> Result<(), OutputError>
     let why = if path.is_dir() {
         "is a directory"
     } else if path.exists() && !overwrite {
-        "is there already; --force overwrites it"
+        "already exists; --force overwrites it"
     } else if folder.is_some_and(|folder| !folder.is_dir()) {
         "there is no such directory"
     } else {

@@ -76,7 +76,7 @@ impl Scenario {
     pub fn predict_with(&self, options: &PredictOptions) -> Result<Prediction, Error> {
         let PredictOptions { trials, seed, all_quorums: all, .. } = *options;
         if !(1..=TRIALS_MAX).contains(&trials) {
-            return Err(Error::input(format!("trials: {trials} is not in 1 to {TRIALS_MAX}")));
+            return Err(Error::input(format!("trials: {trials} is not between 1 and {TRIALS_MAX}")));
         }
         let after: Vec<Span> = options.after.iter().map(|after| Span(instant(*after).0)).collect();
         let wish = PredictionOptions { trials: trials as usize, seed, metrics: metrics(&after), all };

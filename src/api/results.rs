@@ -201,7 +201,7 @@ impl Results {
         let Some(path) = self.path() else { return Ok(()) };
         let stored = StoredResults::open(path).map_err(Error::stored)?;
         if stored.manifest != self.manifest {
-            return Err(Error::stored(format!("{}: holds other results by now", path.display())));
+            return Err(Error::stored(format!("{}: has been overwritten with other results", path.display())));
         }
         names
             .into_iter()
@@ -253,7 +253,7 @@ impl Store {
     fn reader(&self, name: &str) -> Result<Box<dyn Read + '_>, Error> {
         // The names come from a manifest, which anybody may have written.
         if name.contains(['/', '\\']) {
-            return Err(self.error(name, "is no name of a file"));
+            return Err(self.error(name, "is not a file name"));
         }
         Ok(match self {
             Store::Memory(files) => Box::new(&files.get(name).ok_or_else(|| self.error(name, "is missing"))?[..]),

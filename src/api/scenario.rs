@@ -227,7 +227,7 @@ impl Scenario {
 
     pub(super) fn refuse_a_choice(&self) -> Result<(), Error> {
         if self.setting.is_some() || !self.points.is_empty() {
-            return Err(self.error("a setting is chosen only to trace, replay or shrink it".into()));
+            return Err(self.error("a setting can be chosen only for trace, replay and shrink".into()));
         }
         Ok(())
     }

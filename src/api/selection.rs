@@ -53,7 +53,7 @@ impl Scenario {
             let at = settings.iter().position(|setting| setting.number == number);
             let last = settings.last().map_or(0, |setting| setting.number);
             let at = at.ok_or_else(|| format!("no setting {number} (allowed 0 to {last})"))?;
-            return if fits(&at) { Ok(vec![at]) } else { Err(format!("setting {number} is not where --where says")) };
+            return if fits(&at) { Ok(vec![at]) } else { Err(format!("setting {number} does not match --where")) };
         }
         for (axis, value) in &self.points {
             let axes = settings[0].values.iter().map(|value| value.axis.as_str());
@@ -68,11 +68,11 @@ impl Scenario {
                     }
                 }
                 let hint = suggestion(value, labels.iter().map(String::as_str));
-                return Err(format!("no point {value:?} of {axis}{hint}"));
+                return Err(format!("no point {value:?} on axis {axis}{hint}"));
             }
         }
         let left: Vec<usize> = (0..settings.len()).filter(fits).collect();
-        if left.is_empty() { Err("no setting is where --where says".into()) } else { Ok(left) }
+        if left.is_empty() { Err("no setting matches --where".into()) } else { Ok(left) }
     }
 }
 

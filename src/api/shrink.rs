@@ -8,6 +8,7 @@ use super::plan::may_write;
 use super::{Error, Layout, Progress, Property, Scenario, TraceFormat, write_file};
 use crate::campaign::shrink::search::{Verdict, judge_by};
 use crate::campaign::shrink::{self, Case, ShrinkResult, Size, script};
+use crate::check::wording::counted;
 use crate::scenario::scalars::duration_text;
 use crate::scenario::spec::Spec;
 
@@ -80,7 +81,7 @@ impl Scenario {
             may_write(&path, overwrite)?;
             let picture = path.with_extension("svg");
             if picture == path {
-                let why = "the scenario needs another name; its diagram gets this one";
+                let why = "the scenario needs another file name; this one is used for its diagram";
                 return Err(Error::about(&path.to_string_lossy())(why.into()));
             }
             may_write(&picture, overwrite)?;
@@ -171,7 +172,7 @@ impl Counterexample {
     /// What the command line prints about it.
     pub fn text(&self) -> String {
         let ShrinkResult { spec, broken, example, before, after, runs, is_smallest, .. } = &self.0;
-        let mut text = format!("{broken} still breaks: {example}\n");
+        let mut text = format!("{broken} is still violated: {example}\n");
         let cells = |size: &Size| {
             [size.nodes.to_string(), size.operations.to_string(), size.faults.to_string(), duration_text(size.duration)]
         };
@@ -180,11 +181,10 @@ impl Counterexample {
             let _ = writeln!(text, "  {what:<11}{before:>10} -> {after}");
         }
         if spec.digest.is_some() {
-            text +=
-                "the failure depends on random draws, which another build may not repeat; the file names its digest\n";
+            text += "the failure depends on random draws, which another build may not repeat; the file records its digest\n";
         }
-        let end = if *is_smallest { "nothing more could go" } else { "the budget is spent" };
-        format!("{text}{runs} runs, {end}")
+        let end = if *is_smallest { "nothing more could be removed" } else { "the budget is used up" };
+        format!("{text}{}, {end}", counted(*runs, "run"))
     }
 }
 

@@ -190,7 +190,7 @@ impl Shard {
             0 => Err(Error::input(FORM)),
             _ if u64::from(of) > MAX_RUNS => Err(Error::input(format!("there are at most {MAX_RUNS} shards"))),
             _ if (1..=of).contains(&number) => Ok(Shard { number, of }),
-            _ => Err(Error::input(format!("shards of {of} have the numbers 1 to {of}"))),
+            _ => Err(Error::input(format!("the shard number must be from 1 to {of}"))),
         }
     }
 

@@ -147,7 +147,7 @@ impl SweepWriter {
         let is_new = self.ongoing.add_text(run)?;
         is_new
             .then_some(())
-            .ok_or_else(|| Error::stored("a run is damaged, of another scenario, or there twice".into()))
+            .ok_or_else(|| Error::stored("a run is damaged, from another scenario, or a duplicate".into()))
     }
 
     /// Simulates the missing runs here. If it is stopped, it writes the numbers so far.
@@ -162,7 +162,7 @@ impl SweepWriter {
         Err(Error::Interrupted(report.and_then(write).err().unwrap_or_else(|| {
             format!(
                 "interrupted: {} of {total} runs are done, {}/{REPORT} has their numbers; \
-                 `sweep` with the same arguments and --resume goes on",
+                 `sweep` with the same arguments and --resume continues it",
                 folded.count(),
                 place.display()
             )

@@ -258,7 +258,7 @@ fn unhit(config: &RunConfig, end: &RunEnd) -> Option<String> {
     let more = names.len().saturating_sub(SHOWN);
     names.truncate(SHOWN);
     let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-    (!names.is_empty()).then(|| format!("faults that never bit: {}{more}", names.join(", ")))
+    (!names.is_empty()).then(|| format!("faults that had no effect: {}{more}", names.join(", ")))
 }
 
 /// Whether there is a judge and anything for it: without clients nobody reads or writes.

@@ -84,7 +84,7 @@ pub fn predictions(
         }
     }
     if rows.is_empty() {
-        return Err("there are no `clients`, so nobody writes or reads: nothing to predict".into());
+        return Err("there are no `clients`, so there is nothing to predict".into());
     }
     if let Some(reason) = rows[0].notes.first().filter(|_| rows.iter().all(|row| row.predicted.is_none())) {
         return Err(reason.clone());
@@ -133,7 +133,7 @@ impl Ladder<'_> {
         let mut own = rows.iter_mut().filter(|row| row.setting == setting.number);
         let Some(row) = own.next() else { return Ok(()) };
         if own.next().is_some() {
-            row.notes.push("no ladder: groups of clients differ in N, R or W".into());
+            row.notes.push("no ladder: client groups differ in N, R or W".into());
             return Ok(());
         }
         let Campaign { loaded, seeds: (first, last), .. } = self.campaign;
@@ -149,7 +149,7 @@ impl Ladder<'_> {
             let configs = match self.configs(&text, first, last) {
                 Ok(configs) => configs,
                 Err(reason) => {
-                    row.notes.push(format!("no rung \"{brings}\": {}", reason.trim()));
+                    row.notes.push(format!("the ladder skips \"{brings}\": {}", reason.trim()));
                     continue;
                 }
             };
@@ -240,14 +240,16 @@ impl Row {
                     row.all = pairs.iter().map(|&(r, w)| (r, w, numbers((r, w)))).collect();
                 }
                 if asked.loss > 0.0 {
-                    row.notes.push(format!("the model loses no messages; here up to {} are lost", plain(asked.loss)));
+                    row.notes.push(format!(
+                        "the model ignores message loss, which is up to {}% here",
+                        plain(asked.loss * 100.0)
+                    ));
                 }
             }
         }
         let sloppy = |config: &RunConfig| config.node.profiles.iter().any(|profile| profile.quorum == Quorum::Sloppy);
         if asks.r + asks.w > asks.n && sloppy(config) && row.predicted.is_some() {
-            row.notes
-                .push("r + w > n is always fresh in the model, which has no stand-ins; the quorum is sloppy".into());
+            row.notes.push("with r + w > n the model predicts no stale reads, but it ignores the sloppy quorum".into());
         }
         row
     }

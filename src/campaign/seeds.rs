@@ -34,7 +34,7 @@ const SEEDS_FOR_MARKS: u64 = 1_000;
 const BATCH: u64 = 64;
 
 /// Why liveness is not judged where nobody is left to be live.
-const NO_CORE: &str = "liveness not assertable: no healed core";
+const NO_CORE: &str = "too few nodes are running at the end for a read and a write";
 
 /// Something that did not come out as expected.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -105,7 +105,7 @@ impl<'a> Check<'a> {
         // The notices of the built-in profile are about the random setting of the first seed.
         let mut notices = if swarm.is_built_in() { Vec::new() } else { campaign.loaded.notices.clone() };
         if swarm.has_added_chaos() {
-            notices.push("it has no faults, so random ones are added; --as-is plays it as it is".into());
+            notices.push("the scenario has no faults, so random ones are added; --as-is runs it unchanged".into());
         }
         Ok(Check { swarm, campaign, notices })
     }

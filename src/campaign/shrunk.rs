@@ -38,11 +38,11 @@ impl Campaign {
         match spec.digest {
             Some(shrunk) if shrunk.0 == digest => None,
             Some(shrunk) => Some(format!(
-                "another build drew this, or the scenario was edited since (it was shrunk with digest {shrunk}, this run has \
+                "the file was shrunk by another build, or edited since (it was shrunk with digest {shrunk}, this run has \
                  {digest:032x}), {ADVICE}"
             )),
             None if is_shrunk_with_chance(spec) => Some(format!(
-                "the file relies on random draws and names no digest; if another build drew this, they mean something else \
+                "the file relies on random draws and has no digest; if it was shrunk by another build, the draws differ \
                  here, {ADVICE}"
             )),
             None => None,

@@ -31,11 +31,16 @@ fn check_file(file: &str, arguments: &CheckArguments) -> Result<u8, Stop> {
     };
     let status = print_data(text.as_bytes()).map_or_else(Stop::say, |_| check.status().exit_code());
     let (seconds, count, events) = (start.elapsed().as_secs_f64(), check.seed_count(), check.event_count());
-    let (speed, hours) = (count as f64 / seconds.max(1e-9), check.simulated_ms() / 3_600_000.0);
+    let speed = count as f64 / seconds.max(1e-9);
+    let simulated = match check.simulated_ms() / 1e3 {
+        seconds if seconds < 600.0 => format!("{seconds:.1} s"),
+        seconds if seconds < 36_000.0 => format!("{:.0} min", seconds / 60.0),
+        seconds => format!("{:.0} h", seconds / 3_600.0),
+    };
     let seeds = if count == 1 { "seed" } else { "seeds" };
-    say(&format!("{count} {seeds} in {seconds:.1} s, {speed:.0} a second: {events} events, {hours:.1} h simulated"));
+    say(&format!("{count} {seeds} in {seconds:.1} s, {speed:.0} per second: {events} events, {simulated} simulated"));
     for Listing { name, about } in check.missed_coverage_points() {
-        say(&format!("mark {name} was never reached: {about}"));
+        say(&format!("coverage point {name} was not reached: {about}"));
     }
     Ok(status)
 }

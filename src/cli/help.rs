@@ -15,12 +15,12 @@ const GROUPS: &[(&str, &[&str])] = &[
 pub(super) const RUN: &str = "\
 Examples:
   dynamo-sim run quickstart                               an example
-  dynamo-sim run mine.json --seeds 1..20                  a file, twenty times
+  dynamo-sim run mine.json --seeds 1..20                  a file, twenty seeds
   dynamo-sim run mine.json --set cluster.replication.r=1  one field changed";
 
 pub(super) const SWEEP: &str = "\
 Examples:
-  dynamo-sim sweep nrw-tradeoff --dry-run  what it would run, and how long
+  dynamo-sim sweep nrw-tradeoff --dry-run  the planned runs and their cost
   dynamo-sim sweep nrw-tradeoff            all settings with all seeds
   dynamo-sim sweep nrw-tradeoff --resume   the rest, after an interruption";
 
@@ -43,9 +43,9 @@ Examples:
   dynamo-sim trace one-write --format svg -o picture.svg  a sequence diagram";
 
 pub(super) const COMPLETIONS: &str = "\
-To have them in each new shell, add this line:
+To load them in each new shell, add this line:
   bash  ~/.bashrc                   source <(dynamo-sim completions bash)
-  zsh   ~/.zshrc, behind compinit   source <(dynamo-sim completions zsh)
+  zsh   ~/.zshrc, after compinit     source <(dynamo-sim completions zsh)
   fish  ~/.config/fish/config.fish  dynamo-sim completions fish | source";
 
 /// The same command, whose help lists subcommands in groups.

@@ -64,7 +64,7 @@ pub(super) struct HistoryArguments {
 /// Judges histories, or turns one into another format.
 pub(super) fn history(arguments: &HistoryArguments) -> Result<u8, Stop> {
     if arguments.to.is_some() && arguments.files.len() > 1 {
-        return refuse("--to turns one file at a time");
+        return refuse("--to converts one file at a time");
     }
     let mut statuses = Vec::new();
     let mut judged = Vec::new();
@@ -86,7 +86,7 @@ pub(super) fn history(arguments: &HistoryArguments) -> Result<u8, Stop> {
         let check =
             history.check_with(&HistoryOptions { budget: arguments.budget, initial: arguments.initial.clone() })?;
         if is_empty {
-            say(&format!("{file}: note: there is nothing to judge"));
+            say(&format!("{file}: note: there is nothing to check"));
         }
         statuses.push(check.status().exit_code());
         match arguments.format {
@@ -151,8 +151,8 @@ mod tests {
         assert_eq!(
             shown,
             "h: register, 2 operations on 1 key\n  not linearizable, not regular\n    \
-             cannot be placed: line 3, returned in 4: process 0 read 2\n    \
-             beside it:        line 1, returned in 2: process 0 wrote 1\n"
+             cannot be ordered: line 3, returned in line 4: process 0 read 2\n    \
+             related:           line 1, returned in line 2: process 0 wrote 1\n"
         );
     }
 }

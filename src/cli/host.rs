@@ -123,7 +123,7 @@ impl Host for Terminal {
             Progress::Time(_) if self.bar.length().is_some() => self.bar.tick(),
             Progress::Time(_) => {}
             Progress::Shrinking { runs, operations, faults } => {
-                self.show_line(&format!("{runs} runs, {operations} operations and {faults} faults written out"));
+                self.show_line(&format!("runs: {runs}; left: operations {operations}, faults {faults}"));
             }
         }
     }

@@ -28,7 +28,7 @@ pub(super) struct MergeArguments {
     /// Take the finished runs of an interrupted sweep or of some shards; writes to results/NAME/partial
     #[arg(long)]
     partial: bool,
-    /// Overwrite other results
+    /// Overwrite existing results
     #[arg(long)]
     force: bool,
     /// Print only errors

@@ -79,7 +79,7 @@ enum Command {
     /// Print the events of a run, all or only those of a key, node, operation or time
     #[command(after_help = help::TRACE)]
     Trace(trace::TraceArguments),
-    /// Repeat a run, or verify that two processes play the same run
+    /// Repeat a run, or verify that two processes produce the same run
     Replay(replay::ReplayArguments),
     /// Predict staleness and latency by the WARS model, and compare with runs
     Predict(predict::PredictArguments),
@@ -108,7 +108,7 @@ enum Command {
     List {
         /// The directory of the scenarios. Without one: `scenarios` if it exists, otherwise the examples
         directory: Option<String>,
-        /// List the rare states that are counted instead
+        /// List the coverage points (rare states that `check` counts) instead
         #[arg(long)]
         marks: bool,
     },
@@ -143,7 +143,7 @@ enum CheckFormat {
     Text,
     /// JSON
     Json,
-    /// The XML that CI systems read: a test case for each property and expectation
+    /// JUnit XML for CI systems: a test case for each property and expectation
     Junit,
 }
 
@@ -212,7 +212,7 @@ struct Common {
     /// Override a field; may be repeated
     #[arg(long, value_name = "PATH=VALUE", value_parser = assignment)]
     set: Vec<(String, String)>,
-    /// Overwrite other results
+    /// Overwrite existing results
     #[arg(long)]
     force: bool,
     /// Print only errors

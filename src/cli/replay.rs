@@ -13,7 +13,7 @@ pub(super) struct ReplayArguments {
     /// The expected digest
     #[arg(long, value_name = "HEX", value_parser = digest)]
     expect_digest: Option<u128>,
-    /// Play the run in two processes and compare them event by event
+    /// Simulate the run in two processes and compare them event by event
     #[arg(long)]
     verify: bool,
     /// For the second process of a verification: print one line per event
@@ -52,6 +52,6 @@ pub(super) fn replay(arguments: &ReplayArguments) -> Result<u8, Stop> {
 /// The status if a digest is not the expected one.
 fn compare(expected: Option<u128>, digest: u128) -> Option<u8> {
     let expected = expected.filter(|expected| *expected != digest)?;
-    say(&format!("the digest is {digest:032x}, expected was {expected:032x}"));
+    say(&format!("the digest is {digest:032x}, expected {expected:032x}"));
     Some(BROKEN)
 }

@@ -69,7 +69,7 @@ pub(super) fn simulate(plan: Plan, common: &Common, how: &How) -> Result<u8, Sto
         _ if common.quiet => {}
         true => say(&format!("{path} is complete")),
         false => say(&format!(
-            "shard {number} of {of}: {runs} runs in {path}; `merge` joins the {of} shards and judges them"
+            "shard {number} of {of}: {runs} runs in {path}; `merge` joins the {of} shards and checks the expectations"
         )),
     }
     Ok(result.status().exit_code())

@@ -48,13 +48,13 @@ enum Form {
     Text,
     /// One JSON object per line
     Json,
-    /// A page that plays the run, in a file
+    /// A playback page that animates the run, written to a file
     Html,
     /// A sequence diagram of at most 40 messages
     Svg,
-    /// The same as pixels
+    /// The same diagram as a PNG image
     Png,
-    /// The same as text that READMEs and wikis draw
+    /// The same diagram as Mermaid text, for READMEs and wikis
     Mermaid,
     /// Trace events for ui.perfetto.dev
     Perfetto,
@@ -106,13 +106,13 @@ struct LookArguments {
     /// Reads that missed an acknowledged write, with the writes that they missed
     #[arg(long, conflicts_with = "op")]
     stale: bool,
-    /// Acknowledged writes that were lost, with what took their place
+    /// Acknowledged writes that were lost, with the writes that replaced them
     #[arg(long, conflicts_with = "op")]
     lost: bool,
     /// Operations that failed
     #[arg(long, conflicts_with = "op")]
     failed: bool,
-    /// Writes that became siblings, with those beside them
+    /// Writes that became siblings, with the writes concurrent with them
     #[arg(long, conflicts_with = "op")]
     conflicts: bool,
     /// The N slowest operations that succeeded
@@ -153,15 +153,15 @@ pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, Stop> {
     let TraceArguments { which, key, node, op, from, to, kind, all, format, looks, export } = arguments;
     let layout = export.sheet.layout(None);
     if layout != Layout::default() && !matches!(format, Form::Svg | Form::Png) {
-        return refuse("--width, --font-size, --no-title and --text go with --format svg and png");
+        return refuse("--width, --font-size, --no-title and --text apply only to --format svg and png");
     }
     let format = match format {
         Form::Html => return playback(arguments),
         Form::Text | Form::Json if export.out.is_some() => {
-            return refuse("--out goes with the formats after json; text and json are printed");
+            return refuse("--out does not apply to text and json, which go to standard output");
         }
         Form::Png if export.out.is_none() && std::io::stdout().is_terminal() => {
-            return refuse("--out names the file for the picture");
+            return refuse("--out is needed to name the image file");
         }
         Form::Text => TraceFormat::Text,
         Form::Json => TraceFormat::Json,
@@ -177,7 +177,7 @@ pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, Stop> {
     let trace = scenario.trace()?.between(*from, *to)?.background(*all);
     let mut trace = trace.keys(key).nodes(node).operations(op).kinds(kind.iter().copied());
     if trace.is_idle() {
-        say(&format!("{name}: there is nothing to play: no clients, and a script that only looks"));
+        say(&format!("{name}: there is nothing to animate: no clients, and a script that only inspects"));
         return Ok(HELD);
     }
     if let Some(finds) = looks.finds() {
@@ -213,11 +213,11 @@ fn playback(arguments: &TraceArguments) -> Result<u8, Stop> {
     let filters =
         [("--node", !node.is_empty()), ("--op", !op.is_empty()), ("--kind", !kind.is_empty()), ("--all", *all)];
     if let Some((name, _)) = filters.iter().find(|(_, is_given)| *is_given) {
-        return refuse(format!("{name} does not go with --format html: the page has all events"));
+        return refuse(format!("{name} does not apply to --format html: the page has all events"));
     }
     if looks.finds().is_some() {
         return refuse(
-            "--stale, --lost, --failed, --conflicts and --slowest do not go with --format html: the page finds them",
+            "--stale, --lost, --failed, --conflicts and --slowest do not apply to --format html: the page finds them",
         );
     }
     if key.len() > 1 {

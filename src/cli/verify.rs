@@ -134,9 +134,9 @@ fn difference(mine: &str, theirs: &str) -> String {
             let text = line(side, at).unwrap_or_else(|| "nothing more at this event".into());
             format!("event {event}, digest {digest}\n    {text}")
         }
-        None => "the run is cut short".into(),
+        None => "the run ended early".into(),
     };
-    format!("the runs differ first at event {event}\n  here:  {}\n  there: {}\n", side(&mine), side(&theirs))
+    format!("the runs first differ at event {event}\n  here:  {}\n  there: {}\n", side(&mine), side(&theirs))
 }
 
 #[cfg(test)]
@@ -148,12 +148,12 @@ mod tests {
         let text = difference("7\tab\tone\u{1e}two\u{1e}three", "7\tcd\tone\u{1e}other");
         assert_eq!(
             text,
-            "the runs differ first at event 7\n  here:  event 7, digest ab\n    two\n  there: event 7, digest cd\n    other\n"
+            "the runs first differ at event 7\n  here:  event 7, digest ab\n    two\n  there: event 7, digest cd\n    other\n"
         );
         let text = difference("7\tab\tone", "7\tcd\tone");
         assert!(text.contains("digest ab\n    one") && text.contains("digest cd\n    one"), "{text}");
         let text = difference("8\tab\tone\u{1e}two", "8\tab\tone");
         assert!(text.contains("nothing more at this event"), "{text}");
-        assert!(difference("8\tab\tone", "").contains("there: the run is cut short"));
+        assert!(difference("8\tab\tone", "").contains("there: the run ended early"));
     }
 }

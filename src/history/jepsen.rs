@@ -300,7 +300,7 @@ mod tests {
         let text = "0 :invoke :read nil\n0 :ok :read 0\n0 :invoke :write 1\n0 :ok :write 1\n0 :invoke :read nil\n0 :ok :read 1\n";
         let (history, reports) = judged(text);
         let shown = show::text("h", &history, &reports);
-        assert!(shown.ends_with("  linearizable if it begins with 0: `--initial 0` says so\n"), "{shown}");
+        assert!(shown.ends_with("  linearizable if it begins with 0: use `--initial 0`\n"), "{shown}");
         assert!(judge(&history, history.number("0"), 1_000)[0].verdict.is_legal());
         assert_eq!(judged(&text.replace(":read 1", ":read 0")).1[0].begins_with, None, "it was written over");
     }

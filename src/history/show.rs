@@ -8,6 +8,7 @@ use super::judge::KeyReport;
 use super::{Call, History};
 use crate::check::linear::HistoryVerdict;
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
+use crate::check::wording::counted;
 
 /// Keys that are told one by one even if all is well with them.
 const KEYS_SHOWN: usize = 20;
@@ -23,7 +24,9 @@ fn describe(history: &History, call: &Call) -> String {
         Call::Register(RegisterCall::Read(read)) => format!("read {}", value(*read)),
         Call::Register(RegisterCall::Write(written)) => format!("wrote {}", value(*written)),
         Call::Register(RegisterCall::Cas { from, to, done: true }) => format!("set {} to {}", value(*from), value(*to)),
-        Call::Register(RegisterCall::Cas { from, .. }) => format!("found it was not {}", value(*from)),
+        Call::Register(RegisterCall::Cas { from, .. }) => {
+            format!("compared with {} and found another value", value(*from))
+        }
         Call::Text(TextCall::Get(text)) => format!("read {}", shortened(text)),
         Call::Text(TextCall::Put(text)) => format!("wrote {}", shortened(text)),
         Call::Text(TextCall::Append(text)) => format!("appended {}", shortened(text)),
@@ -46,7 +49,7 @@ fn shortened(text: &str) -> String {
 
 fn sentence(history: &History, place: usize) -> String {
     let recorded = &history.operations[place];
-    let end = recorded.lines.1.map_or("never returned".into(), |end| format!("returned in {end}"));
+    let end = recorded.lines.1.map_or("never returned".into(), |end| format!("returned in line {end}"));
     let client = &recorded.client;
     let who = if client.parse::<i64>().is_ok() { format!("process {client}") } else { client.clone() };
     format!("line {}, {end}: {who} {}", recorded.lines.0, describe(history, &recorded.operation.input))
@@ -78,12 +81,12 @@ pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
             HistoryVerdict::Illegal { .. } => match report.begins_with {
                 Some(value) => {
                     let value = history.written(value);
-                    let _ = writeln!(out, "  {key}linearizable if it begins with {value}: `--initial {value}` says so");
+                    let _ = writeln!(out, "  {key}linearizable if it begins with {value}: use `--initial {value}`");
                     continue;
                 }
                 None => "not linearizable".to_string(),
             },
-            HistoryVerdict::Undecided { states } => format!("undecided after {states} states"),
+            HistoryVerdict::Undecided { states } => format!("inconclusive after {}", counted(*states, "state")),
         };
         let _ = write!(out, "  {key}{verdict}{regular}");
         if let Some(ns) = report.widening_ns.filter(|&ns| ns > 0) {
@@ -91,14 +94,14 @@ pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
         }
         out.push('\n');
         if let HistoryVerdict::Illegal { witness, involved } = &report.verdict {
-            let _ = writeln!(out, "    cannot be placed: {}", sentence(history, *witness));
+            let _ = writeln!(out, "    cannot be ordered: {}", sentence(history, *witness));
             for place in involved {
-                let _ = writeln!(out, "    beside it:        {}", sentence(history, *place));
+                let _ = writeln!(out, "    related:           {}", sentence(history, *place));
             }
         }
     }
     if well > 0 {
-        let _ = writeln!(out, "  {well} keys linearizable");
+        let _ = writeln!(out, "  {} linearizable", counted(well, "key"));
     }
     out
 }

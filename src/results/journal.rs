@@ -135,7 +135,7 @@ pub fn header(path: &Path) -> Result<Header, String> {
 /// # Errors
 /// Why it cannot be read.
 pub fn provenance(path: &Path) -> Result<Provenance, String> {
-    let opened = open(path)?.ok_or_else(|| format!("{}: is no journal of a sweep", path.display()))?;
+    let opened = open(path)?.ok_or_else(|| format!("{}: is not the journal of a sweep", path.display()))?;
     Ok(opened.head.provenance)
 }
 
@@ -219,7 +219,7 @@ pub(super) fn read_with(
         };
         let (setting, seed) = (record.kept.setting, record.kept.seed);
         if !each(record, lines.whole) {
-            return Err(format!("{place}:{number}: the run is there already"));
+            return Err(format!("{place}:{number}: the run is a duplicate"));
         }
         lines.runs.push((setting, seed, lines.whole, length));
         lines.whole += length as u64;
@@ -276,7 +276,7 @@ impl Journal {
     /// It is of another build, or what the operating system says.
     pub fn go_on(path: &Path, lines: Lines) -> Result<Journal, OutputError> {
         if lines.build != Build::current() {
-            let reason = format!("it is of {}, and this is {}", lines.build, Build::current());
+            let reason = format!("it was written by {}, and this is {}", lines.build, Build::current());
             return Err(OutputError { path: path.to_path_buf(), reason });
         }
         let mut journal = Journal::opened(path, OpenOptions::new().write(true), lines)?;

@@ -56,7 +56,7 @@ pub fn join(campaign: &mut Campaign, directories: &[PathBuf], coverage: Coverage
     let settings = campaign.loaded.settings.len() as u64;
     let planned = to.checked_sub(from).map(|more| more.saturating_add(1).saturating_mul(settings));
     let Some(planned) = planned.filter(|runs| *runs <= MAX_RUNS) else {
-        return Err(format!("{}: is of the seeds {from}..{to}, which no sweep has", first.path.display()));
+        return Err(format!("{}: has the seeds {from}..{to}, which is not a valid range", first.path.display()));
     };
     campaign.seeds = (from, to);
     let mut provenance = Provenance::of(campaign, None);
@@ -105,8 +105,7 @@ fn part<'a>(campaign: &Campaign, directory: &'a Path, coverage: Coverage) -> Res
         (true, ..) => (complete, true),
         (false, true, Coverage::Partial) => (interrupted, false),
         (false, true, Coverage::Complete) => {
-            let why =
-                "the shard is not complete; sweep --resume goes on with it, merge --partial takes its finished runs";
+            let why = "the shard is not complete; sweep --resume continues it, merge --partial takes its finished runs";
             return Err(format!("{}: {why}", directory.display()));
         }
         (false, false, _) => return Err(format!("{}: holds no shard of a sweep", directory.display())),
@@ -159,7 +158,7 @@ fn common_build(parts: &[Part<'_>]) -> Result<Build, String> {
     let build = parts[0].provenance.build();
     match parts.iter().find(|part| part.provenance.build() != build) {
         Some(other) => Err(format!(
-            "{}: it is of {}, and {} is of {build}; runs of different builds cannot be joined",
+            "{}: it was written by {}, and {} by {build}; runs of different builds cannot be joined",
             other.path.display(),
             other.provenance.build(),
             parts[0].path.display()
@@ -178,9 +177,9 @@ fn belong_together(parts: &[Part<'_>], wanted: &Provenance) -> Result<(), String
         }
         match (division(part), division(&parts[0])) {
             (Some(own), Some(first)) if own != first => {
-                return Err(format!("{place}: it is one of {own} shards, and the first is of {first}"));
+                return Err(format!("{place}: it is one of {own} shards, but the first is one of {first}"));
             }
-            (None, _) if parts.len() > 1 || part.is_complete => return Err(format!("{place}: is no shard")),
+            (None, _) if parts.len() > 1 || part.is_complete => return Err(format!("{place}: is not a shard")),
             _ => {}
         }
         if let Some(twice) = parts[..at].iter().find(|other| other.provenance.header.shard == shard) {

@@ -209,7 +209,7 @@ fn same_runs(found: &Provenance, wanted: &Provenance) -> Result<(), String> {
     };
     match found.differs(wanted) {
         Some(why) => Err(why),
-        None if of(found) != of(wanted) => Err(format!("it is of {}, and not of {}", of(found), of(wanted))),
+        None if of(found) != of(wanted) => Err(format!("it belongs to {}, not to {}", of(found), of(wanted))),
         None => Ok(()),
     }
 }

@@ -74,13 +74,13 @@ impl Header {
     /// Why runs of `self` cannot be joined with runs of another, apart from their shards.
     pub fn differs(&self, other: &Header) -> Option<String> {
         if self.program != other.program {
-            return Some(format!("it is of {}, and this is {}", self.program, other.program));
+            return Some(format!("it was written by {}, and this is {}", self.program, other.program));
         }
         if self.scenario_hash != other.scenario_hash {
-            return Some("it is of another scenario, or of other values of --set".into());
+            return Some("it is from another scenario, or has other --set values".into());
         }
         let seeds = |header: &Header| format!("{}..{}", header.seeds.0, header.seeds.1);
-        (self.seeds != other.seeds).then(|| format!("it is of the seeds {}, and not {}", seeds(self), seeds(other)))
+        (self.seeds != other.seeds).then(|| format!("it has the seeds {}, not {}", seeds(self), seeds(other)))
     }
 }
 
@@ -119,7 +119,7 @@ impl Provenance {
     /// Why these runs cannot be joined with the wanted ones, apart from their shards.
     pub fn differs(&self, wanted: &Provenance) -> Option<String> {
         if self.build() != wanted.build() {
-            return Some(format!("it is of {}, and this is {}", self.build(), wanted.build()));
+            return Some(format!("it was written by {}, and this is {}", self.build(), wanted.build()));
         }
         let files = || changed_files(self.data.as_ref(), wanted.data.as_ref());
         self.header.differs(&wanted.header).or_else(|| Some(format!("it was run with other data in {}", files()?)))

@@ -43,7 +43,7 @@ impl Table {
             for (column, cell) in header.iter().zip(row) {
                 if !cell.is_empty() && cell.parse::<f64>().is_err() && !is_text(column) {
                     let shown: String = cell.chars().take(40).collect();
-                    return Err(format!("{name}:{}: {column} is no number (got {shown:?})", line(row.position())));
+                    return Err(format!("{name}:{}: {column} is not a number (got {shown:?})", line(row.position())));
                 }
             }
         }

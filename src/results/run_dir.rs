@@ -58,7 +58,7 @@ impl RunDir {
         let fail = |reason: String| OutputError { path: path.to_path_buf(), reason };
         let system = |error: std::io::Error| fail(error.to_string());
         if path.exists() && !path.is_dir() {
-            return Err(fail("is a file, and a directory is needed".into()));
+            return Err(fail("is a file, but a directory is needed".into()));
         }
         fs::create_dir_all(path).map_err(system)?;
         let lock = fs::File::open(path).ok();
@@ -79,7 +79,7 @@ impl RunDir {
                     "holds an interrupted sweep of {build}; merge --partial writes its finished runs as results, \
                      --force discards them"
                 ),
-                None => "holds an interrupted sweep; sweep --resume goes on with it, --force begins anew".into(),
+                None => "holds an interrupted sweep; sweep --resume continues it, --force starts over".into(),
             }));
         }
         let probe = path.join("writable.partial");
@@ -235,7 +235,7 @@ impl StoredResults {
         }
         let predates_seals = format == 1 && manifest.get("format").is_none();
         if !predates_seals && !is_sealed(&text) {
-            return Err(wrong("was damaged or edited: its own hash is another – run the scenario again"));
+            return Err(wrong("was damaged or edited: its own hash does not match – run the scenario again"));
         }
         Ok(StoredResults { path: path.to_path_buf(), manifest })
     }
@@ -273,7 +273,7 @@ impl StoredResults {
         }
         if self.manifest["files"][name] != format!("{:032x}", hash.digest128()) {
             return Err(format!(
-                "{}: was damaged or edited: its hash is not that in {MANIFEST} – run the scenario again",
+                "{}: was damaged or edited: its hash does not match {MANIFEST} – run the scenario again",
                 place.display()
             ));
         }

@@ -406,7 +406,7 @@ mod tests {
             standing(Property::Regular, &format!(r#""versioning": "dotted", "replication": {{ {replication} }}"#))
         };
         assert_eq!(regular(r#""quorum": "strict""#), Guaranteed);
-        assert_eq!(regular(r#""quorum": "sloppy""#), NotGuaranteed("quorum is sloppy"));
+        assert_eq!(regular(r#""quorum": "sloppy""#), NotGuaranteed("the quorum is sloppy"));
         assert_eq!(regular(r#""r": 1"#), CannotHold("R + W is not greater than N"));
         let kept = |versioning: &str| {
             standing(Property::NoLostAcknowledgedWrites, &format!(r#""versioning": "{versioning}""#))

@@ -5,7 +5,7 @@ use smallvec::SmallVec;
 
 use super::Trace;
 use super::filter::{About, Kind};
-use super::words::{cause, instant};
+use super::words::{cause, cause_in_words, instant};
 use crate::cluster::observation::{Header, Reception};
 use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::time::SimTime;
@@ -89,12 +89,12 @@ impl Trace<'_> {
     fn message_text(&self, header: Header, message: &Message) -> String {
         let key = if header.op.is_background() { None } else { self.recent.key(header.op) };
         let again = match (header.leg, header.attempt) {
-            (Leg::ClientRequest, 1..) => format!(", try {}", header.attempt + 1),
+            (Leg::ClientRequest, 1..) => format!(", attempt {}", header.attempt + 1),
             _ => String::new(),
         };
         let had_it = match (message, header.from.as_node()) {
             (Message::WriteAck { stored: true, .. }, Some(node)) if !self.recent.may_be_stored(header.op, node) => {
-                ", nothing new to it"
+                ", already stored"
             }
             _ => "",
         };
@@ -124,7 +124,7 @@ impl Trace<'_> {
             }
             MessageFate::Lost(why) => {
                 fields.push(("lost", json!(cause(why))));
-                format!("LOST: {}", cause(why))
+                format!("LOST: {}", cause_in_words(why))
             }
         };
         let op = self.op_name(&about);
@@ -156,9 +156,9 @@ impl Trace<'_> {
         let (who, mut fields) = self.message_fields(&about, header);
         let to = self.names.end(header.to);
         let (word, what) = match end {
-            Reception::Taken if has_waited => ("taken", format!("taken, {to} goes on")),
-            Reception::Taken => ("taken", "taken".to_string()),
-            Reception::Stopped => ("stopped", "LOST, cut on its way".to_string()),
+            Reception::Taken if has_waited => ("taken", format!("received, {to} resumes")),
+            Reception::Taken => ("taken", "received".to_string()),
+            Reception::Stopped => ("stopped", "LOST, cut in flight".to_string()),
             Reception::ReceiverDown => ("receiver_down", format!("LOST, {to} is down")),
             Reception::ReceiverPaused => ("receiver_paused", format!("waits, {to} is paused")),
         };

@@ -225,9 +225,9 @@ impl<'a> Trace<'a> {
         let is_named = matches!(self.names.config.keys.first_value(key), Some(FirstValue::Literal(_)));
         let about = About::new(Kind::Storage, "first_value").detail(!is_named).key(key);
         if self.wants(now, &about) {
-            let (key, version) = (self.names.key(key), self.names.version(version));
-            let text = format!("{key} = {version} at all its replicas");
-            let fields = vec![("key", json!(key)), ("version", json!(version))];
+            let key = self.names.key(key);
+            let text = format!("{key} = {} at all its replicas", self.names.version(version));
+            let fields = vec![("key", json!(key)), ("version", json!(self.names.version_as_data(version)))];
             self.say_as(now, &about, "start".into(), None, (text, fields));
         }
     }
@@ -287,8 +287,12 @@ impl<'a> Trace<'a> {
         ];
         if ok && reads {
             text.push_str(&self.names.versions(finished.read));
-            fields.push(("values", finished.read.iter().map(|version| self.names.value(version.value())).collect()));
-            fields.push(("versions", finished.read.iter().map(|version| self.names.version(version)).collect()));
+            fields.push((
+                "values",
+                finished.read.iter().map(|version| self.names.value_as_data(version.value())).collect(),
+            ));
+            fields
+                .push(("versions", finished.read.iter().map(|version| self.names.version_as_data(version)).collect()));
         } else {
             text.push_str(&outcome(finished.outcome));
         }
@@ -298,8 +302,8 @@ impl<'a> Trace<'a> {
             if verdict.is_stale() {
                 let acked = length(verdict.age(finished.sent_at));
                 let writes = things(verdict.missed as usize, "acknowledged write");
-                let oldest = if verdict.missed == 1 { "done" } else { "the oldest done" };
-                text.push_str(&format!("  STALE: misses {writes}, {oldest} {acked} before"));
+                let oldest = if verdict.missed == 1 { "" } else { "the oldest " };
+                text.push_str(&format!("  STALE: misses {writes}, {oldest}{acked} old"));
             }
         }
         let op = self.op_name(&about);

@@ -22,7 +22,7 @@ fn by(by: AppliedBy) -> (&'static str, &'static str) {
     match by {
         AppliedBy::Write => ("write", ""),
         AppliedBy::ReadRepair => ("read_repair", ", by read repair"),
-        AppliedBy::Hint => ("hint", ", handed over"),
+        AppliedBy::Hint => ("hint", ", by hinted handoff"),
         AppliedBy::AntiEntropy => ("anti_entropy", ", by anti-entropy"),
         AppliedBy::Transfer => ("transfer", ", by range transfer"),
     }
@@ -46,7 +46,7 @@ impl Trace<'_> {
             Note::HintDropped { owner, key, expired, .. } => {
                 let (how, why) = match expired {
                     true => ("DROPS an expired hint for", "expired"),
-                    false => ("DROPS a hint, because its store is full, for", "full"),
+                    false => ("DROPS a hint (the hint store is full) for", "full"),
                 };
                 self.on_hint_gone(at, (*owner, *key), ("hint_dropped", how), ("why", json!(why)));
             }
@@ -57,7 +57,7 @@ impl Trace<'_> {
             Note::Answered { op, key, outcome: how, .. } => {
                 let about = About::new(Kind::Operations, "answered").detail(true).key(*key).op(Some(*op));
                 self.say_of(at, about, |_| {
-                    (format!("answers the client: {}", outcome(*how)), vec![("outcome", json!(how.word()))])
+                    (format!("responds to the client: {}", outcome(*how)), vec![("outcome", json!(how.word()))])
                 });
             }
             Note::Removed { key } => self.on_removed(at, *key, ("removed", "removes")),
@@ -69,7 +69,11 @@ impl Trace<'_> {
             Note::ChangeInPlace { change } => self.on_change_in_place(at, *change),
             Note::RangeArrived { keys, bytes } => {
                 self.say_of(at, About::new(Kind::Membership, "range_arrived").detail(true), |_| {
-                    let text = format!("has received a range: {}, {bytes} bytes", things(*keys as usize, "key"));
+                    let text = format!(
+                        "has received a range: {}, {}",
+                        things(*keys as usize, "key"),
+                        things(*bytes as usize, "byte")
+                    );
                     (text, vec![("keys_moved", json!(keys)), ("bytes", json!(bytes))])
                 });
             }
@@ -100,7 +104,10 @@ impl Trace<'_> {
         self.say_of(at, about, |names| {
             let (name, is) = (names.key(key), names.version(version));
             let replaces = names.context(context, "replaces");
-            (format!("coordinates the write: {name} = {is}{replaces}"), vec![("version", json!(is))])
+            (
+                format!("coordinates the write: {name} = {is}{replaces}"),
+                vec![("version", json!(names.version_as_data(version)))],
+            )
         });
     }
 
@@ -129,9 +136,13 @@ impl Trace<'_> {
             let (name, is, owner) = (names.key(key), names.version(version), names.node(owner));
             let older = match replaced {
                 0 => String::new(),
-                replaced => format!(", in place of {}", things(replaced as usize, "older one")),
+                replaced => format!(", replacing {}", things(replaced as usize, "older one")),
             };
-            let fields = vec![("owner", json!(owner)), ("version", json!(is)), ("replaced", json!(replaced))];
+            let fields = vec![
+                ("owner", json!(owner)),
+                ("version", json!(names.version_as_data(version))),
+                ("replaced", json!(replaced)),
+            ];
             (format!("stores a hint for {owner}: {name} = {is}{older}"), fields)
         });
     }
@@ -155,7 +166,10 @@ impl Trace<'_> {
         let about = About::new(Kind::Repair, "repair_sent").detail(to != at.1).key(key).node(to);
         self.say_of(at, about.op(op_of(version)), |names| {
             let (name, is, to) = (names.key(key), names.version(version), names.node(to));
-            (format!("repairs {to}: {name} = {is}"), vec![("to", json!(to)), ("version", json!(is))])
+            (
+                format!("repairs {to}: {name} = {is}"),
+                vec![("to", json!(to)), ("version", json!(names.version_as_data(version)))],
+            )
         });
     }
 
@@ -167,9 +181,9 @@ impl Trace<'_> {
             let others = others.iter().map(|other| names.node(*other));
             let list = listed(others.clone(), ", ");
             let text = match (event, others.len()) {
-                ("waits_for_hints", _) => format!("answers no reads yet: {list} may hold hints for it"),
-                (_, 0) => "answers reads again: it has received its hints".into(),
-                _ => format!("answers reads again: it has waited long enough for hints from {list}"),
+                ("waits_for_hints", _) => format!("serves no reads yet: {list} may hold hints for it"),
+                (_, 0) => "serves reads again: it has received its hints".into(),
+                _ => format!("serves reads again: timed out waiting for hints from {list}"),
             };
             (text, vec![("others", others.collect())])
         });
@@ -211,10 +225,10 @@ impl Trace<'_> {
             let beside: Vec<Version> = held.iter().filter(|held| *held != version).cloned().collect();
             let (word, how) = by(applied_by);
             let mut text = format!("stores {name} = {is}{how}");
-            let mut fields = vec![("by", json!(word)), ("version", json!(is))];
+            let mut fields = vec![("by", json!(word)), ("version", json!(names.version_as_data(version)))];
             if !beside.is_empty() {
-                text.push_str(&format!(", BESIDE {}", names.versions(&beside)));
-                fields.push(("beside", beside.iter().map(|held| names.version(held)).collect()));
+                text.push_str(&format!(", concurrent with {}", names.versions(&beside)));
+                fields.push(("beside", beside.iter().map(|held| names.version_as_data(held)).collect()));
             }
             (text, fields)
         });

@@ -80,8 +80,8 @@ impl TraceFilter {
         let mut said = said(&finds, recording, names);
         if let (Some(first), Some(next)) = (finds.first(), finds.get(looks.most)) {
             let next = Some(next.at).filter(|next| *next > first.at);
-            let next = next.map_or(String::new(), |next| format!("; --from {}ms leads to the next", next.as_ms()));
-            said.push_str(&format!(" (shown is the first{next})"));
+            let next = next.map_or(String::new(), |next| format!("; --from {}ms shows the next", next.as_ms()));
+            said.push_str(&format!(" (the first is shown{next})"));
         }
         Ok((!finds.is_empty()).then_some(said))
     }

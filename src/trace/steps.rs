@@ -58,7 +58,7 @@ impl Trace<'_> {
     pub(super) fn on_up(&mut self, at: At) {
         let was_paused = self.paused[at.1.index()];
         self.say_of(at, About::new(Kind::Faults, "up").frame(), |_| {
-            (if was_paused { "goes on".into() } else { "is up again".into() }, Vec::new())
+            (if was_paused { "resumes".into() } else { "is up again".into() }, Vec::new())
         });
     }
 

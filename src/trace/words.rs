@@ -51,7 +51,15 @@ pub(crate) fn outcome(outcome: Outcome) -> String {
     outcome.word().replace('_', " ")
 }
 
-/// Why a message never arrives.
+/// Why a message never arrives, for people.
+pub(crate) fn cause_in_words(why: DropReason) -> &'static str {
+    match why {
+        DropReason::Chance => "random loss",
+        DropReason::Cut | DropReason::Script => cause(why),
+    }
+}
+
+/// Why a message never arrives, for programs.
 pub(crate) fn cause(cause: DropReason) -> &'static str {
     match cause {
         DropReason::Chance => "chance",
@@ -60,12 +68,26 @@ pub(crate) fn cause(cause: DropReason) -> &'static str {
     }
 }
 
+fn is_initial(value: &Value) -> bool {
+    matches!(value, Value::Blob(number) if number >> 63 == 1)
+}
+
 impl Names<'_> {
+    /// A value in the data fields of JSON and CSV, which keep the spelling that programs compare with.
+    pub fn value_as_data(&self, value: &Value) -> String {
+        if is_initial(value) { "first value".into() } else { self.value(value) }
+    }
+
+    /// A version in the data fields of JSON and CSV.
+    pub fn version_as_data(&self, version: &Version) -> String {
+        format!("{} {}", self.value_as_data(version.value()), self.clock(version))
+    }
+
     pub fn value(&self, value: &Value) -> String {
         let text = |number: u32| self.config.texts.get(number as usize);
         match value {
             Value::Tombstone => "deleted".into(),
-            Value::Blob(number) if number >> 63 == 1 => "first value".into(),
+            Value::Blob(_) if is_initial(value) => "initial value".into(),
             Value::Blob(number) => format!("#{number}"),
             Value::Text(number) => text(*number).map_or_else(|| format!("#{number}"), |text| clean(text)),
             Value::Set(_) => {
@@ -124,7 +146,7 @@ impl Names<'_> {
 
     pub fn versions(&self, versions: &[Version]) -> String {
         if versions.is_empty() {
-            return "nothing".into();
+            return "not found".into();
         }
         listed(versions.iter().map(|version| self.version(version)), " | ")
     }
@@ -160,53 +182,53 @@ impl Names<'_> {
                     Value::Tombstone => format!("delete {}", name(*key)),
                     value => format!("put {} = {}", name(*key), self.value(value)),
                 };
-                let passes = if *forwarded == crate::protocol::operation::RequestId::NONE { "" } else { "passes on: " };
+                let passes = if *forwarded == crate::protocol::operation::RequestId::NONE { "" } else { "forwards: " };
                 format!("{passes}{what}{}", self.context(&put.context, "context"))
             }
-            Message::ForwardAck { .. } => "takes the write over".into(),
+            Message::ForwardAck { .. } => "coordinates the forwarded write".into(),
             Message::GetReply { outcome: Outcome::Ok, siblings, .. } => {
-                format!("answer: {}", self.versions(siblings))
+                format!("response: {}", self.versions(siblings))
             }
             Message::PutReply { outcome: Outcome::Ok, version } => {
                 let version = version.as_ref().map_or(String::new(), |version| format!(", {}", self.version(version)));
-                format!("answer: ok{version}")
+                format!("response: ok{version}")
             }
             Message::GetReply { outcome: how, .. } | Message::PutReply { outcome: how, .. } => {
-                format!("answer: {}", outcome(*how))
+                format!("response: {}", outcome(*how))
             }
             Message::Read { key, .. } => format!("read request {}", name(*key)),
             Message::ReadReply { siblings: Some(siblings), .. } => {
                 format!("read response{of}: {}", self.versions(siblings))
             }
-            Message::ReadReply { siblings: None, .. } => format!("read response{of}: the disk failed"),
+            Message::ReadReply { siblings: None, .. } => format!("read response{of}: disk error"),
             Message::Write { key, owner, durable, version, .. } => {
                 let owner = owner.map_or(String::new(), |owner| format!(", as a hint for {}", self.node(owner)));
-                let durable = if *durable { ", to disk at once" } else { "" };
+                let durable = if *durable { ", written through to disk" } else { "" };
                 format!("write request {}{owner}{durable}", self.is_version(*key, version))
             }
             Message::WriteAck { stored: true, .. } => format!("write ack{of}"),
-            Message::WriteAck { stored: false, .. } => format!("write ack{of}: not stored, the disk failed"),
-            Message::NotOwner { .. } => format!("not an owner{of} any more"),
+            Message::WriteAck { stored: false, .. } => format!("write ack{of}: not stored, disk error"),
+            Message::NotOwner { .. } => format!("redirect{of}: has given up this range"),
             Message::Repair { key, owner, version, .. } => {
                 let owner = owner.map_or(String::new(), |owner| format!(", as a hint for {}", self.node(owner)));
                 format!("read repair {}{owner}", self.is_version(*key, version))
             }
-            Message::RepairAck { .. } => format!("read repair{of}: taken"),
+            Message::RepairAck { .. } => format!("read repair ack{of}"),
             Message::Hints { hints, .. } | Message::HintsOffer { hints, .. } => {
-                let verb = if matches!(message, Message::Hints { .. }) { "hands over" } else { "offers" };
+                let verb = if matches!(message, Message::Hints { .. }) { "delivers" } else { "offers" };
                 let each = hints.iter().map(|(key, version)| self.is_version(*key, version));
                 format!("{verb} {}: {}", things(hints.len(), "hint"), listed(each, ", "))
             }
-            Message::HintsWanted { wanted, .. } => format!("lacks {} of them", wanted.len()),
-            Message::HintsAck { .. } => "has stored the hints".into(),
-            Message::HintsCall { .. } => "is back: are there hints?".into(),
-            Message::NoHints { .. } => "keeps no hints for it".into(),
+            Message::HintsWanted { wanted, .. } => format!("requests {}", things(wanted.len(), "hint")),
+            Message::HintsAck { .. } => "hints ack".into(),
+            Message::HintsCall { .. } => "has restarted, asks for its hints".into(),
+            Message::NoHints { .. } => "has no hints for it".into(),
             Message::Exchange(exchange) => format!("anti-entropy: {}", self.exchange(exchange)),
             Message::Transfer(transfer) => format!("transfer: {}", self.transfer(transfer)),
             Message::Gossip(gossip) => format!("gossip: {}", self.gossip(gossip)),
-            Message::Probe { .. } => "probe: are you there?".into(),
-            Message::ProbeAck => "probe: I am".into(),
-            Message::InProgress { .. } => "is still at work on the batch".into(),
+            Message::Probe { .. } => "probe".into(),
+            Message::ProbeAck => "probe ack".into(),
+            Message::InProgress { .. } => "batch still in progress".into(),
             Message::Heartbeat { .. } => "heartbeat".into(),
         }
     }
@@ -216,17 +238,17 @@ impl Names<'_> {
             ExchangeMessage::Roots(roots) => format!("roots of {}", things(roots.len(), "range")),
             ExchangeMessage::Children { level, branches, .. } => {
                 let nodes: usize = branches.iter().map(|branch| branch.nodes.len()).sum();
-                format!("{} of level {level} differ", things(nodes, "tree node"))
+                format!("differences in {} at level {level}", things(nodes, "tree node"))
             }
-            ExchangeMessage::Leaves { leaves, .. } => format!("{} differ", things(leaves.len(), "leaf range")),
+            ExchangeMessage::Leaves { leaves, .. } => format!("differences in {}", things(leaves.len(), "leaf range")),
             ExchangeMessage::Keys { items, .. } => {
                 let each =
                     items.iter().map(|(key, versions)| format!("{} = {}", self.key(*key), self.versions(versions)));
                 format!("sends {}: {}", things(items.len(), "key"), listed(each, ", "))
             }
-            ExchangeMessage::Taken { .. } => "has stored them".into(),
-            ExchangeMessage::Want(keys) if keys.is_empty() => "wants what else there is".into(),
-            ExchangeMessage::Want(keys) => format!("wants {}", self.keys(keys.iter().copied())),
+            ExchangeMessage::Taken { .. } => "ack".into(),
+            ExchangeMessage::Want(keys) if keys.is_empty() => "requests the remaining keys".into(),
+            ExchangeMessage::Want(keys) => format!("requests {}", self.keys(keys.iter().copied())),
             ExchangeMessage::Done => "done".into(),
         }
     }
@@ -234,30 +256,30 @@ impl Names<'_> {
     fn transfer(&self, transfer: &TransferMessage) -> String {
         match transfer {
             TransferMessage::Offer { segments, .. } => format!("offers {}", things(segments.len(), "range")),
-            TransferMessage::Confirm { segments, .. } => format!("wants {}", things(segments.len(), "range")),
+            TransferMessage::Confirm { segments, .. } => format!("requests {}", things(segments.len(), "range")),
             TransferMessage::OnTheWay { segments, .. } => {
-                format!("{} on the way", things(segments.len(), "range"))
+                format!("{} in progress", things(segments.len(), "range"))
             }
             TransferMessage::Batch { keys, done, .. } => {
                 let whole = if done.is_empty() {
                     String::new()
                 } else {
-                    format!(", {} whole with it", things(done.len(), "range"))
+                    format!(", completing {}", things(done.len(), "range"))
                 };
                 format!("sends {}{whole}", things(keys.len(), "key"))
             }
-            TransferMessage::Ack { .. } => "has stored them".into(),
-            TransferMessage::Leftover(_) => "about data left over".into(),
+            TransferMessage::Ack { .. } => "ack".into(),
+            TransferMessage::Leftover(_) => "handover of leftover keys".into(),
         }
     }
 
     fn gossip(&self, gossip: &GossipMessage) -> String {
         match gossip {
-            GossipMessage::Tell { mode: GossipMode::PushPull, .. } => "tells its view, and asks".into(),
-            GossipMessage::Tell { mode: GossipMode::Push, .. } => "tells its view".into(),
-            GossipMessage::Tell { mode: GossipMode::Pull, .. } => "asks for news".into(),
-            GossipMessage::Answer { .. } => "answers with its view".into(),
-            GossipMessage::Rumours { rumours, .. } => format!("tells {}", things(rumours.len(), "rumour")),
+            GossipMessage::Tell { mode: GossipMode::PushPull, .. } => "sends its view (push-pull)".into(),
+            GossipMessage::Tell { mode: GossipMode::Push, .. } => "sends its view (push)".into(),
+            GossipMessage::Tell { mode: GossipMode::Pull, .. } => "requests the peer's view (pull)".into(),
+            GossipMessage::Answer { .. } => "replies with its view".into(),
+            GossipMessage::Rumours { rumours, .. } => format!("sends {}", things(rumours.len(), "liveness update")),
         }
     }
 
@@ -266,7 +288,7 @@ impl Names<'_> {
             Admin::Join(node) => format!("{} joins", self.node(node)),
             Admin::Leave(node) => format!("{} leaves", self.node(node)),
             Admin::Replace { old, new } => {
-                format!("{} takes the place of {}", self.node(new), self.node(old))
+                format!("{} replaces {}", self.node(new), self.node(old))
             }
         }
     }
@@ -275,17 +297,17 @@ impl Names<'_> {
     pub fn action(&self, action: &Action) -> String {
         match action {
             Action::Operation(_) => String::new(),
-            Action::Inspect(_) => "looks inside".into(),
+            Action::Inspect(_) => "inspects the state".into(),
             Action::Fault(fault) => self.fault(fault),
-            Action::Restart(nodes) => format!("starts {} again", self.nodes(nodes)),
+            Action::Restart(nodes) => format!("restarts {}", self.nodes(nodes)),
             Action::Admin { command, via } => {
-                format!("{}, as {} is told", self.command(*command), self.node(*via))
+                format!("{}, command sent to {}", self.command(*command), self.node(*via))
             }
             Action::Run { task, node, with } => {
                 let task = match task {
                     Task::Gossip => "gossips",
-                    Task::AntiEntropy => "begins anti-entropy",
-                    Task::Hints => "looks through its hints",
+                    Task::AntiEntropy => "starts anti-entropy",
+                    Task::Hints => "scans its hints",
                 };
                 let with = with.map_or(String::new(), |with| format!(" with {}", self.node(with)));
                 format!("{} {task}{with}", self.node(*node))
@@ -299,7 +321,7 @@ impl Names<'_> {
             Fault::Crash { nodes, disk } => {
                 let disk = match disk {
                     DiskFate::Kept => "",
-                    DiskFate::TailLost => ", what was not flushed is lost",
+                    DiskFate::TailLost => ", unflushed writes lost",
                     DiskFate::Lost => ", disk lost",
                 };
                 format!("crash of {}{disk}", all(nodes))
@@ -308,7 +330,7 @@ impl Names<'_> {
                 let what = match what {
                     WipeWhat::Keys(keys) => self.keys(keys.iter().copied()),
                     WipeWhat::Fraction(share) => format!("{}% of the keys", share * 100.0),
-                    WipeWhat::All => "everything".into(),
+                    WipeWhat::All => "all data".into(),
                 };
                 format!("{} loses {what}", all(nodes))
             }
@@ -339,7 +361,7 @@ impl Names<'_> {
             Fault::Link { ends, degrade } => {
                 let how = [
                     (degrade.loss > 0.0).then(|| format!("loses {}%", degrade.loss * 100.0)),
-                    (degrade.duplicate > 0.0).then(|| format!("doubles {}%", degrade.duplicate * 100.0)),
+                    (degrade.duplicate > 0.0).then(|| format!("duplicates {}%", degrade.duplicate * 100.0)),
                     (degrade.slower != 1.0).then(|| format!("{} times slower", degrade.slower)),
                 ];
                 let how: Vec<String> = how.into_iter().flatten().collect();

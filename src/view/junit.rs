@@ -12,6 +12,7 @@ use std::fmt::Write;
 use crate::campaign::seeds::{Outcome, Seeds, is_over_seeds};
 use crate::check::Verdict;
 use crate::check::expectation::{Expectation, Subject};
+use crate::check::wording::counted;
 use crate::plot::escaped;
 use crate::protocol::marks::Mark;
 
@@ -91,7 +92,8 @@ fn cases(
         (0..expectation.settings.len()).for_each(|place| _ = cases.entry(expectation.text(place)).or_default());
     }
     for (what, (runs, because)) in &seeds.unjudged {
-        cases.entry(what.clone()).or_default().open = Some(format!("inconclusive in {runs} runs: {because}"));
+        cases.entry(what.clone()).or_default().open =
+            Some(format!("inconclusive in {}: {because}", counted(*runs, "run")));
     }
     for failure in &seeds.failures {
         let setting = if failure.setting.is_empty() { String::new() } else { format!(" ({})", failure.setting) };
@@ -108,7 +110,7 @@ fn cases(
             Verdict::NotJudged => case.open = Some(format!("inconclusive: {}", judgement.because)),
         }
     }
-    let never = |mark: &Mark| format!("{} was never reached: {}", mark.name(), mark.about());
+    let never = |mark: &Mark| format!("coverage point {} was not reached: {}", mark.name(), mark.about());
     if !outcome.marks_broken().is_empty() {
         cases.entry("marks".into()).or_default().broken = outcome.marks_broken().iter().map(never).collect();
     }

@@ -16,7 +16,7 @@ pub fn lines_of_last(seeds: &Seeds, replay: &str) -> String {
         let setting = if failure.setting.is_empty() { String::new() } else { format!(" ({})", failure.setting) };
         let first = &failure.broken[0];
         let times = first.violations.map_or(String::new(), |times| match times {
-            1 => " violated".into(),
+            1 => " violated once".into(),
             times => format!(" violated {times} times"),
         });
         let more = match failure.broken.len() {
@@ -35,7 +35,7 @@ pub fn text(seeds: &Seeds, outcome: &Outcome) -> String {
     let mut out = String::new();
     let asserted: Vec<(&Property, &Row)> = seeds.rows.iter().filter(|(_, row)| **row != Row::default()).collect();
     if !asserted.is_empty() {
-        let header = ["property", "asserted", "held", "violated", "not judged", "violated where not guaranteed"];
+        let header = ["property", "asserted", "passed", "violated", "inconclusive", "violated where not guaranteed"];
         let mut table: Vec<[String; 6]> = vec![header.map(String::from)];
         table.extend(asserted.iter().map(|(property, row)| {
             let numbers = [row.asserted, row.held, row.violated, row.unjudged, row.measured];
@@ -55,12 +55,12 @@ pub fn text(seeds: &Seeds, outcome: &Outcome) -> String {
     }
     for judgement in &outcome.judgements {
         let verdict = match judgement.verdict {
-            Verdict::Held => "held",
-            Verdict::Broken => "broken",
-            Verdict::NotJudged => "not judged",
+            Verdict::Held => "passed",
+            Verdict::Broken => "violated",
+            Verdict::NotJudged => "inconclusive",
         };
         let because = if judgement.because.is_empty() { "" } else { ": " };
-        let _ = write!(out, "\n{} {verdict}{because}{}", judgement.text, judgement.because);
+        let _ = write!(out, "\n{}: {verdict}{because}{}", judgement.text, judgement.because);
     }
     if !outcome.judgements.is_empty() {
         out.push('\n');
@@ -68,17 +68,17 @@ pub fn text(seeds: &Seeds, outcome: &Outcome) -> String {
     if !seeds.unjudged.is_empty() {
         let (what, (_, because)) = seeds.unjudged.iter().next().expect("it is not empty");
         let _ = match seeds.unjudged.len() {
-            1 => writeln!(out, "\nnot judged: {what}: {because}"),
-            many => writeln!(out, "\nnot judged: {many} expectations, {what} among them: {because}"),
+            1 => writeln!(out, "\ninconclusive: {what}: {because}"),
+            many => writeln!(out, "\ninconclusive: {many} expectations, including {what}: {because}"),
         };
     }
     if !seeds.marks.is_empty() {
         let reached = seeds.marks.len() - outcome.missing.len();
-        let _ = write!(out, "\n{reached} of {} marks reached", seeds.marks.len());
+        let _ = write!(out, "\n{reached} of {} coverage points reached", seeds.marks.len());
         if !outcome.missing.is_empty() {
             const SHOWN: usize = 8;
             let names: Vec<&str> = outcome.missing.iter().take(SHOWN).map(|mark| mark.name()).collect();
-            let _ = write!(out, "; never: {}", names.join(", "));
+            let _ = write!(out, "; not reached: {}", names.join(", "));
             if outcome.missing.len() > SHOWN {
                 let _ = write!(out, " and {} more, in `--format json`", outcome.missing.len() - SHOWN);
             }

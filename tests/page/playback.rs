@@ -292,9 +292,9 @@ fn what_does_not_go_with_a_page_is_refused() {
         assert_eq!(made.status.code(), Some(2), "{arguments:?}");
         assert!(text(&made.stderr).contains(says), "{}", text(&made.stderr));
     };
-    refused(&["--format", "html", "--node", "A"], "--node does not go with --format html");
+    refused(&["--format", "html", "--node", "A"], "--node does not apply to --format html");
     refused(&["--format", "html", "--key", "cart"], "cart_123");
     refused(&["--format", "html", "--key", "new-ffffffff"], "nothing happens with the key new-ffffffff");
     refused(&["--format", "html", "--from", "1000s"], "is after the end of the run");
-    refused(&["--setting", "0", "--out", "x.html"], "--out goes with the formats after json");
+    refused(&["--setting", "0", "--out", "x.html"], "--out does not apply to text and json");
 }

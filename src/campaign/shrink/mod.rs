@@ -121,9 +121,10 @@ pub fn shrink(
     search.take(script::sorted(&search.best));
     search.take(script::renamed(&search.best));
     let (spec, runs) = (search.best.clone(), search.runs);
-    let ran = case.ran(&spec).ok_or("what is left is no scenario")?;
+    let ran = case.ran(&spec).ok_or("the shrunk scenario is invalid")?;
     let (broken, example) = case.words(&ran);
-    let about = if example.is_empty() { format!("Broken: {broken}.") } else { format!("Broken: {broken}: {example}") };
+    let about =
+        if example.is_empty() { format!("Violates {broken}.") } else { format!("Violates {broken}: {example}") };
     let spec = Spec { about: one_line(&about), ..with_failure(case, &spec, &ran)? };
     let digest = delays::depends_on_seed(case, &spec).then_some(Digest(ran.played.end.digest));
     let spec = Spec { digest, ..spec };
@@ -208,7 +209,7 @@ fn with_failure(case: &Case<'_>, spec: &Spec, ran: &case::CandidateResult) -> Re
         Target::Metric => {
             let judgement = ran.judgements.first().filter(|judgement| judgement.verdict == Judged::Broken);
             let judgement = judgement.ok_or("the expectation holds")?;
-            let seen = judgement.value.filter(|seen| seen.is_finite()).ok_or("the metric has no number")?;
+            let seen = judgement.value.filter(|seen| seen.is_finite()).ok_or("the metric has no value")?;
             spec.expect.first_mut().ok_or("the expectation is gone")?.expect_value(seen, judgement.unit);
         }
         Target::Step(name) => {
@@ -226,7 +227,7 @@ fn is_named(step: &Step, name: &str) -> bool {
 /// What came out of a step, where it expected something.
 fn seen_at(step: &Step, name: &str, ran: &case::CandidateResult) -> Result<StepExpect, String> {
     let result = case::broken_step(ran, name).ok_or("the step is gone")?;
-    let outcome = result.outcome.ok_or("a look inside cannot be expected to differ")?;
+    let outcome = result.outcome.ok_or("the result of an `inspect` cannot be shrunk")?;
     let node = |node: crate::kernel::ids::NodeId| Name(ran.ready.built.config.node_names[node.index()].clone());
     let old = step.expect.clone().unwrap_or_else(defaults);
     let is_read = matches!(step.action, Action::Get(_)) && outcome == Outcome::Ok;
@@ -262,7 +263,7 @@ fn one_line(text: &str) -> String {
 /// The scenario of a failure before it is shrunk: it expects what is broken, and nothing else.
 ///
 /// # Errors
-/// If nothing is broken, or what is broken cannot be shrunk: why.
+/// If nothing is broken, or these failures cannot be shrunk: why.
 pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Result<(Target, Spec), String> {
     let mut single = single.clone();
     // A step is known by its name.
@@ -275,16 +276,16 @@ pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Resu
     };
     let of_property = |property: Property| broken_as(Target::Property(property), vec![must_break(property)]);
     if let Some(property) = wanted {
-        return of_property(property).ok_or_else(|| format!("{} is not broken in this run", property.name()));
+        return of_property(property).ok_or_else(|| format!("{} is not violated in this run", property.name()));
     }
     let mut reasons = Vec::new();
-    let ran = case::ran(files, &single).ok_or("this setting makes no run")?;
+    let ran = case::ran(files, &single).ok_or("this setting cannot be run")?;
     let expectations = crate::campaign::expect::expectations(&ran.ready.loaded)?;
     for judgement in ran.judgements.iter().filter(|judgement| judgement.verdict == Judged::Broken) {
         let number = judgement.expectation as usize;
         let found = match &expectations[number].subject {
             Subject::Property { must_break: true, .. } => {
-                reasons.push(format!("{}: that something holds cannot be shrunk", judgement.text));
+                reasons.push(format!("{}: there is no violation to shrink", judgement.text));
                 continue;
             }
             Subject::Property { properties, .. } => properties.iter().flatten().find_map(|one| of_property(*one)),
@@ -301,7 +302,7 @@ pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Resu
     for name in single.script.iter().filter(|step| step.expect.is_some()).filter_map(|step| step.name.as_deref()) {
         match case::broken_step(&ran, name).filter(|result| !case::broken(result).is_empty()) {
             Some(result) if result.outcome.is_none() => {
-                reasons.push(format!("step {name}: only what an operation expects can be shrunk"));
+                reasons.push(format!("step {name}: only the expectations of operations can be shrunk"));
             }
             Some(_) => {
                 if let Some(found) = broken_as(Target::Step(name.to_string()), Vec::new()) {
@@ -312,8 +313,8 @@ pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Resu
         }
     }
     Err(match reasons.as_slice() {
-        [] => "nothing is broken in this run".to_string(),
-        reasons => format!("what is broken cannot be shrunk:\n{}", reasons.join("\n")),
+        [] => "nothing is violated in this run".to_string(),
+        reasons => format!("these failures cannot be shrunk:\n{}", reasons.join("\n")),
     })
 }
 

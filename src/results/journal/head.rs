@@ -106,7 +106,7 @@ impl Head {
     /// # Errors
     /// The line begins no journal, or one in a format that this program does not know.
     pub fn parse(json: &Json) -> Result<Head, String> {
-        let no_journal = || "is no journal of a sweep".to_string();
+        let no_journal = || "is not the journal of a sweep".to_string();
         let header = header(json).ok_or_else(no_journal)?;
         let program = printable(&header.program);
         let (schema, mark) = match json["journal"].as_u64().ok_or_else(no_journal)? {
@@ -117,7 +117,7 @@ impl Head {
                 let schema = Schema::unnamed(Format::Five, columns, include_str!("released/5-window-columns.txt"));
                 if json["metrics"] != schema.hash() {
                     return Err(format!(
-                        "has the metrics of no release of {program}; merge it with the build that wrote it"
+                        "has metrics that match no release of {program}; merge it with the build that wrote it"
                     ));
                 }
                 (schema, SECOND_RELEASE)

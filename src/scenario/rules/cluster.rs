@@ -106,7 +106,7 @@ fn ring(rules: &mut Rules<'_>) {
         _ => (format!("{path}.partitions"), partitions.map(u64::from)),
     };
     if let Some(partitions) = partitions.filter(|partitions| *partitions < members) {
-        let (partitions, members) = (counted(partitions.into(), "partition"), counted(members.into(), "member"));
+        let (partitions, members) = (counted(partitions, "partition"), counted(members, "member"));
         rules.fail(path, format!("{partitions} for {members} (allowed at least one for each)"));
     }
 }

@@ -116,7 +116,7 @@ impl Collector<'_> {
         match span.what {
             What::Fault(step) => self.add_fault(span, step),
             What::Crashed(node, disk) => {
-                let crashes = if disk == Some(DiskFate::Lost) { "crashes with its disk" } else { "crashes" };
+                let crashes = if disk == Some(DiskFate::Lost) { "crashes and loses its disk" } else { "crashes" };
                 self.add_outage(span, node, [crashes, "is down", "restarts"]);
             }
             What::Paused(node) => self.add_outage(span, node, ["pauses", "is paused", "resumes"]),

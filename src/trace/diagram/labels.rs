@@ -10,14 +10,14 @@ use crate::protocol::operation::Outcome;
 use crate::trace::names::Names;
 use crate::trace::recording::{Message, MessageEnd, Operation, Purpose, Recording};
 use crate::trace::verb;
-use crate::trace::words::{cause, listed, outcome, things};
+use crate::trace::words::{cause_in_words, listed, outcome, things};
 use crate::version::{Scheme, Version};
 use crate::workload::OpKind;
 
 /// Why a message never reached anybody.
 fn loss(message: &Message) -> Option<&'static str> {
     match message.end {
-        MessageEnd::Lost(why) => Some(cause(why)),
+        MessageEnd::Lost(why) => Some(cause_in_words(why)),
         MessageEnd::Arrived(Reception::Stopped) => Some("cut"),
         MessageEnd::Arrived(Reception::ReceiverDown) => Some("receiver down"),
         MessageEnd::Arrived(Reception::Taken | Reception::ReceiverPaused) | MessageEnd::UnderWay => None,
@@ -52,7 +52,7 @@ pub fn message(recording: &Recording, names: Names<'_>, message: &Message, keys:
         leg if message.carries.is_empty() => leg.name().replace('_', " "),
         leg => format!("{} {}", leg.name().replace('_', " "), carries()),
     };
-    let again = if message.attempt > 0 && message.leg == Leg::ClientRequest { ", again" } else { "" };
+    let again = if message.attempt > 0 && message.leg == Leg::ClientRequest { ", retry" } else { "" };
     let owner = match message.hint_for {
         Some(owner) if message.leg != Leg::Hint => format!(", for {}", names.node(owner)),
         _ => String::new(),
@@ -115,7 +115,7 @@ fn answer(names: Names<'_>, kind: OpKind, message: &Message) -> String {
         (_, _) if !carries.is_empty() => format!("ok {}", identities(names, carries)),
         (OpKind::Get, Some(Outcome::Ok)) => "not found".into(),
         (_, Some(how)) => outcome(how),
-        (_, None) => "answer".into(),
+        (_, None) => "response".into(),
     }
 }
 

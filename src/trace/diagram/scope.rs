@@ -190,6 +190,6 @@ fn too_many(recording: &Recording, names: Names<'_>, count: usize, operations: &
     let first = wholes.map(|operation| names.op(operation.id, operation.step)).next();
     let example = first.map_or(String::new(), |name| format!(", like --op {name}"));
     format!(
-        "{count} messages, and a diagram has room for {MESSAGES_MAX}: choose with --op, --key, --node, --kind, --from and --to{example}"
+        "{count} messages, but a diagram has room for {MESSAGES_MAX}: narrow it with --op, --key, --node, --kind, --from and --to{example}"
     )
 }

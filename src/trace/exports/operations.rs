@@ -9,6 +9,7 @@ use crate::results::tables::{csv, texts};
 use crate::trace::names::Names;
 use crate::trace::recording::Recording;
 use crate::trace::verb;
+use crate::trace::words::listed;
 use crate::version::Version;
 use crate::workload::OpKind;
 
@@ -44,7 +45,7 @@ pub(crate) fn operations(recording: &Recording, config: &RunConfig, chosen: &BTr
         };
         let size = operation.written.as_ref().map_or(String::new(), |version| version.size().to_string());
         let versions =
-            |versions: &[Version]| if versions.is_empty() { String::new() } else { names.versions(versions) };
+            |versions: &[Version]| listed(versions.iter().map(|version| names.version_as_data(version)), " | ");
         rows.push(vec![
             plain(operation.intended.as_ms()),
             verb(operation.kind).into(),

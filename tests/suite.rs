@@ -40,3 +40,4 @@ mod shrink;
 mod stored;
 mod sweep;
 mod trace;
+mod words;

@@ -1,0 +1,189 @@
+//! What users read is in the words of the field: help, the schema, the output of the examples, and the manual.
+
+use serde_json::Value as Json;
+
+use crate::common::{folder, json_files, json_files_below, one_line, printed, read, read_json, root};
+
+/// Phrases that readers do not understand, each with what to write instead.
+const PHRASES: &[(&str, &str)] = &[
+    ("plays #", "runs, simulates"),
+    ("plays them", "runs them"),
+    ("play the runs", "simulate the runs"),
+    ("expectation held", "passed"),
+    ("held in #", "passed in"),
+    ("was broken", "was violated"),
+    ("is broken", "is violated"),
+    ("be judged", "inconclusive, be checked"),
+    ("not judged:", "inconclusive"),
+    ("holds: in # of", "violated in 2 of 8"),
+    ("whole again", "recovered"),
+    ("never bit", "had no effect"),
+    ("took effect # times", "dropped 12 messages"),
+    ("# a read", "siblings per read"),
+    ("phantom write", "failed write that took effect"),
+    ("phantom writes", "failed writes that took effect"),
+    ("marks reached", "coverage points"),
+    ("BESIDE", "concurrent with"),
+    ("passes on", "forwards"),
+    ("passed on", "forwarded"),
+    ("takes over", "coordinates"),
+    ("first value", "initial value"),
+    ("nowhere worse", "Pareto-dominates"),
+    ("off zero", "excludes zero"),
+    ("stands for their", "is used"),
+    ("passed over", "skipped"),
+    ("in turn", "round robin"),
+    ("at once", "immediately"),
+    ("by chance", "at random"),
+    ("nothing to measure", "no data"),
+];
+
+/// What the program counts. `1` before one of these is a wrong plural.
+const COUNTED: &str = "changes columns events expectations faults hints keys members messages nodes operations points \
+                       ranges reads replicas requests runs seeds sessions settings siblings steps times trials writes";
+
+/// Whether a word is this part of a phrase. `#` is any number, and capitals must match.
+fn is(word: &str, part: &str) -> bool {
+    let bare = word.trim_matches(|c: char| !c.is_alphanumeric());
+    match part {
+        "#" => word.starts_with(|c: char| c.is_ascii_digit()),
+        _ if part.ends_with(':') => word == part,
+        _ => bare == part || bare.to_lowercase() == part,
+    }
+}
+
+/// What is wrong with the wording of a text. Names in backticks are what users type, and may be anything.
+fn faults(text: &str) -> Vec<String> {
+    // A seeded bug "returns the first value", which is plain English.
+    let prose = text.replace("```", "").replace("returns the first value", "");
+    let prose: Vec<&str> = prose.split('`').step_by(2).collect();
+    let prose = prose.join("CODE");
+    let words: Vec<&str> = prose.split_whitespace().collect();
+    let mut found = Vec::new();
+    for (at, word) in words.iter().enumerate() {
+        let rest = &words[at..];
+        let mut report = |advice: &str| {
+            found.push(format!("\"{}\": {advice}", words[at.saturating_sub(3)..words.len().min(at + 6)].join(" ")));
+        };
+        for (phrase, instead) in PHRASES {
+            if phrase.split(' ').enumerate().all(|(place, part)| rest.get(place).is_some_and(|word| is(word, part))) {
+                report(&format!("write {instead:?}, not {phrase:?}"));
+            }
+        }
+        let noun = rest.iter().skip(1).find(|word| !["acknowledged", "failed", "lost", "more", "stale"].contains(word));
+        let is_count = word.trim_start_matches('(') == "1" && !(at > 0 && ["=", "to"].contains(&words[at - 1]));
+        if is_count && noun.is_some_and(|noun| COUNTED.split(' ').any(|plural| is(noun, plural))) {
+            report("one is singular");
+        }
+        if word.trim_end_matches([',', ':', ';']).ends_with("000000ms") {
+            report("use a unit that fits");
+        }
+    }
+    found
+}
+
+#[track_caller]
+fn assert_plain(texts: impl IntoIterator<Item = (String, String)>) {
+    let mut wrong = Vec::new();
+    for (source, text) in texts {
+        assert!(!text.is_empty(), "{source} has no text");
+        wrong.extend(faults(&text).into_iter().map(|fault| format!("{source}: {fault}")));
+    }
+    wrong.dedup();
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+/// What each command prints. Tables are read row by row, or a cell would count the words of the next row.
+fn outputs(commands: impl IntoIterator<Item = String>) -> Vec<(String, String)> {
+    let folder = folder(&[]);
+    let output = |command: String| {
+        let output = folder.run(&command);
+        assert_ne!(output.status.code(), Some(2), "{command}: {}", printed(&output));
+        (command, printed(&output).replace("  ", " | "))
+    };
+    commands.into_iter().map(output).collect()
+}
+
+#[test]
+fn the_check_of_wording_finds_phrases_plurals_and_times() {
+    for wrong in ["It plays 72 000 runs.", "At once.", "missed 1 acknowledged writes,", "at 1860000.000000ms"] {
+        assert_eq!(faults(wrong).len(), 1, "{wrong}");
+    }
+    assert_eq!(faults("Set `at once`. With R = 1 reads are fast; 1 read, 11 reads, beside it."), [""; 0]);
+}
+
+#[test]
+fn help_is_plain() {
+    let help = one_line(&folder(&[]).ok("help"));
+    let completions = folder(&[]).ok("completions elvish");
+    let commands = completions.lines().filter_map(|line| line.trim().strip_prefix("&'dynamo-sim;")?.split_once('\''));
+    let commands: Vec<&str> = commands.map(|(name, _)| name).filter(|name| !name.contains("help")).collect();
+    assert!(commands.len() > 12 && commands.iter().all(|name| help.contains(name)), "{commands:?}");
+    let lists = ["--help", "example", "list --marks"].map(String::from);
+    assert_plain(outputs(commands.iter().map(|name| format!("{name} --help")).chain(lists)));
+}
+
+fn descriptions(schema: &Json, found: &mut Vec<(String, String)>) {
+    found.extend(schema["description"].as_str().map(|text| ("the schema".into(), text.into())));
+    let members = schema.as_object().into_iter().flat_map(|object| object.values());
+    members.chain(schema.as_array().into_iter().flatten()).for_each(|inner| descriptions(inner, found));
+}
+
+#[test]
+fn the_descriptions_of_the_schema_are_plain() {
+    let mut found = Vec::new();
+    descriptions(&dynamo_sim::scenario::schema(), &mut found);
+    assert!(found.len() > 400, "{}", found.len());
+    assert_plain(found.into_iter().filter(|(_, text)| !text.is_empty()));
+}
+
+#[test]
+fn examples_begin_with_what_they_show() {
+    let about = |file: &std::path::PathBuf| read_json(file)["about"].as_str().expect("it has one").to_string();
+    for file in json_files(root().join("scenarios")) {
+        let about = about(&file);
+        let first = about.split(' ').next().unwrap_or_default();
+        assert!(!(first.ends_with([':', ',']) && first.contains(|c: char| c.is_ascii_digit())), "{about}");
+    }
+    let all = json_files_below(root().join("scenarios"));
+    assert_plain(all.iter().map(|file| (file.display().to_string(), about(file))));
+}
+
+#[test]
+fn the_output_of_examples_is_plain() {
+    let scripts = "ce-1-new-old-inversion ce-2-failed-write-visible ce-3-sloppy-stale-after-ack ce-6-same-coordinator \
+                   cart-split-brain hint-exercise hints-for-the-dead one-write tombstone-grace";
+    let verbs = ["run", "replay --setting 0", "trace --setting 0 --all --to 20s"];
+    let of_scripts = scripts.split(' ').flat_map(|name| verbs.map(|verb| format!("{verb} {name}")));
+    let others = [
+        "run quickstart --set duration=32s --set settle=0s --set clients.shoppers.arrival.open.rate=50/s",
+        "run chaos --seed 1 --history -o chaos",
+        "history chaos/history.jsonl",
+        "trace chaos --seed 1 --to 2s",
+        "trace ce-3-sloppy-stale-after-ack --format mermaid",
+        "run three-zones --seeds 2",
+        "sweep chaos --seeds 1 --dry-run",
+        "check --seeds 1..3",
+        "check lost-updates --as-is --seeds 1 --format junit",
+        "predict smallest --trials 1000 --all --ladder --set duration=1s",
+        "shrink ce-3-sloppy-stale-after-ack --property regular --budget 1",
+    ];
+    assert_plain(outputs(of_scripts.chain(others.map(String::from))));
+}
+
+#[test]
+fn the_glossary_gives_our_terms_the_synonyms_of_the_field() {
+    let glossary = read(root().join("docs/glossary.md"));
+    for (term, synonym) in [
+        ("judge", "checker"),
+        ("stand-in", "fallback node"),
+        ("owner", "replica"),
+        ("leg", "message type"),
+        ("cut", "network partition"),
+        ("setting", "configuration"),
+        ("settle", "cool-down"),
+        ("expectation", "assertion"),
+    ] {
+        assert!(glossary.contains(&format!("\n| {term} | {synonym}")), "{term} is also called {synonym}");
+    }
+}

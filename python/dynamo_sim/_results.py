@@ -1,4 +1,4 @@
-"""What runs came to."""
+"""Results of runs."""
 
 from __future__ import annotations
 
@@ -291,7 +291,7 @@ class Prediction:
         columns = dict(zip(values[0], self._csv.partition(b"\n")[0].decode().split(",")[1:], strict=False))
         axes = [column for axis, column in columns.items() if not all(is_number(of[axis]) for of in values)]
         integers = [column for axis, column in columns.items() if all(is_integer(of[axis]) for of in values)]
-        return Table(self._csv, ["source", *axes], integers)
+        return Table(self._csv, ["source", *axes], ["n", "r", "w", *integers])
 
     def __repr__(self) -> str:
         return f"<Prediction of {self.summary['scenario']}: {len(self.summary['settings'])} settings>"

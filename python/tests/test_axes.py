@@ -33,6 +33,12 @@ def test_an_integer_axis_of_a_prediction_holds_integers(shop):
     assert {repr(value) for value in table["quorum"]} == {"1", "2"}
 
 
+def test_an_axis_named_like_a_column_of_a_prediction_gets_another_name(shop):
+    table = ds.predict(shop, trials=1000, simulate=False, all=True).table
+    assert {repr(value) for value in table["r_axis"]} == {"1", "2"}
+    assert set(table["r"]) == {1, 2, 3}
+
+
 def test_an_axis_of_durations_has_a_numeric_column_after_the_others(shop, tmp_path):
     parquet = pytest.importorskip("pyarrow.parquet")
     axes = [{"name": "delay", "path": "network.within_region", "values": ["500us", "2ms"]}]

@@ -267,3 +267,14 @@ fn a_reader_who_has_seen_enough_ends_it_quietly() {
         assert_eq!((output.status.code(), text(&output.stderr).as_str()), (Some(0), ""));
     }
 }
+
+#[test]
+fn people_read_of_an_initial_value_and_programs_keep_its_spelling() {
+    let first_read = ["smallest", "--op", "users/1#0", "--to", "1s", "--format"];
+    let lines = traced(&[&first_read[..], &["json"]].concat());
+    let events = lines.lines().map(|line| serde_json::from_str::<Json>(line).expect("a line is JSON"));
+    let read = events.into_iter().find(|event| event.get("values").is_some()).expect("the operation reads");
+    assert!(read["text"].as_str().is_some_and(|text| text.contains(": initial value {")), "{read}");
+    assert_eq!(read["values"], serde_json::json!(["first value"]));
+    assert!(traced(&[&first_read[..], &["csv"]].concat()).contains("first value {"));
+}

@@ -50,7 +50,7 @@ def numeric_columns(columns: Sequence[str], axes: Sequence[Mapping[str, Any]]) -
 class Table:
     """A table with a header; one type a column.
 
-    Cells are numbers, texts, or None where there was nothing to measure.
+    Cells are numbers, texts, or None where there is no data.
     """
 
     def __init__(

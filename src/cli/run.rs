@@ -362,10 +362,9 @@ One write, one read.
   put      1     100%       –       –         –       4
   – too few samples: p50 needs 20, p99 1,000, p99.9 10,000
 
-  failed          0
-  lost writes     0
-  phantom writes  0
-  stale reads     0
+  failed       0
+  lost writes  0
+  stale reads  0
 
   ✓ step r
 

@@ -96,12 +96,14 @@ pub(super) fn mentions(text: &str, name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::check::wording::instant;
 
     #[test]
     fn the_time_of_a_violation_is_read_as_the_judge_writes_it() {
-        let at = SimTime(8_394_795_606);
-        assert_eq!(split_time(&format!("at {at} ann read k5")), Some((at, "ann read k5")));
-        assert_eq!(split_time("in the end k5 holds n1:1"), None);
+        for at in [0, 8_250_000, 8_394_795_000, 1_860_000_000_000, 1_864_500_001_000].map(SimTime) {
+            assert_eq!(split_time(&format!("at {}: ann read k5", instant(at))), Some((at, "ann read k5")));
+        }
+        assert_eq!(split_time("at the end k5 holds n1:1, and A: 2"), None);
     }
 
     #[test]

@@ -1,5 +1,7 @@
 //! Faults: how each begins and ends, and how often it took effect.
 
+use std::collections::BTreeSet;
+
 use crate::cluster::observation::{Observation, Reception};
 use crate::kernel::ids::NodeId;
 use crate::kernel::rng::{Purpose, Stream};
@@ -33,7 +35,8 @@ pub(super) struct Faults {
     begun: Vec<Begun>,
     /// The number of future faults, repetitions included.
     to_come: u64,
-    active: u64,
+    /// The numbers of the faults that have not ended.
+    active: BTreeSet<u32>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -46,7 +49,7 @@ impl Faults {
     pub fn new(config: &RunConfig) -> Faults {
         let faults = config.steps.iter().filter(|step| matches!(step.action, Action::Fault(_)));
         let to_come = faults.map(|step| step.repeat.map_or(1, |(_, times)| u64::from(times))).sum();
-        Faults { begun: Vec::new(), to_come, active: 0 }
+        Faults { begun: Vec::new(), to_come, active: BTreeSet::new() }
     }
 
     /// Begins the fault of a step; without `lasts` it has no end.
@@ -54,7 +57,7 @@ impl Faults {
         let number = self.begun.len() as u32;
         self.begun.push(Begun { step, from: env.now, to: None, hits: 0, counters: Vec::new() });
         self.to_come -= 1;
-        self.active += 1;
+        self.active.insert(number);
         if number == 0 {
             script.windows.close_all(env, |span| span == WindowSpan::Before);
             script.windows.open_all(env, |span| span == WindowSpan::During);
@@ -86,6 +89,7 @@ impl Faults {
         fault.to = Some(env.now);
         fault.hits += grown;
         fault.counters.clear();
+        self.active.remove(&number);
         env.record(u64::from(number), u64::from(step), 5 << 56);
         // Observers see the fault before its effects.
         if env.interest.faults {
@@ -93,9 +97,8 @@ impl Faults {
         }
         self.turn(env, script, number, Turn::Ends);
         env.on_connections_changed(script);
-        self.active -= 1;
         script.windows.close_all(env, |span| span == WindowSpan::Step(step));
-        if self.active == 0 && self.to_come == 0 {
+        if self.active.is_empty() && self.to_come == 0 {
             script.windows.close_all(env, |span| span == WindowSpan::During);
             script.windows.open_all(env, |span| span == WindowSpan::After);
         }
@@ -168,7 +171,7 @@ impl Faults {
 
     /// The active faults of a node, in the order of their beginning.
     fn active_at<'c>(&self, config: &'c RunConfig, node: NodeId) -> impl Iterator<Item = &'c Fault> {
-        let active = self.begun.iter().filter(|fault| fault.to.is_none());
+        let active = self.active.iter().map(|number| &self.begun[*number as usize]);
         active.map(|fault| fault_of(config, fault.step)).filter(move |fault| match fault {
             Fault::Slow { nodes, .. } | Fault::DiskError { nodes, .. } => nodes.contains(&node),
             _ => false,

@@ -34,6 +34,10 @@ enum Progress {
 pub(super) struct Script {
     pub windows: Windows,
     progress: Vec<Progress>,
+    /// The number of steps that are not over.
+    open_count: usize,
+    /// Pairs of an awaited step and a step that comes after it.
+    followers: BTreeSet<(u32, u32)>,
     rounds_left: Vec<u32>,
     /// When the run ends, once that is known.
     pub end_at: Option<SimTime>,
@@ -55,8 +59,14 @@ const PATIENCE: Span = Span::from_secs(3_600);
 
 impl Script {
     pub fn new(config: &RunConfig) -> Script {
+        let followers = config.steps.iter().zip(0..).filter_map(|(step, number)| match step.when {
+            When::After { step: awaited, .. } => Some((awaited, number)),
+            When::At(_) => None,
+        });
         Script {
             windows: Windows::new(config),
+            open_count: config.steps.len(),
+            followers: followers.collect(),
             progress: vec![Progress::ToCome; config.steps.len()],
             rounds_left: config.steps.iter().map(|step| step.repeat.map_or(1, |(_, times)| times)).collect(),
             end_at: match config.duration {
@@ -86,7 +96,7 @@ impl Script {
     pub fn begin_step(&mut self, env: &mut Environment<'_>, number: u32, round: u32) -> Option<Span> {
         let step = &env.config.steps[number as usize];
         env.record(u64::from(number), u64::from(round), 6 << 56);
-        self.progress[number as usize] = Progress::UnderWay;
+        self.advance(number, Progress::UnderWay);
         if env.interest.faults {
             env.observe(&Observation::StepBegins { step: number });
         }
@@ -102,7 +112,7 @@ impl Script {
     pub fn lasts_forever(&mut self, env: &mut Environment<'_>, number: u32, round: u32) {
         let is_last = env.config.steps[number as usize].repeat.is_none_or(|(_, times)| round + 1 >= times);
         if is_last && self.progress[number as usize] != Progress::Over {
-            self.progress[number as usize] = Progress::Over;
+            self.advance(number, Progress::Over);
             self.look_for_end(env);
         }
     }
@@ -114,23 +124,29 @@ impl Script {
         if *rounds > 0 {
             return;
         }
-        self.progress[number as usize] = Progress::Over;
-        for (later, step) in env.config.steps.iter().enumerate() {
-            if let When::After { step: awaited, plus } = &step.when
-                && *awaited == number
-                && self.progress[later] == Progress::ToCome
+        self.advance(number, Progress::Over);
+        let followers = self.followers.range((number, 0)..=(number, u32::MAX));
+        for &(_, later) in followers {
+            if let When::After { plus, .. } = &env.config.steps[later as usize].when
+                && self.progress[later as usize] == Progress::ToCome
             {
-                self.progress[later] = Progress::Scheduled;
-                let plus = draw(env.config, later as u32, u32::MAX, plus);
-                env.schedule(plus, Event::Step { step: later as u32, round: 0 });
+                self.progress[later as usize] = Progress::Scheduled;
+                let plus = draw(env.config, later, u32::MAX, plus);
+                env.schedule(plus, Event::Step { step: later, round: 0 });
             }
         }
         self.look_for_end(env);
     }
 
+    fn advance(&mut self, number: u32, progress: Progress) {
+        let before = std::mem::replace(&mut self.progress[number as usize], progress);
+        self.open_count += usize::from(before == Progress::Over);
+        self.open_count -= usize::from(progress == Progress::Over);
+    }
+
     /// A run without a duration ends when all its steps are over.
     fn look_for_end(&mut self, env: &mut Environment<'_>) {
-        if self.end_at.is_none() && self.progress.iter().all(|&progress| progress == Progress::Over) {
+        if self.end_at.is_none() && self.open_count == 0 {
             self.end_at = Some(env.now + env.config.settle);
             let ends = |span| matches!(span, WindowSpan::All | WindowSpan::Before | WindowSpan::After);
             self.windows.close_all(env, ends);

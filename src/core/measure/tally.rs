@@ -201,6 +201,8 @@ pub struct Tally {
     pub part_failures: [[u64; FAILURES]; KINDS],
     /// Begun and answered `ok`, by session and kind; the last column is `ops`.
     pub sessions: Vec<SessionCounts>,
+    /// The number of the first of `sessions`. Each scripted client has a tally, so counting from 0 takes quadratic memory.
+    pub first_session: usize,
     /// Successful reads that missed an acknowledged write.
     pub stale: u64,
     /// Of those, reads of which more may have been missed than is known.
@@ -228,16 +230,32 @@ impl Tally {
         self.parts[kind][0] += u64::from(part);
     }
 
-    /// Counts an operation for its session, and returns the session's counts.
+    /// Counts an operation for its session, and returns the place of the session's counts.
     #[inline(always)]
-    fn count_for(sessions: &mut Vec<SessionCounts>, session: usize, kind: usize, part: bool) -> &mut SessionCounts {
-        if session >= sessions.len() {
-            sessions.resize(session + 1, [[0; 2]; KINDS + 1]);
+    fn count_for(&mut self, session: usize, kind: usize, part: bool) -> usize {
+        if session.wrapping_sub(self.first_session) >= self.sessions.len() {
+            self.make_room(session);
         }
-        let counts = &mut sessions[session];
+        let place = session - self.first_session;
+        let counts = &mut self.sessions[place];
         counts[kind][0] += 1;
         counts[KINDS][0] += u32::from(!part);
-        counts
+        place
+    }
+
+    /// Extends `sessions` to this one. Downwards it doubles, so that moving the others is rare.
+    #[cold]
+    fn make_room(&mut self, session: usize) {
+        const NONE: SessionCounts = [[0; 2]; KINDS + 1];
+        if self.sessions.is_empty() {
+            self.first_session = session;
+        }
+        if session < self.first_session {
+            let first = session.min(self.first_session.saturating_sub(self.sessions.len()));
+            self.sessions.splice(..0, std::iter::repeat_n(NONE, self.first_session - first));
+            self.first_session = first;
+        }
+        self.sessions.resize(self.sessions.len().max(session + 1 - self.first_session), NONE);
     }
 
     /// The run has ended before an operation.
@@ -247,14 +265,15 @@ impl Tally {
             self.started(kind, op.is_part);
         }
         self.kinds[kind].unfinished[usize::from(op.is_part)] += 1;
-        Tally::count_for(&mut self.sessions, op.session.index(), kind, op.is_part);
+        self.count_for(op.session.index(), kind, op.is_part);
     }
 
     /// An operation has ended.
     #[inline(always)]
     pub fn ended(&mut self, entry: &EndedOperation) {
         let kind = entry.kind as usize;
-        let session = Tally::count_for(&mut self.sessions, entry.session, kind, entry.part);
+        let place = self.count_for(entry.session, kind, entry.part);
+        let session = &mut self.sessions[place];
         let operations = &mut self.kinds[kind];
         // Reasons of failures are in the order of outcomes, after `Ok`.
         let failed = (entry.outcome as usize).checked_sub(1);
@@ -305,8 +324,12 @@ impl Tally {
         for (mine, theirs) in self.part_failures.iter_mut().flatten().zip(other.part_failures.iter().flatten()) {
             *mine += theirs;
         }
-        self.sessions.resize(self.sessions.len().max(other.sessions.len()), [[0; 2]; KINDS + 1]);
-        for (mine, theirs) in self.sessions.iter_mut().zip(&other.sessions) {
+        if let Some(last) = other.sessions.len().checked_sub(1) {
+            self.make_room(other.first_session);
+            self.make_room(other.first_session + last);
+        }
+        let skipped = other.first_session.saturating_sub(self.first_session);
+        for (mine, theirs) in self.sessions.iter_mut().skip(skipped).zip(&other.sessions) {
             mine.iter_mut().flatten().zip(theirs.iter().flatten()).for_each(|(mine, theirs)| *mine += theirs);
         }
         self.stale += other.stale;
@@ -415,6 +438,21 @@ mod tests {
         assert!((median / 4e6 - 1.0).abs() < 1e-3, "{median}");
         assert_eq!(tally.worst_session(0), Some(2.0 / 3.0));
         assert_eq!(tally.worst_session(1), None);
+    }
+
+    #[test]
+    fn a_tally_takes_room_only_near_its_own_sessions() {
+        let of = |outcomes: &[(usize, Outcome)]| {
+            let mut tally = Tally::default();
+            for &(session, outcome) in outcomes {
+                tally.ended(&EndedOperation { session, ..entry(OpKind::Get, outcome, false, 1) });
+            }
+            tally
+        };
+        let mut tally = of(&[(9_002, Outcome::Ok), (9_000, Outcome::Timeout), (9_003, Outcome::Ok)]);
+        assert!(tally.sessions.len() < 10);
+        tally.add(&of(&[(9_000, Outcome::Ok), (7, Outcome::Ok)]));
+        assert_eq!(tally.worst_session(0), Some(0.5));
     }
 
     #[test]

@@ -17,7 +17,7 @@ mod map;
 pub(crate) mod topology;
 
 pub use config::{Config, EndSet, LinkRule};
-pub use config::{Delay, Place, Site, check};
+pub use config::{Delay, Place, REGIONS_MAX, Site, check};
 pub(crate) use counts::Totals;
 pub use delay::DelaySampler;
 pub use envelope::DropReason;

@@ -11,14 +11,16 @@ as the command line.
 """
 
 from . import _native
+from ._answer import Answer, SettingFit
 from ._build import build
 from ._errors import ClusterError, ExpectationError, OutputError, Problem, ScenarioError, WorkerMismatchError
-from ._play import Source, check, predict, run, schema, shrink, sweep, trace, validate
+from ._play import Source, check, choose, predict, run, schema, shrink, sweep, trace, validate
 from ._results import Check, Figure, Prediction, Result, Run, Shrunk, Size, Sweep
 from ._table import Table
 
 __version__ = _native.program().split()[1]
 __all__ = [
+    "Answer",
     "Check",
     "ClusterError",
     "ExpectationError",
@@ -29,6 +31,7 @@ __all__ = [
     "Result",
     "Run",
     "ScenarioError",
+    "SettingFit",
     "Shrunk",
     "Size",
     "Source",
@@ -37,6 +40,7 @@ __all__ = [
     "WorkerMismatchError",
     "build",
     "check",
+    "choose",
     "predict",
     "run",
     "schema",

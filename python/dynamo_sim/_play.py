@@ -127,6 +127,10 @@ def sweep(
     max_memory: int = MAX_MEMORY,
     out: str | os.PathLike[str] | None = None,
     force: bool = False,
+    require: str | Iterable[str] = (),
+    by: str | None = None,
+    precision: float | str | None = None,
+    budget: int | None = None,
 ) -> Sweep:
     """Runs all settings of a scenario with all seeds.
 
@@ -137,9 +141,56 @@ def sweep(
     Runs are written into the directory `out` as they end, by default a temporary one. A sweep that was interrupted there
     resumes; `force` starts over and overwrites the directory. Raises `ScenarioError`, `OutputError` and
     `ClusterError`.
+
+    `require` and `by` are as in `choose`. With a `precision` like 0.02 or "2%", seeds are added until the headline latencies
+    are known that well, up to `budget` seeds. If `out` holds the same sweep with fewer seeds, its runs are reused.
     """
     what = _what(scenario, overrides, _seeds(seeds), max_memory)
-    planned = _native.Plan(what)
+    goal = (False, _bounds(require), by, None if precision is None else str(precision), budget)
+    return _swept(what, goal, jobs, client, progress, out, force)
+
+
+def choose(
+    scenario: Source,
+    *,
+    require: str | Iterable[str] = (),
+    by: str | None = None,
+    budget: int | None = None,
+    seeds: Seeds = None,
+    overrides: Mapping[str, Any] | None = None,
+    jobs: int | None = None,
+    client: Any = None,
+    progress: bool = False,
+    max_memory: int = MAX_MEMORY,
+    out: str | os.PathLike[str] | None = None,
+    force: bool = False,
+) -> Sweep:
+    """Finds the settings that meet all bounds, and adds seeds only where a verdict is open. The result has an `answer`.
+
+    `require` are bounds like "get.latency.p999<20ms"; they replace the scenario's expectations. A scenario without axes is
+    tried with the usual N, R and W. Settings are ordered by cost, or by the metric `by`. A setting gets at most `budget`
+    seeds, by default 80. The other arguments and the errors are those of `sweep`.
+    """
+    what = _what(scenario, overrides, _seeds(seeds), max_memory)
+    return _swept(what, (True, _bounds(require), by, None, budget), jobs, client, progress, out, force)
+
+
+def _bounds(require: str | Iterable[str]) -> list[str]:
+    return [require] if isinstance(require, str) else list(require)
+
+
+def _swept(
+    what: _native.What,
+    goal: _native.Goal,
+    jobs: int | None,
+    client: Any,
+    progress: bool,
+    out: str | os.PathLike[str] | None,
+    force: bool,
+) -> Sweep:
+    planned = _native.Plan(what, goal)
+    # Workers know nothing of the goal, so they get the overrides that it stands for.
+    what = (what[0], tuple(planned.overrides), what[2], what[3])
     place = None
     if out is None:
         place = tempfile.TemporaryDirectory(prefix="dynamo-sim-")
@@ -147,16 +198,16 @@ def sweep(
     directory = Path(out)
     ongoing = planned.begin(str(directory), force)
     try:
-        left = planned.jobs(ongoing)
-        if client is not None:
-            from ._cluster import played_by
+        while left := planned.jobs(ongoing):
+            if client is not None:
+                from ._cluster import played_by
 
-            runs = played_by(client, what, planned, left)
-        else:
-            runs = _played_here(planned, left, _jobs(jobs))
-        with closing(runs):
-            for one in _watched(runs, len(left), progress):
-                ongoing.add(one)
+                runs = played_by(client, what, planned, left)
+            else:
+                runs = _played_here(planned, left, _jobs(jobs))
+            with closing(runs):
+                for one in _watched(runs, len(left), progress):
+                    ongoing.add(one)
         status = planned.finish(ongoing)
     finally:
         # A notebook keeps the traceback of an interruption, and with it this frame: the directory would stay locked.

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from . import _native
+from ._answer import Answer
 from ._errors import ExpectationError
 from ._table import Table, column_types, is_integer, is_number, numeric_columns
 
@@ -214,6 +215,29 @@ class Sweep(Result):
         """Differences between neighbours on an axis, seed by seed, with intervals."""
         return self._table("differences.csv")
 
+    @cached_property
+    def answer(self) -> Answer | None:
+        """Which settings meet the bounds, if the scenario has any."""
+        return Answer(self.summary["answer"]) if "answer" in self.summary else None
+
+    @cached_property
+    def harms(self) -> Table:
+        """A row for each setting and kind of harm: its total, the runs that had any, and its share with a 95 % interval."""
+        counts = ["total", "operations", "runs_with", "runs"]
+        columns = ["setting", "kind", *counts, "fraction", "low", "high"]
+        lines = [columns, *([str(harm[column]) for column in columns] for harm in self.summary["harms"])]
+        return Table("".join(",".join(line) + "\n" for line in lines).encode(), ["kind"], counts)
+
+    @property
+    def frontier(self) -> dict[str, Any] | None:
+        """The settings that no other dominates (`best`), and the `dominated` ones; None if no two settings compete."""
+        return self.summary.get("frontier")
+
+    @property
+    def precision(self) -> dict[str, Any] | None:
+        """The headline latencies of each setting with their intervals, if a precision was asked for."""
+        return self.summary.get("precision")
+
     def to_parquet(self, path: str | Path, table: str = "runs") -> Path:
         """Writes a table (`runs`, `settings`, `windows`, `differences`) as Parquet, with the types of `to_pandas()`.
 
@@ -239,11 +263,13 @@ class Sweep(Result):
 
     def __repr__(self) -> str:
         # The tables may be large, and need not be read for this.
-        settings, seeds = len(self.summary["settings"]), len(self.summary["seeds"])
-        return f"<Sweep of {self._plan.name}: {settings} settings, {settings * seeds} runs, {self.status}>"
+        settings = len(self.summary["settings"])
+        runs = len(self.digests) + len(self.summary.get("failed", ()))
+        return f"<Sweep of {self._plan.name}: {settings} settings, {runs} runs, {self.status}>"
 
     def _repr_html_(self) -> str:
-        return f"<p>{escape(repr(self)[1:-1])}</p>{self.settings._repr_html_()}"
+        answer = self.answer._repr_html_() if self.answer else ""
+        return f"<p>{escape(repr(self)[1:-1])}</p>{answer}{self.settings._repr_html_()}"
 
 
 class Check:

@@ -6,7 +6,7 @@ use std::sync::Mutex;
 
 use pyo3::prelude::*;
 
-use dynamo_sim::{Destination, Error, Existing, Job, SweepWriter, Worker};
+use dynamo_sim::{Destination, Error, Existing, Job, Scenario, SweepWriter, Worker, parse};
 
 use crate::error::{detached, exception};
 use crate::stop::Stop;
@@ -14,6 +14,10 @@ use crate::what::What;
 
 /// Files by name.
 type Files = Vec<(String, Vec<u8>)>;
+
+/// Whether a setting is to be chosen, the bounds, the metric to rank by, the precision, and the budget.
+#[derive(FromPyObject, Default)]
+pub struct Goal(bool, Vec<String>, Option<String>, Option<String>, Option<u64>);
 
 /// A sweep that goes on in a directory; nothing once it is finished.
 #[pyclass(frozen, module = "dynamo_sim._native")]
@@ -49,9 +53,16 @@ pub struct Plan {
 #[pymethods]
 impl Plan {
     #[new]
-    fn new(py: Python<'_>, what: What) -> PyResult<Plan> {
+    #[pyo3(signature = (what, goal = None))]
+    fn new(py: Python<'_>, what: What, goal: Option<Goal>) -> PyResult<Plan> {
+        let Goal(chooses, bounds, by, precision, budget) = goal.unwrap_or_default();
         detached(py, || {
-            let plan = what.scenario()?.validate()?;
+            let scenario = bounds.iter().try_fold(what.scenario()?, |scenario, bound| scenario.require(bound))?;
+            let scenario = by.iter().try_fold(scenario, |scenario, metric| scenario.rank_by(metric))?;
+            let precision = precision.as_deref().map(parse::share).transpose()?;
+            let scenario =
+                budget.into_iter().fold(precision.into_iter().fold(scenario, Scenario::precision), Scenario::budget);
+            let plan = if chooses { scenario.plan_choice() } else { scenario.validate() }?;
             Ok(Plan { worker: plan.worker(), plan })
         })
     }
@@ -79,6 +90,12 @@ impl Plan {
     #[getter]
     fn hash(&self) -> String {
         self.plan.hash()
+    }
+
+    /// The overrides that give a worker the same scenario.
+    #[getter]
+    fn overrides(&self) -> Vec<(String, String)> {
+        self.plan.overrides().to_vec()
     }
 
     /// Name and hash of each data file.

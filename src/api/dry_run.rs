@@ -5,13 +5,15 @@ use std::path::Path;
 
 use serde_json::json;
 
-use super::{Error, Host, Job, Plan, Shard, Threads};
+use super::{Destination, Error, Host, Job, Plan, Shard, Threads};
 use crate::campaign::fold::Aggregate;
 use crate::campaign::play::rehearse;
+use crate::campaign::sampling::Sampling;
 use crate::check::wording::counted;
 use crate::cluster::config::RunConfig;
 use crate::kernel::time::SimTime;
 use crate::protocol::config::Quorum;
+use crate::results::earlier::EarlierRuns;
 use crate::results::files::pretty;
 use crate::results::tables::{axes, of_setting};
 use crate::scenario::sweep::describe;
@@ -24,7 +26,11 @@ const REHEARSAL: f64 = 0.3;
 pub struct DryRun<'a> {
     plan: &'a Plan,
     shard: Option<Shard>,
+    /// The runs to simulate: all that the budget allows, and those of the first round.
     runs: usize,
+    least: usize,
+    /// The runs that finished results already have.
+    stored: usize,
     threads: usize,
     cost: Cost,
 }
@@ -32,17 +38,44 @@ pub struct DryRun<'a> {
 impl Plan {
     /// Estimates the cost from the beginning of the first run. `clock` tells the seconds since any fixed moment.
     pub fn dry_run(&self, shard: Option<Shard>, clock: &dyn Fn() -> f64) -> Result<DryRun<'_>, Error> {
-        let jobs = self.jobs_of(shard, &Aggregate::default());
+        shard.map(|_| self.refuse_shards()).transpose()?;
+        self.estimate(shard, None, clock)
+    }
+
+    /// The same for a whole sweep, without the runs that it would take over from finished results in its directory.
+    pub fn dry_run_into(
+        &self,
+        destination: impl Into<Destination>,
+        clock: &dyn Fn() -> f64,
+    ) -> Result<DryRun<'_>, Error> {
+        self.estimate(None, self.earlier_runs(&destination.into()), clock)
+    }
+
+    fn estimate(
+        &self,
+        shard: Option<Shard>,
+        earlier: Option<EarlierRuns>,
+        clock: &dyn Fn() -> f64,
+    ) -> Result<DryRun<'_>, Error> {
+        let is_stored = |job: &Job| earlier.as_ref().is_some_and(|earlier| earlier.has(job.setting as u32, job.seed));
+        let (stored, jobs): (Vec<Job>, Vec<Job>) =
+            self.jobs_of(shard, &Aggregate::default()).into_iter().partition(is_stored);
+        let least = self.round(shard, &Aggregate::default())?.iter().filter(|job| !is_stored(job)).count();
         let cost = Cost::of(self, &jobs, clock).map_err(|reason| self.scenario.error(reason))?;
-        Ok(DryRun { plan: self, shard, runs: jobs.len(), threads: self.scenario.host.threads(), cost })
+        let threads = self.scenario.host.threads();
+        Ok(DryRun { plan: self, shard, runs: jobs.len(), least, stored: stored.len(), threads, cost })
     }
 }
 
 impl DryRun<'_> {
-    /// The estimated wall time in seconds.
+    /// The estimated wall time in seconds; for a precision or a choice, if every setting uses its budget.
     pub fn seconds(&self) -> f64 {
         // More threads than cores or runs are of no use.
         self.cost.cpu_s / self.threads.min(Threads(0).threads()).min(self.runs).max(1) as f64
+    }
+
+    fn least_seconds(&self) -> f64 {
+        self.seconds() * self.least as f64 / self.runs.max(1) as f64
     }
 
     /// The plan as JSON, for results that would go to this directory.
@@ -58,6 +91,7 @@ impl DryRun<'_> {
             "seeds": [first, last], "shard": self.shard.map(Shard::pair), "runs": self.runs,
             "operations": self.cost.operations.map(f64::round), "cpu_s_estimate": self.cost.cpu_s, "jobs": self.threads,
             "wall_s_estimate": self.seconds(), "out": out.display().to_string(),
+            "runs_least": self.least, "runs_stored": self.stored, "wall_s_least_estimate": self.least_seconds(),
         }))
     }
 
@@ -72,16 +106,27 @@ impl DryRun<'_> {
         let seeds = if first == last { format!("seed {first}") } else { format!("seeds {first} to {last}") };
         let part =
             self.shard.map(Shard::pair).map_or(String::new(), |(number, of)| format!(", shard {number} of {of}"));
+        let (runs, about, rule) = match plan.campaign.sampling {
+            Sampling::Fixed => (runs.to_string(), "about", ""),
+            Sampling::Choice => (format!("{} to {runs}", self.least), "up to", " while a verdict is open"),
+            Sampling::Precision { .. } => {
+                (format!("{} to {runs}", self.least), "up to", " until the precision is reached")
+            }
+        };
+        let stored = if self.stored > 0 { format!("; {} more are done", self.stored) } else { String::new() };
         let settings = counted(plan.setting_count() as u64, "setting");
-        let _ = writeln!(text, "\n  runs        {runs} ({settings}, {seeds}{part})");
+        let _ = writeln!(text, "\n  runs        {runs} ({settings}, {seeds}{rule}{part}){stored}");
         let operations = match cost.operations {
-            Some(operations) => format!("about {}", terminal::brief(operations)),
+            Some(operations) => format!("{about} {}", terminal::brief(operations)),
             None => "unknown, since the rate of closed clients depends on latency".into(),
         };
         let _ = writeln!(text, "  operations  {operations}");
         let [cpu, seen, wall] = [cost.cpu_s * 1e3, cost.seen.as_ms(), self.seconds() * 1e3].map(terminal::duration);
         let took = cost.took_s;
-        let _ = writeln!(text, "  CPU time    about {cpu}: an estimate, from the first {seen} of run 1 ({took:.1} s)");
+        let _ =
+            writeln!(text, "  CPU time    {about} {cpu}: an estimate, from the first {seen} of run 1 ({took:.1} s)");
+        let least = terminal::duration(self.least_seconds() * 1e3);
+        let wall = if self.least < self.runs { format!("{least} to {wall}") } else { wall };
         format!("{text}  wall time   about {wall} with {threads} at a time\n  results     {}\n", out.display())
     }
 }

@@ -1,6 +1,7 @@
 //! The front door: everything that the crate's root exports. The command line, Python and WebAssembly use nothing below it.
 
 mod check;
+mod choose;
 #[cfg(feature = "cli")]
 mod dry_run;
 mod error;

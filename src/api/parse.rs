@@ -4,7 +4,7 @@ use core::time::Duration;
 
 use super::{Error, EventKind, Property, Seeds};
 use crate::scenario::errors::suggestion;
-use crate::scenario::{numbers, scalars};
+use crate::scenario::{numbers, requirement, scalars};
 
 /// A duration such as `1500ms`.
 pub fn duration(text: &str) -> Result<Duration, Error> {
@@ -14,6 +14,11 @@ pub fn duration(text: &str) -> Result<Duration, Error> {
 /// A number of bytes such as `4GiB`.
 pub fn size(text: &str) -> Result<u64, Error> {
     scalars::parse_size(text).map(|size| size.0).map_err(Error::input)
+}
+
+/// A share from 0 to 1, such as `0.02` or `2%`.
+pub fn share(text: &str) -> Result<f64, Error> {
+    requirement::parse_share(text).map_err(Error::input)
 }
 
 /// A seed, in decimal or with `0x`.

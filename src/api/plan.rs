@@ -23,7 +23,10 @@ pub struct Plan {
 impl Scenario {
     /// Checks the scenario with its overrides and the first run of each setting, without simulating anything.
     pub fn validate(&self) -> Result<Plan, Error> {
-        let campaign = self.campaign()?;
+        self.plan(self.sweep_campaign()?)
+    }
+
+    pub(super) fn plan(&self, campaign: Campaign) -> Result<Plan, Error> {
         let (replication, mut notices) = campaign.first_runs().map_err(|reason| self.error(reason))?;
         if !campaign.is_single() && (self.history || campaign.loaded.base.measure.history) {
             notices.push("a history is written only for a single run; --seed picks one".into());
@@ -48,12 +51,12 @@ impl Plan {
         self.campaign.loaded.settings.len()
     }
 
-    /// The seeds of each setting.
+    /// The seeds of each setting. For a precision or a choice, they are those that it may get.
     pub fn seeds(&self) -> RangeInclusive<u64> {
         self.campaign.seeds.0..=self.campaign.seeds.1
     }
 
-    /// The number of runs.
+    /// The number of runs; for a precision or a choice, the most.
     pub fn run_count(&self) -> usize {
         self.setting_count() * self.seeds().count()
     }
@@ -66,6 +69,11 @@ impl Plan {
     /// The hash of the scenario and its overrides.
     pub fn hash(&self) -> String {
         format!("{:032x}", self.campaign.loaded.hash)
+    }
+
+    /// All overrides as path and value, including those that bounds and the candidates of a choice stand for.
+    pub fn overrides(&self) -> &[(String, String)] {
+        &self.scenario.set
     }
 
     /// The hash of each data file, by name.
@@ -116,8 +124,8 @@ pub struct Destination {
     pub(super) long_table: bool,
 }
 
-/// What happens if a directory is not empty. Complete results of the same runs are always replaced. Only sweeps and shards
-/// are resumed; elsewhere, to resume is to refuse.
+/// What happens if a directory is not empty. Complete results of the same runs are always replaced, and a sweep with more
+/// seeds takes over the runs of a finished one unless it overwrites. Only sweeps and shards are resumed; elsewhere, to resume is to refuse.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub enum Existing {

@@ -58,7 +58,10 @@ impl Plan {
     ) -> Result<Results, Error> {
         let mut files: BTreeMap<String, Vec<u8>> =
             files.into_iter().map(|(name, bytes)| (name.into(), bytes)).collect();
-        let (hash, seeds) = (self.hash(), self.seeds().collect::<Vec<u64>>());
+        // A sweep that stops early has fewer seeds than its plan.
+        let summary = files.get("summary.json").and_then(|bytes| serde_json::from_slice::<Json>(bytes).ok());
+        let seeds = summary.and_then(|summary| summary["seeds"].as_array()?.iter().map(Json::as_u64).collect());
+        let (hash, seeds): (_, Vec<u64>) = (self.hash(), seeds.unwrap_or_else(|| self.seeds().collect()));
         let manifest = Manifest { scenario_hash: &hash, set: &self.scenario.set, shard: None, seeds: &seeds, digests };
         let hashes: Vec<_> = files.iter().map(|(name, bytes)| (name.clone(), xxh3_128(bytes))).collect();
         let text = manifest.text(&Provenance::of(&self.campaign, None), &hashes);

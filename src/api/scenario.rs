@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use serde_json::{Value as Json, json};
 
+use super::choose::Goal;
 use super::{Error, Host, Seeds, Source, Threads};
 use crate::campaign::{Campaign, swarm};
 use crate::results::command::{assignments, quoted};
@@ -30,6 +31,7 @@ pub struct Scenario {
     pub(super) history: bool,
     pub(super) setting: Option<u32>,
     pub(super) points: Vec<(String, String)>,
+    pub(super) goal: Goal,
     pub(super) max_memory: u64,
     pub(super) host: Arc<dyn Host>,
 }
@@ -76,6 +78,7 @@ impl Scenario {
             history: false,
             setting: None,
             points: Vec::new(),
+            goal: Goal::default(),
             max_memory: needs::ALLOWED,
             host: Arc::new(Threads::default()),
         }

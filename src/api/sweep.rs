@@ -1,5 +1,6 @@
 //! All settings of a scenario with all seeds: in memory, in a directory, or in shards that are merged.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Deref;
 use std::path::PathBuf;
@@ -9,10 +10,12 @@ use std::sync::Arc;
 use super::plan::is_same_place;
 use super::{Coverage, Destination, Error, Existing, Plan, Results, Scenario, Status, SweepWriter};
 use crate::campaign::fold::Aggregate;
+use crate::campaign::sampling::Sampling;
 use crate::campaign::{self, MAX_RUNS, RunSummary};
+use crate::results::journal::Codec;
 use crate::results::merge::{MergedRuns, join, withdraw_unpaired};
 use crate::results::ongoing::{self, OpenSweep, SET_ASIDE};
-use crate::results::provenance::Provenance;
+use crate::results::provenance::{Build, Provenance};
 use crate::results::run_dir::RunDir;
 use crate::results::run_dir::StoredResults;
 use crate::results::{journal, sweep};
@@ -23,6 +26,7 @@ pub struct Sweep {
     results: Results,
     plan: Plan,
     judged: Box<campaign::Results>,
+    pub(super) reused: usize,
 }
 
 /// One of several equal parts of a sweep; it is written `2/4`.
@@ -54,19 +58,26 @@ impl Scenario {
 impl Plan {
     /// As [`Scenario::sweep`].
     pub fn sweep(&self) -> Result<Sweep, Error> {
-        let mut folded = Aggregate::default();
-        self.simulate(&self.jobs(), 0, |record| {
-            folded.add(record);
-            Ok(())
-        })?;
+        let (mut folded, mut texts, codec) = (Aggregate::default(), BTreeMap::new(), Codec::new(&self.campaign));
+        while let jobs @ [_, ..] = &self.round(None, &folded)?[..] {
+            self.simulate(jobs, folded.count(), |record| {
+                texts.insert((record.kept.setting, record.kept.seed), codec.text(&record));
+                folded.add(record);
+                Ok(())
+            })?;
+        }
         self.conclude(folded, |sweep| {
-            let mut files = sweep.files().map_err(Error::stored)?;
+            let (mut files, mut runs) = (sweep.files().map_err(Error::stored)?, Vec::new());
+            let provenance = Provenance::of(&self.campaign, None);
+            journal::write(&mut runs, &provenance, &codec, texts.into_values().map(Ok)).map_err(Error::stored)?;
+            files.push((journal::FINISHED, runs));
             files.push(("scenario.json", self.campaign.loaded.text.clone().into_bytes()));
             self.results(files, &sweep.results.kept.digests())
         })
     }
 
-    /// Simulates all runs into a directory. Their numbers stay on disk, and an interrupted sweep can be resumed.
+    /// Simulates all runs into a directory. Their numbers stay on disk, and an interrupted sweep can be resumed. If the
+    /// directory holds the same sweep with fewer seeds, only the new runs are simulated.
     pub fn sweep_into(&self, destination: impl Into<Destination>) -> Result<Sweep, Error> {
         let mut writer = self.begin_sweep(destination)?;
         writer.simulate_pending()?;
@@ -78,6 +89,7 @@ impl Plan {
     pub fn shard_into(&self, shard: Shard, destination: impl Into<Destination>) -> Result<ShardResult, Error> {
         let destination = destination.into();
         destination.refuse_long_table()?;
+        self.refuse_shards()?;
         let (path, provenance) = (destination.path(), Provenance::of(&self.campaign, Some(shard.pair())));
         if matches!(destination.existing, Existing::Resume | Existing::ResumeIfInterrupted) {
             if ongoing::set_aside_headless(path, &provenance)? {
@@ -99,6 +111,15 @@ impl Plan {
         directory.stream(journal::COMPLETE, |out| journal.sorted(out).map_err(|error| error.to_string()))?;
         ongoing::close(&mut directory, &self.campaign, &self.scenario.set, Some(shard.pair()), &kept.digests())?;
         Ok(ShardResult { runs: folded.count(), failed: kept.failed().count(), was_complete: false })
+    }
+
+    pub(super) fn refuse_shards(&self) -> Result<(), Error> {
+        match self.campaign.sampling {
+            Sampling::Fixed => Ok(()),
+            _ => {
+                Err(self.scenario.error("shards need fixed seeds: one cannot know when the others have enough".into()))
+            }
+        }
     }
 
     /// Joins the directories of shards, or that of an interrupted sweep, into results. Their seeds replace the plan's.
@@ -129,6 +150,12 @@ impl Plan {
     ) -> Result<Sweep, Error> {
         self.conclude(folded, |sweep| {
             sweep.write(&mut directory, long_table)?;
+            let provenance = directory.provenance().clone();
+            // No sweep can go on from the runs of another build, or from some of its runs.
+            if provenance.build() == Build::current() && provenance.partial.is_none() {
+                let (codec, texts) = (Codec::new(&self.campaign), sweep.results.folded.texts());
+                directory.stream(journal::FINISHED, |out| journal::write(out, &provenance, &codec, texts))?;
+            }
             let seeds: Vec<u64> = sweep.results.folded.seeds().into_iter().collect();
             let digests = sweep.results.kept.digests();
             ongoing::close_with_seeds(&mut directory, &self.campaign, &self.scenario.set, None, &seeds, &digests)?;
@@ -150,17 +177,22 @@ impl Plan {
         };
         let failed: Vec<_> = judged.kept.failed().map(failure).collect();
         let results = store(sweep::Sweep { campaign, results: &judged, replication, failed: &failed, notices })?;
-        Ok(Sweep { results, plan: self.clone(), judged: Box::new(judged) })
+        Ok(Sweep { results, plan: self.clone(), judged: Box::new(judged), reused: 0 })
     }
 }
 
 impl Sweep {
+    /// The number of its runs that were taken from earlier results in its directory, and not simulated again.
+    pub fn reused_runs(&self) -> usize {
+        self.reused
+    }
+
     /// What the command line prints, in this many columns, with ANSI styles.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> Result<String, Error> {
         let Plan { campaign, notices, .. } = &self.plan;
-        let mut asked: Vec<_> = campaign.wanted.queries.iter().map(|query| query.metric.clone()).collect();
-        asked.dedup();
+        let ranked = campaign.rank_by.iter().filter(|query| query.narrow.window.is_none());
+        let asked: Vec<_> = ranked.map(|query| query.metric.clone()).collect();
         let title = super::replay::title(&campaign.loaded, notices, width);
         crate::view::terminal::sweep(&title, &campaign.loaded, &self.judged, &asked)
             .map_err(|reason| self.plan.stored_error(reason))

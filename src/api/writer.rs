@@ -3,14 +3,17 @@
 use std::path::Path;
 
 use super::host::Abort;
-use super::{Destination, Error, Existing, Host, Plan, Progress, Shard, Sweep};
+use super::{Destination, Error, Existing, Host, OutputError, Plan, Progress, Shard, Sweep};
 use crate::campaign::RunSummary;
 use crate::campaign::fold::{Aggregate, Record};
+use crate::campaign::sampling::Sampling;
 use crate::kernel::sort;
+use crate::results::earlier::EarlierRuns;
 use crate::results::files::write_new;
 use crate::results::journal::{self, Codec, Damage};
 use crate::results::ongoing::{OpenSweep, REPORT, Refusal, Resumption};
 use crate::results::provenance::Provenance;
+use crate::results::run_dir::OverwritePolicy;
 use crate::results::sweep::unfinished;
 
 /// One run of a sweep.
@@ -29,6 +32,12 @@ pub struct SweepWriter {
     shard: Option<Shard>,
     long_table: bool,
     pub(super) ongoing: OpenSweep,
+    /// The runs that must end before more are planned, by seed and setting, and how many of them are missing.
+    round: Vec<Job>,
+    missing: usize,
+    earlier: Option<EarlierRuns>,
+    /// The number of runs that were taken from there.
+    reused: usize,
 }
 
 /// Simulates runs for a [`SweepWriter`] in another thread or process, which has the same plan and build.
@@ -49,9 +58,26 @@ impl Plan {
         Worker { plan: self.clone(), codec: Codec::new(&self.campaign) }
     }
 
-    /// All runs, seed by seed, so that an interrupted sweep has runs of all settings.
+    /// All runs, seed by seed, so that an interrupted sweep has runs of all settings. For a precision or a choice, they are
+    /// those of the first round.
     pub fn jobs(&self) -> Vec<Job> {
-        self.jobs_of(None, &Aggregate::default())
+        self.round(None, &Aggregate::default()).expect("there is no run to read")
+    }
+
+    /// The runs that are not done and are known to be needed.
+    pub(super) fn round(&self, shard: Option<Shard>, done: &Aggregate) -> Result<Vec<Job>, Error> {
+        if shard.is_some() {
+            return Ok(self.jobs_of(shard, done));
+        }
+        let jobs = self.campaign.next_round(done).map_err(|reason| self.stored_error(reason))?;
+        let mut jobs: Vec<Job> = jobs.into_iter().map(|(setting, seed)| Job { setting, seed }).collect();
+        sort::by_key(&mut jobs, |job| (job.seed, job.setting));
+        Ok(jobs)
+    }
+
+    /// The runs that a sweep into a directory would take over from finished results.
+    pub(super) fn earlier_runs(&self, destination: &Destination) -> Option<EarlierRuns> {
+        (destination.existing != Existing::Overwrite).then(|| EarlierRuns::open(destination.path(), &self.campaign))?
     }
 
     /// Those of a shard that are not done.
@@ -120,8 +146,17 @@ impl SweepWriter {
         let damage = if shard.is_some() { Damage::Drop } else { Damage::Refuse };
         let how = Resumption { damage, file: plan.scenario.argument(), set: &plan.scenario.set };
         let resumed = if resumes { OpenSweep::resume_with(path, &plan.campaign, &header, &how) } else { Ok(None) };
+        let earlier = if shard.is_none() { plan.earlier_runs(destination) } else { None };
         let ongoing = match resumed {
             Ok(Some(ongoing)) => ongoing,
+            // The earlier files stay until the new ones are written.
+            Ok(None) if earlier.is_some() && !journal::has_runs(&path.join(journal::NAME)) => {
+                OpenSweep::begin(path, &plan.campaign, &header, OverwritePolicy::Overwrite)?
+            }
+            Ok(None) if earlier.is_some() => {
+                let reason = "holds an interrupted sweep; --resume continues it, --force starts over".into();
+                return Err(OutputError { path: path.into(), reason }.into());
+            }
             Ok(None) if destination.existing == Existing::Resume && shard.is_none() => {
                 let reason = format!("nothing to resume: {} holds no interrupted sweep", path.display());
                 return Err(plan.stored_error(reason));
@@ -134,39 +169,80 @@ impl SweepWriter {
             plan.report_damage(path, line, "the runs from there on are repeated");
         }
         ongoing.folded.runs().for_each(|run| plan.report_bug(run));
-        Ok(SweepWriter { plan: plan.clone(), shard, long_table: destination.long_table, ongoing })
+        let (plan, long_table) = (plan.clone(), destination.long_table);
+        let mut writer =
+            SweepWriter { plan, shard, long_table, ongoing, round: Vec::new(), missing: 0, earlier, reused: 0 };
+        writer.advance()?;
+        Ok(writer)
     }
 
-    /// The runs that are still missing.
+    /// Begins the next round that has runs to simulate, if the last one is complete.
+    fn advance(&mut self) -> Result<(), Error> {
+        while self.missing == 0 {
+            self.round = self.plan.round(self.shard, &self.ongoing.folded)?;
+            if self.round.is_empty() {
+                break;
+            }
+            for job in &self.round {
+                match self.earlier.as_ref().and_then(|earlier| earlier.text(job.setting as u32, job.seed)) {
+                    Some(text) if self.ongoing.add_text(&text)? => self.reused += 1,
+                    _ => self.missing += 1,
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The runs that are still missing. For a precision or a choice more may follow once these are added, so ask until it
+    /// is empty.
     pub fn pending(&self) -> Vec<Job> {
-        self.plan.jobs_of(self.shard, &self.ongoing.folded)
+        self.round.iter().copied().filter(|job| !self.ongoing.folded.has(job.setting as u32, job.seed)).collect()
     }
 
     /// Keeps a run that a [`Worker`] has simulated.
     pub fn add(&mut self, run: &str) -> Result<(), Error> {
-        let is_new = self.ongoing.add_text(run)?;
-        is_new
-            .then_some(())
-            .ok_or_else(|| Error::stored("a run is damaged, from another scenario, or a duplicate".into()))
+        let is_pending = |setting: u32, seed| {
+            self.round.binary_search_by_key(&(seed, setting as usize), |job| (job.seed, job.setting)).is_ok()
+        };
+        if !self.ongoing.add_text_if(run, is_pending)? {
+            return Err(Error::stored("a run is damaged, from another scenario, or a duplicate".into()));
+        }
+        self.missing -= 1;
+        self.advance()
     }
 
     /// Simulates the missing runs here. If it is stopped, it writes the numbers so far.
     pub fn simulate_pending(&mut self) -> Result<(), Error> {
-        let (jobs, done) = (self.pending(), self.ongoing.folded.count());
-        let ended = self.plan.simulate(&jobs, done, |record| Ok(self.ongoing.add(record)?));
-        let Err(Error::Interrupted(_)) = ended else { return ended };
+        while self.missing > 0 {
+            let (jobs, done) = (self.pending(), self.ongoing.folded.count());
+            let ended = self.plan.simulate(&jobs, done, |record| {
+                self.ongoing.add(record)?;
+                self.missing -= 1;
+                Ok(())
+            });
+            match ended {
+                Err(Error::Interrupted(_)) => return Err(self.interrupted(done + jobs.len())),
+                ended => ended.and_then(|()| self.advance())?,
+            }
+        }
+        Ok(())
+    }
+
+    fn interrupted(&self, total: usize) -> Error {
         let OpenSweep { directory, folded, .. } = &self.ongoing;
-        let (total, place) = (done + jobs.len(), directory.path());
+        let (place, sampling) = (directory.path(), self.plan.campaign.sampling);
         let report = unfinished(&self.plan.campaign, total, folded);
         let write = |text: String| write_new(&place.join(REPORT), text.as_bytes()).map_err(|error| error.to_string());
-        Err(Error::Interrupted(report.and_then(write).err().unwrap_or_else(|| {
+        Error::Interrupted(report.and_then(write).err().unwrap_or_else(|| {
             format!(
-                "interrupted: {} of {total} runs are done, {}/{REPORT} has their numbers; \
-                 `sweep` with the same arguments and --resume continues it",
+                "interrupted: {} of {}{total} runs are done, {}/{REPORT} has their numbers; \
+                 `{}` with the same arguments and --resume continues it",
                 folded.count(),
-                place.display()
+                if sampling == Sampling::Fixed { "" } else { "at least " },
+                place.display(),
+                if sampling == Sampling::Choice { "choose" } else { "sweep" },
             )
-        })))
+        }))
     }
 
     /// Judges the runs and writes the results.
@@ -174,10 +250,14 @@ impl SweepWriter {
     /// # Errors
     /// Also if runs are missing; the journal stays then.
     pub fn finish(self) -> Result<Sweep, Error> {
-        match self.pending().len() {
-            0 => self.plan.write_sweep(self.ongoing.directory, self.ongoing.folded, self.long_table),
-            missing => Err(self.plan.stored_error(format!("{missing} runs are missing"))),
+        if self.missing > 0 {
+            return Err(self.plan.stored_error(format!("{} runs are missing", self.missing)));
         }
+        // Not every system removes a file that is open.
+        drop(self.earlier);
+        let mut sweep = self.plan.write_sweep(self.ongoing.directory, self.ongoing.folded, self.long_table)?;
+        sweep.reused = self.reused;
+        Ok(sweep)
     }
 }
 

@@ -17,6 +17,8 @@ pub struct Advice {
     pub latencies: Latencies,
     /// By setting, then by kind.
     pub harms: Vec<Harm>,
+    /// The bounds.
+    pub requirements: Vec<Requirement>,
     /// If there are bounds, and several settings with several seeds, or if a setting was to be chosen.
     pub answer: Option<Answer>,
     /// If a precision was asked for.
@@ -35,7 +37,7 @@ impl Advice {
         budget: usize,
     ) -> Advice {
         let (Questions { requirements, rank_by, .. }, settings) = (questions, &evidence.settings);
-        let has_bounds = requirements.iter().any(|one| Requirement::query(one).is_some());
+        let has_bounds = requirements.iter().any(|one| one.query().is_some());
         let has_several = settings.len() > 1 && settings.iter().any(|samples| samples.len() > 1);
         let looks = match sampling {
             Sampling::Choice => Some(sampling.looks(budget)),
@@ -51,6 +53,14 @@ impl Advice {
             _ => None,
         };
         let (answer, latencies) = (looks.map(answer), Latencies::of(settings));
-        Advice { contenders, latencies, harms: harms(evidence), answer, precision, sampling }
+        Advice {
+            contenders,
+            latencies,
+            harms: harms(evidence),
+            requirements: requirements.to_vec(),
+            answer,
+            precision,
+            sampling,
+        }
     }
 }

@@ -145,6 +145,14 @@ pub trait Rows: fmt::Debug + Send + Sync {
     fn unknown(&self, _at: u64) -> Result<UnknownValues, String> {
         Ok(Vec::new())
     }
+
+    /// The whole run at that place, as its journal has it.
+    ///
+    /// # Errors
+    /// Why it cannot be read.
+    fn text(&self, _at: u64) -> Result<String, String> {
+        Err("only the numbers of the run are stored".into())
+    }
 }
 
 /// Where the row of one run lies.
@@ -426,6 +434,14 @@ impl Aggregate {
             }
         }
         Ok(())
+    }
+
+    /// Each run as its journal has it, in the order of settings, then of seeds. A run in memory is an error.
+    pub fn texts(&self) -> impl Iterator<Item = Result<String, String>> {
+        self.runs.values().map(|(_, place)| match place {
+            Place::Here(_) => Err("the run is in no journal".into()),
+            Place::There(rows, at) => rows.text(*at),
+        })
     }
 
     /// Puts columns together: `pick` finds the number of each of them in a row, `take` gets one after the other. Rows are

@@ -10,7 +10,7 @@ pub use self::DominatedSetting as Dominated;
 use super::axes::Contender;
 pub use super::dominance::dominators;
 use super::dominance::{Contest, Criterion, Lead, MARGIN};
-use super::estimate::{Events, SEEDS_MIN};
+use super::estimate::{Events, RUNS_WITH_EVENTS_MIN, SEEDS_MIN};
 use super::evidence::{Evidence, Latencies, Questions, Sample, percentile};
 use super::fold::{Aggregate, Numbers};
 use super::harms::HarmKind;
@@ -176,6 +176,7 @@ struct Member<'a> {
     contender: &'a Contender,
     /// In the order of [`HarmKind::ALL`].
     harms: [Events; 3],
+    runs_with_loss: usize,
     /// The mean over the runs.
     unavailability: f64,
 }
@@ -228,7 +229,9 @@ impl<'a> Group<'a> {
             let shares: Vec<f64> = samples.iter().filter_map(|sample| sample.unavailability).collect();
             let unavailability = shares.iter().sum::<f64>() / shares.len().max(1) as f64;
             let (contender, harms) = (&contenders[*setting], HarmKind::ALL.map(total));
-            Member { number: *setting as u32, contender, harms, unavailability }
+            let runs_with_loss =
+                samples.iter().filter(|run| run.harms[HarmKind::LostWrites as usize].count > 0).count();
+            Member { number: *setting as u32, contender, harms, runs_with_loss, unavailability }
         };
         let contest = Contest::new(measures.iter().map(criterion).collect(), settings.len());
         Group { members: settings.iter().zip(runs()).map(member).collect(), measures, contest }
@@ -296,7 +299,10 @@ impl<'a> Group<'a> {
             }
             Measure::Harm(kind) => {
                 let [own, others] = [worse, better].map(|member| count(member.harms[*kind as usize].count));
-                format!("{own} {} against {others}", kind.words())
+                // Losses come in rare bursts, and rule out nothing by their absence.
+                let is_unsure = *kind == HarmKind::LostWrites && better.runs_with_loss < RUNS_WITH_EVENTS_MIN;
+                let caveat = if is_unsure { " (these seeds may have missed a rare large loss)" } else { "" };
+                format!("{own} {} against {others}{caveat}", kind.words())
             }
             Measure::Unavailability => {
                 format!("unavailability {} against {}", share(worse.unavailability), share(better.unavailability))

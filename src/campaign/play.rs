@@ -319,6 +319,11 @@ impl RunSummaries {
         &self.runs
     }
 
+    /// What the expectations asked of each run.
+    pub fn queries(&self) -> &[Query] {
+        &self.queries
+    }
+
     /// The runs of a setting, in the order of seeds.
     pub fn of(&self, setting: u32) -> &[Arc<RunSummary>] {
         let from = self.runs.partition_point(|run| run.setting < setting);

@@ -5,7 +5,7 @@ use std::fmt::Write;
 /// The commands by what they are for, in the order in which a newcomer meets them.
 const GROUPS: &[(&str, &[&str])] = &[
     ("Scenarios", &["example", "list", "validate", "schema"]),
-    ("Runs", &["run", "sweep", "merge", "predict"]),
+    ("Runs", &["run", "sweep", "choose", "merge", "predict"]),
     ("Results", &["plot", "report"]),
     ("Tests", &["check", "shrink", "history"]),
     ("One run in detail", &["trace", "replay"]),
@@ -23,6 +23,14 @@ Examples:
   dynamo-sim sweep nrw-tradeoff --dry-run  the planned runs and their cost
   dynamo-sim sweep nrw-tradeoff            all settings with all seeds
   dynamo-sim sweep nrw-tradeoff --resume   the rest, after an interruption";
+
+pub(super) const CHOOSE: &str = "\
+Examples:
+  dynamo-sim choose mine.json --require 'get.latency.p999<20ms' --require 'stale.fraction<0.1%'
+  dynamo-sim choose mine.json --require 'ops.success in down>=99.9%' --by put.latency.p99
+  dynamo-sim choose slo.json --budget 40   the file's axes, with its expectations as bounds
+
+Exit status: 0 if some setting meets the bounds, 1 if all fail, 3 if that is undecided.";
 
 pub(super) const CHECK: &str = "\
 Examples:

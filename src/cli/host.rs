@@ -75,8 +75,9 @@ impl Terminal {
         if is_new {
             let style = ProgressStyle::with_template(&format!("{{bar:30}} {counts}, {{eta}} left"));
             self.bar.set_style(style.expect("the template is well-formed"));
-            self.bar.set_length(length);
         }
+        // A sweep that adds seeds grows.
+        self.bar.set_length(length);
         self.bar.set_position(position);
         if is_new {
             // What was done before does not count for the estimated time.

@@ -22,6 +22,8 @@ pub(super) struct MergeArguments {
     /// Override a field, as for the shards; may be repeated
     #[arg(long, value_name = "PATH=VALUE", value_parser = super::assignment)]
     set: Vec<(String, String)>,
+    #[command(flatten)]
+    bounds: sweep::Bounds,
     /// Also write long.csv: a row for each run, window and metric
     #[arg(long)]
     long: bool,
@@ -46,7 +48,7 @@ pub(super) fn merge(arguments: &MergeArguments) -> Result<u8, Stop> {
         quiet: arguments.quiet,
         ..Common::default()
     };
-    let plan = common.scenario(&arguments.file)?.host(sweep::host(&common)).validate()?;
+    let plan = arguments.bounds.apply(common.scenario(&arguments.file)?)?.host(sweep::host(&common)).validate()?;
     let (coverage, name) =
         if arguments.partial { (Coverage::Partial, "partial") } else { (Coverage::Complete, "sweep") };
     let destination = common.destination(&plan, name).long_table(arguments.long);

@@ -5,6 +5,7 @@
 //! bug of the program, 130 interrupted.
 
 mod check;
+mod choose;
 mod completions;
 mod example;
 mod help;
@@ -74,6 +75,9 @@ enum Command {
     /// Run a sweep that can be interrupted, resumed and split into shards
     #[command(after_help = help::SWEEP)]
     Sweep(sweep::SweepArguments),
+    /// Find the cheapest N, R and W that meet your bounds
+    #[command(after_help = help::CHOOSE)]
+    Choose(choose::ChooseArguments),
     /// Join the shards of a sweep into its results
     Merge(merge::MergeArguments),
     /// Print the events of a run, all or only those of a key, node, operation or time
@@ -287,6 +291,7 @@ fn dispatch(command: Command) -> Result<u8, Stop> {
     match command {
         Command::Run(arguments) => run::run(&arguments),
         Command::Sweep(arguments) => sweep::sweep(&arguments),
+        Command::Choose(arguments) => choose::choose(arguments),
         Command::Merge(arguments) => merge::merge(&arguments),
         Command::Trace(arguments) => trace::trace(&arguments),
         Command::Replay(arguments) => replay::replay(&arguments),

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use super::host::{Display, Terminal};
-use super::out::{Stop, print_data, print_file, print_results, print_styled, say, terminal_width};
+use super::out::{Stop, print_data, print_file, print_results, print_styled, refuse, say, terminal_width};
 use super::{Common, Format, HELD};
-use crate::{Existing, Plan, Shard, ShardResult, Sweep};
+use crate::{Existing, Plan, Scenario, Shard, ShardResult, Sweep, parse};
 
 #[derive(Debug, Default, clap::Args)]
 pub(super) struct SweepArguments {
@@ -15,6 +15,32 @@ pub(super) struct SweepArguments {
     common: Common,
     #[command(flatten)]
     how: How,
+    #[command(flatten)]
+    bounds: Bounds,
+    /// Add seeds until the headline latencies are known this well, like 2%
+    #[arg(long, value_name = "SHARE", value_parser = parse::share, conflicts_with = "shard")]
+    precision: Option<f64>,
+    /// Most seeds for a setting with --precision; the default is 200
+    #[arg(long, value_name = "SEEDS", requires = "precision")]
+    budget: Option<u64>,
+}
+
+/// What settings are judged and ordered by.
+#[derive(Debug, Default, clap::Args)]
+pub(super) struct Bounds {
+    /// A bound, like 'get.latency.p999<20ms'; may be repeated, and replaces the scenario's expectations
+    #[arg(long, value_name = "BOUND")]
+    require: Vec<String>,
+    /// Order the settings that meet the bounds by this metric, instead of their cost
+    #[arg(long, value_name = "METRIC")]
+    by: Option<String>,
+}
+
+impl Bounds {
+    pub fn apply(&self, scenario: Scenario) -> Result<Scenario, Stop> {
+        let scenario = self.require.iter().try_fold(scenario, |scenario, bound| scenario.require(bound))?;
+        Ok(self.by.iter().try_fold(scenario, |scenario, metric| scenario.rank_by(metric))?)
+    }
 }
 
 /// Options of sweeps.
@@ -22,21 +48,26 @@ pub(super) struct SweepArguments {
 pub(super) struct How {
     /// Print the planned runs and their estimated cost without running them
     #[arg(long, conflicts_with_all = ["resume"])]
-    dry_run: bool,
+    pub dry_run: bool,
     /// Run only every N-th run, from the I-th on; `merge` joins the shards
     #[arg(long, value_name = "I/N")]
-    shard: Option<Shard>,
+    pub shard: Option<Shard>,
     /// Resume an interrupted sweep
     #[arg(long, conflicts_with = "force")]
-    resume: bool,
+    pub resume: bool,
     /// Also write long.csv: a row for each run, window and metric
     #[arg(long, conflicts_with_all = ["dry_run", "shard"])]
-    long: bool,
+    pub long: bool,
 }
 
 /// Runs the sweep of a scenario.
 pub(super) fn sweep(arguments: &SweepArguments) -> Result<u8, Stop> {
-    simulate(arguments.common.scenario(&arguments.file)?.validate()?, &arguments.common, &arguments.how)
+    let SweepArguments { file, common, how, bounds, precision, budget } = arguments;
+    if how.shard.is_some() && bounds.by.is_some() {
+        return refuse("--by: shards judge nothing; give it to `merge`");
+    }
+    let scenario = precision.iter().copied().fold(bounds.apply(common.scenario(file)?)?, Scenario::precision);
+    simulate(budget.iter().copied().fold(scenario, Scenario::budget).validate()?, common, how)
 }
 
 /// The host of a sweep.
@@ -46,22 +77,39 @@ pub(super) fn host(common: &Common) -> Arc<Terminal> {
 
 /// Simulates all runs of a plan and writes their results.
 pub(super) fn simulate(plan: Plan, common: &Common, how: &How) -> Result<u8, Stop> {
+    simulate_as("sweep", plan, common, how)
+}
+
+/// The same with another name for the default directory.
+pub(super) fn simulate_as(name: &str, plan: Plan, common: &Common, how: &How) -> Result<u8, Stop> {
     let host = host(common);
     let plan = plan.host(host.clone());
-    let name = how.shard.map(Shard::pair).map_or("sweep".into(), |(number, of)| format!("shard-{number}-of-{of}"));
+    let name = how.shard.map(Shard::pair).map_or(name.into(), |(number, of)| format!("shard-{number}-of-{of}"));
     let destination = common.destination(&plan, &name).long_table(how.long);
     let destination = if how.resume { destination.existing(Existing::Resume) } else { destination };
     let path = destination.path().to_path_buf();
     if how.dry_run {
         #[expect(clippy::disallowed_types, reason = "only a clock can say how fast this machine is")]
         let start = std::time::Instant::now();
-        let planned = plan.dry_run(how.shard, &|| start.elapsed().as_secs_f64())?;
+        let clock = || start.elapsed().as_secs_f64();
+        let planned =
+            if how.shard.is_some() { plan.dry_run(how.shard, &clock) } else { plan.dry_run_into(destination, &clock) }?;
         return match common.format {
             Format::Json => print_data(planned.json(&path).as_bytes()),
             Format::Text | Format::Csv => print_styled(&planned.text(&path)),
         };
     }
-    let Some(shard) = how.shard else { return print(&host.end(plan.sweep_into(destination))?, common) };
+    let Some(shard) = how.shard else {
+        let sweep = host.end(plan.sweep_into(destination))?;
+        if sweep.reused_runs() > 0 && !common.quiet {
+            say(&format!(
+                "note: {} runs were taken from the earlier results in {}",
+                sweep.reused_runs(),
+                path.display()
+            ));
+        }
+        return print(&sweep, common);
+    };
     let result = host.end(plan.shard_into(shard, destination))?;
     let (ShardResult { runs, failed, was_complete }, (number, of), path) = (result, shard.pair(), path.display());
     match was_complete {

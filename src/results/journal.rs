@@ -36,6 +36,9 @@ pub const NAME: &str = "journal.partial";
 /// The name in the directory of a shard that is complete.
 pub const COMPLETE: &str = "runs.jsonl";
 
+/// The name in the directory of a finished sweep, where it lets a larger sweep take the runs over.
+pub const FINISHED: &str = "journal.jsonl";
+
 /// The limit of the first line in bytes: a file without a line end that early is no journal, however long it is.
 const LONGEST_HEAD: u64 = 1 << 22;
 
@@ -236,6 +239,24 @@ pub fn has_runs(path: &Path) -> bool {
     !first_line(path).is_ok_and(|(mut reader, _)| matches!(reader.fill_buf(), Ok([])))
 }
 
+/// Writes a whole journal from the texts of its runs.
+///
+/// # Errors
+/// The first error among the texts, or what the operating system says.
+pub fn write(
+    out: &mut dyn Write,
+    runs: &Provenance,
+    codec: &Codec,
+    texts: impl Iterator<Item = Result<String, String>>,
+) -> Result<(), String> {
+    let head = Head { provenance: runs.clone(), schema: codec.own.schema.clone() }.json().to_string();
+    let mut seal = Seal::default();
+    std::iter::once(Ok(head)).chain(texts).try_for_each(|text| {
+        let line = seal.line(text?.strip_suffix('}').expect("a line is an object").into());
+        out.write_all(&line).map_err(|error| error.to_string())
+    })
+}
+
 /// A journal that is written to.
 #[derive(Debug)]
 pub struct Journal {
@@ -400,6 +421,16 @@ impl Rows for Shelf {
 
     fn unknown(&self, at: u64) -> Result<UnknownValues, String> {
         self.stored(at).map(|stored| stored.unknown)
+    }
+
+    fn text(&self, at: u64) -> Result<String, String> {
+        let read = |at| self.line(at).map_err(|error| format!("{}: {error}", self.path.display()));
+        let (before, line) = (read(at.saturating_sub(SEAL as u64))?, read(at)?);
+        // The text gets a new checksum, which must not cover damage.
+        let is_intact = Seal::read(&before).is_some_and(|mut before| before.fits(&line));
+        let own = is_intact.then(|| std::str::from_utf8(&line[..line.len() - SEAL]).ok()).flatten();
+        own.map(|own| format!("{own}}}"))
+            .ok_or_else(|| format!("{}: the line at byte {at} is damaged", self.path.display()))
     }
 }
 

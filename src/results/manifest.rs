@@ -2,7 +2,10 @@
 
 use serde_json::{Value as Json, json};
 
-use super::provenance::{Build, DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, changed_files, data_of};
+use super::provenance::{
+    Build, DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, changed_files, data_of, described,
+    sampling_json, sampling_of,
+};
 
 /// The format that this program writes. Format 1 has no hash of the manifest and no confidence levels. Format 2 has both.
 /// Format 3 is the first to state its number, the build and the data files. In format 4 a sweep has its harms, its answer
@@ -48,12 +51,21 @@ pub(crate) fn provenance(manifest: &Json) -> Provenance {
     let scenario_hash = manifest["scenario_hash"].as_str().unwrap_or_default().into();
     let header = Header { scenario_hash, program, seeds: seeds(manifest).unwrap_or_default(), shard: None };
     let partial = manifest["partial"]["runs"].as_u64().zip(manifest["partial"]["of"].as_u64());
-    Provenance { header, mark, data: data(manifest), partial }
+    Provenance { header, mark, data: data(manifest), partial, sampling: sampling_of(&manifest["sampling"]) }
 }
 
-/// First and last seed.
+/// The first and the last seed that the runs were planned with.
 fn seeds(manifest: &Json) -> Option<(u64, u64)> {
-    manifest["seeds"].as_array().and_then(|seeds| Some((seeds.first()?.as_u64()?, seeds.last()?.as_u64()?)))
+    ends(&manifest["sampling"]["seeds"]).or_else(|| seeds_run(manifest))
+}
+
+/// The first and the last seed that any setting has.
+pub(super) fn seeds_run(manifest: &Json) -> Option<(u64, u64)> {
+    ends(&manifest["seeds"])
+}
+
+fn ends(seeds: &Json) -> Option<(u64, u64)> {
+    seeds.as_array().and_then(|seeds| Some((seeds.first()?.as_u64()?, seeds.last()?.as_u64()?)))
 }
 
 /// Records the origin of the runs in a manifest of this program.
@@ -69,6 +81,10 @@ pub(super) fn record(manifest: &mut Json, runs: &Provenance) {
     if let Some((finished, planned)) = runs.partial {
         manifest["partial"] = json!({ "runs": finished, "of": planned });
     }
+    if let Some(mut sampling) = sampling_json(runs.sampling) {
+        sampling["seeds"] = json!([runs.header.seeds.0, runs.header.seeds.1]);
+        manifest["sampling"] = sampling;
+    }
 }
 
 /// What a manifest is of, unless it is of these runs.
@@ -81,6 +97,8 @@ pub(super) fn other_runs(manifest: &Json, runs: &Provenance) -> Option<String> {
         "results of another scenario, or with other --set values".into()
     } else if let Some(files) = changed_files(data(manifest).as_ref(), runs.data.as_ref()) {
         format!("results that were run with other data in {files}")
+    } else if sampling_of(&manifest["sampling"]) != runs.sampling {
+        format!("results of {}", described(sampling_of(&manifest["sampling"])))
     } else if seeds(manifest) != Some(header.seeds) {
         "results of other seeds".into()
     } else if manifest["shard"] != json!(header.shard.map(|(number, of)| [number, of])) {

@@ -8,6 +8,7 @@ use super::ongoing;
 use super::provenance::{Build, Provenance, printable};
 use super::run_dir::StoredResults;
 use crate::campaign::fold::Aggregate;
+use crate::campaign::sampling::Sampling;
 use crate::campaign::{Campaign, MAX_RUNS, Results};
 use crate::check::Verdict;
 use crate::check::expectation::Subject;
@@ -58,7 +59,8 @@ pub fn join(campaign: &mut Campaign, directories: &[PathBuf], coverage: Coverage
     let Some(planned) = planned.filter(|runs| *runs <= MAX_RUNS) else {
         return Err(format!("{}: has the seeds {from}..{to}, which is not a valid range", first.path.display()));
     };
-    campaign.seeds = (from, to);
+    // Whatever rule added the seeds, the runs that are there are judged as they are.
+    (campaign.seeds, campaign.sampling) = ((from, to), Sampling::Fixed);
     let mut provenance = Provenance::of(campaign, None);
     let build = common_build(&parts)?;
     (provenance.header.program, provenance.mark) = (build.program, build.mark);
@@ -111,6 +113,7 @@ fn part<'a>(campaign: &Campaign, directory: &'a Path, coverage: Coverage) -> Res
         (false, false, _) => return Err(format!("{}: holds no shard of a sweep", directory.display())),
     };
     let mut provenance = journal::provenance(&path)?;
+    provenance.sampling = Sampling::Fixed;
     let hash = &mut provenance.header.scenario_hash;
     if u128::from_str_radix(hash, 16).is_ok_and(|stored| campaign.loaded.has_hash(stored)) {
         *hash = format!("{:032x}", campaign.loaded.hash);

@@ -2,6 +2,7 @@
 
 pub mod advice;
 pub mod command;
+pub mod earlier;
 pub mod files;
 pub mod journal;
 pub(crate) mod manifest;

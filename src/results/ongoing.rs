@@ -173,7 +173,15 @@ impl OpenSweep {
     /// # Errors
     /// What the operating system says.
     pub fn add_text(&mut self, text: &str) -> Result<bool, OutputError> {
-        let record = self.codec.record(text.as_bytes());
+        self.add_text_if(text, |_, _| true)
+    }
+
+    /// The same, if its setting and seed are wanted.
+    ///
+    /// # Errors
+    /// What the operating system says.
+    pub fn add_text_if(&mut self, text: &str, is_wanted: impl Fn(u32, u64) -> bool) -> Result<bool, OutputError> {
+        let record = self.codec.record(text.as_bytes()).filter(|run| is_wanted(run.kept.setting, run.kept.seed));
         let Some(record) = record.filter(|run| !self.folded.has(run.kept.setting, run.kept.seed)) else {
             return Ok(false);
         };
@@ -199,7 +207,14 @@ pub fn read(
     folded: &mut Aggregate,
     stays_open: bool,
 ) -> Result<Option<Lines>, String> {
-    fold(place, codec, |found| same_runs(found, &wanted.clone().into()), Damage::Refuse, folded, stays_open)
+    fold(
+        place,
+        codec,
+        |found| same_runs(found, &Provenance { sampling: found.sampling, ..wanted.clone().into() }),
+        Damage::Refuse,
+        folded,
+        stays_open,
+    )
 }
 
 fn same_runs(found: &Provenance, wanted: &Provenance) -> Result<(), String> {

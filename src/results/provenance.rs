@@ -5,9 +5,10 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
 use crate::campaign::Campaign;
+use crate::campaign::sampling::Sampling;
 
 /// Marks what this source simulates and measures: a hash of the golden digests and the metrics. A test in
 /// `tests/stored.rs` prints the new value when either changes.
@@ -96,6 +97,8 @@ pub struct Provenance {
     pub data: Option<DataHashes>,
     /// If only some runs of the sweep are there: how many, and of how many.
     pub partial: Option<(u64, u64)>,
+    /// How many of the header's seeds each setting gets.
+    pub sampling: Sampling,
 }
 
 impl Provenance {
@@ -108,7 +111,7 @@ impl Provenance {
     /// Of runs in this build with the data files of a campaign.
     pub(super) fn with_data(header: Header, campaign: &Campaign) -> Provenance {
         let data = campaign.loaded.identity().data.into_iter().map(|(name, hash)| (name, format!("{hash:032x}")));
-        Provenance { data: Some(data.collect()), ..Provenance::from(header) }
+        Provenance { data: Some(data.collect()), sampling: campaign.sampling, ..Provenance::from(header) }
     }
 
     /// The build that simulated the runs.
@@ -121,6 +124,9 @@ impl Provenance {
         if self.build() != wanted.build() {
             return Some(format!("it was written by {}, and this is {}", self.build(), wanted.build()));
         }
+        if self.sampling != wanted.sampling {
+            return Some(format!("it is of {}, and not of {}", described(self.sampling), described(wanted.sampling)));
+        }
         let files = || changed_files(self.data.as_ref(), wanted.data.as_ref());
         self.header.differs(&wanted.header).or_else(|| Some(format!("it was run with other data in {}", files()?)))
     }
@@ -129,7 +135,7 @@ impl Provenance {
 /// Of runs in this build whose data files are not known.
 impl From<Header> for Provenance {
     fn from(header: Header) -> Provenance {
-        Provenance { header, mark: BUILD.into(), data: None, partial: None }
+        Provenance { header, mark: BUILD.into(), data: None, partial: None, sampling: Sampling::Fixed }
     }
 }
 
@@ -144,4 +150,31 @@ pub(super) fn changed_files(one: Option<&DataHashes>, other: Option<&DataHashes>
 /// The field `data` of a manifest or a journal; `None` if it is no map of hashes.
 pub(super) fn data_of(json: &Json) -> Option<DataHashes> {
     json.as_object()?.iter().map(|(name, hash)| Some((name.clone(), hash.as_str()?.to_string()))).collect()
+}
+
+/// The field `sampling` of a manifest or a journal, which a sweep with fixed seeds does not have.
+pub(super) fn sampling_json(sampling: Sampling) -> Option<Json> {
+    match sampling {
+        Sampling::Fixed => None,
+        Sampling::Choice => Some(json!({ "rule": "choice" })),
+        Sampling::Precision { target, first } => Some(json!({ "rule": "precision", "target": target, "first": first })),
+    }
+}
+
+/// The same, read back.
+pub(super) fn sampling_of(json: &Json) -> Sampling {
+    match (json["target"].as_f64(), json["first"].as_u64()) {
+        _ if json["rule"] == "choice" => Sampling::Choice,
+        (Some(target), Some(first)) => Sampling::Precision { target, first: first as usize },
+        _ => Sampling::Fixed,
+    }
+}
+
+/// A rule as messages name it.
+pub(super) fn described(sampling: Sampling) -> String {
+    match sampling {
+        Sampling::Fixed => "a sweep with fixed seeds".into(),
+        Sampling::Choice => "`choose`".into(),
+        Sampling::Precision { target, first } => format!("a sweep with --precision {target} from {first} seeds on"),
+    }
 }

@@ -79,7 +79,7 @@ impl RunDir {
                     "holds an interrupted sweep of {build}; merge --partial writes its finished runs as results, \
                      --force discards them"
                 ),
-                None => "holds an interrupted sweep; sweep --resume continues it, --force starts over".into(),
+                None => "holds an interrupted sweep; --resume continues it, --force starts over".into(),
             }));
         }
         let probe = path.join("writable.partial");
@@ -116,6 +116,11 @@ impl RunDir {
     /// Where it is.
     pub fn path(&self) -> &Path {
         &self.path
+    }
+
+    /// The origin of the runs that it is for.
+    pub fn provenance(&self) -> &Provenance {
+        &self.runs
     }
 
     /// Writes one file, whole or not at all.

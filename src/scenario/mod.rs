@@ -23,6 +23,7 @@ pub mod numbers;
 pub mod paths;
 pub mod properties;
 pub mod quantity;
+pub mod requirement;
 pub mod rules;
 pub mod scalars;
 pub mod source;

@@ -2,8 +2,11 @@
 //!
 //! A text with styles; whoever prints it takes them out where they do not belong. It fits into the columns it is given.
 
+mod answer;
+mod harms;
 mod numbers;
 mod operations;
+mod settings;
 mod sweep;
 
 use std::collections::BTreeSet;

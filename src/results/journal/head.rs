@@ -7,7 +7,9 @@ use crate::campaign::fold::window_vocabulary;
 use crate::campaign::play::Checks;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
-use crate::results::provenance::{FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, data_of, printable};
+use crate::results::provenance::{
+    FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, data_of, printable, sampling_json, sampling_of,
+};
 
 /// The released formats. A format also fixes how distributions are stored: the cells of the histograms, and the numbers
 /// of operations and outcomes.
@@ -87,8 +89,8 @@ pub(super) struct Head {
 
 impl Head {
     pub fn json(&self) -> Json {
-        let Head { provenance: Provenance { header, mark, data, .. }, schema } = self;
-        json!({
+        let Head { provenance: Provenance { header, mark, data, sampling, .. }, schema } = self;
+        let mut json = json!({
             "journal": schema.format as u8,
             "scenario_hash": header.scenario_hash,
             "program": header.program,
@@ -100,7 +102,11 @@ impl Head {
             "findings": schema.findings,
             "columns": schema.columns,
             "window_columns": schema.window_columns,
-        })
+        });
+        if let Some(sampling) = sampling_json(*sampling) {
+            json["sampling"] = sampling;
+        }
+        json
     }
 
     /// # Errors
@@ -129,7 +135,8 @@ impl Head {
                 ));
             }
         };
-        let provenance = Provenance { header, mark: mark.into(), data: data_of(&json["data"]), partial: None };
+        let (data, sampling) = (data_of(&json["data"]), sampling_of(&json["sampling"]));
+        let provenance = Provenance { header, mark: mark.into(), data, partial: None, sampling };
         Ok(Head { provenance, schema })
     }
 }

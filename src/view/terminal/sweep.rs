@@ -1,236 +1,157 @@
-//! What a person reads on a terminal when a sweep is over.
+//! What a person reads on a terminal when a sweep is over: the answer, the numbers, then the verdicts.
 
+use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use super::numbers::by_reason;
-use super::{DIM, GREEN, RED, RESET, Title, align, brief, called, head, notices, paragraph, sign, table, things};
+use super::{DIM, GREEN, RED, RESET, Title, answer, called, harms, head, notices, paragraph, settings, sign, things};
 use crate::campaign::Results;
-use crate::campaign::fold::{Aggregate, Numbers};
+use crate::campaign::advice::Advice;
+use crate::campaign::answer::Fit;
 use crate::campaign::frontier::Frontier;
+use crate::campaign::sampling::Sampling;
 use crate::check::{Judgement, Verdict};
 use crate::measure::Metric;
-use crate::measure::metrics::{FailureReason, LossCause, MetricOp, Unit};
-use crate::results::tables::{axes, of_setting};
-use crate::scenario::sweep::describe;
-use crate::scenario::{Loaded, Setting};
+use crate::scenario::Loaded;
 
-/// A sweep: a line a setting with medians over the seeds of what was asked for, then the expectations.
+/// A sweep. `asked` are metrics of whole runs to show besides the usual ones and those of the expectations.
 ///
 /// # Errors
 /// The numbers of the runs cannot be read.
 pub fn sweep(title: &Title<'_>, loaded: &Loaded, results: &Results, asked: &[Metric]) -> Result<String, String> {
-    let Results { folded, kept, judgements, frontier, .. } = results;
-    let settings = &loaded.settings;
-    let mut out = String::new();
+    let Results { folded, kept, judgements, frontier, advice, .. } = results;
+    let (mut out, width) = (String::new(), title.width);
     head(&mut out, title);
-    let seeds = settings.iter().map(|setting| kept.of(setting.number).len() as u64).max().unwrap_or(0);
-    let up_to = if seeds * settings.len() as u64 > kept.runs().len() as u64 { "up to " } else { "" };
-    let about = format!(
-        "{}, {up_to}{} each, {}",
-        things(settings.len() as u64, "setting"),
-        things(seeds, "seed"),
-        things(kept.runs().len() as u64, "run")
-    );
-    paragraph(&mut out, "", 0, &about, title.width, DIM);
+    let seeds = loaded.settings.iter().map(|setting| kept.of(setting.number).len() as u64).max().unwrap_or(0);
+    let (all, runs) = (loaded.settings.len() as u64, kept.runs().len() as u64);
+    let up_to = if seeds * all > runs { "up to " } else { "" };
+    let about = format!("{}, {up_to}{} each, {}", things(all, "setting"), things(seeds, "seed"), things(runs, "run"));
+    paragraph(&mut out, "", 0, &about, width, DIM);
     out.push('\n');
-    medians(&mut out, title, loaded, folded, asked)?;
-    wrong(&mut out, folded, title.width)?;
+    advice.answer.iter().for_each(|found| answer::answer(&mut out, found, width));
+    advice.precision.iter().for_each(|reached| answer::precision(&mut out, reached, width));
+    settings::settings(&mut out, loaded, results, asked, width)?;
+    harms::harms(&mut out, advice, folded, width)?;
     for run in kept.runs() {
         if let Some(step) = &run.broken_step {
             let (setting, seed) = (run.setting, run.seed);
             let text = format!("{} of setting {setting}, seed {seed} did not come out as expected", called(step));
-            paragraph(&mut out, &format!("  {RED}✗{RESET} "), 4, &text, title.width, "");
+            paragraph(&mut out, &format!("  {RED}✗{RESET} "), 4, &text, width, "");
         }
     }
-    grouped(&mut out, settings, judgements, title.width);
-    if let Some(frontier) = frontier {
-        compared(&mut out, frontier, title.width);
+    // A choice has its own verdicts, and too few seeds of the settings that fail to compare them.
+    if advice.sampling != Sampling::Choice {
+        out.push_str(if judgements.is_empty() { "" } else { "\n" });
+        judgements
+            .chunk_by(|a, b| a.expectation == b.expectation)
+            .for_each(|all| expectation(&mut out, all, advice, width));
+        frontier.iter().for_each(|frontier| compared(&mut out, frontier, width));
     }
-    notices(&mut out, "\n", title.notices.iter().chain(&results.notices), title.width);
+    notices(&mut out, "\n", title.notices.iter().chain(&results.notices), width);
     Ok(out)
 }
 
-/// Which settings no other beats, and what beats the first of the others.
+/// The frontier, and why the first few settings are or are not on it.
 fn compared(out: &mut String, frontier: &Frontier, width: usize) {
-    const SHOWN: usize = 3;
+    const SHOWN: usize = 4;
     out.push('\n');
+    let (color, style) = if frontier.conclusive { (GREEN, "") } else { (DIM, DIM) };
     for statement in &frontier.statements {
-        paragraph(out, &format!("  {GREEN}▸{RESET} "), 4, statement, width, "");
+        paragraph(out, &format!("  {color}▸{RESET} "), 4, statement, width, style);
     }
-    for dominated in frontier.dominated.iter().take(SHOWN) {
-        paragraph(out, &format!("  {DIM}·{RESET} "), 4, &dominated.text, width, "");
+    let dominated: Vec<&String> = frontier.dominated.iter().map(|one| &one.text).collect();
+    let trade_offs: Vec<&String> = frontier.trade_offs.iter().map(|one| &one.text).collect();
+    for (texts, noun) in [(dominated, "more dominated setting"), (trade_offs, "more trade-off")] {
+        texts.iter().take(SHOWN).for_each(|text| paragraph(out, &format!("  {DIM}·{RESET} "), 4, text, width, ""));
+        if texts.len() > SHOWN {
+            let _ = writeln!(out, "  {DIM}· {} in summary.json{RESET}", things((texts.len() - SHOWN) as u64, noun));
+        }
     }
-    let more = frontier.dominated.len().saturating_sub(SHOWN);
-    if more > 0 {
-        let _ = writeln!(out, "  {DIM}· {} more in summary.json{RESET}", things(more as u64, "dominated setting"));
+    if !frontier.notes.is_empty() {
+        paragraph(out, "    ", 4, &frontier.notes.join("; "), width, DIM);
     }
-    paragraph(out, "    ", 4, &frontier.notes.join("; "), width, DIM);
 }
 
-/// A metric's column: its path above its last part and unit.
-fn heading(metric: &Metric) -> String {
-    let path = metric.to_string();
-    let unit = match metric.unit() {
-        Unit::Ms => " ms",
-        Unit::Bytes => " B",
-        Unit::PerSecond => " /s",
-        Unit::Count | Unit::Fraction | Unit::PerOp | Unit::Ratio => "",
+/// One expectation with its verdicts in all settings, then the settings in which it did not pass.
+fn expectation(out: &mut String, all: &[Judgement], advice: &Advice, width: usize) {
+    const SHOWN: usize = 10;
+    let (first, name) = (&all[0], |judgement: &Judgement| &advice.contenders[judgement.setting as usize].name);
+    let worst = all.iter().map(|judgement| judgement.verdict).max().unwrap_or(Verdict::Held);
+    let same_text = all.iter().all(|judgement| judgement.text == first.text);
+    let text = match (first.text.strip_suffix(" holds"), first.text.strip_suffix(" breaks")) {
+        _ if !same_text => format!("{} …", common(all)),
+        (Some(property), _) => property.into(),
+        (_, Some(property)) => format!("a counterexample to {property}"),
+        _ => first.text.clone(),
     };
-    match path.rfind('.').filter(|_| !path.contains('(')) {
-        Some(dot) => format!("{}\n{}{unit}", &path[..dot], &path[dot + 1..]),
-        None => format!("{path}{unit}"),
+    let (color, mark) = sign(worst);
+    let outcome = outcome(all, advice.contenders.len(), name(first));
+    paragraph(out, &format!("  {color}{mark}{RESET} "), 4, &format!("{text}: {outcome}"), width, "");
+    let fits = fits(advice, first.expectation as usize);
+    // One reason for all settings is said once.
+    if all.iter().all(|judgement| judgement.verdict != Verdict::Held && judgement.because == first.because) {
+        return paragraph(out, &" ".repeat(6), 6, &first.because, width, DIM);
     }
-}
-
-fn widest(cell: &str) -> usize {
-    cell.lines().map(|line| line.chars().count()).max().unwrap_or(0)
-}
-
-fn medians(
-    out: &mut String,
-    title: &Title<'_>,
-    loaded: &Loaded,
-    folded: &Aggregate,
-    asked: &[Metric],
-) -> Result<(), String> {
-    let usual = [
-        "ops.success",
-        "lost.writes",
-        "get.latency.p99",
-        "put.latency.p99",
-        "get.latency.p999",
-        "put.latency.p999",
-        "stale.fraction",
-    ];
-    let usual = usual.iter().filter_map(|path| Metric::from_path(path)).filter(|metric| !asked.contains(metric));
-    let wanted: Vec<Metric> = asked.iter().cloned().chain(usual).collect();
-    let columns = folded.some_columns(&wanted, |row, metric| row.number(metric))?;
-    let median = |numbers: &Vec<Option<f64>>| {
-        let values: Vec<f64> = numbers.iter().copied().flatten().collect();
-        (!values.is_empty()).then(|| crate::check::evaluate::median(&values))
+    let detail = |judgement: &Judgement| match (judgement.verdict, fits.get(&(judgement.setting as usize))) {
+        (Verdict::Broken, Some((Fit::Meets, violated, runs))) => {
+            Some(format!("meets it on average; violated in {violated} of {runs} runs"))
+        }
+        (Verdict::Held, Some((Fit::Fails, ..))) => Some("passes as `over` asks, but breaks it on average".into()),
+        // The answer has said why.
+        (Verdict::Held, _) | (Verdict::Broken, Some((Fit::Fails, ..))) => None,
+        _ if same_text => Some(judgement.because.clone()),
+        _ => Some(format!("{}: {}", judgement.text, judgement.because)),
     };
-    // The header is the first row.
-    let header = [vec!["#".to_string()], axes(loaded)].concat();
-    let named = header.len();
-    let mut rows: Vec<Vec<String>> = std::iter::once(header).chain(loaded.settings.iter().map(of_setting)).collect();
-    // Two blanks between columns, and one before the first.
-    let wide = |cells: &mut dyn Iterator<Item = &String>| cells.map(|cell| widest(cell)).max().unwrap_or(0) + 2;
-    let mut used = 1 + (0..named).map(|place| wide(&mut rows.iter().map(|row| &row[place]))).sum::<usize>();
-    let mut hidden: u64 = 0;
-    for (metric, numbers) in wanted.iter().zip(&columns) {
-        let values: Vec<Option<f64>> = numbers.iter().map(median).collect();
-        if values.iter().all(Option::is_none) {
-            continue;
-        }
-        let values = values.into_iter().map(|value| value.map_or("–".into(), brief));
-        let cells: Vec<String> = std::iter::once(heading(metric)).chain(values).collect();
-        let width = wide(&mut cells.iter());
-        if used + width > title.width {
-            hidden += 1;
-            continue;
-        }
-        used += width;
-        rows.iter_mut().zip(cells).for_each(|(row, cell)| row.push(cell));
+    let details: Vec<(&Judgement, String)> = all.iter().filter_map(|one| Some((one, detail(one)?))).collect();
+    for (judgement, detail) in details.iter().take(SHOWN) {
+        let (color, mark) = sign(judgement.verdict);
+        let text = format!("#{} {}: {detail}", judgement.setting, name(judgement));
+        paragraph(out, &format!("      {color}{mark}{RESET} "), 8, &text, width, "");
     }
-    let mut table = table(&rows[0]);
-    table.add_rows(&rows[1..]);
-    out.push_str(&align(&mut table, named));
-    let mut notes: Vec<String> = Vec::new();
-    if folded.count() > loaded.settings.len() {
-        notes.push("medians over the seeds".into());
-    }
-    if hidden > 0 {
-        notes.push(format!("{} more in summary.csv", things(hidden, "column")));
-    }
-    if !notes.is_empty() {
-        let _ = writeln!(out, "  {DIM}{}{RESET}", notes.join("; "));
-    }
-    Ok(())
-}
-
-/// What went wrong in all runs together, by reason: a median hides what one of them lost.
-fn wrong(out: &mut String, folded: &Aggregate, width: usize) -> Result<(), String> {
-    let failures = FailureReason::ALL.iter().map(|reason| Metric::Failures(MetricOp::Ops, *reason));
-    let mut metrics: Vec<Metric> = failures.chain(LossCause::ALL.iter().map(|cause| Metric::Lost(*cause))).collect();
-    let others = [
-        ("unfinished operations", Metric::Unfinished(MetricOp::Ops)),
-        ("lost initial values", Metric::LostInitialValues),
-        ("unreachable writes", Metric::UnreachableWrites),
-    ];
-    metrics.extend(others.iter().map(|(_, metric)| metric.clone()));
-    let mut sums = Vec::new();
-    let sum = |numbers: Numbers| numbers.into_iter().flatten().flatten().reduce(|sum, number| sum + number);
-    folded.columns(&metrics, |row, metric| row.number(metric), |_, numbers| sums.push(sum(numbers)))?;
-    let (failures, losses) = sums.split_at(FailureReason::ALL.len());
-    let (losses, of_others) = losses.split_at(LossCause::ALL.len());
-    let others = others.iter().zip(of_others).map(|((what, _), sum)| (*what, sum.map_or("0".into(), brief)));
-    let failures = FailureReason::ALL.iter().map(|reason| reason.word()).zip(failures.iter().copied());
-    let losses = LossCause::ALL.iter().map(|cause| cause.word()).zip(losses.iter().copied());
-    for (what, reasons) in
-        [("failed", by_reason(failures)), ("lost writes", by_reason(losses))].into_iter().chain(others)
-    {
-        if reasons != "0" {
-            paragraph(out, "  ", 2, &format!("{what} in all runs: {reasons}"), width, "");
-        }
-    }
-    Ok(())
-}
-
-/// The expectations of a sweep: each once, with how many of its settings came out how, then each setting that did not.
-fn grouped(out: &mut String, settings: &[Setting], judgements: &[Judgement], width: usize) {
-    if judgements.is_empty() {
-        return;
-    }
-    out.push('\n');
-    let mut at = 0;
-    while let Some(first) = judgements.get(at) {
-        let group = judgements[at..].iter().take_while(|judgement| judgement.expectation == first.expectation);
-        let group: Vec<&Judgement> = group.collect();
-        at += group.len();
-        let worst = group.iter().map(|judgement| judgement.verdict).max().expect("a group has a first");
-        let of = |verdict: Verdict| group.iter().filter(|judgement| judgement.verdict == verdict).count();
-        let (color, mark) = sign(worst);
-        let same_text = group.iter().all(|judgement| judgement.text == first.text);
-        let labels = |number: u32| {
-            let setting = settings.iter().find(|setting| setting.number == number);
-            setting.map_or(String::new(), |setting| describe(&setting.values))
-        };
-        // Of two settings opposite things may be expected.
-        let counts = match (group.len(), of(Verdict::Held)) {
-            (1, _) if settings.len() == 1 => String::new(),
-            (1, _) => format!(" with {}", labels(first.setting)),
-            (all, held) if all == held && all < settings.len() => format!(": in all {all} settings that it is about"),
-            (all, held) if all == held => format!(": in all {all} settings"),
-            (all, held) => format!(": in {held} of {all} settings"),
-        };
-        let text = if same_text { first.text.clone() } else { format!("{} …", common(&group)) };
-        paragraph(out, &format!("  {color}{mark}{RESET} "), 4, &format!("{text}{counts}"), width, "");
-        let failed: Vec<&&Judgement> = group.iter().filter(|judgement| judgement.verdict != Verdict::Held).collect();
-        // Not judged in all settings for one reason is said once.
-        if let Some(one) = failed.first()
-            && failed.len() == group.len()
-            && failed.iter().all(|judgement| judgement.because == one.because)
-        {
-            paragraph(out, &" ".repeat(6), 6, &one.because, width, DIM);
-            continue;
-        }
-        const SHOWN: usize = 10;
-        for judgement in failed.iter().take(SHOWN) {
-            let own = if same_text { String::new() } else { format!("{}: ", judgement.text) };
-            let (color, mark) = sign(judgement.verdict);
-            let text = format!("#{} {}: {own}{}", judgement.setting, labels(judgement.setting), judgement.because);
-            paragraph(out, &format!("      {color}{mark}{RESET} "), 8, &text, width, "");
-        }
-        if failed.len() > SHOWN {
-            let _ = writeln!(out, "      {DIM}and {} settings more, in summary.csv{RESET}", failed.len() - SHOWN);
-        }
+    if details.len() > SHOWN {
+        let more = things((details.len() - SHOWN) as u64, "more setting");
+        let _ = writeln!(out, "      {DIM}and {more}, in summary.json{RESET}");
     }
 }
 
-/// The words with which all texts of a group begin.
-fn common(group: &[&Judgement]) -> String {
-    let mut words: Vec<&str> = group.first().map_or_else(Vec::new, |first| first.text.split(' ').collect());
-    for judgement in group {
+/// `violated in 2 of 8 settings`. `name` is that of the first setting.
+fn outcome(all: &[Judgement], settings: usize, name: &str) -> String {
+    let is_demonstration = all[0].text.ends_with(" breaks");
+    let word = |verdict| match (verdict, is_demonstration) {
+        (Verdict::Held, false) => "passed",
+        (Verdict::Broken, false) => "violated",
+        (Verdict::Held, true) => "found",
+        (Verdict::Broken, true) => "not found",
+        (Verdict::NotJudged, _) => "inconclusive",
+    };
+    let of = |verdict| all.iter().filter(|judgement| judgement.verdict == verdict).count();
+    let counts = [Verdict::Broken, Verdict::NotJudged].into_iter().filter(|verdict| of(*verdict) > 0);
+    let counts: Vec<String> = counts.map(|verdict| format!("{} in {}", word(verdict), of(verdict))).collect();
+    let (passed, about) = (word(Verdict::Held), all.len());
+    match all {
+        [one] if settings == 1 => word(one.verdict).into(),
+        [one] => format!("{} with {name}", word(one.verdict)),
+        _ if counts.is_empty() && about < settings => format!("{passed} in all {about} settings that it applies to"),
+        _ if counts.is_empty() => format!("{passed} in all {about} settings"),
+        _ => format!("{} of {about} settings", counts.join(" and ")),
+    }
+}
+
+/// The verdict on the metric bounds of an expectation by setting, with the runs that violate them and all runs.
+fn fits(advice: &Advice, expectation: usize) -> BTreeMap<usize, (Fit, usize, usize)> {
+    let Some(answer) = &advice.answer else { return BTreeMap::new() };
+    let fits = answer.settings.iter().filter_map(|setting| {
+        let own = answer.bounds.iter().zip(&setting.bounds);
+        let own = own.filter(|(bound, _)| bound.expectation == expectation && bound.metric.is_some());
+        let (fit, violated) = own.map(|(_, verdict)| (verdict.fit, verdict.violated_runs)).max()?;
+        Some((setting.setting, (fit, violated, setting.seeds)))
+    });
+    fits.collect()
+}
+
+/// The words with which all texts of an expectation begin.
+fn common(all: &[Judgement]) -> String {
+    let mut words: Vec<&str> = all.first().map_or_else(Vec::new, |first| first.text.split(' ').collect());
+    for judgement in all {
         let same = words.iter().zip(judgement.text.split(' ')).take_while(|(mine, theirs)| **mine == *theirs).count();
         words.truncate(same);
     }

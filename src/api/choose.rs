@@ -1,0 +1,162 @@
+//! Bounds, and sweeps that add seeds until they can answer.
+
+use std::fmt::Display;
+
+use serde_json::{Value as Json, json};
+
+use super::{Error, Plan, Scenario, Sweep};
+use crate::campaign::axes::{CANDIDATES, QUORUM_PATHS};
+use crate::campaign::estimate::SEEDS_MIN;
+use crate::campaign::fold::window_vocabulary;
+use crate::campaign::promise::candidates;
+use crate::campaign::sampling::{PRECISION_STEP, Sampling};
+use crate::campaign::{Campaign, MAX_RUNS, Replication};
+use crate::check::expectation::Query;
+use crate::measure::Metric;
+use crate::scenario::requirement;
+
+/// The default budgets, in seeds for each setting.
+const CHOICE_BUDGET: u64 = 80;
+const PRECISION_BUDGET: u64 = 200;
+
+/// What a sweep is to find out, beyond its expectations.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Goal {
+    precision: Option<f64>,
+    budget: Option<u64>,
+    rank_by: Option<Query>,
+}
+
+impl Scenario {
+    /// Adds a bound such as `get.latency.p999<20ms` or `ops.success in down>=99.9%`, or the name of a property. The bounds
+    /// that are given in this way replace the expectations of the file.
+    pub fn require(mut self, bound: &str) -> Result<Scenario, Error> {
+        const EXPECT: &str = "expect";
+        let expectation =
+            requirement::parse(bound).map_err(|reason| Error::input(format!("bound {bound:?}: {reason}")))?;
+        let earlier = self.set.iter().rposition(|(path, _)| path == EXPECT).map(|at| self.set.remove(at).1);
+        let mut all: Vec<Json> = earlier.and_then(|all| serde_json::from_str(&all).ok()).unwrap_or_default();
+        all.push(expectation);
+        Ok(self.overrides([(EXPECT.into(), Json::Array(all).to_string())]))
+    }
+
+    /// Orders the settings of the [`Answer`](crate::Answer) by a metric instead of their cost: `put.latency.p99`, or
+    /// `put.latency.p99 in before`.
+    pub fn rank_by(mut self, metric: &str) -> Result<Scenario, Error> {
+        let wrong = |reason: &dyn Display| Error::input(format!("cannot rank by {metric:?}: {reason}"));
+        let query = requirement::parse_query(metric).map_err(|reason| wrong(&reason))?;
+        match query.narrow.window {
+            None if !Metric::all().contains(&query.metric) => return Err(wrong(&"it is no column of runs.csv")),
+            Some(_) if !window_vocabulary().contains(&query.metric) => {
+                return Err(wrong(&"it is no column of windows.csv"));
+            }
+            _ => self.goal.rank_by = Some(query),
+        }
+        Ok(self)
+    }
+
+    /// Lets a sweep add seeds until the 95 % intervals of its headline latencies reach no further than this share, such as
+    /// 0.02. Its seeds are then the least that each setting gets.
+    pub fn precision(mut self, share: f64) -> Scenario {
+        self.goal.precision = Some(share);
+        self
+    }
+
+    /// The most seeds that a setting gets: by default 80 in a choice, and 200 for a precision.
+    pub fn budget(mut self, seeds: u64) -> Scenario {
+        self.goal.budget = Some(seeds);
+        self
+    }
+
+    /// Finds the settings that meet all bounds, in memory. It adds seeds only where a verdict is open. A scenario without
+    /// axes gets one with the usual choices of N, R and W.
+    ///
+    /// The status is `Passed` if some setting meets the bounds, `Violated` if all fail, and otherwise `Inconclusive`.
+    pub fn choose(&self) -> Result<Sweep, Error> {
+        self.plan_choice()?.sweep()
+    }
+
+    /// The runs of [`choose`](Scenario::choose), for a directory, a dry run, or other machines.
+    pub fn plan_choice(&self) -> Result<Plan, Error> {
+        if self.goal.precision.is_some() {
+            return Err(
+                self.error("a choice adds seeds until its verdicts are sure; a precision goes with a sweep".into())
+            );
+        }
+        let scenario = self.clone().with_candidates()?;
+        let campaign = scenario.campaign()?;
+        if campaign.requirements.is_empty() {
+            return Err(self.error(
+                "no bounds to choose by: give some, like --require 'get.latency.p999<20ms', or write expectations without \
+                 `where` and `versus`"
+                    .into(),
+            ));
+        }
+        let budget = self.goal.budget.or(self.seeds.map(|_| campaign.budget() as u64)).unwrap_or(CHOICE_BUDGET);
+        scenario.plan(scenario.sampled(campaign, Sampling::Choice, budget)?)
+    }
+
+    /// Adds the axis of N, R and W, if there is no other. What an override fixes stays as it is.
+    fn with_candidates(self) -> Result<Scenario, Error> {
+        // A bound may be one that the scenario's own N, R and W rule out.
+        let own = self.clone().overrides([("expect".into(), "[]".into())]).campaign()?;
+        if !own.loaded.base.sweep.axes.is_empty() {
+            return Ok(self);
+        }
+        let (config, _) = own.config(0, own.seeds.0).map_err(|reason| self.error(reason))?;
+        let Replication { n, r, w, nodes, .. } = Replication::of(&config);
+        let own = [n, r, w].map(u32::from);
+        let is_fixed = QUORUM_PATHS.map(|path| self.set.iter().any(|(set, _)| set == path));
+        let fitting = candidates(own, nodes as u32).into_iter();
+        let points = fitting.filter(|one| (0..3).all(|at| !is_fixed[at] || one[at] == own[at])).map(|one| {
+            let set: Json = (0..3).filter(|at| !is_fixed[*at]).map(|at| (QUORUM_PATHS[at], one[at])).collect();
+            json!({ "label": one.map(|count| count.to_string()).join("/"), "set": set })
+        });
+        let axes = json!([{ "name": CANDIDATES, "points": points.collect::<Json>() }]);
+        Ok(self.overrides([("sweep.axes".into(), axes.to_string())]))
+    }
+
+    /// The runs of a sweep, with the precision that was asked for.
+    pub(super) fn sweep_campaign(&self) -> Result<Campaign, Error> {
+        let campaign = self.campaign()?;
+        let Some(target) = self.goal.precision else {
+            return match self.goal.budget {
+                Some(_) => Err(self.error("a budget goes with a precision or a choice".into())),
+                None => self.ranked(campaign),
+            };
+        };
+        if !(1e-6..=1.0).contains(&target) {
+            return Err(self.error(format!("a precision is a share above 0 and at most 1, like 0.02 (got {target})")));
+        }
+        let first = campaign.budget().max(PRECISION_STEP) as u64;
+        let budget = self.goal.budget.unwrap_or(first.max(PRECISION_BUDGET));
+        // Six decimals are read back from a journal as the same number.
+        let sampling = Sampling::Precision { target: (target * 1e6).round() / 1e6, first: first.min(budget) as usize };
+        self.sampled(campaign, sampling, budget)
+    }
+
+    fn sampled(&self, mut campaign: Campaign, sampling: Sampling, budget: u64) -> Result<Campaign, Error> {
+        if budget < SEEDS_MIN as u64 {
+            return Err(self.error(format!("a budget of {budget} is too small: a verdict needs {SEEDS_MIN} seeds")));
+        }
+        let runs = budget.saturating_mul(campaign.loaded.settings.len() as u64);
+        if runs > MAX_RUNS {
+            return Err(self.error(format!("a budget of {budget} seeds allows {runs} runs, more than {MAX_RUNS}")));
+        }
+        let last = campaign.seeds.0.checked_add(budget - 1);
+        campaign.seeds.1 =
+            last.ok_or_else(|| self.error(format!("a budget of {budget} seeds goes beyond the last seed")))?;
+        campaign.sampling = sampling;
+        self.ranked(campaign)
+    }
+
+    fn ranked(&self, mut campaign: Campaign) -> Result<Campaign, Error> {
+        if self.goal.rank_by.is_some() && campaign.requirements.is_empty() {
+            return Err(
+                self.error("settings are ranked among those that meet the bounds, and there is no bound".into())
+            );
+        }
+        campaign.rank_by.clone_from(&self.goal.rank_by);
+        Ok(campaign)
+    }
+}

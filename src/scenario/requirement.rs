@@ -1,0 +1,134 @@
+//! A bound as one line of text, such as `get.latency.p999 in down < 20ms`.
+
+use serde_json::{Value as Json, json};
+
+use super::decimal::Decimal;
+use super::metrics;
+use super::names::parse_name;
+use super::spec::Scalar;
+use crate::check::Property;
+use crate::check::expectation::{BoundKind, Narrow, Query};
+use crate::measure::metrics::Unit;
+
+const FORM: &str = "needs the form METRIC<VALUE, like 'get.latency.p999<20ms' or 'ops.success in down>=99.9%'";
+
+/// Longer signs come before those that they begin with.
+const SIGNS: [(&str, BoundKind); 8] = [
+    ("<=", BoundKind::AtMost),
+    (">=", BoundKind::AtLeast),
+    ("==", BoundKind::Equals),
+    ("≤", BoundKind::AtMost),
+    ("≥", BoundKind::AtLeast),
+    ("<", BoundKind::Below),
+    (">", BoundKind::Above),
+    ("=", BoundKind::Equals),
+];
+
+/// The expectation that a bound or the name of a property stands for, as a scenario has it.
+///
+/// # Errors
+/// What is wrong with the text.
+pub fn parse(text: &str) -> Result<Json, String> {
+    let text = text.trim();
+    if Property::from_name(text).is_some() {
+        return Ok(json!({ "property": text }));
+    }
+    let at = text.find(['<', '>', '=', '≤', '≥']).ok_or_else(|| format!("{FORM}, in quotes in a shell"))?;
+    let (subject, rest) = text.split_at(at);
+    let (kind, value) =
+        SIGNS.iter().find_map(|(sign, kind)| Some((*kind, rest.strip_prefix(sign)?.trim()))).ok_or(FORM)?;
+    if value.is_empty() || value.contains(['<', '>', '=']) {
+        return Err(FORM.into());
+    }
+    let Query { metric, narrow } = parse_query(subject)?;
+    let scalar = match metric.unit() {
+        Unit::Fraction => Scalar::Number(parse_share(value)?.to_string()),
+        _ => match value.parse::<f64>() {
+            Ok(number) if number.is_finite() => Scalar::Number(number.to_string()),
+            _ => Scalar::Text(value.into()),
+        },
+    };
+    let limit = metrics::in_unit(metric.unit(), &scalar)?;
+    if kind == BoundKind::Equals && limit != 0.0 && (limit, metric.unit()) != (1.0, Unit::Fraction) {
+        return Err("`=` goes only with 0 or 100%; other values need <, <=, > or >=".into());
+    }
+    if kind == BoundKind::Below && limit == 0.0 {
+        return Err("nothing is below 0; `=0` asks for none".into());
+    }
+    let mut expectation = json!({ "metric": metric.to_string() });
+    expectation[kind.word()] = if let Scalar::Text(text) = scalar { json!(text) } else { json!(limit) };
+    if let Some(window) = narrow.window {
+        expectation["window"] = json!(window);
+    }
+    Ok(expectation)
+}
+
+/// `METRIC` or `METRIC in WINDOW`.
+///
+/// # Errors
+/// The metric is unknown, or the text has another form.
+pub fn parse_query(text: &str) -> Result<Query, String> {
+    let (metric, window) = match text.split_whitespace().collect::<Vec<_>>()[..] {
+        [metric] => (metric, None),
+        [metric, "in", window] => (metric, Some(parse_name(window)?.0)),
+        _ => return Err("needs a metric, or `METRIC in WINDOW`".into()),
+    };
+    Ok(Query { metric: metrics::parse(metric)?, narrow: Narrow { window, ..Narrow::default() } })
+}
+
+/// A share from 0 to 1, such as `0.02` or `2%`.
+///
+/// # Errors
+/// It is none.
+pub fn parse_share(text: &str) -> Result<f64, String> {
+    let share = match text.trim().strip_suffix('%').map(str::trim_end) {
+        // Dividing by 100 would round a second time.
+        Some(percent) => Decimal::split(percent).and_then(|_| format!("{percent}e-2").parse::<f64>().ok()),
+        None => text.trim().parse().ok(),
+    };
+    match share {
+        Some(share) if (0.0..=1.0).contains(&share) => Ok(share),
+        Some(share) if (1.0..=100.0).contains(&share) && !text.contains('%') => {
+            Err(format!("a share is at most 1; did you mean {share}%?"))
+        }
+        _ => Err(format!("not a share (got {text:?}, allowed 0 to 1, or 0% to 100%)")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_bound_becomes_an_expectation() {
+        for (text, expectation) in [
+            ("get.latency.p999<20ms", json!({ "metric": "get.latency.p999", "below": "20ms" })),
+            ("stale.fraction <= 0.1 %", json!({ "metric": "stale.fraction", "at_most": 0.001 })),
+            (" ops.success in down ≥ 99.9% ", json!({ "metric": "ops.success", "at_least": 0.999, "window": "down" })),
+            ("lost.writes=0", json!({ "metric": "lost.writes", "equals": 0.0 })),
+            ("fresh_at(10ms)>0.99", json!({ "metric": "fresh_at(10ms)", "above": 0.99 })),
+            ("regular", json!({ "property": "regular" })),
+        ] {
+            assert_eq!(parse(text), Ok(expectation), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_wrong_bound_is_refused_with_a_hint() {
+        for (text, hint) in [
+            ("get.latency.p999", "in quotes"),
+            ("get.latency.p999<", "needs the form"),
+            ("1ms<get.latency.p999<2ms", "needs the form"),
+            ("get.latency.p99.9<20ms", "did you mean `get.latency.p999`"),
+            ("get.latency.p999<20", "a duration"),
+            ("ops.success>99.9", "did you mean 99.9%"),
+            ("stale.fraction<nan", "not a share"),
+            ("lost.writes=3", "goes only with 0"),
+            ("lost.writes<0", "`=0`"),
+            ("stale.fraction during down<1%", "METRIC in WINDOW"),
+        ] {
+            let error = parse(text).expect_err(text);
+            assert!(error.contains(hint), "{text}: {error}");
+        }
+    }
+}

@@ -1,0 +1,227 @@
+//! The table of a sweep: a row for each setting.
+//!
+//! A column has the window and the kind of average of the sentences around the table, so that their numbers agree.
+
+use super::{DIM, align, brief, paragraph, table, things};
+use crate::campaign::Results;
+use crate::campaign::estimate::mean_and_error;
+use crate::campaign::evidence::ALL;
+use crate::campaign::harms::HarmKind;
+use crate::campaign::precision::LatencyEstimate;
+use crate::campaign::wording::{beside, share, significant};
+use crate::check::Runs;
+use crate::check::evaluate::median;
+use crate::check::expectation::{Narrow, Query};
+use crate::measure::Metric;
+use crate::measure::metrics::{MetricOp, Stat, Unit};
+use crate::results::tables::{axes, of_setting};
+use crate::scenario::Loaded;
+
+/// How the runs of a setting become one number.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Average {
+    Median,
+    Mean,
+    /// As in the answer.
+    Verdict,
+    /// With the reach of its interval.
+    Precise,
+    /// A harm.
+    Pooled,
+}
+
+struct Column {
+    heading: String,
+    cells: Vec<Option<String>>,
+    average: Average,
+}
+
+/// The columns so far, each measuring something else.
+struct Columns<'a> {
+    results: &'a Results,
+    columns: Vec<Column>,
+    shown: Vec<Query>,
+}
+
+/// Writes the table with as many columns as fit. `asked` are metrics of whole runs to show besides the usual ones.
+pub(super) fn settings(
+    out: &mut String,
+    loaded: &Loaded,
+    results: &Results,
+    asked: &[Metric],
+    width: usize,
+) -> Result<(), String> {
+    let header = [vec!["#".to_string()], axes(loaded)].concat();
+    let named = header.len();
+    let mut rows: Vec<Vec<String>> = std::iter::once(header).chain(loaded.settings.iter().map(of_setting)).collect();
+    let seeds: Vec<usize> = loaded.settings.iter().map(|setting| results.kept.of(setting.number).len()).collect();
+    if seeds.iter().any(|count| *count != seeds[0]) {
+        let cells = std::iter::once("seeds".to_string()).chain(seeds.iter().map(usize::to_string));
+        rows.iter_mut().zip(cells).for_each(|(row, cell)| row.push(cell));
+    }
+    // Two blanks between columns, and one before the first.
+    let wide = |cells: &mut dyn Iterator<Item = &String>| {
+        cells.flat_map(|cell| cell.lines()).map(|line| line.chars().count()).max().unwrap_or(0) + 2
+    };
+    let mut used = 1 + (0..rows[0].len()).map(|place| wide(&mut rows.iter().map(|row| &row[place]))).sum::<usize>();
+    let (mut hidden, mut averages) = (0, std::collections::BTreeSet::new());
+    for Column { heading, cells, average } in Columns::of(results, asked)? {
+        let cells = cells.into_iter().map(|cell| cell.unwrap_or_else(|| "–".into()));
+        let cells: Vec<String> = std::iter::once(heading).chain(cells).collect();
+        let own = wide(&mut cells.iter());
+        if used + own > width {
+            hidden += 1;
+            continue;
+        }
+        used += own;
+        averages.insert(average);
+        rows.iter_mut().zip(cells).for_each(|(row, cell)| row.push(cell));
+    }
+    let mut table = table(&rows[0]);
+    table.add_rows(&rows[1..]);
+    out.push_str(&align(&mut table, named));
+    let averages = averages.into_iter().filter(|_| seeds.iter().any(|count| *count > 1)).map(|average| match average {
+        Average::Median => "medians over the seeds",
+        Average::Mean => "means of counts and shares",
+        Average::Verdict => "* as in the verdicts",
+        Average::Precise => "± geometric means with their 95 % intervals",
+        Average::Pooled => "harms as shares of all runs together",
+    });
+    let hidden = (hidden > 0).then(|| format!("{} in summary.csv and windows.csv", things(hidden, "more column")));
+    let notes: Vec<String> = averages.map(String::from).chain(hidden).collect();
+    if !notes.is_empty() {
+        paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
+    }
+    Ok(())
+}
+
+impl Columns<'_> {
+    /// The most important first.
+    fn of(results: &Results, asked: &[Metric]) -> Result<Vec<Column>, String> {
+        let mut all = Columns { results, columns: Vec::new(), shown: Vec::new() };
+        let latencies = &results.advice.latencies;
+        all.precise();
+        all.bounded();
+        all.of_rows(asked, ALL)?;
+        all.of_rows(&latencies.metrics, latencies.window)?;
+        all.harms();
+        for query in results.kept.queries() {
+            let value = |setting: u32, seed| results.kept.value(setting, seed, query).number();
+            let settings = 0..results.advice.contenders.len() as u32;
+            let numbers =
+                settings.map(|setting| (0..results.kept.seeds(setting)).map(|seed| value(setting, seed)).collect());
+            all.averaged(query.clone(), numbers.collect());
+        }
+        all.of_rows(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, Stat::P99)), latencies.window)?;
+        Ok(all.columns)
+    }
+
+    fn add(&mut self, mut query: Query, average: Average, cells: Vec<Option<String>>) {
+        query.narrow.window.take_if(|window| window == ALL);
+        // A harm in whole runs has a column of its own, which no median may stand beside.
+        let is_harm = query.narrow == Narrow::default()
+            && matches!(
+                query.metric,
+                Metric::LostWrites
+                    | Metric::LostFraction
+                    | Metric::StaleReads
+                    | Metric::StaleFraction
+                    | Metric::Success(MetricOp::Ops)
+            );
+        let is_covered = is_harm && (average != Average::Verdict || query.metric.unit() == Unit::Count);
+        if !is_covered && !self.shown.contains(&query) && cells.iter().any(Option::is_some) {
+            let mark = if average == Average::Verdict { " *" } else { "" };
+            self.columns.push(Column { heading: heading(&query, mark), cells, average });
+            self.shown.push(query);
+        }
+    }
+
+    fn precise(&mut self) {
+        let Some(precision) = &self.results.advice.precision else { return };
+        let mut keys: Vec<(&str, &str)> = Vec::new();
+        for latency in precision.settings.iter().flat_map(|setting| &setting.latencies) {
+            if !keys.contains(&(&latency.metric, &latency.window)) {
+                keys.push((&latency.metric, &latency.window));
+            }
+        }
+        for (column, window) in keys {
+            let cell =
+                |one: &LatencyEstimate| format!("{} ±{}%", brief(one.value), significant(100.0 * one.reach(), 2));
+            let is_it = |one: &&LatencyEstimate| one.metric == column && one.window == window;
+            let cells = precision.settings.iter().map(|setting| setting.latencies.iter().find(is_it).map(cell));
+            if let Some(metric) = column.strip_suffix(Unit::Ms.suffix()).and_then(Metric::from_path) {
+                self.add(in_window(&metric, window), Average::Precise, cells.collect());
+            }
+        }
+    }
+
+    fn bounded(&mut self) {
+        let advice = &self.results.advice;
+        let Some(answer) = &advice.answer else { return };
+        for (at, requirement) in advice.requirements.iter().enumerate() {
+            let (Some(query), Some(limit)) = (requirement.query(), requirement.bound.limit) else { continue };
+            let unit = query.metric.unit();
+            let mut cells = vec![None; answer.settings.len()];
+            for setting in &answer.settings {
+                // The heading has the unit.
+                let shown = if unit == Unit::Fraction { unit } else { Unit::Ratio };
+                cells[setting.setting] = setting.bounds[at].value.map(|value| beside(value, limit, shown));
+            }
+            self.add(query.clone(), Average::Verdict, cells);
+        }
+    }
+
+    fn harms(&mut self) {
+        let advice = &self.results.advice;
+        let bounded = [Metric::LostFraction, Metric::StaleFraction, Metric::Success(MetricOp::Ops)];
+        for (kind, metric) in HarmKind::ALL.into_iter().zip(bounded) {
+            let harms = || advice.harms.iter().filter(|harm| harm.kind == kind);
+            if harms().any(|harm| harm.total > 0) && !self.shown.contains(&Query { metric, narrow: Narrow::default() })
+            {
+                let mut cells = vec![None; advice.contenders.len()];
+                harms().for_each(|harm| cells[harm.setting] = Some(share(harm.fraction)));
+                self.columns.push(Column { heading: kind.words().replace(' ', "\n"), cells, average: Average::Pooled });
+            }
+        }
+    }
+
+    fn of_rows(&mut self, metrics: &[Metric], window: &str) -> Result<(), String> {
+        let columns = self.results.folded.some_columns(metrics, |row, metric| row.number_about(window, metric))?;
+        metrics.iter().zip(columns).for_each(|(metric, numbers)| self.averaged(in_window(metric, window), numbers));
+        Ok(())
+    }
+
+    /// A median would hide a count or a share that few runs have.
+    fn averaged(&mut self, query: Query, numbers: Vec<Vec<Option<f64>>>) {
+        let unit = query.metric.unit();
+        let average = if matches!(unit, Unit::Count | Unit::Fraction) { Average::Mean } else { Average::Median };
+        let cell = |seeds: &Vec<Option<f64>>| {
+            let values = Some(seeds.iter().copied().flatten().collect::<Vec<f64>>()).filter(|all| !all.is_empty())?;
+            let value = if average == Average::Mean { mean_and_error(&values).0 } else { median(&values) };
+            Some(if unit == Unit::Fraction { share(value) } else { brief(value) })
+        };
+        let mut cells: Vec<Option<String>> = numbers.iter().map(cell).collect();
+        cells.resize(self.results.advice.contenders.len(), None);
+        self.add(query, average, cells);
+    }
+}
+
+fn in_window(metric: &Metric, window: &str) -> Query {
+    Query { metric: metric.clone(), narrow: Narrow { window: Some(window.into()), ..Narrow::default() } }
+}
+
+/// The path above its last part and unit, and below them what it is narrowed to.
+fn heading(query: &Query, mark: &str) -> String {
+    let path = query.metric.to_string();
+    let unit = match query.metric.unit() {
+        Unit::Ms => " ms",
+        Unit::Bytes => " B",
+        Unit::PerSecond => " /s",
+        Unit::Count | Unit::Fraction | Unit::PerOp | Unit::Ratio => "",
+    };
+    let narrowing = crate::campaign::bounds::subject(query)[path.len()..].replacen(' ', "\n", 1);
+    match path.rfind('.').filter(|_| !path.contains('(')) {
+        Some(dot) => format!("{}\n{}{unit}{mark}{narrowing}", &path[..dot], &path[dot + 1..]),
+        None => format!("{path}{unit}{mark}{narrowing}"),
+    }
+}

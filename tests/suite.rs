@@ -2,9 +2,11 @@
 //!
 //! `cargo test judge::` runs the tests of one file.
 
+mod advice;
 mod bad_input;
 mod chance;
 mod check;
+mod choose;
 mod claims;
 mod command_line;
 mod common;
@@ -12,6 +14,7 @@ mod completions;
 mod determinism;
 mod diagrams;
 mod edges;
+mod error_rates;
 mod examples;
 mod exports;
 mod front_door;

@@ -20,7 +20,7 @@ const OPS: [MetricOp; 3] = [MetricOp::Get, MetricOp::Put, MetricOp::Update];
 const STATS: [Stat; 3] = [Stat::P999, Stat::P99, Stat::P50];
 
 /// One run.
-#[derive(Clone, PartialEq, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Sample {
     /// Its seed.
     pub seed: u64,
@@ -34,8 +34,17 @@ pub struct Sample {
     pub readings: Vec<Reading>,
     /// The metric that settings are ranked by.
     pub rank: Option<f64>,
-    /// By window, kind of operation and percentile; NaN where there is none, which takes half the memory of an option.
-    latencies: [[[f64; 3]; 3]; 2],
+    latencies: Percentiles,
+}
+
+/// By window, kind of operation and percentile; NaN where there is none, which takes half the memory of an option.
+#[derive(Clone, Copy, Debug)]
+struct Percentiles([[[f64; 3]; 3]; 2]);
+
+impl Default for Percentiles {
+    fn default() -> Percentiles {
+        Percentiles([[[f64::NAN; 3]; 3]; 2])
+    }
 }
 
 impl Sample {
@@ -46,7 +55,7 @@ impl Sample {
             failed: run.failed.is_some(),
             harms: HarmKind::ALL.map(|kind| events(row, kind).unwrap_or_default()),
             unavailability: row.unavailability,
-            latencies: WINDOWS.map(|window| OPS.map(|op| STATS.map(|stat| latency(window, op, stat)))),
+            latencies: Percentiles(WINDOWS.map(|window| OPS.map(|op| STATS.map(|stat| latency(window, op, stat))))),
             ..Sample::default()
         }
     }
@@ -59,7 +68,7 @@ impl Sample {
     /// One of the [`Latencies`], in milliseconds.
     pub fn latency(&self, window: &str, metric: &Metric) -> Option<f64> {
         let Metric::Latency(op, stat) = metric else { return None };
-        let of_window = &self.latencies[WINDOWS.iter().position(|known| *known == window)?];
+        let of_window = &self.latencies.0[WINDOWS.iter().position(|known| *known == window)?];
         let of_op = &of_window[OPS.iter().position(|known| known == op)?];
         Some(of_op[STATS.iter().position(|known| known == stat)?]).filter(|time| !time.is_nan())
     }
@@ -99,7 +108,7 @@ pub(super) fn events(row: &Row, kind: HarmKind) -> Option<Events> {
 }
 
 /// The runs of a sweep.
-#[derive(Clone, PartialEq, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Evidence {
     /// By the number of the setting, then by seed.
     pub settings: Vec<Vec<Sample>>,

@@ -11,15 +11,15 @@ use crate::measure::metrics::Unit;
 /// The most settings that are listed with one verdict.
 const SHOWN: usize = 20;
 
+/// Stands for a space at which a line is not broken.
+const GLUE: &str = "\u{1}";
+
 /// The statement, then the settings by verdict.
 pub(super) fn answer(out: &mut String, answer: &Answer, width: usize) {
     paragraph(out, "  ", 2, &answer.statement, width, BOLD);
-    let bounds: Vec<&str> = answer.bounds.iter().map(|bound| bound.text.as_str()).collect();
-    // A bound is not broken across lines.
-    let bounds = bounds.iter().map(|bound| bound.replace(' ', "\u{1}")).collect::<Vec<_>>().join("; ");
-    let mut lines = String::new();
-    paragraph(&mut lines, "  ", 2, &bounds, width, "");
-    let _ = writeln!(out, "{}", lines.replace('\u{1}', " "));
+    let bounds: Vec<String> = answer.bounds.iter().map(|bound| bound.text.replace(' ', GLUE)).collect();
+    glued(out, "  ", 2, &bounds.join("; "), width);
+    out.push('\n');
     let number = |setting: &SettingFit| format!("#{}", setting.setting);
     let numbers = answer.settings.iter().map(|setting| number(setting).len()).max().unwrap_or(0);
     let names = answer.settings.iter().map(|setting| columns(&setting.name)).max().unwrap_or(0);
@@ -33,8 +33,8 @@ pub(super) fn answer(out: &mut String, answer: &Answer, width: usize) {
             }
             match indent > width / 2 {
                 _ if setting.text.is_empty() => {}
-                true => paragraph(out, &" ".repeat(6), 6, &setting.text, width, ""),
-                false => paragraph(out, &begins, indent, &setting.text, width, ""),
+                true => glued(out, &" ".repeat(6), 6, &setting.text, width),
+                false => glued(out, &begins, indent, &setting.text, width),
             }
         }
         let more = answer.with(fit).count().saturating_sub(SHOWN);
@@ -50,6 +50,13 @@ pub(super) fn answer(out: &mut String, answer: &Answer, width: usize) {
     let notes: Vec<String> = order.into_iter().chain(answer.notes.iter().cloned()).collect();
     paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
     out.push('\n');
+}
+
+/// A paragraph in which units stay with their numbers.
+fn glued(out: &mut String, begins: &str, indent: usize, text: &str, width: usize) {
+    let mut lines = String::new();
+    paragraph(&mut lines, begins, indent, &text.replace(" ms", &format!("{GLUE}ms")), width, "");
+    out.push_str(&lines.replace(GLUE, " "));
 }
 
 /// Whether the precision was reached.

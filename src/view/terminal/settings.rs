@@ -103,7 +103,9 @@ impl Columns<'_> {
         all.precise();
         all.bounded();
         all.of_rows(asked, ALL)?;
-        all.of_rows(&latencies.metrics, latencies.window)?;
+        // Beside a bound in a window, the same metric of whole runs would mostly repeat it with other last digits.
+        let compared = latencies.metrics.iter().filter(|metric| latencies.window != ALL || !all.has(metric));
+        all.of_rows(&compared.cloned().collect::<Vec<_>>(), latencies.window)?;
         all.harms();
         for query in results.kept.queries() {
             let value = |setting: u32, seed| results.kept.value(setting, seed, query).number();
@@ -114,6 +116,10 @@ impl Columns<'_> {
         }
         all.of_rows(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, Stat::P99)), latencies.window)?;
         Ok(all.columns)
+    }
+
+    fn has(&self, metric: &Metric) -> bool {
+        self.shown.iter().any(|query| query.metric == *metric)
     }
 
     fn add(&mut self, mut query: Query, average: Average, cells: Vec<Option<String>>) {
@@ -176,8 +182,7 @@ impl Columns<'_> {
         let bounded = [Metric::LostFraction, Metric::StaleFraction, Metric::Success(MetricOp::Ops)];
         for (kind, metric) in HarmKind::ALL.into_iter().zip(bounded) {
             let harms = || advice.harms.iter().filter(|harm| harm.kind == kind);
-            if harms().any(|harm| harm.total > 0) && !self.shown.contains(&Query { metric, narrow: Narrow::default() })
-            {
+            if harms().any(|harm| harm.total > 0) && !self.has(&metric) {
                 let mut cells = vec![None; advice.contenders.len()];
                 harms().for_each(|harm| cells[harm.setting] = Some(share(harm.fraction)));
                 self.columns.push(Column { heading: kind.words().replace(' ', "\n"), cells, average: Average::Pooled });

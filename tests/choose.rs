@@ -1,0 +1,216 @@
+//! Sweeps that add seeds as they need them: `choose`, `--precision`, and more seeds for a finished sweep.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use dynamo_sim::{Destination, Error, Existing, Fit, Host, Progress, Results, Scenario, Threads};
+
+use crate::common::{Folder, assert_same_files, entries, folder};
+
+/// A run takes a few milliseconds.
+const QUICK: &str = r#"{ "version": 1, "duration": "400ms",
+  "cluster": { "nodes": 4, "versioning": "dotted", "replication": { "quorum": "strict" } },
+  "network": { "within_region": { "exponential": { "mean": "1ms" } } },
+  "clients": [ { "name": "users", "count": 10, "arrival": { "open": { "rate": "500/s" } },
+    "keys": { "uniform": { "count": 2 } }, "mix": { "get": 0.5, "put": 0.5 } } ],
+  "expect": [ { "metric": "get.count", "above": 1000000 } ] }"#;
+const FRESH: &str = "choose quick.json --require get.latency.p50<9ms --require stale.reads=0 --budget 12";
+const AXIS: &str =
+    r#"--set sweep.axes=[{"name":"r","path":"cluster.replication.r","values":[1,2]}] --require ops.success>0.5"#;
+
+fn quick() -> Folder {
+    folder(&[("quick.json", QUICK)])
+}
+
+fn opened(place: &Folder, directory: &str) -> Results {
+    Results::open(place.join(directory)).expect("it opens")
+}
+
+/// Stops after so many runs.
+struct Impatient(AtomicUsize);
+
+impl Host for Impatient {
+    fn threads(&self) -> usize {
+        1
+    }
+
+    fn is_stopped(&self) -> bool {
+        self.0.load(Ordering::Relaxed) == 0
+    }
+
+    fn progress(&self, progress: Progress<'_>) {
+        if let Progress::Runs { .. } = progress {
+            self.0.fetch_sub(1, Ordering::Relaxed);
+        }
+    }
+}
+
+#[test]
+fn choose_tries_the_usual_quorums_and_adds_seeds_only_where_a_verdict_is_open() {
+    let place = quick();
+    let says = "N=2 R=1 W=2 is the cheapest setting that meets both bounds; as cheap: N=2 R=2 W=1";
+    place.exits(FRESH, 0, &[says, "get.latency.p50 < 9 ms; stale.reads = 0", "results in results/quick/choose"]);
+    let results = opened(&place, "results/quick/choose");
+    let answer = results.answer().expect("it was chosen");
+    let seeds = |fit| answer.with(fit).map(|setting| setting.seeds).collect::<Vec<_>>();
+    assert_eq!((answer.settings.len(), seeds(Fit::Meets)), (10, vec![12; 6]), "a zero holds only at the budget");
+    assert_eq!(seeds(Fit::Fails).iter().min(), Some(&5));
+    assert_eq!(results.digests().len(), answer.settings.iter().map(|setting| setting.seeds).sum::<usize>());
+    place.ok("plot results/quick/choose --format svg");
+    place.ok("report results/quick/choose");
+    let by_writes = format!("{FRESH} --by put.latency.p50");
+    place.exits(
+        &by_writes,
+        0,
+        &["N=3 R=3 W=1 has the lowest put.latency.p50 of the settings that meet", "runs were taken from"],
+    );
+    place.exits(
+        &format!("{FRESH} --set cluster.replication.n=3 -o three"),
+        0,
+        &["6 settings", "N=3 R=1 W=3 is the cheapest"],
+    );
+}
+
+#[test]
+fn the_status_of_choose_says_whether_some_setting_meets_the_bounds() {
+    let place = quick();
+    place.exits("choose quick.json -o own", 1, &["No setting meets the bound", "5 seeds each", "get.count"]);
+    place.exits(
+        "choose quick.json --require get.latency.p999<1s -o few",
+        3,
+        &["5 seeds each", "too few samples: a run needs 10,000"],
+    );
+    place.exits(
+        "choose quick.json --require regular --budget 5 -o regular",
+        0,
+        &["N=2 R=1 W=2 is the cheapest", "regular: cannot hold"],
+    );
+}
+
+#[test]
+fn a_choice_has_the_same_bytes_with_any_jobs_interruptions_and_workers() {
+    let place = quick();
+    place.ok(&format!("{FRESH} -j 1 -o one"));
+    let one = place.files("one");
+    place.ok(&format!("{FRESH} -j 3 -o three"));
+    assert_same_files(&one, &place.files("three"));
+
+    let scenario = Scenario::load(place.join("quick.json")).and_then(|file| file.require("get.latency.p50<9ms"));
+    let scenario = scenario.and_then(|scenario| scenario.require("stale.reads=0")).expect("they are bounds").budget(12);
+    scenario.choose().and_then(|choice| choice.save(place.join("memory"))).expect("it is saved");
+    assert_same_files(&one, &place.files("memory"));
+
+    let plan = scenario.plan_choice().expect("it is valid");
+    let stopped = Destination::new(place.join("stopped")).existing(Existing::ResumeIfInterrupted);
+    for runs in [20, 45] {
+        let ended = plan.clone().host(Arc::new(Impatient(runs.into()))).sweep_into(stopped.clone());
+        assert!(
+            matches!(&ended, Err(Error::Interrupted(text)) if text.contains("`choose` with the same")),
+            "{ended:?}"
+        );
+    }
+    place.refused(&format!("{FRESH} -o stopped"), 4, "--resume");
+    place.ok(&format!("{FRESH} --resume -o stopped"));
+    assert_same_files(&one, &place.files("stopped"));
+
+    let (mut writer, worker) = (plan.begin_sweep(place.join("workers")).expect("it begins"), plan.worker());
+    let early = worker.simulate(dynamo_sim::Job { setting: 0, seed: 6 }, &Threads(1)).expect("it runs");
+    assert!(writer.add(&early).is_err(), "the first round does not ask for it");
+    while let jobs @ [_, ..] = &writer.pending()[..] {
+        jobs.iter().rev().try_for_each(|job| writer.add(&worker.simulate(*job, &Threads(1))?)).expect("they are added");
+    }
+    writer.finish().expect("it is complete");
+    assert_same_files(&one, &place.files("workers"));
+}
+
+#[test]
+fn a_precision_adds_seeds_in_tens_until_it_is_reached_or_the_budget_ends() {
+    let place = quick();
+    let sweep = format!("sweep quick.json {AXIS}");
+    place.exits(&format!("{sweep} --precision 2% -j 1 -o two"), 0, &["known to within 2%", "±"]);
+    let precision = opened(&place, "two").precision().expect("it was asked for");
+    for setting in &precision.settings {
+        assert!(setting.reached && setting.seeds > 10 && setting.seeds % 10 == 0, "{setting:?}");
+        assert!(setting.latencies.len() == 2 && setting.latencies.iter().all(|one| one.high <= 1.020_01 * one.value));
+    }
+    let most = precision.settings.iter().map(|setting| setting.seeds).max().expect("there are settings");
+    place.exits(
+        &format!("{sweep} --precision 0.02 --budget {} -o out", most - 10),
+        0,
+        &["the budget ended before a precision of 2%"],
+    );
+    place.exits(&format!("{sweep} --precision 2% -j 3 -o out"), 0, &["runs were taken from"]);
+    assert_same_files(&place.files("two"), &place.files("out"));
+    place.refused(&format!("{sweep} --precision 9% -o out"), 4, "results of a sweep with --precision 0.02");
+}
+
+#[test]
+fn a_finished_sweep_takes_more_seeds_without_running_the_old_ones_again() {
+    let place = quick();
+    let sweep = format!("sweep quick.json {AXIS}");
+    place.ok(&format!("{sweep} --seeds 1..9 -o whole"));
+    place.ok(&format!("{sweep} --seeds 2..6 -o out"));
+    place.exits(
+        &format!("{sweep} --seeds 1..9 -o out --dry-run"),
+        0,
+        &["runs 8 (2 settings, seeds 1 to 9); 10 more are done"],
+    );
+    place.exits(&format!("{sweep} --seeds 1..9 -o out"), 0, &["10 runs were taken from the earlier results in out"]);
+    assert_same_files(&place.files("whole"), &place.files("out"));
+    for other in ["--seeds 1..8", "--seeds 2..20", "--seeds 1..20 --set cluster.nodes=5"] {
+        place.refused(&format!("{sweep} {other} -o out"), 4, "--force");
+    }
+    assert!(!place.exits(&format!("{sweep} --seeds 1..10 -o whole --force"), 0, &[]).contains("taken from"));
+    place.exits(&format!("{sweep} --precision 50% -o out"), 0, &["18 runs were taken", "10 seeds each"]);
+    place.write("whole/journal.jsonl", place.read("whole/journal.jsonl").replacen("\"seed\":2", "\"seed\":3", 1));
+    place.refused(&format!("{sweep} --seeds 1..11 -o whole"), 4, "--force");
+}
+
+#[test]
+fn an_interrupted_extension_keeps_the_finished_results_and_resumes() {
+    let place = quick();
+    place.exits("sweep quick.json --seeds 9 -o whole", 1, &[]);
+    place.exits("sweep quick.json --seeds 3 -o out", 1, &[]);
+    let plan = Scenario::load(place.join("quick.json")).and_then(|file| file.seeds(9).validate()).expect("it is valid");
+    let ended = plan.host(Arc::new(Impatient(3.into()))).sweep_into(place.join("out"));
+    assert!(matches!(&ended, Err(Error::Interrupted(text)) if text.contains("5 of 9 runs")), "{ended:?}");
+    assert_eq!(opened(&place, "out").digests().len(), 3);
+    place.refused("sweep quick.json --seeds 9 -o out", 4, "--resume");
+    place.exits("sweep quick.json --seeds 9 -o out --resume", 1, &[]);
+    assert_same_files(&place.files("whole"), &place.files("out"));
+}
+
+#[test]
+fn a_dry_run_gives_the_least_and_the_most_runs() {
+    let place = quick();
+    place.exits(
+        &format!("{FRESH} --dry-run"),
+        0,
+        &["runs 50 to 120 (10 settings, seeds 1 to 12 while a verdict is open)", "3/1/2"],
+    );
+    let plan: serde_json::Value =
+        place.ok("sweep quick.json --precision 2% --dry-run --format json").parse().expect("it is JSON");
+    assert_eq!([&plan["runs_least"], &plan["runs"]], [10, 200]);
+    assert_eq!(entries(place.path()).len(), 1, "the scenario is alone");
+}
+
+#[test]
+fn options_that_cannot_work_are_refused_before_anything_runs() {
+    let place = quick();
+    for (arguments, says) in [
+        ("choose quick.json --set expect=[]", "no bounds to choose by"),
+        ("choose quick.json --require get.latency.p99", "needs the form METRIC<VALUE"),
+        ("choose quick.json --require stale.fracton<1%", "did you mean `stale.fraction`"),
+        ("choose quick.json --budget 4", "a verdict needs 5 seeds"),
+        ("choose quick.json --budget 18446744073709551615", "more than 1000000"),
+        ("choose quick.json --by nothing", "cannot rank by"),
+        ("sweep quick.json --by get.latency.p50 --set expect=[]", "there is no bound"),
+        ("sweep quick.json --precision 2", "did you mean 2%"),
+        ("sweep quick.json --precision 0", "a precision is a share above 0"),
+        ("sweep quick.json --precision 2% --shard 1/2", "cannot be used with"),
+        ("sweep quick.json --budget 20", "--precision"),
+    ] {
+        place.refused(arguments, 2, says);
+    }
+    assert!(!place.join("results").exists());
+}

@@ -1,0 +1,220 @@
+//! How often the advice of a sweep is wrong. Sweeps are drawn from a pool of real runs, whose own average is the truth, or
+//! from a distribution.
+//!
+//! The short test runs with every `cargo test`. The long one writes the page `results/reference/error-rates.md`;
+//! `scripts/reference.sh error-rates` runs it.
+
+use dynamo_sim::campaign::Campaign;
+use dynamo_sim::campaign::answer::{Fit, Trial};
+use dynamo_sim::campaign::axes::Contender;
+use dynamo_sim::campaign::bounds::{Reading, Requirement};
+use dynamo_sim::campaign::estimate::{TAIL, geometric_mean};
+use dynamo_sim::campaign::evidence::{Evidence, Sample};
+use dynamo_sim::campaign::fold::Aggregate;
+use dynamo_sim::campaign::frontier::dominators;
+use dynamo_sim::campaign::precision::SettingPrecision;
+use dynamo_sim::campaign::sampling::Sampling;
+use dynamo_sim::check::expectation::{BoundKind, Query};
+use dynamo_sim::kernel::math::{exp, normal_quantile};
+use dynamo_sim::kernel::rng::{Purpose, Stream};
+use dynamo_sim::measure::Metric;
+use dynamo_sim::{Frontier, Harm, HarmKind};
+use rayon::prelude::*;
+
+use crate::common::{Set, assert_golden, load_file};
+
+/// One measured rate, and the most that it may be.
+struct Rate {
+    what: String,
+    rate: f64,
+    most: f64,
+}
+
+/// Counts the sweeps in which something goes wrong.
+struct Study {
+    sweeps: u64,
+    rates: Vec<Rate>,
+}
+
+impl Study {
+    fn measure(&mut self, what: String, most: f64, is_wrong: impl Fn(&mut Stream) -> bool + Sync) {
+        let stream = |sweep: u64| Stream::new(sweep, Purpose::Chaos, self.rates.len() as u64);
+        let wrong = (0..self.sweeps).into_par_iter().filter(|sweep| is_wrong(&mut stream(*sweep))).count();
+        self.rates.push(Rate { what, rate: wrong as f64 / self.sweeps as f64, most });
+    }
+
+    fn assert_within_limits(&self) {
+        for Rate { what, rate, most } in &self.rates {
+            assert!(rate <= most, "{what}: {rate}, and at most {most} is allowed");
+        }
+    }
+
+    /// The 95 % interval of a harm misses the pool's share.
+    fn harms(&mut self, name: &str, runs: &[Sample], kind: HarmKind, most: f64) {
+        let truth = Harm::of(0, kind, runs).expect("it was measured");
+        assert!(truth.total > 0, "{name} has no {}", kind.words());
+        for seeds in [3, 8, 30, 100] {
+            let what = format!("the interval misses the {} of {name} ({}), {seeds} seeds", kind.words(), truth.text());
+            self.measure(what, most, |draws| {
+                let harm = Harm::of(0, kind, &drawn(runs, seeds, draws)).expect("it was measured");
+                !(harm.low..=harm.high).contains(&truth.fraction)
+            });
+        }
+    }
+
+    /// One of some settings, of which none is worse, is called dominated.
+    fn dominance(&mut self, what: &str, pool: &Pool, settings: &[u32], seeds: usize, most: f64) {
+        self.measure(format!("{what}, {seeds} seeds"), most, |draws| {
+            let mut places: Vec<usize> = (0..pool.evidence.settings[0].len()).collect();
+            draws.shuffle(&mut places);
+            places[..seeds].sort_unstable();
+            let own = |runs: &Vec<Sample>| places[..seeds].iter().map(|place| runs[*place].clone()).collect();
+            let evidence = Evidence { settings: pool.evidence.settings.iter().map(own).collect() };
+            let frontier = Frontier::of(&pool.contenders, &evidence).filter(|frontier| frontier.conclusive);
+            frontier.expect("they are compared").dominated.iter().any(|one| settings.contains(&one.setting))
+        });
+    }
+
+    /// A setting whose truth is exactly on the bound is said to meet it, with a budget of 80 seeds.
+    fn verdicts(
+        &mut self,
+        what: &str,
+        bound: &Requirement,
+        most: [f64; 2],
+        run: impl Fn(&mut Stream) -> Reading + Sync,
+    ) {
+        for (settings, most) in [1, 22].into_iter().zip(most) {
+            let trial = Trial::new(std::slice::from_ref(bound), settings, Sampling::Choice.looks(80));
+            self.measure(format!("a false \"meets\" among {settings}: {what}"), most, |draws| {
+                (0..settings).any(|_| trial.judge(&samples(80, || run(draws))).0 == [Fit::Meets])
+            });
+        }
+    }
+
+    /// The interval at which `--precision 2%` stops misses the truth.
+    fn precision(&mut self, what: &str, truth: f64, run: impl Fn(&mut Stream) -> Reading + Sync) {
+        let (bound, target) = ([below("get.latency.p999", truth)], 0.02);
+        self.measure(format!("the interval of `--precision 2%` misses {what}"), 0.1, |draws| {
+            let runs = samples(200, || run(draws));
+            let looks = Sampling::Precision { target, first: 10 }.looks(runs.len());
+            let mut all = looks.into_iter().map(|seeds| SettingPrecision::of(0, &runs[..seeds], &bound, target));
+            let found = &all.find(|precision| precision.reached).expect("the budget is enough").latencies[0];
+            !(found.low..=found.high).contains(&truth)
+        });
+    }
+
+    /// What needs no pool.
+    fn synthetic(&mut self) {
+        for seeds in [5, 12] {
+            self.measure(format!("one of 8 equal log-normal settings is dominated, {seeds} seeds"), 0.07, |draws| {
+                let latencies = (0..8).map(|_| (0..seeds).map(|_| Some(log_normal(0.3, draws))).collect()).collect();
+                dominators(&[latencies], 8).iter().any(|by| !by.is_empty())
+            });
+        }
+        let run = |draws: &mut Stream| Reading::Value(log_normal(0.05, draws));
+        self.verdicts("a log-normal latency", &below("get.latency.p999", 1.0), [0.05; 2], run);
+        self.precision("a log-normal latency", 1.0, run);
+    }
+
+    fn losses(&mut self, name: &str, runs: &[Sample], most: [f64; 2]) {
+        let truth = Harm::of(0, HarmKind::LostWrites, runs).expect("it was measured");
+        let run = |draws: &mut Stream| Reading::Events(one_of(runs, draws).harms[HarmKind::LostWrites as usize]);
+        self.verdicts(&format!("the lost writes of {name}"), &below("lost.fraction", truth.fraction), most, run);
+    }
+}
+
+/// The runs of a scenario of `tests/field/advice`.
+struct Pool {
+    contenders: Vec<Contender>,
+    evidence: Evidence,
+}
+
+fn pool(name: &str, set: Set<'_>, seeds: u64) -> Pool {
+    let loaded = load_file(format!("tests/field/advice/{name}.json"), set);
+    let campaign = Campaign::new(loaded, Some((1, seeds))).expect("it is valid");
+    let jobs = campaign.jobs().into_par_iter();
+    let runs: Vec<_> = jobs.map(|(setting, seed)| campaign.play_one(setting, seed).expect("it runs")).collect();
+    let mut folded = Aggregate::default();
+    runs.into_iter().for_each(|run| assert!(folded.add(run)));
+    let contenders = Contender::all(&campaign.loaded, 1).expect("it is valid");
+    Pool { contenders, evidence: campaign.evidence(&folded).expect("the runs are in memory") }
+}
+
+fn one_of<'a, T>(all: &'a [T], draws: &mut Stream) -> &'a T {
+    &all[draws.below(all.len() as u64) as usize]
+}
+
+fn drawn(runs: &[Sample], seeds: usize, draws: &mut Stream) -> Vec<Sample> {
+    (0..seeds).map(|_| one_of(runs, draws).clone()).collect()
+}
+
+fn samples(seeds: usize, mut reading: impl FnMut() -> Reading) -> Vec<Sample> {
+    let mut all = vec![Sample::default(); seeds];
+    all.iter_mut().for_each(|sample| sample.readings.push(reading()));
+    all
+}
+
+/// With the geometric mean 1.
+fn log_normal(sigma: f64, draws: &mut Stream) -> f64 {
+    exp(sigma * normal_quantile(draws.unit().max(1e-12)))
+}
+
+fn below(path: &str, limit: f64) -> Requirement {
+    let query = Query { metric: Metric::from_path(path).expect("it is a metric"), narrow: Default::default() };
+    Requirement::new(0, &query, BoundKind::Below, limit).expect("it has a good side")
+}
+
+const EQUAL: [u32; 8] = [0, 1, 2, 3, 4, 5, 6, 7];
+const ONE_TOKEN: Set<'_> = &[("sweep.axes", "[]")];
+
+#[test]
+fn advice_is_rarely_wrong() {
+    let mut study = Study { sweeps: 150, rates: Vec::new() };
+    study.synthetic();
+    let equal = pool("equal-settings", &[], 60);
+    for seeds in [5, 12, 20] {
+        study.dominance("one of 8 equal settings is dominated", &equal, &EQUAL, seeds, 0.05);
+    }
+    let copysets = &pool("copysets", ONE_TOKEN, 150).evidence.settings[0];
+    study.harms("copysets", copysets, HarmKind::LostWrites, 0.2);
+    study.assert_within_limits();
+}
+
+#[test]
+#[ignore = "takes minutes: scripts/reference.sh error-rates"]
+fn the_page_of_error_rates_is_current() {
+    let mut study = Study { sweeps: 1_000, rates: Vec::new() };
+    let (copies, stale) = (pool("one-copy-wins", &[], 300), pool("rare-stale", &[], 100));
+    let copysets = &pool("copysets", ONE_TOKEN, 1_000).evidence.settings[0];
+    study.harms("`one-copy-wins` with one copy", &copies.evidence.settings[0], HarmKind::LostWrites, 0.07);
+    study.harms("`rare-stale` with R=W=1", &stale.evidence.settings[0], HarmKind::StaleReads, 0.07);
+    study.harms("`copysets` with one token", copysets, HarmKind::LostWrites, 0.15);
+    let equal = pool("equal-settings", &[], 600);
+    for seeds in [5, 8, 12, 20, 30] {
+        study.dominance("one of the 8 settings of `equal-settings` is dominated", &equal, &EQUAL, seeds, 0.05);
+    }
+    study.dominance("N=3 W=2 of `one-copy-wins` is dominated", &copies, &[1], 8, 0.0);
+    study.dominance("R=W=2 of `rare-stale` is dominated", &stale, &[3], 8, 0.0);
+    study.dominance("W=2 of `durability` is dominated", &pool("durability", &[], 16), &[1], 8, 0.0);
+    study.synthetic();
+    let answer = [("sweep.axes", "[]"), ("cluster.replication.r", "1")];
+    let readings: Vec<Reading> =
+        pool("slo", &answer, 200).evidence.settings[0].iter().map(|run| run.readings[0]).collect();
+    let times = readings.iter().map(|reading| if let Reading::Value(time) = reading { *time } else { f64::NAN });
+    let truth = geometric_mean(&times.collect::<Vec<_>>(), TAIL).value;
+    let (what, run) = ("the P99.9 of `slo` with N=3 R=1 W=2", |draws: &mut Stream| *one_of(&readings, draws));
+    study.verdicts(what, &below("get.latency.p999", truth), [0.06, 0.12], run);
+    study.precision(what, truth, run);
+    study.losses("`one-copy-wins` with one copy", &copies.evidence.settings[0], [0.05; 2]);
+    study.losses("`copysets` with one token", copysets, [0.06, 0.3]);
+    let mut page = String::from(
+        "# How often advice is wrong\n\n\
+         Written by `scripts/reference.sh error-rates`. Each rate is of 1,000 sweeps, drawn from a pool of runs of a scenario in\n\
+         `tests/field/advice` or from a distribution. [Choosing a setting](../../docs/choose.md) explains the methods.\n\n\
+         A false \"meets\" is counted in the worst case: the truth of 1 or of 22 settings lies exactly on the bound. The budget is 80 seeds.\n\n\
+         | error | sweeps |\n|---|---|\n",
+    );
+    page.extend(study.rates.iter().map(|Rate { what, rate, .. }| format!("| {what} | {:.1} % |\n", 100.0 * rate)));
+    assert_golden("results/reference/error-rates.md", &page, "scripts/reference.sh error-rates");
+    study.assert_within_limits();
+}

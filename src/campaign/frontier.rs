@@ -24,6 +24,8 @@ use crate::scenario::Loaded;
 /// The most settings that are named as dominating one. All of them would be quadratic in a large sweep.
 const DOMINATORS_MAX: usize = 10;
 
+const UNAVAILABILITY: &str = "unavailability";
+
 /// A setting that another one dominates.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DominatedSetting {
@@ -104,6 +106,11 @@ impl Frontier {
                 Group::new(members, contenders, evidence, &measures).compare(&mut found);
             }
             found.notes = notes(&latencies, seeds);
+            if found.dominated.iter().any(|one| one.text.contains(UNAVAILABILITY)) {
+                found
+                    .notes
+                    .insert(1, format!("{UNAVAILABILITY} is the share of operations that fail in the worst fault"));
+            }
         }
         sort::ascending(&mut found.best);
         sort::by_key(&mut found.dominated, |one| one.setting);
@@ -165,7 +172,7 @@ impl Measure {
             Measure::Latency(_, metric) => metric.column(),
             Measure::Harm(HarmKind::LostWrites) => Metric::LostFraction.column(),
             Measure::Harm(_) => Metric::StaleFraction.column(),
-            Measure::Unavailability => "unavailability".into(),
+            Measure::Unavailability => UNAVAILABILITY.into(),
         }
     }
 }
@@ -305,7 +312,7 @@ impl<'a> Group<'a> {
                 format!("{own} {} against {others}{caveat}", kind.words())
             }
             Measure::Unavailability => {
-                format!("unavailability {} against {}", share(worse.unavailability), share(better.unavailability))
+                format!("{UNAVAILABILITY} {} against {}", share(worse.unavailability), share(better.unavailability))
             }
         };
         let reasons: Vec<String> = self.contest.leads(winner, loser).into_iter().map(reason).collect();

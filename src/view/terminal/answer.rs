@@ -47,7 +47,12 @@ pub(super) fn answer(out: &mut String, answer: &Answer, width: usize) {
         }
     }
     let order = (!answer.order.is_empty()).then(|| format!("ordered by {}", answer.order));
-    let notes: Vec<String> = order.into_iter().chain(answer.notes.iter().cloned()).collect();
+    // A verdict with a note is open for a reason that more seeds do not remove.
+    let needs_seeds = answer
+        .with(Fit::Undecided)
+        .any(|setting| setting.bounds.iter().all(|bound| bound.fit != Fit::Undecided || bound.note.is_empty()));
+    let more = needs_seeds.then(|| "more seeds may decide the rest, and reuse these runs".to_string());
+    let notes: Vec<String> = order.into_iter().chain(answer.notes.iter().cloned()).chain(more).collect();
     paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
     out.push('\n');
 }
@@ -73,7 +78,7 @@ pub(super) fn precision(out: &mut String, precision: &Precision, width: usize) {
         Some(worst) => (
             format!("  {YELLOW}?{RESET} "),
             format!(
-                "the budget ended before a precision of {target}{which}: the worst is ±{}; a larger --budget goes on from here",
+                "the budget ended before a precision of {target}{which}: the worst is ±{}; a larger --budget continues from here",
                 share(worst)
             ),
         ),

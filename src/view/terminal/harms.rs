@@ -58,12 +58,14 @@ fn of_kind(kind: HarmKind, harms: &[&Harm], advice: &Advice) -> String {
     let mut rows = table(&[kind.words(), "total", "in runs", "share", "95 % interval"].map(String::from));
     for harm in harms {
         let rough = if harm.is_rough() { "~" } else { "" };
+        // One event in a few runs gives a lower end with a dozen zeros.
+        let low = if harm.low < harm.fraction / 1e3 { "≈0%".into() } else { share(harm.low) };
         rows.add_row([
             format!("#{} {}", harm.setting, advice.contenders[harm.setting].name),
             count(harm.total),
             format!("{} of {}", count(harm.runs_with as u64), count(harm.runs as u64)),
             share(harm.fraction),
-            if harm.runs > 1 { format!("{rough}[{}, {}]", share(harm.low), share(harm.high)) } else { "–".into() },
+            if harm.runs > 1 { format!("{rough}[{low}, {}]", share(harm.high)) } else { "–".into() },
         ]);
     }
     align(&mut rows, 1)

@@ -103,10 +103,6 @@ impl Columns<'_> {
         all.precise();
         all.bounded();
         all.of_rows(asked, ALL)?;
-        // Beside a bound in a window, the same metric of whole runs would mostly repeat it with other last digits.
-        let compared = latencies.metrics.iter().filter(|metric| latencies.window != ALL || !all.has(metric));
-        all.of_rows(&compared.cloned().collect::<Vec<_>>(), latencies.window)?;
-        all.harms();
         for query in results.kept.queries() {
             let value = |setting: u32, seed| results.kept.value(setting, seed, query).number();
             let settings = 0..results.advice.contenders.len() as u32;
@@ -114,6 +110,10 @@ impl Columns<'_> {
                 settings.map(|setting| (0..results.kept.seeds(setting)).map(|seed| value(setting, seed)).collect());
             all.averaged(query.clone(), numbers.collect());
         }
+        all.harms();
+        // Beside a bound in a window, the same metric of whole runs would mostly repeat it with other last digits.
+        let compared = latencies.metrics.iter().filter(|metric| latencies.window != ALL || !all.has(metric));
+        all.of_rows(&compared.cloned().collect::<Vec<_>>(), latencies.window)?;
         all.of_rows(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, Stat::P99)), latencies.window)?;
         Ok(all.columns)
     }

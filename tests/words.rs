@@ -2,7 +2,7 @@
 
 use serde_json::Value as Json;
 
-use crate::common::{folder, json_files, json_files_below, one_line, printed, read, read_json, root};
+use crate::common::{entries, folder, json_files, json_files_below, one_line, printed, read, read_json, root};
 
 /// Phrases that readers do not understand, each with what to write instead.
 const PHRASES: &[(&str, &str)] = &[
@@ -169,6 +169,15 @@ fn the_output_of_examples_is_plain() {
         "shrink ce-3-sloppy-stale-after-ack --property regular --budget 1",
     ];
     assert_plain(outputs(of_scripts.chain(others.map(String::from))));
+}
+
+#[test]
+fn the_manual_is_plain() {
+    let mut pages = [entries(root().join("docs")), entries(root().join("docs/reference"))].concat();
+    pages.retain(|page| page.extension().is_some_and(|extension| extension == "md"));
+    pages.extend(["README.md", "python/README.md"].map(|page| root().join(page)));
+    assert!(pages.len() > 30, "{pages:?}");
+    assert_plain(pages.iter().map(|page| (page.display().to_string(), read(page).replace("  ", " | "))));
 }
 
 #[test]

@@ -82,6 +82,7 @@ impl Rung {
             Rung::Faults => {
                 spec.script.clear();
                 spec.chaos = None;
+                spec.failures = None;
                 spec.cluster.membership.gossip_every = OrNever(None);
             }
             Rung::Hints => spec.cluster.hints = Mechanism::Off,

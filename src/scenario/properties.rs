@@ -160,6 +160,10 @@ impl<'a> Facts<'a> {
 
     /// Whether a fault outlasts the work of the clients.
     fn is_unhealed(&self) -> bool {
+        // A node that is replaced never comes back.
+        if self.spec.failures.as_ref().is_some_and(Failures::replaces) {
+            return true;
+        }
         let restarts = any_action(self.spec, |action| matches!(action, Action::Restart(_)));
         self.spec.script.iter().any(|step| {
             let lasts_beyond = match (step.at, step.for_, self.spec.duration) {

@@ -25,13 +25,15 @@ const SIZE_UNITS: &[(&str, u128)] = &[
     ("kB", 1_000),
     ("MB", 1_000_000),
     ("GB", 1_000_000_000),
+    ("TB", 1_000_000_000_000),
     ("KiB", 1 << 10),
     ("MiB", 1 << 20),
     ("GiB", 1 << 30),
+    ("TiB", 1 << 40),
 ];
 const DURATION: &str = "a decimal and a unit ns us ms s min h d, like \"5ms\"";
 const RATE: &str = "a decimal, / and a unit us ms s min h d, like \"2000/s\"";
-const SIZE: &str = "a decimal and a unit B kB MB GB KiB MiB GiB, like \"4kB\"";
+const SIZE: &str = "a decimal and a unit B kB MB GB TB KiB MiB GiB TiB, like \"4kB\"";
 const THROUGHPUT: &str = "a size a second, like \"10MB/s\"";
 
 fn unit<'a>(units: &'a [(&'a str, u128)], name: &str) -> Option<u128> {
@@ -203,7 +205,7 @@ impl Decode for Size {
         json!(size_text(self.0))
     }
     fn schema(defs: &mut Definitions) -> Json {
-        defs.text("Size", "^[0-9]+(\\.[0-9]+)?(B|kB|MB|GB|KiB|MiB|GiB)$", "A size: number and unit.")
+        defs.text("Size", "^[0-9]+(\\.[0-9]+)?(B|kB|MB|GB|TB|KiB|MiB|GiB|TiB)$", "A size: number and unit.")
     }
 }
 
@@ -225,7 +227,7 @@ impl Decode for Throughput {
         json!(format!("{}/s", size_text(self.0)))
     }
     fn schema(defs: &mut Definitions) -> Json {
-        defs.text("Throughput", "^[0-9]+(\\.[0-9]+)?(B|kB|MB|GB|KiB|MiB|GiB)/s$", "A size a second.")
+        defs.text("Throughput", "^[0-9]+(\\.[0-9]+)?(B|kB|MB|GB|TB|KiB|MiB|GiB|TiB)/s$", "A size a second.")
     }
 }
 

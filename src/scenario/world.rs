@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::names::{Name, Select, Selector};
-use super::spec::{Action, Cluster, NodeEntry, NodeSpec, Nodes, Spec};
+use super::spec::{Action, Cluster, Failures, NodeEntry, NodeSpec, Nodes, Spec};
 
 /// A node of the scenario, member or spare.
 #[derive(Clone, Debug, PartialEq)]
@@ -234,9 +234,10 @@ fn expand(node: &NodeSpec) -> Vec<(String, NodeSpec)> {
     }
 }
 
-/// Whether some step of the script does `test`.
+/// Whether some step of the script does `test`, or a failure may.
 pub fn any_action(spec: &Spec, test: impl Fn(&Action) -> bool) -> bool {
     spec.script.iter().any(|step| test(&step.action))
+        || spec.failures.iter().flat_map(Failures::actions).any(|action| test(&action))
 }
 
 #[cfg(test)]

@@ -46,7 +46,10 @@ pub(super) fn write_out(search: &mut Search<'_>, case: &Case<'_>) {
 }
 
 fn is_scripted(spec: &Spec) -> bool {
-    spec.clients.is_empty() && spec.chaos.is_none() && script::counts(spec).0 <= OPERATIONS_MAX
+    spec.clients.is_empty()
+        && spec.chaos.is_none()
+        && spec.failures.is_none()
+        && script::counts(spec).0 <= OPERATIONS_MAX
 }
 
 /// Whether clients see something else, or expectations come out differently, with one of some other seeds.

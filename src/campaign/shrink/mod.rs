@@ -20,6 +20,7 @@ use crate::check::properties::Property;
 use crate::cluster;
 use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
+use crate::scenario::build::failures::without_failures;
 use crate::scenario::decode::defaults;
 use crate::scenario::source::Source;
 use crate::scenario::spec::{self, Action, Digest, ItemValue, LatencyBound, Name, OneOrMany, Spec, Step, StepExpect};
@@ -152,6 +153,12 @@ fn size(case: &Case<'_>, spec: &Spec) -> Size {
 
 /// Drawn faults become steps, and a crash that a restart ends says how long it lasts.
 fn write_faults_out(search: &mut Search<'_>, case: &Case<'_>) {
+    if search.best.failures.is_some()
+        && let Some(ready) = case.ready(&search.best)
+    {
+        let written = without_failures(&search.best, ready.built.config.seed, &ready.loaded.files);
+        search.take(written.expect("its run was built"));
+    }
     if search.best.chaos.is_some()
         && let Some(ready) = case.ready(&search.best)
     {

@@ -244,7 +244,7 @@ const PACE: [&str; 7] = ["duration", "warmup", "script", "windows", "clients.use
 
 /// Whether a file has somebody to suffer and nothing that goes wrong.
 fn wants_chaos(base: &Spec) -> bool {
-    let goes_wrong = base.script.iter().any(|step| step.action.is_fault());
+    let goes_wrong = base.failures.is_some() || base.script.iter().any(|step| step.action.is_fault());
     !base.clients.is_empty() && base.chaos.is_none() && !goes_wrong
 }
 

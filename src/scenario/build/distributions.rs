@@ -32,7 +32,7 @@ impl InFiles for Size {
 }
 
 /// The distribution of a leg, or of what has no legs.
-fn dist<T: InFiles>(spec: &DistSpec<T>, leg: Option<Leg>, files: &Files) -> Result<Dist, String> {
+pub(super) fn dist<T: InFiles>(spec: &DistSpec<T>, leg: Option<Leg>, files: &Files) -> Result<Dist, String> {
     let float = |value: T| value.amount() as f64;
     let constant = |value: T| Dist::Constant(value.amount());
     // What has no width is a constant: samplers ask for widths above 0.

@@ -10,6 +10,7 @@ mod cluster;
 mod cuts;
 mod distributions;
 mod expect;
+pub mod failures;
 mod keys;
 mod network;
 mod operations;
@@ -41,7 +42,7 @@ pub struct Built {
     pub config: RunConfig,
     /// Who is there, by name: nodes, racks, regions, groups and scripted clients, in the order of their numbers.
     pub world: World,
-    /// Steps of the file; those that chaos drew follow them in [`RunConfig::steps`].
+    /// Steps of the file and of its `failures`; those that chaos drew follow them in [`RunConfig::steps`].
     pub script_steps: u32,
     /// What is worth saying although it is not wrong.
     pub notices: Vec<String>,
@@ -52,6 +53,9 @@ pub struct Built {
 /// # Errors
 /// What makes no run although no rule forbids it: path and reason, one sentence each.
 pub fn run_config(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
+    if spec.failures.is_some() {
+        return with_failures(spec, seed, files);
+    }
     let mut builder = Builder::new(spec, seed, files);
     builder.place_keys();
     builder.set_cluster_profile();
@@ -89,6 +93,25 @@ pub fn run_config(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<St
         precomputed: Default::default(),
     };
     Ok(Built { config, world: builder.world, script_steps, notices: builder.notices })
+}
+
+/// The run of a setting with failure rates. Its steps get their names last, since a step with a name is also a window.
+fn with_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
+    let scripted = failures::without_failures(spec, seed, files).map_err(|reason| vec![reason])?;
+    let mut built = run_config(&scripted, seed, files)?;
+    let mut counts = BTreeMap::new();
+    for step in &mut built.config.steps[spec.script.len()..scripted.script.len()] {
+        let class = match step.action {
+            Action::Fault(Fault::Crash { disk: DiskFate::Lost, .. }) => "disk",
+            Action::Fault(_) => "machine",
+            _ => "replace",
+        };
+        step.name = Some(format!("{class}-{}", counts.entry(class).and_modify(|count| *count += 1).or_insert(1)));
+    }
+    if spec.duration.is_none() {
+        built.notices.push("failures: a run without `duration` has none; `nines` needs no duration".into());
+    }
+    Ok(built)
 }
 
 /// Texts that scripts write, each with one number.

@@ -4,6 +4,7 @@
 //! notice. The order of the rules is the order of the file.
 
 mod cluster;
+mod failures;
 mod limits;
 mod operations;
 mod references;
@@ -28,6 +29,7 @@ pub fn check(spec: &Spec, tree: &Node, cx: &mut Errors) {
     references::check(&mut rules);
     operations::check(&mut rules);
     timeline::check(&mut rules);
+    failures::check(&mut rules);
     limits::check(&mut rules);
 }
 

@@ -8,6 +8,7 @@ pub mod clients;
 pub mod cluster;
 pub mod distribution;
 pub mod expect;
+pub mod failures;
 pub mod faults;
 pub mod mechanisms;
 pub mod network;
@@ -19,6 +20,7 @@ pub use clients::*;
 pub use cluster::*;
 pub use distribution::*;
 pub use expect::*;
+pub use failures::*;
 pub use faults::*;
 pub use mechanisms::*;
 pub use network::*;
@@ -69,6 +71,8 @@ object! {
         script: Vec<Step> = [],
         /// Random faults.
         chaos: Option<Chaos>,
+        /// Failure rates of single nodes. Default: none.
+        failures: Option<Failures>,
         /// Named intervals to measure in.
         windows: Map<Window> = {},
         /// How results are measured.

@@ -29,6 +29,7 @@ mod judge_watched;
 mod layers;
 mod ledger;
 mod mechanisms;
+mod nines;
 mod old_paths;
 mod old_scenarios;
 mod order_statistics;

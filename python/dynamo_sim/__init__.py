@@ -14,6 +14,7 @@ from . import _native
 from ._answer import Answer, SettingFit
 from ._build import build
 from ._errors import ClusterError, ExpectationError, OutputError, Problem, ScenarioError, WorkerMismatchError
+from ._nines import Nines, nines
 from ._play import Source, check, choose, predict, run, schema, shrink, sweep, trace, validate
 from ._results import Check, Figure, Prediction, Result, Run, Shrunk, Size, Sweep
 from ._table import Table
@@ -25,6 +26,7 @@ __all__ = [
     "ClusterError",
     "ExpectationError",
     "Figure",
+    "Nines",
     "OutputError",
     "Prediction",
     "Problem",
@@ -41,6 +43,7 @@ __all__ = [
     "build",
     "check",
     "choose",
+    "nines",
     "predict",
     "run",
     "schema",

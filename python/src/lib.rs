@@ -6,6 +6,7 @@
 
 mod ask;
 mod error;
+mod nines;
 mod plan;
 mod program;
 mod stop;
@@ -23,6 +24,8 @@ mod _native {
 
     #[pymodule_export]
     use super::ask::{check, prediction, shrunk, traced};
+    #[pymodule_export]
+    use super::nines::estimate;
     #[pymodule_export]
     use super::plan::{Ongoing, Plan};
     #[pymodule_export]

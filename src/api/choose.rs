@@ -22,8 +22,8 @@ const PRECISION_BUDGET: u64 = 200;
 /// What a sweep is to find out, beyond its expectations.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Goal {
-    precision: Option<f64>,
-    budget: Option<u64>,
+    pub precision: Option<f64>,
+    pub budget: Option<u64>,
     rank_by: Option<Query>,
 }
 
@@ -56,13 +56,14 @@ impl Scenario {
     }
 
     /// Lets a sweep add seeds until the 95 % intervals of its headline latencies reach no further than this share, such as
-    /// 0.02. Its seeds are then the least that each setting gets.
+    /// 0.02. Its seeds are then the least that each setting gets. It is also the precision of [`nines`](Scenario::nines).
     pub fn precision(mut self, share: f64) -> Scenario {
         self.goal.precision = Some(share);
         self
     }
 
-    /// The most seeds that a setting gets: by default 80 in a choice, and 200 for a precision.
+    /// The most seeds that a setting gets: by default 80 in a choice, and 200 for a precision. For
+    /// [`nines`](Scenario::nines) it counts episodes.
     pub fn budget(mut self, seeds: u64) -> Scenario {
         self.goal.budget = Some(seeds);
         self

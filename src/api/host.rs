@@ -71,6 +71,9 @@ pub enum Progress<'a> {
     /// Shrinking has found a smaller scenario.
     #[non_exhaustive]
     Shrinking { runs: u64, operations: usize, faults: usize },
+    /// Nines have simulated another episode of a setting, which is counted from 0.
+    #[non_exhaustive]
+    Episodes { setting: usize, settings: usize, done: u64 },
     /// A line that the user should read now.
     Message(&'a str),
 }

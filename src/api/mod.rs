@@ -9,6 +9,7 @@ mod examples;
 mod figures;
 mod history;
 mod host;
+mod nines;
 pub mod parse;
 mod plan;
 mod playback;
@@ -47,6 +48,7 @@ pub use examples::Listing;
 pub use figures::{Figure, Layout};
 pub use history::{History, HistoryCheck, HistoryOptions};
 pub use host::{Host, Progress, Threads};
+pub use nines::{Nines, NinesSetting, Risk};
 pub use plan::{Destination, Existing, Plan};
 pub use playback::{Playback, PlaybackOptions};
 #[cfg(not(target_family = "wasm"))]

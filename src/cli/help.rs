@@ -5,7 +5,7 @@ use std::fmt::Write;
 /// The commands by what they are for, in the order in which a newcomer meets them.
 const GROUPS: &[(&str, &[&str])] = &[
     ("Scenarios", &["example", "list", "validate", "schema"]),
-    ("Runs", &["run", "sweep", "choose", "merge", "predict"]),
+    ("Runs", &["run", "sweep", "choose", "merge", "predict", "nines"]),
     ("Results", &["plot", "report"]),
     ("Tests", &["check", "shrink", "history"]),
     ("One run in detail", &["trace", "replay"]),
@@ -31,6 +31,12 @@ Examples:
   dynamo-sim choose slo.json --budget 40   the file's axes, with its expectations as bounds
 
 Exit status: 0 if some setting meets the bounds, 1 if all fail, 3 if that is undecided.";
+
+pub(super) const NINES: &str = "\
+Examples:
+  dynamo-sim nines tokens-and-repair                      an example with eight settings
+  dynamo-sim nines mine.json --precision 10%              narrower intervals
+  dynamo-sim nines mine.json --set failures.disk.afr=0.1  worse disks";
 
 pub(super) const CHECK: &str = "\
 Examples:

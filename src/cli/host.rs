@@ -123,6 +123,10 @@ impl Host for Terminal {
             }
             Progress::Time(_) if self.bar.length().is_some() => self.bar.tick(),
             Progress::Time(_) => {}
+            Progress::Episodes { setting, settings, done } if done.is_multiple_of(8) => {
+                self.show_line(&format!("setting {} of {settings}, {done} episodes", setting + 1));
+            }
+            Progress::Episodes { .. } => {}
             Progress::Shrinking { runs, operations, faults } => {
                 self.show_line(&format!("runs: {runs}; left: operations {operations}, faults {faults}"));
             }

@@ -14,6 +14,7 @@ mod host;
 mod list;
 mod load;
 mod merge;
+mod nines;
 mod out;
 mod panics;
 mod plot;
@@ -87,6 +88,9 @@ enum Command {
     Replay(replay::ReplayArguments),
     /// Predict staleness and latency by the WARS model, and compare with runs
     Predict(predict::PredictArguments),
+    /// Estimate durability and availability from failure rates
+    #[command(after_help = help::NINES)]
+    Nines(nines::NinesArguments),
     /// Check properties over many seeds with random faults
     #[command(after_help = help::CHECK)]
     Check(CheckArguments),
@@ -296,6 +300,7 @@ fn dispatch(command: Command) -> Result<u8, Stop> {
         Command::Trace(arguments) => trace::trace(&arguments),
         Command::Replay(arguments) => replay::replay(&arguments),
         Command::Predict(arguments) => predict::predict(&arguments),
+        Command::Nines(arguments) => nines::nines(&arguments),
         Command::Check(arguments) => check::check(&arguments),
         Command::Shrink(arguments) => shrink::shrink(&arguments),
         Command::Plot(arguments) => plot::plot(&arguments),

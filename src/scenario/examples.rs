@@ -73,6 +73,7 @@ const FILES: &[(&str, &str)] = files! {
     "thin-pipe.json"
     "three-regions.json"
     "three-zones.json"
+    "tokens-and-repair.json"
     "tombstone-forgotten.json"
     "tombstone-grace.json"
     "trace-replay.csv"

@@ -16,6 +16,7 @@ pub mod files;
 mod identity;
 pub mod json;
 mod layout;
+mod loss;
 pub mod metrics;
 pub mod names;
 pub mod needs;

@@ -3,6 +3,7 @@
 pub mod figures;
 mod html;
 pub mod junit;
+pub mod nines;
 mod numbers;
 pub mod page;
 pub mod playback;

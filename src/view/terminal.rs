@@ -4,6 +4,7 @@
 
 mod answer;
 mod harms;
+mod nines;
 mod numbers;
 mod operations;
 mod settings;
@@ -23,6 +24,7 @@ use crate::cluster::outcome::StepResult;
 use crate::measure::metrics::Unit;
 use crate::measure::number::plain;
 use crate::plot::apart;
+pub use nines::nines;
 use numbers::facts;
 use operations::operations;
 pub use sweep::sweep;

@@ -6,6 +6,7 @@ mod common;
 mod latency;
 mod load;
 mod metric;
+pub mod nines;
 mod settings;
 mod timeline;
 mod trade_off;

@@ -13,8 +13,11 @@ pub struct NumericAxis {
 
 impl NumericAxis {
     pub fn of(settings: &Settings, name: &str) -> Option<NumericAxis> {
-        let labels = settings.values(name);
-        let unit = AxisUnit::of(&labels)?;
+        NumericAxis::of_labels(name, &settings.values(name))
+    }
+
+    pub fn of_labels(name: &str, labels: &[String]) -> Option<NumericAxis> {
+        let unit = AxisUnit::of(labels)?;
         let units: &[(&str, f64)] = match unit {
             AxisUnit::None => &[("", 1.0)],
             AxisUnit::Ms => &[("µs", 1e-3), ("ms", 1.0), ("s", 1e3), ("min", 6e4), ("h", 3.6e6), ("days", 8.64e7)],
@@ -29,7 +32,11 @@ impl NumericAxis {
 
     /// Where a setting lies.
     pub fn place(&self, setting: &Setting) -> Option<f64> {
-        Some(self.unit.number(setting.value(&self.name))? / self.shown.1)
+        self.place_of(setting.value(&self.name))
+    }
+
+    pub fn place_of(&self, label: &str) -> Option<f64> {
+        Some(self.unit.number(label)? / self.shown.1)
     }
 
     /// Its name with the unit.

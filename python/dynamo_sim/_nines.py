@@ -1,0 +1,80 @@
+"""Durability and availability from failure rates."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Mapping
+from functools import cached_property
+from typing import Any
+
+from . import _native
+from ._play import Source, _jobs, _of, _stoppable, _what
+from ._results import Figure, Figures
+from ._table import Table, is_integer, is_number
+
+
+class Nines:
+    """The durability and availability of each setting.
+
+    `summary` is the JSON of `dynamo-sim nines`, and `figures` has one for each axis. `losses` has for each setting the
+    likeliest way to lose data as a scenario that `trace` takes, or None if no episode lost any.
+    """
+
+    def __init__(
+        self, summary: dict[str, Any], table: bytes, figures: Figures, losses: list[dict[str, Any] | None]
+    ) -> None:
+        self.summary = summary
+        self.figures = figures
+        self.losses = losses
+        self._csv = table
+
+    @property
+    def status(self) -> str:
+        """`held`, or `inconclusive` if some estimate cannot be trusted."""
+        return str(self.summary["status"])
+
+    @property
+    def settings(self) -> list[dict[str, Any]]:
+        """For each setting its `values`, and its estimates by metric; an inconclusive one is None."""
+        return list(self.summary["settings"])
+
+    @cached_property
+    def table(self) -> Table:
+        """A row for each setting and metric, with the ends of its interval."""
+        values = [setting["values"] for setting in self.settings]
+        texts = [axis for axis in values[0] if not all(is_number(of[axis]) for of in values)]
+        integers = [axis for axis in values[0] if all(is_integer(of[axis]) for of in values)]
+        return Table(self._csv, texts, integers)
+
+    def __repr__(self) -> str:
+        count = len(self.settings)
+        return f"<Nines of {self.summary['scenario']}: {count} setting{'' if count == 1 else 's'}, {self.status}>"
+
+    def _repr_html_(self) -> str:
+        return self.table._repr_html_()
+
+
+def nines(
+    scenario: Source,
+    *,
+    precision: float | str | None = None,
+    budget: int | None = None,
+    seed: int | None = None,
+    overrides: Mapping[str, Any] | None = None,
+    jobs: int | None = None,
+    out: str | os.PathLike[str] | None = None,
+    force: bool = False,
+) -> Nines:
+    """Estimates from the scenario's `failures` how likely each setting is to lose data or its quorums.
+
+    Episodes are added until every estimate has the `precision`, by default "20%", or the setting has had its `budget`, by
+    default 20,000 episodes. With `out`, the files of `dynamo-sim nines` are written into that directory; `force`
+    overwrites other results there. Raises `ScenarioError` and `OutputError`.
+    """
+    what = _what(scenario, overrides, _of(seed))
+    goal = (None if precision is None else str(precision), budget)
+    place = None if out is None else (os.fspath(out), force)
+    text, table, drawings, losses = _stoppable(lambda stop: _native.nines(what, goal, place, _jobs(jobs), stop))
+    figures = Figures((name, Figure(name, title, svg)) for name, title, svg in drawings)
+    return Nines(json.loads(text), table, figures, [None if loss is None else json.loads(loss) for loss in losses])

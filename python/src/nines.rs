@@ -1,0 +1,41 @@
+//! `nines`: what the command line writes.
+
+use std::path::PathBuf;
+
+use pyo3::prelude::*;
+
+use dynamo_sim::{Error, Existing, Figure, Layout, Scenario, parse};
+
+use crate::stop::Stop;
+use crate::what::What;
+
+/// JSON, CSV, the name, title and SVG of each figure, and the likeliest loss of each setting.
+type Estimates = (String, Vec<u8>, Vec<(String, String, String)>, Vec<Option<String>>);
+
+/// Does what `dynamo-sim nines` does. `goal` is the precision and the budget; `out` is a directory to write into, and
+/// whether to overwrite it. Returns `None` if it was stopped.
+#[pyfunction(name = "nines")]
+pub fn estimate(
+    py: Python<'_>,
+    what: What,
+    goal: (Option<String>, Option<u64>),
+    out: Option<(PathBuf, bool)>,
+    jobs: usize,
+    stop: &Stop,
+) -> PyResult<Option<Estimates>> {
+    stop.work(py, jobs, |host| {
+        let precision = goal.0.as_deref().map(parse::share).transpose()?;
+        let scenario = precision.into_iter().fold(what.scenario()?.host(host), Scenario::precision);
+        let scenario = goal.1.into_iter().fold(scenario, Scenario::budget);
+        let nines = match out {
+            Some((path, true)) => scenario.nines_into(Some(&path), Existing::Overwrite)?.0,
+            Some((path, false)) => scenario.nines_into(Some(&path), Existing::Refuse)?.0,
+            None => scenario.nines()?,
+        };
+        let drawing =
+            |figure: &Figure| Ok((figure.name().into(), figure.title().into(), figure.svg(&Layout::default())?));
+        let figures = nines.figures().iter().map(drawing).collect::<Result<_, Error>>()?;
+        let losses = nines.settings().map(|setting| setting.likeliest_loss_with_files_in(what.directory())).collect();
+        Ok((nines.json(), nines.csv(), figures, losses))
+    })
+}

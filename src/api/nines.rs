@@ -1,0 +1,218 @@
+//! Durability and availability from failure rates, by importance sampling.
+
+#[cfg(not(target_family = "wasm"))]
+mod files;
+
+use core::time::Duration;
+use std::ops::Range;
+use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use super::{Error, Figure, Host, Progress, Scenario, Status};
+pub use crate::campaign::nines::Risk;
+use crate::campaign::nines::{BUDGET_MAX, Episode, Experiment, Goal, Harm, Row, Runner};
+use crate::plot::Drawing;
+use crate::results::files::pretty;
+use crate::scenario::Loaded;
+use crate::view;
+
+/// The default precision.
+const PRECISION: f64 = 0.2;
+/// The finest precision. It takes millions of episodes.
+const PRECISION_MIN: f64 = 0.001;
+/// The default number of episodes for a setting.
+const BUDGET: u64 = 20_000;
+
+/// The durability and availability of each setting.
+pub struct Nines {
+    loaded: Loaded,
+    goal: Goal,
+    rows: Vec<Row>,
+}
+
+/// The nines of one setting. A risk is `None` if it is inconclusive, and a loss also if no disk fails.
+#[derive(Clone, Copy)]
+pub struct NinesSetting<'a>(&'a Row);
+
+impl Scenario {
+    /// Estimates from the scenario's `failures` how likely each setting is to lose data or its quorums.
+    ///
+    /// Episodes are added until every estimate has the [`precision`](Scenario::precision), by default 0.2, or the setting has
+    /// had its [`budget`](Scenario::budget), by default 20,000 episodes.
+    pub fn nines(&self) -> Result<Nines, Error> {
+        let (loaded, goal) = self.nines_goal()?;
+        self.estimate(loaded, goal, |_, _| Ok(()))
+    }
+
+    fn nines_goal(&self) -> Result<(Loaded, Goal), Error> {
+        self.refuse_a_choice()?;
+        let (precision, budget) = (self.goal.precision.unwrap_or(PRECISION), self.goal.budget.unwrap_or(BUDGET));
+        if !(PRECISION_MIN..=1.0).contains(&precision) {
+            return Err(self.error(format!("the precision of nines is from 0.1% to 100%, like 20% (got {precision})")));
+        }
+        if !(2..=BUDGET_MAX).contains(&budget) {
+            return Err(self.error(format!("the budget of nines is from 2 to {BUDGET_MAX} episodes (got {budget})")));
+        }
+        let (loaded, seeds) = self.loaded()?;
+        match seeds.unwrap_or((loaded.base.seed.0, loaded.base.seed.0)) {
+            (seed, last) if seed == last => Ok((loaded, Goal { precision, budget, seed })),
+            _ => Err(self.error("nines take one seed, which draws the ring and all episodes".into())),
+        }
+    }
+
+    /// `prepare` is called when all settings are known to be valid, before the first episode.
+    fn estimate(
+        &self,
+        loaded: Loaded,
+        goal: Goal,
+        prepare: impl FnOnce(&Loaded, &Goal) -> Result<(), Error>,
+    ) -> Result<Nines, Error> {
+        let experiment = |setting| Experiment::new(setting, &loaded.files, goal).map_err(|reason| self.error(reason));
+        loaded.settings.iter().try_for_each(|setting| experiment(setting).map(drop))?;
+        prepare(&loaded, &goal)?;
+        let mut rows = Vec::new();
+        for setting in &loaded.settings {
+            let (host, settings) = (&*self.host, loaded.settings.len());
+            let runner = Parallel { host, setting: rows.len(), settings, done: AtomicU64::new(0) };
+            let row = experiment(setting)?.run(&runner);
+            rows.push(row.map_err(|why| if host.is_stopped() { Error::interrupted() } else { Error::Bug(why) })?);
+        }
+        Ok(Nines { loaded, goal, rows })
+    }
+}
+
+/// Runs the episodes of a setting in a host.
+struct Parallel<'a> {
+    host: &'a dyn Host,
+    setting: usize,
+    settings: usize,
+    done: AtomicU64,
+}
+
+impl Runner for Parallel<'_> {
+    fn run(&self, numbers: Range<u64>, episode: &(dyn Fn(u64) -> Episode + Sync)) -> Result<Vec<Episode>, String> {
+        let Parallel { host, setting, settings, .. } = *self;
+        let episodes = host.map(&numbers.collect::<Vec<_>>(), |&number| {
+            let episode = host.guarded(|| episode(number)).map_err(|abort| Error::from(abort).reason())?;
+            let done = self.done.fetch_add(1, Ordering::Relaxed) + 1;
+            host.progress(Progress::Episodes { setting, settings, done });
+            Ok(episode)
+        });
+        // An episode that was cut by the stop must not count.
+        if host.is_stopped() { Err(String::new()) } else { episodes.into_iter().collect() }
+    }
+
+    fn is_stopped(&self) -> bool {
+        self.host.is_stopped()
+    }
+}
+
+impl Nines {
+    /// The name of the scenario.
+    pub fn name(&self) -> &str {
+        &self.loaded.name
+    }
+
+    /// `Inconclusive` if some estimate cannot be trusted, otherwise `Passed`.
+    pub fn status(&self) -> Status {
+        if self.rows.iter().all(|row| row.doubts.is_empty()) { Status::Passed } else { Status::Inconclusive }
+    }
+
+    /// The nines of each setting.
+    pub fn settings(&self) -> impl Iterator<Item = NinesSetting<'_>> {
+        self.rows.iter().map(NinesSetting)
+    }
+
+    /// A figure for each axis that has several values.
+    pub fn figures(&self) -> Vec<Figure> {
+        view::figures::nines::all(self.name(), &self.rows).into_iter().map(|one| Figure(Drawing::Chart(one))).collect()
+    }
+
+    /// Everything as one JSON object.
+    pub fn json(&self) -> String {
+        let Nines { loaded, goal, rows } = self;
+        pretty(&view::nines::json(&loaded.name, &hash(loaded), goal, rows, &loaded.notices))
+    }
+
+    /// A table with one number in each row.
+    pub fn csv(&self) -> Vec<u8> {
+        view::nines::csv(&crate::results::tables::axes(&self.loaded), &self.rows)
+    }
+
+    /// What the command line prints, in this many columns, with ANSI styles.
+    #[cfg(feature = "cli")]
+    pub fn text(&self, width: usize) -> String {
+        view::terminal::nines(&super::replay::title(&self.loaded, &self.loaded.notices, width), &self.goal, &self.rows)
+    }
+}
+
+fn hash(loaded: &Loaded) -> String {
+    format!("{:032x}", loaded.hash)
+}
+
+impl NinesSetting<'_> {
+    /// Each axis with its value here.
+    pub fn values(&self) -> &[(String, String)] {
+        &self.0.values
+    }
+
+    /// The chance of losing any data in a year.
+    pub fn any_loss(&self) -> Option<Risk> {
+        self.0.risk(Harm::Loss)
+    }
+
+    /// The expected share of the data that is lost in a year.
+    pub fn lost_share(&self) -> Option<Risk> {
+        self.0.risk(Harm::LostShare)
+    }
+
+    /// The share of time in which the reads of a key lack their quorum.
+    pub fn reads_without_quorum(&self) -> Option<Risk> {
+        self.0.risk(Harm::Reads)
+    }
+
+    /// The same for writes.
+    pub fn writes_without_quorum(&self) -> Option<Risk> {
+        self.0.risk(Harm::Writes)
+    }
+
+    /// The expected number of losses in a year.
+    pub fn losses_per_year(&self) -> Option<f64> {
+        self.0.losses_per_year
+    }
+
+    /// The mean share of the data that one loss takes.
+    pub fn loss_size(&self) -> Option<f64> {
+        self.0.loss_size
+    }
+
+    /// The mean time from the failure of a disk until all copies are restored.
+    pub fn repair_time(&self) -> Option<Duration> {
+        self.0.repair_time.map(|time| Duration::from_nanos(time.0))
+    }
+
+    /// The number of episodes that the estimates come from.
+    pub fn episodes(&self) -> u64 {
+        self.0.episodes
+    }
+
+    /// Why estimates are inconclusive; empty if none is.
+    pub fn doubts(&self) -> &[String] {
+        &self.0.doubts
+    }
+
+    /// Where the estimates depart from what the scenario says.
+    pub fn notes(&self) -> &[String] {
+        &self.0.notes
+    }
+
+    /// The likeliest way to lose data, as the text of a scenario; `None` if no episode lost any.
+    pub fn likeliest_loss(&self) -> Option<String> {
+        self.0.story.as_ref().map(ToString::to_string)
+    }
+
+    /// The same, where the scenario's data files are in this directory.
+    pub fn likeliest_loss_with_files_in(&self, directory: &Path) -> Option<String> {
+        self.0.story.as_ref().map(|story| story.with_files_in(directory).to_string())
+    }
+}

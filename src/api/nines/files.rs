@@ -1,0 +1,74 @@
+//! The directory of nines.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::Value as Json;
+
+use super::{Error, Goal, Loaded, Nines, Scenario, hash, view};
+use crate::api::{Existing, Layout, OutputError, write_file};
+use crate::results::files::sorted_entries;
+
+const SUMMARY: &str = "nines.json";
+const TABLE: &str = "nines.csv";
+
+impl Scenario {
+    /// Estimates the [`nines`](Scenario::nines) into a directory, by default `results/NAME/nines`: `nines.json`,
+    /// `nines.csv`, the figures, and the likeliest loss of each setting. Also returns the directory.
+    ///
+    /// Earlier nines of the same scenario and seed are replaced; anything else only with [`Existing::Overwrite`].
+    pub fn nines_into(&self, path: Option<&Path>, existing: Existing) -> Result<(Nines, PathBuf), Error> {
+        let (loaded, goal) = self.nines_goal()?;
+        let path = path.map_or_else(|| Path::new("results").join(&loaded.name).join("nines"), Path::to_path_buf);
+        let nines = self.estimate(loaded, goal, |loaded, goal| prepare(&path, existing, loaded, goal))?;
+        nines.write(&path, Path::new(self.source.name()).parent())?;
+        Ok((nines, path))
+    }
+}
+
+fn system(path: &Path) -> impl Fn(std::io::Error) -> OutputError {
+    move |error| OutputError { path: path.into(), reason: error.to_string() }
+}
+
+/// Makes the directory, and refuses one with other results.
+fn prepare(path: &Path, existing: Existing, loaded: &Loaded, goal: &Goal) -> Result<(), Error> {
+    std::fs::create_dir_all(path).map_err(system(path))?;
+    let earlier = std::fs::read(path.join(SUMMARY)).ok().and_then(|bytes| serde_json::from_slice::<Json>(&bytes).ok());
+    let is_same = earlier.is_some_and(|json| json["scenario_hash"] == hash(loaded) && json["seed"] == goal.seed);
+    if is_same || existing == Existing::Overwrite || sorted_entries(path).map_err(system(path))?.is_empty() {
+        return Ok(());
+    }
+    let reason =
+        "has other files than the nines of this scenario and seed; --force overwrites them, -o names another directory";
+    Err(OutputError { path: path.into(), reason: reason.into() }.into())
+}
+
+/// Whether nines write a file of this name for some scenario.
+fn is_ours(name: &str) -> bool {
+    let number = name.strip_prefix("loss-").and_then(|rest| rest.strip_suffix(".json"));
+    number.is_some_and(|number| number.parse::<u32>().is_ok())
+        || name.starts_with("nines-against-") && (name.ends_with(".svg") || name.ends_with(".png"))
+}
+
+impl Nines {
+    /// `data` is the directory of the scenario's data files.
+    fn write(&self, path: &Path, data: Option<&Path>) -> Result<(), Error> {
+        if path.join(SUMMARY).exists() {
+            for name in sorted_entries(path).map_err(system(path))?.iter().filter(|name| is_ours(name)) {
+                std::fs::remove_file(path.join(name)).map_err(system(&path.join(name)))?;
+            }
+        }
+        write_file(path.join(SUMMARY), self.json())?;
+        write_file(path.join(TABLE), self.csv())?;
+        let data = std::path::absolute(data.unwrap_or(Path::new("")).join(".")).map_err(system(path))?;
+        for row in &self.rows {
+            if let Some(story) = &row.story {
+                write_file(path.join(view::nines::story_file(row)), story.with_files_in(&data).to_string())?;
+            }
+        }
+        for figure in self.figures() {
+            write_file(path.join(format!("{}.svg", figure.name())), figure.svg(&Layout::default())?)?;
+            write_file(path.join(format!("{}.png", figure.name())), figure.png(&Layout::default())?)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,231 @@
+//! The scale model of a setting, in which the protocol repairs the failures of an episode.
+//!
+//! Data is scaled down, and throttles with it. So is time: a repair of hours would spend millions of events on gossip.
+//! Waits, transfers and long periods shrink by one factor, while messages and the protocol's timers of about a second do
+//! not. They are the only error of the model, and the factor is chosen so that they stay small against an episode.
+
+use std::cell::Cell;
+use std::sync::Arc;
+
+use super::episode::{Account, Episode, without_copying};
+use super::forcing::Draw;
+use super::quorums::Quorums;
+use super::ranges::Ranges;
+use crate::cluster::Simulation;
+use crate::cluster::known_keys::KnownKeys;
+use crate::cluster::observation::{Interest, Observation, Observer};
+use crate::cluster::precomputed::Precomputed;
+use crate::kernel::ids::NodeId;
+use crate::kernel::time::{SimTime, Span};
+use crate::protocol::disk::DiskFate;
+use crate::protocol::note::Note;
+use crate::ring::Layout;
+use crate::scenario::build::failures::{FailureKind, with_steps};
+use crate::scenario::build::run_config;
+use crate::scenario::decode::defaults;
+use crate::scenario::files::Files;
+use crate::scenario::spec::{
+    Cluster, Detector, Failures, Link, Map, Mechanism, OrNever, OrUnlimited, Ring, Select, Spec,
+};
+
+/// A period is not shortened below this, since it would cost events and gain no accuracy.
+const PERIOD_MIN: Span = Span::from_secs(1);
+/// Each episode places and loads all ranges.
+const RANGES_MAX: u32 = 1 << 17;
+/// Events between two looks at whether the episode is over.
+const SLICE: u64 = 256;
+
+/// A setting without clients and faults.
+pub struct Model<'a> {
+    /// In real time, with the seed of the ring.
+    pub spec: Spec,
+    files: &'a Files,
+    pub ranges: Ranges,
+    pub quorums: Quorums,
+    keys: KnownKeys,
+    texts: Vec<String>,
+    precomputed: Arc<Precomputed>,
+}
+
+impl<'a> Model<'a> {
+    /// # Errors
+    /// The setting makes no run, or has a ring that cannot be judged.
+    pub fn new(spec: &Spec, seed: u64, files: &'a Files) -> Result<Model<'a>, String> {
+        if spec.cluster.ring == Ring::Modulo {
+            return Err("cluster.ring: `nines` judges key ranges, and \"modulo\" has none".into());
+        }
+        let spec = idle(spec, seed);
+        let mut config = run_config(&spec, seed, files).map_err(|wrong| wrong.join("\n"))?.config;
+        let layout = Layout::new(config.ring.clone());
+        if layout.segments() > RANGES_MAX {
+            return Err(format!("cluster.ring: {} ranges (`nines` allows at most {RANGES_MAX})", layout.segments()));
+        }
+        let ranges = Ranges::new(&layout, data(&spec) > 0.0);
+        let (keys, texts) = ranges.keys();
+        config.keys = keys.clone();
+        let precomputed = Arc::new(Precomputed::of(&config));
+        Ok(Model { quorums: Quorums::of(&config), spec, files, ranges, keys, texts, precomputed })
+    }
+
+    /// A guess at the time to refill a node, in real nanoseconds: one source at its throttle.
+    pub fn guessed_copy_time(&self) -> f64 {
+        let of_node = data(&self.spec) * self.ranges.copies() as f64 / self.ranges.members.len() as f64;
+        let rounds = self.spec.cluster.anti_entropy.as_on().and_then(|repair| repair.every).map_or(0, |every| every.0);
+        let gossip = self.spec.cluster.membership.gossip_every.0.map_or(0, |every| every.0);
+        throttle(&self.spec).map_or(0.0, |throttle| of_node / throttle * 1e9) + rounds as f64 + gossip as f64
+    }
+
+    /// The setting in which a second stands for `factor` seconds.
+    pub fn scaled(&self, factor: f64) -> Spec {
+        let mut spec = self.spec.clone();
+        let data = data(&spec);
+        let rate = |throttle: f64| (data > 0.0).then(|| throttle * factor * self.ranges.bytes() / data);
+        let period = |period: Span| Span((period.0 as f64 / factor) as u64).max(period.min(PERIOD_MIN));
+        let cluster = &mut spec.cluster;
+        cluster.transfer.throttle = cluster.transfer.throttle.and_then(rate);
+        cluster.transfer.batch = 1;
+        cluster.membership.gossip_every.0 = cluster.membership.gossip_every.0.map(period);
+        if let Mechanism::On(repair) = &mut cluster.anti_entropy {
+            (repair.every, repair.throttle) = (repair.every.map(period), repair.throttle.and_then(rate));
+        }
+        spec
+    }
+
+    /// Simulates an episode in a [scaled](Model::scaled) setting. It is cut when `is_stopped` says so.
+    pub fn episode(&self, scaled: &Spec, draw: &Draw, seed: u64, is_stopped: &dyn Fn() -> bool) -> Episode {
+        if draw.failures.iter().all(|failure| failure.kind == FailureKind::Machine) {
+            return without_copying(&self.ranges, &self.quorums, draw);
+        }
+        let (mut spec, places) = with_steps(scaled, &draw.failures, Span::MAX);
+        spec.duration = Some(draw.horizon);
+        let mut config = run_config(&spec, seed, self.files).expect("the setting has made a run before").config;
+        // Every episode has the same ring, and its own delays and phases.
+        config.ring.seed = self.spec.seed.0;
+        (config.keys, config.texts) = (self.keys.clone(), self.texts.clone());
+        config.precomputed = Arc::clone(&self.precomputed);
+        let is_over = Cell::new(false);
+        let mut watch = Watch {
+            account: Account::new(&self.ranges, &self.quorums, draw),
+            serving: (0..self.ranges.owned.len()).collect(),
+            is_up: vec![true; places.len()],
+            places,
+            is_over: &is_over,
+        };
+        {
+            let mut observers: [&mut dyn Observer; 1] = [&mut watch];
+            let mut simulation = Simulation::new(&config, &mut observers);
+            while simulation.steps(SLICE) && !is_over.get() && !is_stopped() {}
+        }
+        watch.account.finish()
+    }
+}
+
+/// The bytes of one copy of all data.
+pub fn data(spec: &Spec) -> f64 {
+    spec.failures.as_ref().and_then(|failures| failures.data).map_or(0.0, |size| size.0 as f64)
+}
+
+/// The throttle of the mechanism that refills a node, in bytes a second.
+pub fn throttle(spec: &Spec) -> Option<f64> {
+    match spec.failures.as_ref().is_some_and(Failures::replaces) {
+        true => spec.cluster.transfer.throttle,
+        false => spec.cluster.anti_entropy.as_on()?.throttle,
+    }
+}
+
+/// The setting without clients and faults, without what does nothing while nobody writes, and without limits that would
+/// apply to the simulated keys instead of the real data.
+fn idle(spec: &Spec, seed: u64) -> Spec {
+    let mut spec = Spec {
+        warmup: Span::ZERO,
+        duration: None,
+        settle: Span::ZERO,
+        keys: Map(Vec::new()),
+        clients: Vec::new(),
+        script: Vec::new(),
+        chaos: None,
+        windows: Map(Vec::new()),
+        measure: defaults(),
+        expect: Vec::new(),
+        ..spec.single(seed)
+    };
+    spec.network.bandwidth = OrUnlimited(None);
+    spec.network.links.retain(is_between_nodes);
+    spec.network.links.iter_mut().for_each(|link| link.bandwidth = link.bandwidth.as_ref().map(|_| OrUnlimited(None)));
+    let Cluster { storage, hints, anti_entropy, detector, membership, .. } = &mut spec.cluster;
+    (*storage, *hints) = (defaults(), Mechanism::Off);
+    if spec.failures.as_ref().is_some_and(Failures::replaces) {
+        // A transfer leaves nothing to repair, and times its sources out by itself.
+        (*anti_entropy, *detector) = (Mechanism::Off, quiet_detector());
+    } else if !matches!(detector, Detector::Gossiped { .. }) {
+        membership.gossip_every = OrNever(None);
+    }
+    spec
+}
+
+/// A detector that sends nothing while no request fails.
+pub fn quiet_detector() -> Detector {
+    Detector::Local { failures: 1, retry_every: Span::from_secs(1) }
+}
+
+fn is_between_nodes(link: &Link) -> bool {
+    fn names_nodes(part: &Select) -> bool {
+        match part {
+            Select::Client(_) | Select::Clients | Select::Replicas(_) => false,
+            Select::Some(_, of) => names_nodes(of),
+            Select::Node(_) | Select::All | Select::Rack(_) | Select::Region(_) => true,
+        }
+    }
+    link.between.iter().flatten().chain(&link.from).chain(&link.to).flat_map(|end| &end.0).all(names_nodes)
+}
+
+/// Reports a run to the account of its episode.
+struct Watch<'a> {
+    account: Account<'a>,
+    /// By node: the initial member in whose place it is.
+    places: Vec<usize>,
+    /// By place: the node that the ring has there.
+    serving: Vec<usize>,
+    is_up: Vec<bool>,
+    is_over: &'a Cell<bool>,
+}
+
+impl Watch<'_> {
+    fn set_up(&mut self, now: Span, node: usize, is_up: bool) {
+        self.is_up[node] = is_up;
+        let place = self.places[node];
+        self.account.set_serving(now, place, self.is_up[self.serving[place]]);
+    }
+}
+
+impl Observer for Watch<'_> {
+    fn interest(&self) -> Interest {
+        Interest { changes: true, faults: true, ..Interest::default() }
+    }
+
+    fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
+        let now = Span(now.0);
+        match *observation {
+            Observation::Node { node, note: Note::Applied { key, .. }, .. } => {
+                self.account.on_copy(now, self.places[node.index()], key.0);
+            }
+            Observation::Down { node, .. } => self.set_up(now, node.index(), false),
+            Observation::Up { node, .. } => self.set_up(now, node.index(), true),
+            Observation::DataLost { node, crash: Some(DiskFate::Lost), .. } => {
+                self.account.on_disk_lost(now, self.places[node.index()]);
+            }
+            // A replacement serves from the moment at which the first node has it in its ring.
+            Observation::Placed { placement, .. } => {
+                for node in self.serving.len()..self.places.len() {
+                    let place = self.places[node];
+                    if node > self.serving[place] && placement.ring.is_member(NodeId(node as u32)) {
+                        self.serving[place] = node;
+                        self.account.set_serving(now, place, self.is_up[node]);
+                    }
+                }
+            }
+            _ => return,
+        }
+        self.is_over.set(self.account.is_over());
+    }
+}

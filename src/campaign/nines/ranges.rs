@@ -1,0 +1,123 @@
+//! The key ranges of a ring: who owns each, and the few keys that stand for its data.
+//!
+//! A throttle sends a batch and then waits for as long as the batch takes, so a key arrives at the start of its time. A
+//! range is therefore a row of keys: one for each piece, with that piece's size, and an empty one at the end. The arrival
+//! of a key proves that the piece before it is complete, and the last one that the whole range is.
+
+use std::collections::BTreeMap;
+
+use crate::cluster::known_keys::{FirstValue, KnownKeys, Literal, Place};
+use crate::kernel::ids::{KeyId, SegmentId};
+use crate::ring::Layout;
+
+/// The ring has at least so many pieces for each member.
+const PIECES_PER_MEMBER: f64 = 4.0;
+/// A piece has up to so many steps of size.
+const STEPS: f64 = 32.0;
+/// A step is large against the headers of a key.
+const STEP_BYTES: usize = 512;
+/// About what a key adds to its value in a batch.
+const HEADER_BYTES: usize = 50;
+
+/// A part of the ring with one preference list.
+#[derive(Clone, Debug)]
+pub struct KeyRange {
+    /// Indices of nodes.
+    pub owners: Vec<usize>,
+    /// Of all data.
+    pub share: f64,
+    pub position: u128,
+    pub keys: std::ops::Range<u32>,
+}
+
+/// A key that stands for a part of a range.
+#[derive(Clone, Copy, Debug)]
+pub struct Sample {
+    pub range: usize,
+    /// The share of all data that is lost with it.
+    pub share: f64,
+    pub bytes: usize,
+}
+
+#[derive(Clone, Debug)]
+pub struct Ranges {
+    pub all: Vec<KeyRange>,
+    /// Indexed by key.
+    pub samples: Vec<Sample>,
+    /// By node: the ranges that it owns.
+    pub owned: Vec<Vec<usize>>,
+    /// Indices of the initial members.
+    pub members: Vec<usize>,
+}
+
+impl Ranges {
+    /// The ranges of the initial ring. Without data each has one empty key.
+    pub fn new(layout: &Layout, has_data: bool) -> Ranges {
+        let members = &layout.config().initial_members;
+        let ring = layout.initial_ring(members);
+        let largest_piece = (1.0 / (PIECES_PER_MEMBER * members.len() as f64)).min(2.0 / f64::from(layout.segments()));
+        let (mut all, mut samples) = (Vec::new(), Vec::new());
+        let mut owned = vec![Vec::new(); layout.config().nodes.len()];
+        for segment in (0..layout.segments()).map(SegmentId) {
+            let (range, share, first) = (all.len(), layout.share_of(segment), samples.len() as u32);
+            if has_data {
+                let pieces = (share / largest_piece).ceil().max(1.0);
+                let (share, last) = (share / pieces, pieces as usize);
+                let bytes = (share / largest_piece * STEPS).round() as usize * STEP_BYTES;
+                // On average half of the piece that is on its way has arrived.
+                samples.extend((0..=last).map(|key| Sample {
+                    range,
+                    share: if key == 0 || key == last { share / 2.0 } else { share },
+                    bytes: if key == last { 0 } else { bytes },
+                }));
+            } else {
+                samples.push(Sample { range, share, bytes: 0 });
+            }
+            let owners: Vec<usize> =
+                ring.replicas_of(segment, ring.replicas()).iter().map(|node| node.index()).collect();
+            owners.iter().for_each(|&owner| owned[owner].push(range));
+            all.push(KeyRange {
+                owners,
+                share,
+                position: layout.middle_of(segment),
+                keys: first..samples.len() as u32,
+            });
+        }
+        Ranges { all, samples, owned, members: members.iter().map(|node| node.index()).collect() }
+    }
+
+    /// The number of copies of a key.
+    pub fn copies(&self) -> usize {
+        self.all[0].owners.len()
+    }
+
+    /// The size of one copy of all keys, as a throttle counts it.
+    pub fn bytes(&self) -> f64 {
+        self.samples.iter().map(|sample| (sample.bytes + HEADER_BYTES) as f64).sum()
+    }
+
+    /// The keys of a run, and the texts that are their values. The keys of a range share one position, so that the tokens
+    /// of spares do not part them and they travel in order.
+    pub fn keys(&self) -> (KnownKeys, Vec<String>) {
+        let (mut keys, mut by_size) = (KnownKeys::default(), BTreeMap::<usize, Vec<KeyId>>::new());
+        keys.add_counted("k", self.samples.len() as u32);
+        for (sample, key) in self.samples.iter().zip((0..).map(KeyId)) {
+            keys.put(key, Place::At(self.all[sample.range].position));
+            by_size.entry(sample.bytes).or_default().push(key);
+        }
+        let mut texts = Vec::new();
+        for (bytes, of_this_size) in by_size {
+            keys.preload(of_this_size, FirstValue::Literal(Literal::Text(texts.len() as u32)));
+            texts.push("x".repeat(bytes));
+        }
+        (keys, texts)
+    }
+
+    /// The ranges that at least one of these nodes owns, each once.
+    pub fn of_any<'a>(&'a self, nodes: &'a [usize]) -> impl Iterator<Item = &'a KeyRange> {
+        nodes.iter().flat_map(move |&node| {
+            let ranges = self.owned[node].iter().map(|&range| &self.all[range]);
+            ranges.filter(move |range| range.owners.iter().find(|owner| nodes.contains(owner)) == Some(&node))
+        })
+    }
+}

@@ -1,0 +1,151 @@
+//! A series of episodes with one aim: its estimates, how far they can be trusted, and when it has run long enough.
+//!
+//! A cycle is the healthy time before an episode and the episode. A rate is the ratio of harm to time over all cycles, and
+//! its error follows by the delta method (Goyal et al., "A Unified Framework for Simulating Markovian Models of Highly
+//! Dependable Systems", 1992).
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use super::episode::{Episode, Harm, Loss};
+use crate::scenario::build::failures::FailureKind;
+
+/// The quantile of the normal distribution for a 95 % interval.
+const Z: f64 = 1.96;
+/// With a smaller effective sample size, the variance is too uncertain for an interval.
+pub const EFFECTIVE_MIN: f64 = 50.0;
+/// The size of the first round of episodes.
+const FIRST_ROUND: u64 = 64;
+/// The most episodes whose outcomes are in memory together.
+const ROUND_MAX: u64 = 1 << 16;
+
+/// The sums of one harm.
+#[derive(Clone, Copy, Default, Debug)]
+struct Sums {
+    total: f64,
+    squares: f64,
+    /// Of its products with the lengths of the cycles.
+    products: f64,
+}
+
+/// Harm in a nanosecond.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct Rate {
+    pub value: f64,
+    /// Half of the 95 % interval, as a share of the value.
+    pub error: f64,
+    /// So many episodes of equal harm would say as much: (Σy)² / Σy².
+    pub effective: f64,
+}
+
+#[derive(Clone, Debug)]
+pub struct Series {
+    /// What it is asked for.
+    pub harms: Vec<Harm>,
+    /// The mean time to the next failure of a healthy cluster, in nanoseconds.
+    healthy: f64,
+    pub episodes: u64,
+    /// Episodes that were cut.
+    pub unfinished: u64,
+    cycles: Sums,
+    weights: Sums,
+    sums: [Sums; 4],
+    /// Of the episodes that began with a disk: their weights, and their weighted lengths.
+    repairs: (f64, f64),
+    /// By range: the weight of its losses, and the first of them.
+    losses: BTreeMap<usize, (f64, Loss)>,
+}
+
+impl Series {
+    pub fn new(harms: &[Harm], total_rate: f64) -> Series {
+        let (sums, losses) = (Sums::default(), BTreeMap::new());
+        Series {
+            harms: harms.to_vec(),
+            healthy: 1.0 / total_rate,
+            episodes: 0,
+            unfinished: 0,
+            cycles: sums,
+            weights: sums,
+            sums: [sums; 4],
+            repairs: (0.0, 0.0),
+            losses,
+        }
+    }
+
+    /// Runs rounds of episodes until all rates have this precision, or the budget is spent. The size of a round depends
+    /// only on the rounds before, so it does not matter how `run` shares the work.
+    pub fn run<E>(
+        &mut self,
+        precision: f64,
+        budget: u64,
+        mut run: impl FnMut(Range<u64>) -> Result<Vec<Episode>, E>,
+    ) -> Result<(), E> {
+        let mut round = FIRST_ROUND;
+        while self.episodes < budget && self.unfinished == 0 {
+            run(self.episodes..budget.min(self.episodes + round))?.into_iter().for_each(|episode| self.add(episode));
+            let growth = |&harm: &Harm| {
+                let Some(Rate { error, effective, .. }) = self.rate(harm) else { return f64::INFINITY };
+                (error * error / (precision * precision)).max(EFFECTIVE_MIN / effective)
+            };
+            let growth = self.harms.iter().map(growth).fold(0.0, f64::max);
+            if growth <= 1.0 && self.has_fair_weights() {
+                break;
+            }
+            let more = (growth - 1.0).clamp(0.1, 1.0) * self.episodes as f64;
+            round = (more as u64).clamp(FIRST_ROUND / 4, ROUND_MAX);
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, episode: Episode) {
+        self.episodes += 1;
+        let Episode { first, length: Some(length), weight, harms, loss } = episode else {
+            self.unfinished += 1;
+            return;
+        };
+        let cycle = self.healthy + weight * length;
+        let pairs = self.sums.iter_mut().zip(harms).chain([(&mut self.cycles, cycle), (&mut self.weights, weight)]);
+        for (sums, value) in pairs {
+            sums.total += value;
+            sums.squares += value * value;
+            sums.products += value * cycle;
+        }
+        if first == FailureKind::Disk {
+            self.repairs = (self.repairs.0 + weight, self.repairs.1 + weight * length);
+        }
+        if let Some(loss) = loss {
+            self.losses.entry(loss.range).or_insert((0.0, loss)).0 += harms[Harm::Loss as usize];
+        }
+    }
+
+    /// The rate of a harm; `None` if no episode had any.
+    pub fn rate(&self, harm: Harm) -> Option<Rate> {
+        let Sums { total, squares, products } = self.sums[harm as usize];
+        let value = total / self.cycles.total;
+        let residuals = (squares - 2.0 * value * products + value * value * self.cycles.squares).max(0.0);
+        (squares > 0.0).then(|| Rate { value, error: Z * residuals.sqrt() / total, effective: total * total / squares })
+    }
+
+    /// The mean of the weights, which is 1 in expectation, and its standard error.
+    pub fn mean_weight(&self) -> (f64, f64) {
+        let count = (self.episodes - self.unfinished).max(1) as f64;
+        let mean = self.weights.total / count;
+        (mean, ((self.weights.squares / count - mean * mean).max(0.0) / count).sqrt())
+    }
+
+    /// Whether the mean weight is 1 within its error. If not, the paths that matter most have not been seen.
+    pub fn has_fair_weights(&self) -> bool {
+        let (mean, error) = self.mean_weight();
+        (mean - 1.0).abs() <= 4.0 * error + 0.01
+    }
+
+    /// The mean length of an episode that begins with the failure of a disk, in nanoseconds.
+    pub fn repair_time(&self) -> Option<f64> {
+        (self.repairs.0 > 0.0).then(|| self.repairs.1 / self.repairs.0)
+    }
+
+    /// A loss of the range whose losses have the most weight.
+    pub fn likeliest_loss(&self) -> Option<&Loss> {
+        self.losses.values().max_by(|one, other| one.0.total_cmp(&other.0)).map(|(_, loss)| loss)
+    }
+}

@@ -1,0 +1,38 @@
+//! The script of a key that is lost: a write, the failures of its owners' disks, and a read that finds nothing.
+
+use serde_json::json;
+
+use super::build::failures::Failure;
+use super::decode::{Decode, decoded};
+use super::spec::{Position, Spec};
+use super::world::World;
+use crate::kernel::time::Span;
+
+impl Spec {
+    /// The scenario in which a key at this position is written at the start, and read a second after the last of these
+    /// nodes has come back with an empty disk.
+    pub(crate) fn losing_a_key(self, position: Position, failures: &[Failure]) -> Spec {
+        let world = World::of(&self);
+        let names: Vec<&str> = failures.iter().map(|failure| world.nodes[failure.node].name.as_str()).collect();
+        let write = json!({ "name": "write", "at": "0s", "client": "user", "put": { "key": "K", "value": "v1" } });
+        let crashes = failures.iter().zip(&names).zip(1..).map(|((failure, name), number)| {
+            json!({
+                "name": format!("disk-{number}"), "at": failure.at.encode(), "for": failure.down_for.encode(),
+                "crash": { "nodes": name, "disk": "lost" },
+            })
+        });
+        let at = failures.iter().map(Failure::until).max().unwrap_or_default() + Span::from_secs(1);
+        let read = json!({
+            "name": "read", "at": at.encode(), "client": "user", "get": { "key": "K" }, "expect": { "values": ["v1"] },
+        });
+        Spec {
+            about: format!(
+                "The key K is lost: the disks of its owners ({}) fail before it is copied.",
+                names.join(", ")
+            ),
+            keys: decoded(&json!({ "K": { "at": position.encode() } })).expect("a position is read as it is written"),
+            script: decoded(&[write].into_iter().chain(crashes).chain([read]).collect()).expect("the steps are valid"),
+            ..self
+        }
+    }
+}

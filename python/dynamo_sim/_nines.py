@@ -68,8 +68,8 @@ def nines(
 ) -> Nines:
     """Estimates from the scenario's `failures` how likely each setting is to lose data or its quorums.
 
-    Episodes are added until every estimate has the `precision`, by default "20%", or the setting has had its `budget`, by
-    default 20,000 episodes. With `out`, the files of `dynamo-sim nines` are written into that directory; `force`
+    Episodes are added until every estimate has the `precision`, by default "20%", or the setting has had its `budget`,
+    by default 20,000 episodes. With `out`, the files of `dynamo-sim nines` are written into that directory; `force`
     overwrites other results there. Raises `ScenarioError` and `OutputError`.
     """
     what = _what(scenario, overrides, _of(seed))

@@ -145,6 +145,17 @@ fn a_load_is_no_choice_to_dominate() {
     assert_eq!(both.answer().map(|answer| answer.best), Some(vec![0, 3]), "one for each load");
 }
 
+#[test]
+fn a_large_sweep_names_a_few_of_the_settings_that_dominate_one() {
+    let tiny = r#"{ "version": 1, "duration": "100ms", "cluster": { "nodes": 3, "versioning": "dotted" },
+      "clients": [ { "name": "users", "arrival": { "open": { "rate": "500/s" } }, "mix": { "get": 1 } } ] }"#;
+    let delays = (1..=14).map(|step| format!("{step}ms"));
+    let scenario = Scenario::from_text(tiny).and_then(|tiny| tiny.axis("delay", "network.within_region", delays));
+    let found = frontier(&swept(&scenario.expect("it is valid").seeds(5)));
+    assert_eq!((&found.best[..], found.dominated.len()), (&[0][..], 13));
+    assert_eq!(found.dominated[12].by, (0..10).collect::<Vec<u32>>(), "all would be quadratic");
+}
+
 /// `slo.json` with one setting for each way to come out.
 fn slo_in_short() -> Scenario {
     let points = [[3, 1, 1], [3, 1, 2], [3, 2, 2]].map(|[n, r, w]| {

@@ -141,6 +141,34 @@ fn results_of_every_release_are_plotted_and_reported() {
 }
 
 #[test]
+fn the_advice_for_an_earlier_format_is_computed_from_its_runs() {
+    let folder = with_data();
+    let axis = r#""seeds": 8, "axes": [ { "name": "r", "path": "cluster.replication.r", "values": [1, 3] } ]"#;
+    let text = WITH_DATA.replace(r#""seeds": 8"#, axis);
+    folder.write("data.json", &text);
+    folder.write(
+        "plain.json",
+        text.replace(r#"{ "samples": { "file": "delays.csv" } }"#, r#"{ "exponential": { "mean": "1ms" } }"#),
+    );
+    for name in ["data", "plain"] {
+        folder.ok(&format!("sweep {name}.json --require get.latency.p50<1s -o {name}"));
+        let open = || dynamo_sim::Results::open(folder.join(name)).expect("it opens");
+        let (current, mut summary) = (open(), folder.json(&format!("{name}/summary.json")));
+        summary
+            .as_object_mut()
+            .expect("an object")
+            .retain(|key, _| !["harms", "answer", "frontier"].contains(&&key[..]));
+        folder.write(&format!("{name}/summary.json"), summary.to_string());
+        folder.edit_manifest(name, |manifest| manifest["format"] = json!(3));
+        let earlier = open();
+        assert!(current.frontier().is_some_and(|frontier| frontier.dominated.len() == 1), "{:?}", current.frontier());
+        assert_eq!((earlier.frontier(), earlier.harms()), (current.frontier(), current.harms()));
+        // The bounds are unknown without the data file.
+        assert_eq!(earlier.answer().map(|answer| answer.best), (name == "plain").then(|| vec![0]));
+    }
+}
+
+#[test]
 fn results_of_another_version_open_unless_their_format_is_a_later_one() {
     for release in RELEASES {
         let folder = Folder::of(release);

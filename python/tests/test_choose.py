@@ -41,8 +41,8 @@ def test_choose_names_the_cheapest_setting_and_writes_the_files_of_the_command(t
     assert stale["total"] == sum(run["stale.reads"] for run in choice.runs if run["setting"] == 0) > 0
     assert stale["low"] < stale["fraction"] < stale["high"]
     options = [word for bound in BOUNDS for word in ("--require", bound)]
-    command = [sys.executable, "-m", "dynamo_sim", "choose", file, *options, "--budget", "12", "-q", "-o", tmp_path / "command"]
-    subprocess.run(command, check=True)
+    options += ["--budget", "12", "-q", "-o", tmp_path / "command"]
+    subprocess.run([sys.executable, "-m", "dynamo_sim", "choose", file, *options], check=True)
     assert contents(choice.save(tmp_path / "saved")) == contents(tmp_path / "command")
 
 

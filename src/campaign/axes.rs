@@ -46,6 +46,26 @@ impl Role {
     }
 }
 
+/// What the settings of an axis share. Finding it out for each of them would be quadratic in its points.
+#[derive(Clone, Debug)]
+pub struct AxisRole {
+    name: String,
+    role: Role,
+    sets_only_quorums: bool,
+}
+
+impl AxisRole {
+    /// One for each axis.
+    pub fn all(axes: &[Axis]) -> Vec<AxisRole> {
+        let one = |axis: &Axis| AxisRole {
+            name: axis.name.to_string(),
+            role: Role::of(axis),
+            sets_only_quorums: sets_only_quorums(axis),
+        };
+        axes.iter().map(one).collect()
+    }
+}
+
 /// A setting as it competes with others.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Contender {
@@ -62,19 +82,20 @@ pub struct Contender {
 
 impl Contender {
     /// The setting with these labels, one for each axis.
-    pub fn new(axes: &[Axis], labels: &[String], replication: Replication, promises: Vec<Promise>) -> Contender {
-        let described = |is_wanted: &dyn Fn(&Axis) -> bool| {
+    pub fn new(axes: &[AxisRole], labels: &[String], replication: Replication, promises: Vec<Promise>) -> Contender {
+        let described = |is_wanted: &dyn Fn(&AxisRole) -> bool| {
             let values = axes.iter().zip(labels).filter(|(axis, _)| is_wanted(axis));
             values.map(|(axis, label)| format!("{}={label}", axis.name)).collect::<Vec<_>>().join(" ")
         };
         let Replication { n, r, w, .. } = replication;
-        let quorum = if axes.iter().any(sets_only_quorums) { format!("N={n} R={r} W={w}") } else { String::new() };
-        let name = format!("{quorum} {}", described(&|axis| !sets_only_quorums(axis))).trim().to_string();
-        let varies_replication = axes.iter().any(|axis| Role::of(axis) == Role::Replication);
+        let quorum =
+            if axes.iter().any(|axis| axis.sets_only_quorums) { format!("N={n} R={r} W={w}") } else { String::new() };
+        let name = format!("{quorum} {}", described(&|axis| !axis.sets_only_quorums)).trim().to_string();
+        let varies_replication = axes.iter().any(|axis| axis.role == Role::Replication);
         Contender {
             name: if name.is_empty() { format!("N={n} R={r} W={w}") } else { name },
-            load: described(&|axis| Role::of(axis) == Role::Load),
-            conditions: described(&|axis| match Role::of(axis) {
+            load: described(&|axis| axis.role == Role::Load),
+            conditions: described(&|axis| match axis.role {
                 Role::Replication => false,
                 Role::Load => true,
                 Role::Other => varies_replication,
@@ -88,11 +109,12 @@ impl Contender {
     /// # Errors
     /// What makes no run although no rule forbids it.
     pub fn all(loaded: &Loaded, seed: u64) -> Result<Vec<Contender>, String> {
+        let roles = AxisRole::all(&loaded.base.sweep.axes);
         let settings = loaded.settings.iter().map(|setting| {
             let config =
                 build::run_config(&setting.spec, seed, &loaded.files).map_err(|wrong| wrong.join("\n"))?.config;
             let labels: Vec<String> = setting.values.iter().map(|value| value.value.label()).collect();
-            Ok(Contender::new(&loaded.base.sweep.axes, &labels, Replication::of(&config), Promise::of_clients(&config)))
+            Ok(Contender::new(&roles, &labels, Replication::of(&config), Promise::of_clients(&config)))
         });
         settings.collect()
     }

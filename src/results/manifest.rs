@@ -94,7 +94,7 @@ pub(super) fn other_runs(manifest: &Json, runs: &Provenance) -> Option<String> {
     Some(if build(manifest) != runs.build() {
         format!("results of {}, not of {}", build(manifest), runs.build())
     } else if manifest["scenario_hash"] != header.scenario_hash {
-        "results of another scenario, or with other --set values".into()
+        "results of another scenario, or with other --set values or bounds".into()
     } else if let Some(files) = changed_files(data(manifest).as_ref(), runs.data.as_ref()) {
         format!("results that were run with other data in {files}")
     } else if sampling_of(&manifest["sampling"]) != runs.sampling {

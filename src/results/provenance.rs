@@ -78,7 +78,7 @@ impl Header {
             return Some(format!("it was written by {}, and this is {}", self.program, other.program));
         }
         if self.scenario_hash != other.scenario_hash {
-            return Some("it is from another scenario, or has other --set values".into());
+            return Some("it is from another scenario, or has other --set values or bounds".into());
         }
         let seeds = |header: &Header| format!("{}..{}", header.seeds.0, header.seeds.1);
         (self.seeds != other.seeds).then(|| format!("it has the seeds {}, not {}", seeds(self), seeds(other)))

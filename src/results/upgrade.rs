@@ -9,7 +9,7 @@ use super::advice;
 use super::reader::{Row as Cells, SweepFiles};
 use crate::campaign::Replication;
 use crate::campaign::advice::Advice;
-use crate::campaign::axes::Contender;
+use crate::campaign::axes::{AxisRole, Contender};
 use crate::campaign::bounds::{Requirement, requirements};
 use crate::campaign::evidence::{ALL, Evidence, Questions};
 use crate::campaign::expect::expectations;
@@ -80,7 +80,7 @@ fn setup(sweep: &SweepFiles) -> Option<Setup> {
     });
     // Results do not hold the data files of a scenario. Without them its bounds are unknown, but not its axes.
     whole.or_else(|| {
-        let axes = draft?.base()?.sweep.axes;
+        let axes = AxisRole::all(&draft?.base()?.sweep.axes);
         let contender = |setting: &Json| {
             let labels = setting["values"].as_object()?.values().map(|label| label.as_str().map(String::from));
             let [n, r, w] = ["n", "r", "w"].map(|name| setting[name].as_u64().and_then(|count| count.try_into().ok()));

@@ -52,6 +52,7 @@ pub mod swarm;
 mod sweep_notices;
 pub mod wording;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -184,16 +185,13 @@ impl Campaign {
     /// What makes no run although no rule forbids it.
     pub fn first_runs(&self) -> Result<(Vec<Replication>, Vec<String>), String> {
         let mut notices = self.loaded.notices.clone();
+        let mut known: BTreeSet<String> = notices.iter().cloned().collect();
         let mut replication = Vec::new();
         for setting in 0..self.loaded.settings.len() {
             let (config, mut more) = self.config(setting, self.seeds.0)?;
             more.extend(outlook::overload(&config));
             replication.push(Replication::of(&config));
-            for notice in more {
-                if !notices.contains(&notice) {
-                    notices.push(notice);
-                }
-            }
+            notices.extend(more.into_iter().filter(|notice| known.insert(notice.clone())));
         }
         Ok((replication, notices))
     }

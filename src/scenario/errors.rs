@@ -3,6 +3,7 @@
 //! All errors are reported at once, at most twenty of them; the rest is counted. A path here is the
 //! path that `--set` and a sweep take, so that an error can be answered by copying it.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
@@ -38,6 +39,7 @@ pub struct Errors {
     problems: Vec<Problem>,
     uncounted: usize,
     notices: Vec<String>,
+    noticed: BTreeSet<String>,
     path: Vec<String>,
 }
 
@@ -108,13 +110,15 @@ impl Errors {
 
     /// Records an error about a path of a tree.
     pub fn error_in(&mut self, tree: &Node, path: &str, message: impl Into<String>) {
-        self.error_at(path.to_string(), paths::nearest_place(tree, path), message);
+        // Finding a place takes a search through each list on the way.
+        let origin = if self.is_full() { &Origin::Nowhere } else { paths::nearest_place(tree, path) };
+        self.error_at(path.to_string(), origin, message);
     }
 
     /// Records a notice, once.
     pub fn notice(&mut self, text: impl Into<String>) {
         let text = text.into();
-        if !self.notices.contains(&text) {
+        if self.noticed.insert(text.clone()) {
             self.notices.push(text);
         }
     }

@@ -132,6 +132,15 @@ impl Node {
         }
     }
 
+    /// The number of values in it, itself included.
+    pub(super) fn value_count(&self) -> u64 {
+        1 + match &self.value {
+            Value::List(list) => list.iter().map(Node::value_count).sum(),
+            Value::Map(entries) => entries.iter().map(|entry| entry.node.value_count()).sum(),
+            _ => 0,
+        }
+    }
+
     /// The value as it could be written in a file, shortened for a message.
     pub fn brief(&self) -> String {
         const LENGTH: usize = 60;

@@ -33,6 +33,7 @@ pub mod sweep;
 pub mod visit;
 pub mod world;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde_json::{Value as Json, json};
@@ -300,16 +301,14 @@ fn expand(
     }
     expectations::check(base, tree, &settings, &skipped, cx);
     // A notice that every setting has is said once.
-    let common: Vec<String> = settings[0]
-        .notices
-        .iter()
-        .filter(|notice| settings.iter().all(|setting| setting.notices.contains(notice)))
-        .cloned()
-        .collect();
+    let mut common: BTreeSet<String> = settings[0].notices.iter().cloned().collect();
+    for setting in &settings[1..] {
+        common = setting.notices.iter().filter(|notice| common.contains(*notice)).cloned().collect();
+    }
+    settings[0].notices.iter().filter(|notice| common.contains(*notice)).for_each(|notice| cx.notice(notice));
     for setting in &mut settings {
         setting.notices.retain(|notice| !common.contains(notice));
     }
-    common.into_iter().for_each(|notice| cx.notice(notice));
     Some((settings, skipped))
 }
 

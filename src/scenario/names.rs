@@ -82,9 +82,15 @@ pub enum Select {
     Some(u32, Box<Select>),
 }
 
+/// How deeply `2 of …` may nest.
+const MAX_DRAWS: usize = 16;
+
 /// The part of a selector that a text spells, or why it spells none.
 pub fn parse_select(text: &str) -> Result<Select, String> {
     let named = |rest: &str| parse_name(rest).map_err(|message| format!("{message} in the selector {text:?}"));
+    if text.matches(" of ").nth(MAX_DRAWS).is_some() {
+        return Err(format!("a selector has `of` at most {MAX_DRAWS} times"));
+    }
     if let Some((count, of)) = text.split_once(" of ") {
         let count = count.trim().parse::<u32>().ok().filter(|count| *count > 0);
         let Some(count) = count else {

@@ -1,10 +1,10 @@
 //! What threatens properties in a configuration. What each property assumes is in `check::assumptions`.
 
 use std::cell::OnceCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::spec::*;
-use super::world::{NodeInfo, World, any_action};
+use super::world::{NodeInfo, World, any_action, step_numbers};
 use crate::check::assumptions::{Guarantee, Threat};
 use crate::check::properties::Property;
 use crate::kernel::sort;
@@ -190,17 +190,26 @@ impl<'a> Facts<'a> {
     /// Whether a script sends a write of a key while the one before may have no answer yet.
     fn has_overlapping_scripted_writes(&self) -> bool {
         let script = &self.spec.script;
-        let places: BTreeMap<&str, usize> =
-            script.iter().zip(0..).filter_map(|(step, at)| Some((&**step.name.as_ref()?, at))).collect();
-        // A step and those that it waits for. Steps that wait in a circle are an error, which another rule reports.
-        let chain = |at: usize| {
-            let awaited = |at: &usize| places.get(&**script[*at].after.as_ref()?).copied();
-            std::iter::successors(Some(at), awaited).take(script.len())
+        let places = step_numbers(self.spec);
+        // A step that waits for a later one is an error, which another rule reports.
+        let awaited = |at: &usize| places.get(&**script[*at].after.as_ref()?).copied().filter(|awaited| awaited < at);
+        // Of each step: how many steps it waits for, and the first of them.
+        let mut origins: Vec<(usize, usize)> = Vec::with_capacity(script.len());
+        // The first follower of a step continues its chain. A search passes a whole chain in one move.
+        let (mut chain_starts, mut has_follower) = (Vec::with_capacity(script.len()), vec![false; script.len()]);
+        for at in 0..script.len() {
+            let awaited = awaited(&at);
+            origins.push(awaited.map_or((0, at), |awaited| (origins[awaited].0 + 1, origins[awaited].1)));
+            let continued = awaited.filter(|awaited| !std::mem::replace(&mut has_follower[*awaited], true));
+            chain_starts.push(continued.map_or(at, |awaited| chain_starts[awaited]));
+        }
+        let waits_for = |later: usize, earlier: usize| {
+            let mut chain_ends = std::iter::successors(Some(later), |at| awaited(&chain_starts[*at]));
+            chain_ends.any(|end| chain_starts[end] == chain_starts[earlier] && earlier <= end)
         };
         let write = |at: usize| {
-            let key = script[at].action.operation()?.key.as_str();
-            let (depth, first) = chain(at).enumerate().last()?;
-            Some((key, script[first].at?, depth, at))
+            let (depth, first) = origins[at];
+            Some((script[at].action.operation()?.key.as_str(), script[first].at?, depth, at))
         };
         let mut writes: Vec<_> =
             (0..script.len()).filter(|at| is_write(&script[*at].action)).filter_map(write).collect();
@@ -209,7 +218,7 @@ impl<'a> Facts<'a> {
         writes.windows(2).any(|pair| {
             let ((key, earliest, depth, one), (next_key, next_earliest, _, next)) = (pair[0], pair[1]);
             let has_ended = depth == 0 && next_earliest.0 - earliest.0 >= timeout.0;
-            key == next_key && !has_ended && !chain(next).any(|awaited| awaited == one)
+            key == next_key && !has_ended && !waits_for(next, one)
         })
     }
 

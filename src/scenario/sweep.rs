@@ -13,6 +13,9 @@ use crate::measure::Metric;
 
 /// More settings than anyone means.
 pub const MAX_SETTINGS: u64 = 10_000;
+const MAX_AXES: usize = 256;
+/// Each setting is a copy of the scenario.
+const MAX_VALUES_OF_SETTINGS: u64 = 1 << 25;
 
 /// The value or label of one axis in a setting.
 #[derive(Clone, Debug, PartialEq)]
@@ -108,6 +111,18 @@ pub fn size(sweep: &Sweep) -> u64 {
 /// Checks the axes themselves: names, and points that differ.
 pub fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
     let axes = &spec.sweep.axes;
+    if axes.len() > MAX_AXES {
+        return cx.error_in(tree, "sweep.axes", format!("{} axes (allowed at most {MAX_AXES})", axes.len()));
+    }
+    let size = size(&spec.sweep);
+    if size > MAX_SETTINGS {
+        return cx.error_in(tree, "sweep.axes", format!("{size} combinations (allowed at most {MAX_SETTINGS})"));
+    }
+    let values = tree.value_count();
+    if size * values > MAX_VALUES_OF_SETTINGS {
+        let message = format!("{size} combinations of a scenario with {values} values (allowed at most 2^25 in all)");
+        return cx.error_in(tree, "sweep.axes", message);
+    }
     for (number, axis) in axes.iter().enumerate() {
         let path = format!("sweep.axes.{}", axis.name);
         if axes[..number].iter().any(|earlier| earlier.name == axis.name) {
@@ -119,10 +134,6 @@ pub fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
                 cx.error_in(tree, &path, format!("two points are called {:?}", point.label()));
             }
         }
-    }
-    let size = size(&spec.sweep);
-    if size > MAX_SETTINGS {
-        cx.error_in(tree, "sweep.axes", format!("{size} combinations (allowed at most {MAX_SETTINGS})"));
     }
     let runs = size.saturating_mul(spec.sweep.seeds.count());
     if runs > 1 << 32 {

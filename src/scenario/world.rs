@@ -31,7 +31,7 @@ pub struct World {
     pub racks: Vec<(String, String)>,
     /// Groups of clients.
     pub groups: Vec<String>,
-    /// Scripted clients.
+    /// Scripted clients, sorted.
     pub scripted: Vec<String>,
     /// What does not fit together: path and reason.
     pub conflicts: Vec<(String, String)>,
@@ -166,6 +166,11 @@ impl World {
         self.nodes.iter().position(|node| node.name == name)
     }
 
+    /// The number of a scripted client.
+    pub(super) fn scripted_number(&self, name: &str) -> Option<usize> {
+        self.scripted.binary_search_by(|known| known.as_str().cmp(name)).ok()
+    }
+
     /// Two nodes, if they differ in rack or region.
     pub fn in_different_racks(&self, one: &str, other: &str) -> Option<[&NodeInfo; 2]> {
         let [one, other] = [&self.nodes[self.node(one)?], &self.nodes[self.node(other)?]];
@@ -232,6 +237,15 @@ fn expand(node: &NodeSpec) -> Vec<(String, NodeSpec)> {
             })
             .collect(),
     }
+}
+
+/// The number of the first step of each name.
+pub(super) fn step_numbers(spec: &Spec) -> BTreeMap<&str, usize> {
+    let mut numbers = BTreeMap::new();
+    for (number, name) in spec.script.iter().enumerate().filter_map(|(at, step)| Some((at, step.name.as_deref()?))) {
+        numbers.entry(name).or_insert(number);
+    }
+    numbers
 }
 
 /// Whether some step of the script does `test`, or a failure may.

@@ -25,7 +25,7 @@ pub(crate) use operations::TIMEOUT;
 
 use super::files::Files;
 use super::spec::{self, Spec};
-use super::world::World;
+use super::world::{World, step_numbers};
 use crate::cluster::config::{Action, Fault, RunConfig, Step};
 use crate::cluster::known_keys::{KnownKeys, Literal};
 use crate::kernel::ids::{ActorId, NodeId, SessionId};
@@ -162,6 +162,7 @@ struct Builder<'a> {
     files: &'a Files,
     world: World,
     numbers: BTreeMap<String, NodeId>,
+    step_numbers: BTreeMap<&'a str, usize>,
     /// The ring at the start, made when the first selector or key asks for it.
     first_ring: OnceCell<(Layout, Ring)>,
     texts: Texts,
@@ -189,6 +190,7 @@ impl<'a> Builder<'a> {
             files,
             world,
             numbers,
+            step_numbers: step_numbers(spec),
             first_ring: OnceCell::new(),
             texts: Texts::written(spec),
             keys: KnownKeys::default(),

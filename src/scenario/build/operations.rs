@@ -13,12 +13,12 @@ pub(crate) const TIMEOUT: Span = Span::from_secs(2);
 
 impl Builder<'_> {
     /// The operation of a step.
-    pub(super) fn operation(&mut self, path: &str, number: usize, step: &from::Step) -> ScriptedOp {
+    pub(super) fn operation(&mut self, path: &str, step: &from::Step) -> ScriptedOp {
         let here = format!("{path}.{}", step.action.name());
         let operation = step.action.operation().expect("the step is an operation");
         let context = operation.context.map(|context| match context {
             from::PutContext::Rule(rule) => ContextSource::Rule(*rule),
-            from::PutContext::Step(name) => ContextSource::Step(self.earlier(name, number)),
+            from::PutContext::Step(name) => ContextSource::Step(self.step_number(name)),
         });
         let kind = match (&step.action, context) {
             (from::Action::Put(put), Some(context)) => {
@@ -62,7 +62,7 @@ impl Builder<'_> {
     fn scripted_session(&self, step: &from::Step) -> SessionId {
         let first = self.first_sessions.last().expect("there is always one after the last group").0;
         let name = step.client.as_ref().expect("an operation has a client");
-        let at = self.world.scripted.iter().position(|known| *known == name.0).expect("a client exists by being named");
+        let at = self.world.scripted_number(name).expect("a client exists by being named");
         SessionId(first + at as u32)
     }
 
@@ -96,7 +96,7 @@ impl Builder<'_> {
                     Some(_) => return None,
                     None => {
                         // A scripted client is one session.
-                        let at = self.world.scripted.iter().position(|known| known == name && session == 0)?;
+                        let at = self.world.scripted_number(name).filter(|_| session == 0)?;
                         OpId::scripted(SessionId(first_scripted + at as u32), number)
                     }
                 },

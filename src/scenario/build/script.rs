@@ -23,11 +23,11 @@ impl Builder<'_> {
         let when = match &step.after {
             None => When::At(SimTime(step.at.expect("a step is `at` a time or `after` another").0)),
             Some(after) => When::After {
-                step: self.earlier(after, number),
+                step: self.step_number(after),
                 plus: step.plus.as_ref().map_or(Dist::Constant(0), |plus| self.dist(&format!("{path}.plus"), plus)),
             },
         };
-        let action = self.action(&path, number, step);
+        let action = self.action(&path, step);
         let expect = step.expect.as_ref().map(|expect| self.expectation(&format!("{path}.expect"), step, expect));
         to::Step {
             name,
@@ -39,18 +39,17 @@ impl Builder<'_> {
         }
     }
 
-    /// The number of an earlier step.
-    pub(super) fn earlier(&self, name: &Name, number: usize) -> u32 {
-        let earlier = self.spec.script[..number].iter().position(|step| step.name.as_ref() == Some(name));
-        earlier.expect("the step is there") as u32
+    /// The number of a step that another refers to.
+    pub(super) fn step_number(&self, name: &Name) -> u32 {
+        self.step_numbers[name.0.as_str()] as u32
     }
 
-    fn action(&mut self, path: &str, number: usize, step: &from::Step) -> to::Action {
+    fn action(&mut self, path: &str, step: &from::Step) -> to::Action {
         let action = &step.action;
         let here = format!("{path}.{}", action.name());
         match action {
             from::Action::Get(_) | from::Action::Put(_) | from::Action::Delete(_) | from::Action::Update(_) => {
-                to::Action::Operation(self.operation(path, number, step))
+                to::Action::Operation(self.operation(path, step))
             }
             from::Action::Inspect(inspect) => to::Action::Inspect(match &inspect.key {
                 Some(key) => to::Inspect::Key(self.key(key)),

@@ -1,6 +1,9 @@
 //! Fixed limits: what no run is built for, on whatever machine. They hold before anything is allocated.
 
+use std::collections::BTreeSet;
+
 use super::Rules;
+use crate::network::REGIONS_MAX;
 use crate::scenario::errors::Errors;
 use crate::scenario::json::Node;
 use crate::scenario::spec::*;
@@ -15,6 +18,27 @@ pub(in crate::scenario) const SESSIONS: u32 = 1 << 22;
 const PARTITIONS: u64 = 1 << 20;
 /// Faults that scripts repeat.
 const FAULTS: u64 = 1 << 20;
+
+/// Groups of clients.
+const GROUPS: usize = 4_096;
+
+/// Whether the lists are short enough for rules that compare each member with all others.
+pub(super) fn allow_lists(spec: &Spec, tree: &Node, cx: &mut Errors) -> bool {
+    let of_nodes: BTreeSet<&Name> = match &spec.cluster.nodes {
+        Nodes::Count(_) => BTreeSet::new(),
+        Nodes::List(nodes) => nodes.iter().filter_map(|node| node.0.region.as_ref()).collect(),
+    };
+    let lists = [
+        ("cluster.regions", spec.cluster.regions.len(), "regions", REGIONS_MAX as usize),
+        ("cluster.nodes", of_nodes.len(), "regions", REGIONS_MAX as usize),
+        ("clients", spec.clients.len(), "groups", GROUPS),
+    ];
+    let long = lists.into_iter().find(|(_, count, _, most)| count > most);
+    if let Some((path, count, what, most)) = long {
+        cx.error_in(tree, path, format!("{count} {what} (allowed at most {most})"));
+    }
+    long.is_none()
+}
 
 pub(super) fn check(rules: &mut Rules<'_>) {
     let spec = rules.spec;

@@ -13,18 +13,23 @@ mod timeline;
 pub(super) use limits::{SESSIONS, check_sessions};
 pub(super) use operations::MAX_OPERATIONS;
 
+use std::collections::BTreeMap;
+
 use super::errors::{Errors, suggestion};
 use super::json::{Node, Value};
 use super::names::{Select, Selector};
 use super::spec::Spec;
-use super::world::World;
+use super::world::{World, step_numbers};
 use crate::kernel::time::Span;
 
 /// Checks one setting: errors and notices go to `cx`.
 pub fn check(spec: &Spec, tree: &Node, cx: &mut Errors) {
+    if !limits::allow_lists(spec, tree, cx) {
+        return;
+    }
     let world = World::of(spec);
     let steps = step_paths(tree, spec.script.len());
-    let mut rules = Rules { spec, tree, world: &world, cx, steps };
+    let mut rules = Rules { spec, tree, world: &world, cx, steps, step_numbers: step_numbers(spec) };
     cluster::check(&mut rules);
     references::check(&mut rules);
     operations::check(&mut rules);
@@ -49,6 +54,7 @@ struct Rules<'a> {
     world: &'a World,
     cx: &'a mut Errors,
     steps: Vec<String>,
+    step_numbers: BTreeMap<&'a str, usize>,
 }
 
 impl Rules<'_> {
@@ -131,7 +137,7 @@ impl Rules<'_> {
             }
             Select::Client(name) => {
                 let known = || world.groups.iter().chain(&world.scripted).map(String::as_str);
-                if !known().any(|known| known == name.0) {
+                if !world.groups.contains(&name.0) && world.scripted_number(name).is_none() {
                     let hint = suggestion(name, known().collect::<Vec<_>>());
                     self.fail(path, format!("unknown client \"{name}\"{hint}"));
                 }

@@ -33,7 +33,7 @@ fn clients(rules: &mut Rules<'_>) {
         if groups[..number].iter().any(|earlier| earlier.name == group.name) {
             rules.fail(format!("clients.{number}.name"), format!("two groups have the name \"{}\"", group.name));
         }
-        if rules.world.scripted.contains(&group.name.0) {
+        if rules.world.scripted_number(&group.name).is_some() {
             rules.fail(format!("{path}.name"), format!("\"{}\" is also a scripted client", group.name));
         }
         let location = match &group.location {
@@ -139,12 +139,11 @@ fn operation(rules: &mut Rules<'_>, here: &str, number: usize) {
 /// A step that is referred to must stand earlier in the list.
 fn earlier_step(rules: &mut Rules<'_>, path: &str, name: &str, number: usize) -> Option<usize> {
     let script = &rules.spec.script;
-    let named = |step: &Step| step.name.as_ref().is_some_and(|known| known.0 == name);
-    if let Some(found) = script[..number].iter().position(named) {
-        return Some(found);
-    }
-    let message = match script[number..].iter().position(named) {
-        Some(0) => format!("step {name:?} cannot wait for itself"),
+    let message = match rules.step_numbers.get(name) {
+        Some(&found) if found < number => return Some(found),
+        // A suggestion compares all names, and this error would only be counted.
+        _ if rules.cx.is_full() => String::new(),
+        Some(&found) if found == number => format!("step {name:?} cannot wait for itself"),
         Some(_) => format!("step {name:?} comes later in the list (allowed an earlier one)"),
         None => {
             let known: Vec<&str> = script[..number].iter().filter_map(|step| step.name.as_deref()).collect();

@@ -47,14 +47,6 @@ fn a_quorum_larger_than_n_is_refused() {
 }
 
 #[test]
-fn a_space_before_a_unit_is_taken_out() {
-    says(
-        errors(&scenario(r#""nodes": 5"#, r#""settle": "1 s""#)),
-        "x.json:4:11: settle: no such unit of time (got \"1 s\", allowed a decimal and a unit ns us ms s min h d, like \"5ms\"); did you mean `1s`?",
-    );
-}
-
-#[test]
 fn a_quorum_of_zero_is_refused() {
     says(
         errors(&scenario(r#""nodes": 5, "replication": { "w": 0 }"#, "")),
@@ -213,7 +205,7 @@ fn durations_need_a_unit() {
     );
     says(
         errors(&scenario(r#""nodes": 5"#, r#""warmup": "5m""#)),
-        "x.json:4:11: warmup: `m` is not a unit (got \"5m\") – `5ms` or `5min`?",
+        "x.json:4:11: warmup: \"5m\" is ambiguous; write \"5ms\" or \"5min\"",
     );
     says(
         errors(&scenario(r#""nodes": 5"#, r#""warmup": "0.5ns""#)),
@@ -391,10 +383,8 @@ fn an_unreadable_file_is_refused_with_the_reason() {
     assert!(missing.ends_with("none.json: No such file or directory (os error 2)"), "{missing}");
     let directory = Disk::open(folder.path().to_str().expect("a text")).expect_err("it is a directory");
     assert!(directory.ends_with(": is a directory"), "{directory}");
-    std::fs::write(path("latin.json"), b"{ \"about\": \"\xe9\" }").expect("it is written");
-    assert!(
-        Disk::open(&path("latin.json")).expect_err("it is not UTF-8").ends_with("latin.json: not UTF-8 at byte 12")
-    );
+    std::fs::write(path("latin.json"), b"{ \"about\": \"\xc3\xa9\xe9\" }").expect("it is written");
+    assert!(Disk::open(&path("latin.json")).expect_err("it is not UTF-8").contains("latin.json: line 1 is not UTF-8"));
     std::fs::write(path("good.json"), scenario(r#""nodes": 3"#, "")).expect("it is written");
     let disk = Disk::open(&path("good.json")).expect("it is there");
     assert_eq!(load(&disk, &[]).unwrap_or_else(|errors| panic!("{errors}")).name, "good");
@@ -522,7 +512,7 @@ fn an_error_in_a_sweep_names_axis_and_point() {
 
 #[test]
 fn all_errors_are_told_at_once_and_at_most_twenty() {
-    let steps: Vec<String> = (0..30).map(|number| format!("{{ \"at\": {number} }}")).collect();
+    let steps: Vec<String> = (1..=30).map(|number| format!("{{ \"at\": {number} }}")).collect();
     let lines = script(&steps.join(",\n"));
     assert_eq!(lines.lines().count(), 21);
     assert!(lines.ends_with("x.json: and 40 more\n"), "{lines}");

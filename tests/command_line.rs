@@ -86,11 +86,8 @@ fn input_that_cannot_be_read_is_named() {
     say("bom.json", "empty");
     say("typo.json", "typo.json:1:");
     say("typo.json", "did you mean");
-    std::fs::write(directory.path().join("binary.json"), [0xff, 0xfe, 0, 1]).expect("it can be written");
-    say("binary.json", "UTF-8");
-    let wide = PAIR.encode_utf16().flat_map(u16::to_be_bytes).collect::<Vec<u8>>();
-    std::fs::write(directory.path().join("wide.json"), wide).expect("it can be written");
-    say("wide.json", "this looks like UTF-16; save it as UTF-8");
+    std::fs::write(directory.path().join("binary.json"), [0x89, 0xfe, 0, 1]).expect("it can be written");
+    say("binary.json", "not a text file");
     assert!(!directory.path().join("results").exists(), "nothing is written");
 }
 
@@ -118,7 +115,7 @@ fn a_named_pipe_does_not_hang_it() {
     let made = Command::new("mkfifo").arg(directory.path().join("pipe.json")).status().expect("mkfifo is there");
     assert!(made.success());
     for command in ["validate", "history"] {
-        refused(&run(&[command, "pipe.json"], directory.path()), 2, "pipe.json: is no regular file");
+        refused(&run(&[command, "pipe.json"], directory.path()), 2, "pipe.json: is not a regular file");
         refused(&run(&[command, "."], directory.path()), 2, ".: is a directory");
     }
     let listed = run(&["list", "."], directory.path());

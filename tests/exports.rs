@@ -238,7 +238,7 @@ fn jepsen_gets_the_history_of_the_run_with_its_faults() {
     assert_eq!(verdicts(&again), verdicts(&ours), "the same keys, operations and verdicts");
     assert!(edn.contains(":process :nemesis, :type :info, :f :start, :value \""), "{edn}");
     assert!(
-        again.notices.iter().any(|notice| notice.contains("events of no client passed over")),
+        again.notices.iter().any(|notice| notice.contains("events that belong to no client are skipped (4)")),
         "{:?}",
         again.notices
     );

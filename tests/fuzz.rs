@@ -25,7 +25,7 @@ use serde_json::{Map, Value, json};
 use crate::common::{folder, json_files, read};
 
 /// The same cases every time, or as many others as `PROPTEST_CASES` says.
-fn cases() -> ProptestConfig {
+pub fn cases() -> ProptestConfig {
     let mut config = ProptestConfig { failure_persistence: None, ..ProptestConfig::default() };
     if std::env::var_os("PROPTEST_CASES").is_none() {
         config.rng_seed = RngSeed::Fixed(1);
@@ -128,7 +128,7 @@ fn extremes(leaf: &Value) -> Vec<String> {
         let all = units.iter().flat_map(|unit| AMOUNTS.iter().map(move |amount| format!("\"{amount}{unit}\"")));
         return all.collect();
     }
-    match leaf["type"].as_str() {
+    match leaf["type"].as_str().or(leaf["type"][0].as_str()) {
         Some("integer" | "number") => NUMBERS.iter().map(|number| number.to_string()).collect(),
         Some("boolean") => vec!["true".into(), "false".into()],
         _ => ["\"\"", "\"users\"", "\"n1\"", "\"all\"", "\"no such\"", "\"\\u0000\"", "[]", "{}", "7"]
@@ -204,7 +204,7 @@ impl<'a> Walk<'a> {
         for name in required.chain(needed).filter_map(Value::as_str) {
             fields.insert(name.into(), self.least(&schema["properties"][name], depth + 1));
         }
-        match schema["type"].as_str() {
+        match schema["type"].as_str().or(schema["type"][0].as_str()) {
             Some("object") => Value::Object(fields),
             Some("array") if schema["prefixItems"].is_array() => {
                 schema["prefixItems"].as_array().into_iter().flatten().map(|item| self.least(item, depth + 1)).collect()

@@ -23,18 +23,20 @@ T = TypeVar("T")
 MAX_MEMORY = 4 << 30
 
 
-def _read(scenario: Source | None) -> tuple[str, str, str]:
+def _read(scenario: Source | None) -> tuple[str, str | bytes, str]:
     """Name, text and directory of a scenario; a worker may have another working directory. None is the profile of `check`."""
     if scenario is None:
         return "@check", "", os.getcwd()
     if isinstance(scenario, Mapping):
         return "scenario.json", json.dumps(scenario), os.getcwd()
-    if isinstance(scenario, str) and scenario.lstrip().startswith(("{", "//", "/*")):
+    if isinstance(scenario, str) and scenario.lstrip("\ufeff").lstrip().startswith(("{", "//", "/*")):
         return "scenario.json", scenario, os.getcwd()
     if isinstance(scenario, str) and (text := example(scenario)) is not None:
         return scenario, text, ""
     path = Path(scenario)
-    return str(path), path.read_bytes().decode("utf-8"), str(path.parent.resolve())
+    with path.open("rb") as file:
+        # One byte past the limit is enough for the simulator to refuse the file.
+        return str(path), file.read(_native.max_bytes() + 1), str(path.parent.resolve())
 
 
 def _seeds(seeds: Seeds) -> str | None:

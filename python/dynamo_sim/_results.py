@@ -7,7 +7,7 @@ import tempfile
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from csv import reader
-from functools import cached_property
+from functools import cached_property, partial
 from html import escape
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 from . import _native
 from ._answer import Answer
 from ._errors import ExpectationError
-from ._table import Table, column_types, is_integer, is_number, numeric_columns
+from ._table import GUARD, Table, column_types, is_integer, is_number, numeric_columns
 
 
 class Figure(NamedTuple):
@@ -244,7 +244,7 @@ class Sweep(Result):
         It is read and written in parts, so it may be larger than memory. Needs pyarrow.
         """
         import pyarrow
-        from pyarrow import csv, parquet
+        from pyarrow import compute, csv, parquet
 
         source = self.directory / f"{'summary' if table == 'settings' else table}.csv"
         with source.open(encoding="utf-8") as lines:
@@ -253,12 +253,14 @@ class Sweep(Result):
         types = {name: kinds[kind] for name, kind in column_types(columns, self._texts, self._integers).items()}
         convert = csv.ConvertOptions(column_types=types, null_values=[""], strings_can_be_null=True)
         added = numeric_columns(columns, self.summary["axes"])
+        unguarded = partial(compute.replace_substring_regex, pattern=f"^{GUARD}", replacement="", max_replacements=1)
         with csv.open_csv(source, convert_options=convert) as parts:
             schema = pyarrow.schema([*parts.schema, *((name, pyarrow.float64()) for name in added)])
             with parquet.ParquetWriter(path, schema) as writer:
                 for part in parts:
                     numbers = [[of[label] for label in part[axis].to_pylist()] for axis, of in added.values()]
-                    writer.write_batch(pyarrow.record_batch([*part.columns, *numbers], schema=schema))
+                    cells = [unguarded(part[name]) if name in self._texts else part[name] for name in columns]
+                    writer.write_batch(pyarrow.record_batch([*cells, *numbers], schema=schema))
         return Path(path)
 
     def __repr__(self) -> str:

@@ -14,6 +14,8 @@ if TYPE_CHECKING:
 
 # Every other column holds numbers, whatever its cells look like in one file: so any two tables of a scenario fit together.
 _TEXTS = frozenset({"digest", "status", "op", "outcome", "window", "metric", "unit", "axis", "independent", "faults", "client"})
+# CSV files have it before every label that a spreadsheet would take for a formula, or that begins with it.
+GUARD = "'"
 _COUNTS = frozenset({"setting", "versus", "seed", "seeds", "broken", "samples", "reads"})
 
 
@@ -61,7 +63,7 @@ class Table:
         self._types = column_types(self.columns, texts, integers)
         cells = zip(*rows, strict=True) if rows else [()] * len(self.columns)
         self._cells: dict[str, list[Any]] = {
-            name: [self._types[name](text) if text else None for text in column]
+            name: [self._types[name](text.removeprefix(GUARD)) if text else None for text in column]
             for name, column in zip(self.columns, cells, strict=True)
         }
         for name, (axis, numbers) in numeric_columns(self.columns, axes).items():

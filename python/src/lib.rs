@@ -45,6 +45,12 @@ mod _native {
         Threads::default().threads()
     }
 
+    /// The size of the largest scenario that is read.
+    #[pyfunction]
+    fn max_bytes() -> usize {
+        dynamo_sim::Scenario::MAX_BYTES
+    }
+
     /// The JSON Schema of scenarios.
     #[pyfunction]
     fn schema() -> String {

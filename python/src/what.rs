@@ -8,7 +8,14 @@ use dynamo_sim::{Error, Scenario, parse};
 
 /// Name, text and the directory of the data files; overrides; seeds; and how many bytes a run may need.
 #[derive(FromPyObject)]
-pub struct What((String, String, String), Vec<(String, String)>, Option<String>, u64);
+pub struct What((String, Content, String), Vec<(String, String)>, Option<String>, u64);
+
+/// A scenario's text, or the bytes of its file in any encoding.
+#[derive(FromPyObject)]
+enum Content {
+    Text(String),
+    Bytes(Vec<u8>),
+}
 
 /// Whether faults and settings are those that `check` draws, and the setting.
 pub type Which = (bool, Option<u32>);
@@ -16,11 +23,15 @@ pub type Which = (bool, Option<u32>);
 impl What {
     pub fn scenario(&self) -> Result<Scenario, Error> {
         let What((name, text, directory), set, seeds, max_memory) = self;
+        let bytes = match text {
+            Content::Text(text) => text.as_bytes(),
+            Content::Bytes(bytes) => bytes,
+        };
         let scenario = match name.as_str() {
             Scenario::PROFILE => Scenario::profile(),
             // An empty directory stands for the example of this name.
             _ if directory.is_empty() => Scenario::example(name)?,
-            _ => Scenario::from_bytes(name, text.clone().into_bytes(), self.directory())?,
+            _ => Scenario::from_bytes(name, bytes.to_vec(), self.directory())?,
         };
         let seeds = seeds.as_deref().map(parse::seeds).transpose()?;
         Ok(seeds.into_iter().fold(scenario, Scenario::seeds).overrides(set.clone()).max_memory(*max_memory))

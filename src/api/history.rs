@@ -7,7 +7,7 @@ use crate::check::linear::HistoryVerdict;
 use crate::history::export::{to_edn, to_jsonl};
 use crate::history::judge::{KeyReport, judge};
 use crate::history::{self, show};
-use crate::scenario::source::readable;
+use crate::scenario::text::{decode, read_file, read_stream};
 
 /// The operations that clients have recorded.
 #[derive(Clone, Debug)]
@@ -43,14 +43,23 @@ impl History {
     /// Reads a file; without a format it is detected.
     pub fn load(path: impl AsRef<Path>, format: Option<HistoryFormat>) -> Result<History, Error> {
         let (path, name) = (path.as_ref(), path.as_ref().to_string_lossy());
-        let bytes = readable(path).and_then(|_| std::fs::read(path).map_err(|error| error.to_string()));
-        History::from_bytes(&name, bytes.map_err(Error::about(&name))?, format)
+        History::from_bytes(&name, read_file(path, history::MAX_BYTES).map_err(Error::about(&name))?, format)
     }
 
-    /// The same from its content, with the name that messages use.
+    /// The same from a stream, with the name that messages use.
+    pub fn from_reader(
+        name: &str,
+        reader: impl std::io::Read,
+        format: Option<HistoryFormat>,
+    ) -> Result<History, Error> {
+        History::from_bytes(name, read_stream(reader, history::MAX_BYTES).map_err(Error::about(name))?, format)
+    }
+
+    /// The same from its content.
     pub fn from_bytes(name: &str, bytes: Vec<u8>, format: Option<HistoryFormat>) -> Result<History, Error> {
-        let text = String::from_utf8(bytes).map_err(|_| Error::about(name)("is no text in UTF-8".into()))?;
-        let history = history::parse(&text, format).map_err(|problems| Error::input(problems.text(name)))?;
+        let file = decode(bytes, history::MAX_BYTES).map_err(Error::about(name))?;
+        let mut history = history::parse(&file.text, format).map_err(|problems| Error::input(problems.text(name)))?;
+        history.notices.extend(file.notice);
         Ok(History { name: name.into(), history })
     }
 

@@ -21,6 +21,16 @@ pub fn share(text: &str) -> Result<f64, Error> {
     requirement::parse_share(text).map_err(Error::input)
 }
 
+/// A whole number such as `1000000`, `1e6` or `1_000_000`.
+pub fn count(text: &str) -> Result<u64, Error> {
+    numbers::parse_count(text).map_err(Error::input)
+}
+
+/// A number ≥ 0 such as `0.5`, `0,5` or `50%`.
+pub fn number(text: &str) -> Result<f64, Error> {
+    numbers::parse_number(text).map_err(Error::input)
+}
+
 /// A seed, in decimal or with `0x`.
 pub fn seed(text: &str) -> Result<u64, Error> {
     numbers::parse_seed(text).map_err(Error::input)

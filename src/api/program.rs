@@ -13,7 +13,7 @@ pub use crate::results::provenance::program;
 
 /// The JSON Schema of scenario files.
 pub fn schema() -> String {
-    pretty(&crate::scenario::schema())
+    pretty(&crate::scenario::published_schema())
 }
 
 /// The paths of the fields that [`Scenario::set`](crate::Scenario::set) can override.

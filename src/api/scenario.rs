@@ -14,6 +14,7 @@ use crate::results::command::{assignments, quoted};
 use crate::scenario::errors::Problem;
 use crate::scenario::json::MAX_BYTES;
 use crate::scenario::source::Disk;
+use crate::scenario::text::read_stream;
 use crate::scenario::{self, Draft, Loaded, needs};
 
 /// The name of a scenario from standard input.
@@ -40,6 +41,9 @@ impl Scenario {
     /// The name of the [`profile`](Scenario::profile), which [`open`](Scenario::open) understands.
     pub const PROFILE: &str = swarm::BUILT_IN;
 
+    /// The size of the largest scenario or data file that is read, in bytes.
+    pub const MAX_BYTES: usize = MAX_BYTES;
+
     /// Reads a file. The data files that it names are relative to it.
     pub fn load(path: impl AsRef<Path>) -> Result<Scenario, Error> {
         Disk::open(&path.as_ref().to_string_lossy()).map(Scenario::from_source).map_err(Error::input)
@@ -57,9 +61,7 @@ impl Scenario {
 
     /// Reads a scenario from a stream, which messages call `<stdin>` and commands `-`.
     pub fn from_reader(reader: impl std::io::Read) -> Result<Scenario, Error> {
-        let mut bytes = Vec::new();
-        let read = std::io::Read::read_to_end(&mut reader.take(MAX_BYTES as u64 + 1), &mut bytes);
-        read.map_err(|error| Error::about(STANDARD_INPUT)(error.to_string()))?;
+        let bytes = read_stream(reader, MAX_BYTES).map_err(Error::about(STANDARD_INPUT))?;
         Scenario::from_bytes(STANDARD_INPUT, bytes, Path::new("."))
     }
 

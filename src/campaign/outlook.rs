@@ -26,7 +26,22 @@ pub(super) fn after(config: &RunConfig, measured: &Measured) -> Vec<String> {
         format!("{what} was in use {} of the time: latencies are those of its queue", percent(share))
     };
     let stalls = config.groups.iter().zip(0..).filter_map(|(group, id)| hidden_stall(group, GroupId(id), measured));
-    strained.map(say).chain(stand_in_load(config, measured)).chain(stalls).collect()
+    strained
+        .map(say)
+        .chain(stand_in_load(config, measured))
+        .chain(stalls)
+        .chain(idle_groups(config, measured))
+        .collect()
+}
+
+/// Properties hold for a group that did nothing, which must not pass in silence.
+fn idle_groups(config: &RunConfig, measured: &Measured) -> impl Iterator<Item = String> {
+    let is_idle = |id: u16| measured.tally(0, Some(GroupId(id))).kinds.iter().all(|kind| kind.started == 0);
+    let is_meant_for_warmup = |group: &GroupConfig| group.start < config.warmup && config.groups.len() > 1;
+    let idle = config.groups.iter().zip(0..).filter(move |(group, id)| is_idle(*id) && !is_meant_for_warmup(group));
+    idle.map(|(group, _)| {
+        format!("clients {} began no operation in the measured time, so nothing is known of them", group.name)
+    })
 }
 
 /// Replicas that are only busy miss the peer timeout, and the stand-ins that are asked for them add to the load.

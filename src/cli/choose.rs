@@ -20,7 +20,7 @@ pub(super) struct ChooseArguments {
     #[arg(long, value_name = "A..B", value_parser = parse::seeds, conflicts_with = "budget")]
     seeds: Option<Seeds>,
     /// Number of parallel runs; does not affect the results
-    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(short, long, value_name = "N", value_parser = super::count::<u16>(1..=u16::MAX.into()))]
     jobs: Option<u16>,
     /// Output directory, instead of results/NAME/choose
     #[arg(short, long, value_name = "DIR")]

@@ -1,7 +1,5 @@
 //! `history`: verdicts on recorded histories, or the same histories in another format.
 
-use std::io::Read;
-
 use clap::ValueEnum;
 use serde_json::Value as Json;
 
@@ -51,7 +49,7 @@ pub(super) struct HistoryArguments {
     #[arg(long, value_enum, conflicts_with_all = ["budget", "format"])]
     to: Option<Target>,
     /// States that the search may visit for each key before it gives up
-    #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(1..=1 << 30))]
+    #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = super::count::<u64>(1..=1 << 30))]
     budget: u64,
     /// The initial value of registers, instead of none
     #[arg(long, value_name = "VALUE", allow_negative_numbers = true)]
@@ -110,9 +108,7 @@ fn load(file: &str, written: Option<Written>) -> Result<History, Stop> {
     if file != "-" {
         return Ok(History::load(file, format)?);
     }
-    let mut bytes = Vec::new();
-    std::io::stdin().lock().read_to_end(&mut bytes).map_err(|error| format!("{file}: {error}"))?;
-    Ok(History::from_bytes(file, bytes, format)?)
+    Ok(History::from_reader(file, std::io::stdin().lock(), format)?)
 }
 
 #[cfg(test)]

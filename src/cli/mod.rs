@@ -29,6 +29,7 @@ mod trace;
 mod verify;
 
 use std::ffi::OsString;
+use std::ops::RangeInclusive;
 use std::process::ExitCode;
 
 #[cfg(debug_assertions)]
@@ -163,7 +164,7 @@ struct CheckArguments {
     #[arg(long, value_name = "A..B", value_parser = parse::seeds)]
     seeds: Option<Seeds>,
     /// Number of parallel runs; does not affect the results
-    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(short, long, value_name = "N", value_parser = count::<u16>(1..=u16::MAX.into()))]
     jobs: Option<u16>,
     /// Override a field; may be repeated
     #[arg(long, value_name = "PATH=VALUE", value_parser = assignment)]
@@ -175,7 +176,7 @@ struct CheckArguments {
     #[arg(long, value_enum, default_value_t = CheckFormat::Text)]
     format: CheckFormat,
     /// Stop after this number of failing seeds
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "N", value_parser = count::<u32>(1..=u32::MAX.into()))]
     fail_fast: Option<u32>,
 }
 
@@ -209,7 +210,7 @@ struct Common {
     #[arg(long, value_name = "A..B", value_parser = parse::seeds)]
     seeds: Option<Seeds>,
     /// Number of parallel runs; does not affect the results
-    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(short, long, value_name = "N", value_parser = count::<u16>(1..=u16::MAX.into()))]
     jobs: Option<u16>,
     /// Output directory, instead of results/NAME/…
     #[arg(short, long, value_name = "DIR")]
@@ -246,10 +247,20 @@ fn version() -> &'static str {
     format!("{} (build {BUILD})", env!("CARGO_PKG_VERSION")).leak()
 }
 
+/// The parser of a count within a range, in any spelling that scenarios allow.
+fn count<T: TryFrom<u64>>(allowed: RangeInclusive<u64>) -> impl Fn(&str) -> Result<T, String> + Clone {
+    move |text| {
+        let count =
+            Some(parse::count(text).map_err(|error| error.to_string())?).filter(|count| allowed.contains(count));
+        let outside = || format!("must be from {} to {}", allowed.start(), allowed.end());
+        count.and_then(|count| T::try_from(count).ok()).ok_or_else(outside)
+    }
+}
+
 /// `path=value` of `--set`.
 fn assignment(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
-        Some((path, value)) if !path.is_empty() => Ok((path.to_string(), value.to_string())),
+        Some((path, value)) if !path.trim().is_empty() => Ok((path.trim().to_string(), value.to_string())),
         _ => Err("needs the form path=value, like cluster.replication.r=3".into()),
     }
 }

@@ -34,7 +34,7 @@ pub(super) struct NinesArguments {
     #[arg(long, value_name = "N", value_parser = parse::seed)]
     seed: Option<u64>,
     /// Number of parallel episodes; does not affect the results
-    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(short, long, value_name = "N", value_parser = super::count::<u16>(1..=u16::MAX.into()))]
     jobs: Option<u16>,
     /// Output directory, instead of results/NAME/nines
     #[arg(short, long, value_name = "DIR")]

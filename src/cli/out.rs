@@ -56,6 +56,9 @@ pub(super) fn print_paths(paths: impl IntoIterator<Item: AsRef<Path>>) -> Result
 
 /// Prints a file of results, which may be larger than memory.
 pub(super) fn print_file(results: &Results, name: &str) -> Result<u8, Stop> {
+    if std::io::stdout().is_terminal() {
+        return print_data(&results.file(name)?);
+    }
     written(std::io::copy(&mut results.reader(name)?, &mut std::io::stdout().lock()).map(drop))
 }
 
@@ -66,12 +69,28 @@ pub(super) fn print_results(results: &Results, text: &str) -> Result<u8, Stop> {
 
 /// Prints data as it is. Returns the exit status of a command that has done its work with it.
 pub(super) fn print_data(bytes: &[u8]) -> Result<u8, Stop> {
-    written(std::io::stdout().lock().write_all(bytes))
+    let for_terminal = std::str::from_utf8(bytes).ok().filter(|_| std::io::stdout().is_terminal()).map(harmless);
+    written(std::io::stdout().lock().write_all(for_terminal.as_ref().map_or(bytes, String::as_bytes)))
 }
 
 /// Prints a text with styles, which are removed unless the output is a terminal.
 pub(super) fn print_styled(text: &str) -> Result<u8, Stop> {
-    written(anstream::stdout().lock().write_all(text.as_bytes()))
+    written(anstream::stdout().lock().write_all(harmless(text).as_bytes()))
+}
+
+/// The text with its line ends, tabs and our own styles, and with escapes for the other control characters. They come
+/// from labels, keys and file names, and a terminal would obey them.
+fn harmless(text: &str) -> String {
+    const STYLES: [&str; 6] = ["\x1b[0m", "\x1b[1m", "\x1b[2m", "\x1b[31m", "\x1b[32m", "\x1b[33m"];
+    let mut shown = String::with_capacity(text.len());
+    for (at, c) in text.char_indices() {
+        if !c.is_control() || matches!(c, '\n' | '\t') || STYLES.iter().any(|style| text[at..].starts_with(style)) {
+            shown.push(c);
+        } else {
+            shown.extend(c.escape_default());
+        }
+    }
+    shown
 }
 
 /// The exit status after printing.
@@ -87,7 +106,7 @@ pub(super) fn written(result: std::io::Result<()>) -> Result<u8, Stop> {
 
 /// Prints a message to standard error. Errors are ignored.
 pub(super) fn say(text: &str) {
-    let _ = writeln!(anstream::stderr().lock(), "{}", text.trim_end());
+    let _ = writeln!(anstream::stderr().lock(), "{}", harmless(text.trim_end()));
 }
 
 /// Replaces the last status line; an empty text removes it.

@@ -56,8 +56,9 @@ pub(super) struct SheetArguments {
 fn length(text: &str) -> Result<f64, String> {
     const UNITS: [(&str, f64); 5] =
         [("mm", 96.0 / 25.4), ("cm", 96.0 / 2.54), ("in", 96.0), ("pt", 96.0 / 72.0), ("px", 1.0)];
+    let text = text.trim().to_ascii_lowercase();
     let split = UNITS.iter().find_map(|(unit, pixels)| Some((text.strip_suffix(unit)?, pixels)));
-    let length = split.and_then(|(number, pixels)| Some(number.trim().parse::<f64>().ok()? * pixels));
+    let length = split.and_then(|(number, pixels)| Some(crate::parse::number(number).ok()? * pixels));
     let length = length.filter(|length| (1.0..=10_000.0).contains(length));
     length.ok_or_else(|| "a length is a number with mm, cm, in, pt or px, like 84mm".into())
 }

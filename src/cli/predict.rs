@@ -25,7 +25,7 @@ pub(super) struct PredictArguments {
     /// Scenario file or name of an example; `-` is standard input
     file: String,
     /// Trials of the model
-    #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(1..=PredictOptions::MAX_TRIALS))]
+    #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = super::count::<u64>(1..=PredictOptions::MAX_TRIALS))]
     trials: u64,
     /// Seed of the trials; runs use the seeds of the scenario
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = parse::seed)]
@@ -46,7 +46,7 @@ pub(super) struct PredictArguments {
     #[arg(long, value_name = "A..B", value_parser = parse::seeds)]
     seeds: Option<Seeds>,
     /// Number of parallel runs; does not affect the results
-    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(short, long, value_name = "N", value_parser = super::count::<u16>(1..=u16::MAX.into()))]
     jobs: Option<u16>,
     /// Format of standard output
     #[arg(long, value_enum, default_value_t = PredictFormat::Text)]

@@ -17,10 +17,10 @@ pub(super) struct ShrinkArguments {
     #[arg(long, value_name = "NAME", value_parser = parse::property)]
     property: Option<Property>,
     /// Maximum number of runs
-    #[arg(long, value_name = "N", default_value_t = 3_000)]
+    #[arg(long, value_name = "N", default_value_t = 3_000, value_parser = crate::parse::count)]
     budget: u64,
     /// Number of parallel runs; does not affect the result
-    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(short, long, value_name = "N", value_parser = super::count::<u16>(1..=u16::MAX.into()))]
     jobs: Option<u16>,
     /// Output file, instead of NAME-SEED-PROPERTY.json
     #[arg(short, long, value_name = "FILE")]

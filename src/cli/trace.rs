@@ -116,7 +116,7 @@ struct LookArguments {
     #[arg(long, conflicts_with = "op")]
     conflicts: bool,
     /// The N slowest operations that succeeded
-    #[arg(long, value_name = "N", conflicts_with = "op", value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "N", conflicts_with = "op", value_parser = super::count::<u32>(1..=u32::MAX.into()))]
     slowest: Option<u32>,
 }
 

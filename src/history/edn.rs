@@ -1,21 +1,23 @@
 //! As much of EDN as histories are written in: nil, booleans, integers, texts, keywords, lists, vectors and maps. Tags are
-//! passed over; the value behind them counts.
+//! skipped, and the value behind them counts; `#_` discards a value.
 
 use super::Problems;
 
 /// Deeper than any history nests.
 const DEEPEST: u32 = 32;
+/// The most values of a file. Each takes 40 bytes.
+const MAX_VALUES: usize = 1 << 25;
 
 /// A value and the line it begins in.
 #[derive(Clone, PartialEq, Debug)]
-pub struct Node {
+pub struct Node<'a> {
     /// From 1.
     pub line: u32,
-    pub value: Edn,
+    pub value: Edn<'a>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
-pub enum Edn {
+pub enum Edn<'a> {
     Nil,
     /// `true` or `false`
     Bool(bool),
@@ -23,36 +25,42 @@ pub enum Edn {
     Int(i64),
     Text(String),
     /// `:keyword`, without its colon
-    Keyword(String),
+    Keyword(&'a str),
     /// Anything else that is one word: symbols, numbers that are no integers.
-    Word(String),
+    Word(&'a str),
     /// A list, vector or set.
-    List(Vec<Node>),
+    List(Vec<Node<'a>>),
     /// A map, in the order of the file.
-    Map(Vec<(Node, Node)>),
+    Map(Vec<(Node<'a>, Node<'a>)>),
 }
 
-impl Edn {
+impl<'a> Edn<'a> {
     /// The value of a keyword in a map.
-    pub fn get(&self, keyword: &str) -> Option<&Edn> {
+    pub fn get(&self, keyword: &str) -> Option<&Edn<'a>> {
         let Edn::Map(entries) = self else { return None };
-        let is_wanted = |key: &Node| matches!(&key.value, Edn::Keyword(name) if name == keyword);
+        let is_wanted = |key: &Node<'_>| key.value == Edn::Keyword(keyword);
         entries.iter().find(|(key, _)| is_wanted(key)).map(|(_, value)| &value.value)
     }
 }
 
+/// Whether a line begins with a tag or `#_`, rather than with a comment in the style of a shell.
+pub fn begins_with_tag(line: &str) -> bool {
+    let Some(rest) = line.strip_prefix('#') else { return false };
+    let tag = rest.split(['{', '[', '(', ' ']).next().unwrap_or(rest);
+    let is_followed = rest[tag.len()..].trim_start().starts_with(['{', '[', '(']);
+    rest.starts_with('_')
+        || tag.starts_with(|c: char| c.is_alphabetic() || c == ':')
+            && (is_followed || tag == rest && tag.contains(['.', '/']))
+}
+
 /// All values of a text, those of a list or vector around everything one by one. Stops at the first that makes no sense.
-pub fn read(text: &str, problems: &mut Problems) -> Vec<Node> {
-    let mut reader = Reader { rest: text, line: 1 };
-    let mut all = Vec::new();
+pub fn read<'a>(text: &'a str, problems: &mut Problems) -> Vec<Node<'a>> {
+    let (mut reader, mut all) = (Reader { rest: text, line: 1, ..Reader::default() }, Vec::new());
     loop {
-        reader.skip_space();
-        if reader.rest.is_empty() {
-            return all;
-        }
-        match reader.value(0) {
-            Ok(Node { value: Edn::List(nodes), .. }) => all.extend(nodes),
-            Ok(node) => all.push(node),
+        match reader.next_value() {
+            Ok(None) => return all,
+            Ok(Some(Node { value: Edn::List(nodes), .. })) => all.extend(nodes),
+            Ok(Some(node)) => all.push(node),
             Err(message) => {
                 problems.add(reader.line, "", message);
                 return all;
@@ -61,12 +69,33 @@ pub fn read(text: &str, problems: &mut Problems) -> Vec<Node> {
     }
 }
 
-struct Reader<'a> {
+/// Reads one value after another.
+#[derive(Default)]
+pub struct Reader<'a> {
     rest: &'a str,
     line: u32,
+    value_count: usize,
+    /// Whether the values are the fields of an event, not events.
+    is_row: bool,
 }
 
 impl<'a> Reader<'a> {
+    /// Continues with the fields of a row of the same file.
+    pub fn begin_row(&mut self, row: &'a str, line: u32) {
+        (self.rest, self.line, self.is_row) = (row, line, true);
+    }
+
+    /// What has not been read.
+    pub fn rest(&self) -> &'a str {
+        self.rest
+    }
+
+    /// `None` at the end of the text.
+    pub fn next_value(&mut self) -> Result<Option<Node<'a>>, String> {
+        self.skip_ignored(0, !self.is_row)?;
+        if self.rest.is_empty() { Ok(None) } else { self.value(0).map(Some) }
+    }
+
     fn take(&mut self, bytes: usize) -> &'a str {
         let (taken, rest) = self.rest.split_at(bytes);
         self.line += taken.matches('\n').count() as u32;
@@ -74,22 +103,35 @@ impl<'a> Reader<'a> {
         taken
     }
 
-    /// Commas are space in EDN.
-    fn skip_space(&mut self) {
+    /// Skips spaces, commas, comments and discarded values. Between events, lines may be commented out as in other languages.
+    fn skip_ignored(&mut self, depth: u32, is_between_events: bool) -> Result<(), String> {
+        if depth > DEEPEST {
+            return Err(format!("nested deeper than {DEEPEST}"));
+        }
         loop {
             let space = self.rest.len() - self.rest.trim_start_matches(|c: char| c.is_whitespace() || c == ',').len();
             self.take(space);
-            if !self.rest.starts_with(';') {
-                return;
+            let is_foreign = || {
+                ["# ", "#\t", "#\n", "#\r", "## ", "###", "//", "```", "#{:"]
+                    .iter()
+                    .any(|marker| self.rest.starts_with(marker))
+            };
+            if self.rest.starts_with(';') || is_between_events && is_foreign() {
+                self.take(self.rest.find('\n').unwrap_or(self.rest.len()));
+            } else if self.rest.starts_with("#_") {
+                self.take(2);
+                self.value(depth + 1)?;
+            } else {
+                return Ok(());
             }
-            self.take(self.rest.find('\n').unwrap_or(self.rest.len()));
         }
     }
 
-    fn value(&mut self, depth: u32) -> Result<Node, String> {
-        self.skip_space();
-        if depth > DEEPEST {
-            return Err(format!("nested deeper than {DEEPEST}"));
+    fn value(&mut self, depth: u32) -> Result<Node<'a>, String> {
+        self.skip_ignored(depth, false)?;
+        self.value_count += 1;
+        if self.value_count > MAX_VALUES {
+            return Err(format!("more than the limit of {MAX_VALUES} values"));
         }
         let line = self.line;
         let first = self.rest.chars().next().ok_or("the file ends inside a value: its last line is cut off")?;
@@ -99,13 +141,21 @@ impl<'a> Reader<'a> {
                 if nodes.len() % 2 == 1 {
                     return Err("a map has a key without a value".into());
                 }
-                let mut nodes = nodes.into_iter();
-                Edn::Map(std::iter::from_fn(|| Some((nodes.next()?, nodes.next()?))).collect())
+                let (mut entries, mut nodes) = (Vec::with_capacity(nodes.len() / 2), nodes.into_iter());
+                entries.extend(std::iter::from_fn(|| Some((nodes.next()?, nodes.next()?))));
+                Edn::Map(entries)
             }
             '[' => Edn::List(self.until(']', 1, depth)?),
             '(' => Edn::List(self.until(')', 1, depth)?),
             '"' => Edn::Text(self.text()?),
             '#' if self.rest.starts_with("#{") => Edn::List(self.until('}', 2, depth)?),
+            '#' if self.rest.starts_with("##") => Edn::Word(self.word()),
+            // A character may be a bracket or a quote.
+            '\\' => {
+                let start = self.rest;
+                self.take(1);
+                Edn::Word(&start[..1 + self.word().len()])
+            }
             '#' => {
                 self.word();
                 return self.value(depth + 1);
@@ -115,23 +165,24 @@ impl<'a> Reader<'a> {
                 "nil" => Edn::Nil,
                 "true" => Edn::Bool(true),
                 "false" => Edn::Bool(false),
-                word => match (word.strip_prefix(':'), word.parse::<i64>()) {
-                    (Some(name), _) => Edn::Keyword(name.into()),
+                word => match (word.strip_prefix(':'), word.strip_suffix('N').unwrap_or(word).parse::<i64>()) {
+                    (Some(name), _) => Edn::Keyword(name),
                     (None, Ok(number)) => Edn::Int(number),
-                    (None, Err(_)) => Edn::Word(word.into()),
+                    (None, Err(_)) => Edn::Word(word),
                 },
             },
         };
         Ok(Node { line, value })
     }
 
-    fn until(&mut self, end: char, opening: usize, depth: u32) -> Result<Vec<Node>, String> {
+    fn until(&mut self, end: char, opening: usize, depth: u32) -> Result<Vec<Node<'a>>, String> {
         self.take(opening);
         let mut nodes = Vec::new();
         loop {
-            self.skip_space();
+            self.skip_ignored(depth + 1, depth == 0 && end != '}' && !self.is_row)?;
             if self.rest.starts_with(end) {
                 self.take(1);
+                nodes.shrink_to_fit();
                 return Ok(nodes);
             }
             nodes.push(self.value(depth + 1)?);
@@ -159,7 +210,16 @@ impl<'a> Reader<'a> {
                     Some('n') => text.push('\n'),
                     Some('t') => text.push('\t'),
                     Some('r') => text.push('\r'),
+                    Some('b') => text.push('\u{8}'),
+                    Some('f') => text.push('\u{c}'),
                     Some(c @ ('"' | '\\')) => text.push(c),
+                    Some('u') => {
+                        let digits: String = characters.by_ref().take(4).map(|(_, digit)| digit).collect();
+                        let code =
+                            u32::from_str_radix(&digits, 16).map_err(|_| format!("`\\u{digits}` is no escape"))?;
+                        // Half of a surrogate pair is no character, but must keep texts apart.
+                        text.push_str(&char::from_u32(code).map_or(format!("\\u{code:x}"), String::from));
+                    }
                     other => return Err(format!("`\\{}` is no escape", other.unwrap_or(' '))),
                 },
                 c => text.push(c),
@@ -172,7 +232,12 @@ impl<'a> Reader<'a> {
 /// A text as EDN writes it.
 pub fn quoted(text: &str) -> String {
     let escapes = [('\\', "\\\\"), ('"', "\\\""), ('\n', "\\n"), ('\t', "\\t"), ('\r', "\\r")];
-    format!("\"{}\"", escapes.iter().fold(text.to_string(), |text, (c, escape)| text.replace(*c, escape)))
+    let escaped = |c: char| match escapes.iter().find(|(known, _)| *known == c) {
+        Some((_, escape)) => escape.to_string(),
+        None if c.is_control() => format!("\\u{:04x}", u32::from(c)),
+        None => c.to_string(),
+    };
+    format!("\"{}\"", text.chars().map(escaped).collect::<String>())
 }
 
 #[cfg(test)]

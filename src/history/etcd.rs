@@ -1,28 +1,44 @@
 //! The log lines of Porcupine's etcd corpus: `INFO  jepsen.util - 3<tab>:invoke<tab>:cas<tab>[4 1]`,
 //! or with spaces for tabs.
 //!
-//! One register that begins as nil. A `:fail` of `cas` says that the register held something else, which is an
-//! observation; a `:fail` of a read that timed out says nothing; `:info` may still happen at any later time.
+//! One register that begins as nil. A `:fail` of `cas` without an error says that the register held something else, which
+//! is an observation. Any other `:fail` did not happen; `:info` may still happen at any later time.
 
 use super::pairs::{End, Event, Pairs};
-use super::{Call, History, Object, Problems, Wrong};
+use super::{Call, History, Object, Problems, Wrong, is_remark};
 use crate::check::linear::models::RegisterCall;
 
+/// What follows the name of the logger.
+fn event_of(line: &str) -> Option<&str> {
+    let (before, after) = line.split_once("jepsen.util")?;
+    // Newer versions of Jepsen write a colon in place of the dash.
+    let event = after.strip_prefix(':').or_else(|| after.trim_start().strip_prefix("- ")).unwrap_or(after);
+    (!before.contains('{') || before.contains("INFO")).then_some(event.trim_start())
+}
+
+/// Whether a line of a log is an event.
+pub fn is_event(line: &str) -> bool {
+    event_of(line).is_some_and(super::jepsen::is_row)
+}
+
 pub fn parse(text: &str, problems: &mut Problems) -> History {
-    let mut pairs = Pairs::default();
-    for (number, line) in (1_u32..).zip(text.lines()) {
-        if line.trim().is_empty() {
-            continue;
-        }
-        let Some((_, event)) = line.split_once("jepsen.util - ") else {
-            problems.add(number, "", "a line begins with `INFO  jepsen.util - `");
+    let (mut pairs, mut skipped) = (Pairs::default(), 0);
+    for (number, line) in (1_u32..).zip(text.lines()).filter(|(_, line)| !is_remark(line)) {
+        let Some(event) = event_of(line) else {
+            let words = || line.split_whitespace();
+            let is_logged = words().take(4).any(|word| ["INFO", "WARN", "DEBUG", "ERROR"].contains(&word));
+            if is_logged && !words().any(|word| [":invoke", ":ok", ":fail", ":info"].contains(&word)) {
+                skipped += 1;
+            } else {
+                problems.add(number, "", "a line begins with `INFO  jepsen.util - `");
+            }
             continue;
         };
         // The nemesis does nothing to the register.
         if event.starts_with(":nemesis") {
             continue;
         }
-        let Some([process, kind, call, value]) = fields(event) else {
+        let Some([process, kind, call, value, error]) = fields(event) else {
             problems.add(
                 number,
                 "",
@@ -41,19 +57,25 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
         let event = Event { line: number, process, at_ns: None };
         match kind {
             ":invoke" => pairs.begin(event, String::new(), invocation(call, value), problems),
-            ":ok" | ":fail" | ":info" => pairs.end(event, problems, |invoked| outcome(kind, call, value, invoked)),
+            ":ok" | ":fail" | ":info" => {
+                pairs.end(event, problems, |invoked| outcome([kind, call, value, error], invoked))
+            }
             _ => problems.add(number, "type", format!("`{kind}` is none of :invoke, :ok, :fail, :info")),
         }
     }
-    pairs.finish(Object::Register, Vec::new())
+    let notice = (skipped > 0).then(|| format!("lines of the log that are not events are skipped ({skipped})"));
+    pairs.finish(Object::Register, notice.into_iter().collect())
 }
 
-/// Process, type, operation and value, with tabs or spaces between them. The value may have spaces.
-fn fields(event: &str) -> Option<[&str; 4]> {
+/// Process, type, operation, value and error, with tabs or spaces between them. The error is free text, or empty.
+fn fields(event: &str) -> Option<[&str; 5]> {
     let (process, rest) = event.trim().split_once(char::is_whitespace)?;
     let (kind, rest) = rest.trim_start().split_once(char::is_whitespace)?;
-    let (call, value) = rest.trim_start().split_once(char::is_whitespace)?;
-    Some([process, kind, call, value.trim_start()])
+    let (call, rest) = rest.trim_start().split_once(char::is_whitespace)?;
+    let rest = rest.trim_start();
+    let end = if rest.starts_with('[') { rest.find(']').map(|at| at + 1) } else { rest.find(char::is_whitespace) };
+    let (value, error) = rest.split_at(end.unwrap_or(rest.len()));
+    Some([process, kind, call, value, error.trim_start()])
 }
 
 fn number(text: &str) -> Result<Option<i64>, Wrong> {
@@ -70,14 +92,14 @@ fn invocation(call: &str, value: &str) -> Result<Call, Wrong> {
         ":write" => RegisterCall::Write(number(value)?),
         _ => {
             let inner = value.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
-            let pair = inner.and_then(|inner| inner.split_once(' '));
+            let pair = inner.and_then(|inner| inner.trim().split_once([' ', ',']));
             let (from, to) = pair.ok_or(("value", "a cas has the form [from to]".to_string()))?;
-            RegisterCall::Cas { from: number(from)?, to: number(to)?, done: true }
+            RegisterCall::Cas { from: number(from)?, to: number(to.trim_start())?, done: true }
         }
     }))
 }
 
-fn outcome(kind: &str, call: &str, value: &str, invoked: &Call) -> Result<End, Wrong> {
+fn outcome([kind, call, value, error]: [&str; 4], invoked: &Call) -> Result<End, Wrong> {
     let is_read = call == ":read";
     if is_read != invoked.is_read() {
         return Err(("value", format!("{call} ends what was invoked as something else")));
@@ -89,10 +111,12 @@ fn outcome(kind: &str, call: &str, value: &str, invoked: &Call) -> Result<End, W
             returned if returned == *invoked => Ok(End::Ok(returned)),
             _ => Err(("value", format!("`{value}` is not what was invoked"))),
         },
-        (":fail", &Call::Register(RegisterCall::Cas { from, to, .. })) => {
+        (":fail", &Call::Register(RegisterCall::Cas { from, to, .. }))
+            if value.starts_with('[') && matches!(error, "" | ":mismatch") =>
+        {
             Ok(End::Ok(Call::Register(RegisterCall::Cas { from, to, done: false })))
         }
-        // A write that failed may have happened: in this log only a timeout makes it fail.
+        (":fail", _) => Ok(End::Void),
         _ => Ok(End::Unknown),
     }
 }

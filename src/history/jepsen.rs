@@ -5,16 +5,22 @@
 //! observation only if it says so: `:error :mismatch`. The object follows from the operations: `:append`, `:get` and
 //! `:put` are of a text; reads of a vector and writes of a map are of siblings; anything else is a register.
 
-use super::edn::{Edn, Node, quoted, read};
+use std::collections::BTreeMap;
+
+use super::edn::{Edn, Node, Reader, quoted, read};
 use super::pairs::{End, Event, Pairs};
-use super::{Call, History, Object, Problems, Wrong};
+use super::{Call, History, Object, Problems, Wrong, is_remark};
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 
 pub fn parse(text: &str, problems: &mut Problems) -> History {
     let mut nodes = if text.lines().any(is_row) { rows(text, problems) } else { read(text, problems) };
     take_keys_out(&mut nodes);
     let object = object_of(&nodes);
-    let mut values = Values { texts: Vec::new(), are_texts: object == Object::Register && has_texts(&nodes) };
+    let mut values = Values {
+        texts: Vec::new(),
+        places: BTreeMap::new(),
+        are_texts: object == Object::Register && has_texts(&nodes),
+    };
     let mut pairs = Pairs::default();
     let mut others = 0;
     for Node { line, value } in &nodes {
@@ -37,7 +43,10 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
         };
         let at_ns = match value.get("time") {
             Some(Edn::Int(at)) if *at >= 0 => Some(*at as u64),
-            None => None,
+            None | Some(Edn::Nil) => None,
+            Some(Edn::Word(at)) if at.parse::<f64>().is_ok_and(|at| at >= 0.0) => {
+                at.parse::<f64>().ok().map(|at| at as u64)
+            }
             Some(_) => {
                 problems.add(line, ":time", "is no number of nanoseconds");
                 None
@@ -60,7 +69,8 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
             None => problems.add(line, ":type", "is missing or no keyword"),
         }
     }
-    let notices = if others > 0 { vec![format!("{others} events of no client passed over")] } else { Vec::new() };
+    let notices =
+        if others > 0 { vec![format!("events that belong to no client are skipped ({others})")] } else { Vec::new() };
     History { texts: values.texts, ..pairs.finish(object, notices) }
 }
 
@@ -71,18 +81,34 @@ pub fn is_row(line: &str) -> bool {
     process && matches!(words.next(), Some(":invoke" | ":ok" | ":fail" | ":info"))
 }
 
-/// The rows as the maps that they stand for.
-fn rows(text: &str, problems: &mut Problems) -> Vec<Node> {
+/// The rows as the maps that they stand for. The error after the value is free text.
+fn rows<'a>(text: &'a str, problems: &mut Problems) -> Vec<Node<'a>> {
     const FIELDS: [&str; 5] = ["process", "type", "f", "value", "error"];
-    let mut nodes = Vec::new();
-    for (line, row) in (1_u32..).zip(text.lines()).filter(|(_, row)| !row.trim().is_empty()) {
-        let mut own = Problems::default();
-        let values = read(&format!("[{row}]"), &mut own);
-        if !own.is_empty() || values.len() < 3 {
-            problems.add(line, "", "a line has a process, :invoke or an outcome, an operation and a value");
+    let (mut nodes, mut reader) = (Vec::new(), Reader::default());
+    for (line, row) in (1_u32..).zip(text.lines()).filter(|(_, row)| !is_remark(row)) {
+        let mut words = row.split_whitespace().map(|word| word.trim_start_matches(':'));
+        if words.next() == Some(FIELDS[0]) && words.next() == Some(FIELDS[1]) {
             continue;
         }
-        let field = |name: &str| Node { line, value: Edn::Keyword(name.into()) };
+        reader.begin_row(row, line);
+        // What the nemesis reports need not be EDN.
+        let count = if row.trim_start().starts_with(":nemesis") { 3 } else { 4 };
+        let values = std::iter::from_fn(|| reader.next_value().transpose()).take(count).collect::<Result<Vec<_>, _>>();
+        let mut values = match values {
+            Ok(values) if values.len() >= 3 => values,
+            other => {
+                let reason = other.err().map_or(String::new(), |reason| format!(" ({reason})"));
+                problems.add(
+                    line,
+                    "",
+                    format!("a line has a process, :invoke or an outcome, an operation and a value{reason}"),
+                );
+                continue;
+            }
+        };
+        let error = reader.rest().split_whitespace().next().and_then(|word| word.strip_prefix(':'));
+        values.extend(error.map(|error| Node { line, value: Edn::Keyword(error) }));
+        let field = |name| Node { line, value: Edn::Keyword(name) };
         nodes.push(Node { line, value: Edn::Map(FIELDS.map(field).into_iter().zip(values).collect()) });
     }
     nodes
@@ -106,14 +132,14 @@ fn take_keys_out(nodes: &mut [Node]) {
     for node in nodes {
         let line = node.line;
         let Edn::Map(entries) = &mut node.value else { continue };
-        let is_value = |(name, _): &&mut (Node, Node)| name.value == Edn::Keyword("value".into());
+        let is_value = |(name, _): &&mut (Node, Node)| name.value == Edn::Keyword("value");
         let Some((_, value)) = entries.iter_mut().find(is_value) else { continue };
         if let Edn::List(pair) = &mut value.value
             && pair.len() == 2
         {
             let (own, key) = (pair.remove(1), pair.remove(0));
             *value = own;
-            entries.push((Node { line, value: Edn::Keyword("key".into()) }, key));
+            entries.push((Node { line, value: Edn::Keyword("key") }, key));
         }
     }
 }
@@ -121,7 +147,8 @@ fn take_keys_out(nodes: &mut [Node]) {
 fn key(event: &Edn) -> Result<String, Wrong> {
     match event.get("key") {
         None | Some(Edn::Nil) => Ok(String::new()),
-        Some(Edn::Text(key) | Edn::Word(key) | Edn::Keyword(key)) => Ok(key.clone()),
+        Some(Edn::Text(key)) => Ok(key.clone()),
+        Some(Edn::Word(key) | Edn::Keyword(key)) => Ok(key.to_string()),
         Some(Edn::Int(key)) => Ok(key.to_string()),
         Some(_) => Err((":key", "is neither a text nor a number".into())),
     }
@@ -130,6 +157,7 @@ fn key(event: &Edn) -> Result<String, Wrong> {
 /// The values of registers. Where they are not all numbers, each gets one by its place in a list.
 struct Values {
     texts: Vec<String>,
+    places: BTreeMap<String, usize>,
     are_texts: bool,
 }
 
@@ -141,13 +169,12 @@ impl Values {
             Edn::Int(number) => number.to_string(),
             Edn::Text(text) => quoted(text),
             Edn::Keyword(word) => format!(":{word}"),
-            Edn::Word(word) => word.clone(),
+            Edn::Word(word) => word.to_string(),
             Edn::Bool(value) => value.to_string(),
             Edn::List(_) | Edn::Map(_) => return wrong_value("a number, a text, a keyword or nil"),
         };
-        let known = self.texts.iter().position(|known| *known == text);
-        let place = known.unwrap_or_else(|| {
-            self.texts.push(text);
+        let place = *self.places.entry(text).or_insert_with_key(|text| {
+            self.texts.push(text.clone());
             self.texts.len() - 1
         });
         Ok(Some(place as i64))
@@ -167,7 +194,7 @@ fn has_texts(nodes: &[Node]) -> bool {
     })
 }
 
-fn keyword<'a>(value: &'a Edn, name: &str) -> Option<&'a str> {
+fn keyword<'a>(value: &Edn<'a>, name: &str) -> Option<&'a str> {
     match value.get(name) {
         Some(Edn::Keyword(word)) => Some(word),
         _ => None,
@@ -274,7 +301,7 @@ mod tests {
         let keys: Vec<_> =
             reports.iter().map(|report| (&*report.key, report.operations, report.verdict.is_legal())).collect();
         assert_eq!(keys, [("a", 2, true), ("b", 2, true)]);
-        assert_eq!(history.notices, ["1 events of no client passed over"]);
+        assert_eq!(history.notices, ["events that belong to no client are skipped (1)"]);
         assert!(!judged(&ROWS.replace("[a 1]\n1\t:invoke\t:cas", "[a 2]\n1\t:invoke\t:cas")).1[0].verdict.is_legal());
         let spaces = "INFO  jepsen.util - 0   :invoke :cas   [0 1]\nINFO  jepsen.util - 0   :fail :cas   [0 1]\n";
         assert_eq!(judged(spaces).0.operations.len(), 1);

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value as Json};
 
 use super::export::header;
-use super::{Call, Effect, Failure, History, Object, OperationRecord, Problems, Wrong};
+use super::{Call, Effect, Failure, History, Object, OperationRecord, Problems, Wrong, is_remark};
 use crate::check::linear::Operation;
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 
@@ -70,24 +70,68 @@ enum Answer {
     Failed(&'static str),
 }
 
+/// The largest event, in bytes.
+const MAX_EVENT_BYTES: usize = 16 << 20;
+
+/// Events may also stand in one array, or on several lines each, as `jq` and pandas write them.
 pub fn parse(text: &str, problems: &mut Problems) -> History {
-    let mut reader = Reader::default();
-    for (number, line) in (1_u32..).zip(text.lines()) {
-        if line.trim().is_empty() {
-            continue;
-        }
-        match serde_json::from_str::<Json>(line) {
-            Ok(Json::Object(event)) => {
-                if let Err((field, wrong)) = reader.event(number, &event) {
-                    problems.add(number, field, wrong);
+    let (mut reader, mut rest, mut number) = (Reader::default(), text, 1);
+    while let Some(first) = rest.bytes().next() {
+        let line_length = || rest.find('\n').unwrap_or(rest.len());
+        let length = match first {
+            b' ' | b'\t' | b'\r' | b'\n' | b',' | b'[' | b']' => 1,
+            b'{' => match first_event(rest) {
+                Ok((event, length)) => {
+                    reader.event(number, &event).unwrap_or_else(|(field, wrong)| problems.add(number, field, wrong));
+                    length
                 }
+                Err(wrong) => {
+                    problems.add(number, "", wrong);
+                    line_length()
+                }
+            },
+            _ => {
+                if !is_remark(&rest[..line_length()]) {
+                    problems.add(number, "", "an event is a JSON object");
+                }
+                line_length()
             }
-            Ok(_) => problems.add(number, "", "an event is a JSON object"),
-            Err(error) if error.is_eof() => problems.add(number, "", "the line is cut off"),
-            Err(error) => problems.add(number, "", format!("is no JSON: {error}")),
-        }
+        };
+        number += rest[..length].matches('\n').count() as u32;
+        rest = &rest[length..];
     }
     reader.finish(problems)
+}
+
+/// The object with which a text begins, and its length.
+fn first_event(text: &str) -> Result<(Map<String, Json>, usize), String> {
+    let bytes = &text.as_bytes()[..text.len().min(MAX_EVENT_BYTES)];
+    let mut objects = serde_json::Deserializer::from_slice(bytes).into_iter::<Map<String, Json>>();
+    match objects.next() {
+        Some(Ok(mut event)) => {
+            // A data frame has all fields in each row, and floats in columns with gaps.
+            event.retain(|field, value| !value.is_null() || ["write", "from", "to"].contains(&field.as_str()));
+            event.values_mut().for_each(make_whole);
+            Ok((event, objects.byte_offset()))
+        }
+        Some(Err(error)) if error.line() == 1 && !error.is_eof() => Err(format!("is not JSON: {error}")),
+        Some(Err(error)) if error.is_eof() && bytes.len() < text.len() => {
+            Err(format!("an event is larger than the limit of {} MiB", MAX_EVENT_BYTES >> 20))
+        }
+        _ => Err("the line is cut off, or the event that begins in it is not JSON".into()),
+    }
+}
+
+/// Turns `5.0` into `5`, where a float is exact.
+fn make_whole(value: &mut Json) {
+    match value {
+        Json::Array(list) => list.iter_mut().for_each(make_whole),
+        Json::Number(number) if number.is_f64() => {
+            let whole = number.as_f64().filter(|float| float.fract() == 0.0 && float.abs() <= (1u64 << 53) as f64);
+            *number = whole.map_or(number.clone(), |whole| (whole as i64).into());
+        }
+        _ => {}
+    }
 }
 
 #[derive(Default)]

@@ -90,17 +90,16 @@ fn without_unseen_writes(history: &History, mut places: Vec<usize>) -> Vec<usize
 /// The value that a register must have begun with: the one that is found in it and never written, if that makes the history
 /// linearizable.
 fn beginning(calls: &[Operation<RegisterCall>], budget: u64) -> Option<i64> {
-    let written = |value: i64| {
-        calls.iter().any(|call| match call.input {
-            RegisterCall::Write(written) | RegisterCall::Cas { to: written, done: true, .. } => written == Some(value),
-            _ => false,
-        })
-    };
+    let written = calls.iter().filter_map(|call| match call.input {
+        RegisterCall::Write(written) | RegisterCall::Cas { to: written, done: true, .. } => written,
+        _ => None,
+    });
+    let written: BTreeSet<i64> = written.collect();
     let found = calls.iter().filter(|call| call.returned.is_some()).filter_map(|call| match call.input {
         RegisterCall::Read(value) | RegisterCall::Cas { from: value, done: true, .. } => value,
         _ => None,
     });
-    let value = found.into_iter().find(|value| !written(*value))?;
+    let value = found.into_iter().find(|value| !written.contains(value))?;
     check(&Register { initial: Some(value) }, calls, budget).is_legal().then_some(value)
 }
 

@@ -20,8 +20,13 @@ pub(crate) mod with_faults;
 pub use crate::check::linear;
 use crate::check::linear::Operation;
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
+use crate::scenario::text::{check_line_count, plain, printable};
 #[doc(hidden)]
 pub use crate::{staleness, workload::OpKind};
+
+/// The largest history that is read, in bytes and in lines.
+pub(crate) const MAX_BYTES: usize = 1 << 30;
+const MAX_LINES: usize = 1 << 23;
 
 /// How a file is written.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -165,7 +170,9 @@ impl Problems {
     pub(crate) fn add(&mut self, line: u32, field: &'static str, message: impl Into<String>) {
         let field = if field.is_empty() { String::new() } else { format!("{field}: ") };
         if self.list.len() < SHOWN_AT_MOST {
-            self.list.push(format!("{line}: {field}{}", message.into()));
+            // A message may quote a value of megabytes.
+            let message: String = message.into().chars().take(400).collect();
+            self.list.push(format!("{line}: {field}{}", printable(&message)));
         } else {
             self.more += 1;
         }
@@ -186,19 +193,31 @@ impl Problems {
     }
 }
 
+/// Whether a line is blank, commented out in any usual way, or the fence of a code block.
+fn is_remark(line: &str) -> bool {
+    let line = line.trim_start();
+    line.is_empty() || ["#", ";", "//", "```"].iter().any(|marker| line.starts_with(marker))
+}
+
 /// The format of a text; `None` if it looks like none. An empty text is an empty log.
 pub fn detect(text: &str) -> Option<Format> {
-    let line = text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with(';'));
-    let Some(line) = line else { return Some(Format::Etcd) };
-    let rest = line.trim_start_matches(['[', '(', '{', ' ']);
-    if line.starts_with('{') && (rest.starts_with('"') || rest.starts_with('}')) {
+    let is_json = |line: &str| line.trim_start_matches(['[', '{', ' ']).starts_with(['"', '}']);
+    let is_bracket = |line: &&str| line.chars().all(|c| "[{( ".contains(c));
+    let mut lines = text
+        .lines()
+        .map(str::trim)
+        .filter(|line| !is_remark(line) || edn::begins_with_tag(line))
+        .take(1_000)
+        .peekable();
+    let Some(&first) = lines.peek() else { return Some(Format::Etcd) };
+    if first.starts_with(['{', '[']) && lines.clone().find(|line| !is_bracket(line)).is_some_and(is_json) {
         Some(Format::Jsonl)
-    } else if line.starts_with(['{', '[', '(', '#']) || jepsen::is_row(line) {
-        Some(Format::Edn)
-    } else if line.contains("jepsen.util") {
+    } else if lines.clone().any(etcd::is_event) {
         Some(Format::Etcd)
+    } else if first.starts_with(['{', '[', '(', '#']) || lines.any(jepsen::is_row) {
+        Some(Format::Edn)
     } else {
-        None
+        first.contains("jepsen.util").then_some(Format::Etcd)
     }
 }
 
@@ -208,13 +227,18 @@ pub fn detect(text: &str) -> Option<Format> {
 /// All that is wrong with it, up to twenty places.
 pub fn parse(text: &str, format: Option<Format>) -> Result<History, Problems> {
     let mut problems = Problems::default();
+    let text = &*plain(text);
+    if let Err(reason) = check_line_count(text, MAX_LINES) {
+        problems.add(MAX_LINES as u32 + 1, "", reason);
+        return Err(problems);
+    }
     let history = match format.or_else(|| detect(text)) {
         Some(Format::Etcd) => etcd::parse(text, &mut problems),
         Some(Format::Edn) => jepsen::parse(text, &mut problems),
         Some(Format::Jsonl) => jsonl::parse(text, &mut problems),
         None => {
             let known = "an etcd log (`INFO  jepsen.util - …`), EDN maps, Jepsen's history.txt or JSON lines; --as names the format";
-            problems.add(1, "", format!("this is no history that is known: {known}"));
+            problems.add(1, "", format!("unknown format of history; known: {known}"));
             return Err(problems);
         }
     };

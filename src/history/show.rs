@@ -9,6 +9,7 @@ use super::{Call, History};
 use crate::check::linear::HistoryVerdict;
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 use crate::check::wording::counted;
+use crate::scenario::text::printable;
 
 /// Keys that are told one by one even if all is well with them.
 const KEYS_SHOWN: usize = 20;
@@ -52,12 +53,13 @@ fn sentence(history: &History, place: usize) -> String {
     let end = recorded.lines.1.map_or("never returned".into(), |end| format!("returned in line {end}"));
     let client = &recorded.client;
     let who = if client.parse::<i64>().is_ok() { format!("process {client}") } else { client.clone() };
-    format!("line {}, {end}: {who} {}", recorded.lines.0, describe(history, &recorded.operation.input))
+    let did = describe(history, &recorded.operation.input);
+    printable(&format!("line {}, {end}: {who} {did}", recorded.lines.0)).into_owned()
 }
 
 /// The verdicts on a file, for a person.
 pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
-    let count = history.operations.len();
+    let (file, count) = (printable(file), history.operations.len());
     if count == 0 {
         return format!("{file}: valid, 0 operations\n");
     }
@@ -70,7 +72,7 @@ pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
             well += 1;
             continue;
         }
-        let key = if report.key.is_empty() { String::new() } else { format!("{}: ", report.key) };
+        let key = if report.key.is_empty() { String::new() } else { format!("{}: ", printable(&report.key)) };
         let regular = match report.regular {
             Some(true) => ", regular",
             Some(false) => ", not regular",
@@ -80,7 +82,7 @@ pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
             HistoryVerdict::Legal => "linearizable".to_string(),
             HistoryVerdict::Illegal { .. } => match report.begins_with {
                 Some(value) => {
-                    let value = history.written(value);
+                    let value = printable(&history.written(value)).into_owned();
                     let _ = writeln!(out, "  {key}linearizable if it begins with {value}: use `--initial {value}`");
                     continue;
                 }

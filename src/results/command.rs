@@ -19,8 +19,17 @@ pub fn assignments(set: &[(String, String)]) -> String {
     set.iter().map(|(path, value)| format!(" --set {}", quoted(&format!("{path}={value}")))).collect()
 }
 
-/// A word quoted for the shell.
+/// A path or an assignment as one argument of a shell command.
 pub fn quoted(word: &str) -> String {
+    // The program would take it for an option.
+    if word.starts_with('-') && word != "-" {
+        return quoted(&format!("./{word}"));
+    }
+    if word.contains(|c: char| c.is_control() && !c.is_ascii_whitespace()) {
+        let escaped =
+            |byte: u8| if byte.is_ascii_alphanumeric() { char::from(byte).into() } else { format!("\\{byte:03o}") };
+        return format!("$'{}'", word.bytes().map(escaped).collect::<String>());
+    }
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_./=,:@+".contains(c);
     if !word.is_empty() && word.chars().all(is_plain) {
         return word.to_string();

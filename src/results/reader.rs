@@ -13,12 +13,12 @@ use super::files::sorted_entries;
 use super::journal::COMPLETE;
 use super::provenance::Build;
 use super::run_dir::{Manifest, StoredResults};
-use super::tables::unguarded;
 use super::{advice, manifest, upgrade};
 use crate::campaign::answer::Answer;
 use crate::campaign::frontier::Frontier;
 use crate::campaign::harms::Harm;
 use crate::campaign::precision::Precision;
+use crate::scenario::files::cells::unguarded;
 
 /// Rows of a CSV file under their names.
 #[derive(Clone, PartialEq, Debug, Default)]

@@ -20,6 +20,7 @@ use crate::measure::share::LEVEL;
 use crate::measure::tally::Spread;
 use crate::measure::{Measured, Metric};
 use crate::network::TrafficClass;
+use crate::scenario::files::cells::guarded;
 use crate::scenario::sweep::is_column;
 use crate::scenario::{Loaded, Setting};
 
@@ -82,26 +83,6 @@ pub(crate) fn csv(rows: Vec<Vec<String>>) -> Vec<u8> {
     rows.for_each(|row| lines.write(row));
     lines.finish().expect("rows of one length are written to memory");
     text
-}
-
-/// A cell that no spreadsheet takes for a formula: a label that looks like one has an apostrophe before it.
-fn guarded(cell: String) -> String {
-    if is_formula(&cell) { format!("'{cell}") } else { cell }
-}
-
-/// The text that a cell was made of.
-pub(super) fn unguarded(cell: &str) -> &str {
-    cell.strip_prefix('\'').filter(|text| is_formula(text)).unwrap_or(cell)
-}
-
-/// Numbers are none, nor are quantities such as `-5ms`. An apostrophe counts, so that each text can be read back.
-fn is_formula(cell: &str) -> bool {
-    match cell.as_bytes().first() {
-        Some(b'+' | b'-') => {
-            cell.parse::<f64>().is_err() && !cell[1..].chars().all(|c| c.is_alphanumeric() || c == '.')
-        }
-        first => matches!(first, Some(b'=' | b'@' | b'\t' | b'\r' | b'\'')),
-    }
 }
 
 pub(crate) fn texts(fields: &[&str]) -> Vec<String> {
@@ -339,15 +320,6 @@ pub(super) fn middle_cells(numbers: &[Option<f64>]) -> [String; 4] {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn no_cell_is_a_formula() {
-        let labels = ["=1+1", "@sum", "-1+1", "+cmd|x", "'", "'=1", "-5ms", "-1.5e-7", "+3", "a=b", "", "-inf"];
-        let cells = labels.map(|label| guarded(label.into()));
-        let safe = ["'=1+1", "'@sum", "'-1+1", "'+cmd|x", "''", "''=1", "-5ms", "-1.5e-7", "+3", "a=b", "", "-inf"];
-        assert_eq!(cells, safe);
-        assert_eq!(cells.each_ref().map(|cell| unguarded(cell)), labels, "each can be read back");
-    }
 
     #[test]
     fn pairs_are_told_at_times_between() {

@@ -218,7 +218,7 @@ impl<T: Decode> Decode for Mechanism<T> {
         }
     }
     fn schema(defs: &mut Definitions) -> Json {
-        json!({ "oneOf": [{ "enum": ["on", "off"] }, T::schema(defs)] })
+        json!({ "oneOf": [{ "enum": ["on", "off"] }, T::schema(defs), { "type": "boolean" }] })
     }
 }
 

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use super::json::{Node, Origin};
 use super::paths;
+use super::text::{printable, with_line_feeds};
 
 /// How many errors are shown one by one.
 pub const SHOWN_AT_MOST: usize = 20;
@@ -38,15 +39,21 @@ pub struct Errors {
     text: Arc<str>,
     problems: Vec<Problem>,
     uncounted: usize,
-    notices: Vec<String>,
-    noticed: BTreeSet<String>,
+    notices: Box<Notices>,
     path: Vec<String>,
+}
+
+/// Each notice once, in the order in which they came.
+#[derive(Clone, Debug, Default)]
+struct Notices {
+    list: Vec<String>,
+    known: BTreeSet<String>,
 }
 
 impl Errors {
     /// No errors yet; `file` is the name by which the scenario is spoken of, `text` its text.
     pub fn new(file: &str, text: &str) -> Errors {
-        Errors { file: file.into(), text: text.into(), ..Errors::default() }
+        Errors { file: file.into(), text: with_line_feeds(text).into(), ..Errors::default() }
     }
 
     /// Whether nothing is wrong so far.
@@ -66,7 +73,7 @@ impl Errors {
 
     /// What is worth saying although it is not wrong.
     pub fn notices(&self) -> &[String] {
-        &self.notices
+        &self.notices.list
     }
 
     /// Takes the problems out, leaving none.
@@ -95,8 +102,8 @@ impl Errors {
         }
         let problem = Problem {
             origin: origin.clone(),
-            path: brief(path, LONGEST_PATH),
-            message: brief(message.into(), LONGEST),
+            path: printable(&brief(path, LONGEST_PATH)).into_owned(),
+            message: printable(&brief(message.into(), LONGEST)).into_owned(),
         };
         if !self.problems.contains(&problem) {
             self.problems.push(problem);
@@ -117,9 +124,9 @@ impl Errors {
 
     /// Records a notice, once.
     pub fn notice(&mut self, text: impl Into<String>) {
-        let text = text.into();
-        if self.noticed.insert(text.clone()) {
-            self.notices.push(text);
+        let text = printable(&text.into()).into_owned();
+        if self.notices.known.insert(text.clone()) {
+            self.notices.list.push(text);
         }
     }
 

@@ -111,8 +111,10 @@ pub fn resolve(expectation: &Expectation) -> Result<Option<Resolved>, Vec<(Strin
 fn parse_within(within: &Scalar, unit: Unit) -> Result<Within, String> {
     if let Scalar::Text(text) = within {
         for (suffix, factor) in [("%", 0.01), ("se", 1.0)] {
-            if let Some((number, "")) = text.strip_suffix(suffix).and_then(super::decimal::Decimal::split) {
-                let number = number.to_f64() * factor;
+            if let Some(Ok(number)) =
+                super::quantity::ascii(text).strip_suffix(suffix).map(super::numbers::parse_number)
+            {
+                let number = number * factor;
                 return Ok(if suffix == "%" { Within::Relative(number) } else { Within::StandardErrors(number) });
             }
         }

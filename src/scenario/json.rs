@@ -12,11 +12,14 @@ use jsonc_parser::errors::ParseErrorKind;
 use jsonc_parser::{CollectOptions, ParseOptions, parse_to_ast};
 
 use super::errors::Errors;
+use super::text::{printable, with_line_feeds};
 
 /// The longest text that is read, in bytes.
 pub const MAX_BYTES: usize = 64 << 20;
 /// The deepest nesting that is read.
 pub const MAX_DEPTH: usize = 128;
+/// The most values that are read; each takes some hundred bytes.
+const MAX_VALUES: usize = 1 << 22;
 
 /// Where a value was said.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,7 +53,7 @@ impl fmt::Display for Origin {
         match self {
             Origin::File { line, column, .. } => write!(f, ":{line}:{column}"),
             Origin::Point { axis, point } => write!(f, ": axis {axis:?}, point {point}"),
-            Origin::Command(path) => write!(f, ": --set {path}"),
+            Origin::Command(path) => write!(f, ": --set {}", printable(path)),
             Origin::Nowhere => Ok(()),
         }
     }
@@ -221,6 +224,10 @@ pub fn parse(text: &str, comments: bool, errors: &mut Errors) -> Option<Node> {
         let mb = text.len() / 1_000_000;
         return errors.refuse(&Origin::Nowhere, format!("the file is {mb} MB, the limit is {} MiB", MAX_BYTES >> 20));
     }
+    if has_too_many_values(text) {
+        return errors.refuse(&Origin::Nowhere, format!("more than the limit of {MAX_VALUES} values"));
+    }
+    let text = &*with_line_feeds(text);
     let body = text.strip_prefix('\u{feff}').unwrap_or(text);
     let places = Places::new(text, text.len() - body.len());
     let options = ParseOptions {
@@ -246,16 +253,42 @@ pub fn parse(text: &str, comments: bool, errors: &mut Errors) -> Option<Node> {
             if matches!(error.kind(), ParseErrorKind::CommentsNotAllowed) && only_comments(body) {
                 return errors.refuse(&Origin::Nowhere, "empty scenario");
             }
-            let message = complaint(error.kind(), body, range.start);
+            let message = other_format(body).unwrap_or_else(|| complaint(error.kind(), body, range.start));
             errors.refuse(&places.origin(range), message)
         }
     }
+}
+
+/// Counts before a tree takes memory. Commas in texts count too, since no scenario has millions of those.
+fn has_too_many_values(text: &str) -> bool {
+    text.len() > MAX_VALUES && text.bytes().filter(|byte| matches!(byte, b',' | b'[' | b'{')).nth(MAX_VALUES).is_some()
+}
+
+/// Names the format of a text that does not even begin as JSON.
+fn other_format(text: &str) -> Option<String> {
+    let first = text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with(['#', '/', '*']))?;
+    let is_key = |key: &str| !key.is_empty() && key.chars().all(|c| c.is_alphanumeric() || "_.-$".contains(c));
+    let is_followed_by = |sign: char| first.split_once(sign).is_some_and(|(key, _)| is_key(key.trim_end()));
+    let is_section = first.starts_with('[') && is_key(first.trim_matches(['[', ']'])) && text.contains('=');
+    let format = match first {
+        _ if first.starts_with("```") => return Some("not JSON: remove the lines with ``` around the scenario".into()),
+        _ if first == "---" || is_followed_by(':') => "YAML",
+        _ if is_section || is_followed_by('=') => "TOML",
+        _ => return None,
+    };
+    Some(format!("this looks like {format}, but scenarios are JSON; convert it, for example with `yq -o json`"))
 }
 
 fn complaint(kind: &ParseErrorKind, body: &str, start: usize) -> String {
     let is_word = |c: &char| c.is_alphanumeric() || *c == '_' || *c == '-';
     let word: String = body.get(start..).unwrap_or("").chars().take_while(is_word).take(20).collect();
     match kind {
+        _ if body.get(start..).is_some_and(|rest| rest.starts_with(['“', '”', '„', '‘', '\''])) => {
+            "not JSON: texts need straight double quotes (\")".into()
+        }
+        _ if body.get(start..).is_some_and(|rest| rest.starts_with('#')) => {
+            "not JSON: a comment begins with //, and the file's name ends in .jsonc".into()
+        }
         ParseErrorKind::CommentsNotAllowed => "comments are not allowed in .json – name the file .jsonc".into(),
         ParseErrorKind::TrailingCommasNotAllowed => {
             "a trailing comma is not allowed in .json – name the file .jsonc, or take the comma out".into()

@@ -20,6 +20,7 @@ mod loss;
 pub mod metrics;
 pub mod names;
 pub mod needs;
+mod nullable;
 pub mod numbers;
 pub mod paths;
 pub mod properties;
@@ -29,7 +30,9 @@ pub mod rules;
 pub mod scalars;
 pub mod source;
 pub mod spec;
+mod spelling;
 pub mod sweep;
+pub(crate) mod text;
 pub mod visit;
 pub mod world;
 
@@ -48,6 +51,7 @@ pub use crate::campaign::swarm;
 use identity::Overrides;
 use json::{Node, Origin};
 use needs::Needs;
+pub(crate) use nullable::published_schema;
 use source::Source;
 use spec::Spec;
 use sweep::AxisValue;
@@ -146,6 +150,7 @@ impl<'a> Draft<'a> {
         let mut cx = Errors::new(source.name(), source.text());
         let Some(tree) = json::parse(source.text(), source.comments(), &mut cx) else { return Err(cx) };
         let mut draft = Draft { source, tree, schema: Arc::new(schema()), overrides: Overrides::default() };
+        spelling::respell(&mut draft.tree, &draft.schema);
         for (path, value) in overrides {
             let origin = Origin::Command(format!("{path}={value}").into());
             if let Err(message) = paths::set(&mut draft.tree, path, command_value(value, &origin), &draft.schema) {
@@ -153,6 +158,7 @@ impl<'a> Draft<'a> {
             }
             draft.overrides.push(path, value);
         }
+        spelling::respell_axes(&mut draft.tree, &draft.schema);
         if cx.is_empty() {
             return Ok(draft);
         }
@@ -221,6 +227,7 @@ impl<'a> Draft<'a> {
         if !cx.is_empty() {
             return None;
         }
+        source.notice().into_iter().for_each(|notice| cx.notice(notice));
         let mut files = Files::default();
         let (mut settings, mut skipped) = expand(&base, tree, schema, *source, &mut files, cx)?;
         sweep::rename_clashing_axes(&mut base, &mut settings, &mut skipped, cx);

@@ -100,7 +100,8 @@ pub fn parse_select(text: &str) -> Result<Select, String> {
         };
         return Ok(Select::Some(count, Box::new(parse_select(of.trim())?)));
     }
-    Ok(match text.split_once(':') {
+    let kind = text.split_once(':').map(|(kind, rest)| (kind.to_ascii_lowercase(), rest));
+    Ok(match kind.as_ref().map(|(kind, rest)| (kind.as_str(), *rest)) {
         Some(("rack", rest)) => Select::Rack(named(rest)?),
         Some(("region", rest)) => Select::Region(named(rest)?),
         Some(("client", rest)) => Select::Client(named(rest)?),

@@ -5,10 +5,42 @@ use serde_json::{Value as Json, json};
 use super::decode::{Decode, Definitions, wrong};
 use super::errors::Errors;
 use super::json::{Node, Value};
+use super::quantity::{self, Context, Refusal};
 
-/// A number as a float, refusing what is not finite or negative.
+const PERCENTAGE: &str = "^[0-9]+(\\.[0-9]+)? ?%$";
+
+/// A number ≥ 0 in any spelling, or a percentage.
+pub(crate) fn parse_number(text: &str) -> Result<f64, String> {
+    let number = quantity::number(text, Context::default());
+    number.map(|number| number.to_f64()).map_err(|refusal| refusal.message(text, "number", "a number ≥ 0"))
+}
+
+/// A whole number in any spelling: `1000000`, `1e6`, `1_000_000`, `20.0`.
+pub(crate) fn parse_count(text: &str) -> Result<u64, String> {
+    let count = quantity::number(text, Context::default()).and_then(|number| {
+        let whole = number.times(1).ok().filter(|_| !text.contains('%'));
+        whole.and_then(|whole| u64::try_from(whole).ok()).ok_or(Refusal::NotANumber)
+    });
+    count.map_err(|refusal| refusal.message(text, "count", "a whole number 0 … 2^64−1"))
+}
+
+/// Complains of a value that should be a JSON number.
+fn refuse_text<T>(node: &Node, cx: &mut Errors, what: &str, allowed: &str) -> Option<T> {
+    match node.as_text().map(|text| (text, quantity::number(text, Context::default()))) {
+        Some((text, Err(Refusal::Ambiguous([one, other])))) => {
+            cx.refuse(&node.origin, format!("{text:?} is ambiguous; write {one} or {other}"))
+        }
+        Some((text, Ok(_))) if !text.contains('%') => wrong(node, cx, what, &format!("{allowed}, without quotes")),
+        _ => wrong(node, cx, what, allowed),
+    }
+}
+
+/// A number or a percentage as a float, refusing what is not finite or negative.
 fn number(node: &Node, cx: &mut Errors, allowed: &str) -> Option<f64> {
-    let Value::Number(text) = &node.value else { return wrong(node, cx, "not a number", allowed) };
+    let Value::Number(text) = &node.value else {
+        let percentage = node.as_text().filter(|text| text.contains('%')).and_then(|text| parse_number(text).ok());
+        return percentage.or_else(|| refuse_text(node, cx, "not a number", allowed));
+    };
     let mut refuse = |what: &str| cx.refuse(&node.origin, format!("{what} (got {text}, allowed {allowed})"));
     match text.parse::<f64>() {
         Ok(value) if !value.is_finite() => refuse("too large"),
@@ -28,7 +60,7 @@ impl Decode for f64 {
         if self.fract() == 0.0 && *self < 1e15 { json!(*self as u64) } else { json!(self) }
     }
     fn schema(_: &mut Definitions) -> Json {
-        json!({ "type": "number", "minimum": 0 })
+        json!({ "type": ["number", "string"], "minimum": 0, "pattern": PERCENTAGE })
     }
 }
 
@@ -40,7 +72,7 @@ impl Decode for Fraction {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         let value = number(node, cx, "0 to 1")?;
         if value > 1.0 {
-            let hint = if (2.0..=100.0).contains(&value) {
+            let hint = if (2.0..=100.0).contains(&value) && node.as_text().is_none() {
                 format!(" – did you mean {}?", value / 100.0)
             } else {
                 String::new()
@@ -53,7 +85,7 @@ impl Decode for Fraction {
         self.0.encode()
     }
     fn schema(_: &mut Definitions) -> Json {
-        json!({ "type": "number", "minimum": 0, "maximum": 1 })
+        json!({ "type": ["number", "string"], "minimum": 0, "maximum": 1, "pattern": PERCENTAGE })
     }
 }
 
@@ -63,13 +95,11 @@ fn whole(node: &Node, cx: &mut Errors, max: u64) -> Option<u64> {
     } else {
         format!("a whole number 0 … {max}")
     };
-    let digits = match &node.value {
-        Value::Number(text) if text.bytes().all(|byte| byte.is_ascii_digit()) => text,
-        _ => return wrong(node, cx, "not a count", &allowed),
-    };
-    match digits.parse::<u64>() {
-        Ok(value) if value <= max => Some(value),
-        _ => wrong(node, cx, "too large", &allowed),
+    let Value::Number(text) = &node.value else { return refuse_text(node, cx, "not a count", &allowed) };
+    match quantity::number(text, Context::default()).map(|number| number.times(1)) {
+        Ok(Ok(value)) if value <= u128::from(max) => Some(value as u64),
+        Ok(Ok(_)) => wrong(node, cx, "too large", &allowed),
+        _ => wrong(node, cx, "not a count", &allowed),
     }
 }
 
@@ -118,11 +148,12 @@ pub struct Seed(pub u64);
 
 /// The seed that a text spells: decimal, or `0x` and hexadecimal digits.
 pub fn parse_seed(text: &str) -> Result<u64, String> {
-    let is = |digits: &str, radix: u32| !digits.is_empty() && digits.chars().all(|c| c.is_digit(radix));
-    let value = match text.strip_prefix("0x") {
-        Some(digits) if is(digits, 16) => u64::from_str_radix(digits, 16).ok(),
-        None if is(text, 10) => text.parse().ok(),
-        _ => None,
+    let value = match text.trim().strip_prefix("0x").or_else(|| text.trim().strip_prefix("0X")) {
+        Some(digits) => u64::from_str_radix(digits, 16).ok().filter(|_| !digits.starts_with('+')),
+        None => match quantity::number(text, Context::default()) {
+            Err(refusal @ Refusal::Ambiguous(_)) => return Err(refusal.message(text, "seed", "")),
+            _ => parse_count(text).ok(),
+        },
     };
     value.ok_or_else(|| format!("not a seed (got {text:?}, allowed a whole number 0 … 2^64−1)"))
 }
@@ -177,7 +208,8 @@ pub fn parse_seeds(text: &str) -> Result<Seeds, String> {
             count => Ok(Seeds::Count(count)),
         };
     };
-    let (first, last) = (parse_seed(first)?, parse_seed(last)?);
+    // `1...5` would otherwise end at 0.5.
+    let (first, last) = (parse_seed(first)?, parse_seed(last.trim_start_matches(['.', '=']))?);
     if first > last {
         return Err(format!("the range is reversed (got {text:?}) – did you mean \"{last}..{first}\"?"));
     }

@@ -9,6 +9,7 @@ use serde_json::Value as Json;
 use super::containers::member_name;
 use super::errors::suggestion;
 use super::json::{Entry, Node, Origin, Value};
+use super::spelling::respell_at;
 
 /// The value at a path, or the nearest value above it: where an error about the path belongs.
 pub fn nearest_place<'a>(tree: &'a Node, path: &str) -> &'a Origin {
@@ -49,7 +50,8 @@ fn member(list: &[Node], step: &str) -> Option<usize> {
 ///
 /// # Errors
 /// The sentence that says which step of the path leads nowhere.
-pub fn set(tree: &mut Node, path: &str, value: Node, schema: &Json) -> Result<(), String> {
+pub fn set(tree: &mut Node, path: &str, mut value: Node, schema: &Json) -> Result<(), String> {
+    let path = respell_at(path, &mut value, schema);
     let steps: Vec<&str> = path.split('.').collect();
     if steps.iter().any(|step| step.is_empty()) {
         return Err(format!("not a path: {path:?} (allowed field names with dots, like cluster.replication.r)"));

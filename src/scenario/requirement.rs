@@ -2,7 +2,6 @@
 
 use serde_json::{Value as Json, json};
 
-use super::decimal::Decimal;
 use super::metrics;
 use super::names::parse_name;
 use super::spec::Scalar;
@@ -81,12 +80,7 @@ pub fn parse_query(text: &str) -> Result<Query, String> {
 /// # Errors
 /// It is none.
 pub fn parse_share(text: &str) -> Result<f64, String> {
-    let share = match text.trim().strip_suffix('%').map(str::trim_end) {
-        // Dividing by 100 would round a second time.
-        Some(percent) => Decimal::split(percent).and_then(|_| format!("{percent}e-2").parse::<f64>().ok()),
-        None => text.trim().parse().ok(),
-    };
-    match share {
+    match crate::scenario::numbers::parse_number(text).ok() {
         Some(share) if (0.0..=1.0).contains(&share) => Ok(share),
         Some(share) if (1.0..=100.0).contains(&share) && !text.contains('%') => {
             Err(format!("a share is at most 1; did you mean {share}%?"))

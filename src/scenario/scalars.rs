@@ -7,62 +7,24 @@ use serde_json::{Value as Json, json};
 use super::containers::OrUnlimited;
 use super::decimal::{Decimal, Inexact};
 use super::decode::{Decode, Definitions, from_text, wrong};
-use super::errors::{Errors, nearest};
+use super::errors::Errors;
 use super::json::{Node, Value};
+use super::quantity::{self, Context, DURATION, Dimension, RATE, SIZE, THROUGHPUT, TIME_UNITS};
+use super::text::excerpt;
 use crate::kernel::time::Span;
 
-const DURATION_UNITS: &[(&str, u128)] = &[
-    ("ns", 1),
-    ("us", 1_000),
-    ("ms", 1_000_000),
-    ("s", 1_000_000_000),
-    ("min", 60_000_000_000),
-    ("h", 3_600_000_000_000),
-    ("d", 86_400_000_000_000),
-];
-const SIZE_UNITS: &[(&str, u128)] = &[
-    ("B", 1),
-    ("kB", 1_000),
-    ("MB", 1_000_000),
-    ("GB", 1_000_000_000),
-    ("TB", 1_000_000_000_000),
-    ("KiB", 1 << 10),
-    ("MiB", 1 << 20),
-    ("GiB", 1 << 30),
-    ("TiB", 1 << 40),
-];
-const DURATION: &str = "a decimal and a unit ns us ms s min h d, like \"5ms\"";
-const RATE: &str = "a decimal, / and a unit us ms s min h d, like \"2000/s\"";
-const SIZE: &str = "a decimal and a unit B kB MB GB TB KiB MiB GiB TiB, like \"4kB\"";
-const THROUGHPUT: &str = "a size a second, like \"10MB/s\"";
-
-fn unit<'a>(units: &'a [(&'a str, u128)], name: &str) -> Option<u128> {
-    units.iter().find(|(known, _)| *known == name).map(|(_, value)| *value)
-}
+/// The spellings that the schema has for editors; [`quantity`] reads more.
+const NUMBER: &str = "[0-9]+(\\.[0-9]+)?([eE][+-]?[0-9]+)? ?";
+const TIME_NAMES: &str = "(ns|us|ms|s|min|h|d|µs|sec)";
+const SIZE_NAMES: &str = "B|kB|MB|GB|KiB|MiB|GiB|KB|TB|TiB";
 
 /// The duration that a text spells, in whole nanoseconds, or why it spells none.
 pub fn parse_duration(text: &str) -> Result<Span, String> {
-    let not = |what: &str| format!("{what} (got {text:?}, allowed {DURATION})");
-    let Some((number, name)) = Decimal::split(text) else {
-        let what = if text.starts_with('-') { "a duration has no sign" } else { "not a duration" };
-        return Err(not(what));
-    };
-    let amount = text.strip_suffix(name).unwrap_or(text);
-    let Some(unit) = unit(DURATION_UNITS, name) else {
-        return Err(match name {
-            "" => not("a duration needs a unit"),
-            "m" => format!("`m` is not a unit (got {text:?}) – `{amount}ms` or `{amount}min`?"),
-            "y" | "w" => not("no such unit of time"),
-            _ => match nearest(name.trim(), DURATION_UNITS.iter().map(|(known, _)| *known)) {
-                Some(near) => format!("{}; did you mean `{amount}{near}`?", not("no such unit of time")),
-                None => not("no such unit of time"),
-            },
-        });
-    };
-    match number.times(unit) {
+    let read = Dimension::Time.read(text, Context::default());
+    match read.map_err(|refusal| Dimension::Time.message(&refusal, text))?.times(1) {
         Ok(ns) if ns <= u128::from(Span::MAX.0) => Ok(Span(ns as u64)),
-        Ok(_) | Err(Inexact::TooMany) => Err(format!("too long (got {text:?}, allowed at most 292 years)")),
-        Err(Inexact::Fraction) => Err(format!("not a whole number of nanoseconds (got {text:?})")),
+        Ok(_) | Err(Inexact::TooMany) => Err(format!("too long (got {}, allowed at most 292 years)", excerpt(text))),
+        Err(Inexact::Fraction) => Err(format!("not a whole number of nanoseconds (got {})", excerpt(text))),
     }
 }
 
@@ -92,27 +54,19 @@ fn size_text(bytes: u64) -> String {
     }
 }
 
-fn parse_bytes(text: &str, allowed: &str) -> Result<u64, String> {
-    let not = |what: &str| format!("{what} (got {text:?}, allowed {allowed})");
-    let Some((number, name)) = Decimal::split(text) else { return Err(not("not a size")) };
-    let Some(unit) = unit(SIZE_UNITS, name) else {
-        let what = if name.is_empty() { "a size needs a unit" } else { "no such unit of size" };
-        return Err(match nearest(name, SIZE_UNITS.iter().map(|(known, _)| *known)) {
-            Some(near) if !name.is_empty() => format!("{}; did you mean `{near}`?", not(what)),
-            _ => not(what),
-        });
-    };
-    match number.times(unit) {
-        Ok(bytes) => u64::try_from(bytes).map_err(|_| format!("too large (got {text:?}, allowed below 2^64 B)")),
-        Err(Inexact::TooMany) => Err(format!("too large (got {text:?}, allowed below 2^64 B)")),
-        Err(Inexact::Fraction) => Err(format!("not a whole number of bytes (got {text:?})")),
+fn whole_bytes(bytes: Decimal, text: &str) -> Result<u64, String> {
+    match bytes.times(1).map(u64::try_from) {
+        Ok(Ok(bytes)) => Ok(bytes),
+        Err(Inexact::Fraction) => Err(format!("not a whole number of bytes (got {})", excerpt(text))),
+        _ => Err(format!("too large (got {}, allowed below 2^64 B)", excerpt(text))),
     }
 }
 
 impl Decode for Span {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        if let Value::Number(_) = node.value {
-            return wrong(node, cx, "a duration needs a unit", DURATION);
+        if let Value::Number(text) = &node.value {
+            // Zero needs none.
+            return parse_duration(text).ok().or_else(|| wrong(node, cx, "a duration needs a unit", DURATION));
         }
         from_text(node, cx, "not a duration", DURATION, parse_duration)
     }
@@ -120,8 +74,8 @@ impl Decode for Span {
         json!(duration_text(*self))
     }
     fn schema(defs: &mut Definitions) -> Json {
-        let about = "A duration: decimal and unit, a whole number of nanoseconds.";
-        defs.text("Duration", "^[0-9]+(\\.[0-9]+)?(ns|us|ms|s|min|h|d)$", about)
+        let about = "A duration: a number and a unit.";
+        defs.text("Duration", &format!("^{NUMBER}{TIME_NAMES}$"), about)
     }
 }
 
@@ -131,7 +85,7 @@ pub struct SignedSpan(pub i64);
 
 impl Decode for SignedSpan {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        match node.as_text().and_then(|text| text.strip_prefix('-')) {
+        match node.as_text().and_then(|text| text.trim_start().strip_prefix(['-', '−'])) {
             Some(rest) => {
                 from_text(node, cx, "", "", |_| parse_duration(rest).map(|span| SignedSpan(-(span.0 as i64))))
             }
@@ -143,11 +97,11 @@ impl Decode for SignedSpan {
         json!(format!("{sign}{}", duration_text(Span(self.0.unsigned_abs()))))
     }
     fn schema(_: &mut Definitions) -> Json {
-        json!({ "type": "string", "pattern": "^-?[0-9]+(\\.[0-9]+)?(ns|us|ms|s|min|h|d)$" })
+        json!({ "type": "string", "pattern": format!("^-?{NUMBER}{TIME_NAMES}$") })
     }
 }
 
-/// So many in so long: `"0.183/ms"`.
+/// Events per unit of time: `"0.183/ms"`.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Rate {
     /// How many.
@@ -165,14 +119,11 @@ impl Rate {
 
 /// The rate that a text spells, or why it spells none.
 pub fn parse_rate(text: &str) -> Result<Rate, String> {
-    let not = |what: &str| format!("{what} (got {text:?}, allowed {RATE})");
-    let Some((number, rest)) = Decimal::split(text) else { return Err(not("not a rate")) };
-    let Some(name) = rest.strip_prefix('/') else { return Err(not("not a rate")) };
-    match unit(DURATION_UNITS, name) {
-        Some(per) if name != "ns" => Ok(Rate { events: number.to_f64(), per: Span(per as u64) }),
-        _ if name == "m" => Err(format!("`m` is not a unit (got {text:?}) – per `ms` or `min`?")),
-        _ => Err(not("no such unit of time")),
+    let (events, per) = quantity::rate(text).map_err(|refusal| refusal.message(text, "rate", RATE))?;
+    if events.digits == u128::MAX {
+        return Err(format!("too large (got {})", excerpt(text)));
     }
+    Ok(Rate { events: events.to_f64(), per: Span(per as u64) })
 }
 
 impl Decode for Rate {
@@ -180,11 +131,11 @@ impl Decode for Rate {
         from_text(node, cx, "not a rate", RATE, parse_rate)
     }
     fn encode(&self) -> Json {
-        let unit = DURATION_UNITS.iter().find(|(_, ns)| *ns == u128::from(self.per.0)).expect("a rate is per unit");
-        json!(format!("{}/{}", self.events, unit.0))
+        let unit = TIME_UNITS.iter().find(|(ns, _)| *ns == u128::from(self.per.0)).expect("a rate is per unit");
+        json!(format!("{}/{}", self.events, unit.1[0]))
     }
     fn schema(defs: &mut Definitions) -> Json {
-        defs.text("Rate", "^[0-9]+(\\.[0-9]+)?/(us|ms|s|min|h|d)$", "A rate: decimal, slash and unit of time.")
+        defs.text("Rate", &format!("^{NUMBER}/(us|ms|s|min|h|d|µs|sec)$"), "A rate: decimal, slash and unit of time.")
     }
 }
 
@@ -194,7 +145,8 @@ pub struct Size(pub u64);
 
 /// The size that a text spells, or why it spells none.
 pub fn parse_size(text: &str) -> Result<Size, String> {
-    parse_bytes(text, SIZE).map(Size)
+    let bytes = Dimension::Size.read(text, Context::default());
+    whole_bytes(bytes.map_err(|refusal| Dimension::Size.message(&refusal, text))?, text).map(Size)
 }
 
 impl Decode for Size {
@@ -205,33 +157,36 @@ impl Decode for Size {
         json!(size_text(self.0))
     }
     fn schema(defs: &mut Definitions) -> Json {
-        defs.text("Size", "^[0-9]+(\\.[0-9]+)?(B|kB|MB|GB|TB|KiB|MiB|GiB|TiB)$", "A size: number and unit.")
+        defs.text("Size", &format!("^{NUMBER}({SIZE_NAMES})$"), "A size: number and unit.")
     }
 }
 
-/// A throughput in bytes a second.
+/// A throughput in bytes per second.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Throughput(pub u64);
 
+/// It is rounded to whole bytes per second.
+pub(super) fn parse_throughput(text: &str) -> Result<Throughput, String> {
+    let (bytes, per) = quantity::throughput(text).map_err(|refusal| refusal.message(text, "throughput", THROUGHPUT))?;
+    match whole_bytes(Decimal::whole(bytes.shifted(9).floor().saturating_add(per / 2) / per), text)? {
+        0 => Err(format!("must be at least 1B/s (got {})", excerpt(text))),
+        bytes => Ok(Throughput(bytes)),
+    }
+}
+
 impl Decode for Throughput {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        from_text(node, cx, "not a throughput", THROUGHPUT, |text| match text.strip_suffix("/s") {
-            Some(size) => match parse_bytes(size, THROUGHPUT)? {
-                0 => Err(format!("must be more than 0 (got {text:?})")),
-                bytes => Ok(Throughput(bytes)),
-            },
-            None => Err(format!("not a throughput (got {text:?}, allowed {THROUGHPUT})")),
-        })
+        from_text(node, cx, "not a throughput", THROUGHPUT, parse_throughput)
     }
     fn encode(&self) -> Json {
         json!(format!("{}/s", size_text(self.0)))
     }
     fn schema(defs: &mut Definitions) -> Json {
-        defs.text("Throughput", "^[0-9]+(\\.[0-9]+)?(B|kB|MB|GB|TB|KiB|MiB|GiB|TiB)/s$", "A size a second.")
+        defs.text("Throughput", &format!("^{NUMBER}({SIZE_NAMES}|kbit|Mbit|Gbit|Mb|Gb)/s$"), "A size per second.")
     }
 }
 
-/// A limit in bytes a second as the core has it, or `"unlimited"`.
+/// A limit in bytes per second as the core has it, or `"unlimited"`.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Throttle(pub Option<f64>);
 
@@ -261,7 +216,7 @@ pub fn parse_position(text: &str) -> Result<Position, String> {
     }
     let (number, unit) = Decimal::split(text).ok_or_else(not)?;
     let divisor = 10u128.checked_pow(number.scale).and_then(|power| power.checked_mul(360)).ok_or_else(not)?;
-    if unit != "deg" || number.digits >= divisor {
+    if !["deg", "°"].contains(&&*unit.trim().to_ascii_lowercase()) || number.digits >= divisor {
         return Err(not());
     }
     // floor(digits · 2^128 / divisor), one bit at a time: the quotient has 128 bits because
@@ -369,11 +324,11 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_duration_says_what_might_be_meant() {
-        assert_eq!(parse_duration("5m"), Err("`m` is not a unit (got \"5m\") – `5ms` or `5min`?".into()));
-        assert!(parse_duration("5sec").is_err() && parse_duration("5 ms").is_err() && parse_duration("1e3s").is_err());
-        assert!(parse_duration("5mins").expect_err("no unit").ends_with("did you mean `5min`?"));
-        assert!(parse_duration("300y").is_err() && parse_duration("").is_err() && parse_duration("ms").is_err());
+    fn a_message_never_suggests_another_quantity() {
+        assert_eq!(parse_duration("5m"), Err("\"5m\" is ambiguous; write \"5ms\" or \"5min\"".into()));
+        for wrong in ["500ps", "300y", "5 mss", "", "ms"] {
+            assert!(!parse_duration(wrong).expect_err(wrong).contains("did you mean"));
+        }
     }
 
     #[test]
@@ -391,7 +346,8 @@ mod tests {
     #[test]
     fn sizes_rates_and_positions_are_read() {
         assert_eq!((parse_size("1.5kB"), parse_size("2MiB")), (Ok(Size(1_500)), Ok(Size(2 << 20))));
-        assert!(parse_size("1.5B").is_err() && parse_size("4kb").expect_err("b").contains("did you mean `kB`?"));
+        assert!(parse_size("1.5B").is_err() && parse_size("1e30B").is_err());
+        assert_eq!(["100Mb/s", "1GB/h"].map(parse_throughput), [12_500_000, 277_778].map(Throughput).map(Ok));
         assert_eq!(parse_rate("0.183/ms").map(|rate| (rate.events, rate.per)), Ok((0.183, Span::from_ms(1))));
         assert!(parse_rate("5/m").is_err() && parse_rate("5").is_err());
         assert_eq!(parse_position("90deg"), Ok(Position(1 << 126)));

@@ -3,10 +3,10 @@
 //! A run never reads a file: the text is handed in, and files that it names are asked for here.
 
 use std::collections::BTreeMap;
-use std::fs::Metadata;
 use std::path::{Path, PathBuf};
 
 use super::json::MAX_BYTES;
+use super::text::{Text, decode, read_file};
 
 /// Gives the files that a scenario names.
 pub trait Source: Sync {
@@ -16,13 +16,21 @@ pub trait Source: Sync {
     fn text(&self) -> &str;
     /// Whether comments and trailing commas are allowed in it.
     fn comments(&self) -> bool {
-        self.name().ends_with(".jsonc")
+        self.name().to_ascii_lowercase().ends_with(".jsonc")
     }
     /// The name of the experiment unless the scenario has one: the file's stem.
     fn stem(&self) -> &str {
         let name = self.name().rsplit(['/', '\\']).next().unwrap_or("");
-        let stem = name.strip_suffix(".jsonc").or_else(|| name.strip_suffix(".json")).unwrap_or(name);
-        if stem.starts_with(|c: char| c.is_ascii_alphabetic()) { stem } else { "scenario" }
+        match name.strip_suffix(".jsonc").or_else(|| name.strip_suffix(".json")) {
+            // It names a directory, which `.` and `..` cannot.
+            Some(stem) if stem.chars().any(|c| c != '.') => stem,
+            None if name.starts_with(char::is_alphabetic) => name,
+            _ => "scenario",
+        }
+    }
+    /// What was guessed in reading the text.
+    fn notice(&self) -> Option<&str> {
+        None
     }
     /// The bytes of a file that the scenario names, relative to itself.
     ///
@@ -88,7 +96,7 @@ impl Source for Edited<'_> {
 #[derive(Clone, Debug)]
 pub struct Disk {
     name: String,
-    text: String,
+    text: Text,
     directory: PathBuf,
 }
 
@@ -98,56 +106,18 @@ impl Disk {
     /// # Errors
     /// `path: reason`, in the words of the operating system.
     pub fn open(path: &str) -> Result<Disk, String> {
-        let bytes = read_limited(Path::new(path)).map_err(|reason| format!("{path}: {reason}"))?;
+        let bytes = read_file(Path::new(path), MAX_BYTES).map_err(|reason| format!("{path}: {reason}"))?;
         Disk::of(path, bytes, Path::new(path).parent().unwrap_or(Path::new(".")))
     }
 
     /// A scenario whose text was read elsewhere; the files that it names are looked for in `directory`.
     ///
     /// # Errors
-    /// The text is not UTF-8.
+    /// The bytes are not text, or too many.
     pub fn of(name: &str, bytes: Vec<u8>, directory: &Path) -> Result<Disk, String> {
-        // No JSON has a zero byte, and UTF-16 has one in each pair of a plain letter.
-        let is_utf_16 = bytes.starts_with(&[0xff, 0xfe]) || bytes.starts_with(&[0xfe, 0xff]);
-        if is_utf_16 || bytes.iter().take(4).any(|byte| *byte == 0) {
-            return Err(format!("{name}: this looks like UTF-16; save it as UTF-8"));
-        }
-        let text = String::from_utf8(bytes)
-            .map_err(|error| format!("{name}: not UTF-8 at byte {}", error.utf8_error().valid_up_to()))?;
+        let text = decode(bytes, MAX_BYTES).map_err(|reason| format!("{name}: {reason}"))?;
         Ok(Disk { name: name.to_string(), text, directory: directory.to_path_buf() })
     }
-}
-
-/// What is known of a file that can be read to its end. Others are refused: to open a named pipe that nobody writes to
-/// takes forever. Below `/dev` are the pipes that a shell makes for `<(…)`.
-///
-/// # Errors
-/// Why it cannot be read.
-pub(crate) fn readable(path: &Path) -> Result<Metadata, String> {
-    let meta = std::fs::metadata(path).map_err(|error| error.to_string())?;
-    if meta.is_dir() {
-        return Err("is a directory".into());
-    }
-    if !meta.is_file() && !path.starts_with("/dev") {
-        return Err("is no regular file; `-` reads standard input".into());
-    }
-    Ok(meta)
-}
-
-/// The bytes of a file of at most [`MAX_BYTES`].
-fn read_limited(path: &Path) -> Result<Vec<u8>, String> {
-    use std::io::Read;
-    let meta = readable(path)?;
-    if meta.len() > MAX_BYTES as u64 {
-        return Err(format!("file is {} MB, limit {} MiB", meta.len() / 1_000_000, MAX_BYTES >> 20));
-    }
-    let file = std::fs::File::open(path).map_err(|error| error.to_string())?;
-    let mut bytes = Vec::new();
-    file.take(MAX_BYTES as u64 + 1).read_to_end(&mut bytes).map_err(|error| error.to_string())?;
-    if bytes.len() > MAX_BYTES {
-        return Err(format!("file is more than {} MiB", MAX_BYTES >> 20));
-    }
-    Ok(bytes)
 }
 
 impl Source for Disk {
@@ -155,9 +125,12 @@ impl Source for Disk {
         &self.name
     }
     fn text(&self) -> &str {
-        &self.text
+        &self.text.text
+    }
+    fn notice(&self) -> Option<&str> {
+        self.text.notice.as_deref()
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
-        read_limited(&self.directory.join(name))
+        read_file(&self.directory.join(name), MAX_BYTES)
     }
 }

@@ -8,6 +8,7 @@ use super::errors::Errors;
 use super::json::{Node, Origin, Value};
 use super::paths;
 use super::spec::{Axis, Expectation, Scalar, Spec, Sweep};
+use super::text::printable;
 use super::{Setting, Skipped};
 use crate::measure::Metric;
 
@@ -91,7 +92,11 @@ pub struct Combination {
 
 /// How a combination is spoken of: `n=3, r=2`.
 pub fn describe(values: &[AxisValue]) -> String {
-    values.iter().map(|value| format!("{}={}", value.axis, value.value.label())).collect::<Vec<_>>().join(", ")
+    values
+        .iter()
+        .map(|value| format!("{}={}", value.axis, printable(&value.value.label())))
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 /// The values or labels of an axis, in order.
@@ -184,7 +189,7 @@ pub fn combination(number: u64, sweep: &Sweep, tree: &Node, schema: &Json, cx: &
 fn given_in_vain(axis: &Axis, path: &str, tree: &Node) -> Option<Origin> {
     let given = &paths::get(tree, path)?.origin;
     let Origin::Command(text) = given else { return None };
-    let is_this = text.split_once('=').is_some_and(|(set, _)| set == path);
+    let is_this = text.split_once('=').is_some_and(|(set, _)| set.eq_ignore_ascii_case(path));
     let in_all = axis.points.iter().flatten().all(|point| point.set.iter().any(|(set, _)| set == path));
     (is_this && in_all).then(|| given.clone())
 }

@@ -77,14 +77,8 @@ pub(super) fn dist<T: InFiles>(spec: &DistSpec<T>, leg: Option<Leg>, files: &Fil
         }
         DistSpec::Samples(samples) => {
             let file = &samples.file;
-            let tagged = T::tables(files).samples.get(file).ok_or_else(|| format!("{file}: the file was not read"))?;
-            let values = match &samples.tag {
-                Some(tag) => tagged.get(tag),
-                None => tagged.values().next().filter(|_| tagged.len() == 1),
-            };
-            let tags = || tagged.keys().map(|tag| format!("{tag:?}")).collect::<Vec<_>>().join(", ");
-            let values = values.ok_or_else(|| format!("{file}: `tag` must be one of {}", tags()))?;
-            Dist::Samples(values.iter().map(|value| value.amount()).collect())
+            let read = T::tables(files).samples.get(file).ok_or_else(|| format!("{file}: the file was not read"))?;
+            Dist::Samples(read.of(samples.tag.as_deref()).map_err(|reason| format!("{file}: {reason}"))?.expanded())
         }
         DistSpec::Shifted(shifted) => {
             Dist::Shifted { by: shifted.by.amount(), of: Box::new(dist(&shifted.of, leg, files)?) }

@@ -58,7 +58,7 @@ impl Builder<'_> {
     /// A link for each measured way between two regions.
     fn round_trips(&self) -> Vec<LinkRule> {
         let Some(file) = &self.spec.network.round_trips else { return Vec::new() };
-        let ways = self.files.round_trips[&file.file].all(&self.world.regions).expect("the table was checked");
+        let ways = self.files.round_trips[&file.file].ways(&self.world.regions).expect("the table was checked").all;
         let link = |(from, to, one_way): (u32, u32, Span)| LinkRule {
             from: EndSet::of_regions([from]),
             to: EndSet::of_regions([to]),
@@ -185,10 +185,10 @@ mod tests {
         let regions = ["a", "b"].map(String::from);
         let wrong = |table: &str| built(&regions, table.into()).map(|_| ()).expect_err(table);
         assert_eq!(
-            wrong("ms,a,b\na,,\nb,9,\n"),
-            "x.json:2:51: network.round_trips.file: rtt.csv:2: b: the round trip from \"a\" is missing\n"
+            wrong("ms,a,b\na,,\nb,,\n"),
+            "x.json:2:51: network.round_trips.file: rtt.csv:2: the round trip between \"a\" and \"b\" is missing\n"
         );
-        assert!(wrong("ms,a,b\na,,-1\nb,9,\n").contains("rtt.csv:2: b: a round trip is not negative"));
+        assert!(wrong("ms,a,b\na,,-1\nb,9,\n").contains("rtt.csv:2: b: must not be negative"));
         let notices = built(&regions, "ms,a,b\na,,120\nb,100,\n".into()).expect("a table").notices;
         assert_eq!(
             notices,

@@ -1,27 +1,35 @@
-//! Files that a scenario names: quantiles, samples, traces and round trips, as CSV.
+//! Files that a scenario names: quantiles, samples, traces and round trips.
 //!
-//! An error names the file, its line and the column. Every file's hash goes into the manifest.
+//! `text` decodes a file, `table` splits its lines, `sheet` finds header and data, and `quantity` reads cells. An error
+//! names the file, its line and the column. Every file's hash goes into the manifest.
 
+pub(crate) mod cells;
+mod dates;
+mod heading;
+mod histogram_log;
+mod quantiles;
+mod replay;
 mod round_trips;
 pub(crate) mod samples;
+mod sheet;
 mod table;
 mod trace;
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 
 use round_trips::RoundTrips;
-use table::{Wrong, text_of};
 use trace::Trace;
 
-use super::errors::Errors;
-use super::identity;
-use super::json::Node;
-use super::paths;
+use super::errors::{Errors, SHOWN_AT_MOST};
+use super::json::{MAX_BYTES, Node};
+use super::quantity::Dimension;
 use super::scalars::Size;
 use super::source::Source;
 use super::spec::{Arrival, DistSpec, FileRef, QuantilePoint, Quantiles, Quantity, Samples, Spec, TraceArrival};
 use super::visit::{DistAt, distributions};
 use super::world::World;
+use super::{identity, paths, text};
 use crate::kernel::time::Span;
 
 /// What the files of a scenario say, by name.
@@ -40,13 +48,50 @@ pub struct Files {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Tables<T> {
     pub quantiles: BTreeMap<String, Vec<QuantilePoint<T>>>,
-    pub samples: BTreeMap<String, samples::Tagged<T>>,
+    pub samples: BTreeMap<String, samples::Samples>,
 }
 
 // Derived, it would ask for a default of `T`.
 impl<T> Default for Tables<T> {
     fn default() -> Tables<T> {
         Tables { quantiles: BTreeMap::new(), samples: BTreeMap::new() }
+    }
+}
+
+/// What a file says, and what was guessed or skipped in reading it.
+#[derive(Debug)]
+struct Parsed<T> {
+    value: T,
+    notices: Vec<String>,
+}
+
+/// What is wrong with a file: the first reasons, each as it follows the file's name, and how many more there are.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Wrong {
+    reasons: Vec<String>,
+    more: usize,
+}
+
+impl Wrong {
+    fn of_file(reason: impl Display) -> Wrong {
+        Wrong { reasons: vec![format!(": {reason}")], more: 0 }
+    }
+
+    fn of_line(line: u32, reason: impl Display) -> Wrong {
+        Wrong { reasons: vec![format!(":{line}: {reason}")], more: 0 }
+    }
+
+    fn add(&mut self, line: u32, reason: impl Display) {
+        if self.reasons.len() == SHOWN_AT_MOST {
+            self.more += 1;
+        } else {
+            self.reasons.push(format!(":{line}: {reason}"));
+        }
+    }
+
+    /// What was read, unless anything is wrong.
+    fn or<T>(self, read: T) -> Result<T, Wrong> {
+        if self.reasons.is_empty() { Ok(read) } else { Err(self) }
     }
 }
 
@@ -57,8 +102,8 @@ impl Files {
         let mut reader = Reader { tree, source, hashes: &mut self.hashes, cx };
         for (path, dist) in distributions(spec, &steps) {
             match dist {
-                DistAt::Duration(dist) => reader.dist(&path, dist, &mut self.durations),
-                DistAt::Size(dist) => reader.dist(&path, dist, &mut self.sizes),
+                DistAt::Duration(dist) => reader.dist(&path, dist, Dimension::Time, &mut self.durations),
+                DistAt::Size(dist) => reader.dist(&path, dist, Dimension::Size, &mut self.sizes),
             }
         }
         for group in &mut spec.clients {
@@ -66,14 +111,17 @@ impl Files {
             reader.once(&format!("clients.{}.arrival.trace", group.name), file, &mut self.traces, Trace::read);
             let Some(trace) = self.traces.get(file) else { continue };
             let says_count = paths::get(tree, &format!("clients.{}.count", group.name)).is_some();
-            let fitted = trace.fit(group, says_count, spec.duration);
-            fitted.notices.into_iter().for_each(|notice| reader.cx.notice(notice));
-            fitted.wrong.into_iter().for_each(|(path, reason)| reader.cx.error_in(tree, &path, reason));
+            let findings = trace.fit(group, says_count, spec.duration);
+            findings.notices.into_iter().for_each(|notice| reader.cx.notice(notice));
+            findings.wrong.into_iter().for_each(|(path, reason)| reader.cx.error_in(tree, &path, reason));
         }
         if let Some(FileRef { file }) = &spec.network.round_trips {
-            reader.once("network.round_trips", file, &mut self.round_trips, RoundTrips::read);
-            if let Some(Err(wrong)) = self.round_trips.get(file).map(|trips| trips.all(&World::of(spec).regions)) {
-                reader.complain("network.round_trips", file, wrong);
+            const PATH: &str = "network.round_trips";
+            reader.once(PATH, file, &mut self.round_trips, RoundTrips::read);
+            match self.round_trips.get(file).map(|trips| trips.ways(&World::of(spec).regions)) {
+                Some(Ok(ways)) => reader.notice(PATH, file, ways.notices),
+                Some(Err(wrong)) => reader.complain(PATH, file, wrong),
+                None => {}
             }
         }
     }
@@ -87,30 +135,54 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    fn dist<T: Quantity>(&mut self, path: &str, dist: &DistSpec<T>, tables: &mut Tables<T>) {
+    fn dist<T: Quantity>(&mut self, path: &str, dist: &DistSpec<T>, dimension: Dimension, tables: &mut Tables<T>) {
         match dist {
             DistSpec::Quantiles(Quantiles { file: Some(file), .. }) => {
-                self.once(path, file, &mut tables.quantiles, samples::read_quantiles);
+                self.once(path, file, &mut tables.quantiles, |text| quantiles::read(text, dimension));
             }
-            DistSpec::Samples(Samples { file, .. }) => self.once(path, file, &mut tables.samples, samples::read),
+            DistSpec::Samples(Samples { file, tag }) => {
+                self.once(path, file, &mut tables.samples, |text| samples::Samples::read(text, dimension));
+                let Some(samples) = tables.samples.get(file) else { return };
+                match samples.of(tag.as_deref()) {
+                    Ok(values) if dimension == Dimension::Time && !path.contains(".scaled.of.") => {
+                        self.notice(path, file, samples.doubt_unit(values));
+                    }
+                    Ok(_) => {}
+                    Err(reason) => self.complain(path, file, Wrong::of_file(reason)),
+                }
+            }
             _ => {}
         }
     }
 
     /// Reads a file unless it is known.
-    fn once<T>(&mut self, path: &str, file: &str, known: &mut BTreeMap<String, T>, read: fn(&str) -> Result<T, Wrong>) {
+    fn once<T>(
+        &mut self,
+        path: &str,
+        file: &str,
+        known: &mut BTreeMap<String, T>,
+        parse: impl Fn(&str) -> Result<Parsed<T>, Wrong>,
+    ) {
         if known.contains_key(file) {
             return;
         }
-        let rows = self.source.file(file).map_err(|reason| format!(": {reason}").into()).and_then(|bytes| {
-            let text = text_of(bytes)?;
-            self.hashes.insert(file.to_string(), identity::of_data(&text));
-            read(&text)
+        let decoded = self.source.file(file).and_then(|bytes| text::decode(bytes, MAX_BYTES)).map_err(Wrong::of_file);
+        let parsed = decoded.and_then(|decoded| {
+            self.hashes.insert(file.to_string(), identity::of_data(&decoded.text));
+            self.notice(path, file, decoded.notice);
+            parse(&text::plain(&decoded.text))
         });
-        match rows {
-            Ok(rows) => _ = known.insert(file.to_string(), rows),
+        match parsed {
+            Ok(Parsed { value, notices }) => {
+                self.notice(path, file, notices);
+                known.insert(file.to_string(), value);
+            }
             Err(wrong) => self.complain(path, file, wrong),
         }
+    }
+
+    fn notice(&mut self, path: &str, file: &str, notices: impl IntoIterator<Item = String>) {
+        notices.into_iter().for_each(|notice| self.cx.notice(format!("{path}: {file}: {notice}")));
     }
 
     fn complain(&mut self, path: &str, file: &str, wrong: Wrong) {

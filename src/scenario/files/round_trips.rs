@@ -1,94 +1,274 @@
-//! Tables of round trips between regions: a row and a column for each, in milliseconds.
+//! Tables of round trips between regions: a matrix, or a row for each pair.
 
-use super::table::{Table, Wrong};
+use std::collections::BTreeMap;
+
+use super::heading::Heading;
+use super::samples::likely_columns;
+use super::sheet::{Column, Sheet, is_missing, is_numeric, no_rows};
+use super::table::Row;
+use super::{Parsed, Wrong};
 use crate::kernel::time::Span;
+use crate::scenario::decimal::Decimal;
 use crate::scenario::errors::suggestion;
+use crate::scenario::quantity::{Dimension, Mark, Unit};
+use crate::scenario::text::{excerpt, printable};
+
+/// The most regions of a table. A scenario uses some of them.
+const MAX_REGIONS: usize = 1_024;
+
+/// Names of the columns of a table with a row for each pair.
+const SOURCES: [&str; 4] = ["from", "source", "src", "origin"];
+const TARGETS: [&str; 5] = ["to", "destination", "dst", "dest", "target"];
 
 /// What was measured between regions.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::scenario) struct RoundTrips {
-    first_line: u64,
-    to: Vec<String>,
-    from: Vec<Row>,
+    first_line: u32,
+    regions: Regions,
+    /// By the numbers of both regions; `None` where there is no entry.
+    entries: Vec<Vec<Option<Entry>>>,
+    /// Whether milliseconds are assumed.
+    lacks_unit: bool,
 }
 
 #[derive(Clone, Debug, PartialEq)]
-struct Row {
-    line: u64,
-    name: String,
-    /// Half of each entry; `None` where the cell is empty.
-    one_way: Vec<Option<Span>>,
+struct Entry {
+    line: u32,
+    /// Half of the round trip. A wrong cell matters only if the scenario has both its regions.
+    one_way: Result<Option<Span>, Box<str>>,
+}
+
+/// The names of rows and columns, numbered together.
+#[derive(Clone, Debug, Default, PartialEq)]
+struct Regions(BTreeMap<String, usize>);
+
+/// The delays between the regions of a scenario.
+pub(in crate::scenario) struct Ways {
+    /// The numbers of two regions, and half of their round trip.
+    pub all: Vec<(u32, u32, Span)>,
+    pub(super) notices: Vec<String>,
+}
+
+impl Regions {
+    fn add(&mut self, name: &str) -> Result<usize, String> {
+        if let Some(number) = self.0.get(name) {
+            return Ok(*number);
+        }
+        // Rows and columns may spell each name in two ways.
+        if self.0.len() == 2 * MAX_REGIONS {
+            return Err(too_many());
+        }
+        self.0.insert(name.into(), self.0.len());
+        Ok(self.0.len() - 1)
+    }
+
+    /// The numbers of a region: that of its exact name, then those of other spellings such as `US East` for `us-east`,
+    /// unless they are other regions of the scenario.
+    fn spellings(&self, name: &str, regions: &[String]) -> Vec<usize> {
+        let similar = self.0.iter().filter(|(known, _)| is_alike(known, name) && !regions.contains(known));
+        self.0.get(name).into_iter().chain(similar.map(|(_, number)| number)).copied().collect()
+    }
+}
+
+fn too_many() -> String {
+    format!("more than the limit of {MAX_REGIONS} regions")
+}
+
+fn is_alike(one: &str, other: &str) -> bool {
+    fn letters(name: &str) -> impl Iterator<Item = char> {
+        name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase)
+    }
+    letters(one).eq(letters(other))
 }
 
 impl RoundTrips {
-    /// Reads a table whose first row and first column name the regions.
-    pub(super) fn read(text: &str) -> Result<RoundTrips, Wrong> {
-        let mut table = Table::new(text);
-        let (first_line, header) = table.next_row()?.ok_or_else(|| ": the file has no rows".to_string())?;
-        let to: Vec<String> = header.iter().skip(1).map(str::to_string).collect();
-        let mut from: Vec<Row> = Vec::new();
-        let wrong = table.each_row(|line, row, wrong| {
-            let name = row[0].to_string();
-            if from.iter().any(|other| other.name == name) {
-                return Err(format!("a second row of {name:?}"));
-            }
-            if row.len() > to.len() + 1 {
-                return Err(format!("more cells than line {first_line} has"));
-            }
-            let cells = row.iter().skip(1).zip(&to);
-            let one_way = cells.map(|(cell, column)| {
-                half(cell).unwrap_or_else(|reason| {
-                    wrong.add(format!(":{line}: {column}: {reason}"));
-                    None
-                })
-            });
-            from.push(Row { line, name, one_way: one_way.collect() });
-            Ok(())
-        });
-        wrong.or(RoundTrips { first_line, to, from })
+    pub(super) fn read(text: &str) -> Result<Parsed<RoundTrips>, Wrong> {
+        let mut sheet = Sheet::of_numbers(text, 2)?;
+        if sheet.headings.is_empty() {
+            return Err(Wrong::of_line(sheet.line, "the first row must name the regions"));
+        }
+        let mut trips = RoundTrips { first_line: sheet.line, ..RoundTrips::default() };
+        let find = |names: &[&str]| sheet.headings.iter().position(|heading| names.contains(&&*heading.name));
+        match (find(&SOURCES), find(&TARGETS)) {
+            (Some(from), Some(to)) => trips.read_pairs(&mut sheet, [from, to])?,
+            _ => trips.read_matrix(&mut sheet)?,
+        }
+        Ok(Parsed { value: trips, notices: sheet.notices })
     }
 
-    /// How long messages take between all of these regions, as numbers of both and half of the round trip.
+    fn read_pairs(&mut self, sheet: &mut Sheet<'_>, ends: [usize; 2]) -> Result<(), Wrong> {
+        let first = sheet.rows().find(|row| row.cells.iter().any(|cell| is_numeric(cell))).ok_or_else(no_rows)?;
+        let [number] = likely_columns(&sheet.headings, &first, Dimension::Time)[..] else {
+            return Err(Wrong::of_line(sheet.line, "call the one column with the round trips `rtt_ms`"));
+        };
+        let mark = sheet.mark(&[number]);
+        let column = self.column(sheet, number, mark)?;
+        let (mut wrong, width) = (Wrong::default(), sheet.headings.len());
+        for row in sheet.rows() {
+            let [from, to] =
+                ends.map(|end| self.regions.add(row.cell(end)).map_err(|reason| Wrong::of_line(row.line, reason)));
+            let (from, to) = (from?, to?);
+            if let Err(reason) = sheet.check_width(&row, width, width) {
+                wrong.add(row.line, reason);
+            } else if self.put(from, to, Entry::new(&row, &column)).is_some() {
+                let [from, to] = ends.map(|end| excerpt(row.cell(end)));
+                wrong.add(row.line, format!("a second row from {from} to {to}"));
+            }
+        }
+        wrong.or(())
+    }
+
+    fn read_matrix(&mut self, sheet: &mut Sheet<'_>) -> Result<(), Wrong> {
+        let rows: Vec<Row<'_>> = sheet.rows().take(MAX_REGIONS + 1).collect();
+        if rows.len() > MAX_REGIONS || sheet.headings.len() > MAX_REGIONS + 2 {
+            return Err(Wrong::of_file(too_many()));
+        }
+        let labels = label_column(sheet, &rows);
+        let numbers: Vec<usize> =
+            (0..sheet.headings.len()).filter(|at| *at != labels && !sheet.headings[*at].text.is_empty()).collect();
+        let mark = sheet.mark(&numbers);
+        let common = self.column(sheet, labels, mark)?;
+        let (mut wrong, mut columns) = (Wrong::default(), BTreeMap::new());
+        let names: Vec<&str> = rows.iter().map(|row| row.cell(labels)).collect();
+        for number in numbers {
+            let (name, unit) = region_and_unit(&sheet.headings[number], &names);
+            self.lacks_unit &= unit.is_none();
+            let mut column = Column { number, ..common };
+            column.context.unit = unit.or(common.context.unit);
+            if columns.insert(self.regions.add(name).map_err(Wrong::of_file)?, column).is_some() {
+                wrong.add(sheet.line, format!("a second column of {}", excerpt(name)));
+            }
+        }
+        let width = sheet.headings.len().max(labels + 1);
+        for row in rows.iter().filter(|row| !row.cells.iter().all(|cell| is_missing(cell))) {
+            let from = self.regions.add(row.cell(labels)).map_err(Wrong::of_file)?;
+            if let Err(reason) = sheet.check_width(row, if sheet.is_aligned() { width } else { 0 }, width) {
+                wrong.add(row.line, reason);
+            } else if self.entries.get(from).is_some_and(|entries| !entries.is_empty()) {
+                wrong.add(row.line, format!("a second row of {}", excerpt(row.cell(labels))));
+            } else {
+                columns.iter().for_each(|(to, column)| _ = self.put(from, *to, Entry::new(row, column)));
+            }
+        }
+        wrong.or(())
+    }
+
+    /// A column in the unit of its heading, of a title, or else in milliseconds.
+    fn column(&mut self, sheet: &mut Sheet<'_>, number: usize, mark: Mark) -> Result<Column, Wrong> {
+        // In `rtt_min` and `region(s)` there is no unit.
+        if let Some(heading) = sheet.headings.get_mut(number) {
+            let is_plural = heading.text.ends_with("(s)") && ["region", "site", "location"].contains(&&*heading.name);
+            let is_brief = matches!(heading.unit_of(Dimension::Time), Unit::Known(ns) if ns.digits <= 1_000_000_000);
+            heading.unit.take_if(|_| is_plural || !is_brief);
+        }
+        let mut column = sheet.column(number, Dimension::Time, mark)?;
+        sheet.inherit_unit(&mut column);
+        self.lacks_unit = column.context.unit.is_none();
+        column.context.unit.get_or_insert(Decimal::whole(1_000_000));
+        Ok(column)
+    }
+
+    /// Returns the entry that was there.
+    fn put(&mut self, from: usize, to: usize, entry: Entry) -> Option<Entry> {
+        self.entries.resize(self.entries.len().max(from + 1), Vec::new());
+        let row = &mut self.entries[from];
+        row.resize(row.len().max(to + 1), None);
+        row[to].replace(entry)
+    }
+
+    /// The delays between all of these regions.
     ///
     /// # Errors
     /// All that the table does not say.
-    pub fn all(&self, regions: &[String]) -> Result<Vec<(u32, u32, Span)>, Wrong> {
-        let (mut all, mut wrong) = (Vec::new(), Wrong::default());
-        for (from, name) in regions.iter().enumerate() {
-            for (to, other) in regions.iter().enumerate().filter(|(to, _)| *to != from) {
-                match self.one_way(name, other) {
-                    Ok(span) => all.push((from as u32, to as u32, span)),
-                    Err(reason) => wrong.add(reason),
+    pub fn ways(&self, regions: &[String]) -> Result<Ways, Wrong> {
+        let numbers: Vec<Vec<usize>> = regions.iter().map(|name| self.regions.spellings(name, regions)).collect();
+        let mut wrong = Wrong::default();
+        for (name, _) in regions.iter().zip(&numbers).filter(|(_, numbers)| numbers.is_empty() && regions.len() > 1) {
+            let hint = suggestion(name, self.regions.0.keys().map(String::as_str));
+            wrong.add(self.first_line, format!("no row or column for the region {name:?}{}", printable(&hint)));
+        }
+        wrong.clone().or(())?;
+        let entry = |from: usize, to: usize| {
+            let rows = numbers[from].iter().filter_map(|from| self.entries.get(*from));
+            rows.flat_map(|row| numbers[to].iter().filter_map(move |to| row.get(*to)?.as_ref())).next()
+        };
+        let (mut all, mut mirrored) = (Vec::new(), Vec::new());
+        for (from, to) in (0..regions.len())
+            .flat_map(|from| (0..regions.len()).filter(move |to| *to != from).map(move |to| (from, to)))
+        {
+            let line = entry(from, to).map_or(self.first_line, |entry| entry.line);
+            let [forth, back] =
+                [entry(from, to), entry(to, from)].map(|entry| entry.map_or(&Ok(None), |entry| &entry.one_way));
+            match (forth, back) {
+                (Err(reason), _) => wrong.add(line, format!("{}: {reason}", regions[to])),
+                // Half of a table is often left empty, or filled with zeros.
+                (Ok(None), Ok(Some(back))) | (Ok(Some(Span::ZERO)), Ok(Some(back @ Span(1..)))) => {
+                    mirrored.push([&regions[from], &regions[to]]);
+                    all.push((from as u32, to as u32, *back));
                 }
+                (Ok(Some(forth)), _) => all.push((from as u32, to as u32, *forth)),
+                (Ok(None), Ok(None)) if from < to => {
+                    wrong.add(
+                        line,
+                        format!("the round trip between {:?} and {:?} is missing", regions[from], regions[to]),
+                    );
+                }
+                (Ok(None), _) => {}
             }
         }
-        wrong.or(all)
-    }
-
-    fn one_way(&self, from: &str, to: &str) -> Result<Span, String> {
-        let Some(row) = self.from.iter().find(|row| row.name == from) else {
-            let hint = suggestion(from, self.from.iter().map(|row| row.name.as_str()));
-            return Err(format!(": no row for the region {from:?}{hint}"));
-        };
-        let Some(column) = self.to.iter().position(|name| name == to) else {
-            let hint = suggestion(to, self.to.iter().map(String::as_str));
-            return Err(format!(":{}: no column for the region {to:?}{hint}", self.first_line));
-        };
-        let missing = || format!(":{}: {to}: the round trip from {from:?} is missing", row.line);
-        row.one_way.get(column).copied().flatten().ok_or_else(missing)
+        let mirrored = mirrored.first().map(|[from, to]| {
+            let count = mirrored.len();
+            format!("entries that are missing or 0 take the round trip of the opposite direction ({count}), first from {from} to {to}")
+        });
+        let is_tiny = self.lacks_unit
+            && all.iter().map(|(.., span)| span.0).max().is_some_and(|most| (1..500_000).contains(&most));
+        let tiny = is_tiny.then(|| {
+            "all round trips are below 1 ms; if they are seconds, write `s` in the corner of the table".into()
+        });
+        wrong.or(Ways { all, notices: mirrored.into_iter().chain(tiny).collect() })
     }
 }
 
-/// Half of so many milliseconds.
-fn half(cell: &str) -> Result<Option<Span>, String> {
-    if cell.is_empty() {
-        return Ok(None);
+impl Entry {
+    fn new(row: &Row<'_>, column: &Column) -> Entry {
+        let cell = row.cell(column.number);
+        let one_way = match Dimension::Time.read(cell, column.context).map(|ns| ns.shifted(-6).to_f64()) {
+            // A day is more than any way on Earth takes, and far from the end of time.
+            Ok(ms) if ms <= 86_400_000.0 => Ok(Some(Span((ms * 500_000.0).round() as u64))),
+            Ok(_) => Err(format!("a round trip takes at most a day (got {})", excerpt(cell)).into()),
+            Err(_) if is_missing(cell) => Ok(None),
+            Err(refusal) => Err(column.message(&refusal, cell).into()),
+        };
+        Entry { line: row.line, one_way }
     }
-    match cell.parse::<f64>() {
-        Ok(trip) if trip < 0.0 => Err(format!("a round trip is not negative (got {cell:?})")),
-        // A day is more than any way on Earth takes, and far from the end of time.
-        Ok(trip) if trip <= 86_400_000.0 => Ok(Some(Span((trip * 500_000.0).round() as u64))),
-        _ => Err(format!("not a number of milliseconds (got {cell:?}, allowed like 12.5)")),
+}
+
+/// The column that names the rows. Where the header has no corner, as in R and in aligned text, it gets one.
+fn label_column(sheet: &mut Sheet<'_>, rows: &[Row<'_>]) -> usize {
+    let some = &rows[..rows.len().min(8)];
+    let first = &sheet.headings[0].text;
+    if !first.is_empty()
+        && rows.iter().any(|row| is_alike(row.cell(0), first))
+        && rows.iter().any(|row| row.width() > sheet.headings.len())
+    {
+        sheet.headings.insert(0, Heading::default());
+    }
+    let is_region = |cell: &str| {
+        !is_missing(cell) && !is_numeric(cell) && sheet.headings.iter().any(|heading| is_alike(&heading.text, cell))
+    };
+    let width = some.iter().map(Row::width).max().unwrap_or(0);
+    (0..width).find(|column| some.iter().any(|row| is_region(row.cell(*column)))).unwrap_or(0)
+}
+
+/// The region of a column, and its unit. `tokyo (s)` has one, but `east_us` is a region.
+fn region_and_unit<'a>(heading: &'a Heading, labels: &[&'a str]) -> (&'a str, Option<Decimal>) {
+    let Unit::Known(unit) = heading.unit_of(Dimension::Time) else { return (&heading.text, None) };
+    let label = |name: &str| labels.iter().copied().find(|label| is_alike(label, name));
+    // A unit that is not in the heading's text comes from a row of units.
+    let is_own = Heading::new(&heading.text).unit == heading.unit;
+    match label(&heading.name).filter(|_| is_own && label(&heading.text).is_none()) {
+        Some(label) => (label, Some(unit)),
+        None => (&heading.text, (!is_own).then_some(unit)),
     }
 }
 
@@ -96,37 +276,58 @@ fn half(cell: &str) -> Result<Option<Span>, String> {
 mod tests {
     use super::*;
 
-    const TABLE: &str = "ms,east,west\neast,,80.5\nwest,79,0.3\n";
+    const TABLE: &str = "ms,east_us,west\neast_us,,80.5\nwest,79,0.3\n";
+
+    /// Microseconds from east to west and back, and the notices.
+    fn read(text: &str) -> Result<(Vec<u64>, String), String> {
+        let ways = RoundTrips::read(text).and_then(|read| read.value.ways(&["east_us".into(), "west".into()]));
+        let ways = ways.map_err(|wrong| wrong.reasons.join("\n"))?;
+        Ok((ways.all.iter().map(|(.., span)| span.0 / 1_000).collect(), ways.notices.join("\n")))
+    }
 
     #[test]
-    fn one_way_is_half_of_the_entry() {
-        let trips = RoundTrips::read(TABLE).expect("a table");
-        assert_eq!(trips.one_way("east", "west"), Ok(Span(40_250_000)));
-        assert_eq!(trips.one_way("west", "east"), Ok(Span(39_500_000)));
+    fn one_way_is_half_of_the_entry_in_every_layout() {
+        for text in [
+            TABLE,
+            "RTT (s);east_us;west\neast_us;-;0,0805\nwest;0,079;n/a\n",
+            "Round trips in microseconds\n\n,east_us,west\neast_us,,80500\nwest,79000,\n",
+            "Region(s),East US,WEST\neast_us,,80.5 ms\nwest,0.079s,\n",
+            "rtt_min,east_us,west,Remarks\neast_us,x,80.5,checked\nwest,79,x,checked\n",
+            ",region,east_us,west\n0,east_us,0,80.5\n1,west,79,0\n",
+            "west,east_us,ms\n80.5,,east_us\n,79,west\n",
+            ",east_us (s),west (s)\neast_us,,0.0805\nwest,0.079,\n",
+            ",east_us,west\n,s,s\neast_us,,0.0805\nwest,0.079,\n",
+            "        east_us  west\neast_us     0.0  80.5\nwest       79.0   0.0\n",
+            "| | east_us | west |\n|---|---|---|\n| east_us | | 80.5 |\n| west | 79 | |\n",
+            "from,to,packets,rtt_us\neast_us,west,5,80500\nwest,east_us,5,79000\n",
+        ] {
+            assert_eq!(read(text), Ok((vec![40_250, 39_500], String::new())), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_triangle_is_mirrored_with_a_notice() {
+        for text in [
+            "ms,east_us,west\neast_us,0,79\nwest,0,0\n",
+            "ms,east_us,west\neast_us\nwest,79\n",
+            "ms,west\neast_us,79\n",
+        ] {
+            let (delays, notice) = read(text).expect(text);
+            assert!(delays == [39_500, 39_500] && notice.contains("the opposite direction (1)"), "{text}");
+        }
+        assert!(read(",east_us,west\neast_us,,0.08\nwest,0.08,\n").expect("a table").1.contains("if they are seconds"));
     }
 
     #[test]
     fn what_is_wrong_or_missing_names_line_and_column() {
-        let read = |from: &str, to: &str| RoundTrips::read(&TABLE.replace(from, to));
-        let wrong = |from: &str, to: &str| read(from, to).expect_err(to).reasons.join("\n");
-        assert_eq!(wrong("79", "-79"), ":3: east: a round trip is not negative (got \"-79\")");
-        assert_eq!(wrong("80.5", "80ms"), ":2: west: not a number of milliseconds (got \"80ms\", allowed like 12.5)");
-        assert!(wrong("80.5", "nan").starts_with(":2: west: not a number"));
-        assert_eq!(wrong("0.3", "0.3,7"), ":3: more cells than line 1 has");
-        assert_eq!(wrong("west,79", "east,79"), ":3: a second row of \"east\"");
-        let all = |from: &str, to: &str| {
-            let all = read(from, to).expect("a table").all(&["east".into(), "west".into()]);
-            all.expect_err(to).reasons.join("\n")
-        };
-        assert_eq!(all("80.5", ""), ":2: west: the round trip from \"east\" is missing");
-        assert_eq!(all("\neast", "\neats"), ": no row for the region \"east\"; did you mean `eats`?");
-        assert_eq!(all("ms,east,west", "ms,east,wets"), ":1: no column for the region \"west\"; did you mean `wets`?");
-    }
-
-    #[test]
-    fn all_wrong_cells_are_reported_at_once() {
-        let wrong = RoundTrips::read("ms,a,b,c\na,0,x,y\nb,1,0,-2\nc,1,2,0\n").expect_err("three are wrong");
-        let places: Vec<&str> = wrong.reasons.iter().map(|reason| &reason[..5]).collect();
-        assert_eq!(places, [":2: b", ":2: c", ":3: c"]);
+        let wrong = |from: &str, to: &str| read(&TABLE.replace(from, to)).expect_err(to);
+        assert_eq!(wrong("79", "-79"), ":3: east_us: must not be negative (got \"-79\")");
+        assert_eq!(wrong("0.3", "0.3,7"), ":3: 4 cells, but line 1 has 3; a cell with a comma needs quotes");
+        assert_eq!(wrong("west,79", "east_us,79"), ":3: a second row of \"east_us\"");
+        assert_eq!(wrong("west\n", "west,west\n"), ":1: a second column of \"west\"");
+        assert_eq!(wrong("west", "wets"), ":1: no row or column for the region \"west\"; did you mean `wets`?");
+        assert_eq!(wrong("80.5\nwest,79", "\nwest,"), ":2: the round trip between \"east_us\" and \"west\" is missing");
+        let both = wrong("80.5\nwest,79", "slow\nwest,inf");
+        assert_eq!(both, ":2: west: not a number (got \"slow\")\n:3: east_us: not a number (got \"inf\")");
     }
 }

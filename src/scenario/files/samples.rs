@@ -1,184 +1,254 @@
-//! Values that were measured: one a line, or the logs of HdrHistogram that load generators write.
+//! Measured values: a column of a table, or the histograms of a load generator's log.
 
 use std::collections::BTreeMap;
 
-use hdrhistogram::Histogram;
-use hdrhistogram::serialization::Deserializer;
-use hdrhistogram::serialization::interval_log::{IntervalLogIterator, LogEntry};
+use super::heading::Heading;
+#[cfg(test)]
+pub(crate) use super::histogram_log::from_base64;
+use super::sheet::{Column, Sheet, is_missing, is_numeric, no_rows};
+use super::table::Row;
+use super::{Parsed, Wrong, histogram_log};
+use crate::scenario::quantity::{Context, Dimension, Refusal, Unit};
+use crate::scenario::text::excerpt;
 
-use super::table::{Table, Wrong, in_unit};
-use crate::scenario::numbers::Fraction;
-use crate::scenario::spec::{QuantilePoint, Quantity, check_points};
+/// Names of columns that say when a sample was taken, or number the rows.
+const POSITIONS: [&str; 13] =
+    ["", "at", "time", "t", "ts", "timestamp", "start", "end", "date", "index", "id", "seq", "unnamed_0"];
+/// Names of columns that make a table a summary of samples.
+const WEIGHTS: [&str; 9] =
+    ["count", "counts", "frequency", "freq", "weight", "quantile", "percentile", "fraction", "cdf"];
 
-/// Samples by their tag, which is empty where there is none.
-pub(in crate::scenario) type Tagged<T> = BTreeMap<String, Vec<T>>;
+/// Samples in nanoseconds or bytes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(in crate::scenario) struct Values {
+    pub(super) amounts: Vec<u64>,
+    /// How often each amount counts; empty if all count once.
+    pub(super) repeats: Vec<u32>,
+}
 
-/// A histogram of more values is represented by so many.
-const REPRESENTED: u64 = 1 << 16;
-
-/// Reads a log, or a table of one column: values with units, or numbers below a header that ends in their unit.
-pub(super) fn read<T: Quantity>(text: &str) -> Result<Tagged<T>, Wrong> {
-    // An entry has four cells, and comments may stand above it.
-    if text.starts_with('#') || text.lines().next().is_some_and(|line| line.split(',').count() >= 4) {
-        return Ok(of_log(text)?);
+impl Values {
+    /// All samples.
+    pub fn expanded(&self) -> Vec<u64> {
+        let repeats = self.repeats.iter().copied().chain(std::iter::repeat(1));
+        self.amounts
+            .iter()
+            .zip(repeats)
+            .flat_map(|(amount, times)| std::iter::repeat_n(*amount, times as usize))
+            .collect()
     }
-    let mut values = Vec::new();
-    each_row(text, |unit, [cell]| {
-        values.push(value(cell, unit)?);
-        Ok(())
-    })?;
-    Ok(BTreeMap::from([(String::new(), values)]))
 }
 
-/// Reads the points of a quantile function: two columns, of which the second is the value.
-pub(super) fn read_quantiles<T: Quantity>(text: &str) -> Result<Vec<QuantilePoint<T>>, Wrong> {
-    let mut points = Vec::new();
-    each_row(text, |unit, [fraction, cell]| {
-        let at = fraction.parse::<f64>().ok().filter(|at| (0.0..=1.0).contains(at));
-        let at = at.ok_or_else(|| format!("fraction: not a fraction (got {fraction:?}, allowed 0 to 1)"))?;
-        points.push(QuantilePoint { at: Fraction(at), value: value(cell, unit)? });
-        Ok(())
-    })?;
-    check_points(&points).map_err(|message| format!(": {message}"))?;
-    Ok(points)
+/// The samples of a file.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(in crate::scenario) struct Samples {
+    /// By the tag of a log or the name of a column; that is empty where there is neither.
+    pub(super) tagged: BTreeMap<String, Values>,
+    /// Whether the file does not state its unit.
+    pub(super) is_log: bool,
+    /// Whether the log looks like one of YCSB, which records microseconds.
+    pub(super) is_of_ycsb: bool,
 }
 
-/// Gives the cells of each row to `take`, with the unit that the last column has in the header if there is one.
-fn each_row<T: Quantity, const N: usize>(
-    text: &str,
-    mut take: impl FnMut(Option<T>, [&str; N]) -> Result<(), String>,
-) -> Result<(), Wrong> {
-    let (mut unit, mut is_empty) = (None, true);
-    let mut has_header =
-        text.trim_start_matches(['\u{feff}', '"']).starts_with(|first: char| first.is_ascii_alphabetic());
-    let wrong = Table::new(text).each_row(|_, row, _| {
-        let cells: Vec<&str> = row.iter().collect();
-        let cells = cells.try_into().map_err(|_| format!("{} columns (allowed {N})", row.len()))?;
-        if std::mem::take(&mut has_header) {
-            unit = row[N - 1].rsplit_once('_').and_then(|(_, unit)| T::parse(&format!("1{unit}")).ok());
-            return Ok(());
+impl Samples {
+    /// Reads a log or a table.
+    pub(super) fn read(text: &str, dimension: Dimension) -> Result<Parsed<Samples>, Wrong> {
+        if histogram_log::is_log(text) {
+            return Ok(Parsed { value: histogram_log::read(text)?, notices: Vec::new() });
         }
-        is_empty = false;
-        take(unit, cells)
-    });
-    wrong.or(())?;
-    if is_empty { Err(": the file has no rows".to_string().into()) } else { Ok(()) }
+        let mut sheet = Sheet::of_numbers(text, 1)?;
+        sheet.skip_summaries();
+        let first = sheet.rows().find(|row| row.cells.iter().any(|cell| !is_missing(cell))).ok_or_else(no_rows)?;
+        let numbers = value_columns(&mut sheet, &first, dimension)?;
+        let mark = sheet.mark(&numbers);
+        let mut columns = Vec::new();
+        for number in numbers {
+            let mut column = sheet.column(number, dimension, mark)?;
+            sheet.inherit_unit(&mut column);
+            columns.push(column);
+        }
+        let width = if sheet.headings.is_empty() { first.width() } else { sheet.headings.len() };
+        let value = Samples { tagged: read_columns(&mut sheet, &columns, width)?, ..Samples::default() };
+        Ok(Parsed { value, notices: sheet.notices })
+    }
+
+    /// The samples of a tag, or the only ones.
+    pub fn of(&self, tag: Option<&str>) -> Result<&Values, String> {
+        const SHOWN: usize = 20;
+        let only = || self.tagged.values().next().filter(|_| self.tagged.len() == 1);
+        // A table with one column has always had the empty tag.
+        tag.map_or_else(only, |tag| self.tagged.get(tag).or_else(|| only().filter(|_| tag.is_empty()))).ok_or_else(
+            || {
+                let tags: Vec<String> = self.tagged.keys().take(SHOWN).map(|tag| excerpt(tag)).collect();
+                let more = if self.tagged.len() > SHOWN { ", …" } else { "" };
+                let kind = if self.is_log { "tags" } else { "columns" };
+                format!("`tag` must be one of its {kind}: {}{more}", tags.join(", "))
+            },
+        )
+    }
+
+    /// A notice if the values of a log are too small to be durations in nanoseconds.
+    pub(super) fn doubt_unit(&self, values: &Values) -> Option<String> {
+        let median = self.is_log.then(|| values.expanded()).and_then(|all| all.get(all.len() / 2).copied())?;
+        let (unit, factor) = match median {
+            _ if self.is_of_ycsb => ("microseconds, as YCSB records them", 1_000),
+            ..50 => ("milliseconds", 1_000_000),
+            50..100_000 => ("microseconds", 1_000),
+            _ => return None,
+        };
+        Some(format!(
+            "the log is read in nanoseconds, so its median is {median}ns; if it is in {unit}, write \
+             {{\"scaled\": {{\"by\": {factor}, \"of\": {{\"samples\": …}}}}}}"
+        ))
+    }
 }
 
-/// The value in a cell: in the unit of the header, or with its own.
-fn value<T: Quantity>(cell: &str, unit: Option<T>) -> Result<T, String> {
-    let value = match unit {
-        Some(unit) => in_unit(cell, unit.amount()).map(T::of).ok_or_else(|| format!("not a number ≥ 0 (got {cell:?})")),
-        None => T::parse(cell),
-    };
-    value.map_err(|message| format!("value: {message}"))
-}
-
-/// The histograms of a log, those of one tag together, in nanoseconds or bytes.
-fn of_log<T: Quantity>(text: &str) -> Result<Tagged<T>, String> {
-    let mut histograms: BTreeMap<String, Histogram<u64>> = BTreeMap::new();
-    let text = format!("{}\n", text.trim_end());
-    for (number, entry) in (1..).zip(IntervalLogIterator::new(text.as_bytes())) {
-        let damaged = || format!(": entry {number} is none of a log of HdrHistogram");
-        let LogEntry::Interval(interval) = entry.map_err(|_| damaged())? else { continue };
-        let bytes = from_base64(interval.encoded_histogram()).ok_or_else(damaged)?;
-        let histogram: Histogram<u64> = Deserializer::new().deserialize(&mut &bytes[..]).map_err(|_| damaged())?;
-        let tag = interval.tag().map_or(String::new(), |tag| tag.as_str().to_string());
-        match histograms.get_mut(&tag) {
-            Some(all) => {
-                all.auto(true);
-                all.add(&histogram).map_err(|_| damaged())?;
+fn read_columns(sheet: &mut Sheet<'_>, columns: &[Column], width: usize) -> Result<BTreeMap<String, Values>, Wrong> {
+    let name = |column: &Column| sheet.headings.get(column.number).map_or("", |heading| &heading.text).to_string();
+    let mut all: Vec<(String, Values)> = columns.iter().map(|column| (name(column), Values::default())).collect();
+    let (mut wrong, mut missing) = (Wrong::default(), 0);
+    for row in sheet.rows() {
+        if let Err(reason) = sheet.check_width(&row, width, width) {
+            wrong.add(row.line, reason);
+            continue;
+        }
+        for (column, (name, values)) in columns.iter().zip(&mut all) {
+            match column.amount(&row) {
+                Ok(Some(amount)) => values.amounts.push(amount),
+                Ok(None) => missing += 1,
+                Err(reason) => wrong.add(row.line, format!("{}: {reason}", if width > 1 { name } else { "value" })),
             }
-            None => _ = histograms.insert(tag, histogram),
         }
     }
-    histograms.retain(|_, histogram| !histogram.is_empty());
-    if histograms.is_empty() {
-        return Err(": the log has no values".into());
+    if missing > 0 {
+        sheet.notices.push(format!("cells without a value are skipped ({missing})"));
     }
-    Ok(histograms.into_iter().map(|(tag, histogram)| (tag, representatives(&histogram))).collect())
+    all.retain(|(_, values)| !values.amounts.is_empty());
+    wrong.or(all).and_then(|all| if all.is_empty() { Err(no_rows()) } else { Ok(all.into_iter().collect()) })
 }
 
-/// All values of a histogram, or as many with the same quantiles.
-fn representatives<T: Quantity>(histogram: &Histogram<u64>) -> Vec<T> {
-    let (count, mut values, mut before) = (histogram.len(), Vec::new(), 0);
-    let most = count.min(REPRESENTED);
-    for cell in histogram.iter_recorded() {
-        before += cell.count_since_last_iteration();
-        // The value at place i of `most` has a share of (i + 1/2) / `most` below it.
-        while (2 * values.len() as u128 + 1) * u128::from(count) <= 2 * u128::from(before) * u128::from(most) {
-            values.push(T::of(histogram.median_equivalent(cell.value_iterated_to())));
+/// The columns that may have the samples. If there are several, the scenario chooses one by its `tag`.
+fn value_columns(sheet: &mut Sheet<'_>, first: &Row<'_>, dimension: Dimension) -> Result<Vec<usize>, Wrong> {
+    let is_used = |at: &usize| {
+        !first.cell(*at).is_empty() || sheet.headings.get(*at).is_some_and(|heading| !heading.text.is_empty())
+    };
+    let used: Vec<usize> = (0..first.width().max(sheet.headings.len())).filter(is_used).collect();
+    if used.len() == 1 || sheet.headings.len() == 1 {
+        return Ok(used[..1].to_vec());
+    }
+    let refuse = |reason: String| Err(Wrong::of_line(sheet.line, reason));
+    if sheet.headings.is_empty() {
+        return refuse(format!(
+            "{} columns, or decimal commas, without a header; add a first line that names each column, such as `value`",
+            used.len()
+        ));
+    }
+    if let Some(weight) = sheet.headings.iter().find(|heading| WEIGHTS.contains(&&*heading.name)) {
+        let column = excerpt(&weight.text);
+        return refuse(format!("with the column {column}, rows are not single samples; remove it, or use `quantiles`"));
+    }
+    let chosen = likely_columns(&sheet.headings, first, dimension);
+    match chosen[..] {
+        [] => {
+            return refuse(
+                "no column is known to have the samples; call it `value`, with its unit as in `value_ms`".into(),
+            );
         }
+        [only] => {
+            sheet.notices.push(format!("the samples are those of the column {}", excerpt(&sheet.headings[only].text)))
+        }
+        _ => {}
     }
-    values
+    let name = |at: usize| &sheet.headings[chosen[at]].text;
+    match (1..chosen.len()).find(|at| (0..*at).any(|earlier| name(earlier) == name(*at))) {
+        Some(second) => Err(Wrong::of_line(sheet.line, format!("a second column {}", excerpt(name(second))))),
+        None => Ok(chosen),
+    }
 }
 
-/// What logs write their histograms in.
-pub(crate) fn from_base64(text: &str) -> Option<Vec<u8>> {
-    const DIGITS: &[u8] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    let digit = |byte: u8| DIGITS.iter().position(|&other| other == byte).map(|digit| digit as u32);
-    let digits: Vec<u32> = text.trim_end_matches('=').bytes().map(digit).collect::<Option<_>>()?;
-    let mut bytes = Vec::new();
-    for group in digits.chunks(4) {
-        let bits = group.iter().fold(0, |bits, digit| bits << 6 | digit) << (6 * (4 - group.len()));
-        bytes.extend(&bits.to_be_bytes()[1..group.len()]);
-    }
-    Some(bytes)
+/// The columns that look most like measurements, by their names and units.
+pub(super) fn likely_columns(headings: &[Heading], first: &Row<'_>, dimension: Dimension) -> Vec<usize> {
+    let rank = |(heading, at): (&Heading, usize)| {
+        let cell = first.cell(at);
+        let in_cell = dimension.read(cell, Context::default());
+        let has_own_unit = cell.contains(char::is_alphabetic) && matches!(in_cell, Ok(_) | Err(Refusal::Ambiguous(_)));
+        let has_unit = heading.unit_of(dimension) != Unit::Unknown || has_own_unit;
+        let is_position = POSITIONS.contains(&&*heading.name) && !heading.is_bare_unit();
+        let is_named = heading.is_named_for(dimension);
+        let is_number = is_numeric(cell) || is_missing(cell) && (is_named || has_unit);
+        // A named column without a unit is an error, which is better than taking the timestamps next to it.
+        let is_other = heading.unit.is_some() && !has_unit;
+        (is_number && !is_other && (has_unit || !is_position)).then_some((
+            is_named,
+            has_unit && !is_position,
+            !is_position,
+        ))
+    };
+    let ranks: Vec<_> = headings.iter().zip(0..).map(rank).collect();
+    let best = ranks.iter().flatten().max();
+    (0..ranks.len()).filter(|at| best.is_some() && ranks[*at].as_ref() == best).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kernel::time::Span;
-    use crate::scenario::scalars::Size;
-    use hdrhistogram::serialization::V2Serializer;
-    use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
 
-    #[test]
-    fn samples_have_units() {
-        let plain = |values: Vec<_>| Ok(BTreeMap::from([(String::new(), values)]));
-        assert_eq!(read::<Size>("value\n1kB\n2B\n"), plain(vec![Size(1_000), Size(2)]));
-        let microseconds = BTreeMap::from([(String::new(), vec![Span(1_500), Span(2_000_000)])]);
-        assert_eq!(read::<Span>("latency_us\r\n1.5\r\n2000\r\n"), Ok(microseconds));
-        assert!(
-            read::<Span>("1ms\n2\n").expect_err("no unit").reasons[0].starts_with(":2: value: a duration needs a unit")
-        );
-        assert!(read::<Span>("1ms,2ms\n").expect_err("two").reasons[0].starts_with(":1: 2 columns"));
-        assert_eq!(read::<Span>("value\n"), Err(": the file has no rows".to_string().into()));
+    fn read(text: &str) -> Result<(Vec<u64>, Vec<String>), String> {
+        let read = Samples::read(text, Dimension::Time).map_err(|wrong| wrong.reasons.join("\n"))?;
+        Ok((read.value.of(None)?.expanded(), read.notices))
     }
 
     #[test]
-    fn quantiles_go_from_0_to_1() {
-        let points = read_quantiles::<Span>("0,1ms\n0.5,2ms\n1,10ms\n").expect("points");
-        assert_eq!(points[1].value, Span::from_ms(2));
-        assert_eq!(read_quantiles("quantile;latency_ms\n0;1\n0.5;2\n1;10\n"), Ok(points));
-        assert!(read_quantiles::<Span>("0,1ms\n0.5,2ms\n").is_err(), "the points must reach 1");
-        assert!(
-            read_quantiles::<Span>("0,1ms\n1.5,2ms\n").expect_err("no fraction").reasons[0].starts_with(":2: fraction")
-        );
+    fn samples_are_read_as_tools_write_them() {
+        for text in [
+            "0.5ms\n1.25ms\n",
+            "value\n500 µs\n# slow\n1 250 µs",
+            "latency_us\r\n500\r\n1250\r\n",
+            "latency (s)\n0,0005\n0,00125\n",
+            "Latency\nms\n0.5\nNaN\n1.25\n",
+            "# made in 2026\n# latency_ms\n5.000000000000000000e-01\n1.250000000000000000e+00\n",
+            "# latency_ms\n0,5\n1,25\n",
+            "# measured in milliseconds on 3 hosts\n0.5\n1.25\n",
+            "# time_s latency_ms\n0 0.5\n1 1.25\n",
+            ",latency_ms\n0,0.5\n1,1.25\n",
+            "time_s,host,rtt_ms\n7,a,0.5\n8,a,\n9,b,1.25\nTotal,,1.75\n",
+            "host;time (ms)\na;0,5\nb;1,25\n",
+            "Report, May\nRows,2\ntime,host,Response Time (ms)\n7,a,0.5\n9,b,1.25\n",
+            "#TYPE Ping\n\"Address\",\"LatencyMs\"\n\"10.0.0.1\",\"0,5\"\n\"10.0.0.2\",\"1,25\"\n",
+            "Host Latency_ms\n---- ----------\na           0.5\nb          1.25\n",
+            "sep=;\nop;latency\nget;0 days 00:00:00.000500\nop;latency\nget;0 days 00:00:00.001250\n",
+        ] {
+            assert_eq!(read(text).map(|(values, _)| values), Ok(vec![500_000, 1_250_000]), "{text}");
+        }
     }
 
     #[test]
-    fn a_log_has_the_distribution_that_was_recorded() {
-        let (mut text, mut serializer) = (Vec::new(), V2Serializer::new());
-        let mut log = IntervalLogWriterBuilder::new().begin_log_with(&mut text, &mut serializer).expect("memory");
-        let second = std::time::Duration::from_secs(1);
-        for (tag, values) in [(None, 1..=100_000), (None, 100_001..=200_000), (Tag::new("put"), 7..=8)] {
-            let mut histogram: Histogram<u64> = Histogram::new(3).expect("three digits");
-            values.for_each(|value: u64| histogram.record(1_000 * value).expect("it grows"));
-            log.write_histogram(&histogram, second, second, tag).expect("memory");
+    fn every_guess_has_a_notice() {
+        let notices = |text: &str| read(text).expect(text).1.join("\n");
+        assert_eq!(notices("latency_ms\n0.5\n"), "");
+        assert_eq!(notices("Ping\nlatency_ms\n0.5\n"), "line 1 is skipped as a title (\"Ping\")");
+        assert_eq!(notices("op,latency_ms\nget,0.5\n"), "the samples are those of the column \"latency_ms\"");
+        assert_eq!(notices("ms\n0.5\n#N/A\n"), "cells without a value are skipped (1)");
+        assert_eq!(notices("us\n1.500\n2,5\n"), "numbers such as \"1.500\" are read with a comma as the decimal mark");
+    }
+
+    #[test]
+    fn what_has_two_readings_or_none_is_refused_with_the_cause() {
+        for (text, cause) in [
+            ("1ms\n2\n", ":2: value: \"2\" has no unit"),
+            ("1mss\n2ms\n", ":1: value: unknown unit"),
+            ("us\n1,500\n", ":2: value: \"1,500\" is ambiguous; write \"1500\" or \"1.5\""),
+            ("0,5ms\n1,7ms\n", ":1: 2 columns, or decimal commas, without a header"),
+            ("time_s,latency\n1,2\n", ":2: latency: \"2\" has no unit"),
+            ("latency_m\n1\n", ":1: the unit of \"latency_m\" is ambiguous"),
+            ("latency_ms,count\n1,70\n", ":1: with the column \"count\", rows are not single samples"),
+            ("get_ms,put_ms\n1,2\n", "`tag` must be one of its columns: \"get_ms\", \"put_ms\""),
+            ("op,latency_ms\nget,0,5\n", ":2: 3 cells, but line 1 has 2; a cell with a comma needs quotes"),
+            ("ms\n1\n#DIV/0!\n", ":3: value: not a number"),
+            ("host,latency_us\na,inf\nb,5\n", ":2: latency_us: not a number"),
+            ("value\n", ": the file has no rows of data"),
+        ] {
+            let said = read(text).expect_err(text);
+            assert!(said.starts_with(cause), "{text}: {said}");
         }
-        let read = read::<Span>(&String::from_utf8(text).expect("a log is text")).expect("a log");
-        assert_eq!(read.keys().collect::<Vec<_>>(), ["", "put"]);
-        assert_eq!((read[""].len(), read["put"].len()), (1 << 16, 2));
-        for (place, share) in [(0, 0.0), (1 << 15, 0.5), (64_881, 0.99), (65_535, 1.0)] {
-            let wanted = share * 200_000_000.0;
-            assert!(
-                (read[""][place].0 as f64 - wanted).abs() < 0.002 * wanted + 4_000.0,
-                "{share}: {}",
-                read[""][place]
-            );
-        }
-        assert!(super::read::<Span>("#log\nwhat is this\n").is_err());
     }
 }

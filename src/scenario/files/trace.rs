@@ -3,17 +3,19 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use csv::StringRecord;
-
-use super::table::{Table, Wrong, in_unit};
-use crate::kernel::ids::KeyId;
-use crate::kernel::time::{SimTime, Span};
+use super::cells::key_of;
+use super::dates::{self, DateOrder};
+use super::heading::Heading;
+use super::sheet::{Column, Sheet, is_missing, no_rows};
+use super::table::Row;
+use super::{Parsed, Wrong};
+use crate::kernel::time::Span;
+use crate::scenario::decimal::Decimal;
 use crate::scenario::errors::suggestion;
-use crate::scenario::rules::{MAX_OPERATIONS, SESSIONS};
-use crate::scenario::scalars::{SignedSpan, parse_duration, parse_size};
-use crate::scenario::spec::{Arrival, ClientGroup, TraceArrival};
+use crate::scenario::quantity::{self, Dimension, Unit, ascii};
+use crate::scenario::text::{excerpt, printable};
 use crate::version::VALUE_BYTES_MAX;
-use crate::workload::config::{OperationKind, Trace as Replayed, TraceRow};
+use crate::workload::config::{OperationKind, TraceRow};
 
 /// What a trace says.
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -24,14 +26,19 @@ pub struct Trace {
     pub keys: Vec<String>,
     /// How many clients the rows number; `None` without a column `client`.
     pub clients: Option<u32>,
-    /// Columns that say nothing to a run.
-    pub(super) unused: Vec<String>,
 }
 
-const COLUMNS: [&str; 5] = ["at", "op", "key", "size", "client"];
+/// The names of each column. The others count only where the first is absent, and only the first three columns are required.
+const COLUMNS: [&[&str]; 5] = [
+    &["at", "time", "timestamp", "time_stamp", "ts", "t", "datetime", "date_time", "start", "start_time", "date"],
+    &["op", "operation", "command", "cmd", "method", "action", "type"],
+    &["key", "object", "item", "id"],
+    &["size"],
+    &["client"],
+];
 
 /// The words for operations; other stores have other words.
-const OPERATIONS: [(&str, OperationKind); 9] = [
+const OPERATIONS: [(&str, OperationKind); 10] = [
     ("get", OperationKind::Get),
     ("put", OperationKind::Put),
     ("update", OperationKind::Update),
@@ -41,188 +48,170 @@ const OPERATIONS: [(&str, OperationKind); 9] = [
     ("write", OperationKind::Put),
     ("set", OperationKind::Put),
     ("insert", OperationKind::Put),
+    ("del", OperationKind::Delete),
 ];
 
-/// A column with its place in a row, and the unit of its numbers if the header says one.
-#[derive(Clone, Copy)]
-struct Column {
-    at: usize,
-    unit: Option<u64>,
-}
+/// Unix times from 2010 to 2039, in seconds.
+const UNIX_TIMES: std::ops::Range<u128> = 1_262_304_000..2_208_988_800;
 
-/// The columns of [`COLUMNS`] that are there.
-struct Columns([Option<Column>; 5]);
+/// The columns of a trace, and the names that its rows have had so far.
+struct Reader {
+    at: Column,
+    date_order: DateOrder,
+    op: usize,
+    key: usize,
+    size: Option<Column>,
+    client: Option<usize>,
+    keys: BTreeMap<String, u32>,
+    clients: BTreeMap<String, u32>,
+}
 
 impl Trace {
-    /// Reads a trace.
-    pub(super) fn read(text: &str) -> Result<Trace, Wrong> {
-        let mut table = Table::new(text);
-        let (line, header) = table.next_row()?.ok_or_else(|| ": the file has no rows".to_string())?;
-        let mut trace = Trace::default();
-        let columns = Columns::of(header, &mut trace.unused).map_err(|reason| format!(":{line}: {reason}"))?;
-        let width = header.len();
-        let (mut keys, mut clients) = (BTreeMap::new(), BTreeMap::new());
-        let mut rows: Vec<TraceRow> = Vec::new();
-        let wrong = table.each_row(|_, row, _| {
-            if row.len() != width {
-                return Err(format!("{} cells (the header has {width})", row.len()));
+    pub(super) fn read(text: &str) -> Result<Parsed<Trace>, Wrong> {
+        let score = |headings: &[Heading]| (0..3).filter(|kind| !find(headings, *kind).is_empty()).count();
+        let mut sheet = Sheet::with_names(text, score)?;
+        let mut reader = Reader::new(&mut sheet)?;
+        // A key may begin with `#`. A time, an operation and a size cannot.
+        let may_look_like_comment =
+            ![reader.at.number, reader.op].contains(&0) && reader.size.is_none_or(|size| size.number != 0);
+        let (mut rows, mut wrong, mut marked) = (Vec::<TraceRow>::new(), Wrong::default(), None);
+        for row in sheet.rows_and_comments().filter(|row| may_look_like_comment || !row.is_comment()) {
+            let width = sheet.headings.len();
+            match sheet.check_width(&row, width, width).and_then(|()| reader.row(&row)) {
+                Ok(read) => {
+                    if rows.last().is_some_and(|last| last.at > read.at) {
+                        let got = excerpt(row.cell(reader.at.number));
+                        wrong
+                            .add(row.line, format!("at: the rows are not in the order of time (got {got}); sort them"));
+                    }
+                    marked = marked.or(row.is_comment().then_some(row.line));
+                    rows.push(read);
+                }
+                Err(_) if row.is_comment() => {}
+                Err(reason) => wrong.add(row.line, reason),
             }
-            let row = columns.row(row, &mut keys, &mut clients)?;
-            let before = rows.last().map_or(Span::ZERO, |last| last.at);
-            rows.push(row);
-            if before <= row.at {
-                Ok(())
-            } else {
-                Err(format!("at: the rows are not in the order of time (got {})", row.at))
-            }
-        });
+        }
         wrong.or(())?;
         if rows.is_empty() {
-            return Err(": the file has no rows".to_string().into());
+            return Err(no_rows());
         }
+        sheet
+            .notices
+            .extend(marked.map(|line| format!("line {line} begins like a comment, but is read as an operation")));
         rows.shrink_to_fit();
-        trace.rows = Arc::new(rows);
-        trace.keys = vec![String::new(); keys.len()];
-        keys.into_iter().for_each(|(name, number)| trace.keys[number as usize] = name);
-        trace.clients = columns.0[4].map(|_| clients.len() as u32);
-        Ok(trace)
-    }
-
-    /// The trace as a group replays it.
-    pub fn replayed(&self, how: &TraceArrival, keys: Arc<[KeyId]>) -> Replayed {
-        let TraceArrival { offset: SignedSpan(offset), speed, period, .. } = *how;
-        Replayed { rows: self.rows.clone(), keys, offset, speed, period }
-    }
-
-    /// Gives a group the sessions of its clients, unless it says another count, and says what does not fit into its time.
-    pub(super) fn fit(&self, group: &mut ClientGroup, says_count: bool, duration: Option<Span>) -> Fitted {
-        let Arrival::Trace(how) = &group.arrival else { return Fitted::default() };
-        let path = format!("clients.{}", group.name);
-        let mut fitted = Fitted::default();
-        let mut wrong = |field: &str, reason| fitted.wrong.push((format!("{path}.{field}"), reason));
-        let last = self.rows.last().map_or(Span::ZERO, |row| row.at);
-        if how.period.is_some_and(|period| period <= last) {
-            wrong("arrival.trace.loop", format!("is not longer than the trace, whose last operation begins at {last}"));
-        }
-        match self.clients {
-            Some(clients) if says_count && clients != group.count => {
-                wrong("count", format!("the trace names {clients} clients (got {}, leave it out)", group.count));
-            }
-            Some(clients) if clients > SESSIONS => {
-                wrong("arrival.trace.file", format!("{clients} clients (allowed at most {SESSIONS})"));
-            }
-            clients => group.count = clients.unwrap_or(group.count),
-        }
-        let replayed = self.replayed(how, Arc::default());
-        let stop = group.stop.into_iter().chain(duration).min().map_or(SimTime::MAX, |stop| SimTime(stop.0));
-        if replayed.expected(stop) >= MAX_OPERATIONS {
-            wrong("arrival.trace", "2^32 operations or more".into());
-        }
-        let times = || self.rows.iter().map(|row| replayed.time(row, 0));
-        let early = times().filter(|at| at.is_none_or(|at| at.0 < group.start.0)).count();
-        let late = times().filter(|at| at.is_some_and(|at| at >= stop)).count();
-        for (count, what) in [(early, "before the clients start"), (late, "when they have stopped")] {
-            if count > 0 {
-                let all = self.rows.len();
-                fitted.notices.push(format!(
-                    "{path}.arrival.trace: {count} of {all} operations come {what}, and are left out (`offset` and `speed` move them)"
-                ));
-            }
-        }
-        let unused =
-            self.unused.iter().map(|column| format!("{path}.arrival.trace: the column {column:?} is not used"));
-        fitted.notices.extend(unused);
-        fitted
+        let mut keys = vec![String::new(); reader.keys.len()];
+        reader.keys.into_iter().for_each(|(name, number)| keys[number as usize] = name);
+        let clients = reader.client.map(|_| reader.clients.len() as u32);
+        Ok(Parsed { value: Trace { rows: Arc::new(rows), keys, clients }, notices: sheet.notices })
     }
 }
 
-/// What is to be said of a trace and its group.
-#[derive(Default)]
-pub(super) struct Fitted {
-    /// Path and reason.
-    pub wrong: Vec<(String, String)>,
-    pub notices: Vec<String>,
+/// The columns of one kind, by the first of its names that occurs.
+fn find(headings: &[Heading], kind: usize) -> Vec<usize> {
+    let dimension = [Some(Dimension::Time), None, None, Some(Dimension::Size), None][kind];
+    let fits = |heading: &Heading| {
+        heading.unit.is_none() || dimension.is_some_and(|dimension| heading.unit_of(dimension) != Unit::Unknown)
+    };
+    let named = |name: &str, is_strict: bool| -> Vec<usize> {
+        (0..headings.len()).filter(|at| headings[*at].name == name && (!is_strict || fits(&headings[*at]))).collect()
+    };
+    // A required column may have a remark in brackets: `time (UTC)`.
+    let found = COLUMNS[kind].iter().flat_map(|name| [named(name, true), named(name, kind >= 3)]);
+    found.into_iter().find(|columns| !columns.is_empty()).unwrap_or_default()
 }
 
-impl Columns {
-    fn of(header: &StringRecord, unused: &mut Vec<String>) -> Result<Columns, String> {
-        let mut columns = Columns([None; 5]);
-        for (at, cell) in header.iter().enumerate() {
-            let (name, unit) = cell.split_once('_').map_or((cell, None), |(name, unit)| (name, Some(unit)));
-            let known = COLUMNS.iter().position(|known| name.eq_ignore_ascii_case(known));
-            let unit = match (known, unit) {
-                (_, None) => Some(None),
-                (Some(0), Some(unit)) => parse_duration(&format!("1{unit}")).ok().map(|unit| Some(unit.0)),
-                (Some(3), Some("bytes")) => Some(Some(1)),
-                (Some(3), Some(unit)) => parse_size(&format!("1{unit}")).ok().map(|unit| Some(unit.0)),
-                _ => None,
+/// The place of each of [`COLUMNS`]. What is guessed or ignored gets a notice.
+fn places(sheet: &mut Sheet<'_>) -> Result<[Option<usize>; 5], String> {
+    let found: [Vec<usize>; 5] = std::array::from_fn(|kind| find(&sheet.headings, kind));
+    if found.iter().all(Vec::is_empty) {
+        return Err(format!("the first row must name the columns ({})", COLUMNS.map(|names| names[0]).join(",")));
+    }
+    for (kind, columns) in found.iter().enumerate() {
+        let name = COLUMNS[kind][0];
+        match columns[..] {
+            [] if kind < 3 => {
+                let hint = suggestion(name, sheet.headings.iter().map(|heading| heading.text.as_str()));
+                return Err(format!("no column {name:?}{}", printable(&hint.replace("known:", "there are"))));
+            }
+            [at] if sheet.headings[at].name != name => {
+                sheet.notices.push(format!("the column {} is read as {name:?}", excerpt(&sheet.headings[at].text)));
+            }
+            [_, _, ..] => return Err(format!("a second column {name:?}")),
+            _ => {}
+        }
+    }
+    let places = found.map(|columns| columns.first().copied());
+    let unused =
+        sheet.headings.iter().zip(0..).filter(|(heading, at)| !heading.text.is_empty() && !places.contains(&Some(*at)));
+    let unused: Vec<String> = unused.map(|(heading, _)| excerpt(&heading.text)).collect();
+    match &unused[..] {
+        [] => {}
+        [one] => sheet.notices.push(format!("the column {one} is not used")),
+        many => sheet.notices.push(format!("the columns {} are not used", many.join(", "))),
+    }
+    Ok(places)
+}
+
+impl Reader {
+    fn new(sheet: &mut Sheet<'_>) -> Result<Reader, Wrong> {
+        let places = places(sheet).map_err(|reason| Wrong::of_line(sheet.line, reason))?;
+        let [Some(at), Some(op), Some(key), size, client] = places else {
+            unreachable!("the first three are required")
+        };
+        if key != 0 && client != Some(0) {
+            sheet.skip_summaries();
+        }
+        let mark = sheet.mark(&[at].into_iter().chain(size).collect::<Vec<_>>());
+        let mut at = sheet.column(at, Dimension::Time, mark)?;
+        let first = sheet.rows().find_map(|row| {
+            quantity::number(row.cell(at.number), at.context).ok().filter(|_| at.context.unit.is_none())
+        });
+        let units = [("seconds", 9), ("milliseconds", 6), ("microseconds", 3), ("nanoseconds", 0)];
+        let is_unix_time = |(_, power): &(&str, i32)| {
+            first.is_some_and(|first| UNIX_TIMES.contains(&first.shifted(power - 9).floor()))
+        };
+        if let Some((name, power)) = units.into_iter().find(is_unix_time) {
+            at.context.unit = Some(Decimal::whole(1).shifted(power));
+            sheet.notices.push(format!("the times have no unit and are read as Unix times in {name}"));
+        }
+        let mut size = size.map(|size| sheet.column(size, Dimension::Size, mark)).transpose()?;
+        if let Some(size) = size.as_mut().filter(|size| size.context.unit.is_none()) {
+            let is_bare = |row: Row<'_>| {
+                quantity::number(row.cell(size.number), size.context).is_ok_and(|number| number.digits > 0)
             };
-            match known.zip(unit) {
-                Some((known, _)) if columns.0[known].is_some() => {
-                    return Err(format!("a second column {:?}", COLUMNS[known]));
-                }
-                Some((known, unit)) => columns.0[known] = Some(Column { at, unit }),
-                None => unused.push(cell.to_string()),
+            if sheet.rows().any(is_bare) {
+                sheet.notices.push("sizes without a unit are read in bytes".into());
             }
+            size.context.unit = Some(Decimal::whole(1));
         }
-        if columns.0.iter().all(Option::is_none) {
-            return Err(format!("the first row must name the columns ({})", COLUMNS.join(",")));
-        }
-        // A size may be left out, and so may the client.
-        match (0..3).find(|column| columns.0[*column].is_none()) {
-            Some(missing) => {
-                let hint = suggestion(COLUMNS[missing], header.iter()).replace("known:", "there are");
-                Err(format!("no column {:?}{hint}", COLUMNS[missing]))
-            }
-            None => Ok(columns),
-        }
+        let date_order = DateOrder::of(sheet.rows().map(|row| row.cell(at.number).to_string()));
+        Ok(Reader { at, date_order, op, key, size, client, keys: BTreeMap::new(), clients: BTreeMap::new() })
     }
 
-    /// The cell of a column; empty if there is none.
-    fn cell<'a>(&self, row: &'a StringRecord, column: usize) -> &'a str {
-        self.0[column].and_then(|column| row.get(column.at)).unwrap_or("")
+    fn time(&self, row: &Row<'_>) -> Result<u64, String> {
+        let cell = row.cell(self.at.number);
+        let is_date = |cell: &str| cell.len() >= 8 && !cell.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
+        let date = is_date(cell).then(|| dates::instant(&ascii(cell), self.date_order)).flatten();
+        date.unwrap_or_else(|| self.at.amount(row)?.ok_or("is missing".into()))
     }
 
-    /// The amount in a cell: in the unit of the header, or with its own.
-    fn amount(
-        &self,
-        row: &StringRecord,
-        column: usize,
-        with_unit: impl Fn(&str) -> Result<u64, String>,
-    ) -> Result<u64, String> {
-        let cell = self.cell(row, column);
-        let amount = match self.0[column].and_then(|column| column.unit) {
-            Some(unit) => in_unit(cell, unit).ok_or_else(|| format!("not a number ≥ 0 (got {cell:?})")),
-            None => with_unit(cell),
-        };
-        amount.map_err(|reason| format!("{}: {reason}", COLUMNS[column]))
-    }
-
-    fn row(
-        &self,
-        row: &StringRecord,
-        keys: &mut BTreeMap<String, u32>,
-        clients: &mut BTreeMap<String, u32>,
-    ) -> Result<TraceRow, String> {
-        let at = Span(self.amount(row, 0, |text| parse_duration(text).map(|at| at.0))?);
-        let word = self.cell(row, 1);
+    fn row(&mut self, row: &Row<'_>) -> Result<TraceRow, String> {
+        let at = Span(self.time(row).map_err(|reason| format!("at: {reason}"))?);
+        let word = ascii(row.cell(self.op));
         let Some((_, operation)) = OPERATIONS.into_iter().find(|(known, _)| word.eq_ignore_ascii_case(known)) else {
-            let hint = suggestion(word, OPERATIONS.iter().map(|(word, _)| *word));
-            return Err(format!("op: unknown operation {word:?}{hint}"));
+            let hint =
+                if is_missing(&word) { String::new() } else { suggestion(&word, OPERATIONS.map(|(word, _)| word)) };
+            return Err(format!("op: unknown operation {}{hint}", excerpt(&word)));
         };
-        let key = match self.cell(row, 2) {
-            "" => return Err("key: is empty".into()),
-            key => number(keys, key),
-        };
-        let size = match self.cell(row, 3) {
-            "" => None,
-            _ => Some(self.amount(row, 3, |text| parse_size(text).map(|size| size.0))?.min(VALUE_BYTES_MAX) as u32),
-        };
-        let client = match (self.0[4], self.cell(row, 4)) {
-            (None, _) => None,
-            (Some(_), "") => return Err("client: is empty".into()),
-            (Some(_), client) => Some(number(clients, client)),
-        };
+        let size = self.size.map(|size| size.amount(row)).transpose().map_err(|reason| format!("size: {reason}"))?;
+        let size = size.flatten().map(|size| size.min(VALUE_BYTES_MAX) as u32);
+        for (name, column) in [("key", Some(self.key)), ("client", self.client)] {
+            if column.is_some_and(|column| row.cell(column).is_empty()) {
+                return Err(format!("{name}: is empty"));
+            }
+        }
+        let key = number(&mut self.keys, &key_of(row.cell(self.key)));
+        let client = self.client.map(|client| number(&mut self.clients, row.cell(client)));
         Ok(TraceRow { at, key, client, size, operation })
     }
 }
@@ -247,23 +236,48 @@ mod tests {
 
     #[test]
     fn a_trace_is_rows_in_the_order_of_time() {
-        let trace = Trace::read("at,op,key,size\n0s,get,a,\n5ms,put,b,2kB\n").expect("a trace");
-        let rows = [row(0, OperationKind::Get, 0, None, None), row(5_000, OperationKind::Put, 1, Some(2_000), None)];
-        assert_eq!((&trace.rows[..], trace.keys, trace.clients), (&rows[..], vec!["a".into(), "b".into()], None));
+        let rows = [row(0, OperationKind::Get, 0, None, None), row(5_500, OperationKind::Put, 1, Some(2_000), None)];
+        for text in [
+            "at,op,key,size\n0s,get,a,\n5.5ms,put,b,2kB\n",
+            "AT_MS, OP, KEY, SIZE_KB\n0, GET, \"a\", -\n#1,get,c,\n5.5, PUT, b, 2\n",
+            "Export, May\n\nTime (s);Operation;Key;Size\n0;read;a;NaN\n0,0055;write;b;2000\nTotal;;;2000\n",
+            "# at_us op key size_bytes\n0 get a -\n5.5e3 put b 2e3\n",
+            "#,at,op,key,size,\n,ms,,,kB\n1,0,get,a,,\n2,5.5,put,b,2,\n,,,,\n",
+            "key\tat\top\tsize\na\t00:00:00\tget\t\n# a remark\nb\t00:00:00.0055\tput\t2 KB\n",
+        ] {
+            let trace = Trace::read(text).unwrap_or_else(|wrong| panic!("{text}: {wrong:?}")).value;
+            assert_eq!(
+                (&trace.rows[..], trace.keys, trace.clients),
+                (&rows[..], vec!["a".into(), "b".into()], None),
+                "{text}"
+            );
+        }
         assert!(size_of::<TraceRow>() <= 32, "a million rows take 32 MB");
     }
 
     #[test]
     fn columns_have_units_and_any_order_and_other_stores_other_words() {
-        let text = "client,at_ms,Key,host,size_bytes,op\r\nx,0.5,a,h1,,READ\r\ny,1,\"b,c\",h1,1024.0,Set\r\nx,1e1,a,h2,7,insert\r\n";
-        let trace = Trace::read(text).expect("a trace");
+        let text = "client,at_ms,Key,host,size_bytes,op\r\nx,0.5,a,h1,,READ\r\n#y,1,\"b,c\",h1,1024.0,Set\r\nx,1e1,a,h2,7,insert\r\n";
+        let Parsed { value: trace, notices } = Trace::read(text).expect("a trace");
         let rows = [
             row(500, OperationKind::Get, 0, None, Some(0)),
             row(1_000, OperationKind::Put, 1, Some(1_024), Some(1)),
             row(10_000, OperationKind::Put, 0, Some(7), Some(0)),
         ];
         assert_eq!((&trace.rows[..], trace.clients, &trace.keys[1][..]), (&rows[..], Some(2), "b,c"));
-        assert_eq!(trace.unused, ["host"]);
+        assert_eq!(
+            notices,
+            ["the column \"host\" is not used", "line 3 begins like a comment, but is read as an operation"]
+        );
+    }
+
+    #[test]
+    fn unix_times_show_their_unit_by_their_size() {
+        for at in ["1777629600.25", "1777629600250", "1777629600250000", "1777629600250000000"] {
+            let read = Trace::read(&format!("timestamp,op,key\n{at},get,a\n")).expect(at);
+            assert_eq!(read.value.rows[0].at, Span(1_777_629_600_250_000_000));
+            assert!(read.notices[1].contains("read as Unix times"), "{:?}", read.notices);
+        }
     }
 
     #[test]
@@ -272,17 +286,16 @@ mod tests {
         assert_eq!(wrong("at,opp,key,size\n"), ":1: no column \"op\"; did you mean `opp`?");
         assert_eq!(wrong("0s,get,a,\n"), ":1: the first row must name the columns (at,op,key,size,client)");
         assert_eq!(wrong("at,op,key,at_ms\n"), ":1: a second column \"at\"");
-        assert_eq!(wrong("at,op,key,size\n1s,get,a\n"), ":2: 3 cells (the header has 4)");
-        assert!(wrong("at,op,key,size\n5,get,a,\n").starts_with(":2: at: a duration needs a unit"));
-        assert!(wrong("at,op,key,size\n-5ms,get,a,\n").starts_with(":2: at: a duration has no sign"));
-        assert_eq!(wrong("at_s,op,key\n-5,get,a\n"), ":2: at: not a number ≥ 0 (got \"-5\")");
-        let unordered = ":3: at: the rows are not in the order of time (got 1s)";
+        assert_eq!(wrong("at,op,key,size\n1s,get,a\n"), ":2: 3 cells, but line 1 has 4");
+        assert!(wrong("at,op,key,size\n5,get,a,\n").starts_with(":2: at: \"5\" has no unit"));
+        assert_eq!(wrong("at_s,op,key\n-5,get,a\n"), ":2: at: must not be negative (got \"-5\")");
+        let unordered = ":3: at: the rows are not in the order of time (got \"1s\"); sort them";
         assert_eq!(wrong("at,op,key,size\n2s,get,a,\n1s,get,a,\n"), unordered);
         assert_eq!(wrong("at,op,key,size\n1s,gett,a,\n"), ":2: op: unknown operation \"gett\"; did you mean `get`?");
-        assert!(wrong("at,op,key,size\n1s,put,a,2\n").starts_with(":2: size: a size needs a unit"));
+        assert!(wrong("at,op,key,size_K\n1s,put,a,2\n").ends_with("is ambiguous; write \"kB\" or \"KiB\""));
         assert!(wrong("at,op,key,size\n\n1s,get,\"a,\n2s,get,a,\n").starts_with(":3: a quote is not closed"));
         assert_eq!(wrong("at,op,key,client\n1s,get,a,\n"), ":2: client: is empty");
-        assert_eq!(wrong("at,op,key,size\n"), ": the file has no rows");
+        assert_eq!(wrong("at,op,key,size\n"), ": the file has no rows of data");
         // One row that is too late does not make all others wrong.
         let all = wrong("at_s,op,key\n1,gett,a\n9,get,a\n2,get,a\n3,get,\n4,get,a\n");
         assert_eq!(all.lines().map(|line| &line[..6]).collect::<Vec<_>>(), [":2: op", ":4: at", ":5: ke"]);

@@ -6,6 +6,7 @@ use crate::cluster::config::RunConfig;
 use crate::kernel::sort;
 use crate::measure::number::plain;
 use crate::results::tables::{csv, texts};
+use crate::scenario::files::cells::key_cell;
 use crate::trace::names::Names;
 use crate::trace::recording::Recording;
 use crate::trace::verb;
@@ -49,7 +50,7 @@ pub(crate) fn operations(recording: &Recording, config: &RunConfig, chosen: &BTr
         rows.push(vec![
             plain(operation.intended.as_ms()),
             verb(operation.kind).into(),
-            names.key(operation.key),
+            key_cell(&names.plain_key(operation.key)),
             size,
             names.session(operation.session),
             names.op(operation.id, operation.step),

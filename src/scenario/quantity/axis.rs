@@ -1,6 +1,6 @@
 //! The numbers behind the labels of a sweep's axis: `2500/s` is a rate, `20ms` a duration, `4kB` a size.
 
-use super::scalars::{parse_duration, parse_rate, parse_size};
+use crate::scenario::scalars::{parse_duration, parse_rate, parse_size, parse_throughput};
 
 /// What the numbers of an axis count.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -34,13 +34,12 @@ impl AxisUnit {
 
     /// The number of a label, if it is one of this unit.
     pub fn number(self, label: &str) -> Option<f64> {
-        let size = |text: &str| parse_size(text).ok().map(|size| size.0 as f64);
         let number = match self {
             AxisUnit::None => label.parse().ok(),
             AxisUnit::Ms => parse_duration(label).ok().map(|span| span.as_ms()),
             AxisUnit::PerSecond => parse_rate(label).ok().map(|rate| rate.per_second()),
-            AxisUnit::Bytes => size(label),
-            AxisUnit::BytesPerSecond => size(label.strip_suffix("/s")?),
+            AxisUnit::Bytes => parse_size(label).ok().map(|size| size.0 as f64),
+            AxisUnit::BytesPerSecond => parse_throughput(label).ok().map(|bytes| bytes.0 as f64),
         };
         number.filter(|number| number.is_finite())
     }

@@ -1,0 +1,65 @@
+//! Users' text in the cells that this program writes, and the way back.
+
+use std::borrow::Cow;
+
+/// A cell that no spreadsheet takes for a formula: a text that looks like one has an apostrophe before it.
+pub(crate) fn guarded(cell: String) -> String {
+    if is_formula(&cell) { format!("'{cell}") } else { cell }
+}
+
+/// The text that a cell was made of.
+pub(crate) fn unguarded(cell: &str) -> &str {
+    cell.strip_prefix('\'').filter(|text| is_formula(text)).unwrap_or(cell)
+}
+
+/// Numbers and quantities such as `-5ms` are no formulas. An apostrophe counts, so that each text can be read back.
+fn is_formula(cell: &str) -> bool {
+    let Some(rest) = cell.strip_prefix(['+', '-']) else { return cell.starts_with(['=', '@', '\t', '\r', '\'']) };
+    let is_quantity = || cell.parse::<f64>().is_ok() || rest.chars().all(|c| c.is_alphanumeric() || c == '.');
+    !(rest.is_empty() || cell == "-inf" || rest.starts_with(|c: char| c.is_ascii_digit()) && is_quantity())
+}
+
+/// A key in a trace. One that reading a cell would change is written as a JSON string.
+pub(crate) fn key_cell(key: &str) -> String {
+    let is_plain = !key.is_empty() && key.trim() == key && !key.contains(char::is_control) && quoted_key(key).is_none();
+    if is_plain { key.into() } else { serde_json::Value::from(key).to_string() }
+}
+
+/// The key that a cell of a trace stands for.
+pub(super) fn key_of(cell: &str) -> Cow<'_, str> {
+    let cell = unguarded(cell);
+    quoted_key(cell).map_or(cell.into(), Cow::Owned)
+}
+
+/// The key in a JSON string, if it had a reason to be quoted. Other quotes are part of their key.
+fn quoted_key(cell: &str) -> Option<String> {
+    let key: String = cell.starts_with('"').then(|| serde_json::from_str(cell).ok())??;
+    let has_reason =
+        key.is_empty() || key.contains(|c: char| c.is_whitespace() || c.is_control()) || key.starts_with('"');
+    has_reason.then_some(key)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_cell_is_a_formula() {
+        for label in ["=1+1", "@sum", "-1+1", "+cmd|x", "'", "'=1", "-hints", "+repair", "-A1", "-nan"] {
+            assert_eq!(guarded(label.into()), format!("'{label}"));
+            assert_eq!(unguarded(&guarded(label.into())), label);
+        }
+        for label in ["-5ms", "-1.5e-7", "+3", "a=b", "", "-", "-inf"] {
+            assert_eq!(guarded(label.into()), label);
+        }
+    }
+
+    #[test]
+    fn every_key_is_read_back() {
+        for key in ["basket one", "=x", "'a'", "\"a\"", "\"a b\"", "\"\"", " a", "", "a\nb", "\u{1b}[2J", "größe"] {
+            let cell = guarded(key_cell(key));
+            assert!(cell.trim() == cell && !cell.is_empty() && !cell.contains(char::is_control), "{cell}");
+            assert_eq!(key_of(&cell), key);
+        }
+    }
+}

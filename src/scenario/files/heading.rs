@@ -1,0 +1,169 @@
+//! The name of a column and its unit: `latency_ms`, `Latency (ms)`, `latencyMs`, `latency in milliseconds`.
+
+use crate::scenario::decimal::Decimal;
+use crate::scenario::quantity::{Dimension, SmallB, Unit, ascii, of_size, of_time};
+use crate::scenario::text::excerpt;
+
+/// Longer cells are prose, not the names of columns.
+const LONGEST: usize = 200;
+
+/// Words in the name of the column that has the samples.
+const DURATIONS: [&str; 8] = ["value", "latency", "lat", "delay", "rtt", "duration", "elapsed", "response"];
+const SIZES: [&str; 3] = ["value", "size", "length"];
+
+/// What a cell of a header says.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Heading {
+    /// As it is written.
+    pub text: String,
+    /// Its words without the unit, in lower case and joined by `_`.
+    pub name: String,
+    /// A word for a unit of any kind, or whatever stands in brackets.
+    pub unit: Option<String>,
+}
+
+impl Heading {
+    pub fn new(text: &str) -> Heading {
+        if text.len() > LONGEST {
+            return Heading { text: text.into(), ..Heading::default() };
+        }
+        let plain = ascii(text);
+        let bracketed =
+            plain.split_once(['(', '[']).and_then(|(before, rest)| Some((before, rest.split_once([')', ']'])?)));
+        let mut words =
+            bracketed.map_or_else(|| split(&plain), |(before, (_, after))| [split(before), split(after)].concat());
+        let inner = bracketed.map(|(_, (inner, _))| inner.trim());
+        let in_brackets = inner
+            .filter(|inner| !inner.contains('/'))
+            .and_then(|inner| split(inner).into_iter().rfind(|word| is_unit(word)));
+        let unit = in_brackets.or_else(|| take_unit(&mut words, !plain.contains(' '))).or(inner);
+        Heading { text: text.into(), name: words.join("_").to_lowercase(), unit: unit.map(str::to_string) }
+    }
+
+    /// The unit that a title or a comment states: `RTT (s)`, `measured in seconds`.
+    pub fn of_prose(text: &str) -> Heading {
+        let heading = Heading::new(text);
+        let is_stated = |unit: &String| {
+            // "in the US" names no unit, nor does "operation(s)".
+            let after = |before: &str| ascii(text).contains(&format!("{before}{unit}"));
+            unit != "US" && [" in ", "(in ", " (", "[", "_", ": "].into_iter().any(after)
+        };
+        Heading { unit: heading.unit.clone().filter(is_stated), ..heading }
+    }
+
+    /// Whether it is a unit and nothing else.
+    pub fn is_bare_unit(&self) -> bool {
+        self.name.is_empty() && self.unit.as_deref().is_some_and(is_unit)
+    }
+
+    /// Whether a word of its name says that it has measurements of this kind.
+    pub fn is_named_for(&self, dimension: Dimension) -> bool {
+        let names: &[&str] = if dimension == Dimension::Time { &DURATIONS } else { &SIZES };
+        self.name.split('_').any(|word| names.contains(&word))
+    }
+
+    /// Whether it has a unit, or the name of a measurement.
+    pub fn names_a_quantity(&self) -> bool {
+        self.unit.as_deref().is_some_and(is_unit)
+            || self.is_named_for(Dimension::Time)
+            || self.is_named_for(Dimension::Size)
+    }
+
+    /// What its unit says in a dimension.
+    pub fn unit_of(&self, dimension: Dimension) -> Unit {
+        match (&self.unit, dimension) {
+            (None, _) => Unit::Unknown,
+            (Some(word), Dimension::Time) => of_time(word),
+            (Some(word), Dimension::Size) => of_size(word, SmallB::Bytes),
+        }
+    }
+
+    /// The nanoseconds or bytes that bare numbers count. A guess adds a notice.
+    pub fn factor(&self, dimension: Dimension, notices: &mut Vec<String>) -> Result<Option<Decimal>, String> {
+        let column = excerpt(&self.text);
+        match self.unit_of(dimension) {
+            Unit::Known(factor) => {
+                let strictly = self.unit.as_deref().map(|word| of_size(word, SmallB::Ambiguous));
+                if let (Dimension::Size, Some(Unit::Ambiguous([bytes, bits]))) = (dimension, strictly) {
+                    notices.push(format!("the column {column} is read in {bytes}; for bits, write {bits}"));
+                }
+                Ok(Some(factor))
+            }
+            Unit::Ambiguous([one, other]) => {
+                Err(format!("the unit of {column} is ambiguous; write {one:?} or {other:?}"))
+            }
+            Unit::Unknown => Ok(None),
+        }
+    }
+}
+
+/// Whether a word is, or may be, a unit of time, size or share.
+pub(super) fn is_unit(word: &str) -> bool {
+    word.len() < 16 && (word == "%" || of_time(word) != Unit::Unknown || of_size(word, SmallB::Bytes) != Unit::Unknown)
+}
+
+/// The words of a text. A unit at the end of `latencyMs` is a word of its own.
+fn split(text: &str) -> Vec<&str> {
+    let words = text.split(|c: char| !c.is_alphanumeric() && !matches!(c, '%' | '\'')).filter(|word| !word.is_empty());
+    let mut words: Vec<&str> = words.collect();
+    if let Some(last) = words.last().copied().filter(|last| !is_unit(last)) {
+        let is_hump =
+            |at: &usize| last.as_bytes()[at - 1].is_ascii_lowercase() && last.as_bytes()[*at].is_ascii_uppercase();
+        if let Some(hump) = (1..last.len()).filter(is_hump).find(|at| is_unit(&last[*at..])) {
+            words.pop();
+            words.extend([&last[..hump], &last[hump..]]);
+        }
+    }
+    words
+}
+
+/// Takes the unit out of the words of a name. Many units are also words or letters, which count only in the usual place.
+fn take_unit<'a>(words: &mut Vec<&'a str>, is_identifier: bool) -> Option<&'a str> {
+    let is_meant = |at: usize| {
+        let word = words[at].to_ascii_lowercase();
+        let before = at.checked_sub(1).map(|before| words[before].to_ascii_lowercase()).unwrap_or_default();
+        let is_last = at + 1 == words.len();
+        match word.as_str() {
+            _ if before == "per" || !is_unit(words[at]) => false,
+            _ if before == "in" => true,
+            "us" => is_last && (is_identifier || at < 2),
+            "s" | "%" => is_last || at > 0 && is_identifier,
+            "min" | "hour" | "day" | "minute" => is_last && at > 0,
+            letter if letter.len() == 1 => is_last && at > 0,
+            _ => true,
+        }
+    };
+    let at = (0..words.len()).rfind(|at| is_meant(*at))?;
+    let unit = words.remove(at);
+    if at > 0 && words[at - 1].eq_ignore_ascii_case("in") {
+        words.remove(at - 1);
+    }
+    Some(unit)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_unit_is_found_wherever_tools_put_it() {
+        let spellings = "latency_ms|LATENCY_MS|Latency (ms)|latency[ms]|latencyMs|Latency in ms|latency/ms|latency.ms|\
+            latency（ms）|Latency (avg, ms)|ms_latency|latency_ms (avg)";
+        for text in spellings.split('|') {
+            let heading = Heading::new(text);
+            let millisecond = Unit::Known(Decimal::whole(1_000_000));
+            assert_eq!((&heading.name[..], heading.unit_of(Dimension::Time)), ("latency", millisecond), "{text}");
+        }
+    }
+
+    #[test]
+    fn words_that_resemble_units_are_not_taken_for_them() {
+        for text in ["min", "t", "us_east", "measured by us", "ops_per_s", "ann's", "day"] {
+            assert_eq!(Heading::new(text).unit, None, "{text}");
+        }
+        for text in ["measured in US", "operation(s)", "timeout was 5 s"] {
+            assert_eq!(Heading::of_prose(text).unit, None, "{text}");
+        }
+        assert_eq!(Heading::of_prose("Round trips in seconds, May 2026").unit.as_deref(), Some("seconds"));
+    }
+}

@@ -1,0 +1,338 @@
+//! The interval logs of HdrHistogram that load generators write, in the encodings V0, V1 and V2.
+//!
+//! The `hdrhistogram` crate reads only V2, and allocates whatever a header asks for. Here only the buckets with values
+//! take memory.
+
+use std::collections::BTreeMap;
+use std::io::Read;
+
+use flate2::read::ZlibDecoder;
+
+use super::Wrong;
+use super::samples::{Samples, Values};
+use crate::kernel::time::Span;
+
+/// A histogram of more values is represented by so many.
+const REPRESENTED: u64 = 1 << 16;
+
+const MAX_TAGS: usize = 1_024;
+/// Buckets with values, of all tags.
+const MAX_BUCKETS: usize = 1 << 22;
+/// Bytes of one histogram and of all, unpacked.
+const MAX_HISTOGRAM_BYTES: usize = 16 << 20;
+const MAX_LOG_BYTES: usize = 256 << 20;
+
+const DAMAGED: &str = "the histogram is damaged or cut off";
+
+/// The cookies of the encodings V0, V1 and V2, plain and compressed, without the bits that give the size of a count.
+const PLAIN: [u64; 3] = [0x1c84_9308, 0x1c84_9301, 0x1c84_9303];
+const COMPRESSED: [u64; 3] = [0x1c84_9309, 0x1c84_9302, 0x1c84_9304];
+const WORD_SIZE_BITS: u64 = 0xf0;
+
+/// Whether a text is a log rather than a table. In Base64, all cookies begin alike.
+pub(super) fn is_log(text: &str) -> bool {
+    let first_lines = text.lines().filter(|line| !line.trim().is_empty() && !is_comment(line)).take(2);
+    first_lines.into_iter().any(|line| {
+        let encoded = fields(line).next_back().unwrap_or("");
+        is_legend(line) || encoded.len() > 20 && (encoded.starts_with("HIST") || encoded.starts_with("DHIST"))
+    })
+}
+
+/// The histograms of a log, those of one tag together.
+pub(super) fn read(text: &str) -> Result<Samples, Wrong> {
+    let mut log = Log::default();
+    for (number, line) in (1..).zip(text.lines()) {
+        if !line.trim().is_empty() && !is_comment(line) && !is_legend(line) {
+            log.add(line).map_err(|reason| Wrong::of_line(number, reason))?;
+        }
+    }
+    log.histograms.retain(|_, histogram| histogram.count > 0);
+    if log.histograms.is_empty() {
+        return Err(Wrong::of_file("the log has no values"));
+    }
+    let tagged = log.histograms.into_iter().map(|(tag, histogram)| (tag.to_string(), histogram.representatives()));
+    Ok(Samples { tagged: tagged.collect(), is_log: true, is_of_ycsb: text.starts_with("#[Logging for: ") })
+}
+
+fn is_comment(line: &str) -> bool {
+    line.trim_start_matches([' ', '"']).starts_with('#')
+}
+
+fn is_legend(line: &str) -> bool {
+    line.trim_start_matches([' ', '"']).starts_with("StartTimestamp")
+}
+
+/// The fields of an entry. The numbers among them are not needed, so it does not matter that some locales add commas.
+fn fields(line: &str) -> impl DoubleEndedIterator<Item = &str> {
+    line.split([',', ';', '\t']).map(|field| field.trim().trim_matches('"')).filter(|field| !field.is_empty())
+}
+
+#[derive(Default)]
+struct Log<'a> {
+    histograms: BTreeMap<&'a str, Histogram>,
+    bucket_count: usize,
+    byte_count: usize,
+}
+
+impl<'a> Log<'a> {
+    fn add(&mut self, line: &'a str) -> Result<(), String> {
+        let tag = line.trim_start_matches([' ', '"']).strip_prefix("Tag=");
+        let tag = tag.map_or("", |rest| rest.split([',', '"']).next().unwrap_or(rest));
+        let encoded = fields(line).next_back().unwrap_or("");
+        if encoded.starts_with("DHIST") {
+            return Err("histograms of floating-point values (DoubleHistogram) are not read".into());
+        }
+        let bytes = from_base64(encoded).filter(|_| encoded.starts_with("HIST"));
+        let bytes = unpacked(bytes.ok_or("not an entry of an HdrHistogram log")?)?;
+        self.byte_count += bytes.len();
+        if self.byte_count > MAX_LOG_BYTES {
+            return Err(format!("the histograms unpack to more than the limit of {} MiB", MAX_LOG_BYTES >> 20));
+        }
+        if self.histograms.len() == MAX_TAGS && !self.histograms.contains_key(tag) {
+            return Err(format!("more than the limit of {MAX_TAGS} tags"));
+        }
+        let mut encoded = Encoded::new(&bytes).ok_or(DAMAGED)?;
+        let new = || Histogram { buckets: encoded.buckets, counts: BTreeMap::new(), count: 0 };
+        let histogram = self.histograms.entry(tag).or_insert_with(new);
+        while let Some((value, count)) = encoded.next_bucket()? {
+            histogram.count = histogram.count.checked_add(count).ok_or("the counts add up to more than 2^64")?;
+            let known = histogram.counts.entry(histogram.buckets.middle(value)).or_insert(0);
+            self.bucket_count += usize::from(*known == 0);
+            *known += count;
+            if self.bucket_count > MAX_BUCKETS {
+                return Err(format!("more than the limit of {MAX_BUCKETS} different values"));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The sum of the histograms of a tag, with the precision of the first.
+struct Histogram {
+    buckets: Buckets,
+    /// By the middle of the bucket.
+    counts: BTreeMap<u64, u64>,
+    count: u64,
+}
+
+impl Histogram {
+    /// All values, or [`REPRESENTED`] with the same quantiles.
+    fn representatives(&self) -> Values {
+        let (all, most) = (u128::from(self.count), u128::from(self.count.min(REPRESENTED)));
+        let (mut values, mut below, mut taken) = (Values::default(), 0, 0);
+        for (&value, &count) in &self.counts {
+            below += u128::from(count);
+            // The value at place i of `most` has a share of (i + 1/2) / `most` below it.
+            let due = (2 * below * most / all).div_ceil(2);
+            if due > taken {
+                values.amounts.push(value);
+                values.repeats.push((due - taken) as u32);
+                taken = due;
+            }
+        }
+        values
+    }
+}
+
+/// The buckets of a histogram: 2^(`half_bits` + 1) of the smallest width, then 2^`half_bits` for each doubling.
+#[derive(Clone, Copy)]
+struct Buckets {
+    /// The logarithm of the smallest width.
+    unit_bits: u32,
+    half_bits: u32,
+}
+
+impl Buckets {
+    fn new(digits: u64, lowest: u64) -> Option<Buckets> {
+        let exact_below = 2 * 10u64.pow(u32::try_from(digits).ok().filter(|digits| *digits <= 5)?);
+        let buckets =
+            Buckets { unit_bits: lowest.checked_ilog2()?, half_bits: exact_below.next_power_of_two().ilog2() - 1 };
+        (buckets.unit_bits + buckets.half_bits < 63).then_some(buckets)
+    }
+
+    /// The least value of a bucket, if that is a possible duration.
+    fn least(self, index: u64) -> Option<u64> {
+        let doublings = u32::try_from((index >> self.half_bits).saturating_sub(1)).ok().filter(|count| *count < 64)?;
+        let steps = u128::from(index - (u64::from(doublings) << self.half_bits));
+        u64::try_from(steps << doublings << self.unit_bits).ok().filter(|value| *value <= Span::MAX.0)
+    }
+
+    /// The middle of the bucket of a value.
+    fn middle(self, value: u64) -> u64 {
+        let width = 1 << value.checked_ilog2().unwrap_or(0).saturating_sub(self.half_bits).max(self.unit_bits);
+        value / width * width + width / 2
+    }
+}
+
+/// The counts of one histogram while they are read.
+struct Encoded<'a> {
+    buckets: Buckets,
+    /// Bytes of a count; `None` in V2, where they vary.
+    word_size: Option<usize>,
+    rest: &'a [u8],
+    index: u64,
+}
+
+impl<'a> Encoded<'a> {
+    fn new(mut bytes: &'a [u8]) -> Option<Encoded<'a>> {
+        let cookie = take(&mut bytes, 4)?;
+        let version = PLAIN.iter().position(|known| *known == cookie & !WORD_SIZE_BITS)?;
+        let [length, offset] = if version == 0 { [0, 0] } else { [take(&mut bytes, 4)?, take(&mut bytes, 4)?] };
+        let buckets = Buckets::new(take(&mut bytes, 4)?, take(&mut bytes, 8)?)?;
+        // V0 has the total count here, the others a factor for floating-point values.
+        let (_highest, factor) = (take(&mut bytes, 8)?, take(&mut bytes, 8)?);
+        if version > 0 {
+            (offset == 0 && factor == 1f64.to_bits()).then_some(())?;
+            bytes = bytes.get(..usize::try_from(length).ok()?)?;
+        }
+        let word_size = (version < 2).then_some((cookie & WORD_SIZE_BITS) as usize >> 4);
+        matches!(word_size, None | Some(2 | 4 | 8)).then_some(Encoded { buckets, word_size, rest: bytes, index: 0 })
+    }
+
+    /// The least value and the count of the next bucket that has values.
+    fn next_bucket(&mut self) -> Result<Option<(u64, u64)>, &'static str> {
+        while !self.rest.is_empty() {
+            let (count, covered) = match self.word_size {
+                Some(size) => (take(&mut self.rest, size).ok_or(DAMAGED)?, 1),
+                // The sign is the lowest bit, and a negative number is a run of empty buckets.
+                None => match take_varint(&mut self.rest).ok_or(DAMAGED)? {
+                    zigzag if zigzag % 2 == 0 => (zigzag / 2, 1),
+                    zigzag => (0, zigzag / 2 + 1),
+                },
+            };
+            let index = self.index;
+            self.index = index.checked_add(covered).ok_or(DAMAGED)?;
+            if count > 0 {
+                return Ok(Some((self.buckets.least(index).ok_or(DAMAGED)?, count)));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// A big-endian number of so many bytes.
+fn take(bytes: &mut &[u8], size: usize) -> Option<u64> {
+    Some(bytes.split_off(..size)?.iter().fold(0, |number, byte| number << 8 | u64::from(*byte)))
+}
+
+/// LEB128, whose ninth byte has eight bits of the number.
+fn take_varint(bytes: &mut &[u8]) -> Option<u64> {
+    let mut number = 0;
+    for shift in (0..56).step_by(7) {
+        let byte = *bytes.split_off_first()?;
+        number |= u64::from(byte & 0x7f) << shift;
+        if byte < 0x80 {
+            return Some(number);
+        }
+    }
+    Some(number | u64::from(*bytes.split_off_first()?) << 56)
+}
+
+fn unpacked(bytes: Vec<u8>) -> Result<Vec<u8>, String> {
+    let mut rest = &bytes[..];
+    if !COMPRESSED.contains(&(take(&mut rest, 4).ok_or(DAMAGED)? & !WORD_SIZE_BITS)) {
+        return Ok(bytes);
+    }
+    let mut plain = Vec::new();
+    let decoder = ZlibDecoder::new(rest.get(4..).ok_or(DAMAGED)?);
+    decoder.take(MAX_HISTOGRAM_BYTES as u64 + 1).read_to_end(&mut plain).map_err(|_| DAMAGED)?;
+    if plain.len() > MAX_HISTOGRAM_BYTES {
+        return Err(format!("the histogram unpacks to more than the limit of {} MiB", MAX_HISTOGRAM_BYTES >> 20));
+    }
+    Ok(plain)
+}
+
+/// Decodes Base64, in which logs have their histograms.
+pub(crate) fn from_base64(text: &str) -> Option<Vec<u8>> {
+    let digit = |byte: u8| match byte {
+        b'A'..=b'Z' => Some(byte - b'A'),
+        b'a'..=b'z' => Some(byte - b'a' + 26),
+        b'0'..=b'9' => Some(byte - b'0' + 52),
+        b'+' => Some(62),
+        b'/' => Some(63),
+        _ => None,
+    };
+    let mut bytes = Vec::with_capacity(text.len() / 4 * 3);
+    for group in text.trim_end_matches('=').as_bytes().chunks(4) {
+        let bits = group.iter().try_fold(0, |bits, byte| Some(bits << 6 | u32::from(digit(*byte)?)))?;
+        bytes.extend(&(bits << (6 * (4 - group.len()))).to_be_bytes()[1..group.len()]);
+    }
+    Some(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use hdrhistogram::serialization::V2DeflateSerializer;
+    use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+
+    use super::*;
+
+    type Reference = hdrhistogram::Histogram<u64>;
+
+    fn log_of<'a>(histograms: impl IntoIterator<Item = (Option<&'a str>, &'a Reference)>) -> String {
+        let (mut text, mut serializer) = (Vec::new(), V2DeflateSerializer::new());
+        let mut log = IntervalLogWriterBuilder::new().begin_log_with(&mut text, &mut serializer).expect("memory");
+        let second = std::time::Duration::from_secs(1);
+        for (tag, histogram) in histograms {
+            log.write_histogram(histogram, second, second, tag.and_then(Tag::new)).expect("memory");
+        }
+        String::from_utf8(text).expect("a log is text")
+    }
+
+    fn histogram() -> impl Strategy<Value = Reference> {
+        let values = vec(((0..40u32, any::<u64>()), prop_oneof![1..4u64, 1..100_000u64]), 1..12);
+        (0..=3u8, prop_oneof![Just(1), 1..5_000u64], values).prop_map(|(digits, lowest, values)| {
+            let mut histogram = Reference::new_with_bounds(lowest, 1 << 40, digits).expect("the bounds are possible");
+            for ((bits, value), count) in values {
+                histogram.record_n(value % (1 << bits), count).expect("it is within the bounds");
+            }
+            histogram
+        })
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(32))]
+
+        #[test]
+        fn a_log_has_the_values_that_the_library_finds(histograms in vec(histogram(), 1..4)) {
+            let mut sum = histograms[0].clone();
+            sum.auto(true);
+            histograms[1..].iter().for_each(|other| sum.add(other).expect("it grows"));
+            let (mut expected, mut below, most) = (Vec::new(), 0, sum.len().min(REPRESENTED));
+            for bucket in sum.iter_recorded() {
+                below += bucket.count_since_last_iteration();
+                while (2 * expected.len() as u64 + 1) * sum.len() <= 2 * below * most {
+                    expected.push(sum.median_equivalent(bucket.value_iterated_to()));
+                }
+            }
+            let log = log_of(histograms.iter().map(|histogram| (None, histogram)));
+            prop_assert!(is_log(&log));
+            prop_assert!(read(&log).expect("a log").tagged[""].expanded() == expected);
+        }
+    }
+
+    #[test]
+    fn tags_keep_histograms_apart_up_to_the_limit() {
+        let mut histogram = Reference::new(1).expect("one digit");
+        histogram.record(7).expect("it is small");
+        let entry = log_of([(Some("put"), &histogram)]);
+        let log = |tags: usize| (0..tags).map(|tag| entry.replace("put", &tag.to_string())).collect::<String>();
+        assert_eq!(read(&log(200)).expect("a log").of(Some("199")).map(Values::expanded), Ok(vec![7]));
+        assert_eq!(read(&log(1_025)).expect_err("too many").reasons, [":1025: more than the limit of 1024 tags"]);
+    }
+
+    #[test]
+    fn old_encodings_have_counts_of_a_fixed_size() {
+        let common = [&2u32.to_be_bytes()[..], &1u64.to_be_bytes(), &1_000u64.to_be_bytes()].concat();
+        let counts = [0, 0, 0, 3, 0, 0, 0, 1];
+        let v0 = [&0x1c84_9328u32.to_be_bytes()[..], &common, &4u64.to_be_bytes(), &counts].concat();
+        let v1 = [&0x1c84_9321u32.to_be_bytes()[..], &[0, 0, 0, 8, 0, 0, 0, 0], &common, &1f64.to_be_bytes(), &counts]
+            .concat();
+        for bytes in [v0, v1] {
+            let mut encoded = Encoded::new(&bytes).expect("a histogram");
+            assert_eq!([(); 3].map(|()| encoded.next_bucket()), [Ok(Some((1, 3))), Ok(Some((3, 1))), Ok(None)]);
+        }
+    }
+}

@@ -1,0 +1,137 @@
+//! Tables of quantiles: a fraction and a value in each row.
+
+use super::samples::likely_columns;
+use super::sheet::{Sheet, is_summary, no_rows};
+use super::table::Row;
+use super::{Parsed, Wrong};
+use crate::scenario::decimal::Decimal;
+use crate::scenario::numbers::Fraction;
+use crate::scenario::quantity::{self, Context, Dimension, Refusal};
+use crate::scenario::spec::{QuantilePoint, Quantity, check_points};
+use crate::scenario::text::excerpt;
+
+/// Names of the column of fractions.
+const FRACTIONS: [&str; 9] = ["quantile", "percentile", "fraction", "percent", "pct", "probability", "cdf", "q", "p"];
+
+/// Reads the points of a quantile function.
+pub(super) fn read<T: Quantity>(text: &str, dimension: Dimension) -> Result<Parsed<Vec<QuantilePoint<T>>>, Wrong> {
+    let mut sheet = Sheet::of_numbers(text, 2)?;
+    // pandas' `describe` has the count, the mean and the deviation among the quantiles.
+    let is_point = |row: &Row<'_>| !is_summary(row.cell(0)) || named(row.cell(0)).is_some();
+    let first = sheet.rows().find(is_point).ok_or_else(no_rows)?;
+    let width = if sheet.headings.is_empty() { first.width() } else { sheet.headings.len() }.max(2);
+    let [of_fractions, of_values] = columns(&mut sheet, &first, dimension)?;
+    let mark = sheet.mark(&[of_fractions, of_values]);
+    let mut values = sheet.column(of_values, dimension, mark)?;
+    sheet.inherit_unit(&mut values);
+    let context = Context { unit: None, ..values.context };
+    let last =
+        sheet.rows().filter(is_point).last().and_then(|row| quantity::number(row.cell(of_fractions), context).ok());
+    let has_percent_sign = sheet.headings.get(of_fractions).is_some_and(|heading| heading.text.contains('%'));
+    let in_percent = has_percent_sign || last.is_some_and(|last: Decimal| last.times(1) == Ok(100));
+    let point = |row: &Row<'_>| {
+        sheet.check_width(row, width, width)?;
+        let at =
+            fraction(row.cell(of_fractions), context, in_percent).map_err(|reason| format!("fraction: {reason}"))?;
+        let value = values.amount(row).and_then(|amount| amount.ok_or("is missing".into()));
+        Ok::<_, String>(QuantilePoint { at, value: T::of(value.map_err(|reason| format!("value: {reason}"))?) })
+    };
+    let (mut points, mut wrong) = (Vec::new(), Wrong::default());
+    for row in sheet.rows().filter(is_point) {
+        match point(&row) {
+            Ok(point) => points.push(point),
+            Err(reason) => wrong.add(row.line, reason),
+        }
+    }
+    wrong.or(())?;
+    check_points(&points).map_err(Wrong::of_file)?;
+    Ok(Parsed { value: points, notices: sheet.notices })
+}
+
+/// The columns of fractions and of values.
+fn columns(sheet: &mut Sheet<'_>, first: &Row<'_>, dimension: Dimension) -> Result<[usize; 2], Wrong> {
+    let headings = &sheet.headings;
+    let is_named = |at: &usize| FRACTIONS.contains(&&*headings[*at].name) || headings[*at].unit.as_deref() == Some("%");
+    let named = (0..headings.len()).find(is_named);
+    let mut likely = likely_columns(headings, first, dimension);
+    likely.retain(|at| Some(*at) != named);
+    match (named, &likely[..]) {
+        (Some(1), _) if headings.len() == 2 => Ok([1, 0]),
+        _ if headings.len() <= 2 => Ok([0, 1]),
+        (named, &[values]) if named.unwrap_or(0) != values => {
+            let [fractions, values] = [named.unwrap_or(0), values];
+            let [one, other] = [fractions, values].map(|at| excerpt(&headings[at].text));
+            sheet.notices.push(format!("the quantiles are those of the columns {one} and {other}"));
+            Ok([fractions, values])
+        }
+        _ => Err(Wrong::of_line(
+            sheet.line,
+            format!(
+                "{} columns; call the two that count `quantile` and `value`, with the unit as in `value_ms`",
+                headings.len()
+            ),
+        )),
+    }
+}
+
+/// `0.99`, `99%`, `p99` or `max`.
+fn fraction(cell: &str, context: Context, in_percent: bool) -> Result<Fraction, String> {
+    let number = named(cell).map_or_else(
+        || {
+            quantity::number(cell, context)
+                .map(|number| if in_percent && !cell.contains('%') { number.shifted(-2) } else { number })
+        },
+        Ok,
+    );
+    let at = number.map(Decimal::to_f64).and_then(|at| if at <= 1.0 { Ok(at) } else { Err(Refusal::NotANumber) });
+    at.map(Fraction).map_err(|refusal| refusal.message(cell, "fraction", "0 to 1, or 0% to 100%"))
+}
+
+fn named(cell: &str) -> Option<Decimal> {
+    let lower = cell.to_ascii_lowercase();
+    let percent = match lower.as_str() {
+        "min" => "0",
+        "median" => "50",
+        "max" => "100",
+        other => other.strip_prefix('p')?,
+    };
+    let (number, _) = Decimal::split(percent).filter(|(_, rest)| rest.is_empty())?;
+    // `p999` is 99.9 %.
+    let is_all_nines = percent.len() < 10 && percent.starts_with("99") && number.scale == 0 && !percent.contains('.');
+    Some(number.shifted(if is_all_nines { -(percent.len() as i32) } else { -2 }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::kernel::time::Span;
+
+    fn points(text: &str) -> Result<Vec<(f64, u64)>, String> {
+        let read = read::<Span>(text, Dimension::Time).map_err(|wrong| wrong.reasons.join("\n"))?;
+        Ok(read.value.iter().map(|point| (point.at.0, point.value.0 / 1_000)).collect())
+    }
+
+    #[test]
+    fn quantiles_are_read_as_tools_write_them() {
+        for text in [
+            "0,1ms\n0.999,2.5ms\n1,10ms\n",
+            "Latency\n0,1ms\n0.999,2.5ms\n1,10ms\n",
+            "0,\t1ms\n0.999,\t2.5ms\n1,\t10ms\n",
+            "quantile;latency_ms\n0;1\n0,999;2,5\n1;10\n",
+            "latency (us),percentile\n1000,0\n2500,99.9\n10000,100\n",
+            ",quantile,latency_ms,samples\n0,0,1,9\n1,0.999,2.5,9\n2,1,10,9\n",
+            ",latency_ms\ncount,1000\nmean,2\nstd,1\nmin,1\n99.9%,2.5\nmax,10\n",
+            "# q value_ms\n0.0e+00 1.0e+00\n9.989999999999999991e-01 2.5e+00\n1.0e+00 1.0e+01\n",
+            "p0 1ms\np999 2.5ms\np100 10ms\n",
+        ] {
+            assert_eq!(points(text), Ok(vec![(0.0, 1_000), (0.999, 2_500), (1.0, 10_000)]), "{text}");
+        }
+    }
+
+    #[test]
+    fn quantiles_go_from_0_to_1() {
+        assert!(points("0,1ms\n0.5,2ms\n").expect_err("it ends early").contains("from 0 to 1"));
+        assert!(points("0,1ms\n1.5,2ms\n").expect_err("it is too much").starts_with(":2: fraction: not a fraction"));
+        assert_eq!(points("q,ms\n0,1\n0.5,\n1,2\n"), Err(":3: value: is missing".into()));
+    }
+}

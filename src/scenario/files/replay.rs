@@ -1,0 +1,107 @@
+//! How a trace lies in the time of the group that replays it.
+
+use std::sync::Arc;
+
+use super::trace::Trace;
+use crate::kernel::ids::KeyId;
+use crate::kernel::time::{SimTime, Span};
+use crate::scenario::rules::{MAX_OPERATIONS, SESSIONS};
+use crate::scenario::scalars::SignedSpan;
+use crate::scenario::spec::{Arrival, ClientGroup, TraceArrival};
+use crate::workload::config::{Trace as Replayed, TraceRow};
+
+/// What is to be said of a trace and its group.
+#[derive(Default)]
+pub(super) struct Findings {
+    /// Path and reason.
+    pub wrong: Vec<(String, String)>,
+    pub notices: Vec<String>,
+}
+
+/// How many operations lie before and after the time of a group.
+#[derive(Clone, Copy)]
+struct Outside {
+    early: usize,
+    late: usize,
+}
+
+impl Trace {
+    /// The trace as a group replays it.
+    pub fn replayed(&self, how: &TraceArrival, keys: Arc<[KeyId]>) -> Replayed {
+        let TraceArrival { offset: SignedSpan(offset), speed, period, .. } = *how;
+        let [first, last] = self.ends();
+        if period.is_none_or(|period| period > last) {
+            return Replayed { rows: self.rows.clone(), keys, offset, speed, period };
+        }
+        // A loop needs rows that lie within its first period.
+        let rows = self.rows.iter().map(|row| TraceRow { at: Span(row.at.0 - first.0), ..*row }).collect();
+        Replayed { rows: Arc::new(rows), keys, offset: offset.saturating_add(first.0 as i64), speed, period }
+    }
+
+    /// The times of the first and the last operation.
+    fn ends(&self) -> [Span; 2] {
+        [self.rows.first(), self.rows.last()].map(|row| row.map_or(Span::ZERO, |row| row.at))
+    }
+
+    fn outside(&self, how: &TraceArrival, start: Span, stop: SimTime) -> Outside {
+        let once = self.replayed(&TraceArrival { period: None, ..how.clone() }, Arc::default());
+        let before = |end: u64| self.rows.partition_point(|row| once.time(row, 0).is_none_or(|at| at.0 < end));
+        Outside { early: before(start.0), late: self.rows.len() - before(stop.0) }
+    }
+
+    /// Gives a group the sessions of its clients, unless it says another count. A trace that lies wholly after the group's
+    /// time, as one with dates does, is moved to the group's start.
+    pub(super) fn fit(&self, group: &mut ClientGroup, says_count: bool, duration: Option<Span>) -> Findings {
+        let Arrival::Trace(how) = &mut group.arrival else { return Findings::default() };
+        let path = format!("clients.{}", group.name);
+        let Findings { wrong: mut reasons, mut notices } = Findings::default();
+        let mut wrong = |field: &str, reason| reasons.push((format!("{path}.{field}"), reason));
+        let ([first, last], all) = (self.ends(), self.rows.len());
+        if how.period.is_some_and(|period| period.0 <= last.0 - first.0) {
+            wrong(
+                "arrival.trace.loop",
+                format!("must be longer than the trace, which spans {}", Span(last.0 - first.0)),
+            );
+        }
+        match self.clients {
+            Some(clients) if says_count && clients != group.count => {
+                wrong("count", format!("the trace names {clients} clients (got {}); leave it out", group.count));
+            }
+            Some(clients) if clients > SESSIONS => {
+                wrong("arrival.trace.file", format!("{clients} clients (allowed at most {SESSIONS})"));
+            }
+            clients => group.count = clients.unwrap_or(group.count),
+        }
+        let stop = group.stop.into_iter().chain(duration).min().map_or(SimTime::MAX, |stop| SimTime(stop.0));
+        if self.outside(how, group.start, stop).late == all {
+            let start =
+                if how.speed == 1.0 { group.start.0 as i64 } else { (group.start.0 as f64 * how.speed).ceil() as i64 };
+            how.offset.0 = how.offset.0.saturating_add(start.saturating_sub(first.0 as i64)).max(-i64::MAX);
+            notices.push(
+                "all operations would come after the clients have stopped, so times count from the first row"
+                    .to_string(),
+            );
+        }
+        if self.replayed(how, Arc::default()).expected(stop) >= MAX_OPERATIONS {
+            wrong("arrival.trace", "2^32 operations or more".into());
+        }
+        let Outside { early, late } = self.outside(how, group.start, stop);
+        if early + late >= all && (how.period.is_none() || early == 0) {
+            let reason = format!(
+                "none of its {all} operations comes while the clients run; change `offset`, `speed` or `start`"
+            );
+            wrong("arrival.trace", reason);
+        }
+        for (count, when) in [(early, "before the clients start"), (late, "after the clients have stopped")] {
+            if count > 0 {
+                notices.push(format!(
+                    "{count} of {all} operations come {when} and are skipped (`offset` and `speed` move them)"
+                ));
+            }
+        }
+        Findings {
+            wrong: reasons,
+            notices: notices.iter().map(|notice| format!("{path}.arrival.trace: {notice}")).collect(),
+        }
+    }
+}

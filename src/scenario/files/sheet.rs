@@ -1,0 +1,355 @@
+//! The one reader of tables: it finds the separator, the header and the data among titles, comments and totals, and reads
+//! columns of quantities. What the columns mean is up to the reader of each kind of file.
+
+use super::Wrong;
+use super::heading::{Heading, is_unit};
+use super::table::{Row, Separator, Table};
+use crate::kernel::time::Span;
+use crate::scenario::quantity::{Context, Dimension, Mark, Numeral, Refusal, Unit, ascii};
+use crate::scenario::text::excerpt;
+
+/// The header is among so many first rows.
+const SEARCHED_ROWS: usize = 256;
+
+/// What stands for a missing value, in lower case.
+const MISSING: [&str; 12] = ["", "-", "--", "–", "—", "n/a", "#n/a", "na", "<na>", "nan", "null", "none"];
+
+/// The labels of rows that summarise those above them, in lower case.
+const SUMMARIES: [&str; 13] = [
+    "total",
+    "totals",
+    "grand total",
+    "sum",
+    "summe",
+    "count",
+    "mean",
+    "average",
+    "avg",
+    "std",
+    "median",
+    "min",
+    "max",
+];
+
+/// A table whose header and data have been found.
+pub(super) struct Sheet<'a> {
+    /// One for each column; empty without a header.
+    pub headings: Vec<Heading>,
+    /// The line of the header, or else of the first data.
+    pub line: u32,
+    /// What was guessed or skipped.
+    pub notices: Vec<String>,
+    header: Option<Row<'a>>,
+    /// Titles and comments above the header.
+    preamble: Vec<Row<'a>>,
+    body: Table<'a>,
+}
+
+/// A column of quantities.
+#[derive(Clone, Copy)]
+pub(super) struct Column {
+    pub number: usize,
+    pub dimension: Dimension,
+    pub context: Context,
+}
+
+impl<'a> Sheet<'a> {
+    /// A table whose header has certain names. `score` counts those that a row has; the first of the best rows is taken.
+    pub fn with_names(text: &'a str, score: impl Fn(&[Heading]) -> usize) -> Result<Sheet<'a>, Wrong> {
+        let mut best: Option<((usize, bool), Row<'a>)> = None;
+        let tables = Table::candidates(text).map_err(Wrong::of_file)?;
+        for (table, row) in
+            tables.iter().flat_map(|table| table.rows().take(SEARCHED_ROWS).map(move |row| (table, row)))
+        {
+            let is_comment = row.is_comment();
+            let row = if is_comment { row.uncommented() } else { row };
+            if row.cells.len() > 1 || best.is_none() && table.separator == Separator::None {
+                let rank = (score(&headings(&row)), !is_comment);
+                if best.as_ref().is_none_or(|(best, _)| rank > *best) {
+                    best = Some((rank, row));
+                }
+            }
+        }
+        let (_, header) = best.ok_or_else(no_rows)?;
+        let table = tables.into_iter().find(|table| table.separator == header.onward.separator).ok_or_else(no_rows)?;
+        Ok(Sheet::below(table, header))
+    }
+
+    /// A table of numbers with at least so many columns. Its header, if any, is the fullest row of words above them.
+    pub fn of_numbers(text: &'a str, least_columns: usize) -> Result<Sheet<'a>, Wrong> {
+        let tables = Table::candidates(text).map_err(Wrong::of_file)?;
+        let layouts = || tables.iter().filter_map(|table| Layout::find(*table));
+        let is_wide = |layout: &Layout<'_>| layout.first.cells.len() >= least_columns;
+        let layout = layouts().find(|layout| is_wide(layout) && layout.fits(least_columns));
+        if let Some(layout) = layout.or_else(|| layouts().find(is_wide)) {
+            return Ok(layout.into_sheet(least_columns));
+        }
+        // Nothing looks like a number. The usual layout gives errors that name the cells.
+        let first_rows = tables.iter().filter_map(|table| Some((*table, table.rows().find(|row| !row.is_comment())?)));
+        let usable = first_rows.filter(|(table, _)| table.separator != Separator::Spaces);
+        let (table, header) = usable.max_by_key(|(_, row)| row.cells.len()).ok_or_else(no_rows)?;
+        Ok(if header.cells.iter().any(|cell| is_numeric(cell)) {
+            Sheet::bare(table, header)
+        } else {
+            Sheet::below(table, header)
+        })
+    }
+
+    /// A sheet without a header, from its first row of data on.
+    fn bare(table: Table<'a>, first: Row<'a>) -> Sheet<'a> {
+        let preamble: Vec<Row<'a>> = table.rows().take_while(|row| row.line < first.line).collect();
+        let mut titles = preamble.iter().filter(|row| !row.is_comment());
+        let notice = titles.next().map(|title| match titles.next_back() {
+            None => format!("line {} is skipped as a title ({})", title.line, excerpt(title.cell(0))),
+            Some(last) => format!("lines {} to {} are skipped as titles", title.line, last.line),
+        });
+        let notices = notice.into_iter().collect();
+        Sheet { headings: Vec::new(), line: first.line, notices, header: None, preamble, body: first.onward }
+    }
+
+    fn below(table: Table<'a>, header: Row<'a>) -> Sheet<'a> {
+        let (mut headings, mut body) = (headings(&header), header.onward.below_first_line());
+        if let Some(units) = body.rows().next().filter(is_row_of_units) {
+            headings.resize(headings.len().max(units.width()), Heading::default());
+            for (heading, cell) in headings.iter_mut().zip(&units.cells) {
+                heading.unit = Heading::new(&format!("({})", cell.trim_matches(['(', ')', '[', ']'])))
+                    .unit
+                    .filter(|unit| is_unit(unit))
+                    .or(heading.unit.take());
+            }
+            body = units.onward.below_first_line();
+        }
+        Sheet { headings, body, header: Some(header.clone()), ..Sheet::bare(table, header) }
+    }
+
+    /// Whether cells are separated by runs of spaces, so that an empty cell leaves no trace.
+    pub fn is_aligned(&self) -> bool {
+        self.body.separator == Separator::Spaces
+    }
+
+    /// Leaves out totals and averages below the data.
+    pub fn skip_summaries(&mut self) {
+        let labels = self.body.cut_footer(|row| is_summary(row.cell(0)));
+        if let Some(label) = labels.first() {
+            self.notices.push(format!("the rows from {} on are skipped as summaries", excerpt(label)));
+        }
+    }
+
+    /// The rows of data.
+    pub fn rows(&self) -> impl Iterator<Item = Row<'a>> {
+        self.rows_and_comments().filter(|row| !row.is_comment())
+    }
+
+    /// The rows below the header, without repetitions of it, as joined files have them.
+    pub fn rows_and_comments(&self) -> impl Iterator<Item = Row<'a>> {
+        self.body.rows().filter(|row| self.header.as_ref().is_none_or(|header| header.cells != row.cells))
+    }
+
+    /// Refuses a row that is damaged, or whose cells may be in the wrong columns.
+    pub fn check_width(&self, row: &Row<'_>, least: usize, most: usize) -> Result<(), String> {
+        if let Some(flaw) = &row.flaw {
+            return Err(flaw.clone());
+        }
+        if row.cells.len() >= least && row.width() <= most {
+            return Ok(());
+        }
+        let has_commas = row.width() > most && self.body.separator == Separator::Character(',');
+        let hint = if has_commas { "; a cell with a comma needs quotes" } else { "" };
+        let count = if row.width() > most { row.width() } else { row.cells.len() };
+        let cells = if count == 1 { "cell" } else { "cells" };
+        Err(format!("{count} {cells}, but line {} has {most}{hint}", self.line))
+    }
+
+    /// The decimal mark of the numbers in these columns.
+    pub fn mark(&mut self, columns: &[usize]) -> Mark {
+        let (mut mark, mut if_point, mut if_comma) = (Mark::Unknown, None, None);
+        for row in self.rows() {
+            for cell in columns.iter().map(|column| row.cell(*column)).filter(|cell| cell.contains(['.', ','])) {
+                let plain = ascii(cell);
+                let Some((numeral, _)) = Numeral::split(&plain).filter(|(_, rest)| rest.is_empty() || is_unit(rest))
+                else {
+                    continue;
+                };
+                mark = mark.and(numeral.mark());
+                let is_unseparated = self.body.separator == Separator::None && numeral.mark() == Mark::Comma;
+                if if_comma.is_none() && (numeral.depends_on(Mark::Comma) || is_unseparated) {
+                    if_comma = Some(excerpt(cell));
+                }
+                if if_point.is_none() && numeral.depends_on(Mark::Point) {
+                    if_point = Some(excerpt(cell));
+                }
+            }
+        }
+        let guess = match mark {
+            Mark::Point => if_point.map(|cell| (cell, "point")),
+            Mark::Comma => if_comma.map(|cell| (cell, "comma")),
+            Mark::Unknown | Mark::Mixed => None,
+        };
+        self.notices.extend(
+            guess.map(|(cell, name)| format!("numbers such as {cell} are read with a {name} as the decimal mark")),
+        );
+        mark
+    }
+
+    /// A column whose bare numbers have the unit of its heading.
+    pub fn column(&mut self, number: usize, dimension: Dimension, mark: Mark) -> Result<Column, Wrong> {
+        let unit = self.headings.get(number).map(|heading| heading.factor(dimension, &mut self.notices));
+        let unit = unit.transpose().map_err(|reason| Wrong::of_line(self.line, reason))?.flatten();
+        Ok(Column { number, dimension, context: Context { mark, unit, is_measured: true } })
+    }
+
+    /// Gives a column without a unit the one that a title or comment states.
+    pub fn inherit_unit(&mut self, column: &mut Column) {
+        if column.context.unit.is_some() {
+            return;
+        }
+        let cells = self.preamble.iter().rev().flat_map(|row| row.cells.iter().map(move |cell| (row.line, cell)));
+        for (line, heading) in cells.map(|(line, cell)| (line, Heading::of_prose(cell))) {
+            if let (Unit::Known(factor), Some(word)) = (heading.unit_of(column.dimension), heading.unit) {
+                column.context.unit = Some(factor);
+                return self.notices.push(format!("the unit {word:?} is taken from line {line}"));
+            }
+        }
+    }
+}
+
+impl Column {
+    /// Whole nanoseconds or bytes, rounded down; `None` if the value is missing.
+    pub fn amount(&self, row: &Row<'_>) -> Result<Option<u64>, String> {
+        let cell = row.cell(self.number);
+        match self.dimension.read(cell, self.context).map(|amount| u64::try_from(amount.floor())) {
+            Ok(Ok(amount)) if amount <= Span::MAX.0 => Ok(Some(amount)),
+            Ok(_) => Err(format!("too large (got {})", excerpt(cell))),
+            Err(_) if is_missing(cell) => Ok(None),
+            Err(refusal) => Err(self.message(&refusal, cell)),
+        }
+    }
+
+    /// Why a cell is refused.
+    pub fn message(&self, refusal: &Refusal, cell: &str) -> String {
+        let unit = if self.dimension == Dimension::Time { "ms" } else { "bytes" };
+        match refusal {
+            Refusal::NoUnit => format!(
+                "{} has no unit; give it one, or end the name of its column in one, such as `_{unit}`",
+                excerpt(cell)
+            ),
+            Refusal::NotANumber => format!("not a number (got {})", excerpt(cell)),
+            Refusal::Negative => format!("must not be negative (got {})", excerpt(cell)),
+            _ => self.dimension.message(refusal, cell),
+        }
+    }
+}
+
+/// Where the numbers of a table begin, if it is split in one way.
+struct Layout<'a> {
+    table: Table<'a>,
+    /// The rows before the first with a number.
+    above: Vec<Row<'a>>,
+    first: Row<'a>,
+}
+
+impl<'a> Layout<'a> {
+    fn find(table: Table<'a>) -> Option<Layout<'a>> {
+        let mut rows: Vec<Row<'a>> = table.rows().take(SEARCHED_ROWS).collect();
+        let numeric: Vec<bool> =
+            rows.iter().map(|row| !row.is_comment() && row.cells.iter().any(|cell| is_numeric(cell))).collect();
+        // Notes such as `Rows,1000` may stand above the header, which has more cells than any of them.
+        let (mut fullest, mut header) = (0, 0);
+        for (at, row) in rows.iter().enumerate().filter(|(_, row)| !row.is_comment()) {
+            if !numeric[at] && filled(row) > fullest.max(2) && numeric.get(at + 1) == Some(&true) {
+                header = at;
+            }
+            fullest = fullest.max(if numeric[at] { row.width() } else { filled(row) });
+        }
+        let first = header + numeric[header..].iter().position(|is_numeric| *is_numeric)?;
+        rows.truncate(first + 1);
+        let first = rows.pop()?;
+        Some(Layout { table, above: rows, first })
+    }
+
+    /// Whether the header and the numbers agree on the separator.
+    fn fits(&self, least_columns: usize) -> bool {
+        let cells = &self.first.cells;
+        let before = self.above.iter().rfind(|row| !row.is_comment()).cloned();
+        let before = before.or_else(|| {
+            self.commented_header(1).filter(|_| least_columns == 1 && self.commented_header(cells.len()).is_none())
+        });
+        let is_padding = cells.iter().any(|cell| cell.ends_with([',', ';']));
+        let agrees =
+            |width: fn(usize, usize) -> bool| before.as_ref().is_none_or(|row| width(row.cells.len(), cells.len()));
+        match self.table.separator {
+            Separator::None => true,
+            Separator::Character(_) => cells.len() > 1 && !is_padding && agrees(|header, _| header > 1),
+            Separator::Spaces => {
+                let has_loose_unit = cells.iter().skip(1).any(|cell| is_unit(&ascii(cell)));
+                cells.len() > 1 && !has_loose_unit && (least_columns > 1 || agrees(|header, data| header == data))
+            }
+        }
+    }
+
+    /// The last comment of so many cells, preferably with a unit.
+    fn commented_header(&self, width: usize) -> Option<Row<'a>> {
+        let comments = self.above.iter().filter(|row| row.is_comment()).map(Row::uncommented);
+        let is_named = |row: &Row<'_>| {
+            row.cells.iter().all(|cell| !cell.contains(|c: char| c.is_ascii_digit()) || !cell.contains(' '))
+        };
+        let has_unit = |row: &Row<'_>| headings(row).iter().any(|heading| heading.unit.as_deref().is_some_and(is_unit));
+        comments
+            .filter(|row| row.cells.len() == width && is_named(row) && (width > 1 || has_unit(row)))
+            .max_by_key(has_unit)
+    }
+
+    fn into_sheet(self, least_columns: usize) -> Sheet<'a> {
+        // A first row of data with a word in place of its number is as full as the header.
+        let is_header = |row: &Row<'_>| headings(row).iter().any(Heading::names_a_quantity);
+        let titled =
+            self.above.iter().filter(|row| !row.is_comment() && row.cells.len() >= least_columns && filled(row) > 0);
+        let header = titled.max_by_key(|row| (!is_row_of_units(row), filled(row), is_header(row))).cloned();
+        // Below `# ms,a,b` the first row of a triangle may have no number.
+        let commented = self.commented_header(self.first.cells.len());
+        let header = match (header, commented) {
+            (Some(header), Some(commented)) if filled(&header) == 1 && filled(&commented) > 1 => Some(commented),
+            (header, commented) => header.or(commented),
+        };
+        match header {
+            Some(header) => Sheet::below(self.table, header),
+            None => Sheet::bare(self.table, self.first),
+        }
+    }
+}
+
+pub(super) fn no_rows() -> Wrong {
+    Wrong::of_file("the file has no rows of data")
+}
+
+fn headings(row: &Row<'_>) -> Vec<Heading> {
+    row.cells[..row.width()].iter().map(|cell| Heading::new(cell)).collect()
+}
+
+/// The number of cells that say something.
+fn filled(row: &Row<'_>) -> usize {
+    row.cells.iter().filter(|cell| !is_missing(cell)).count()
+}
+
+pub(super) fn is_missing(cell: &str) -> bool {
+    MISSING.iter().any(|word| word.eq_ignore_ascii_case(cell))
+}
+
+pub(super) fn is_summary(label: &str) -> bool {
+    SUMMARIES.iter().any(|word| word.eq_ignore_ascii_case(label.trim_end_matches(':')))
+}
+
+/// Whether a cell is meant as a number. One with a misspelled unit is, or its row would be skipped as a title.
+pub(super) fn is_numeric(cell: &str) -> bool {
+    let is_short = |rest: &str| rest.len() <= 4 && !rest.contains(|c: char| c.is_ascii_digit());
+    let cell = ascii(cell);
+    Numeral::split(&cell).is_some_and(|(_, rest)| {
+        is_short(rest) || is_unit(rest) || Dimension::Time.read(&cell, Context::default()).is_ok()
+    })
+}
+
+/// Whether a row has nothing but units, or dashes for columns without one.
+fn is_row_of_units(row: &Row<'_>) -> bool {
+    let is_unit = |cell: &str| Heading::new(cell).is_bare_unit() || cell == "B";
+    row.cells.iter().all(|cell| cell.is_empty() || cell == "-" || is_unit(cell))
+}

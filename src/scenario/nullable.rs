@@ -1,0 +1,68 @@
+//! Adds `null` to the JSON Schema wherever the program takes it for a value that is left out.
+//!
+//! Only editors and validators need this. Code that walks the schema uses the one without it.
+
+use serde_json::{Map, Value as Json, json};
+
+/// The schema for editors.
+pub(crate) fn published_schema() -> Json {
+    let mut schema = super::schema();
+    for (name, definition) in schema["$defs"].as_object_mut().into_iter().flatten() {
+        // A list of selectors is one value, not a list of values.
+        if name != "Selector" {
+            allow_nulls(definition, &[]);
+        }
+    }
+    schema
+}
+
+/// `bare` are the forms of the surrounding choice whose fields may all be left out.
+fn allow_nulls(schema: &mut Json, bare: &[Json]) {
+    let Json::Object(keywords) = schema else { return };
+    let required = keywords.get("required").and_then(Json::as_array).cloned().unwrap_or_default();
+    for (keyword, inner) in keywords {
+        match (keyword.as_str(), inner) {
+            ("properties", Json::Object(fields)) => {
+                for (name, field) in fields {
+                    allow_nulls(field, &[]);
+                    let name = json!(name);
+                    if !required.contains(&name) || bare.contains(&name) {
+                        or_null(field);
+                    }
+                }
+            }
+            ("items" | "additionalProperties", member @ Json::Object(_)) => {
+                allow_nulls(member, &[]);
+                or_null(member);
+            }
+            ("oneOf", Json::Array(cases)) => {
+                let bare: Vec<Json> =
+                    cases.iter().filter_map(|case| case["enum"].as_array()).flatten().cloned().collect();
+                cases.iter_mut().for_each(|case| allow_nulls(case, &bare));
+            }
+            ("allOf", groups) => ignore_nulls(groups),
+            _ => {}
+        }
+    }
+}
+
+/// The description and the default stay outside, where editors look for them.
+fn or_null(schema: &mut Json) {
+    let Json::Object(keywords) = schema.take() else { return };
+    let (mut outer, inner): (Map<_, _>, Map<_, _>) =
+        keywords.into_iter().partition(|(keyword, _)| keyword == "description" || keyword == "default");
+    outer.insert("anyOf".into(), json!([inner, { "type": "null" }]));
+    *schema = Json::Object(outer);
+}
+
+/// In a group of fields of which one is given, a field that is `null` is not given.
+fn ignore_nulls(group: &mut Json) {
+    match group {
+        Json::Array(cases) => cases.iter_mut().for_each(ignore_nulls),
+        Json::Object(keywords) => match keywords.get("required").and_then(|names| names[0].as_str()) {
+            Some(name) => _ = keywords.insert("not".into(), json!({ "properties": { name: { "type": "null" } } })),
+            None => keywords.values_mut().for_each(ignore_nulls),
+        },
+        _ => {}
+    }
+}

@@ -1,0 +1,83 @@
+//! The names of units of time and size.
+
+use crate::scenario::decimal::Decimal;
+
+const SECOND: u128 = 1_000_000_000;
+
+/// Nanoseconds of each unit of time, with its names. The first is the one that files are written with.
+pub(crate) const TIME_UNITS: [(u128, &[&str]); 7] = [
+    (1, &["ns", "nsec", "nsecs", "nanos", "nanosecond", "nanoseconds"]),
+    (1_000, &["us", "usec", "usecs", "micros", "microsecond", "microseconds"]),
+    (1_000_000, &["ms", "msec", "msecs", "millis", "millisec", "millisecond", "milliseconds"]),
+    (SECOND, &["s", "sec", "secs", "second", "seconds"]),
+    (60 * SECOND, &["min", "mins", "minute", "minutes"]),
+    (3_600 * SECOND, &["h", "hr", "hrs", "hour", "hours"]),
+    (86_400 * SECOND, &["d", "day", "days"]),
+];
+
+/// Symbol, decimal name and binary name of the prefixes of sizes, from 10^3 and 2^10 on.
+const PREFIXES: [(&str, &str, &str); 5] =
+    [("k", "kilo", "kibi"), ("M", "mega", "mebi"), ("G", "giga", "gibi"), ("T", "tera", "tebi"), ("P", "peta", "pebi")];
+
+/// What a word says as a unit.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Unit {
+    /// So many nanoseconds or bytes.
+    Known(Decimal),
+    /// It may stand for either of these units.
+    Ambiguous([String; 2]),
+    Unknown,
+}
+
+/// What a small `b` means, as in `Mb`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SmallB {
+    /// In a size, people write it for bytes although the standard says bits.
+    Ambiguous,
+    /// In a throughput it is bits, if the prefix is a capital and so shows that case was meant.
+    Bits,
+    /// In the name of a column, case says nothing.
+    Bytes,
+}
+
+/// A unit of time, in any letter case.
+pub(crate) fn of_time(word: &str) -> Unit {
+    let word = word.strip_suffix('.').unwrap_or(word);
+    if word.eq_ignore_ascii_case("m") {
+        return Unit::Ambiguous(["ms".into(), "min".into()]);
+    }
+    let found = TIME_UNITS.iter().find(|(_, names)| names.iter().any(|name| name.eq_ignore_ascii_case(word)));
+    found.map_or(Unit::Unknown, |(ns, _)| Unit::Known(Decimal::whole(*ns)))
+}
+
+/// A unit of size. `KB` is 1 000 bytes.
+pub(crate) fn of_size(word: &str, small_b: SmallB) -> Unit {
+    let lower = word.to_ascii_lowercase();
+    let prefixed = PREFIXES.iter().zip(1..).find_map(|((symbol, decimal, binary), power)| {
+        let (of_ten, of_two) = (1000u128.pow(power), 1 << (10 * power));
+        let (letter, capital) = (symbol.to_ascii_lowercase(), symbol.to_ascii_uppercase());
+        let spellings = [
+            (decimal.to_string(), of_ten, symbol.to_string()),
+            (binary.to_string(), of_two, format!("{capital}i")),
+            (format!("{letter}i"), of_two, format!("{capital}i")),
+            (letter, of_ten, symbol.to_string()),
+        ];
+        spellings.into_iter().find_map(|(start, factor, symbol)| Some((factor, symbol, lower.strip_prefix(&start)?)))
+    });
+    let (factor, prefix, rest) = prefixed.unwrap_or((1, String::new(), &lower));
+    let bytes = Unit::Known(Decimal::whole(factor));
+    let bits = Unit::Known(Decimal::whole(factor * 125).shifted(-3));
+    let has_capital = word.starts_with(|first: char| first.is_ascii_uppercase());
+    match rest {
+        "byte" | "bytes" => bytes,
+        "bit" | "bits" => bits,
+        "b" if word.ends_with('B') || small_b == SmallB::Bytes => bytes,
+        "b" if has_capital && small_b == SmallB::Bits => bits,
+        // Nobody writes `mib` for mebibits.
+        "b" if !has_capital && prefix.ends_with('i') => bytes,
+        "b" => Unit::Ambiguous([format!("{prefix}B"), format!("{prefix}bit")]),
+        "" if lower.len() == 2 => bytes,
+        "" if lower.len() == 1 => Unit::Ambiguous([format!("{prefix}B"), format!("{}iB", prefix.to_ascii_uppercase())]),
+        _ => Unit::Unknown,
+    }
+}

@@ -1,0 +1,178 @@
+//! Brings a tree to the spelling of the schema before it is decoded, so that no other code needs to know of variants.
+//!
+//! Fields and fixed words may have any letter case, and `false` and `true` stand for `"off"` and `"on"`. Names that users
+//! choose keep their case.
+
+use serde_json::Value as Json;
+
+use super::json::{Entry, Node, Origin, Value};
+use super::quantity::{self, Context};
+
+/// The schemas that may describe a value: several where there is a choice.
+#[derive(Clone)]
+struct Shapes<'a> {
+    root: &'a Json,
+    all: Vec<&'a Json>,
+}
+
+/// Respells a whole scenario.
+pub(super) fn respell(tree: &mut Node, schema: &Json) {
+    Shapes::of(schema, [schema]).respell(tree);
+}
+
+/// Respells a value that is to be set at a path, and returns the respelled path.
+pub(super) fn respell_at(path: &str, value: &mut Node, schema: &Json) -> String {
+    let mut shapes = Shapes::of(schema, [schema]);
+    let mut steps = Vec::new();
+    for step in path.split('.') {
+        let step = shapes.field_name(step).unwrap_or(step);
+        let inner = shapes.field(step).all.into_iter().chain(shapes.item(0).all);
+        let of_any_form = shapes.fields().filter(|_| step == "*").map(|(_, field)| field);
+        shapes = Shapes::of(schema, inner.chain(of_any_form));
+        steps.push(step);
+    }
+    shapes.respell(value);
+    steps.join(".")
+}
+
+/// Respells the paths in the axes of a sweep. Values stay as they are, since they are also labels.
+pub(super) fn respell_axes(tree: &mut Node, schema: &Json) {
+    let respell = |path: &mut String| *path = respell_at(path, &mut Node::new(Value::Null, Origin::Nowhere), schema);
+    for axis in members(field(tree, "sweep").and_then(|sweep| field(sweep, "axes"))) {
+        if let Some(Node { value: Value::Text(path), .. }) = field(axis, "path") {
+            respell(path);
+        }
+        for point in members(field(axis, "points")) {
+            if let Some(Node { value: Value::Map(entries), .. }) = field(point, "set") {
+                entries.iter_mut().for_each(|entry| respell(&mut entry.name));
+            }
+        }
+    }
+}
+
+fn field<'a>(node: &'a mut Node, name: &str) -> Option<&'a mut Node> {
+    let Value::Map(entries) = &mut node.value else { return None };
+    entries.iter_mut().find(|entry| entry.name == name).map(|entry| &mut entry.node)
+}
+
+fn members(node: Option<&mut Node>) -> &mut [Node] {
+    match node {
+        Some(Node { value: Value::List(list), .. }) => list,
+        _ => &mut [],
+    }
+}
+
+impl<'a> Shapes<'a> {
+    fn of(root: &'a Json, schemas: impl IntoIterator<Item = &'a Json>) -> Shapes<'a> {
+        let mut shapes = Shapes { root, all: Vec::new() };
+        schemas.into_iter().for_each(|schema| shapes.add(schema));
+        shapes
+    }
+
+    fn add(&mut self, schema: &'a Json) {
+        let Json::Object(keywords) = schema else { return };
+        if self.all.iter().any(|known| std::ptr::eq(*known, schema)) {
+            return;
+        }
+        self.all.push(schema);
+        for (keyword, inner) in keywords {
+            match (keyword.as_str(), inner) {
+                ("$ref", Json::String(target)) => self.add(&self.root["$defs"][target.trim_start_matches("#/$defs/")]),
+                ("oneOf" | "anyOf", Json::Array(cases)) => cases.iter().for_each(|case| self.add(case)),
+                _ => {}
+            }
+        }
+    }
+
+    fn with(&self, keyword: &'static str) -> impl Iterator<Item = &'a Json> {
+        self.all.iter().filter_map(move |shape| shape.get(keyword))
+    }
+
+    fn fields(&self) -> impl Iterator<Item = (&'a String, &'a Json)> {
+        self.with("properties").filter_map(Json::as_object).flatten()
+    }
+
+    /// The field that a name means, unless names are free here.
+    fn field_name(&self, name: &str) -> Option<&'a str> {
+        let known = self.fields().map(|(known, _)| known.as_str()).find(|known| known.eq_ignore_ascii_case(name))?;
+        (!self.with("additionalProperties").any(Json::is_object)).then_some(known)
+    }
+
+    fn field(&self, name: &str) -> Shapes<'a> {
+        let declared = self.with("properties").filter_map(|fields| fields.get(name));
+        Shapes::of(self.root, declared.chain(self.with("additionalProperties")))
+    }
+
+    fn item(&self, number: usize) -> Shapes<'a> {
+        let of_tuples = self.with("prefixItems").filter_map(|items| items.get(number));
+        Shapes::of(self.root, self.with("items").chain(of_tuples))
+    }
+
+    fn words(&self) -> impl Iterator<Item = &'a str> {
+        let listed = self.with("enum").filter_map(Json::as_array).flatten();
+        listed.chain(self.with("const")).filter_map(Json::as_str)
+    }
+
+    fn has_type(&self, name: &str) -> bool {
+        self.with("type").any(|kind| kind == name || kind[0] == name)
+    }
+
+    /// Whether a text may be a name that the user has chosen.
+    fn takes_names(&self) -> bool {
+        let is_free = |shape: &&Json| {
+            let is_listed = shape.get("enum").is_some() || shape.get("anyOf").is_some();
+            let begins_with_letter = shape["pattern"].as_str().is_none_or(|pattern| pattern.starts_with("^[A-Za-z]"));
+            shape["type"] == "string" && !is_listed && begins_with_letter
+        };
+        self.all.iter().any(is_free)
+    }
+
+    fn respell(&self, node: &mut Node) {
+        if self.all.is_empty() {
+            return;
+        }
+        let respelled = match &mut node.value {
+            Value::Map(entries) => return entries.iter_mut().for_each(|entry| self.respell_entry(entry)),
+            Value::List(list) => return (0..).zip(list).for_each(|(number, item)| self.item(number).respell(item)),
+            Value::Bool(is_on) => self.word(if *is_on { "on" } else { "off" }),
+            Value::Text(text) if matches!(node.origin, Origin::Command(_)) => {
+                self.word(text).or_else(|| self.typed(text))
+            }
+            Value::Text(text) => self.word(text),
+            Value::Number(text) => {
+                let is_it = |constant: &&Json| constant.is_number() && constant.as_f64() == text.parse().ok();
+                self.with("const").find(is_it).map(|constant| Value::Number(constant.to_string()))
+            }
+            Value::Null => None,
+        };
+        if let Some(value) = respelled {
+            node.value = value;
+        }
+    }
+
+    fn respell_entry(&self, entry: &mut Entry) {
+        if entry.name.contains(|c: char| c.is_ascii_uppercase())
+            && let Some(name) = self.field_name(&entry.name)
+        {
+            entry.name = name.into();
+        }
+        self.field(&entry.name).respell(&mut entry.node);
+    }
+
+    fn word(&self, text: &str) -> Option<Value> {
+        let text = quantity::ascii(text);
+        let word = self.words().find(|word| word.eq_ignore_ascii_case(&text))?;
+        (!self.takes_names()).then(|| Value::Text(word.into()))
+    }
+
+    /// The command line has no quotes to tell types by, so `False` and `1_000` are what their field takes.
+    fn typed(&self, text: &str) -> Option<Value> {
+        if let Ok(is_on) = text.to_ascii_lowercase().parse::<bool>() {
+            let word = self.word(if is_on { "on" } else { "off" });
+            return word.or(self.has_type("boolean").then_some(Value::Bool(is_on)));
+        }
+        let is_numeric = (self.has_type("integer") || self.has_type("number")) && !self.takes_names();
+        let number = quantity::number(text, Context::default()).ok().filter(|_| is_numeric && !text.contains('%'))?;
+        Some(Value::Number(number.times(1).map_or_else(|_| number.to_f64().to_string(), |whole| whole.to_string())))
+    }
+}

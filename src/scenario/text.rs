@@ -1,0 +1,239 @@
+//! Bytes to text, for every file that users hand in: scenarios, tables, histogram logs and histories.
+//!
+//! This module knows compression, encodings, line ends and size limits, and nothing of what a text says.
+
+use std::borrow::Cow;
+use std::io::Read;
+use std::path::Path;
+
+use flate2::read::MultiGzDecoder;
+
+/// The longest line of any input, in bytes.
+const LINE_BYTES: usize = 64 << 20;
+
+/// Files that are mistaken for text, by their first bytes.
+const BINARY_FORMATS: [(&[u8], &str); 8] = [
+    (b"PK\x03\x04", "a workbook or a zip archive; save the sheet as CSV, or unpack the archive"),
+    (b"\xd0\xcf\x11\xe0", "an Excel workbook; save the sheet as CSV"),
+    (b"PAR1\x15", "a Parquet file; write it with `to_csv`"),
+    (b"\x93NUMPY", "a NumPy array; write it with `savetxt`"),
+    (b"\x28\xb5\x2f\xfd", "compressed with zstd; unpack it, or use gzip"),
+    (b"\xfd7zXZ", "compressed with xz; unpack it, or use gzip"),
+    (b"BZh91AY", "compressed with bzip2; unpack it, or use gzip"),
+    (b"{\\rtf", "rich text (RTF); save it as plain text"),
+];
+
+/// The characters of Windows-1252 from 0x80 to 0x9f. The other bytes are those of Unicode.
+const WINDOWS_1252: [char; 32] = [
+    '€', '\u{81}', '‚', 'ƒ', '„', '…', '†', '‡', 'ˆ', '‰', 'Š', '‹', 'Œ', '\u{8d}', 'Ž', '\u{8f}', '\u{90}', '‘', '’',
+    '“', '”', '•', '–', '—', '˜', '™', 'š', '›', 'œ', '\u{9d}', 'ž', 'Ÿ',
+];
+
+/// The text of a file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Text {
+    /// With its line ends and a UTF-8 byte-order mark, since stored hashes cover those; [`plain`] removes them.
+    pub text: String,
+    /// Set if the encoding is a guess.
+    pub notice: Option<String>,
+}
+
+/// The bytes of a file of at most `limit` bytes.
+///
+/// Only regular files are opened, because a named pipe without a writer would block forever. The pipes that a shell makes
+/// for `<(…)` are below `/dev`.
+pub(crate) fn read_file(path: &Path, limit: usize) -> Result<Vec<u8>, String> {
+    let meta = std::fs::metadata(path).map_err(|error| error.to_string())?;
+    if meta.is_dir() {
+        return Err("is a directory".into());
+    }
+    if !meta.is_file() && !path.starts_with("/dev") {
+        return Err("is not a regular file; `-` reads standard input".into());
+    }
+    if meta.len() > limit as u64 {
+        return Err(format!("the file is {} MB, the limit is {} MiB", meta.len() / 1_000_000, limit >> 20));
+    }
+    read_stream(std::fs::File::open(path).map_err(|error| error.to_string())?, limit)
+}
+
+/// The bytes of a stream. Reading stops as soon as the stream or one of its lines is too long.
+pub(crate) fn read_stream(mut reader: impl Read, limit: usize) -> Result<Vec<u8>, String> {
+    const CHUNK: u64 = 1 << 20;
+    let (mut bytes, mut line_bytes) = (Vec::new(), 0);
+    loop {
+        let count = reader.by_ref().take(CHUNK).read_to_end(&mut bytes).map_err(|error| error.to_string())?;
+        if count == 0 {
+            return Ok(bytes);
+        }
+        if bytes.len() > limit {
+            return Err(too_large(limit));
+        }
+        let chunk = &bytes[bytes.len() - count..];
+        line_bytes = if chunk.contains(&b'\n') || chunk.contains(&b'\r') { 0 } else { line_bytes + count };
+        if line_bytes > LINE_BYTES {
+            return Err(format!("a line is longer than the limit of {} MiB", LINE_BYTES >> 20));
+        }
+    }
+}
+
+fn too_large(limit: usize) -> String {
+    format!("larger than the limit of {} MiB", limit >> 20)
+}
+
+/// Unpacks and decodes a file of at most `limit` bytes.
+pub(crate) fn decode(mut bytes: Vec<u8>, limit: usize) -> Result<Text, String> {
+    if bytes.len() > limit {
+        return Err(too_large(limit));
+    }
+    if bytes.starts_with(&[0x1f, 0x8b]) {
+        let unpacked = read_stream(MultiGzDecoder::new(&bytes[..]), limit);
+        bytes = unpacked.map_err(|reason| format!("cannot unpack the gzip file: {reason}"))?;
+    }
+    if let Some((_, format)) = BINARY_FORMATS.iter().find(|(start, _)| bytes.starts_with(start)) {
+        return Err(format!("this file is {format}"));
+    }
+    // Without a byte-order mark, the zero bytes of the first two characters give UTF-16 away.
+    let text = match bytes[..] {
+        [0xff, 0xfe, 0, 0, ..] => utf_32(&bytes[4..], u32::from_le_bytes),
+        [0, 0, 0xfe, 0xff, ..] => utf_32(&bytes[4..], u32::from_be_bytes),
+        [0xff, 0xfe, ..] => utf_16(&bytes[2..], u16::from_le_bytes),
+        [0xfe, 0xff, ..] => utf_16(&bytes[2..], u16::from_be_bytes),
+        [1..=0xff, 0, 1..=0xff, 0, ..] => utf_16(&bytes, u16::from_le_bytes),
+        [0, 1..=0xff, 0, 1..=0xff, ..] => utf_16(&bytes, u16::from_be_bytes),
+        _ => match String::from_utf8(bytes) {
+            Ok(text) => Ok(text),
+            Err(error) => return windows_1252(error.as_bytes(), error.utf8_error().valid_up_to()),
+        },
+    };
+    Ok(Text { text: text?, notice: None })
+}
+
+fn utf_16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, String> {
+    let (units, rest) = bytes.as_chunks();
+    let text: Result<String, _> = char::decode_utf16(units.iter().copied().map(unit)).collect();
+    text.ok().filter(|_| rest.is_empty()).ok_or_else(|| "the UTF-16 text is damaged or cut off".into())
+}
+
+fn utf_32(bytes: &[u8], unit: fn([u8; 4]) -> u32) -> Result<String, String> {
+    let (units, rest) = bytes.as_chunks();
+    let text: Option<String> = units.iter().map(|bytes| char::from_u32(unit(*bytes))).collect();
+    text.filter(|_| rest.is_empty()).ok_or_else(|| "the UTF-32 text is damaged or cut off".into())
+}
+
+/// What Excel and Windows PowerShell write by default in western locales. A file that is partly UTF-8 is refused, because
+/// one name could be spelled in two ways in it.
+fn windows_1252(bytes: &[u8], first_wrong: usize) -> Result<Text, String> {
+    if bytes.contains(&0) {
+        return Err("this is not a text file".into());
+    }
+    let line = 1 + bytes[..first_wrong].iter().filter(|byte| **byte == b'\n').count();
+    if bytes.utf8_chunks().any(|chunk| !chunk.valid().is_ascii()) {
+        return Err(format!("line {line} is not UTF-8, though other parts are; save the file as UTF-8"));
+    }
+    let character = |byte: &u8| match byte {
+        0x80..0xa0 => WINDOWS_1252[usize::from(byte - 0x80)],
+        _ => char::from(*byte),
+    };
+    let notice = format!("line {line} is not UTF-8, so the file is read as Windows-1252");
+    Ok(Text { text: bytes.iter().map(character).collect(), notice: Some(notice) })
+}
+
+/// The text as [`str::lines`] needs it: without lone CRs, and without byte-order marks, which joined files have in
+/// the middle too.
+pub(crate) fn plain(text: &str) -> Cow<'_, str> {
+    let text = with_line_feeds(text.trim_start_matches('\u{feff}'));
+    if text.contains("\n\u{feff}") { text.replace("\n\u{feff}", "\n").into() } else { text }
+}
+
+/// The text with LF for each CR that ends a line alone. Every byte keeps its place.
+pub(crate) fn with_line_feeds(text: &str) -> Cow<'_, str> {
+    if text.split('\r').skip(1).all(|after| after.starts_with('\n')) {
+        return text.into();
+    }
+    text.split("\r\n").map(|part| part.replace('\r', "\n")).collect::<Vec<_>>().join("\r\n").into()
+}
+
+/// Refuses a text of more than `limit` lines.
+pub(crate) fn check_line_count(text: &str, limit: usize) -> Result<(), String> {
+    if text.len() > limit && text.lines().nth(limit).is_some() {
+        return Err(format!("more than the limit of {limit} lines"));
+    }
+    Ok(())
+}
+
+/// The text with escapes such as `\u{1b}` for its control characters, which a terminal would obey.
+pub(crate) fn printable(text: &str) -> Cow<'_, str> {
+    if !text.contains(char::is_control) {
+        return text.into();
+    }
+    let shown = |c: char| if c.is_control() { c.escape_default().to_string() } else { c.to_string() };
+    text.chars().map(shown).collect::<String>().into()
+}
+
+/// The beginning of a user's text in quotes, for a message.
+pub(crate) fn excerpt(text: &str) -> String {
+    const LENGTH: usize = 60;
+    match text.char_indices().nth(LENGTH) {
+        Some((end, _)) => format!("{:?}…", &text[..end]),
+        None => format!("{text:?}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write;
+
+    use super::*;
+
+    fn decoded(bytes: impl IntoIterator<Item = u8>) -> Result<String, String> {
+        decode(bytes.into_iter().collect(), 1 << 20).map(|text| text.text)
+    }
+
+    fn gzip(bytes: &[u8]) -> Vec<u8> {
+        let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+        packed.write_all(bytes).expect("there is room");
+        packed.finish().expect("there is room")
+    }
+
+    #[test]
+    fn every_encoding_gives_the_same_text() {
+        const TEXT: &str = "a,µs\n€";
+        let marked = format!("\u{feff}{TEXT}");
+        for text in [TEXT, &marked] {
+            assert_eq!(decoded(text.encode_utf16().flat_map(u16::to_le_bytes)).as_deref(), Ok(TEXT));
+            assert_eq!(decoded(text.encode_utf16().flat_map(u16::to_be_bytes)).as_deref(), Ok(TEXT));
+        }
+        assert_eq!(decoded(marked.chars().flat_map(|c| u32::from(c).to_le_bytes())).as_deref(), Ok(TEXT));
+        assert_eq!(decoded(gzip(TEXT.as_bytes())).as_deref(), Ok(TEXT));
+        let guessed = decode(b"a,\xb5s\n\x80".to_vec(), 100).expect("it is Windows-1252");
+        assert_eq!(guessed.text, TEXT);
+        assert_eq!(guessed.notice.as_deref(), Some("line 1 is not UTF-8, so the file is read as Windows-1252"));
+    }
+
+    #[test]
+    fn what_is_not_text_is_named() {
+        let reason = |bytes: &[u8]| decoded(bytes.to_vec()).expect_err("it is refused");
+        assert!(reason(b"PK\x03\x04\x14\0").contains("save the sheet as CSV"));
+        assert!(reason(b"\xc3\xa4\n\xe4\n").starts_with("line 2 is not UTF-8, though other parts are"));
+        assert!(reason(b"\xff\xfea\0b").contains("UTF-16 text is damaged"));
+        assert_eq!(reason(b"\x89PNG\0\0"), "this is not a text file");
+        assert!(reason(&gzip(b"a,b\n")[..20]).starts_with("cannot unpack the gzip file"));
+        assert!(reason(&gzip(&vec![b'\n'; 2 << 20])).ends_with("larger than the limit of 1 MiB"));
+    }
+
+    #[test]
+    fn an_endless_line_is_not_read_to_its_end() {
+        let read = read_stream(std::io::repeat(b'x'), 1 << 30);
+        assert_eq!(read, Err("a line is longer than the limit of 64 MiB".into()));
+    }
+
+    #[test]
+    fn lines_end_as_on_any_system() {
+        assert_eq!(plain("\u{feff}a\rb\r\n\u{feff}c\n\rd").lines().collect::<Vec<_>>(), ["a", "b", "c", "", "d"]);
+    }
+
+    #[test]
+    fn control_characters_are_shown_as_escapes() {
+        assert_eq!(printable("größe\u{1b}[2J\u{9b}\n"), "größe\\u{1b}[2J\\u{9b}\\n");
+    }
+}

@@ -21,6 +21,7 @@ mod front_door;
 mod fuzz;
 mod histories;
 mod history_of_runs;
+mod input;
 mod intervals;
 mod invariants;
 mod judge;

@@ -1,0 +1,32 @@
+"""Files and labels are the same to Python as to the program."""
+
+import json
+
+import pyarrow.parquet
+import pytest
+
+import dynamo_sim
+
+SCENARIO = {
+    "version": 1,
+    "duration": "100ms",
+    "cluster": {"nodes": 3},
+    "network": {"within_region": "500µs"},
+    "clients": [{"name": "users", "arrival": {"open": {"rate": "100/s"}}}],
+}
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp1252"])
+def test_a_scenario_file_may_have_any_encoding(tmp_path, encoding):
+    path = tmp_path / "scenario.json"
+    path.write_text(json.dumps(SCENARIO, ensure_ascii=False), encoding=encoding)
+    assert dynamo_sim.run(path).digest == dynamo_sim.run(SCENARIO).digest
+    assert any("Windows-1252" in notice for notice in dynamo_sim.validate(path)) == (encoding == "cp1252")
+
+
+def test_tables_have_labels_as_they_were_written(tmp_path):
+    labels = ["-hints", "+repair", "=1", "'quoted'"]
+    axis = {"name": "case", "points": [{"label": label, "set": {}} for label in labels]}
+    sweep = dynamo_sim.sweep({**SCENARIO, "sweep": {"axes": [axis]}})
+    assert sweep.runs["case"] == labels
+    assert pyarrow.parquet.read_table(sweep.to_parquet(tmp_path / "runs.parquet"))["case"].to_pylist() == labels

@@ -1,0 +1,61 @@
+//! Input past a limit is refused before it takes memory, and long scripts take linear time.
+
+use dynamo_sim::scenario::load;
+use dynamo_sim::scenario::source::Memory;
+use serde_json::json;
+
+use super::{ROUND_TRIPS, SAMPLES, field_file, with_data};
+use crate::common::{config, folder, read};
+
+#[track_caller]
+fn assert_refused(scenario: &str, data: impl Into<Vec<u8>>, reason: &str) {
+    let said = with_data(scenario, data).expect_err(reason);
+    assert!(said.contains(reason), "{said}");
+}
+
+#[test]
+fn a_log_is_not_trusted_with_its_own_size() {
+    assert_refused(SAMPLES, field_file("length.hlog"), "data:3: the histogram is damaged");
+    assert_refused(SAMPLES, field_file("counts.hlog"), "data:3: the counts add up to more than 2^64");
+}
+
+#[test]
+fn tables_and_scenarios_have_limits_that_the_manual_states() {
+    let names: Vec<String> = (0..2_000).map(|number| format!("r{number}")).collect();
+    assert_refused(ROUND_TRIPS, format!("ms,{}\nr0{}\n", names.join(","), ",1".repeat(2_000)), "limit of 1024 regions");
+    assert_refused(ROUND_TRIPS, format!("ms,a\n{},1\n", names.join(",1\n")), "limit of 1024 regions");
+    assert_refused(SAMPLES, format!("value_ms,a\n1,1\n1{}\n", ",1".repeat(5_000)), "limit of 4096 columns");
+    assert_refused(
+        &json!({ "version": 1, "cluster": { "nodes": 3, "regions": names } }).to_string(),
+        "",
+        "at most 256",
+    );
+    assert_refused(&format!("[{}0]", "0,".repeat(1 << 22)), "", "limit of 4194304 values");
+    let nested = json!({ "version": 1, "cluster": { "nodes": 3 }, "script": [{ "at": "0s", "crash": { "nodes": "1 of ".repeat(50_000) + "all" } }] });
+    assert_refused(&nested.to_string(), "", "at most 16 times");
+    let page = read("docs/reference/limits.md");
+    assert!(["1 024", "4 096", "256", "2^22", "| 16 |", "1 GiB"].iter().all(|limit| page.contains(limit)));
+}
+
+#[test]
+fn a_huge_history_is_refused_unread() {
+    let folder = folder(&[]);
+    std::fs::File::create(folder.join("h")).and_then(|file| file.set_len(2 << 30)).expect("a sparse file");
+    folder.refused("history h", 2, "the limit is 1024 MiB");
+}
+
+#[test]
+fn steps_that_follow_each_other_all_run() {
+    let step = |number: usize| match number {
+        0 => json!({ "name": "s0", "at": "0s", "client": "c0", "put": { "key": "K", "value": "v" } }),
+        _ => {
+            json!({ "name": format!("s{number}"), "after": format!("s{}", number / 2), "client": format!("c{number}"), "get": { "key": "K" } })
+        }
+    };
+    let scenario = json!({ "version": 1, "cluster": { "nodes": 3 }, "script": (0..500).map(step).collect::<Vec<_>>() })
+        .to_string();
+    assert!(load(&Memory::new("x.json", &scenario), &[]).is_ok());
+    let end = dynamo_sim::cluster::run(&config(&scenario, &[], 1), &mut []);
+    assert_eq!((end.steps.len(), end.notices), (500, Vec::new()));
+    assert!(end.ended_at.as_ms() < 1_000.0, "it ends with its last step");
+}

@@ -1,0 +1,109 @@
+//! Scenarios, overrides and options in other spellings.
+
+use dynamo_sim::scenario::load;
+use dynamo_sim::scenario::source::Memory;
+use serde_json::{Value as Json, json};
+
+use crate::common::{folder, load_text};
+
+const CLEAN: &str = r#"{ "version": 1, "duration": "1500ms", "seed": 1000,
+    "cluster": { "nodes": 20, "replication": { "n": 3, "r": 1, "quorum": "strict" }, "hints": "off", "versioning": "dotted" },
+    "network": { "within_region": "500us", "client": "10ms", "loss": 0.001, "bandwidth": "12.5MB/s" },
+    "clients": [{ "name": "Users", "arrival": { "open": { "rate": "1000/s" } }, "value_size": "2000B",
+      "keys": { "uniform": { "count": 1000000 } }, "mix": { "get": 0.5, "put": 0.5 } }],
+    "script": [{ "at": "0s", "client": "ann", "put": { "key": "Off", "value": "Strict" } }],
+    "sweep": { "axes": [{ "name": "repair", "path": "cluster.read_repair", "values": ["on", "off"] }] } }"#;
+
+const TYPED: &str = r#"{ "Version": 1.0, "DURATION": "1.5sec", "seed": 1e3,
+    "cluster": { "nodes": 20.0, "replication": { "N": 3, "R": 1, "quorum": "Strict" }, "hints": false, "versioning": "DOTTED" },
+    "network": { "within_region": "500µs", "client": "10 ms", "loss": "0.1%", "bandwidth": "100Mb/s" },
+    "clients": [{ "name": "Users", "arrival": { "Open": { "rate": "1e3/s" } }, "value_size": "2KB",
+      "keys": { "uniform": { "count": 1e6 } }, "mix": { "get": "50%", "put": "50 %" } }],
+    "script": [{ "at": "0", "client": "ann", "PUT": { "key": "Off", "value": "Strict" } }],
+    "sweep": { "axes": [{ "name": "repair", "path": "Cluster.Read_Repair", "values": [true, "Off"] }] } }"#;
+
+#[test]
+fn other_spellings_give_the_settings_of_the_clean_scenario() {
+    let settings = |text: &str, set| {
+        load_text(text, set).settings.iter().map(|setting| setting.spec.single(1)).collect::<Vec<_>>()
+    };
+    assert_eq!(settings(TYPED, &[]), settings(CLEAN, &[]));
+    let clean = [
+        ("cluster.replication.w", "3"),
+        ("network.fifo", "true"),
+        ("cluster.hints", "on"),
+        ("network.loss", "0.5"),
+        ("seed", "1000"),
+    ];
+    let typed = [
+        ("Cluster.Replication.W", "+3"),
+        ("network.fifo", "True"),
+        ("cluster.hints", "TRUE"),
+        ("network.loss", ".5"),
+        ("seed", "1_000"),
+    ];
+    assert_eq!(settings(TYPED, &typed), settings(CLEAN, &clean));
+}
+
+#[test]
+fn a_bound_may_be_a_percentage() {
+    let scenario = r#"{ "version": 1, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "name": "u",
+        "arrival": { "open": { "rate": "20/s" } }, "mix": { "get": 1 } }], "expect": [{ "metric": "Get.Success", "at_least": "99.9%" }] }"#;
+    let folder = folder(&[("x.json", scenario)]);
+    folder.exits("run x.json", 0, &[]);
+    folder.exits("run x.json --force --set network.loss=60%", 1, &[]);
+}
+
+#[test]
+fn a_scenario_is_read_in_any_encoding() {
+    let folder = folder(&[]);
+    folder
+        .write("wide.json", format!("\u{feff}{TYPED}").encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>());
+    folder.write("ansi.json", TYPED.chars().map(|c| c as u8).collect::<Vec<u8>>());
+    folder.write("mac.JSONC", format!("// a note\n{TYPED}").replace('\n', "\r"));
+    folder.exits("validate wide.json mac.JSONC", 0, &[]);
+    folder.exits("validate ansi.json", 0, &["line 3 is not UTF-8, so the file is read as Windows-1252"]);
+}
+
+#[test]
+fn what_has_two_readings_is_refused_with_both() {
+    let folder = folder(&[("x.json", CLEAN)]);
+    for (option, readings) in [
+        ("--max-memory 7G", r#""7GB" or "7GiB""#),
+        ("--max-memory 700mb", r#""700MB" or "700Mbit""#),
+        ("--set duration=5m", r#""5ms" or "5min""#),
+        ("--set duration=1,500s", r#""1500s" or "1.5s""#),
+        ("--set cluster.replication.n=1,500", "1500 or 1.5"),
+    ] {
+        folder.refused(&format!("validate x.json {option}"), 2, &format!("is ambiguous; write {readings}"));
+    }
+    folder.exits("validate x.json --max-memory 1TB", 0, &[]);
+    folder.exits("predict quickstart --trials 1e2 --seed 1_000", 0, &[]);
+}
+
+#[test]
+fn other_formats_are_called_by_their_names() {
+    for (text, cause) in [
+        ("# a scenario\nversion: 1\ncluster:\n  nodes: 3\n", "this looks like YAML"),
+        ("version = 1\n[cluster]\nnodes = 3\n", "this looks like TOML"),
+        ("[cluster]\nnodes = 3\n", "this looks like TOML"),
+        ("{ “version”: 1 }", "straight double quotes"),
+        ("{'version': 1}", "straight double quotes"),
+    ] {
+        let said = load(&Memory::new("x.json", text), &[]).expect_err(text).to_string();
+        assert!(said.contains(cause), "{said}");
+    }
+}
+
+#[test]
+fn the_schema_takes_null_for_a_field_exactly_if_it_may_be_left_out() {
+    let schema: Json = serde_json::from_str(&dynamo_sim::schema()).expect("it is JSON");
+    let takes_null = |of: &Json| of["anyOf"][1] == json!({ "type": "null" });
+    let fields = &schema["$defs"]["Spec"]["properties"];
+    assert!(takes_null(&fields["script"]["anyOf"][0]["items"]) && fields["seed"]["default"] == 1);
+    for (name, field) in fields.as_object().expect("it has fields") {
+        let mut scenario = json!({ "version": 1, "cluster": { "nodes": 3 } });
+        scenario[name] = Json::Null;
+        assert_eq!(takes_null(field), load(&Memory::new("x.json", &scenario.to_string()), &[]).is_ok(), "{name}");
+    }
+}

@@ -1,0 +1,48 @@
+//! Users' text stays text in terminals, spreadsheets, commands and file names.
+
+use crate::common::{folder, printed};
+
+/// Its expectation fails in every setting.
+const LABELLED: &str = r#"{ "version": 1, "duration": "200ms", "cluster": { "nodes": 3 },
+    "clients": [{ "name": "u", "arrival": { "open": { "rate": "100/s" } } }],
+    "expect": [{ "metric": "ops.success", "below": 0 }],
+    "sweep": { "axes": [{ "name": "case", "points": [{ "label": "-hints", "set": { "cluster.hints": "off" } },
+      { "label": "+repair", "set": {} }, { "label": "a\u001b[2J\u009b", "set": {} }] }] } }"#;
+
+#[test]
+fn labels_and_keys_cannot_control_a_terminal() {
+    let history = "0 :invoke :write [\"\u{1b}[2J\" a\u{1b}b]\n0 :ok :write [\"\u{1b}[2J\" a\u{1b}b]\n";
+    let folder = folder(&[("x.json", LABELLED), ("h.txt", history), ("bad.txt", "0 :invoke :\u{1b}x 1")]);
+    for command in ["check x.json --as-is --seeds 9", "run x.json", "trace x.json", "history h.txt bad.txt"] {
+        let shown = printed(&folder.run(command));
+        assert!(shown.contains("\\u{1b}") && !shown.contains(['\u{1b}', '\u{9b}']), "{command}: {shown:?}");
+    }
+}
+
+#[test]
+fn a_label_is_no_formula() {
+    let folder = folder(&[("x.json", LABELLED)]);
+    folder.exits("run x.json -o out", 1, &[]);
+    let labels: Vec<String> = folder.table("out/summary.csv").iter().map(|row| row["case"].clone()).collect();
+    assert_eq!(labels[..2], ["'-hints", "'+repair"]);
+}
+
+#[test]
+fn the_command_for_a_file_that_begins_with_a_dash_works() {
+    let folder = folder(&[("-x.json", LABELLED)]);
+    let shown = folder.exits("check --as-is --seeds 1 -- -x.json", 1, &[]);
+    let command = "check ./-x.json --as-is --seeds 1..1";
+    assert!(shown.contains(command), "{shown}");
+    folder.exits(command, 1, &[]);
+}
+
+#[test]
+fn two_files_get_two_directories() {
+    const SMALL: &str = r#"{ "version": 1, "cluster": { "nodes": 3 } }"#;
+    let folder = folder(&[]);
+    for (file, directory) in [("Über.json", "Über"), ("2026-05 run.json", "2026-05 run"), ("...json", "scenario")] {
+        folder.write(file, SMALL);
+        assert!(crate::common::run(&["run", file], folder.path()).status.success());
+        assert!(folder.join(&format!("results/{directory}/run-1/summary.json")).is_file(), "{file}");
+    }
+}

@@ -174,7 +174,7 @@ pub(super) fn likely_columns(headings: &[Heading], first: &Row<'_>, dimension: D
         let has_unit = heading.unit_of(dimension) != Unit::Unknown || has_own_unit;
         let is_position = POSITIONS.contains(&&*heading.name) && !heading.is_bare_unit();
         let is_named = heading.is_named_for(dimension);
-        let is_number = is_numeric(cell) || is_missing(cell) && (is_named || has_unit);
+        let is_number = is_numeric(cell) || has_unit || is_missing(cell) && is_named;
         // A named column without a unit is an error, which is better than taking the timestamps next to it.
         let is_other = heading.unit.is_some() && !has_unit;
         (is_number && !is_other && (has_unit || !is_position)).then_some((

@@ -136,7 +136,7 @@ fn a_load_is_no_choice_to_dominate() {
     let answer = sweep.answer().expect("there is a bound");
     assert_eq!(
         (sweep.frontier(), &answer.statement[..], answer.best.len()),
-        (None, "1 of 2 settings meets the bound", 0)
+        (None, "get.latency.p50 < 4 ms is met up to 1000/s; undecided at 4500/s", 0)
     );
     let both = swept(&scenario.axis("nodes", "cluster.nodes", [6, 12]).expect("it is a field"));
     let found = frontier(&both);

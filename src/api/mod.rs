@@ -32,6 +32,7 @@ mod writer;
 pub use crate::campaign::answer::{Answer, Bound, BoundFit, Fit, SettingFit};
 pub use crate::campaign::frontier::{DominatedSetting, Frontier, TradeOff};
 pub use crate::campaign::harms::{Harm, HarmKind};
+pub use crate::campaign::load_limit::LoadLimit;
 pub use crate::campaign::precision::{LatencyEstimate, Precision, SettingPrecision};
 pub use crate::check::Property;
 pub use crate::history::Format as HistoryFormat;

@@ -5,6 +5,7 @@ use super::axes::Contender;
 use super::bounds::Requirement;
 use super::evidence::{Evidence, Latencies, Questions};
 use super::harms::{Harm, harms};
+use super::load_limit::add_load_limits;
 use super::precision::{Precision, SettingPrecision};
 use super::sampling::Sampling;
 
@@ -38,7 +39,8 @@ impl Advice {
     ) -> Advice {
         let (Questions { requirements, rank_by, .. }, settings) = (questions, &evidence.settings);
         let has_bounds = requirements.iter().any(|one| one.query().is_some());
-        let has_several = settings.len() > 1 && settings.iter().any(|samples| samples.len() > 1);
+        let is_curve = contenders.iter().any(|contender| contender.load_point.is_some());
+        let has_several = settings.len() > 1 && (is_curve || settings.iter().any(|samples| samples.len() > 1));
         let looks = match sampling {
             Sampling::Choice => Some(sampling.looks(budget)),
             _ => (has_bounds && has_several || rank_by.is_some()).then(Vec::new),
@@ -52,7 +54,8 @@ impl Advice {
             }
             _ => None,
         };
-        let (answer, latencies) = (looks.map(answer), Latencies::of(settings));
+        let answer = looks.map(answer).map(|answer| add_load_limits(answer, &contenders));
+        let latencies = Latencies::of(settings);
         Advice {
             contenders,
             latencies,

@@ -11,6 +11,7 @@ use super::bounds::{Look, Reading, Requirement, subject};
 use super::estimate::{SEEDS_MIN, TAIL, mean_and_error};
 use super::evidence::{Evidence, Sample};
 use super::harms::unseen;
+use super::load_limit::LoadLimit;
 use super::wording::{beside, count, counted, limit, list, share};
 use crate::check::evaluate::median;
 use crate::check::expectation::Query;
@@ -34,6 +35,8 @@ pub struct Answer {
     pub settings: Vec<SettingFit>,
     /// How sure the verdicts are.
     pub notes: Vec<String>,
+    /// In a sweep over load, between which loads the bounds break.
+    pub load_limits: Vec<LoadLimit>,
 }
 
 /// The verdict on one setting.
@@ -138,6 +141,7 @@ impl<'a> Trial<'a> {
             bounds: self.requirements.iter().map(|requirement| requirement.bound.clone()).collect(),
             settings,
             notes: notes(quiet_seeds, rank_by.filter(|_| ranking.by.is_none())),
+            load_limits: Vec::new(),
         };
         answer.statement = self.statement(&answer, &ranking, loads.len() > 1);
         answer

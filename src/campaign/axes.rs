@@ -1,6 +1,7 @@
 //! What the axes of a sweep mean for a comparison: which settings compete, and what they are called.
 
 use super::Replication;
+use super::load_limit::{LoadPoint, load_axis};
 use super::promise::Promise;
 use crate::scenario::spec::Axis;
 use crate::scenario::{Loaded, build};
@@ -67,7 +68,7 @@ impl AxisRole {
 }
 
 /// A setting as it competes with others.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Debug, Default)]
 pub struct Contender {
     /// `N=3 R=1 W=2`, and `axis=value` for other axes.
     pub name: String,
@@ -78,6 +79,8 @@ pub struct Contender {
     pub conditions: String,
     /// One for each group of clients.
     pub promises: Vec<Promise>,
+    /// Its place on a numeric axis of load.
+    pub load_point: Option<LoadPoint>,
 }
 
 impl Contender {
@@ -101,6 +104,7 @@ impl Contender {
                 Role::Other => varies_replication,
             }),
             promises,
+            load_point: None,
         }
     }
 
@@ -109,12 +113,14 @@ impl Contender {
     /// # Errors
     /// What makes no run although no rule forbids it.
     pub fn all(loaded: &Loaded, seed: u64) -> Result<Vec<Contender>, String> {
-        let roles = AxisRole::all(&loaded.base.sweep.axes);
+        let axes = &loaded.base.sweep.axes;
+        let (roles, load) = (AxisRole::all(axes), load_axis(axes));
         let settings = loaded.settings.iter().map(|setting| {
             let config =
                 build::run_config(&setting.spec, seed, &loaded.files).map_err(|wrong| wrong.join("\n"))?.config;
             let labels: Vec<String> = setting.values.iter().map(|value| value.value.label()).collect();
-            Ok(Contender::new(&roles, &labels, Replication::of(&config), Promise::of_clients(&config)))
+            let contender = Contender::new(&roles, &labels, Replication::of(&config), Promise::of_clients(&config));
+            Ok(Contender { load_point: load.and_then(|load| LoadPoint::of(axes, &labels, load)), ..contender })
         });
         settings.collect()
     }

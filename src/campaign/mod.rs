@@ -37,6 +37,7 @@ pub mod fold;
 pub mod frontier;
 pub mod harms;
 pub mod ladder;
+pub mod load_limit;
 pub mod nines;
 mod outlook;
 pub mod play;

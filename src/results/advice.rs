@@ -7,6 +7,7 @@ use crate::campaign::answer::{Answer, Bound, BoundFit, Fit, SettingFit};
 use crate::campaign::evidence::{ALL, BEFORE};
 use crate::campaign::frontier::{DominatedSetting, Frontier, TradeOff};
 use crate::campaign::harms::{Harm, HarmKind};
+use crate::campaign::load_limit::LoadLimit;
 use crate::campaign::precision::{LatencyEstimate, Precision, SettingPrecision};
 use crate::campaign::wording::significant;
 
@@ -88,11 +89,14 @@ fn answer_json(answer: &Answer) -> Json {
             "bounds": one.bounds.iter().map(verdict).collect::<Json>(),
         })
     };
+    let limit =
+        |one: &LoadLimit| json!({ "bound": one.bound, "within": one.within, "beyond": one.beyond, "text": one.text });
     json!({
         "statement": answer.statement, "best": answer.best, "order": answer.order,
         "bounds": answer.bounds.iter().map(bound).collect::<Json>(),
         "settings": answer.settings.iter().map(setting).collect::<Json>(),
         "notes": answer.notes,
+        "load_limits": answer.load_limits.iter().map(limit).collect::<Json>(),
     })
 }
 
@@ -195,6 +199,10 @@ pub fn answer(summary: &Json) -> Option<Answer> {
             bounds: list(&json["bounds"], verdict)?,
         })
     };
+    let limit = |json: &Json| {
+        let (within, beyond) = (whole(&json["within"]), whole(&json["beyond"]));
+        Some(LoadLimit { bound: whole(&json["bound"])?, within, beyond, text: text(&json["text"])? })
+    };
     let json = summary.get("answer")?;
     Some(Answer {
         statement: text(&json["statement"])?,
@@ -203,6 +211,7 @@ pub fn answer(summary: &Json) -> Option<Answer> {
         bounds: list(&json["bounds"], bound)?,
         settings: list(&json["settings"], setting)?,
         notes: list(&json["notes"], text)?,
+        load_limits: list(&json["load_limits"], limit).unwrap_or_default(),
     })
 }
 

@@ -5,6 +5,7 @@ use std::io::Write;
 
 use serde_json::{Map, Value as Json, json};
 
+use crate::campaign::axes::Role;
 use crate::campaign::fold::{Aggregate, Numbers, headline};
 use crate::campaign::statistics::{level, middle, neighbours, paired};
 use crate::campaign::{Campaign, Replication, Results};
@@ -103,6 +104,9 @@ impl Sweep<'_> {
             if let Some(unit) = AxisUnit::of(&points).filter(|unit| *unit != AxisUnit::None) {
                 json["unit"] = json!(unit.name());
                 json["numbers"] = points.iter().map(|label| unit.number(label)).collect();
+            }
+            if Role::of(axis) == Role::Load {
+                json["load"] = json!(true);
             }
             json
         });

@@ -17,6 +17,9 @@ const GLUE: &str = "\u{1}";
 /// The statement, then the settings by verdict.
 pub(super) fn answer(out: &mut String, answer: &Answer, width: usize) {
     paragraph(out, "  ", 2, &answer.statement, width, BOLD);
+    for limit in answer.load_limits.iter().filter(|limit| limit.text != answer.statement).take(SHOWN) {
+        paragraph(out, &format!("  {GREEN}▸{RESET} "), 4, &limit.text, width, "");
+    }
     let bounds: Vec<String> = answer.bounds.iter().map(|bound| bound.text.replace(' ', GLUE)).collect();
     glued(out, "  ", 2, &bounds.join("; "), width);
     out.push('\n');

@@ -1,0 +1,173 @@
+//! Between which loads a bound breaks, in a sweep over load.
+
+use std::collections::BTreeMap;
+
+use super::answer::{Answer, Bound, BoundFit, Fit};
+use super::axes::{Contender, Role};
+use super::wording::list;
+use crate::kernel::sort;
+use crate::scenario::quantity::AxisUnit;
+use crate::scenario::spec::Axis;
+use crate::scenario::sweep::points_of;
+
+/// Where one bound breaks as the load grows, with all other axes fixed.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct LoadLimit {
+    /// The place of the bound in [`Answer::bounds`].
+    pub bound: usize,
+    /// The setting with the highest load that meets it, below `beyond`.
+    pub within: Option<usize>,
+    /// The setting with the lowest load that breaks it.
+    pub beyond: Option<usize>,
+    /// The same as a sentence.
+    pub text: String,
+}
+
+/// The place of a setting on the axis of load.
+#[derive(Clone, PartialEq, Debug)]
+pub struct LoadPoint {
+    load: f64,
+    /// `2500/s`, or `clients=8` for a plain number.
+    label: String,
+    /// Its values on the other axes.
+    line: String,
+}
+
+/// The place of the axis of load: of those that are numeric, the one with the most values.
+pub fn load_axis(axes: &[Axis]) -> Option<(usize, AxisUnit)> {
+    let numeric = axes.iter().enumerate().filter(|(_, axis)| Role::of(axis) == Role::Load).filter_map(|(at, axis)| {
+        let labels: Vec<String> = points_of(axis).iter().map(|point| point.label()).collect();
+        Some((labels.len(), at, AxisUnit::of(&labels)?))
+    });
+    numeric.filter(|(count, ..)| *count > 1).max_by_key(|(count, ..)| *count).map(|(_, at, unit)| (at, unit))
+}
+
+impl LoadPoint {
+    /// Of the setting with these labels, one for each axis, on the [`load_axis`].
+    pub fn of(axes: &[Axis], labels: &[String], (at, unit): (usize, AxisUnit)) -> Option<LoadPoint> {
+        let named = |at: usize| format!("{}={}", axes[at].name, labels[at]);
+        let others = (0..labels.len()).filter(|other| *other != at);
+        Some(LoadPoint {
+            load: unit.number(labels.get(at)?)?,
+            label: if unit == AxisUnit::PerSecond { labels[at].clone() } else { named(at) },
+            line: others.map(named).collect::<Vec<_>>().join(" "),
+        })
+    }
+}
+
+/// A setting with its verdicts.
+struct Step<'a> {
+    setting: usize,
+    point: &'a LoadPoint,
+    fits: &'a [BoundFit],
+}
+
+/// Adds the limits to an answer. If only the load varies, the lowest of them is its statement.
+pub fn add_load_limits(mut answer: Answer, contenders: &[Contender]) -> Answer {
+    answer.load_limits = load_limits(&answer, contenders);
+    let is_alone = |one: &Contender| one.load_point.as_ref().is_some_and(|point| point.line.is_empty());
+    if let Some(lowest) = answer.load_limits.first().filter(|_| contenders.iter().all(is_alone)) {
+        answer.statement.clone_from(&lowest.text);
+    }
+    answer
+}
+
+/// The limits of all bounds, the lowest first; with other axes, the lowest for each of their combinations.
+fn load_limits(answer: &Answer, contenders: &[Contender]) -> Vec<LoadLimit> {
+    let mut lines: BTreeMap<&str, Vec<Step<'_>>> = BTreeMap::new();
+    for fit in &answer.settings {
+        let Some(point) = &contenders[fit.setting].load_point else { continue };
+        lines.entry(&point.line).or_default().push(Step { setting: fit.setting, point, fits: &fit.bounds });
+    }
+    let mut lines: Vec<Vec<Step<'_>>> = lines.into_values().collect();
+    sort::by_key(&mut lines, |steps| steps.iter().map(|step| step.setting).min());
+    let (has_several, mut limits) = (lines.len() > 1, Vec::new());
+    for mut steps in lines {
+        sort::by(&mut steps, |a, b| a.point.load.total_cmp(&b.point.load));
+        let mut own: Vec<LoadLimit> =
+            answer.bounds.iter().enumerate().filter_map(|(at, bound)| limit(&steps, at, bound)).collect();
+        let place = |setting: Option<usize>| steps.iter().position(|step| Some(step.setting) == setting);
+        sort::by_key(&mut own, |limit| (place(limit.beyond).unwrap_or(usize::MAX), place(limit.within)));
+        if has_several {
+            own.truncate(1);
+            own.iter_mut().for_each(|limit| limit.text = format!("{}: {}", steps[0].point.line, limit.text));
+        }
+        limits.extend(own);
+    }
+    limits
+}
+
+/// `None` if no load has a verdict or a value.
+fn limit(steps: &[Step<'_>], at: usize, bound: &Bound) -> Option<LoadLimit> {
+    // With too few seeds for any verdict, the values alone tell where to look.
+    let is_guess = steps.iter().all(|step| step.fits[at].fit == Fit::Undecided);
+    let fit = |step: &Step<'_>| match step.fits[at].value.zip(bound.limit).filter(|_| is_guess) {
+        Some((value, limit)) if value != limit && (value > limit) == bound.is_upper => Fit::Fails,
+        Some(_) => Fit::Meets,
+        None => step.fits[at].fit,
+    };
+    let beyond = steps.iter().position(|step| fit(step) == Fit::Fails);
+    let (below, above) = steps.split_at(beyond.unwrap_or(steps.len()));
+    let within = below.iter().rposition(|step| fit(step) == Fit::Meets);
+    let label = |at: usize| steps[at].point.label.as_str();
+    let labels = |steps: &[Step<'_>], wanted: Fit| {
+        list(steps.iter().filter(|step| fit(step) == wanted).map(|step| step.point.label.as_str()), 4)
+    };
+    let verdict = match (within, beyond) {
+        (None, None) => return None,
+        _ if above.iter().any(|step| fit(step) == Fit::Meets) => {
+            format!("is met only at {}", labels(steps, Fit::Meets))
+        }
+        (Some(within), Some(beyond)) => format!("breaks between {} and {}", label(within), label(beyond)),
+        (Some(within), None) if within + 1 == steps.len() => {
+            format!("is met up to the highest load, {}", label(within))
+        }
+        (Some(within), None) => format!("is met up to {}", label(within)),
+        (None, Some(0)) => format!("is violated even at the lowest load, {}", label(0)),
+        (None, Some(beyond)) => format!("is violated from {}", label(beyond)),
+    };
+    let doubt = match labels(&below[within.map_or(0, |within| within + 1)..], Fit::Undecided) {
+        _ if is_guess => " so far; more seeds are needed for a verdict".into(),
+        open if open.is_empty() => open,
+        open => format!("; undecided at {open}"),
+    };
+    let [within, beyond] = [within, beyond].map(|at| Some(steps[at?].setting));
+    Some(LoadLimit { bound: at, within, beyond, text: format!("{} {verdict}{doubt}", bound.text) })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use Fit::{Fails, Meets, Undecided};
+
+    /// What is said of a bound of 20 at loads of 1/s, 2/s and so on.
+    fn said(verdicts: &[(Fit, f64)]) -> Option<String> {
+        let fit = |(fit, value): &(Fit, f64)| {
+            [BoundFit { fit: *fit, value: Some(*value), low: None, high: None, violated_runs: 0, note: String::new() }]
+        };
+        let point = |load: usize| LoadPoint { load: load as f64, label: format!("{load}/s"), line: String::new() };
+        let (fits, points): (Vec<_>, Vec<_>) = verdicts.iter().map(fit).zip((1..).map(point)).unzip();
+        let steps = (0..fits.len()).map(|setting| Step { setting, point: &points[setting], fits: &fits[setting] });
+        let bound =
+            Bound { text: "b".into(), expectation: 0, metric: None, window: None, limit: Some(20.0), is_upper: true };
+        limit(&steps.collect::<Vec<_>>(), 0, &bound).map(|limit| limit.text)
+    }
+
+    #[test]
+    fn the_sentence_says_only_what_the_verdicts_show() {
+        let (met, open, broken) = ((Meets, 10.0), (Undecided, 21.0), (Fails, 30.0));
+        for (verdicts, text) in [
+            (&[met, met, broken, broken][..], "b breaks between 2/s and 3/s"),
+            (&[met, open, broken], "b breaks between 1/s and 3/s; undecided at 2/s"),
+            (&[met, met], "b is met up to the highest load, 2/s"),
+            (&[met, open], "b is met up to 1/s; undecided at 2/s"),
+            (&[broken, broken], "b is violated even at the lowest load, 1/s"),
+            (&[open, broken], "b is violated from 2/s; undecided at 1/s"),
+            (&[broken, met, broken], "b is met only at 2/s"),
+            (&[(Undecided, 19.0), open], "b breaks between 1/s and 2/s so far; more seeds are needed for a verdict"),
+        ] {
+            assert_eq!(said(verdicts).as_deref(), Some(text));
+        }
+    }
+}

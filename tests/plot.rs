@@ -36,8 +36,19 @@ fn program_name() -> String {
 /// Three settings of N, R and W: the first is fast and stale, the second slower and fresh, the third is beaten.
 fn sweep(directory: &Path) {
     let setting = |number: u64, [n, r, w]: [u64; 3]| json!({ "setting": number, "n": n, "r": r, "w": w, "nodes": 5 });
+    let harm = |setting: u64, kind: &str, total: u64, runs_with: u64, [low, high]: [f64; 2]| {
+        json!({ "setting": setting, "kind": kind, "total": total, "operations": 1000, "runs_with": runs_with, "runs": 6,
+            "fraction": total as f64 / 1e3, "low": low, "high": high })
+    };
+    let harms = [
+        harm(0, "stale_reads", 10, 6, [0.008, 0.02]),
+        harm(0, "failed_operations", 0, 0, [0.0, 0.459]),
+        harm(1, "stale_reads", 2, 1, [0.0001, 0.01]),
+        harm(1, "failed_operations", 250, 6, [0.125, 0.5]),
+        harm(2, "stale_reads", 0, 0, [0.0, 0.459]),
+    ];
     let summary = json!({
-        "format": 1, "scenario": "small",
+        "format": 1, "scenario": "small", "harms": harms,
         "axes": [{ "name": "n" }, { "name": "r" }, { "name": "w" }],
         "settings": [setting(0, [3, 1, 1]), setting(1, [3, 2, 2]), setting(2, [3, 3, 3])],
         "expect": [{ "text": "ops.rate above 1" }],
@@ -160,7 +171,10 @@ fn the_trade_off_has_a_point_a_setting_with_its_intervals() {
     assert!(figure.about.contains("small: 3 settings, seeds 1–6") && figure.about.ends_with("Labels are N/R/W."));
     // N does not vary: R has the colours.
     let [stairs, first, second, third] = &figure.panels[0].series[..] else { panic!("{:?}", figure.panels[0].series) };
-    assert_eq!((stairs.mark, places(stairs)), (Mark::Dashed, vec![(10.0, 0.01), (30.0, 0.01), (30.0, 0.0)]));
+    assert_eq!(
+        (stairs.mark, places(stairs)),
+        (Mark::Dashed, vec![(10.0, 0.01), (30.0, 0.01), (30.0, 0.002), (90.0, 0.002), (90.0, 0.0)])
+    );
     let drawn = |series: &Series| (series.name.clone(), series.color, series.pale, series.points.clone());
     let point = |setting, x, y, x_interval, y_interval, label: &str| Point {
         x,
@@ -172,7 +186,8 @@ fn the_trade_off_has_a_point_a_setting_with_its_intervals() {
     };
     let fast = point(0, 10.0, 0.01, Some((9.0, 12.0)), Some((0.008, 0.02)), "3/1/1");
     assert_eq!(drawn(first), ("r=1".into(), 0, false, vec![fast]));
-    assert_eq!(drawn(second), ("r=2".into(), 1, false, vec![point(1, 30.0, 0.0, None, Some((0.0, 0.001)), "3/2/2")]));
+    let rare = point(1, 30.0, 0.002, None, Some((0.0001, 0.01)), "3/2/2");
+    assert_eq!(drawn(second), ("r=2".into(), 1, false, vec![rare]), "its median is 0");
     assert_eq!(drawn(third), ("r=3".into(), 2, true, vec![point(2, 90.0, 0.0, None, None, "3/3/3")]), "it is beaten");
 }
 
@@ -270,6 +285,18 @@ fn the_timeline_has_gaps_where_there_is_no_value_and_shades_where_there_is_a_fau
 }
 
 #[test]
+fn the_timeline_leaves_out_the_idle_end_of_a_run() {
+    let scenario = r#"{ "version": 1, "duration": "3s", "settle": "20s", "cluster": { "nodes": 3 },
+      "clients": [ { "name": "users", "arrival": { "open": { "rate": "100/s" } } } ], "measure": { "bucket": "1s" } }"#;
+    let directory = folder(&[("s.json", scenario)]);
+    directory.ok("run s.json --out out");
+    let figures = figures::all(&Results::read(&directory.join("out")).expect("it was written"));
+    let figure = named(&figures, "timeline");
+    assert_eq!(figure.x.most, Some(4.0));
+    assert_eq!(figure.notes[0], "Not drawn: the idle end of the run, up to 23 s.");
+}
+
+#[test]
 fn the_load_of_nodes_has_a_bar_each_and_the_mean() {
     let (_, figures) = of(run);
     let figure = named(&figures, "load");
@@ -282,7 +309,7 @@ fn the_load_of_nodes_has_a_bar_each_and_the_mean() {
 }
 
 #[test]
-fn the_trade_off_also_shows_what_fails_during_a_fault() {
+fn the_trade_off_also_shows_failed_operations() {
     let (_, figures) = of(sweep);
     let panels = &named(&figures, "trade-off-get").panels;
     let failing: Vec<&Point> = panels[1].series.iter().flat_map(|series| &series.points).collect();
@@ -380,12 +407,15 @@ fn figures_go_beside_the_results_and_are_named() {
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
     let listed = text(&output.stdout);
     let lines: Vec<&str> = listed.lines().collect();
-    assert_eq!(lines.len(), 9);
+    assert_eq!(lines.len(), 12);
     assert_eq!(lines[0], "small/figures/run-7-timeline.svg");
-    assert_eq!(lines[3], "small/figures/trade-off-get.svg");
+    assert_eq!(lines[3], "small/figures/scorecard.svg");
     assert!(lines.iter().all(|line| directory.path().join(line).is_file()));
     let said = text(&output.stderr);
-    assert!(said.contains("small/sweep: no data for lost-writes, latency-put, latency-update, balance"), "{said}");
+    assert!(
+        said.contains("small/sweep: no data for throughput-latency, lost-writes, latency-put, latency-update, balance"),
+        "{said}"
+    );
     let again = common::run(&["plot", "small/sweep", "--figure", "visibility", "-o", "out"], directory.path());
     assert_eq!(text(&again.stdout), "out/visibility.svg\nout/visibility.png\n");
     let read = |path: &str| fs::read(directory.path().join(path)).expect("it is there");
@@ -490,7 +520,7 @@ fn bad_results_are_refused_with_their_place() {
         ("no sweep", |_| {}, &["r", "--y", "stale.fraction", "--x", "r"], 2, "need results of a sweep"),
         ("no length", |_| {}, &["s", "--width", "84"], 2, "like 84mm"),
         ("too narrow", |_| {}, &["s", "--width", "10mm"], 2, "from 50mm"),
-        ("too low", |_| {}, &["s", "--height", "1cm"], 2, "--height: trade-off-get needs"),
+        ("too low", |_| {}, &["s", "--height", "1cm"], 2, "--height: scorecard needs"),
         ("two of a name", |at| sweep(&at.join("t")), &["s", "t", "-o", "out"], 2, "would both be"),
         ("no place", |at| fs::write(at.join("out"), "").unwrap(), &["r", "-o", "out"], 4, "out"),
     ];

@@ -3,6 +3,7 @@
 //! `cargo test judge::` runs the tests of one file.
 
 mod advice;
+mod advice_figures;
 mod bad_input;
 mod chance;
 mod check;

@@ -55,10 +55,10 @@ pub fn fitting(text: &str, size: f64, most: f64) -> String {
     String::new()
 }
 
-/// The text in lines of a width, broken between words.
+/// The text in lines of a width, broken between words but not at a no-break space.
 pub fn wrapped(text: &str, size: f64, most: f64) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
-    for word in text.split_whitespace() {
+    for word in text.split_ascii_whitespace() {
         match lines.last_mut() {
             Some(line) if width(&format!("{line} {word}"), size) <= most => {
                 line.push(' ');
@@ -85,7 +85,7 @@ mod tests {
     #[test]
     fn every_letter_of_a_figure_is_in_the_font() {
         let font = font();
-        for c in "aZ09 <>…–×≤≥µλσ²₂→∞%/()[]{}#@é".chars() {
+        for c in "aZ09 \u{a0}<>…–×≤≥µλσ²₂→∞%/()[]{}#@é".chars() {
             assert_ne!(font.glyph_id(c), GlyphId(0), "{c}");
         }
     }

@@ -25,7 +25,7 @@ pub fn table(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
     let (left, right) = (layout.frame.margin, layout.size.0 - layout.frame.margin);
     let (first, last) = (layout.edges[0], layout.edges[layout.edges.len() - 1]);
     for (key, (x, wide)) in card.keys.iter().zip(&layout.keys) {
-        canvas.text(&fitting(key, TEXT, *wide), (*x, first - 8.0), Align::Left, TEXT, BLACK);
+        canvas.text(&fitting(key, TEXT, *wide), (*x, first - 10.0), Align::Left, TEXT, BLACK);
     }
     for place in &layout.columns {
         let mut y = layout.top - 4.0;
@@ -64,10 +64,10 @@ fn row(card: &Scorecard, row: &Row, layout: &Layout, (top, bottom): (f64, f64), 
     }
     for ((cell, column), place) in row.cells.iter().zip(&card.columns).zip(&layout.columns) {
         let verdict = if is_pale { Verdict::Dominated } else { cell.verdict };
-        let band = if layout.is_stacked { (base + 2.5, base + 6.5) } else { (base - 10.0, base + 1.6) };
+        let band = if layout.is_stacked { (base + 3.5, base + 7.5) } else { (base - 10.0, base + 1.6) };
         bar(cell, verdict, column, place, band, canvas);
         // Below a number the line of a bound would strike it through.
-        let (from, to) = if layout.is_stacked { (band.0 - 1.5, band.1 + 1.5) } else { (top + 1.0, band.1 + 6.0) };
+        let (from, to) = if layout.is_stacked { (band.0 - 1.0, band.1 + 1.5) } else { (top + 1.0, band.1 + 6.0) };
         for x in column.bounds.iter().filter_map(|bound| along(*bound, column, place)) {
             canvas.line(&[(x, from), (x, to)], BLACK, 1.2, if layout.is_stacked { WHOLE } else { (3, 2) });
         }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value as Json;
 
+use super::settings::{Setting, Settings};
 use crate::measure::number::plain;
 use crate::plot::figure::{Axis, Form, Mark, Point, Scale, Series};
 use crate::results::reader::{Row, RunFiles};
@@ -63,9 +64,12 @@ pub fn finite(row: &Row<'_>, column: &str) -> Option<f64> {
     row.number(column).filter(|value| value.is_finite())
 }
 
+/// A value with its interval, if it has one.
+pub type Estimate = (f64, Option<(f64, f64)>);
+
 /// A median and its interval, whose upper end is infinite where some runs never came so far. There is none where both
 /// ends are the median.
-pub fn with_interval(row: &Row<'_>, column: &str) -> Option<(f64, Option<(f64, f64)>)> {
+pub fn with_interval(row: &Row<'_>, column: &str) -> Option<Estimate> {
     let value = finite(row, column)?;
     let ends = (finite(row, &format!("{column}.low")), row.number(&format!("{column}.high")));
     let interval = match ends {
@@ -73,6 +77,25 @@ pub fn with_interval(row: &Row<'_>, column: &str) -> Option<(f64, Option<(f64, f
         _ => None,
     };
     Some((value, interval))
+}
+
+/// The column of the highest percentile of an operation's latency that as many settings have as any other.
+pub fn tail_latency(settings: &Settings, op: &str, window: &str) -> Option<String> {
+    let has = |setting: &Setting, column: &str| setting.medians(window).and_then(|row| finite(row, column)).is_some();
+    let columns = ["p50", "p99", "p999"].map(|quantile| format!("{op}.latency.{quantile}_ms"));
+    let counted = columns.map(|column| (settings.list.iter().filter(|setting| has(setting, &column)).count(), column));
+    counted.into_iter().max_by_key(|(count, _)| *count).filter(|(count, _)| *count > 0).map(|(_, column)| column)
+}
+
+/// A window within a sentence.
+pub fn window_words(window: &str) -> String {
+    match window {
+        "all" => "in the whole run".into(),
+        "before" => "before any fault".into(),
+        "during" => "during faults".into(),
+        "after" => "after the faults".into(),
+        name => format!("during {name:?}"),
+    }
 }
 
 /// An axis over what is there.

@@ -2,8 +2,9 @@
 
 use serde_json::Value as Json;
 
-use super::common::{self, MOST_PANELS, MOST_SERIES, axis, distinct, listed, lower};
+use super::common::{self, Estimate, MOST_PANELS, MOST_SERIES, axis, distinct, listed, lower};
 use super::common::{metric_axis, metric_label, not_drawn, series, value_label, with_interval};
+use super::harms::{kind_of, pooled, zero_note};
 use super::settings::{Setting, Settings};
 use super::units::NumericAxis;
 use crate::kernel::sort;
@@ -79,9 +80,9 @@ impl Horizontal {
         }
     }
 
-    fn place(&self, setting: &Setting) -> Option<(f64, Option<(f64, f64)>)> {
+    fn place(&self, setting: &Setting) -> Option<Estimate> {
         match self {
-            Horizontal::Metric(column) => with_interval(&setting.summary, column),
+            Horizontal::Metric(column) => estimate(setting, column),
             Horizontal::Numbers(axis) => Some((axis.place(setting)?, None)),
             Horizontal::Names(axis, names) => {
                 let at = names.iter().position(|name| name == setting.value(axis))?;
@@ -94,7 +95,7 @@ impl Horizontal {
     /// The point of a setting, unless it has no value.
     fn point(&self, setting: &Setting, y: &str) -> Option<Point> {
         let (x, x_interval) = self.place(setting)?;
-        let (y, y_interval) = with_interval(&setting.summary, y)?;
+        let (y, y_interval) = estimate(setting, y)?;
         Some(Point { x, y, x_interval, y_interval, ..setting.point() })
     }
 
@@ -114,6 +115,24 @@ impl Horizontal {
             Horizontal::Positions(axis) => format!("Size of the metadata: nodes × {axis}"),
         }
     }
+}
+
+/// The median of a metric with its interval. A harm is pooled over the runs instead: as a share, or as the mean of a run.
+fn estimate(setting: &Setting, column: &str) -> Option<Estimate> {
+    let Some(harm) = kind_of(column).and_then(|kind| setting.harm(kind)) else {
+        return with_interval(&setting.summary, column);
+    };
+    let scale = if column.ends_with(".fraction") { 1.0 } else { harm.operations as f64 / harm.runs as f64 };
+    let (value, interval) = pooled(harm);
+    Some((value * scale, interval.map(|(low, high)| (low * scale, high * scale))))
+}
+
+/// What to know about the harms among some columns.
+fn harm_notes(settings: &Settings, columns: &[&str]) -> Vec<String> {
+    let kinds: Vec<_> = columns.iter().filter_map(|column| kind_of(column)).collect();
+    let harms = || settings.list.iter().flat_map(|setting| &setting.harms).filter(|harm| kinds.contains(&harm.kind));
+    let pooled = "Lost writes and stale reads are means over all runs, not medians, with 95 % confidence intervals.";
+    harms().next().map(|_| pooled.to_string()).into_iter().chain(zero_note(harms())).collect()
 }
 
 fn number(text: &str) -> Option<f64> {
@@ -183,6 +202,7 @@ fn figure(settings: &Settings, y: &str, x: &Horizontal, by: Option<&str>) -> Fig
         Horizontal::Metric(column) => column.as_str(),
         _ => x.used(),
     };
+    notes.extend(harm_notes(settings, &[y, place]));
     Figure {
         name: file_name(&format!("{y}-against-{place}")),
         title: format!("{} against {}", metric_label(y), lower(&x.label())),
@@ -223,7 +243,7 @@ fn by_setting(settings: &Settings, metric: &str) -> Option<Figure> {
         if row.number(metric) == Some(f64::INFINITY) {
             never.push(settings.label(setting));
         }
-        if let Some((x, x_interval)) = with_interval(&row, metric) {
+        if let Some((x, x_interval)) = estimate(setting, metric) {
             points.push(Point { x, y: at as f64, x_interval, ..setting.point() });
         }
     }
@@ -236,6 +256,7 @@ fn by_setting(settings: &Settings, metric: &str) -> Option<Figure> {
     if points.iter().any(is_open) {
         notes.push("An interval that reaches the edge is unbounded: some runs never got there.".into());
     }
+    notes.extend(harm_notes(settings, &[metric]));
     Some(Figure {
         name: file_name(metric),
         title: format!("{} by {}", metric_label(metric), settings.of_what()),
@@ -263,13 +284,6 @@ pub fn convergence(settings: &Settings) -> Option<Figure> {
     })
 }
 
-/// Acknowledged writes that are lost, if there are any.
-pub fn lost_writes(settings: &Settings) -> Option<Figure> {
-    const LOST: &str = "lost.writes";
-    let is_any = |row: Row<'_>| row.number(LOST).is_some_and(|lost| lost > 0.0);
-    if settings.files.settings.rows().any(is_any) { by_setting(settings, LOST) } else { None }
-}
-
 /// Balance of the ring against the size of its metadata (Dynamo, Figure 8).
 pub fn balance(settings: &Settings) -> Option<Figure> {
     const BALANCE: &str = "ring.efficiency";
@@ -295,12 +309,20 @@ pub fn of_expectations(settings: &Settings, others: &[Drawing]) -> Vec<Figure> {
     let is_shown = |metric: &str| {
         let is_drawn = |name: &str| others.iter().any(|figure| figure.caption().name.starts_with(name));
         (is_drawn("trade-off") && (metric.starts_with("stale.") || metric.contains("latency.p999")))
+            || (is_drawn("throughput-latency") && metric.contains(".latency."))
+            || (is_drawn("stale-reads") && kind_of(metric).is_some() && metric.starts_with("stale."))
             || (is_drawn("availability") && metric.ends_with(".success"))
             || (is_drawn("lost-writes") && metric == "lost.writes")
             || (is_drawn("balance") && metric == "ring.efficiency")
             || (is_drawn("convergence") && metric == "convergence.time_ms")
     };
-    let is_something = |column: &str| sweep.settings.rows().any(|row| row.number(column).is_some_and(|one| one != 0.0));
+    let is_something = |column: &str| {
+        let is_not_zero = |setting: &Setting| estimate(setting, column).is_some_and(|(value, _)| value != 0.0);
+        settings
+            .list
+            .iter()
+            .any(|setting| is_not_zero(setting) || setting.summary.number(column) == Some(f64::INFINITY))
+    };
     let columns: Vec<String> = words.filter_map(|word| column(&metrics, word)).collect();
     let wanted = columns.iter().map(String::as_str).filter(|column| !is_shown(column) && is_something(column));
     let columns = distinct(wanted);

@@ -3,16 +3,21 @@
 //! A figure that the results have no data for is not built.
 
 mod common;
+mod criteria;
+mod curve;
+mod harms;
 mod latency;
 mod load;
 mod metric;
 pub mod nines;
+mod scorecard;
 mod settings;
 mod timeline;
 mod trade_off;
 mod units;
 mod visibility;
 
+use crate::campaign::harms::HarmKind;
 use crate::plot::Drawing;
 use crate::plot::figure::Figure;
 use crate::results::reader::{Results, RunFiles};
@@ -31,9 +36,13 @@ const OF_RUNS: &[(&str, OfRun)] = &[
 ];
 
 const OF_SWEEPS: &[(&str, OfSweep)] = &[
+    ("throughput-latency", |sweep| curve::curve(sweep).map(Drawing::Chart)),
+    ("scorecard", |sweep| scorecard::scorecard(sweep).map(Drawing::Scorecard)),
     ("trade-off-get", |sweep| trade_off::trade_off(sweep, "get").map(Drawing::Chart)),
     ("trade-off-put", |sweep| trade_off::trade_off(sweep, "put").map(Drawing::Chart)),
-    ("lost-writes", |sweep| metric::lost_writes(sweep).map(Drawing::Chart)),
+    ("lost-writes", |sweep| harms::figure(sweep, HarmKind::LostWrites, "lost-writes").map(Drawing::Scorecard)),
+    ("stale-reads", |sweep| harms::figure(sweep, HarmKind::StaleReads, "stale-reads").map(Drawing::Scorecard)),
+    ("failures", |sweep| harms::figure(sweep, HarmKind::FailedOperations, "failures").map(Drawing::Scorecard)),
     ("availability", |sweep| trade_off::availability(sweep).map(Drawing::Chart)),
     ("latency-get", |sweep| latency::of_sweep(sweep, "get", "r").map(Drawing::Chart)),
     ("latency-put", |sweep| latency::of_sweep(sweep, "put", "w").map(Drawing::Chart)),

@@ -5,6 +5,10 @@ use std::collections::BTreeMap;
 use serde_json::Value as Json;
 
 use super::common::{MOST_NAMES, MOST_SERIES, as_text, axis, distinct, list, shortened, value_label};
+use crate::campaign::answer::{Answer, SettingFit};
+use crate::campaign::axes::CANDIDATES;
+use crate::campaign::frontier::Frontier;
+use crate::campaign::harms::{Harm, HarmKind};
 use crate::campaign::statistics::level;
 use crate::measure::share::percent;
 use crate::plot::apart;
@@ -13,8 +17,6 @@ use crate::results::reader::{Row, SweepFiles, Table};
 
 /// The axes that are N, R and W.
 const QUORUM_AXES: [&str; 3] = ["n", "r", "w"];
-/// The axis that `choose` adds, with labels like `3/1/2`.
-const CHOSEN_AXIS: &str = "nrw";
 
 /// One setting of a sweep.
 pub struct Setting<'a> {
@@ -29,7 +31,15 @@ pub struct Setting<'a> {
     pub windows: Vec<Row<'a>>,
     pub latency: Vec<Row<'a>>,
     pub staleness: Vec<Row<'a>>,
-    pub runs: Vec<Row<'a>>,
+    pub harms: Vec<Harm>,
+    /// Its verdicts, if the sweep has bounds.
+    pub fit: Option<SettingFit>,
+    /// Its place in the answer: those that meet all bounds come first.
+    pub rank: usize,
+    /// Whether it is the setting to take.
+    pub is_answer: bool,
+    /// A setting that dominates it.
+    pub dominated_by: Option<usize>,
 }
 
 impl<'a> Setting<'a> {
@@ -41,6 +51,10 @@ impl<'a> Setting<'a> {
     /// The value on an axis; empty if there is no such axis.
     pub fn value(&self, axis: &str) -> &'a str {
         self.values.iter().find(|(name, _)| name == axis).map_or("", |(_, value)| value)
+    }
+
+    pub fn harm(&self, kind: HarmKind) -> Option<&Harm> {
+        self.harms.iter().find(|harm| harm.kind == kind)
     }
 
     /// Its medians in a window; `all` is the whole run.
@@ -64,6 +78,8 @@ pub struct Settings<'a> {
     pub are_quorums: bool,
     /// The fewest and the most seeds of a setting.
     pub seeds: (u64, u64),
+    pub answer: Option<Answer>,
+    pub frontier: Option<Frontier>,
 }
 
 /// The rows of a table by setting. Searching the table for each setting would take quadratic time.
@@ -83,7 +99,7 @@ fn axis_names(sweep: &SweepFiles) -> Vec<String> {
 
 /// N, R and W: the label on an axis of that name, else what took effect.
 fn quorum(row: &Row<'_>, about: &Json) -> Option<[String; 3]> {
-    if let [n, r, w] = row.text(CHOSEN_AXIS).split('/').collect::<Vec<_>>()[..] {
+    if let [n, r, w] = row.text(CANDIDATES).split('/').collect::<Vec<_>>()[..] {
         return Some([n, r, w].map(String::from));
     }
     let part = |name: &str| match (row.text(name), &about[name]) {
@@ -99,12 +115,11 @@ impl<'a> Settings<'a> {
         let all_axes = axis_names(files);
         let described = list(&files.summary["settings"]).map(|one| (as_text(&one["setting"]), one));
         let described: BTreeMap<String, &Json> = described.collect();
-        let mut tables = [&files.windows, &files.latency, &files.staleness, &files.runs].map(by_setting);
+        let mut tables = [&files.windows, &files.latency, &files.staleness].map(by_setting);
         let setting = |(at, summary): (usize, Row<'a>)| {
             let number = summary.text("setting");
             let about = described.get(number).copied().unwrap_or(&Json::Null);
-            let [windows, latency, staleness, runs] =
-                tables.each_mut().map(|table| table.remove(number).unwrap_or_default());
+            let [windows, latency, staleness] = tables.each_mut().map(|table| table.remove(number).unwrap_or_default());
             Setting {
                 number: number.parse().unwrap_or(at),
                 values: all_axes.iter().map(|axis| (axis.clone(), summary.text(axis))).collect(),
@@ -114,18 +129,49 @@ impl<'a> Settings<'a> {
                 windows,
                 latency,
                 staleness,
-                runs,
+                harms: Vec::new(),
+                fit: None,
+                rank: 0,
+                is_answer: false,
+                dominated_by: None,
             }
         };
         let list: Vec<Setting> = files.settings.rows().enumerate().map(setting).collect();
         let varies = |axis: &&String| list.iter().any(|setting| setting.value(axis) != list[0].value(axis));
         let axes: Vec<String> = all_axes.iter().filter(varies).cloned().collect();
-        let is_of_quorums = |axis: &String| QUORUM_AXES.contains(&axis.as_str()) || axis == CHOSEN_AXIS;
+        let is_of_quorums = |axis: &String| QUORUM_AXES.contains(&axis.as_str()) || axis == CANDIDATES;
         let are_quorums =
             !axes.is_empty() && axes.iter().all(is_of_quorums) && list.iter().all(|setting| setting.quorum.is_some());
         let seeds = || list.iter().filter_map(|setting| setting.summary.number("seeds")).map(|seeds| seeds as u64);
         let seeds = (seeds().min().unwrap_or(0), seeds().max().unwrap_or(0));
-        Settings { files, list, all_axes, axes, are_quorums, seeds }
+        let (answer, frontier) = (files.answer(), files.frontier());
+        let mut settings = Settings { files, list, all_axes, axes, are_quorums, seeds, answer, frontier };
+        settings.add_advice();
+        settings
+    }
+
+    /// Gives each setting its harms and verdicts.
+    fn add_advice(&mut self) {
+        let mut settings: BTreeMap<usize, &mut Setting> = self.list.iter_mut().map(|one| (one.number, one)).collect();
+        let mut change =
+            |number: usize, change: &dyn Fn(&mut Setting)| settings.get_mut(&number).map(|one| change(one));
+        for harm in self.files.harms() {
+            change(harm.setting, &|setting| setting.harms.push(harm));
+        }
+        for (rank, fit) in self.answer.iter().flat_map(|answer| &answer.settings).enumerate() {
+            change(fit.setting, &|setting| (setting.fit, setting.rank) = (Some(fit.clone()), rank));
+        }
+        for best in self.answer.iter().flat_map(|answer| &answer.best) {
+            change(*best, &|setting| setting.is_answer = true);
+        }
+        for one in self.frontier.iter().flat_map(|frontier| &frontier.dominated) {
+            change(one.setting as usize, &|setting| setting.dominated_by = one.by.first().map(|by| *by as usize));
+        }
+    }
+
+    /// The window in which the frontier compares latency.
+    pub fn latency_window(&self) -> &'static str {
+        self.frontier.as_ref().map_or("all", |frontier| frontier.window)
     }
 
     /// The values on an axis in the order they come.

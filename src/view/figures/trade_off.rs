@@ -1,97 +1,102 @@
 //! What a choice of N, R and W buys and costs: latency, staleness and availability of every setting.
 
-use std::collections::BTreeSet;
-
-use serde_json::Value as Json;
-
-use super::common::{MOST_SERIES, OPERATIONS, axis, distinct, finite, metric_axis};
-use super::common::{metric_words, series, value_label, with_interval};
+use super::common::{
+    Estimate, MOST_SERIES, OPERATIONS, axis, capital, distinct, finite, metric_axis, series, tail_latency,
+};
+use super::common::{lower, value_label, window_words, with_interval};
+use super::harms::{pooled, zero_note};
 use super::settings::{Setting, Settings};
+use crate::campaign::harms::HarmKind;
 use crate::kernel::sort;
 use crate::plot::figure::{self, Axis, Figure, Form, Mark, Panel, Point, Scale, Series};
-use crate::results::reader::{Row, SweepFiles};
+use crate::results::reader::Row;
 
-const STALE: &str = "stale.fraction";
-/// More labels than these make nothing clearer: then only settings that nothing beats have one.
+/// More labels than these make nothing clearer: then only the settings that are not dominated have one.
 const MOST_LABELS: usize = 30;
 
-/// The tail of the latency of one kind of operation against stale reads, and against what fails during a fault.
+/// A setting and its point in a panel.
+type Placed<'a> = (&'a Setting<'a>, Point);
+
+/// The tail of the latency of one kind of operation against each harm that occurs. Without any, the latency of gets is
+/// drawn against that of puts.
 pub fn trade_off(settings: &Settings, op: &str) -> Option<Figure> {
-    let sweep = settings.files;
-    let calm = sweep.summary["frontier"]["window"].as_str().filter(|window| *window != "all");
-    // P99 where some settings have too few operations for a P99.9.
-    let tails = ["p999", "p99"].map(|quantile| format!("{op}.latency.{quantile}_ms"));
-    let count = |latency: &String| placed(settings, latency, calm, stale).len();
-    let latency = tails.iter().rev().max_by_key(|latency| count(latency))?;
-    let placed = placed(settings, latency, calm, stale);
-    if placed.len() < 2 || placed.iter().all(|(_, point)| point.y == 0.0) {
-        return None;
-    }
-    let best = frontier(&placed.iter().map(|(_, point)| (point.x, point.y)).collect::<Vec<_>>());
-    let (beaten, pale) = match dominated(sweep) {
-        Some(dominated) => {
-            let of = measures(sweep);
-            (dominated, format!("Pale: another setting is nowhere worse and somewhere better, seed by seed, in {of}."))
-        }
-        None => {
-            let beaten = (0..placed.len()).filter(|at| !best.contains(at));
-            let beaten = beaten.map(|at| placed[at].0.number).collect();
-            (beaten, "Pale: another setting is as good in both and better in one.".into())
-        }
+    let window = settings.frontier.as_ref()?.window;
+    let latency = tail_latency(settings, op, window)?;
+    let placed = |height: &dyn Fn(&Setting) -> Option<Estimate>| {
+        let place = |setting| {
+            let (y, y_interval) = height(setting)?;
+            let (x, x_interval) = with_interval(setting.medians(window)?, &latency)?;
+            let label = settings.label(setting) + if setting.is_answer { " (answer)" } else { "" };
+            Some((setting, Point { x, y, x_interval, y_interval, label: Some(label), ..setting.point() }))
+        };
+        Some(settings.list.iter().filter_map(place).collect::<Vec<Placed>>()).filter(|placed| placed.len() > 1)
     };
-    let is_pale = |(setting, _): &(&Setting, Point)| beaten.contains(&setting.number);
-    let mut notes: Vec<String> = placed.iter().any(is_pale).then_some(pale).into_iter().collect();
-    if placed.len() > MOST_LABELS {
-        notes.push("Settings that others beat have no label.".into());
-    }
-    if best.len() > 1 {
-        notes.push("Dashed: nothing lies to the left of it and below.".into());
-    }
-    let mut series = vec![stairs(&best.iter().map(|at| (placed[*at].1.x, placed[*at].1.y)).collect::<Vec<_>>())];
-    series.extend(dots(settings, &placed, &beaten));
-    let mut panels = vec![Panel { title: String::new(), y: metric_axis(STALE, Scale::Log), series }];
-    let failing = self::placed(settings, latency, calm, failing);
-    if failing.iter().any(|(_, point)| point.y > 0.0) {
-        let y = axis("Operations that fail, in the worst window of a fault", Scale::Log, Form::Percent);
-        panels.push(Panel { title: String::new(), y, series: dots(settings, &failing, &beaten) });
-    }
-    match [&placed, &failing].map(|all| all.iter().filter(|(_, point)| point.y == 0.0).count()).into_iter().max() {
-        None | Some(0) => {}
-        Some(1) => notes.push("0% has a place of its own below the logarithmic axis.".into()),
-        _ => {
-            notes.push("0% has a place of its own below the logarithmic axis; dots there are spread to be seen.".into())
+    let (mut drawn, mut kinds) = (Vec::new(), Vec::new());
+    for kind in HarmKind::ALL {
+        let harmed = placed(&|setting| setting.harm(kind).map(pooled));
+        if let Some(placed) = harmed.filter(|placed| placed.iter().any(|(_, point)| point.y > 0.0)) {
+            drawn.push((axis(capital(kind.words()), Scale::Log, Form::Percent), placed));
+            kinds.push(kind);
         }
     }
-    if calm.is_some() {
-        notes.push("Latency is that before the first fault.".into());
+    let mut against: Vec<&str> = kinds.iter().map(|kind| kind.words()).collect();
+    let mut notes = vec![format!("Latency is measured {}.", window_words(window))];
+    let harms = || settings.list.iter().flat_map(|setting| &setting.harms);
+    if drawn.is_empty() {
+        let writes = tail_latency(settings, "put", window).filter(|_| op == "get")?;
+        let placed = placed(&|setting| with_interval(setting.medians(window)?, &writes))?;
+        drawn.push((metric_axis(&writes, Scale::Log), placed));
+        against.push("latency of puts");
+        notes.extend(zero_note(harms()).map(|zeros| format!("Lost writes, stale reads and failures are 0. {zeros}")));
+    } else {
+        notes.push("Shares are pooled over all runs, with 95 % confidence intervals.".into());
+        notes.extend(zero_note(harms().filter(|harm| kinds.contains(&harm.kind))));
     }
-    let against = if panels.len() > 1 { "stale reads and failures" } else { "stale reads" };
+    if settings.list.iter().any(|setting| setting.dominated_by.is_some()) {
+        notes.push("Hollow: another setting Pareto-dominates it and has at least as many copies.".into());
+    }
+    let panel = |(y, placed): &(Axis, Vec<Placed>)| Panel {
+        title: String::new(),
+        y: y.clone(),
+        series: dots(settings, placed),
+    };
+    let mut panels: Vec<Panel> = drawn.iter().map(panel).collect();
+    let first: Vec<(f64, f64)> = drawn[0].1.iter().map(|(_, point)| (point.x, point.y)).collect();
+    let best: Vec<(f64, f64)> = frontier(&first).into_iter().map(|at| first[at]).collect();
+    if best.len() > 1 {
+        notes.push("Dashed: no setting lies to the left of it and below.".into());
+    }
+    panels[0].series.insert(0, stairs(&best));
+    let last = against.pop()?;
+    let against = if against.is_empty() { last.into() } else { format!("{} and {last}", against.join(", ")) };
     Some(Figure {
         name: format!("trade-off-{op}"),
         title: format!("Latency of {op}s against {against}"),
-        about: settings.about_labelled(&settings.of_medians()),
-        x: metric_axis(latency, Scale::Log),
+        about: settings.about_labelled(&format!("Latency: {}", lower(&settings.of_medians()))),
+        x: metric_axis(&latency, Scale::Log),
         panels,
         shades: Vec::new(),
         notes,
     })
 }
 
-/// A dot a setting, with a colour for each value on one axis; those that are beaten are pale.
-fn dots(settings: &Settings, placed: &[(&Setting, Point)], beaten: &BTreeSet<usize>) -> Vec<Series> {
+/// A dot a setting, with a colour for each value on one axis; those that are dominated are pale.
+fn dots(settings: &Settings, placed: &[Placed]) -> Vec<Series> {
     let color_axis = color_axis(settings);
-    let best = placed.iter().filter(|(setting, _)| !beaten.contains(&setting.number)).count();
+    let optimal = placed.iter().filter(|(setting, _)| setting.dominated_by.is_none()).count();
     let mut drawn = Vec::new();
     for (color, value) in distinct(placed.iter().map(|(setting, _)| setting.value(&color_axis))).iter().enumerate() {
         // With one axis the labels say it all.
         let name = if settings.axes.len() < 2 { String::new() } else { value_label(&color_axis, value) };
         for pale in [true, false] {
             let is_own =
-                |setting: &Setting| setting.value(&color_axis) == value && beaten.contains(&setting.number) == pale;
-            let own = placed.iter().filter(|(setting, _)| is_own(setting)).map(|(_, point)| point.clone());
-            let has_label = placed.len() <= MOST_LABELS || !pale && best <= MOST_LABELS;
-            let own = own.map(|point| if has_label { point } else { Point { label: None, ..point } });
-            let own: Vec<Point> = own.collect();
+                |setting: &Setting| setting.value(&color_axis) == value && setting.dominated_by.is_some() == pale;
+            let has_labels = placed.len() <= MOST_LABELS || !pale && optimal <= MOST_LABELS;
+            let point = |(setting, point): &Placed| {
+                let label = point.label.clone().filter(|_| has_labels || setting.is_answer && setting.rank == 0);
+                Point { label, ..point.clone() }
+            };
+            let own: Vec<Point> = placed.iter().filter(|(setting, _)| is_own(setting)).map(point).collect();
             if !own.is_empty() {
                 drawn.push(Series { pale, ..series(name.clone(), color, Mark::Dots, own) });
             }
@@ -100,53 +105,11 @@ fn dots(settings: &Settings, placed: &[(&Setting, Point)], beaten: &BTreeSet<usi
     drawn
 }
 
-/// A number of a setting with its interval.
-type Height = fn(&Setting) -> Option<(f64, Option<(f64, f64)>)>;
-
-fn stale(setting: &Setting) -> Option<(f64, Option<(f64, f64)>)> {
-    with_interval(&setting.summary, STALE)
-}
-
-/// The share of operations that failed in the window of a fault where it is greatest.
-fn failing(setting: &Setting) -> Option<(f64, Option<(f64, f64)>)> {
-    let (success, interval) = with_interval(&worst(setting, "ops.success")?, "ops.success")?;
-    // Without the error of a subtraction from 1.
-    let failing = |success: f64| ((1.0 - success) * 1e9).round() / 1e9;
-    Some((failing(success), interval.map(|(low, high)| (failing(high), failing(low)))))
-}
-
-/// The point of each setting at a height, with its latency in the window `calm`, if there is one.
-fn placed<'s>(
-    settings: &'s Settings,
-    latency: &str,
-    calm: Option<&str>,
-    height: Height,
-) -> Vec<(&'s Setting<'s>, Point)> {
-    let place = |setting: &'s Setting| {
-        let (x, x_interval) = with_interval(setting.medians(calm.unwrap_or("all"))?, latency)?;
-        let (y, y_interval) = height(setting)?;
-        Some((setting, Point { x, y, x_interval, y_interval, label: Some(settings.label(setting)), ..setting.point() }))
-    };
-    settings.list.iter().filter_map(place).collect()
-}
-
 /// N if it varies, else the first axis with few enough values; empty if there is none.
 fn color_axis(settings: &Settings) -> String {
     let few = |axis: &&String| settings.has_colors_for(axis);
     let n = settings.axes.iter().find(|axis| *axis == "n").filter(few);
     n.or_else(|| settings.axes.iter().find(few)).cloned().unwrap_or_default()
-}
-
-/// Numbers of the settings that another one beats, as the sweep says.
-fn dominated(sweep: &SweepFiles) -> Option<BTreeSet<usize>> {
-    let list = sweep.summary["frontier"]["dominated"].as_array()?;
-    Some(list.iter().filter_map(|one| one["setting"].as_u64()).map(|number| number as usize).collect())
-}
-
-fn measures(sweep: &SweepFiles) -> String {
-    let of = sweep.summary["frontier"]["of"].as_array().map_or(&[][..], Vec::as_slice);
-    let names: Vec<&str> = of.iter().filter_map(Json::as_str).collect();
-    names.iter().map(|name| metric_words(name)).collect::<Vec<_>>().join(", ")
 }
 
 /// Which points nothing beats: no other is as small in both and smaller in one. By growing x, then y; of equal ones the
@@ -221,6 +184,10 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
         [one] => format!("Success rate during {one:?}"),
         _ => "Success rate during the worst fault".to_string(),
     };
+    const RARE: &str =
+        "Some settings fail in fewer than half of the runs, which a median hides; see the figure `failures`.";
+    let failures = settings.list.iter().filter_map(|setting| setting.harm(HarmKind::FailedOperations));
+    let rare = failures.into_iter().any(|harm| harm.total > 0 && 2 * harm.runs_with <= harm.runs);
     let x = axis("Success rate", Scale::Linear, Form::Percent);
     Some(Figure {
         name: "availability".into(),
@@ -229,7 +196,7 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
         x: Axis { most: Some(1.0), ..x },
         panels: vec![Panel { title: String::new(), y, series: drawn }],
         shades: Vec::new(),
-        notes: Vec::new(),
+        notes: rare.then(|| RARE.to_string()).into_iter().collect(),
     })
 }
 

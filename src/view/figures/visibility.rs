@@ -2,8 +2,9 @@
 
 use super::common::{MOST_PANELS, about_run, axis, finite, listed, series};
 use super::settings::{Setting, Settings};
+use crate::campaign::harms::HarmKind;
+use crate::campaign::wording::count;
 use crate::kernel::sort;
-use crate::measure::number::plain;
 use crate::measure::share::percent;
 use crate::plot::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale};
 use crate::results::reader::{Row, RunFiles};
@@ -64,11 +65,6 @@ pub fn of_run(run: &RunFiles) -> Option<Figure> {
     Some(figure(about_run(run, &band(run.staleness.rows())), vec![panel], Vec::new()))
 }
 
-/// Stale reads of all runs of a setting.
-fn stale_reads(setting: &Setting) -> f64 {
-    setting.runs.iter().filter_map(|row| row.number("stale.reads")).sum()
-}
-
 /// A curve a setting, where reads can be stale; of more than a few each has a panel, since their bands overlap.
 pub fn of_sweep(settings: &Settings) -> Option<Figure> {
     let mut curves: Vec<(&Setting, Vec<Point>)> = Vec::new();
@@ -78,13 +74,13 @@ pub fn of_sweep(settings: &Settings) -> Option<Figure> {
         if points.is_empty() {
             continue;
         }
+        let stale = setting.harm(HarmKind::StaleReads).map_or(0, |harm| harm.total);
         if points.iter().any(|point| point.y < 1.0) {
             curves.push((setting, points));
-        } else if stale_reads(setting) == 0.0 {
+        } else if stale == 0 {
             never_stale.push(settings.label(setting));
         } else {
-            let stale = plain(stale_reads(setting));
-            fresh_here.push(format!("{} ({stale} stale)", settings.label(setting)));
+            fresh_here.push(format!("{} ({} stale)", settings.label(setting), count(stale)));
         }
     }
     // One time makes no curve.

@@ -1,0 +1,261 @@
+//! The columns of a scorecard: read latency, write latency, staleness, failures, and whatever else has a bound.
+
+use super::common::{capital, metric_words, tail_latency, window_words, with_interval};
+use super::harms::{pooled, share_text};
+use super::settings::{Setting, Settings};
+use crate::campaign::answer::{Bound, BoundFit, Fit};
+use crate::campaign::harms::HarmKind;
+use crate::campaign::wording::{beside, count, counted, limit, quantity};
+use crate::check::evaluate::median;
+use crate::measure::Metric;
+use crate::measure::metrics::Unit;
+use crate::plot::scorecard::{Cell, Column, Verdict};
+use crate::view::numbers::with_point;
+
+/// What settings are compared by, whether or not it has a bound.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Topic {
+    ReadLatency,
+    WriteLatency,
+    Harm(HarmKind),
+}
+
+const TOPICS: [Topic; 5] = [
+    Topic::ReadLatency,
+    Topic::WriteLatency,
+    Topic::Harm(HarmKind::StaleReads),
+    Topic::Harm(HarmKind::FailedOperations),
+    Topic::Harm(HarmKind::LostWrites),
+];
+
+impl Topic {
+    fn of(column: &str) -> Option<Topic> {
+        match column.split('.').collect::<Vec<_>>()[..] {
+            ["get", "latency", _] => Some(Topic::ReadLatency),
+            ["put" | "update", "latency", _] => Some(Topic::WriteLatency),
+            [_, "success"] => Some(Topic::Harm(HarmKind::FailedOperations)),
+            _ => super::harms::kind_of(column).map(Topic::Harm),
+        }
+    }
+
+    fn title(self) -> String {
+        match self {
+            Topic::ReadLatency => "Read latency".into(),
+            Topic::WriteLatency => "Write latency".into(),
+            Topic::Harm(kind) => capital(kind.words()),
+        }
+    }
+
+    /// What is wrong with a setting that breaks a bound on it.
+    fn complaint(self) -> &'static str {
+        match self {
+            Topic::ReadLatency => "slow reads",
+            Topic::WriteLatency => "slow writes",
+            Topic::Harm(HarmKind::FailedOperations) => "failures",
+            Topic::Harm(kind) => kind.words(),
+        }
+    }
+}
+
+/// Where the numbers of a column come from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Source {
+    Medians,
+    Harm(HarmKind),
+    /// The place of a bound in the answer.
+    Bound(usize),
+}
+
+/// A column with its cells.
+pub struct Criterion {
+    pub column: Column,
+    /// One for each setting that is drawn.
+    pub cells: Vec<Cell>,
+    pub source: Source,
+    pub is_latency: bool,
+    /// What is wrong with a setting that breaks its bound.
+    pub complaint: String,
+}
+
+/// The criteria of some settings. A bound that tells nothing, since no run came near it, has none.
+pub fn all(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
+    let bounds = settings.answer.as_ref().map_or(&[][..], |answer| &answer.bounds);
+    let topic = |bound: &Bound| Topic::of(bound.metric.as_ref()?);
+    let bounded = |wanted: Option<Topic>| {
+        let own = bounds.iter().enumerate().filter(move |(_, bound)| topic(bound) == wanted);
+        own.filter_map(move |(at, bound)| of_bound(drawn, at, bound, wanted))
+    };
+    let mut criteria = Vec::new();
+    for topic in TOPICS {
+        let before = criteria.len();
+        criteria.extend(bounded(Some(topic)));
+        if criteria.len() == before {
+            criteria.extend(match topic {
+                Topic::ReadLatency => of_latency(settings, drawn, "get", topic),
+                Topic::WriteLatency => of_latency(settings, drawn, "put", topic),
+                Topic::Harm(kind) => of_harm(drawn, kind),
+            });
+        }
+    }
+    criteria.extend(bounded(None));
+    criteria
+}
+
+/// `P99.9` or `mean`, from a column of latencies.
+fn statistic(column: &str) -> String {
+    let word = column.rsplit('.').next().unwrap_or(column).trim_end_matches("_ms");
+    word.strip_prefix('p').map_or(word.into(), |digits| format!("P{}", with_point(digits)))
+}
+
+/// The value of a full bar. Latencies that are timeouts would leave no room for the others, so their bars are cut.
+fn full_bar(cells: &[Cell], bound: Option<f64>, unit: Unit) -> Option<f64> {
+    let values: Vec<f64> = cells.iter().filter_map(|cell| cell.value).filter(|value| value.is_finite()).collect();
+    let most = values.iter().copied().chain(bound).reduce(f64::max)?;
+    let usual = bound.or_else(|| (!values.is_empty()).then(|| median(&values)))?;
+    Some(if unit == Unit::Ms && usual > 0.0 && most > 8.0 * usual { 3.0 * usual } else { 1.1 * most })
+}
+
+fn absent() -> Cell {
+    Cell { text: "–".into(), ..Cell::default() }
+}
+
+fn of_latency(settings: &Settings, drawn: &[&Setting], op: &str, topic: Topic) -> Option<Criterion> {
+    let window = settings.latency_window();
+    let metric = tail_latency(settings, op, window)?;
+    let cell = |setting: &&Setting| {
+        let (value, interval) = with_interval(setting.medians(window)?, &metric)?;
+        Some(Cell { value: Some(value), interval, text: quantity(value, Unit::Ms), ..Cell::default() })
+    };
+    let cells: Vec<Cell> = drawn.iter().map(|setting| cell(setting).unwrap_or_else(absent)).collect();
+    let details = vec![format!("{} {}", statistic(&metric), window_words(window))];
+    let column = Column { title: topic.title(), details, bounds: Vec::new(), most: full_bar(&cells, None, Unit::Ms) };
+    Some(Criterion { column, cells, source: Source::Medians, is_latency: true, complaint: String::new() })
+}
+
+/// Lost writes have a column only if there are any.
+fn of_harm(drawn: &[&Setting], kind: HarmKind) -> Option<Criterion> {
+    drawn
+        .iter()
+        .filter_map(|setting| setting.harm(kind))
+        .find(|harm| harm.total > 0 || kind != HarmKind::LostWrites)?;
+    let cell = |setting: &&Setting| {
+        let harm = setting.harm(kind)?;
+        let (value, interval) = pooled(harm);
+        let is_rare = (1..harm.runs).contains(&harm.runs_with);
+        let note =
+            format!("{} in {} of {}", count(harm.total), count(harm.runs_with as u64), counted(harm.runs, "run"));
+        let note = if is_rare { note } else { String::new() };
+        Some(Cell { value: Some(value), interval, text: share_text(value), note, ..Cell::default() })
+    };
+    let cells: Vec<Cell> = drawn.iter().map(|setting| cell(setting).unwrap_or_else(absent)).collect();
+    let (title, details) = (Topic::Harm(kind).title(), vec![window_words("all")]);
+    let column = Column { title, details, bounds: Vec::new(), most: full_bar(&cells, None, Unit::Fraction) };
+    Some(Criterion { column, cells, source: Source::Harm(kind), is_latency: false, complaint: String::new() })
+}
+
+/// How the values of a bound are shown.
+#[derive(Clone, Copy)]
+struct Display {
+    unit: Unit,
+    /// A success rate is shown as the share that fails, so that a longer bar is worse in every column.
+    is_inverted: bool,
+    limit: Option<f64>,
+}
+
+impl Display {
+    fn value(self, value: f64) -> f64 {
+        // Without the error of a subtraction from 1.
+        if self.is_inverted { ((1.0 - value) * 1e12).round() / 1e12 } else { value }
+    }
+
+    fn cell(self, setting: &Setting, fit: &BoundFit, bound: &Bound) -> Cell {
+        let seeds = setting.fit.as_ref().map_or(0, |fit| fit.seeds);
+        let runs = format!("in {} of {}", count(fit.violated_runs as u64), counted(seeds, "run"));
+        let is_beyond = |(value, limit): (f64, f64)| value != limit && (value > limit) == bound.is_upper;
+        let has_failed = setting.fit.as_ref().is_some_and(|fit| fit.fit == Fit::Fails);
+        let verdict = match fit.fit {
+            Fit::Meets => Verdict::Passed,
+            Fit::Fails => Verdict::Violated,
+            // A setting that breaks one bound gets no more seeds to decide the others.
+            Fit::Undecided if has_failed && !fit.value.zip(bound.limit).is_some_and(is_beyond) => Verdict::None,
+            Fit::Undecided => Verdict::Undecided,
+        };
+        let Some(value) = fit.value.map(|value| self.value(value)) else {
+            // The configuration rules the property out, so no run checks it.
+            let is_ruled_out = self.limit.is_none() && fit.fit == Fit::Fails;
+            return Cell { verdict, text: if is_ruled_out { "possible" } else { "–" }.into(), ..Cell::default() };
+        };
+        let ends = fit.low.zip(fit.high).map(|(low, high)| (self.value(low), self.value(high)));
+        let text = match self.limit {
+            None if fit.violated_runs > 0 => runs.clone(),
+            None => "none".into(),
+            Some(limit) if self.unit == Unit::Fraction && (value - limit).abs() > 0.1 * limit => share_text(value),
+            Some(limit) => beside(value, limit, self.unit),
+        };
+        let is_on_average = fit.fit == Fit::Meets && fit.violated_runs > 0 && !has_failed;
+        Cell {
+            value: Some(value),
+            interval: ends.map(|(a, b)| (a.min(b), a.max(b))).filter(|_| self.limit.is_some()),
+            text,
+            note: if is_on_average { format!("violated {runs}") } else { String::new() },
+            verdict,
+        }
+    }
+}
+
+fn of_bound(drawn: &[&Setting], at: usize, bound: &Bound, topic: Option<Topic>) -> Option<Criterion> {
+    let fits = || drawn.iter().map(|setting| setting.fit.as_ref()?.bounds.get(at));
+    let is_quiet = |fit: Option<&BoundFit>| fit.is_some_and(|fit| fit.fit != Fit::Fails && fit.value == Some(0.0));
+    if matches!(topic, None | Some(Topic::Harm(HarmKind::LostWrites))) && bound.is_upper && fits().all(is_quiet) {
+        return None;
+    }
+    let metric = bound.metric.as_deref().unwrap_or_default();
+    let unit = Metric::all().iter().find(|one| one.column() == metric).map_or(Unit::Ratio, Metric::unit);
+    let display = Display { unit, is_inverted: topic == Some(Topic::Harm(HarmKind::FailedOperations)), limit: None };
+    let display = Display { limit: bound.limit.map(|limit| display.value(limit)), ..display };
+    let cell = |(setting, fit): (&&Setting, Option<&BoundFit>)| {
+        fit.map_or_else(absent, |fit| display.cell(setting, fit, bound))
+    };
+    let cells: Vec<Cell> = drawn.iter().zip(fits()).map(cell).collect();
+    let (subject, sign) = parts(bound);
+    let (name, scope) = subject.split_once(' ').filter(|_| bound.metric.is_some()).unwrap_or((subject, ""));
+    let window = bound.window.as_deref().unwrap_or("all");
+    let is_window_only = scope.is_empty() || scope.strip_prefix("in ") == Some(window);
+    let scope = if is_window_only { window_words(window) } else { scope.into() };
+    let op = metric.split('.').next().unwrap_or_default();
+    let (title, detail) = match topic {
+        Some(topic @ Topic::WriteLatency) if op != "put" => {
+            (topic.title(), format!("{} of {op}s {scope}", statistic(metric)))
+        }
+        Some(topic @ (Topic::ReadLatency | Topic::WriteLatency)) => {
+            (topic.title(), format!("{} {scope}", statistic(metric)))
+        }
+        Some(_) if display.is_inverted && op != "ops" => (format!("Failed {op}s"), scope),
+        Some(topic) if unit == Unit::Count => (topic.title(), format!("mean per run, {scope}")),
+        Some(topic) => (topic.title(), scope),
+        None if bound.metric.is_none() => (name.replace('_', " "), "violations".into()),
+        None => (metric_words(metric), scope),
+    };
+    let sign = match (display.is_inverted, sign) {
+        (true, "<") => ">",
+        (true, ">") => "<",
+        (true, "≤") => "≥",
+        (true, "≥") => "≤",
+        (_, sign) => sign,
+    };
+    let said = display.limit.map(|value| format!("bound {sign}\u{a0}{}", limit(value, unit).replace(' ', "\u{a0}")));
+    let column = Column {
+        title: if topic.is_none() && title.contains('.') { title } else { capital(&title) },
+        details: std::iter::once(detail).chain(said).collect(),
+        bounds: display.limit.into_iter().collect(),
+        most: if bound.limit.is_some() { full_bar(&cells, display.limit, unit) } else { Some(1.0) },
+    };
+    let complaint = topic.map_or_else(|| format!("violates {name}"), |topic| topic.complaint().into());
+    Some(Criterion { column, cells, source: Source::Bound(at), is_latency: unit == Unit::Ms, complaint })
+}
+
+/// The text of a bound before its sign, and the sign.
+fn parts(bound: &Bound) -> (&str, &'static str) {
+    let split = |sign: &'static str| Some((bound.text.rsplit_once(&format!(" {sign} "))?.0, sign));
+    ["<", ">", "≤", "≥", "="].into_iter().find_map(split).unwrap_or((&bound.text, ""))
+}

@@ -1,0 +1,135 @@
+//! The throughput–latency curve of a sweep over load, with its bounds.
+
+use super::common::{
+    Estimate, MOST_LINES, OPERATIONS, as_text, axis, distinct, list, metric_axis, metric_label, not_drawn,
+};
+use super::common::{series, tail_latency, window_words, with_interval};
+use super::metric::scale_of;
+use super::settings::{Setting, Settings};
+use super::units::NumericAxis;
+use crate::campaign::answer::Bound;
+use crate::campaign::wording::limit;
+use crate::kernel::sort;
+use crate::measure::metrics::Unit;
+use crate::plot::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale, Series, Shade};
+use crate::scenario::quantity::AxisUnit;
+
+/// Panels of latencies.
+const MOST_BOUNDS: usize = 3;
+/// The colour of a bound in the palette: black.
+const BOUND_COLOR: usize = 6;
+
+/// The settings along the axis of load: a line for each combination on the other axes.
+struct Lines<'a> {
+    load: NumericAxis,
+    lines: Vec<(String, Vec<&'a Setting<'a>>)>,
+}
+
+impl Lines<'_> {
+    fn series(&self, estimate: impl Fn(&Setting) -> Option<Estimate>) -> Vec<Series> {
+        let point = |setting: &&Setting| {
+            let (y, y_interval) = estimate(setting)?;
+            Some(Point { x: self.load.place(setting)?, y, y_interval, ..setting.point() })
+        };
+        let line = |(color, (name, settings)): (usize, &(String, Vec<&Setting>))| {
+            let mut points: Vec<Point> = settings.iter().filter_map(point).collect();
+            sort::by(&mut points, |a, b| a.x.total_cmp(&b.x));
+            (!points.is_empty()).then(|| series(name.clone(), color, Mark::Line, points))
+        };
+        self.lines.iter().enumerate().filter_map(line).collect()
+    }
+}
+
+/// The numeric axis of load with the most values. Results before format 4 do not mark it; there an axis of rates is one.
+fn load_axis(settings: &Settings) -> Option<NumericAxis> {
+    let numeric = list(&settings.files.summary["axes"]).filter_map(|described| {
+        let axis = NumericAxis::of(settings, &as_text(&described["name"]))?;
+        let is_load = described["load"] == true || axis.unit == AxisUnit::PerSecond && described["unit"].is_null();
+        (is_load && settings.axes.contains(&axis.name)).then_some(axis)
+    });
+    numeric.max_by_key(|axis| settings.values(&axis.name).len())
+}
+
+pub fn curve(settings: &Settings) -> Option<Figure> {
+    let load = load_axis(settings)?;
+    let others: Vec<String> = settings.axes.iter().filter(|axis| **axis != load.name).cloned().collect();
+    let name = |setting: &Setting| if others.is_empty() { String::new() } else { settings.label_on(setting, &others) };
+    let names: Vec<String> = settings.list.iter().map(name).collect();
+    let all = distinct(names.iter().map(String::as_str));
+    let members = |line: &String| {
+        let own = settings.list.iter().zip(&names).filter(|(_, name)| *name == line);
+        (line.clone(), own.map(|(setting, _)| setting).collect())
+    };
+    let lines = Lines { load, lines: all.iter().take(MOST_LINES).map(members).collect() };
+    let bounds = settings.answer.iter().flat_map(|answer| answer.bounds.iter().enumerate());
+    let mut panels: Vec<Panel> =
+        bounds.filter_map(|(at, bound)| of_bound(&lines, at, bound)).take(MOST_BOUNDS).collect();
+    let about = match panels.is_empty() || settings.seeds.1 < 2 {
+        true => settings.of_medians(),
+        false => "Latencies are geometric means over the seeds, throughput the median; bands are confidence intervals."
+            .into(),
+    };
+    if panels.is_empty() {
+        let tails = OPERATIONS[..2].iter().filter_map(|op| tail_latency(settings, op, "all"));
+        panels.extend(tails.map(|metric| {
+            panel(metric_label(&metric), lines.series(|setting| with_interval(&setting.summary, &metric)))
+        }));
+    }
+    if panels.is_empty() {
+        return None;
+    }
+    let y = Axis { least: Some(0.0), ..metric_axis("ops.goodput_per_s", Scale::Linear) };
+    let series = lines.series(|setting| with_interval(&setting.summary, "ops.goodput_per_s"));
+    panels.push(Panel { title: String::new(), y, series });
+    let limits = settings.answer.as_ref().map_or(&[][..], |answer| &answer.load_limits);
+    let place = |number: Option<usize>| lines.load.place(settings.list.get(number?)?);
+    let shade = limits.first().filter(|_| all.len() == 1).and_then(|first| {
+        Some(Shade { from: place(first.within)?, to: place(first.beyond)?, label: "breaks here".into() })
+    });
+    let mut notes: Vec<String> = limits.iter().take(2 * MOST_LINES).map(|one| format!("{}.", one.text)).collect();
+    let title = match limits.first().filter(|_| all.len() == 1) {
+        Some(first) => {
+            notes.remove(0);
+            first.text.clone()
+        }
+        None => "Latency and throughput against load".into(),
+    };
+    notes.extend(not_drawn(&all, MOST_LINES));
+    let label = match lines.load.unit {
+        AxisUnit::PerSecond => format!("Offered load: {}", lines.load.label()),
+        _ => format!("Load: {}", lines.load.label()),
+    };
+    let scale = scale_of(settings.list.iter().filter_map(|setting| lines.load.place(setting)));
+    Some(Figure {
+        name: "throughput-latency".into(),
+        title,
+        about: settings.about(&about),
+        x: axis(label, scale, Form::Plain),
+        panels,
+        shades: shade.into_iter().collect(),
+        notes,
+    })
+}
+
+fn panel(label: String, series: Vec<Series>) -> Panel {
+    let scale = scale_of(series.iter().flat_map(|series| &series.points).map(|point| point.y));
+    let least = (scale == Scale::Linear).then_some(0.0);
+    Panel { title: String::new(), y: Axis { least, ..axis(label, scale, Form::Plain) }, series }
+}
+
+/// A latency that has a bound, in the numbers that the verdicts are about.
+fn of_bound(lines: &Lines, at: usize, bound: &Bound) -> Option<Panel> {
+    let (metric, most) = bound.metric.as_ref().filter(|metric| metric.contains(".latency")).zip(bound.limit)?;
+    let mut drawn = lines.series(|setting| {
+        let fit = setting.fit.as_ref()?.bounds.get(at)?;
+        // With few seeds an interval may span many powers of ten, and would flatten the curve.
+        let value = fit.value?;
+        Some((value, fit.low.zip(fit.high).filter(|(low, high)| *low > value / 10.0 && *high < value * 10.0)))
+    });
+    let places = || drawn.iter().flat_map(|series| &series.points).map(|point| point.x);
+    let ends = [places().reduce(f64::min)?, places().reduce(f64::max)?];
+    let line = ends.map(|x| Point { x, y: most, ..Point::default() }).to_vec();
+    drawn.push(series(format!("bound: {}", limit(most, Unit::Ms)), BOUND_COLOR, Mark::Dashed, line));
+    let window = bound.window.as_deref().map_or(String::new(), |window| format!(", {}", window_words(window)));
+    Some(panel(metric_label(metric) + &window, drawn))
+}

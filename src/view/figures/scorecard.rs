@@ -1,0 +1,119 @@
+//! Which setting to take, and why: a row for each setting, a column for each criterion.
+
+use super::common::{as_text, distinct, listed};
+use super::criteria::{self, Criterion, Source};
+use super::harms::zero_note;
+use super::settings::{Setting, Settings};
+use crate::campaign::answer::Fit;
+use crate::campaign::harms::HarmKind;
+use crate::campaign::wording::{counted, share};
+use crate::kernel::sort;
+use crate::plot::scorecard::{Row, Scorecard, Verdict};
+
+/// More rows are not read at a glance.
+const MOST_ROWS: usize = 40;
+
+pub fn scorecard(settings: &Settings) -> Option<Scorecard> {
+    let drawn = drawn(settings);
+    let criteria = criteria::all(settings, &drawn);
+    if drawn.len() < 2 || criteria.is_empty() {
+        return None;
+    }
+    let title = match &settings.answer {
+        Some(answer) => answer.statement.clone(),
+        None if settings.are_quorums => "Latency, staleness and availability by N, R and W".into(),
+        None => format!("Latency, staleness and availability by {}", settings.of_what()),
+    };
+    let keys = "Each key has N replicas; a read waits for R of them, a write for W.";
+    let about =
+        format!("{} {}", as_text(&settings.files.summary["about"]), if settings.are_quorums { keys } else { "" });
+    Some(Scorecard {
+        name: "scorecard".into(),
+        title,
+        about: about.trim().into(),
+        keys: settings.keys(),
+        rows: drawn.iter().enumerate().map(|(at, setting)| row(settings, setting, &criteria, at)).collect(),
+        notes: notes(settings, &drawn, &criteria),
+        columns: criteria.into_iter().map(|criterion| criterion.column).collect(),
+    })
+}
+
+/// The settings that have a row, in the order of the sweep: all, or the best of many.
+fn drawn<'a>(settings: &'a Settings) -> Vec<&'a Setting<'a>> {
+    let mut drawn: Vec<&Setting> = settings.list.iter().collect();
+    sort::by_key(&mut drawn, |setting| (!setting.is_answer, setting.rank, setting.dominated_by.is_some()));
+    drawn.truncate(MOST_ROWS);
+    sort::by_key(&mut drawn, |setting| setting.number);
+    drawn
+}
+
+fn row(settings: &Settings, setting: &Setting, criteria: &[Criterion], at: usize) -> Row {
+    let broken = criteria.iter().filter(|criterion| criterion.cells[at].verdict == Verdict::Violated);
+    let dominator = setting.dominated_by.and_then(|number| settings.list.get(number));
+    let (verdict, remark) = match (setting.fit.as_ref().map(|fit| fit.fit), dominator) {
+        (Some(Fit::Meets), _) if setting.is_answer => (Verdict::Passed, "take this one".into()),
+        (Some(Fit::Meets), _) => (Verdict::Passed, "within bounds".into()),
+        (Some(Fit::Undecided), _) => (Verdict::Undecided, "undecided".into()),
+        (Some(Fit::Fails), _) => (Verdict::Violated, distinct(broken.map(|one| one.complaint.as_str())).join(", ")),
+        (None, Some(other)) => (Verdict::Dominated, format!("dominated by {}", settings.label(other))),
+        (None, None) => (Verdict::None, String::new()),
+    };
+    Row {
+        labels: settings.parts(setting),
+        cells: criteria.iter().map(|criterion| criterion.cells[at].clone()).collect(),
+        verdict,
+        remark,
+        is_highlighted: setting.is_answer,
+        setting: Some(setting.number as u64),
+    }
+}
+
+fn notes(settings: &Settings, drawn: &[&Setting], criteria: &[Criterion]) -> Vec<String> {
+    let times = || criteria.iter().filter(|criterion| criterion.is_latency);
+    let times = match [true, false].map(|is| times().any(|criterion| (criterion.source == Source::Medians) == is)) {
+        [true, true] => "Times with a bound are geometric means over the seeds, others medians. ",
+        [true, false] => "Times are medians over the seeds. ",
+        [false, true] => "Times are geometric means over the seeds. ",
+        [false, false] => "",
+    };
+    let has_bounds = criteria.iter().any(|criterion| !criterion.column.bounds.is_empty());
+    let lines = if has_bounds { "Vertical lines are bounds, thin lines" } else { "Thin lines are" };
+    let is_open = criteria.iter().flat_map(|criterion| &criterion.cells).any(|cell| cell.verdict == Verdict::Undecided);
+    let open = if is_open { " A ? marks a value that the seeds do not decide." } else { "" };
+    let mut notes = vec![settings.about(&match settings.seeds.1 {
+        0 | 1 => "One run per setting, so no intervals.".into(),
+        _ => format!("{times}Shares are pooled. {lines} confidence intervals.{open}"),
+    })];
+    if settings.answer.is_none() && drawn.iter().any(|setting| setting.dominated_by.is_some()) {
+        notes.push("Pale: another setting Pareto-dominates it and has at least as many copies.".into());
+    }
+    let shown = [HarmKind::StaleReads, HarmKind::FailedOperations];
+    let harms = |kind| drawn.iter().filter_map(move |setting| setting.harm(kind));
+    // The zeros of the answer are those that a reader relies on.
+    let answer = drawn.iter().filter(|setting| setting.is_answer).flat_map(|setting| &setting.harms);
+    let zeros = zero_note(answer).map(|note| note.replacen("after", "after the answer's", 1));
+    let zeros = zeros.or_else(|| zero_note(shown.into_iter().flat_map(harms)));
+    let lost = harms(HarmKind::LostWrites).min_by_key(|harm| harm.runs);
+    match (lost.filter(|_| harms(HarmKind::LostWrites).all(|harm| harm.total == 0)), zeros) {
+        (Some(_), Some(zeros)) => notes.push(format!("No acknowledged write was lost. {zeros}")),
+        (Some(lost), None) => notes.push(format!(
+            "No acknowledged write was lost in {} per setting; up to {} of runs may still lose some.",
+            counted(lost.runs, "run"),
+            share(lost.high)
+        )),
+        (None, zeros) => notes.extend(zeros.or_else(|| zero_note(harms(HarmKind::LostWrites)))),
+    }
+    let bounds = settings.answer.iter().flat_map(|answer| answer.bounds.iter().enumerate());
+    let quiet = bounds.filter(|(at, _)| criteria.iter().all(|criterion| criterion.source != Source::Bound(*at)));
+    let quiet: Vec<String> = quiet.map(|(_, bound)| bound.text.clone()).collect();
+    if !quiet.is_empty() {
+        notes.push(format!("Never violated, so not drawn: {}.", listed(&quiet)));
+    }
+    if settings.list.len() > drawn.len() {
+        notes.push(format!(
+            "Not drawn: {}; summary.csv has all.",
+            counted(settings.list.len() - drawn.len(), "more setting")
+        ));
+    }
+    notes
+}

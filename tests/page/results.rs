@@ -239,7 +239,9 @@ fn the_chooser_shows_the_numbers_of_the_files() {
     let mut differences = 0;
     for (row, shown) in rows.iter().zip(seen["all"].as_array().expect("a list")) {
         assert_eq!((number(cell(row, "setting")), &shown["setting"]), (value(&shown["chosen"]), &shown["chosen"]));
-        for metric in ["stale.fraction", "get.latency.p50_ms", "update.latency.p99_ms", "put.latency.p50_ms"] {
+        let pooled = number(cell(row, "harms.stale_reads.fraction"));
+        assert_eq!(value(&shown["rows"]["stale.fraction"]["now"]), pooled);
+        for metric in ["get.latency.p50_ms", "update.latency.p99_ms", "put.latency.p50_ms"] {
             assert_eq!(value(&shown["rows"][metric]["now"]), number(cell(row, metric)), "{metric}");
         }
         let setting = cell(row, "setting");
@@ -257,6 +259,10 @@ fn the_chooser_shows_the_numbers_of_the_files() {
         let [n, r, w] = ["n", "r", "w"].map(|axis| cell(row, axis).parse::<u32>().expect("a number"));
         let guarantee = shown["guarantee"].as_str().expect("a text");
         assert_eq!(guarantee.contains("regular"), r + w > n, "{guarantee}");
+        if r + w > n {
+            let fresh = shown["rows"]["fresh.after"]["text"].as_str().expect("a text");
+            assert!(fresh.starts_with("100% guaranteed") && !fresh.contains('['), "it needs no interval: {fresh}");
+        }
         differences += usize::from(!shown["rows"]["get.latency.p50_ms"]["difference"].is_null());
     }
     // The page opens with a setting on the frontier, which has nothing before it until another is chosen.
@@ -271,8 +277,8 @@ fn the_chooser_shows_the_numbers_of_the_files() {
     assert_eq!(value(&seen["paired"]["value"]), number(cell(pair, "difference")));
     let said = seen["paired"]["text"].as_str().expect("a text");
     assert!(said.starts_with('+') && said.ends_with(']') && said.contains(" ms ["), "{said}");
-    assert_eq!(seen["pinned"], "n=3 r=1 w=2");
-    assert_eq!((&seen["also"], &seen["jumped"]), (&json!("also changes to N = 3"), &json!("n=3 r=3 w=1")));
+    assert_eq!(seen["pinned"], "N=3 R=1 W=2");
+    assert_eq!((&seen["also"], &seen["jumped"]), (&json!("also changes to N = 3"), &json!("N=3 R=3 W=1")));
     let fresh = read_table(of.join("staleness.csv"));
     let time = |row: &BTreeMap<String, String>| cell(row, "after_ms").parse::<f64>().expect("a time");
     let latest = fresh.iter().map(time).fold(0.0, f64::max);
@@ -316,7 +322,7 @@ fn a_page_says_one_thing_of_one_number() {
     let expected = [
         ("before", find("windows.csv", "get.latency.p50_ms", &[("window", "before")]), "before the first fault"),
         ("all", find("summary.csv", "get.latency.p50_ms", &[]), "all operations"),
-        ("ok", find("latency.csv", "latency_ms", &succeeded), "operations that succeeded"),
+        ("ok", find("latency.csv", "latency_ms", &succeeded), "successful operations"),
     ];
     assert_eq!(seen["latency"], json!(expected.map(|(kind, value, said)| json!([kind, value, value, said]))));
     let runs = read_table(of.join("runs.csv"));
@@ -336,23 +342,15 @@ const SENTENCES: &str = r##"
   const number = (cell) => { const data = cell.querySelector("data"); return data && Number(data.value); };
   const all = (place, of) => [...document.querySelectorAll(place)].map(of);
   const text = (one) => one.textContent;
-  document.querySelector('#latency input[value="before"]').click();
+  const card = document.getElementById("figure-scorecard");
   return {
+    percentile: all("#figure-scorecard svg > text", text).find((said) => /^P\d/.test(said)).split(" ")[0],
+    card: [...card.querySelectorAll(".row")].map((row) => [row.dataset.setting, text(row.querySelectorAll("text")[3])]),
     badge: text(document.querySelector(".status")), marks: all("#verdicts tbody [role=img]", (mark) => mark.getAttribute("aria-label")),
-    notes: all("#figures .notes li", text), beaten: all("#beaten li", text), values: all("#verdicts tbody tr", (row) => [text(row.children[1]), number(row)]),
+    notes: all("#figures .notes li", text), values: all("#verdicts tbody tr", (row) => [text(row.children[1]), number(row)]),
     settings: all("#settings tbody tr", (row) => [row.dataset.setting, Object.fromEntries([...row.querySelectorAll("td[data-metric]")].map((cell) => [cell.dataset.metric, number(cell)]))]),
   };
 "##;
-
-/// `12.5ms` or `1.2s` in milliseconds, other numbers as they are.
-fn in_ms(text: &str) -> f64 {
-    let (number, factor) = match (text.strip_suffix("ms"), text.strip_suffix('s')) {
-        (Some(ms), _) => (ms, 1.0),
-        (_, Some(seconds)) => (seconds, 1e3),
-        _ => (text, 1.0),
-    };
-    number.parse::<f64>().expect("a number") * factor
-}
 
 #[test]
 #[ignore = "needs Chromium"]
@@ -377,41 +375,62 @@ fn no_two_sentences_of_a_page_contradict_each_other() {
         let shown = settings.iter().find(|one| one[0] == *setting).expect("a row each");
         assert!(stale > 0.0 || shown[1]["stale.fraction"].as_f64() == Some(0.0), "{shown}");
     }
-    // Why a setting is beaten is said in the numbers of the table.
+    // The figure at the top has the read latencies of the table below it.
+    let percentile = seen["percentile"].as_str().expect("a text").to_lowercase().replace('.', "");
+    let card = list("card");
+    assert_eq!(card.len(), rows.len());
+    for row in &card {
+        let shown = settings.iter().find(|one| one[0] == row[0]).expect("a row each");
+        let shown = shown[1][format!("get.latency.{percentile}_ms")].as_f64().expect("a column");
+        let said = row[1].as_str().and_then(|text| text.strip_suffix(" ms")?.replace(',', "").parse::<f64>().ok());
+        assert!(said.is_some_and(|said| (said - shown).abs() <= 0.01 * shown), "{row}: the table says {shown}");
+    }
     let name =
         |row: &BTreeMap<String, String>| ["n", "r", "w"].map(|axis| format!("{axis}={}", cell(row, axis))).join(" ");
-    let mut compared = 0;
-    for text in list("beaten").iter().filter_map(Json::as_str) {
-        let (of, why) = text.split_once(": ").expect("a reason");
-        let (one, other) = of.split_once(" is dominated by ").expect("two settings");
-        let clauses = why.split("; ").next().expect("what is better").split(", ");
-        for clause in clauses.filter(|clause| clause.contains(" against ") && clause.contains(".latency.")) {
-            let words: Vec<&str> = clause.split(' ').collect();
-            for (setting, said) in [(one, words[1]), (other, words[3])] {
-                let row = rows.iter().find(|row| name(row) == setting).expect("it is there");
-                let shown = settings.iter().find(|one| one[0] == *cell(row, "setting")).expect("a row each");
-                let (said, shown) = (in_ms(said), shown[1][words[0]].as_f64().expect("a column"));
-                assert!((said - shown).abs() <= 0.01 * shown, "{text}: the table says {shown}");
-                compared += 1;
-            }
-        }
-    }
-    assert!(compared > 0, "some setting is slower: {}", seen["beaten"]);
     // What came of an expectation is the number that tables have, and the badge is the worst of the marks.
     let values = list("values");
     let median = values.iter().find(|one| one[0].as_str().is_some_and(|text| text.starts_with("get.latency.p50")));
     let row = rows.iter().find(|row| name(row) == "n=3 r=1 w=1").expect("it is there");
     let expected: f64 = cell(row, "get.latency.p50_ms").parse().expect("a number");
     assert!((median.expect("a verdict")[1].as_f64().expect("a value") - expected).abs() < 1e-5);
-    let is_broken = list("marks").contains(&json!("broken"));
-    assert_eq!(seen["badge"].as_str().is_some_and(|badge| badge.contains("broken")), is_broken, "{}", seen["badge"]);
+    let is_broken = list("marks").contains(&json!("violated"));
+    assert_eq!(seen["badge"].as_str().is_some_and(|badge| badge.contains("violated")), is_broken, "{}", seen["badge"]);
 }
 
-/// Which settings are chosen by clicks on every value of each axis, and on every point of the first chart.
+/// Where the first figure is, and the cells of the expectations under their headings.
+const LAYOUT: &str = r##"
+  const figure = document.querySelector("figure");
+  for (const toggle of document.querySelectorAll('#verdicts [aria-expanded="false"]')) toggle.click();
+  const table = document.querySelector("#verdicts table");
+  const heads = [...table.tHead.rows[0].cells];
+  const under = (cell) => heads.find((head) => Math.abs(head.getBoundingClientRect().left - cell.getBoundingClientRect().left) < 1).textContent;
+  const cells = [...document.querySelectorAll("#verdicts td")].filter((cell) => table.contains(cell));
+  const headings = (is) => [...new Set(cells.filter(is).map(under))];
+  const row = document.querySelector(".scorecard .row[data-setting]");
+  if (row) row.dispatchEvent(new MouseEvent("click", { bubbles: true }));
+  return {
+    figure: figure.dataset.figure, top: figure.getBoundingClientRect().top + scrollY, chosen: row && document.getElementById("chosen").value,
+    values: headings((cell) => cell.querySelector("data")), settings: headings((cell) => /^N=\d/.test(cell.textContent)),
+  };
+"##;
+
+#[test]
+#[ignore = "needs Chromium"]
+fn a_page_opens_on_its_main_figure_and_cells_stand_under_their_headings() {
+    let of_sweep = seen(&page(sweep().path()).1, LAYOUT, &[]);
+    assert_eq!((&of_sweep["figure"], &of_sweep["chosen"]), (&json!("scorecard"), &json!("0")));
+    assert_eq!((&of_sweep["values"], &of_sweep["settings"]), (&json!(["value"]), &json!(["setting"])));
+    let run = single().replacen('{', r#"{ "expect": [{ "metric": "get.count", "above": 0 }],"#, 1);
+    let of_run = seen(&page(results(&run).path()).1, LAYOUT, &[]);
+    assert_eq!(of_run["figure"], "timeline");
+    assert!([of_sweep, of_run].iter().all(|seen| seen["top"].as_f64().is_some_and(|top| top < 500.0)));
+}
+
+/// Which settings are chosen by clicks on every value of each axis, and on every point of a chart.
 const REACH: &str = r##"
   const chosen = () => Number(document.getElementById("chosen").value);
   const click = (axis) => [...document.querySelectorAll(`input[data-axis="${axis}"]`)].map(({ id }) => { document.getElementById(id).click(); return chosen(); });
-  const points = [...document.querySelectorAll("figure.chart .series")].find((series) => JSON.parse(series.dataset.points)[0][7] !== undefined);
+  const points = document.querySelector("#figure-messages-foreground .series");
   const clicked = [...points.querySelectorAll("use")].map((mark) => {
     const { left, top, width, height } = mark.getBoundingClientRect();
     const at = { bubbles: true, button: 0, clientX: left + width / 2, clientY: top + height / 2 };
@@ -442,7 +461,7 @@ fn every_setting_is_reached_by_buttons_and_in_charts() {
 
 /// Pointing, switching off, zooming, with pointer and keyboard.
 const CHARTS: &str = r##"
-  const charts = [...document.querySelectorAll("figure.chart")];
+  const charts = [...document.querySelectorAll("figure.chart:not(.scorecard)")];
   const drawn = charts.map((chart) => [chart.dataset.figure, chart.querySelectorAll(".plot .series > *").length]);
   const chart = charts.find((one) => one.dataset.figure === FIGURE);
   const root = () => chart.querySelector(".plot > svg");
@@ -486,7 +505,7 @@ const CHARTS: &str = r##"
 fn look_at_charts(html: &str, figure: &str, options: &[&str]) -> Json {
     let seen = seen(html, &CHARTS.replace("FIGURE", &json!(figure).to_string()), options);
     let drawn = seen["drawn"].as_array().expect("a list");
-    assert_eq!(drawn.len(), html.matches("<figure ").count());
+    assert_eq!(drawn.len(), html.matches("<figure class=\"chart\"").count());
     assert!(drawn.iter().all(|chart| chart[1].as_u64().is_some_and(|marks| marks > 0)), "{drawn:?}");
     assert_eq!(
         (&seen["hover"]["before"], &seen["hover"]["hidden"], &seen["left"]),

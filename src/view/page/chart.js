@@ -89,7 +89,7 @@ class Chart {
 
   build() {
     const button = (text, label, act) => el("button", { type: "button", class: "small", "aria-label": `${label}: ${this.title}`, title: label, onclick: act }, text);
-    this.resetButton = button("Reset", "Show all again", () => this.reset());
+    this.resetButton = button("Reset", "Reset the zoom", () => this.reset());
     this.tip = el("div", { class: "tip", role: "presentation", hidden: true });
     this.cross = svg("g", { class: "cross" });
     this.rings = svg("g", {});
@@ -125,7 +125,7 @@ class Chart {
   reset() {
     for (const axis of [this.x, ...this.panels.map((panel) => panel.y)]) axis.reset();
     this.draw();
-    announce("All of the chart is shown");
+    announce("The whole chart is shown");
   }
 
   zoomBy(factor) {
@@ -134,7 +134,7 @@ class Chart {
     x.zoom(middle - half, middle + half);
     this.draw();
     const seen = this.spots.filter((spot) => this.isSeen(spot)).map((spot) => spot.x);
-    announce(seen.length ? `Shown from ${write(this.axis, Math.min(...seen))} to ${write(this.axis, Math.max(...seen))}` : "No point is here");
+    announce(seen.length ? `Shown from ${write(this.axis, Math.min(...seen))} to ${write(this.axis, Math.max(...seen))}` : "No points in view");
   }
 
   isSeen({ name, panel, px, py }) {
@@ -339,5 +339,28 @@ class Chart {
       holder.append(simpleTable(`Values of ${this.title}`, kept(head), rows.map((row) => el("tr", {}, kept(row).map((text) => el("td", {}, text))))));
     };
     return el("details", { class: "values", ontoggle: make }, el("summary", {}, "Values"), holder);
+  }
+}
+
+/** A table of bars: a click on a row chooses its setting. */
+class Scorecard {
+  constructor(element) {
+    this.element = element;
+    this.root = element.querySelector(".plot > svg");
+    this.frame = svg("rect", { class: "chosen-ring", visibility: "hidden" });
+    this.areas = new Map();
+    for (const row of this.root.querySelectorAll(".row[data-setting]")) {
+      const [left, top, right, bottom] = numbers(row.dataset.area);
+      const [setting, area] = [Number(row.dataset.setting), { x: left, y: top, width: right - left, height: bottom - top }];
+      const pick = () => this.onpick && this.onpick(setting);
+      this.areas.set(setting, area);
+      row.prepend(svg("rect", { class: "row-back", ...area }));
+      fill(row, { tabindex: 0, role: "button", onclick: pick, onkeydown: (event) => event.key === "Enter" && pick() }, []);
+    }
+    this.root.append(this.frame);
+  }
+
+  choose(setting) {
+    fill(this.frame, { ...this.areas.get(setting), visibility: this.areas.has(setting) ? "visible" : "hidden" }, []);
   }
 }

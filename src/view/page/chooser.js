@@ -5,7 +5,19 @@ const MOST_BUTTONS = 12; // values of an axis, above which it is a list
 const QUANTILES = [["p50_ms", "P50"], ["p99_ms", "P99"], ["p999_ms", "P99.9"]];
 
 /** Which operations the latencies of the page are of: one choice for all of it, so that no two of them disagree. */
-const LATENCIES = { before: "before the first fault", all: "all operations", ok: "operations that succeeded" };
+const LATENCIES = { before: "before the first fault", all: "all operations", ok: "successful operations" };
+const latencyName = (kind) => LATENCIES[kind] || `operations during “${kind.slice("in ".length)}”`;
+/** Metrics that are pooled over the runs: a median would hide what a few of them had. */
+const POOLED = { "lost.fraction": "lost_writes", "stale.fraction": "stale_reads" };
+const HARMS = { lost_writes: "Lost acknowledged writes", stale_reads: "Stale reads", failed_operations: "Failed operations" };
+const GUARANTEED = "guaranteed by R + W > N unless a disk is lost";
+
+/** Looks up the rows of a setting. */
+function bySetting(rows) {
+  const groups = new Map(rows.map((row) => [Number(row.setting), []]));
+  for (const row of rows) groups.get(Number(row.setting)).push(row);
+  return (setting) => groups.get(setting.setting) || [];
+}
 const SWITCHED = /^(get|put|update)\.latency\.p(50|99|999)_ms$/;
 
 /** The settings of a sweep with their numbers, and what is known of two of them together. */
@@ -16,35 +28,70 @@ class Sweep {
     [this.windows, this.staleness, this.differences] = [tables.windows, tables.staleness, tables.differences].map(rowsOf);
     const rows = new Map(rowsOf(tables.settings).map((row) => [Number(row.setting), row]));
     this.settings = summary.settings.map((setting) => ({ ...setting, row: rows.get(setting.setting) || {} }));
+    this.numbered = new Map(this.settings.map((setting) => [setting.setting, setting]));
     this.frontier = summary.frontier || null;
+    this.answer = summary.answer || null;
+    this.fits = new Map(this.answer ? this.answer.settings.map((fit) => [fit.setting, fit]) : []);
+    [this.windowsOf, this.stalenessOf, this.harmsOf] = [this.windows, this.staleness, summary.harms || []].map(bySetting);
     // A number that some seeds lack has an interval of another level: it is in the tables.
-    this.spread = `interval of the median over ${summary.seeds.length} seeds${isNumber(summary.level) ? `, level ${plain(Math.round(summary.level * 1000) / 10)} %` : ""}`;
-    this.calm = new Map(this.windows.filter((row) => row.window === "before").map((row) => [Number(row.setting), row]));
-    this.latencies = Object.keys(LATENCIES).filter((one) => one !== "before" || this.calm.size > 0);
-    // As the frontier and the trade-off have it.
+    const isEven = new Set(this.settings.map(({ row }) => row.seeds)).size < 2;
+    this.spread = `${isEven && isNumber(summary.level) ? `${plain(Math.round(summary.level * 1000) / 10)} % ` : ""}confidence interval of the median`;
+    const hasLatency = (window) => this.windows.some((row) => row.window === window && OPERATIONS.some((operation) => row[`${operation}.latency.p50_ms`]));
+    const bound = this.answer && this.answer.bounds.find(({ metric }) => SWITCHED.test(metric));
+    // As the answer has it, or else the frontier.
+    const window = bound ? bound.window || "all" : this.frontier ? this.frontier.window : "all";
+    const first = window === "all" || !hasLatency(window) ? "all" : window === "before" ? window : `in ${window}`;
+    this.latencies = [...new Set([first, ...Object.keys(LATENCIES).filter((one) => one !== "before" || hasLatency(one))])];
     [this.latency] = this.latencies;
     this.metrics = tables.settings.header.filter((name, _, all) => all.includes(`${name}.low`));
   }
 
   /** What numbers and their intervals are. */
   inBrackets(where) {
-    return DATA.summary.seeds.length < 2 ? "One seed, so medians have no intervals" : `Medians over the seeds; ${where}: ${this.spread}`;
+    return DATA.summary.seeds.length < 2 ? "One seed, so there are no intervals" : `Medians over the seeds; ${where}: ${this.spread}`;
   }
 
   get(number) {
-    return this.settings.find((setting) => setting.setting === number);
+    return this.numbered.get(number);
   }
 
   name(setting) {
+    const quorums = this.axes.length > 0 && this.axes.every(({ name }) => ["n", "r", "w"].includes(name));
+    if (this.fits.has(setting.setting)) return this.fits.get(setting.setting).name;
+    if (quorums) return ["n", "r", "w"].map((name) => `${name.toUpperCase()}=${setting.values[name] ?? setting[name]}`).join(" ");
     const values = this.axes.map(({ name }) => `${name}=${setting.values[name]}`);
     return values.length ? values.join(" ") : "the only setting";
   }
 
   /** Median over the seeds with its interval; latencies are those that the page shows. */
   metric(setting, metric) {
-    if (SWITCHED.test(metric) && this.latency === "before") return ranged(this.calm.get(setting.setting) || {}, metric);
+    if (metric in POOLED && this.harm(setting, POOLED[metric])) return this.share(setting, POOLED[metric]);
     if (SWITCHED.test(metric) && this.latency === "ok") return { value: (DATA.succeeded[setting.setting] || {})[metric] ?? null };
+    if (SWITCHED.test(metric) && this.latency !== "all") return ranged(this.windowsOf(setting).find((row) => row.window === this.latency.replace(/^in /, "")) || {}, metric);
     return ranged(setting.row, metric);
+  }
+
+  harm(setting, kind) {
+    return this.harmsOf(setting).find((harm) => harm.kind === kind);
+  }
+
+  /** Whether overlapping strict quorums rule out stale reads. */
+  isRegular(setting) {
+    return [setting.n, setting.r, setting.w].every(isNumber) && guarantee(setting).kind === "regular";
+  }
+
+  /** The total of a harm, and in how many runs it came. */
+  total(setting, kind) {
+    const harm = this.harm(setting, kind);
+    if (!harm) return { value: null };
+    const isGuaranteed = kind === "stale_reads" && harm.total === 0 && this.isRegular(setting);
+    return { value: harm.total, note: isGuaranteed ? GUARANTEED : harm.text.replace(/^\S+ /, "") };
+  }
+
+  /** The share of a harm, pooled over the runs. */
+  share(setting, kind) {
+    const harm = this.harm(setting, kind);
+    return harm ? { value: harm.fraction, ...(harm.total > 0 && harm.runs > 1 && { low: harm.low, high: harm.high }) } : { value: null };
   }
 
   wrong(setting) {
@@ -52,13 +99,15 @@ class Sweep {
   }
 
   fresh(setting, after) {
-    const row = this.staleness.find((one) => Number(one.setting) === setting.setting && Number(one.after_ms) === after);
+    const row = this.stalenessOf(setting).find((one) => Number(one.after_ms) === after);
+    // An interval says how little the runs prove, which does not matter where the quorums prove it.
+    if (row && toNumber(row.fresh) === 1 && this.total(setting, "stale_reads").note === GUARANTEED) return { value: 1, note: GUARANTEED };
     return row ? { value: toNumber(row.fresh), ...(row.independent && { low: toNumber(row.low), high: toNumber(row.high) }), note: `${plain(toNumber(row.reads))} reads` } : { value: null };
   }
 
   /** The least success of an operation in a window of a fault or phase. */
   worst(setting, operation) {
-    const own = this.windows.filter((row) => Number(row.setting) === setting.setting && !["before", "after"].includes(row.window));
+    const own = this.windowsOf(setting).filter((row) => !["before", "after"].includes(row.window));
     // `during` is all faults together; each by itself says more.
     const single = own.filter((row) => row.window !== "during");
     const all = (single.length ? single : own).map((row) => ({ ...ranged(row, `${operation}.success`), note: `in ${row.window}` }));
@@ -68,7 +117,7 @@ class Sweep {
   /** How two settings differ, seed by seed where that is known. */
   paired(setting, versus, metric) {
     // Files pair latencies of all operations only.
-    if (SWITCHED.test(metric) && this.latency !== "all") return null;
+    if (metric in POOLED || (SWITCHED.test(metric) && this.latency !== "all")) return null;
     const find = (a, b) => this.differences.find((row) => Number(row.setting) === a.setting && Number(row.versus) === b.setting && row.metric === metric);
     const there = find(setting, versus);
     if (there) return { value: toNumber(there.difference), low: toNumber(there.low), high: toNumber(there.high), isPaired: true };
@@ -84,14 +133,14 @@ function guarantee({ n, r, w, quorum }) {
   const isSloppy = quorum === "sloppy";
   const sum = `R + W = ${r + w} ${meets ? ">" : "≤"} N = ${n}`;
   const overlap = !meets
-    ? "A read may ask only replicas that a write has not reached yet. Nothing is promised but that reads become fresh in time; how often they are stale is below."
+    ? "Read and write quorums need not overlap, so a read can miss an acknowledged write. Consistency is eventual; the table below shows how often reads are stale."
     : isSloppy
-      ? "Every R replicas and every W replicas of a key have one in common. But the quorum is sloppy: while replicas cannot be reached, stand-ins answer for them, and a read may miss a write that was acknowledged."
-      : "Every R replicas and every W replicas of a key have one in common. With a strict quorum reads are therefore regular: one that begins after a write was acknowledged returns that write or a newer one, unless a replica loses its disk. A read during a write may return the old value or the new one.";
-  const lost = w === 1 ? "A write is acknowledged with one copy: if that node is lost before others have it, so is the write."
-    : `A write is acknowledged with ${w} copies: it outlives the loss of any ${w - 1 === 1 ? "one of them" : `${w - 1} of them`}.`;
+      ? "Read and write quorums overlap while all replicas are reachable. The quorum is sloppy, however: stand-ins (fallback nodes) answer for unreachable replicas, and a read can then miss an acknowledged write."
+      : "Read and write quorums always overlap, so reads are regular: a read that starts after a write was acknowledged returns that write or a newer one, unless a replica loses its disk. A read concurrent with a write may return either value.";
+  const lost = w === 1 ? "A write is acknowledged with one copy: it is lost if that node loses its disk before replicating it."
+    : `A write is acknowledged with ${w} copies: it survives the loss of any ${w - 1 === 1 ? "one of them" : `${w - 1} of them`}.`;
   const down = isSloppy
-    ? "With replicas down, stand-ins take their place where the scenario lets them count: reads and writes then go on while enough nodes can be reached."
+    ? "If stand-ins count towards the quorum, reads and writes stay available as long as enough nodes are reachable."
     : `A read needs ${r} of a key's ${n} replicas up, a write ${w}.`;
   return { sum, kind: meets ? (isSloppy ? "weakened" : "regular") : "eventual", words: [overlap, down, lost] };
 }
@@ -128,10 +177,10 @@ class Chooser {
   constructor(sweep) {
     this.sweep = sweep;
     this.dimensions = dimensions(sweep);
-    // Where most readers begin: as Dynamo was run (§6), on the frontier if one of these is there.
+    // The answer, or else where most readers begin: as Dynamo was run (§6), on the frontier if one of these is there.
     const isUsual = ({ n, r, w }) => n === 3 && r === 2 && w === 2;
     const best = sweep.frontier ? sweep.frontier.best.map((number) => sweep.get(number)) : [];
-    this.chosen = best.find(isUsual) || sweep.settings.find(isUsual) || best[0] || sweep.settings[0];
+    this.chosen = (sweep.answer && sweep.get(sweep.answer.best[0])) || best.find(isUsual) || sweep.settings.find(isUsual) || best[0] || sweep.settings[0];
     this.before = null;
     this.pinned = null;
     this.charts = [];
@@ -139,7 +188,7 @@ class Chooser {
     const later = this.times.findIndex((time) => time >= 10);
     this.after = later < 0 ? this.times.length - 1 : later;
     this.controls = el("div", { class: "controls" });
-    this.hint = el("p", { class: "hint" }, "A dashed value changes others too: no setting has it beside those chosen now.");
+    this.hint = el("p", { class: "hint" }, "A dashed value also changes other axes, because no setting combines it with the current values.");
     this.verdict = el("div", { class: "verdict", "aria-live": "polite" });
     this.results = el("div", {});
     // Where no client reads or writes there is only the setting to choose, for the charts.
@@ -180,12 +229,12 @@ class Chooser {
     const { sweep } = this;
     const choose = (kind) => {
       sweep.latency = kind;
-      for (const one of document.querySelectorAll(".latency-kind")) one.textContent = LATENCIES[kind];
+      for (const one of document.querySelectorAll(".latency-kind")) one.textContent = latencyName(kind);
       this.drawResults();
       if (this.onchoose) this.onchoose(this.chosen);
     };
     return el("fieldset", { class: "axis", id: "latency" }, el("legend", {}, "Latency of"), sweep.latencies.map((kind) =>
-      el("label", { class: "option" }, el("input", { type: "radio", name: "latency", value: kind, checked: kind === sweep.latency, onchange: () => choose(kind) }), el("span", {}, LATENCIES[kind]))));
+      el("label", { class: "option" }, el("input", { type: "radio", name: "latency", value: kind, checked: kind === sweep.latency, onchange: () => choose(kind) }), el("span", {}, latencyName(kind)))));
   }
 
   drawAfter() {
@@ -253,13 +302,18 @@ class Chooser {
       const { sum, kind, words } = guarantee(chosen);
       parts.push(el("p", { id: "guarantee", class: `guarantee ${kind}` }, el("strong", {}, `${sum}. `), words.join(" ")));
     }
-    if (sweep.frontier) {
-      const { best, dominated, of } = sweep.frontier;
+    const fit = sweep.fits.get(chosen.setting);
+    if (fit) {
+      const [name, said] = { meets: ["meets-all", "Meets the bounds"], undecided: ["undecided", "Undecided"], fails: ["fails", "Violates a bound"] }[fit.fit];
+      parts.splice(1, 0, el("p", { id: "fit", class: `fit ${name}` }, el("strong", {}, said), fit.text ? `: ${fit.text}.` : "."));
+    }
+    if (sweep.frontier && sweep.frontier.conclusive !== false) {
+      const { best, dominated, trade_offs = [] } = sweep.frontier;
       const under = dominated.find((one) => one.setting === chosen.setting);
-      const names = of.join(", ");
-      if (best.includes(chosen.setting)) parts.push(el("p", { id: "frontier", class: "best" }, el("strong", {}, "On the frontier: "), `no other setting that it is compared with is better in one of ${names} and worse in none.`));
-      else if (under) parts.push(el("p", { id: "frontier", class: "dominated" }, el("strong", {}, "Dominated "), "by ", under.by.map((number, at) => [at > 0 ? ", " : "", this.jump(number)]), under.text ? `. ${under.text}` : "."));
-      else parts.push(el("p", { id: "frontier" }, `Neither on the frontier nor dominated: ${names} were not all measured.`));
+      const tradeOff = trade_offs.find((one) => one.setting === chosen.setting);
+      if (best.includes(chosen.setting)) parts.push(el("p", { id: "frontier", class: "best" }, el("strong", {}, "Pareto-optimal: "), "no other setting is shown to dominate it.", tradeOff && ` ${tradeOff.text}.`));
+      else if (under) parts.push(el("p", { id: "frontier", class: "dominated" }, el("strong", {}, "Dominated "), "by ", under.by.map((number, at) => [at > 0 ? ", " : "", this.jump(number)]), under.text ? `. ${under.text}.` : "."));
+      else parts.push(el("p", { id: "frontier" }, "Not compared with any other setting."));
     }
     this.verdict.replaceChildren(...parts);
   }
@@ -269,25 +323,31 @@ class Chooser {
     const rows = [];
     const has = (metric) => sweep.settings.some((setting) => sweep.metric(setting, metric).value !== null);
     const metric = (name, label, group) => has(name) && rows.push({ key: name, label, group, form: formOf(name), metric: name, of: (setting) => sweep.metric(setting, name), isLog: name.endsWith("_ms") });
-    const ofAll = (key, label, part) => sweep.settings.some((setting) => part(sweep.wrong(setting)).value !== null) && rows.push({ key, label, group: "What goes wrong, in all runs together", form: "plain", of: (setting) => part(sweep.wrong(setting)) });
-    ofAll("lost", "Acknowledged writes lost", ({ lost }) => lost);
-    ofAll("failed", "Operations that failed", ({ failed }) => failed);
-    metric("stale.fraction", "Stale reads, of all", "Staleness");
+    const causes = { lost_writes: ({ lost }) => lost.note, failed_operations: ({ failed }) => failed.note };
+    const total = (kind) => (setting) => {
+      const { value, note } = sweep.total(setting, kind);
+      const cause = causes[kind] && causes[kind](sweep.wrong(setting));
+      return { value, note: cause ? `${note} (${cause})` : note };
+    };
+    for (const [kind, label] of Object.entries(HARMS)) {
+      if (sweep.settings.some((setting) => sweep.harm(setting, kind))) rows.push({ key: kind, label, group: "Totals over all runs", form: "plain", of: total(kind) });
+    }
+    metric("stale.fraction", "Share of reads that are stale", "Staleness");
     if (this.times.length > 0) {
       const fresh = (time, label, key) => rows.push({ key, label, group: "Staleness", form: "percent", of: (setting) => sweep.fresh(setting, time) });
       if (this.times[0] === 0) fresh(0, "P(fresh) right after the write", "fresh.0");
       if (this.times.length > 1) fresh(this.times[this.after], `P(fresh) after ${plain(this.times[this.after])} ms`, "fresh.after");
     }
     for (const operation of OPERATIONS) {
-      for (const [suffix, label] of QUANTILES) metric(`${operation}.latency.${suffix}`, `${operation} ${label}`, `Latency: ${LATENCIES[sweep.latency]}`);
+      for (const [suffix, label] of QUANTILES) metric(`${operation}.latency.${suffix}`, `${operation} ${label}`, `Latency: ${latencyName(sweep.latency)}`);
     }
     for (const operation of OPERATIONS) {
       if (sweep.settings.some((setting) => sweep.worst(setting, operation).value !== null)) {
-        rows.push({ key: `worst.${operation}`, label: `${operation} succeeds, at worst`, group: "While something is down", form: "percent", of: (setting) => sweep.worst(setting, operation) });
+        rows.push({ key: `worst.${operation}`, label: `${operation} success rate`, group: "During the worst fault", form: "percent", of: (setting) => sweep.worst(setting, operation) });
       }
     }
     const extra = sweep.frontier ? sweep.frontier.of.filter((name) => !rows.some((row) => row.metric === name)) : [];
-    for (const name of extra) metric(name, dotted(name), "Also compared by the frontier");
+    for (const name of extra) metric(name, dotted(name), "Other criteria of the frontier");
     return rows;
   }
 
@@ -309,7 +369,7 @@ class Chooser {
     const points = row.form === "percent" ? " points" : "";
     const range = difference.isPaired && DATA.summary.seeds.length > 1 && isNumber(difference.low) && isNumber(difference.high)
       ? el("span", { class: "interval" }, ` [${FORMS.plain(difference.low * scale)}, ${FORMS.plain(difference.high * scale)}]`) : null;
-    return [el("data", { value: String(difference.value), title: difference.isPaired ? `difference seed by seed. ${this.sweep.inBrackets("in brackets")}` : "difference of the two numbers; these settings were not paired by seed" }, sign + FORMS[unit](Number(exact.toPrecision(4))) + points), range, difference.isPaired ? "" : el("span", { class: "interval" }, " *")];
+    return [el("data", { value: String(difference.value), title: difference.isPaired ? `difference paired by seed. ${this.sweep.inBrackets("in brackets")}` : "difference of the two numbers; these settings were not paired by seed" }, sign + FORMS[unit](Number(exact.toPrecision(4))) + points), range, difference.isPaired ? "" : el("span", { class: "interval" }, " *")];
   }
 
   /** Where a number lies among those of all settings. */
@@ -354,14 +414,14 @@ class Chooser {
         el("td", { class: "strip-cell" }, this.strip(row, versus))));
     }
     const pin = el("p", { class: "pins" },
-      el("button", { type: "button", id: "pin", disabled: this.pinned === chosen, onclick: () => { this.pinned = chosen; this.drawResults(); announce(`Pinned ${sweep.name(chosen)}`); } }, "Pin this setting to compare with"),
+      el("button", { type: "button", id: "pin", disabled: this.pinned === chosen, onclick: () => { this.pinned = chosen; this.drawResults(); announce(`Pinned ${sweep.name(chosen)}`); } }, "Pin this setting for comparison"),
       this.pinned && el("button", { type: "button", id: "unpin", onclick: () => { this.pinned = null; this.drawResults(); } }, "Unpin"),
-      versus && versus !== chosen && el("span", {}, this.pinned ? "Compared with the pinned setting, " : "Compared with the one before, ", this.jump(versus.setting), "."),
-      !versus && el("span", {}, "Choose another setting, and the difference appears here."));
-    this.results.replaceChildren(pin, scroller("What a read and a write meet", el("table", { class: "meets" },
-      el("thead", {}, el("tr", {}, el("th", { scope: "col" }, "What a read and a write meet"), el("th", { scope: "col" }, "● chosen"),
-        versus && el("th", { scope: "col" }, this.pinned ? "◇ pinned" : "◇ before"), versus && el("th", { scope: "col" }, "difference"), el("th", { scope: "col", class: "strip-cell" }, "among all settings"))),
+      versus && versus !== chosen && el("span", {}, this.pinned ? "Compared with the pinned setting, " : "Compared with the previous choice, ", this.jump(versus.setting), "."),
+      !versus && el("span", {}, "Choose another setting to see the difference."));
+    this.results.replaceChildren(pin, scroller("What clients see", el("table", { class: "meets" },
+      el("thead", {}, el("tr", {}, el("th", { scope: "col" }, "What clients see"), el("th", { scope: "col" }, "● chosen"),
+        versus && el("th", { scope: "col" }, this.pinned ? "◇ pinned" : "◇ previous"), versus && el("th", { scope: "col" }, "difference"), el("th", { scope: "col", class: "strip-cell" }, "among all settings"))),
       el("tbody", {}, body))),
-    el("p", { class: "small-print" }, `${sweep.inBrackets("in brackets")}. P(fresh) is of the reads of all seeds${DATA.tables.staleness.header.includes("independent") ? ", with its 95 % interval by the spread over seeds (exact where each pair of a write and a read has a key of its own)" : ""}. Latency of operations that succeeded is of all seeds together; of all operations, it has timeouts too. `, hasUnpaired ? "* Not paired by seed: the difference of the two numbers." : ""));
+    el("p", { class: "small-print" }, `${sweep.inBrackets("in brackets")}. The share of stale reads and P(fresh) are pooled over all seeds${DATA.tables.staleness.header.includes("independent") ? ", with 95 % confidence intervals" : ""}. The latency of successful operations is pooled too; the others include timeouts. `, hasUnpaired ? "* Not paired by seed: the difference of the two numbers." : ""));
   }
 }

@@ -29,7 +29,7 @@ function formOf(metric) {
 
 /** A number with its exact value within reach: of programs in `value`, of people in the tooltip. */
 function shown(value, form) {
-  if (!isNumber(value) && value !== Infinity) return el("span", { class: "none", title: "no value, or too few samples for one" }, NOTHING);
+  if (!isNumber(value) && value !== Infinity) return el("span", { class: "none", title: "no data, or too few samples" }, NOTHING);
   return el("data", { value: String(value), title: String(value) }, FORMS[form](value));
 }
 

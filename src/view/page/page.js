@@ -2,10 +2,10 @@
 
 const { summary, manifest } = DATA;
 const isSweep = DATA.kind === "sweep";
-const WORDS = { held: ["✓", "held", "everything expected came out"], broken: ["✗", "broken", "something expected did not come out"], inconclusive: ["?", "inconclusive", "something could not be judged"] };
+const WORDS = { held: ["✓", "passed", "all expectations passed"], broken: ["✗", "violated", "an expectation was violated"], inconclusive: ["?", "inconclusive", "an expectation was inconclusive"] };
 
 function mark(held) {
-  const [sign, word] = held === true ? ["✓", "held"] : held === false ? ["✗", "broken"] : ["?", "undecided"];
+  const [sign, word] = held === true ? ["✓", "passed"] : held === false ? ["✗", "violated"] : ["?", "inconclusive"];
   return el("span", { class: `mark-${word}`, role: "img", "aria-label": word, title: word }, sign);
 }
 
@@ -25,8 +25,8 @@ function header(sweep) {
   const facts = [];
   const fact = (name, value) => value !== undefined && value !== null && value !== "" && facts.push(el("div", {}, el("dt", {}, name), el("dd", {}, value)));
   if (isSweep) {
-    fact("settings", plain(sweep.settings.length));
-    if (sweep.axes.length) fact("axes", sweep.axes.map(({ name, values }) => `${name}: ${values.join(", ")}`).join("; "));
+    fact("settings (configurations)", plain(sweep.settings.length));
+    if (sweep.axes.length) fact("axes", sweep.axes.map(({ name, values }) => `${name}: ${values.length > MOST_BUTTONS ? `${values[0]} to ${values[values.length - 1]} (${plain(values.length)} values)` : values.join(", ")}`).join("; "));
     fact("seeds", ranges(summary.seeds));
     fact("runs", manifest.partial ? `${plain(DATA.runs)} of ${plain(manifest.partial.of)} (partial)` : plain(DATA.runs));
   } else {
@@ -38,7 +38,7 @@ function header(sweep) {
   }
   fact("program", DATA.build);
   fill(document.getElementById("head"), {}, [
-    el("p", { class: "kind" }, isSweep ? "Sweep" : "Run", el("span", { class: `status ${word}`, title: meaning }, `${sign} ${word}`)),
+    el("p", { class: "kind" }, isSweep ? "Sweep" : "Run", el("span", { class: `status ${word}`, title: meaning }, `${sign} ${word}${sweep && sweep.answer && word === "violated" ? " in some settings" : ""}`)),
     el("h1", {}, DATA.name),
     DATA.about && el("p", { class: "lead" }, DATA.about),
     el("dl", { class: "facts" }, facts),
@@ -52,53 +52,88 @@ function tileOf(label, value, form, note, metric) {
 
 /** Of a sweep, what went wrong in all runs, and where most of it did. */
 function wrongTiles(sweep) {
-  const tile = (label, metric, part) => {
-    const all = sweep.settings.map((setting) => ({ setting, ...part(sweep.wrong(setting)) })).filter((one) => one.value !== null);
+  const tile = (kind, metric) => {
+    const all = sweep.settings.map((setting) => ({ ...sweep.harm(setting, kind), setting })).filter((one) => one.kind);
     if (!all.length) return null;
-    const bad = all.filter((one) => one.value > 0).sort((a, b) => b.value - a.value);
-    const most = bad.length > 0 && `most with ${sweep.name(bad[0].setting)}: ${bad[0].note}`;
-    return tileOf(label, all.reduce((sum, one) => sum + one.value, 0), "plain", bad.length ? `in ${bad.length} of ${all.length} settings; ${most}` : `in ${plain(DATA.runs)} runs`, metric);
+    const bad = all.filter((one) => one.total > 0).sort((a, b) => b.fraction - a.fraction);
+    const fewest = all.reduce((least, one) => (one.runs < least.runs ? one : least));
+    const note = bad.length ? `in ${plain(bad.length)} of ${plain(all.length)} settings; worst: ${sweep.name(bad[0].setting)}, with ${plain(bad[0].total)} in ${plain(bad[0].runs_with)} of ${plain(bad[0].runs)} runs`
+      : `in ${plain(DATA.runs)} runs; of a setting with ${plain(fewest.runs)}, up to ${percent(Number(fewest.high.toPrecision(3)))} of runs may still have some`;
+    return tileOf(HARMS[kind].toLowerCase(), all.reduce((sum, one) => sum + one.total, 0), "plain", note, metric);
   };
-  return el("dl", { class: "tiles wide" }, tile("acknowledged writes lost", "lost.writes", ({ lost }) => lost), tile("operations that failed", "failed", ({ failed }) => failed));
+  return el("dl", { class: "tiles wide" }, tile("lost_writes", "lost.writes"), tile("failed_operations", "failed"), tile("stale_reads", "stale.reads"));
 }
 
-/** What to take away: of a sweep its sentences, of a run its key numbers. */
+/** The first of these figures that the page has, which moves to the top. */
+const leading = (...names) => names.map((name) => document.getElementById(`figure-${name}`)).find(Boolean);
+
+/** The expectations that did not pass. */
+function violations() {
+  const all = summary.expect.filter((one) => one.held !== true);
+  return all.length > 0 && el("ul", { class: "violations" }, all.slice(0, 5).map((one) => el("li", {}, mark(one.held), " ", el("strong", {}, one.text), one.because ? `: ${one.because}` : "")),
+    all.length > 5 && el("li", {}, el("a", { href: "#verdicts" }, `and ${all.length - 5} more`)));
+}
+
+function answerDetails(sweep, chip) {
+  const { bounds, order, settings, notes } = sweep.answer;
+  const group = (fit, title) => {
+    const own = settings.filter((one) => one.fit === fit);
+    return own.length > 0 && el("details", { id: `fit-${fit}` }, el("summary", {}, `${title}: ${plain(own.length)} of ${plain(settings.length)} settings`),
+      el("ul", { class: "statements" }, own.map((one) => el("li", {}, chip(one.setting), one.text ? `: ${one.text}` : ""))));
+  };
+  return [el("p", { class: "hint" }, `Bounds: ${bounds.map(({ text }) => text).join("; ")}. ${order ? `Order: ${order}. ` : ""}Note: ${notes.join("; ")}.`),
+    group("meets", "Within the bounds"), group("undecided", "Undecided"), group("fails", "Outside the bounds")];
+}
+
+function frontierDetails(sweep, chip) {
+  const { best, dominated, conclusive, statements = [], notes = [] } = sweep.frontier;
+  const how = notes.length > 0 && el("p", { class: "hint" }, `Comparison: ${notes.join("; ")}.`);
+  if (conclusive === false) return [statements.map((text) => el("p", {}, `${text}.`)), how];
+  return [
+    el("details", { class: "frontier-list", open: !sweep.answer && best.length <= 2 * MOST_BUTTONS }, el("summary", {}, `Pareto-optimal: ${plain(best.length)} of ${plain(sweep.settings.length)} settings`),
+      el("ul", { class: "chips" }, best.map((number) => el("li", {}, chip(number)))), how),
+    dominated.length > 0 && el("details", { id: "beaten" }, el("summary", {}, `Dominated: ${plain(dominated.length)} of ${plain(sweep.settings.length)} settings`), el("ul", { class: "statements" }, dominated.map(({ text }) => el("li", {}, text))))];
+}
+
+/** What to take away: of a sweep its answer, of a run what went wrong and when. */
 function takeAway(sweep, chooser) {
   if (isSweep) {
-    const best = sweep.frontier && sweep.frontier.best.map((number) => el("li", {}, el("button", { type: "button", class: "link", onclick: () => { chooser.choose(number); document.getElementById("chooser").scrollIntoView(); } }, sweep.name(sweep.get(number) || { values: {} }))));
-    // What is beaten by what is a long list, and each setting says it for itself.
-    const beaten = sweep.frontier ? sweep.frontier.dominated.map((one) => one.text) : [];
-    const others = summary.statements.filter((text) => !beaten.includes(text));
-    const isOfFrontier = (text) => text.startsWith("On the frontier");
-    // The buttons say what is on the only one.
-    const statements = others.filter((text) => isOfFrontier(text) && !text.startsWith("On the frontier: "));
-    const how = others.filter((text) => !isOfFrontier(text)).join("; ");
-    if (!summary.statements.length && !best) return null;
-    return section("summary", "What to take away", wrongTiles(sweep),
-      statements.length > 0 && el("ul", { class: "statements" }, statements.map((text) => el("li", {}, text))),
-      best && best.length > 0 && el("div", { class: "frontier-list" }, el("p", {}, "Compared by ", sweep.frontier.of.map((name, at) => [at > 0 ? ", " : "", el("code", {}, dotted(name))]), "; look at one that nothing beats:"), el("ul", { class: "chips" }, best)),
-      how && el("p", { class: "hint" }, `How they are compared: ${how}.`),
-      beaten.length > 0 && el("details", { id: "beaten" }, el("summary", {}, `${beaten.length} ${beaten.length === 1 ? "setting is" : "settings are"} dominated`), el("ul", { class: "statements" }, beaten.map((text) => el("li", {}, text)))));
+    const chip = (number) => el("button", { type: "button", class: "link", onclick: () => { chooser.choose(number); document.getElementById("chooser").scrollIntoView(); } }, sweep.name(sweep.get(number) || { values: {} }));
+    const figure = leading("throughput-latency", "scorecard");
+    // The header has said it already.
+    if (figure && DATA.about) figure.querySelector(".about").textContent = figure.querySelector(".about").textContent.replace(DATA.about, "");
+    const isSaid = sweep.answer && figure && figure.querySelector("h3").textContent === sweep.answer.statement;
+    if (!figure && !sweep.answer && !sweep.frontier && !(summary.harms || []).length) return null;
+    return section("summary", sweep.answer ? "Answer" : "Summary", sweep.answer && !isSaid && el("p", { class: "statement" }, sweep.answer.statement), figure,
+      wrongTiles(sweep), sweep.answer && answerDetails(sweep, chip), sweep.frontier && frontierDetails(sweep, chip));
   }
+  const { metrics } = summary;
+  const { lost, failed } = wentWrong(metrics);
+  const tiles = [
+    tileOf("lost acknowledged writes", lost.value, "plain", lost.note, "lost.writes"),
+    tileOf("failed operations", failed.value, "plain", failed.note || `of ${plain(metrics["ops.count"])}`, "failed"),
+    tileOf("stale reads", metrics["stale.reads"], "plain", metrics["stale.reads"] > 0 && `${percent(metrics["stale.fraction"])} of reads`, "stale.reads"),
+  ];
+  const parts = [violations(), tiles.some(Boolean) && el("dl", { class: "tiles wide" }, tiles), leading("timeline")].filter(Boolean);
+  return parts.length > 0 && section("summary", "Summary", parts);
+}
+
+function keyNumbers() {
   const metrics = summary.metrics;
   const tiles = [];
   const tile = (label, metric, note) => {
     tiles.push(tileOf(label, metrics[metric], formOf(metric), note, metric));
   };
-  const { lost, failed } = wentWrong(metrics);
-  tile("acknowledged writes lost", "lost.writes", lost.note);
-  tiles.push(tileOf("operations that failed", failed.value, "plain", failed.note || `of ${plain(metrics["ops.count"])}`, "failed"));
   for (const operation of OPERATIONS.filter((name) => metrics[`${name}.count`] > 0 && !(name === "put" && metrics["put.count"] === metrics["update.count"]))) {
-    tile(`${operation} succeeds`, `${operation}.success`, `of ${plain(metrics[`${operation}.count`])}`);
+    tile(`${operation} success rate`, `${operation}.success`, `of ${plain(metrics[`${operation}.count`])}`);
     tile(`${operation} P50`, `${operation}.latency.p50_ms`);
     tile(`${operation} P99.9`, `${operation}.latency.p999_ms`);
   }
-  tile("stale reads", "stale.fraction", isNumber(metrics["stale.reads"]) ? `${plain(metrics["stale.reads"])} reads` : null);
   tile("hints delivered", "hints.delivered");
-  tile("writes of read repair", "read_repair.writes");
-  tile("versions a read", "siblings.mean");
-  tile("data whole again, after the end of a fault", "recovery.time_ms");
-  return section("summary", "Key numbers", el("dl", { class: "tiles" }, tiles));
+  tile("read repairs", "read_repair.writes");
+  tile("siblings per read", "siblings.mean");
+  tile("recovery time", "recovery.time_ms");
+  return tiles.some(Boolean) && section("key-numbers", "Key numbers", el("dl", { class: "tiles" }, tiles));
 }
 
 function simpleTable(label, head, rows) {
@@ -107,8 +142,8 @@ function simpleTable(label, head, rows) {
 
 function expectations(sweep) {
   const groups = new Map();
-  for (const one of summary.expect) groups.set(one.text, [...(groups.get(one.text) || []), one]);
-  if (!groups.size) return el("p", {}, "The scenario expects nothing.");
+  for (const one of summary.expect) (groups.get(one.text) || groups.set(one.text, []).get(one.text)).push(one);
+  if (!groups.size) return el("p", {}, "The scenario has no expectations.");
   const setting = (one) => {
     const its = sweep && isNumber(one.setting) && sweep.get(one.setting);
     return its ? sweep.name(its) : "";
@@ -126,12 +161,16 @@ function expectations(sweep) {
     }
     const count = (held) => all.filter((one) => (one.held ?? null) === held).length;
     const worst = count(false) ? false : count(null) ? null : true;
-    const said = [[count(true), "held"], [count(false), "broken"], [count(null), "undecided"]].filter(([number]) => number).map(([number, word]) => `${number} ${word}`).join(", ");
-    const inner = el("table", { class: "inner" }, el("tbody", {}, all.map((one) => el("tr", {}, el("td", {}, mark(one.held)), el("td", {}, setting(one)), el("td", {}, found(one)), el("td", {}, one.because || "")))));
-    const { claim } = all[0];
-    rows.push(el("tr", {}, el("td", {}, mark(worst)), el("th", { scope: "row" }, text), el("td", { colspan: 3 }, el("details", { open: worst !== true }, el("summary", {}, `${all.length} settings: ${said}`), inner), claim && el("div", { class: "claim" }, claim))));
+    const said = [[count(true), "passed"], [count(false), "violated"], [count(null), "inconclusive"]].filter(([number]) => number).map(([number, word]) => `${word} in ${plain(number)}`).join(", ");
+    const isOpen = worst !== true && all.length <= 2 * MOST_BUTTONS;
+    const inner = all.map((one) => el("tr", { class: "of-setting", hidden: !isOpen }, el("td", {}, mark(one.held)), el("td", {}), el("td", {}, found(one)), sweep && el("td", {}, setting(one)), hasWhy && el("td", {}, one.because || "")));
+    const toggle = el("button", { type: "button", class: "link", "aria-expanded": String(isOpen), onclick: () => {
+      for (const row of inner) row.hidden = !row.hidden;
+      toggle.setAttribute("aria-expanded", String(!inner[0].hidden));
+    } }, `${said} of ${plain(all.length)}`);
+    rows.push(el("tr", {}, el("td", {}, mark(worst)), el("th", { scope: "row" }, text), sweep && el("td", {}), el("td", {}, toggle), hasWhy && el("td", {}, why({ claim: all[0].claim }))), ...inner);
   }
-  return simpleTable("Expectations", ["", "expected", "value", ...(sweep ? ["setting"] : []), ...(hasWhy ? ["because"] : [])], rows);
+  return simpleTable("Expectations", ["", "expectation (assertion)", "value", ...(sweep ? ["setting"] : []), ...(hasWhy ? ["reason"] : [])], rows);
 }
 
 function verdicts(sweep) {
@@ -143,13 +182,13 @@ function verdicts(sweep) {
   // Skipped combinations have a list of their own.
   const told = notices.filter((notice) => !(skipped.length && notice.startsWith("skipped ")));
   return section("verdicts", "Verdicts", expectations(sweep),
-    block("Properties", ["", "property", "violations", "asserted", ""], properties.map((one) =>
+    block("Properties", ["", "property", "violations", "asserted", "remark"], properties.map((one) =>
       el("tr", {}, el("td", {}, mark(one.violations === null ? null : one.violations === 0)), el("th", { scope: "row" }, one.name), el("td", { class: "number" }, shown(one.violations, "plain")), el("td", {}, one.asserted ? "yes" : "no"), el("td", {}, one.because || "")))),
-    block("Faults", ["step", "kind", "from", "to", "hits", "operations failed", "data whole again after"], faults.map((one) =>
+    block("Faults", ["step", "kind", "from", "to", "effects", "failed operations", "recovered after"], faults.map((one) =>
       el("tr", {}, el("th", { scope: "row" }, one.step), el("td", {}, one.kind), el("td", { class: "number" }, seconds(one.from_ms)), el("td", { class: "number" }, isNumber(one.to_ms) ? seconds(one.to_ms) : "the end"),
-        el("td", { class: "number" }, shown(one.hits, "plain"), one.hits === 0 ? " – it changed nothing" : ""), el("td", { class: "number" }, shown(one.failures, "plain")),
-        el("td", { class: "number" }, one.recovery_ms === null ? "never" : shown(one.recovery_ms, "ms"))))),
-    block("Operations of the script", ["", ...columns], steps.map((step) =>
+        el("td", { class: "number" }, shown(one.hits, "plain"), one.hits === 0 ? " (no effect)" : ""), el("td", { class: "number" }, shown(one.failures, "plain")),
+        el("td", { class: "number" }, one.recovery_ms === null ? "did not recover" : shown(one.recovery_ms, "ms"))))),
+    block("Scripted operations", ["", ...columns.map((name) => (name === "broken" ? "violated" : name))], steps.map((step) =>
       el("tr", {}, el("td", {}, step.held === undefined ? "" : mark(step.held)), columns.map((name) => el("td", {}, text(step[name])))))),
     told.length > 0 && [el("h3", {}, "Notices"), el("ul", { class: "notices" }, told.map((notice) => el("li", {}, notice)))],
     skipped.length > 0 && el("details", { class: "skipped" }, el("summary", {}, `${skipped.length} ${skipped.length === 1 ? "combination" : "combinations"} skipped`),
@@ -159,10 +198,10 @@ function verdicts(sweep) {
 /** The figures that the page has, made to answer to pointer and keyboard. */
 function figures(chooser) {
   const element = document.getElementById("figures");
-  const charts = [...element.querySelectorAll("figure")].map((figure) => new Chart(figure));
+  const charts = [...element.querySelectorAll("figure")].map((figure) => (figure.classList.contains("scorecard") ? new Scorecard(figure) : new Chart(figure)));
   if (chooser) chooser.show(charts);
-  element.firstElementChild.after(el("p", { class: "hint" }, "Point at a mark for its values, drag to zoom, double-click for all. Click a name to switch it off. With the keyboard: arrows, + and −, 0."));
-  return charts.length > 0 && element;
+  element.firstElementChild.after(el("p", { class: "hint" }, "Hover over a point for its values, drag to zoom, double-click to reset. Click a series name to hide it. Keyboard: arrows, +, − and 0."));
+  return element;
 }
 
 /** A table that is sorted by a click on a heading. Columns: label, number or text of a row, cell of a row. */
@@ -200,19 +239,31 @@ function settingsTable(sweep, chooser) {
       return el("td", { class: "number", "data-metric": metric }, shown(value, formOf(metric)), interval(low, high, formOf(metric)));
     },
   });
+  const harmColumn = (kind) => ({
+    label: HARMS[kind].toLowerCase(),
+    value: (setting) => sweep.total(setting, kind).value,
+    cell: (setting) => {
+      const harm = sweep.harm(setting, kind);
+      const note = harm && `in ${plain(harm.runs_with)} of ${plain(harm.runs)} runs${harm.total === 0 ? ` (≤ ${percent(Number(harm.high.toPrecision(3)))})` : ""}`;
+      return el("td", { class: "number", "data-harm": kind }, shown(harm && harm.total, "plain"), harm && el("span", { class: "note", title: harm.text }, note));
+    },
+  });
+  const harms = Object.keys(HARMS).filter((kind) => sweep.settings.some((setting) => sweep.harm(setting, kind)));
   const headline = ["stale.fraction", ...OPERATIONS.filter((name) => name !== "put" || !sweep.metrics.includes("update.count")).flatMap((name) => [`${name}.success`, `${name}.latency.p50_ms`, `${name}.latency.p99_ms`, `${name}.latency.p999_ms`])];
   const first = [...new Set([...(sweep.frontier ? sweep.frontier.of : []), ...headline])].filter((metric) => sweep.metrics.includes(metric) && sweep.settings.some((setting) => sweep.metric(setting, metric).value !== null));
-  const best = new Set(sweep.frontier ? sweep.frontier.best : []);
+  const best = new Set(sweep.frontier && sweep.frontier.conclusive !== false ? sweep.frontier.best : []);
   const columns = [
-    { label: "setting", value: (one) => one.setting, cell: (one) => el("td", { class: "number" }, el("button", { type: "button", class: "link", title: "Choose it above", onclick: () => chooser.choose(one.setting) }, String(one.setting)), best.has(one.setting) ? el("span", { class: "star", title: "on the frontier", role: "img", "aria-label": "on the frontier" }, " ★") : "") },
+    { label: "setting", value: (one) => one.setting, cell: (one) => el("td", { class: "number" }, el("button", { type: "button", class: "link", title: "Choose it above", onclick: () => chooser.choose(one.setting) }, String(one.setting)), best.has(one.setting) ? el("span", { class: "star", title: "Pareto-optimal", role: "img", "aria-label": "Pareto-optimal" }, " ★") : "") },
     ...sweep.axes.map(({ name, values }) => ({ label: name, value: (one) => { const at = values.map(String).indexOf(String(one.values[name])); return at < 0 ? null : at; }, cell: (one) => el("td", {}, String(one.values[name])) })),
+    ...(sweep.answer ? [{ label: "bounds", value: (one) => ["meets", "undecided", "fails"].indexOf(sweep.fits.get(one.setting).fit), cell: (one) => el("td", { title: sweep.fits.get(one.setting).text }, mark({ meets: true, fails: false }[sweep.fits.get(one.setting).fit])) }] : []),
+    ...harms.map(harmColumn),
     ...first.map(metricColumn),
   ];
   const table = sortable("Settings", columns, sweep.settings, { row: (one) => ({ "data-setting": one.setting, class: one === chooser.chosen ? "is-chosen" : null }) });
   const rest = sweep.metrics.filter((metric) => !first.includes(metric));
   const add = el("select", { id: "add-metric", onchange: (event) => { if (event.target.value) { columns.push(metricColumn(event.target.value)); event.target.selectedOptions[0].remove(); event.target.value = ""; table.draw(); } } }, el("option", { value: "" }, "choose…"), rest.map((metric) => el("option", { value: metric }, metric)));
   chooser.onchoose = () => table.draw();
-  return section("settings", "Settings", el("p", { class: "hint" }, `${sweep.inBrackets("below")}. P50, P99 and P99.9: `, el("span", { class: "latency-kind" }, LATENCIES[sweep.latency]), ". Click a heading to sort", best.size ? "; ★ is on the frontier" : "", ". ", el("label", {}, "One more column: ", add)), table.element);
+  return section("settings", "Settings", el("p", { class: "hint" }, `${harms.length ? "Lost writes, stale reads and failures are totals; after a zero, up to the share of runs in brackets may still have some. " : ""}${sweep.inBrackets("below")}. P50, P99 and P99.9: `, el("span", { class: "latency-kind" }, latencyName(sweep.latency)), ". Click a heading to sort", best.size ? "; ★ is Pareto-optimal" : "", ". ", el("label", {}, "Add a column: ", add)), table.element);
 }
 
 /** Metrics down, places across: for windows, clients and nodes of a run. */
@@ -227,11 +278,11 @@ function matrix(title, places, id) {
   let wanted = "";
   const table = sortable(title, columns, metrics, { row: (metric) => ({ "data-metric": metric, hidden: !metric.includes(wanted) }) });
   const filter = el("input", { type: "search", id: `${id}-filter`, size: 24, placeholder: "latency, hints, …", oninput: (event) => { wanted = event.target.value.trim(); table.draw(); } });
-  return el("details", { open: id === "windows" }, el("summary", {}, title), el("p", { class: "hint" }, el("label", {}, "Metrics with: ", filter)), table.element);
+  return el("details", { open: id === "windows" }, el("summary", {}, title), el("p", { class: "hint" }, el("label", {}, "Filter: ", filter)), table.element);
 }
 
 function runNumbers() {
-  return section("numbers", "Numbers",
+  return section("numbers", "All metrics",
     matrix("By window", { all: summary.metrics, ...summary.windows }, "windows"),
     matrix("By client", summary.clients, "clients"),
     matrix("By node", summary.nodes, "nodes"));
@@ -248,7 +299,7 @@ function copyable(id, title, text) {
       } catch {
         // Without a clipboard the text is selected, ready to be copied by hand.
         getSelection().selectAllChildren(code);
-        button.textContent = "Selected: copy it now";
+        button.textContent = "Selected; press Ctrl+C";
       }
       setTimeout(() => { button.textContent = "Copy"; }, 2000);
     },
@@ -257,9 +308,9 @@ function copyable(id, title, text) {
 }
 
 function sources() {
-  return section("sources", "Where it came from",
-    el("p", {}, "The same scenario, seed and program give the same bytes. Hashes are XXH3-128; a digest names all events of a run."),
-    copyable("scenario", "Scenario as it was given", DATA.scenario),
+  return section("sources", "Provenance",
+    el("p", {}, "The same scenario, seed and program give the same bytes. Hashes are XXH3-128; a digest is a hash of all events of a run."),
+    copyable("scenario", "Scenario", DATA.scenario),
     copyable("manifest", "Manifest: program, seeds, digests and hashes of the files", `${JSON.stringify(manifest, null, 2)}\n`));
 }
 
@@ -267,18 +318,20 @@ function start() {
   const sweep = isSweep ? new Sweep() : null;
   const chooser = isSweep && sweep.settings.length ? new Chooser(sweep) : null;
   header(sweep);
+  const drawn = figures(chooser);
   const sections = [
     takeAway(sweep, chooser),
+    !isSweep && keyNumbers(),
     chooser && sweep.settings.length > 1 && section("chooser", dimensions(sweep).some((one) => one.isQuorum) ? "Choose N, R and W" : "Choose a setting", chooser.element),
     verdicts(sweep),
-    figures(chooser),
+    drawn.querySelector("figure") && drawn,
     isSweep ? chooser && settingsTable(sweep, chooser) : runNumbers(),
     sources(),
   ].filter(Boolean);
   document.getElementById("main").replaceChildren(...sections);
-  if (DATA.playback) document.getElementById("nav").append(el("a", { href: encodeURIComponent(DATA.playback), class: "play" }, "▶ Play this run"));
+  if (DATA.playback) document.getElementById("nav").append(el("a", { href: encodeURIComponent(DATA.playback), class: "play" }, "▶ Play back this run"));
   document.getElementById("nav").append(...sections.map((one) => el("a", { href: `#${one.id}` }, one.firstChild.textContent)));
-  document.getElementById("foot").textContent = `Made by ${DATA.made_by} from the files of results.`;
+  document.getElementById("foot").textContent = `Made by ${DATA.made_by} from the result files.`;
   addEventListener("beforeprint", () => document.querySelectorAll("details#scenario").forEach((one) => { one.open = true; }));
 }
 

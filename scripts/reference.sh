@@ -21,9 +21,11 @@ keep() {
 
 # The figure of the README.
 figure() {
-  cargo run --release --quiet -- sweep scenarios/nrw-tradeoff.json --quiet --out "$work/sweep"
-  cargo run --release --quiet -- plot "$work/sweep" --figure trade-off-get --format svg --out "$work/figures" >/dev/null
-  keep "$work/figures/trade-off-get.svg"
+  cargo run --release --quiet -- choose nrw-tradeoff --budget 20 --force \
+    --require 'get.latency.p999 in before<15ms' --require 'put.latency.p999 in before<25ms' \
+    --require 'stale.fraction<0.01%' --require 'ops.success in down>=99.9%'
+  cargo run --release --quiet -- plot results/nrw-tradeoff/choose --figure scorecard --format svg --out "$work/figures" >/dev/null
+  keep "$work/figures/scorecard.svg"
 }
 
 # A cart that is written on both sides of a cut.

@@ -25,7 +25,8 @@ figure() {
     --require 'get.latency.p999 in before<15ms' --require 'put.latency.p999 in before<25ms' \
     --require 'stale.fraction<0.01%' --require 'ops.success in down>=99.9%'
   cargo run --release --quiet -- plot results/nrw-tradeoff/choose --figure scorecard --format svg --out "$work/figures" >/dev/null
-  keep "$work/figures/scorecard.svg"
+  mv "$work/figures/choose-scorecard.svg" "$work/scorecard.svg"
+  keep "$work/scorecard.svg"
 }
 
 # A cart that is written on both sides of a cut.

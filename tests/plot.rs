@@ -425,6 +425,15 @@ fn figures_go_beside_the_results_and_are_named() {
     assert_eq!(text(&one.stdout), "small/figures/stale-fraction-against-r.svg\n", "{}", text(&one.stderr));
 }
 
+#[test]
+fn a_choice_and_a_sweep_of_one_scenario_have_their_own_files() {
+    let directory = folder(&[]);
+    sweep(&directory.join("small/choose"));
+    sweep(&directory.join("small/sweep"));
+    let listed = directory.ok("plot small --figure scorecard --format svg");
+    assert_eq!(listed, "small/figures/choose-scorecard.svg\nsmall/figures/scorecard.svg\n");
+}
+
 /// The number of an attribute that is met first.
 fn attribute(svg: &str, name: &str) -> f64 {
     let value = svg.split(&format!(" {name}=\"")).nth(1).and_then(|rest| rest.split('"').next());

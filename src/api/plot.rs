@@ -95,8 +95,13 @@ impl Results {
     fn file_of(&self, figure: &Figure, options: &PlotOptions) -> (PathBuf, String) {
         let beside = self.path().and_then(Path::parent).filter(|parent| !parent.as_os_str().is_empty());
         let directory = options.out.clone().unwrap_or_else(|| beside.unwrap_or(Path::new(".")).join("figures"));
-        let run = if self.is_sweep() { String::new() } else { format!("run-{}-", self.summary["seed"]) };
-        (directory, run + figure.name())
+        let prefix = match self.path() {
+            _ if !self.is_sweep() => format!("run-{}-", self.summary["seed"]),
+            // A sweep of the same scenario may lie beside it.
+            Some(path) if path.ends_with("choose") => "choose-".into(),
+            _ => String::new(),
+        };
+        (directory, prefix + figure.name())
     }
 }
 

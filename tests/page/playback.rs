@@ -18,7 +18,8 @@ fn page(arguments: &[&str]) -> String {
 const LOOK: &str = r##"
   const player = await playback;
   const { run, space } = player;
-  let now = 0;
+  // The side views skip a drawing that is not later than their last one.
+  let now = performance.now() + 1000;
   const draw = () => player.draw(now += 200);
   const painted = (sheet) => new Set(new Uint32Array(sheet.context.getImageData(0, 0, sheet.element.width, sheet.element.height).data.buffer)).size;
   draw();

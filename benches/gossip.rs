@@ -14,10 +14,7 @@ use dynamo_sim::node::commons::Commons;
 use dynamo_sim::node::message::Message;
 use dynamo_sim::node::outputs::{Input, Output, Outputs, Wake};
 use dynamo_sim::protocol::admin::Admin;
-use dynamo_sim::protocol::config::{
-    Background, Config, Conflicts, Coordination, Counting, Deletes, Detector, Flush, GossipMode, Membership, Profile,
-    Quorum, Rounds, StampClock, Storage, Transfer, Unavailable, Versioning, WriteCoordinator,
-};
+use dynamo_sim::protocol::config::*;
 use dynamo_sim::ring::{
     Assignment, Boundary, Config as RingConfig, HashKind, Layout, NodeSpec, PartitionCount, RingKind, Spread, View,
     agreement,
@@ -45,7 +42,10 @@ fn commons(nodes: u32) -> Commons {
     let config = Config {
         seed: 1,
         n: 3,
-        profiles: vec![Profile { n: 3, r: 2, w: 2, quorum: Quorum::Sloppy, timeout: None }],
+        per_region: Vec::new(),
+        pending: Pending::Ignore,
+        reads: Reads::OF_ALL,
+        profiles: vec![Profile::new((3, 2, 2), Quorum::Sloppy, None)],
         stand_in_acks: Counting::Count,
         own_ack: Counting::Count,
         versioning: Versioning { scheme: Scheme::Dotted, new_id_after_wipe: true, stamp: StampClock::Node, tick: 1 },
@@ -54,11 +54,15 @@ fn commons(nodes: u32) -> Commons {
             peer_timeout: None,
             conflicts: Conflicts::Kept,
             unavailable: Unavailable::Tried,
+            suspects: Suspects::Asked,
+            remote_writes: RemoteWrites::Direct,
+            crashed_peers: CrashedPeers::Silent,
         },
         hints: None,
         read_repair: None,
         anti_entropy: None,
         membership: Membership {
+            replaced_nodes: ReplacedNodes::Admitted,
             gossip_every: Some(Span::from_secs(1)),
             mode: GossipMode::PushPull,
             fan_out: 1,
@@ -66,8 +70,14 @@ fn commons(nodes: u32) -> Commons {
             seeds: vec![NodeId(0)],
         },
         detector: Detector::Local { failures: 1, retry_every: Span::from_secs(1) },
-        transfer: Transfer { confirm: true, batch: 1_000_000, throttle: None },
-        deletes: Deletes::Tombstone { keep: None },
+        transfer: Transfer {
+            confirm: true,
+            batch: 1_000_000,
+            throttle: None,
+            joins: Joins::WithData,
+            leftovers: Leftovers::HandedOver,
+        },
+        deletes: Deletes::kept_for(None),
         storage: Storage {
             read: Dist::Constant(0),
             write: Dist::Constant(0),

@@ -239,7 +239,7 @@ fn a_misspelt_field_gets_a_suggestion() {
     );
     says(
         errors(&scenario(r#""nodes": 5, "hints": { "deliver": "recover" }"#, "")),
-        "x.json:3:48: cluster.hints.deliver: unknown value (got \"recover\", allowed \"scan\", \"recovery\"); did you mean \"recovery\"?",
+        "x.json:3:48: cluster.hints.deliver: unknown value (got \"recover\", allowed \"scan\", \"recovery\", \"second_scan\"); did you mean \"recovery\"?",
     );
 }
 
@@ -492,8 +492,8 @@ fn an_error_in_a_sweep_names_axis_and_point() {
         ))
     };
     says(
-        sweep(r#"[1, "two"]"#),
-        "x.json: axis \"w\", point \"two\": cluster.replication.w: not a count (got \"two\", allowed a whole number 0 … 4294967295)",
+        sweep(r#"[1, "2x"]"#),
+        "x.json: axis \"w\", point \"2x\": cluster.replication.w: not a count (got \"2x\", allowed a whole number 0 … 4294967295)",
     );
     let swept = scenario(
         r#""nodes": 5"#,

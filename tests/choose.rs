@@ -214,3 +214,14 @@ fn options_that_cannot_work_are_refused_before_anything_runs() {
     }
     assert!(!place.join("results").exists());
 }
+
+#[test]
+fn with_copies_for_each_region_the_candidates_are_levels() {
+    let two_regions = QUICK.replace(r#""nodes": 4"#, r#""nodes": 6, "regions": ["east", "west"]"#);
+    let two_regions = two_regions.replace(r#""within_region""#, r#""between_regions": "5ms", "within_region""#);
+    let place = folder(&[("quick.json", &two_regions.replace(r#""quorum""#, r#""n": { "per_region": 3 }, "quorum""#))]);
+    let plan = |more: &str| place.ok(&format!("{FRESH} --dry-run{more}"));
+    assert!(plan("").contains("local_quorum/each_quorum"), "{}", plan(""));
+    let reads_only = plan(" --set cluster.replication.w=quorum");
+    assert!(reads_only.contains("local_one") && !reads_only.contains("each_quorum"), "{reads_only}");
+}

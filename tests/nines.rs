@@ -90,6 +90,30 @@ fn machines_that_fail_cost_availability_and_no_data() {
     assert_meets(setting.writes_without_quorum(), 2e-3);
 }
 
+/// Each of two regions has three nodes with a copy each, and a machine is down for u = 1/1000 of the time.
+#[test]
+fn levels_are_counted_in_their_regions() {
+    let text = r#"{
+      "version": 1, "store": "cassandra-4.1", "network": { "between_regions": "20ms" },
+      "cluster": { "nodes": 6, "regions": ["east", "west"], "ring": { "random_tokens": { "per_node": 1 } },
+        "replication": { "r": "local_quorum", "w": "each_quorum" } },
+      "failures": { "machine": { "mtbf": "1000h", "back_after": "1h" } }
+    }"#;
+    let nines = scenario(text, &[]).nines().unwrap();
+    assert_meets(only(&nines).reads_without_quorum(), 3e-6);
+    assert_meets(only(&nines).writes_without_quorum(), 6e-6);
+
+    let failures = r#"{ "disk": { "mtbf": "1000h", "replaced_after": "1h" } }"#;
+    let replication = r#"{ "n": { "per_region": 1 }, "r": "local_one", "w": "any" }"#;
+    let nines = scenario(text, &[("failures", failures), ("cluster.replication", replication)]).nines().unwrap();
+    assert_meets(only(&nines).reads_without_quorum(), 1e-3);
+    assert_meets(only(&nines).lost_share(), 2.0 * 8.76e-3);
+    assert_eq!(only(&nines).writes_without_quorum(), None);
+
+    let unmet = scenario(text, &[("cluster.replication", r#"{ "n": 3, "r": "local_quorum", "w": 1 }"#)]).nines();
+    assert!(unmet.err().unwrap().to_string().contains("cluster.replication.r"));
+}
+
 #[test]
 fn plain_runs_agree_where_losses_are_frequent() {
     const RUNS: f64 = 400.0;

@@ -82,10 +82,10 @@ fn a_setting_from_the_command_line_is_json_or_a_text() {
     let loaded = set("clients.users.routing", "client_driven").unwrap_or_else(|errors| panic!("{errors}"));
     assert!(matches!(loaded.base.clients[0].routing, dynamo_sim::scenario::spec::Routing::ClientDriven(_)));
     set("cluster.ring", r#"{"random_tokens": {"per_node": 8}}"#).unwrap_or_else(|errors| panic!("{errors}"));
-    let errors = set("cluster.replication.r", "two").expect_err("two is no count");
+    let errors = set("cluster.replication.r", "2x").expect_err("2x is no count");
     assert_eq!(
         errors.to_string(),
-        "a.json: --set cluster.replication.r=two: cluster.replication.r: not a count (got \"two\", allowed a whole number 0 … 4294967295)\n"
+        "a.json: --set cluster.replication.r=2x: cluster.replication.r: not a count (got \"2x\", allowed a whole number 0 … 4294967295)\n"
     );
 }
 

@@ -44,6 +44,7 @@ mod readme;
 mod scenario_format;
 mod shrink;
 mod stored;
+mod stores;
 mod sweep;
 mod trace;
 mod words;

@@ -8,7 +8,7 @@ use super::{Error, Plan, Scenario, Sweep};
 use crate::campaign::axes::{CANDIDATES, QUORUM_PATHS};
 use crate::campaign::estimate::SEEDS_MIN;
 use crate::campaign::fold::window_vocabulary;
-use crate::campaign::promise::candidates;
+use crate::campaign::promise::{candidates, levels};
 use crate::campaign::sampling::{PRECISION_STEP, Sampling};
 use crate::campaign::{Campaign, MAX_RUNS, Replication};
 use crate::check::expectation::Query;
@@ -104,6 +104,10 @@ impl Scenario {
         if !own.loaded.base.sweep.axes.is_empty() {
             return Ok(self);
         }
+        if own.loaded.base.cluster.replication.per_region.is_some() {
+            let regions = crate::scenario::world::World::of(&own.loaded.base).regions.len();
+            return Ok(self.with_levels(regions));
+        }
         let (config, _) = own.config(0, own.seeds.0).map_err(|reason| self.error(reason))?;
         let Replication { n, r, w, nodes, .. } = Replication::of(&config);
         let own = [n, r, w].map(u32::from);
@@ -115,6 +119,25 @@ impl Scenario {
         });
         let axes = json!([{ "name": CANDIDATES, "points": points.collect::<Json>() }]);
         Ok(self.overrides([("sweep.axes".into(), axes.to_string())]))
+    }
+
+    /// Adds an axis of consistency levels. The copies of each region stay.
+    fn with_levels(self, regions: usize) -> Scenario {
+        let paths = [QUORUM_PATHS[1], QUORUM_PATHS[2]];
+        let free: Vec<usize> = (0..2).filter(|at| self.set.iter().all(|(set, _)| set != paths[*at])).collect();
+        let pairs = levels(regions).into_iter().map(|pair| free.iter().map(|at| (*at, pair[*at])).collect());
+        let pairs: std::collections::BTreeSet<Vec<(usize, &str)>> = pairs.collect();
+        if free.is_empty() {
+            return self;
+        }
+        let points = pairs.iter().map(|pair| {
+            let label: Vec<&str> = pair.iter().map(|(_, level)| *level).collect();
+            let set: Json = pair.iter().map(|(at, level)| (paths[*at], *level)).collect();
+            json!({ "label": label.join("/"), "set": set })
+        });
+        let name: Vec<&str> = free.iter().map(|at| ["read", "write"][*at]).collect();
+        let axes = json!([{ "name": name.join("_"), "points": points.collect::<Json>() }]);
+        self.overrides([("sweep.axes".into(), axes.to_string())])
     }
 
     /// The runs of a sweep, with the precision that was asked for.

@@ -171,7 +171,7 @@ impl NinesSetting<'_> {
         self.0.risk(Harm::Reads)
     }
 
-    /// The same for writes.
+    /// The same for writes; `None` also at the level `any`, which needs no owner.
     pub fn writes_without_quorum(&self) -> Option<Risk> {
         self.0.risk(Harm::Writes)
     }

@@ -33,6 +33,14 @@ impl Scenario {
         }
         Ok(Plan { scenario: self.clone(), campaign: Arc::new(campaign), notices, replication })
     }
+
+    /// The scenario as JSON, with its overrides, and with the defaults of its `store` written out. It gives the same runs.
+    ///
+    /// # Errors
+    /// The text is not JSON, or the path of an override leads nowhere.
+    pub fn expanded(&self) -> Result<String, Error> {
+        Ok(crate::scenario::Draft::read(self.source(), &self.set)?.expanded())
+    }
 }
 
 impl Plan {

@@ -231,7 +231,7 @@ fn plain_network(spec: &mut Spec) {
 }
 
 fn without_timeouts(spec: &mut Spec) {
-    spec.cluster.coordination.timeout = OrNever(None);
+    (spec.cluster.coordination.timeout, spec.cluster.coordination.put_timeout) = (OrNever(None), None);
     spec.cluster.coordination.peer_timeout = OrNever(None);
     spec.cluster.replication.quorum = Quorum::Strict;
     for group in &mut spec.clients {

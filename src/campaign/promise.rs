@@ -14,14 +14,15 @@ pub struct Promise {
     pub read_answers: u32,
     /// W: the copies that a write has when it is acknowledged.
     pub write_acks: u32,
-    /// Whether every read asks a replica that has acknowledged the last write.
+    /// Whether every read asks a replica that has acknowledged the last write, by the counts alone: quorums that meet only
+    /// within a region do not count.
     pub overlaps: bool,
 }
 
 impl Promise {
     /// Of the operations with this profile.
     pub fn of(profile: &Profile) -> Promise {
-        let [copies, read_answers, write_acks] = [profile.n, profile.r, profile.w].map(u32::from);
+        let [copies, read_answers, write_acks] = [profile.n, profile.r, profile.copies_at_ack()].map(u32::from);
         let overlaps = profile.quorum == Quorum::Strict && read_answers + write_acks > copies;
         Promise { copies, read_answers, write_acks, overlaps }
     }
@@ -62,6 +63,15 @@ pub fn candidates(own: [u32; 3], nodes: u32) -> Vec<[u32; 3]> {
         all.extend(pairs.filter(|[_, r, w]| r + w <= n + 1 || [*r, *w] == [majority; 2]));
     }
     all.into_iter().collect()
+}
+
+/// The levels of reads and writes that `choose` tries where each of so many regions has its own copies.
+pub fn levels(regions: usize) -> Vec<[&'static str; 2]> {
+    let (reads, writes): (&[&str], &[&str]) = match regions {
+        0 | 1 => (&["one", "quorum", "all"], &["one", "quorum", "all"]),
+        _ => (&["local_one", "local_quorum", "quorum"], &["local_one", "local_quorum", "quorum", "each_quorum"]),
+    };
+    reads.iter().flat_map(|read| writes.iter().map(|write| [*read, *write])).collect()
 }
 
 #[cfg(test)]

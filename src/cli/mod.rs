@@ -108,6 +108,9 @@ enum Command {
         /// Override a field; may be repeated
         #[arg(long, value_name = "PATH=VALUE", value_parser = assignment)]
         set: Vec<(String, String)>,
+        /// Print the scenario with the defaults of its `store` written out
+        #[arg(long)]
+        expand: bool,
     },
     /// List the example scenarios, or write one to a file
     Example(example::ExampleArguments),
@@ -315,8 +318,8 @@ fn dispatch(command: Command) -> Result<u8, Stop> {
         Command::Check(arguments) => check::check(&arguments),
         Command::Shrink(arguments) => shrink::shrink(&arguments),
         Command::Plot(arguments) => plot::plot(&arguments),
-        Command::Validate { files, set } => {
-            let results = files.iter().map(|file| run::validate(file, &set).unwrap_or_else(Stop::say));
+        Command::Validate { files, set, expand } => {
+            let results = files.iter().map(|file| run::validate(file, &set, expand).unwrap_or_else(Stop::say));
             Ok(results.max().unwrap_or(HELD))
         }
         Command::Example(arguments) => example::example(&arguments),

@@ -6,8 +6,12 @@ use super::sweep::{self, How};
 use super::{Format, HELD, RunArguments, load};
 
 /// Checks a scenario without simulating it.
-pub(super) fn validate(file: &str, set: &[(String, String)]) -> Result<u8, Stop> {
-    let plan = load::open(file, set, None)?.validate()?;
+pub(super) fn validate(file: &str, set: &[(String, String)], expand: bool) -> Result<u8, Stop> {
+    let scenario = load::open(file, set, None)?;
+    let plan = scenario.validate()?;
+    if expand {
+        print_data(scenario.expanded()?.as_bytes())?;
+    }
     plan.notices().iter().for_each(|notice| say(&format!("{file}: note: {notice}")));
     let count = |count: usize, what: &str| format!("{count} {what}{}", if count == 1 { "" } else { "s" });
     say(&format!("{file}: valid, {}, {}", count(plan.setting_count(), "setting"), count(plan.seeds().count(), "seed")));

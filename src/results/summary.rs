@@ -152,6 +152,7 @@ fn kind(action: &Action) -> &'static str {
         Action::Inspect(_) => "inspect",
         Action::Fault(fault) => fault.name(),
         Action::Restart(_) => "restart",
+        Action::Cleanup(_) => "cleanup",
         Action::Admin { .. } => "membership",
         Action::Run { .. } => "run",
     }

@@ -322,7 +322,9 @@ macro_rules! written_type {
 /// Declares an object: fields with meaning, type and default as in a file, then groups of which one
 /// is given, then an enum whose forms are fields of the object, then a check of the whole or of one field.
 ///
-/// `chance: f64 as Fraction` is written as another type, which wraps the field's. `spells` in place of `pub struct` spells
+/// `chance: f64 as Fraction` is written as another type, which wraps the field's. In `r: u32 as Answers and level: Level`
+/// that type is a pair, and fills two fields. `finish` works out fields that follow from others.
+/// `spells` in place of `pub struct` spells
 /// a struct of the core.
 macro_rules! object {
     ($(#[doc = $doc:literal])+ pub struct $($rest:tt)*) => {
@@ -339,17 +341,21 @@ macro_rules! declare_object {
         $(#[doc = $doc:literal])+
         $name:ident $(<$g:ident: $bound:ident>)? {
             $( $(#[doc = $field_doc:literal])+ $field:ident $($json:literal)? : $ty:ty
-                $(as $written:ident $(<$of:ty>)?)? $(= $default:tt)? , )*
+                $(as $written:ident $(<$of:ty>)? $(and $extra:ident: $extra_ty:ty)?)? $(= $default:tt)? , )*
         }
         $(exactly_one [$($exact:literal),+];)*
         $(at_most_one [$($most:literal),+];)*
         $(one_form $form:ident: $forms:ty;)?
         $(check $check:path $(, of $part:ident)?;)?
+        $(finish $finish:path;)?
     ) => {
         $(#[doc = $doc])+
         #[derive(Clone, Debug, PartialEq)]
         pub struct $name $(<$g: $bound>)? {
-            $( $(#[doc = $field_doc])+ pub $field: $ty, )*
+            $(
+                $(#[doc = $field_doc])+ pub $field: $ty,
+                $($( #[doc = concat!("What else `", stringify!($field), "` says.")] pub $extra: $extra_ty, )?)?
+            )*
             $( #[doc = "Whichever form is given."] pub $form: $forms, )?
         }
     };
@@ -360,12 +366,13 @@ macro_rules! impl_object {
         $(#[doc = $doc:literal])+
         $name:ident $(<$g:ident: $bound:ident>)? {
             $( $(#[doc = $field_doc:literal])+ $field:ident $($json:literal)? : $ty:ty
-                $(as $written:ident $(<$of:ty>)?)? $(= $default:tt)? , )*
+                $(as $written:ident $(<$of:ty>)? $(and $extra:ident: $extra_ty:ty)?)? $(= $default:tt)? , )*
         }
         $(exactly_one [$($exact:literal),+];)*
         $(at_most_one [$($most:literal),+];)*
         $(one_form $form:ident: $forms:ty;)?
         $(check $check:path $(, of $part:ident)?;)?
+        $(finish $finish:path;)?
     ) => {
         impl $(<$g: $bound>)? $crate::scenario::decode::Decode for $name $(<$g>)? {
             fn decode(node: &$crate::scenario::json::Node, cx: &mut $crate::scenario::errors::Errors) -> Option<Self> {
@@ -381,11 +388,15 @@ macro_rules! impl_object {
                 $(
                     let $field = fields.get::<written_type!($ty $(, $written $(<$of>)?)?)>(
                         field_name!($field $($json)?), default_value!($($default)?), cx);
-                    $( let $field = $field.map(|$written(value)| value); )?
+                    $(
+                        $( let $extra = $field.as_ref().map(|written| written.1.clone()); )?
+                        let $field = $field.map(|$written(value, ..)| value);
+                    )?
                 )*
                 $( let $form = <$forms>::decode_form(&fields, cx); )?
                 groups?;
-                let value = $name { $( $field: $field?, )* $( $form: $form?, )? };
+                let value = $name { $( $field: $field?, $($( $extra: $extra?, )?)? )* $( $form: $form?, )? };
+                $( let value = $finish(value); )?
                 $( $check(&value $(.$part)?, node, cx); )?
                 Some(value)
             }
@@ -397,7 +408,7 @@ macro_rules! impl_object {
                 let mut fields = serde_json::Map::new();
                 $(
                     let value = &self.$field;
-                    $( let value = &$written(value.clone()); )?
+                    $( let value = &$written(value.clone() $(, self.$extra.clone())?); )?
                     put(&mut fields, field_name!($field $($json)?), value, default_value!($($default)?));
                 )*
                 $( self.$form.encode_form(&mut fields); )?

@@ -8,6 +8,7 @@ pub mod build;
 pub mod containers;
 pub mod decimal;
 pub mod decode;
+pub(crate) mod draws;
 pub mod edit;
 pub mod errors;
 pub mod examples;
@@ -16,6 +17,7 @@ pub mod files;
 mod identity;
 pub mod json;
 mod layout;
+pub mod levels;
 mod loss;
 pub mod metrics;
 pub mod names;
@@ -31,6 +33,7 @@ pub mod scalars;
 pub mod source;
 pub mod spec;
 mod spelling;
+pub mod stores;
 pub mod sweep;
 pub(crate) mod text;
 pub mod visit;
@@ -172,6 +175,16 @@ impl<'a> Draft<'a> {
         paths::get(&self.tree, path).is_some_and(|node| node.value != json::Value::Null)
     }
 
+    /// The store that the scenario names.
+    pub fn store(&self) -> Option<stores::Store> {
+        stores::Store::of(&self.tree)
+    }
+
+    /// The scenario as JSON, with what was set, and with the defaults of its store in the place of the name.
+    pub fn expanded(&self) -> String {
+        layout::text(&stores::expanded(&self.tree).as_ref().unwrap_or(&self.tree).to_json())
+    }
+
     /// Sets the value at a path; `why` says who does.
     ///
     /// # Errors
@@ -222,7 +235,7 @@ impl<'a> Draft<'a> {
 
     fn understand_into(&self, cx: &mut Errors) -> Option<Loaded> {
         let Draft { source, tree, schema, overrides } = self;
-        let mut base = Spec::decode(tree, cx).filter(|_| cx.is_empty())?;
+        let mut base = Spec::decode(stores::expanded(tree).as_ref().unwrap_or(tree), cx).filter(|_| cx.is_empty())?;
         sweep::check_axes(&base, tree, cx);
         if !cx.is_empty() {
             return None;
@@ -263,7 +276,8 @@ fn expand(
     let mut broken = Errors::new(source.name(), source.text());
     let mut common: Option<Vec<Problem>> = None;
     for number in 0..sweep::size(&base.sweep) {
-        let Some(combination) = sweep::combination(number, &base.sweep, tree, schema, cx) else { continue };
+        let Some(mut combination) = sweep::combination(number, &base.sweep, tree, schema, cx) else { continue };
+        combination.tree = stores::expanded(&combination.tree).unwrap_or(combination.tree);
         let Some(mut spec) = Spec::decode(&combination.tree, cx).filter(|_| cx.is_empty()) else { continue };
         let mut rules = Errors::new(source.name(), source.text());
         rules::check(&spec, &combination.tree, &mut rules);

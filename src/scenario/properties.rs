@@ -1,16 +1,20 @@
 //! What threatens properties in a configuration. What each property assumes is in `check::assumptions`.
 
-use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
+use super::levels::{Demand, Demands};
 use super::spec::*;
 use super::world::{NodeInfo, World, any_action, step_numbers};
 use crate::check::assumptions::{Guarantee, Threat};
 use crate::check::properties::Property;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
-use crate::protocol::config::{Conflicts, Counting, Flush, Quorum, RepairMode, WriteCoordinator};
+use crate::protocol::config::{
+    Conflicts, Counting, Deliver, Flush, Joins, KeptFrom, Leftovers, Quorum, RepairMode, ReplacedNodes,
+    WriteCoordinator,
+};
 use crate::protocol::disk::DiskFate;
+use crate::protocol::level::Scope;
 use crate::ring::Spread;
 use crate::version::NextCounter;
 use crate::workload::config::ContextRule;
@@ -28,21 +32,10 @@ const HINT_SCANS: u64 = 3;
 /// R, W and N of the operations that a scenario has: its least R and W, its largest N, and whether
 /// all of them are strict.
 pub fn weakest_quorum(spec: &Spec) -> (u32, u32, u32, bool) {
-    let base = &spec.cluster.replication;
-    let groups = spec.clients.iter().map(|group| (Some(group.r), Some(group.w), group.n, group.quorum));
-    let steps = spec.script.iter().filter_map(|step| {
-        let Operation { n, r, w, quorum, .. } = step.action.operation()?;
-        let reads = !matches!(step.action, Action::Put(_) | Action::Delete(_));
-        let writes = !matches!(step.action, Action::Get(_));
-        Some((reads.then_some(*r), writes.then_some(*w), *n, *quorum))
-    });
-    let sets: Vec<_> = groups.chain(steps).collect();
-    let r = sets.iter().filter_map(|set| set.0).map(|r| r.unwrap_or(base.r)).min().unwrap_or(base.r);
-    let w = sets.iter().filter_map(|set| set.1).map(|w| w.unwrap_or(base.w)).min().unwrap_or(base.w);
-    let n = sets.iter().map(|set| set.2.unwrap_or(base.n)).max().unwrap_or(base.n);
-    let modes = sets.iter().map(|set| set.3.unwrap_or(base.quorum));
-    let is_strict = modes.chain(sets.is_empty().then_some(base.quorum)).all(|mode| mode == Quorum::Strict);
-    (r, w, n, is_strict)
+    let demands = Demands::of(spec, &World::of(spec));
+    let least = |all: &[Demand]| all.iter().map(|one| one.answers.count).min().expect("there is a read and a write");
+    let is_strict = demands.all().all(|demand| demand.quorum == Quorum::Strict);
+    (least(&demands.reads), least(&demands.writes), demands.n(), is_strict)
 }
 
 /// Whether any client may write.
@@ -76,20 +69,28 @@ fn contexts(spec: &Spec) -> Vec<ContextRule> {
 /// A configuration, and what most threats ask of it.
 struct Facts<'a> {
     spec: &'a Spec,
-    /// Worked out only when a threat asks for it.
-    world: OnceCell<World>,
+    world: World,
+    demands: Demands<'a>,
     intersects: bool,
+    /// Whether all operations need answers of owners.
     strict: bool,
 }
 
 impl<'a> Facts<'a> {
     fn of(spec: &'a Spec) -> Facts<'a> {
-        let (r, w, n, strict) = weakest_quorum(spec);
-        Facts { spec, world: OnceCell::new(), intersects: r + w > n, strict }
+        let world = World::of(spec);
+        let demands = Demands::of(spec, &world);
+        let intersects = demands.meet(&demands.reads, &demands.writes);
+        let strict = demands.all().all(Demand::needs_owners);
+        Facts { spec, world, demands, intersects, strict }
     }
 
     fn world(&self) -> &World {
-        self.world.get_or_init(|| World::of(self.spec))
+        &self.world
+    }
+
+    fn has_levels(&self) -> bool {
+        self.demands.all().any(|demand| demand.answers.level.is_some())
     }
 
     /// Whether the script does this, or chaos may.
@@ -131,7 +132,9 @@ impl<'a> Facts<'a> {
     /// Whether racks or regions have a say in preference lists.
     fn spreads_lists(&self) -> bool {
         let differ = |pair: &[NodeInfo]| (&pair[0].rack, &pair[0].region) != (&pair[1].rack, &pair[1].region);
-        self.spec.cluster.placement.spread != Spread::Nodes && self.world().nodes.windows(2).any(differ)
+        let cluster = &self.spec.cluster;
+        (cluster.placement.spread != Spread::Nodes || cluster.replication.per_region.is_some())
+            && self.world().nodes.windows(2).any(differ)
     }
 
     fn replaces_elsewhere(&self) -> bool {
@@ -214,7 +217,7 @@ impl<'a> Facts<'a> {
         let mut writes: Vec<_> =
             (0..script.len()).filter(|at| is_write(&script[*at].action)).filter_map(write).collect();
         sort::ascending(&mut writes);
-        let timeout = self.spec.cluster.coordination.timeout.0.unwrap_or(Span::MAX);
+        let timeout = self.spec.cluster.coordination.timeout_of_puts().unwrap_or(Span::MAX);
         writes.windows(2).any(|pair| {
             let ((key, earliest, depth, one), (next_key, next_earliest, _, next)) = (pair[0], pair[1]);
             let has_ended = depth == 0 && next_earliest.0 - earliest.0 >= timeout.0;
@@ -238,9 +241,9 @@ impl<'a> Facts<'a> {
 
     /// Whether what a read returns is then on so many replicas that the next read meets one of them.
     fn writes_back(&self) -> bool {
-        let (r, _, n, _) = weakest_quorum(self.spec);
         let repair = self.spec.cluster.read_repair.as_on();
-        repair.is_some_and(|repair| repair.mode == RepairMode::Blocking && repair.chance >= 1.0) && 2 * r > n
+        repair.is_some_and(|repair| repair.mode == RepairMode::Blocking && repair.chance >= 1.0)
+            && self.demands.meet(&self.demands.reads, &self.demands.reads)
     }
 
     /// The limit of vector clocks.
@@ -281,13 +284,19 @@ impl<'a> Facts<'a> {
 
     /// Whether what was begun last, and all tries of it, has ended for everybody when the run ends.
     fn ends_requests(&self) -> bool {
-        self.spec.cluster.coordination.timeout.0.is_some_and(|timeout| {
+        // A delete may be followed by a read that looks for its tombstone.
+        let requests = if matches!(self.spec.cluster.deletes, Deletes::Tombstone { from: KeptFrom::AllHaveIt, .. }) {
+            2
+        } else {
+            1
+        };
+        self.spec.cluster.coordination.longest_timeout().is_some_and(|timeout| {
             let tries = |group: &ClientGroup| {
                 let each = group.timeout.0.map_or(timeout.0, |client| client.0.max(timeout.0));
                 each.saturating_mul(u64::from(group.retries) + 1)
             };
             let last = self.spec.clients.iter().map(tries).max().unwrap_or(0);
-            self.spec.settle.0 > last.saturating_add(timeout.0)
+            self.spec.settle.0 > last.saturating_add(timeout.0.saturating_mul(requests))
         })
     }
 
@@ -296,7 +305,7 @@ impl<'a> Facts<'a> {
     fn has(&self, threat: Threat) -> bool {
         let cluster = &self.spec.cluster;
         let hints = cluster.hints.as_on();
-        let expires = cluster.deletes != Deletes::Tombstone { keep: None };
+        let expires = cluster.deletes.are_forgotten();
         let last_write_wins = matches!(cluster.versioning, Versioning::LastWriteWins(_));
         let vector_clock = matches!(cluster.versioning, Versioning::VectorClock(_));
         let has_next = |next| matches!(&cluster.versioning, Versioning::VectorClock(clock) if clock.next == next);
@@ -306,7 +315,17 @@ impl<'a> Facts<'a> {
             DisksLoseData => self.loses_data(),
             CrashesLoseAcked => self.loses_tails(),
             EarlyAcks => self.acks_early(),
-            PartialQuorums => !self.intersects,
+            PartialQuorums => !self.intersects && !self.has_levels(),
+            LevelsMiss => !self.intersects && self.has_levels(),
+            NotFoundEarly => cluster.reads.not_found != NotFound::Counts,
+            AcksWithoutCopy => self.demands.writes.iter().any(|write| write.has(Scope::HintsToo)),
+            Cleanups => self.moves() && any_action(self.spec, |action| matches!(action, Action::Cleanup(_))),
+            StrandedCopies => {
+                let bans = cluster.membership.replaced_nodes == ReplacedNodes::Banned;
+                self.moves() && cluster.transfer.leftovers == Leftovers::Kept
+                    || bans && any_action(self.spec, |action| matches!(action, Action::Replace(_)))
+            }
+            EmptyJoins => cluster.transfer.joins == Joins::Empty,
             SloppyQuorums => !self.strict,
             NoWriteBack => !self.writes_back(),
             SeveralWriters => self.has_several_writers(),
@@ -319,7 +338,9 @@ impl<'a> Facts<'a> {
             ServerIdsOfSeveralWriters => vector_clock && self.has_several_writers(),
             ServerIdsOfLateWrites => vector_clock && self.has_faults(),
             ServerIdsOfOwnWrites => vector_clock && (self.has(BlindWrites) || self.has(OwnWritesUnseen)),
-            ServerIdsOfStaleReads => vector_clock && (!self.strict || !self.intersects || self.moves()),
+            ServerIdsOfStaleReads => {
+                vector_clock && (!self.strict || !self.intersects || self.moves() || self.has(NotFoundEarly))
+            }
             ClocksTruncated => self.prunes_clocks(),
             ClocksNeverTruncated => self.entries_max().is_none(),
             ClocksMerged => has_next(NextCounter::Merged),
@@ -337,11 +358,12 @@ impl<'a> Facts<'a> {
             LossStaysForHints => hints.is_some() && self.loses_messages(),
             NoAntiEntropy => cluster.anti_entropy.as_on().is_none_or(|repair| repair.every.is_none()),
             FewRepairRounds => self.has_few_repairs(),
-            NoHints => !self.strict && hints.is_none(),
+            NoHints => hints.is_none() && self.demands.all().any(|demand| demand.quorum == Quorum::Sloppy),
             HintsLimited => hints.is_some_and(|hints| hints.ttl.is_some() || hints.max_per_node.is_some()),
             HintsThrottled => hints.is_some_and(|hints| hints.throttle.is_some()),
             FewHintScans => {
-                hints.is_some_and(|hints| hints.scan_every.is_none_or(|every| self.settles_in(every) < HINT_SCANS))
+                let scans = |hints: &Hints| HINT_SCANS + u64::from(hints.deliver == Deliver::SecondScan);
+                hints.is_some_and(|hints| hints.scan_every.is_none_or(|every| self.settles_in(every) < scans(hints)))
             }
             HintsOfLeavers => {
                 hints.is_some() && self.moves() && self.standing(Property::ViewsConverge) != Guarantee::Guaranteed
@@ -363,7 +385,9 @@ impl<'a> Facts<'a> {
             UnconfirmedWhileMoving => !cluster.transfer.confirm && self.moves(),
             Reshuffled => matches!(cluster.ring, Ring::Modulo),
             ReshuffledWhileMoving => self.has(Reshuffled) && self.moves(),
-            FewNodes => self.world().holders() < cluster.replication.n as usize,
+            FewNodes => {
+                cluster.replication.per_region.is_none() && self.world().holders() < cluster.replication.n as usize
+            }
         }
     }
 

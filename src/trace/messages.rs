@@ -38,7 +38,9 @@ pub(crate) fn keys_of(message: &Message) -> SmallVec<[KeyId; 2]> {
         | Message::Put { key, .. }
         | Message::Read { key, .. }
         | Message::Write { key, .. }
+        | Message::Reap { key, .. }
         | Message::Repair { key, .. } => SmallVec::from_slice(&[*key]),
+        Message::Relay(relay) => SmallVec::from_slice(&[relay.key]),
         Message::Hints { hints, .. } | Message::HintsOffer { hints, .. } => hints.iter().map(|(key, _)| *key).collect(),
         Message::Exchange(exchange) => match &**exchange {
             ExchangeMessage::Keys { items, .. } => items.iter().map(|(key, _)| *key).collect(),

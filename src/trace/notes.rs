@@ -61,6 +61,13 @@ impl Trace<'_> {
                 });
             }
             Note::Removed { key } => self.on_removed(at, *key, ("removed", "removes")),
+            Note::CleanedUp { key } => self.on_removed(at, *key, ("cleaned_up", "cleans up")),
+            Note::Hedged { op, key, to } => self.on_hedged(at, (*op, *key), *to),
+            Note::DigestsDiffer { op, key } => self.on_digests_differ(at, *op, *key),
+            Note::HintPastWindow { owner, key, .. } => {
+                let how = "makes NO hint, because the window has passed, for";
+                self.on_hint_gone(at, (*owner, *key), ("hint_dropped", how), ("why", json!("window")));
+            }
             Note::Reaped { key } => self.on_removed(at, *key, ("reaped", "removes the tombstone of")),
             Note::WrittenOut { key } => self.on_flushed(at, Some(*key)),
             Note::Flushed { .. } => self.on_flushed(at, None),
@@ -92,6 +99,19 @@ impl Trace<'_> {
             | Note::Replied { .. }
             | Note::Counted { .. } => {}
         }
+    }
+
+    fn on_hedged(&mut self, at: At, (op, key): (OpId, KeyId), to: NodeId) {
+        self.say_of(at, About::new(Kind::Messages, "hedged").key(key).op(Some(op)).node(to), |names| {
+            let to = names.node(to);
+            (format!("speculative retry: also asks {to} for {}", names.key(key)), vec![("to", json!(to))])
+        });
+    }
+
+    fn on_digests_differ(&mut self, at: At, op: OpId, key: KeyId) {
+        self.say_of(at, About::new(Kind::Messages, "digests_differ").key(key).op(Some(op)), |names| {
+            (format!("the digests of {} differ: asks for the values", names.key(key)), Vec::new())
+        });
     }
 
     fn on_removed(&mut self, at: At, key: KeyId, (event, how): (&'static str, &str)) {

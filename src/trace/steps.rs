@@ -20,7 +20,7 @@ impl Trace<'_> {
             // Its beginning is told by itself.
             Action::Fault(_) => return,
             Action::Admin { command, via } => self.command = Some(((now, *via), *command)),
-            Action::Inspect(_) | Action::Restart(_) | Action::Run { .. } => {}
+            Action::Inspect(_) | Action::Restart(_) | Action::Cleanup(_) | Action::Run { .. } => {}
         }
         let about = About::new(Kind::Faults, "step").frame().detail(matches!(action, Action::Inspect(_)));
         let text = self.names.action(action);

@@ -7,7 +7,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::network::{CutSpec, DropReason, EndSet};
 use crate::node::anti_entropy::ExchangeMessage;
 use crate::node::members::gossip::GossipMessage;
-use crate::node::message::Message;
+use crate::node::message::{Message, ReadPart, RelayedWrite};
 use crate::node::transfer::TransferMessage;
 use crate::protocol::admin::{Admin, Task};
 use crate::protocol::config::{GossipMode, StampClock};
@@ -196,7 +196,18 @@ impl Names<'_> {
             Message::GetReply { outcome: how, .. } | Message::PutReply { outcome: how, .. } => {
                 format!("response: {}", outcome(*how))
             }
-            Message::Read { key, .. } => format!("read request {}", name(*key)),
+            Message::Read { key, part: ReadPart::Data, .. } => format!("read request {}", name(*key)),
+            Message::Read { key, part: ReadPart::Digest, .. } => format!("digest request {}", name(*key)),
+            Message::Read { key, part: ReadPart::DataAgain, .. } => {
+                format!("read request {}, second round", name(*key))
+            }
+            Message::ReadReply { siblings: Some(siblings), part: ReadPart::Digest, .. } => {
+                format!("digest response{of}: the hash of {}", self.versions(siblings))
+            }
+            Message::Relay(relay) => self.relay(relay),
+            Message::Reap { key, .. } => format!("all owners have the tombstone of {}", name(*key)),
+            Message::Refused(_) => "connection refused".into(),
+            Message::ShuttingDown { .. } => "is shutting down".into(),
             Message::ReadReply { siblings: Some(siblings), .. } => {
                 format!("read response{of}: {}", self.versions(siblings))
             }
@@ -231,6 +242,16 @@ impl Names<'_> {
             Message::InProgress { .. } => "batch still in progress".into(),
             Message::Heartbeat { .. } => "heartbeat".into(),
         }
+    }
+
+    fn relay(&self, relay: &RelayedWrite) -> String {
+        let nodes = listed(relay.copies.iter().map(|copy| self.node(copy.node)), ", ");
+        let others = if relay.copies.len() > 1 { format!(", for {nodes}") } else { String::new() };
+        format!(
+            "write request {} of {}{others}",
+            self.is_version(relay.key, &relay.version),
+            self.node(relay.coordinator)
+        )
     }
 
     fn exchange(&self, exchange: &ExchangeMessage) -> String {
@@ -299,6 +320,7 @@ impl Names<'_> {
             Action::Operation(_) => String::new(),
             Action::Inspect(_) => "inspects the state".into(),
             Action::Fault(fault) => self.fault(fault),
+            Action::Cleanup(nodes) => format!("cleanup of {}", self.nodes(nodes)),
             Action::Restart(nodes) => format!("restarts {}", self.nodes(nodes)),
             Action::Admin { command, via } => {
                 format!("{}, command sent to {}", self.command(*command), self.node(*via))
@@ -318,13 +340,13 @@ impl Names<'_> {
     fn fault(&self, fault: &Fault) -> String {
         let all = |nodes: &[NodeId]| listed(nodes.iter().map(|node| self.node(*node)), ", ");
         match fault {
-            Fault::Crash { nodes, disk } => {
+            Fault::Crash { nodes, disk, announced } => {
                 let disk = match disk {
                     DiskFate::Kept => "",
                     DiskFate::TailLost => ", unflushed writes lost",
                     DiskFate::Lost => ", disk lost",
                 };
-                format!("crash of {}{disk}", all(nodes))
+                format!("{} of {}{disk}", if *announced { "shutdown" } else { "crash" }, all(nodes))
             }
             Fault::Wipe { nodes, what } => {
                 let what = match what {
@@ -350,9 +372,13 @@ impl Names<'_> {
                 };
                 format!("disk of {} fails {}% of {on}", all(nodes), chance * 100.0)
             }
-            Fault::Skew { nodes, by } => {
+            Fault::Skew { nodes, clients, by } => {
+                let groups: Vec<&String> =
+                    self.config.groups.iter().map(|group| &group.name).chain(&self.config.scripted).collect();
+                let clients = clients.iter().map(|group| groups[group.index()].clone());
+                let whose: Vec<String> = nodes.iter().map(|node| self.node(*node)).chain(clients).collect();
                 let ahead = if *by < 0 { "behind" } else { "ahead" };
-                format!("clock of {} {} {ahead}", all(nodes), length(Span(by.unsigned_abs())))
+                format!("clock of {} {} {ahead}", listed(whose.into_iter(), ", "), length(Span(by.unsigned_abs())))
             }
             Fault::Cut(cuts) => {
                 let each = cuts.iter().map(|cut| format!("cut {}", self.ends(cut)));

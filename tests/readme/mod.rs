@@ -171,6 +171,7 @@ fn the_reference_has_every_field_and_every_word_of_the_format() {
     assert!(words.len() > 200, "the schema has a vocabulary: {}", words.len());
     let known: std::collections::BTreeSet<&str> =
         reference.split(|c: char| !c.is_ascii_alphanumeric() && c != '_' && c != '$').collect();
-    let missing: Vec<&String> = words.iter().filter(|word| !known.contains(word.as_str())).collect();
+    let is_known = |word: &str| known.contains(word) || reference.contains(&format!("`\"{word}\"`"));
+    let missing: Vec<&String> = words.iter().filter(|word| !is_known(word)).collect();
     assert!(missing.is_empty(), "docs/reference/ does not say what these are: {missing:?}");
 }

@@ -29,6 +29,7 @@ use crate::scenario::spec::{Failures, Storage};
 pub use episode::{Episode, Harm};
 use forcing::{Aim, Draw, Forcing, REPAIRS_MAX, START};
 use model::Model;
+use quorums::Quorums;
 pub use row::{Finding, Risk, Row};
 use series::Series;
 
@@ -112,7 +113,7 @@ impl<'a> Experiment<'a> {
             down_for: Dist::Scaled { by: 1.0 / factor, of: Box::new(class.down_for.clone()) },
         };
         let (classes, spec) = (self.classes.iter().map(scaled).collect::<Vec<_>>(), self.model.scaled(factor));
-        let aims = aims(&classes, self.model.ranges.copies(), self.model.quorums.depth());
+        let aims = aims(&classes, self.model.ranges.copies(), &self.model.quorums);
         let budget = self.goal.budget.div_ceil(aims.len() as u64);
         for (number, (aim, harms)) in (1..).zip(aims) {
             let forcing = Forcing { ranges: &self.model.ranges, classes: &classes, copy_time, aim };
@@ -222,9 +223,10 @@ impl<'a> Experiment<'a> {
 
 /// The series of a setting. Failures of machines are usually far more common than those of disks, so episodes that are
 /// forced towards an outage would hardly ever lose data.
-fn aims(classes: &[FailureClass], copies: usize, quorum_depth: usize) -> Vec<(Aim, &'static [Harm])> {
-    let (all, loss): (&[Harm], _) = (&Harm::ALL, Aim { counts_machines: false, depth: copies });
-    let outage = (Aim { counts_machines: true, depth: quorum_depth }, &all[2..]);
+fn aims(classes: &[FailureClass], copies: usize, quorums: &Quorums) -> Vec<(Aim, &'static [Harm])> {
+    let all: &[Harm] = if quorums.writes_can_lack() { &Harm::ALL } else { &Harm::ALL[..3] };
+    let loss = Aim { counts_machines: false, depth: copies };
+    let outage = (Aim { counts_machines: true, depth: quorums.depth() }, &all[2..]);
     match classes {
         [only] if only.kind == FailureKind::Disk => vec![(loss, all)],
         [_] => vec![outage],

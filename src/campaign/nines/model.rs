@@ -19,7 +19,6 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::disk::DiskFate;
 use crate::protocol::note::Note;
-use crate::ring::Layout;
 use crate::scenario::build::failures::{FailureKind, with_steps};
 use crate::scenario::build::run_config;
 use crate::scenario::decode::defaults;
@@ -56,7 +55,7 @@ impl<'a> Model<'a> {
         }
         let spec = idle(spec, seed);
         let mut config = run_config(&spec, seed, files).map_err(|wrong| wrong.join("\n"))?.config;
-        let layout = Layout::new(config.ring.clone());
+        let layout = config.layout();
         if layout.segments() > RANGES_MAX {
             return Err(format!("cluster.ring: {} ranges (`nines` allows at most {RANGES_MAX})", layout.segments()));
         }
@@ -64,7 +63,7 @@ impl<'a> Model<'a> {
         let (keys, texts) = ranges.keys();
         config.keys = keys.clone();
         let precomputed = Arc::new(Precomputed::of(&config));
-        Ok(Model { quorums: Quorums::of(&config), spec, files, ranges, keys, texts, precomputed })
+        Ok(Model { quorums: Quorums::new(&config, &ranges)?, spec, files, ranges, keys, texts, precomputed })
     }
 
     /// A guess at the time to refill a node, in real nanoseconds: one source at its throttle.

@@ -1,34 +1,82 @@
 //! Whether the owners of a range that are running can answer a read or a write.
 
-use crate::cluster::config::RunConfig;
+use std::collections::BTreeSet;
 
-/// What reads and writes at the cluster's R and W need.
+use super::ranges::Ranges;
+use crate::cluster::config::RunConfig;
+use crate::protocol::level::{Quota, Scope};
+
+/// What reads and writes at the cluster's levels need.
 #[derive(Clone, Debug)]
 pub struct Quorums {
-    copies: usize,
-    needs: [usize; 2],
+    /// By node.
+    regions: Vec<u32>,
+    /// For reads and for writes: the quotas of a coordinator in each region that has owners. Requests come from these
+    /// regions in equal shares.
+    quotas: [Vec<Vec<Quota>>; 2],
+    /// So many failed owners of a range can stop both reads and writes.
+    depth: usize,
 }
 
 impl Quorums {
-    pub fn of(config: &RunConfig) -> Quorums {
+    /// # Errors
+    /// A level is not met even while all nodes run.
+    pub fn new(config: &RunConfig, ranges: &Ranges) -> Result<Quorums, String> {
+        let regions: Vec<u32> = config.ring.nodes.iter().map(|node| node.region).collect();
+        let owning = regions.iter().zip(&ranges.owned).filter(|(_, owned)| !owned.is_empty());
+        let coordinators: BTreeSet<u32> = owning.map(|(region, _)| *region).collect();
         let profile = &config.node.profiles[0];
-        Quorums { copies: config.node.n.into(), needs: [profile.r.into(), profile.w.into()] }
+        let quotas = [false, true].map(|of_writes| {
+            let of_region = |&region: &u32| {
+                let quotas = profile.level(of_writes).quotas(config.node.copies(profile), region);
+                // Where a hint is as good as a copy, no owner is needed.
+                quotas.into_iter().filter(|quota| quota.of != Scope::HintsToo).collect()
+            };
+            coordinators.iter().map(of_region).collect()
+        });
+        let mut quorums = Quorums { regions, quotas, depth: 1 };
+        for range in &ranges.all {
+            if let Some(side) = quorums.lacking(&range.owners, &[]).iter().position(|share| *share > 0.0) {
+                return Err(format!(
+                    "cluster.replication.{}: some keys have too few owners for this level even while all nodes run, so \
+                     `nines` cannot estimate its availability",
+                    ["r", "w"][side]
+                ));
+            }
+            let to_break = |quota: &Quota| quorums.answers(quota, &range.owners, &[]) + 1 - quota.count as usize;
+            let depths = quorums.quotas.iter().flatten().filter_map(|quotas| quotas.iter().map(to_break).min());
+            quorums.depth = depths.fold(quorums.depth, usize::max);
+        }
+        Ok(quorums)
     }
 
     /// Reads and writes need so many answers.
     #[cfg(test)]
     pub fn of_counts(copies: usize, need: usize) -> Quorums {
-        Quorums { copies, needs: [need; 2] }
+        let quotas = vec![vec![Quota { count: need as u32, region: None, of: Scope::Any }]];
+        Quorums { regions: Vec::new(), quotas: [quotas.clone(), quotas], depth: copies + 1 - need }
     }
 
-    /// So many failed owners of a range stop both reads and writes.
     pub fn depth(&self) -> usize {
-        self.copies + 1 - self.needs[0].min(self.needs[1])
+        self.depth
+    }
+
+    /// Whether writes need an owner at all.
+    pub fn writes_can_lack(&self) -> bool {
+        self.quotas[1].iter().any(|quotas| !quotas.is_empty())
     }
 
     /// The shares of a range's reads and of its writes that lack their quorum while these nodes are down.
     pub fn lacking(&self, owners: &[usize], down: &[usize]) -> [f64; 2] {
-        let running = owners.iter().filter(|owner| !down.contains(owner)).count();
-        self.needs.map(|need| if running < need { 1.0 } else { 0.0 })
+        let is_unmet = |quota: &Quota| self.answers(quota, owners, down) < quota.count as usize;
+        self.quotas.each_ref().map(|by_region| {
+            by_region.iter().filter(|quotas| quotas.iter().any(is_unmet)).count() as f64 / by_region.len() as f64
+        })
+    }
+
+    /// The running owners that count for a quota.
+    fn answers(&self, quota: &Quota, owners: &[usize], down: &[usize]) -> usize {
+        let counts = |owner: usize| quota.region.is_none_or(|region| self.regions[owner] == region);
+        owners.iter().filter(|owner| counts(**owner) && !down.contains(owner)).count()
     }
 }

@@ -46,7 +46,7 @@ fn nines(share: f64) -> f64 {
 /// What is known of a harm.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Finding {
-    /// No disk fails, so no data is lost.
+    /// It cannot happen: no disk fails, or writes need no owner.
     Impossible,
     /// The estimate cannot be trusted.
     Inconclusive,

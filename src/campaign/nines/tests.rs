@@ -1,7 +1,6 @@
 //! The estimator on a synthetic model, in which nodes are repaired independently and the exact values are known.
 
 use super::episode::without_copying;
-use super::quorums::Quorums;
 use super::ranges::Ranges;
 use super::*;
 use crate::kernel::ids::NodeId;
@@ -74,7 +73,7 @@ impl Case {
         let (classes, exact) = (self.classes(), self.exact());
         let quorums = Quorums::of_counts(self.copies, self.copies - 1);
         let (mut found, mut episodes) = ([(0.0, 0.0); 3], 0);
-        for (number, (aim, harms)) in (0..).zip(aims(&classes, self.copies, quorums.depth())) {
+        for (number, (aim, harms)) in (0..).zip(aims(&classes, self.copies, &quorums)) {
             let forcing = Forcing { ranges, classes: &classes, copy_time: 0.0, aim };
             let mut stream = Stream::new(seed, Purpose::Chaos, number);
             let mut series = Series::new(harms, forcing.total_rate());

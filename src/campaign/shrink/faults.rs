@@ -51,7 +51,9 @@ fn written(config: &RunConfig, step: &config::Step, chaos: &Chaos) -> Vec<Step> 
 fn actions(config: &RunConfig, fault: &Fault, chaos: &Chaos) -> Vec<Action> {
     let nodes = |nodes: &[NodeId]| selector(config, &EndSet { nodes: nodes.to_vec(), ..EndSet::default() });
     vec![match fault {
-        Fault::Crash { nodes: which, disk } => Action::Crash(Crash { nodes: nodes(which), disk: *disk }),
+        Fault::Crash { nodes: which, disk, announced } => {
+            Action::Crash(Crash { nodes: nodes(which), disk: *disk, announced: *announced })
+        }
         Fault::Wipe { nodes: which, what } => {
             let fraction = match what {
                 WipeWhat::All => None,
@@ -64,7 +66,7 @@ fn actions(config: &RunConfig, fault: &Fault, chaos: &Chaos) -> Vec<Action> {
         Fault::Slow { nodes: which, storage, network } => {
             Action::Slow(Slow { nodes: nodes(which), storage: *storage, network: *network })
         }
-        Fault::Skew { nodes: which, by } => Action::Skew(Skew { nodes: nodes(which), by: SignedSpan(*by) }),
+        Fault::Skew { nodes: which, by, .. } => Action::Skew(Skew { nodes: nodes(which), by: SignedSpan(*by) }),
         Fault::Cut(specs) => {
             let cut = |spec: &CutSpec| {
                 let (between, from, to) = ends(config, spec);

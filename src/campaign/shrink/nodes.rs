@@ -6,7 +6,6 @@ use super::script::{select, without_steps};
 use crate::cluster::config::RunConfig;
 use crate::cluster::known_keys::Place;
 use crate::kernel::ids::NodeId;
-use crate::ring::Layout;
 use crate::scenario::decode::defaults;
 use crate::scenario::spec::{
     Action, Admin, Among, Delete, Get, Inspect, KeySpec, LegFates, Map, Name, NodeEntry, Nodes, Put, Replace, Ring,
@@ -33,7 +32,7 @@ pub(super) fn key_mut<'a>(keys: &'a mut Map<KeySpec>, name: &str) -> &'a mut Key
 /// A ring in which the preference list of `key` is what it is in this run, and other keys of `keys` begin where they
 /// begin. There nodes can be taken away without moving the key.
 pub(super) fn with_owners(spec: &Spec, config: &RunConfig, key: &str, keys: &[String]) -> Option<Spec> {
-    let layout = Layout::new(config.ring.clone());
+    let layout = config.layout();
     let ring = layout.initial_ring(&config.ring.initial_members);
     let list_of = |key: &str| {
         let position = match config.keys.place(config.keys.id(key)?) {

@@ -10,8 +10,8 @@ use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::decode::defaults;
 use crate::scenario::spec::{
-    Action, ClientGroup, Cut, DistSpec, LinkFault, LoadBalancer, Mechanism, NodeEntry, Nodes, OrUnlimited, Ring,
-    Routing, Selector, Spec, Step,
+    Action, ClientGroup, Cut, DistSpec, FailuresKnown, LinkFault, LoadBalancer, Mechanism, NodeEntry, Nodes,
+    OrUnlimited, RetryRule, Ring, Routing, Selector, Spec, Step,
 };
 use crate::scenario::world::World;
 
@@ -49,7 +49,8 @@ pub(super) fn plain_clients(search: &mut Search<'_>) {
         spec.clients.iter_mut().for_each(change);
         spec
     };
-    search.take(with(&search.best, &|group| group.retries = 0));
+    search.take(with(&search.best, &|group| (group.retries, group.retry_rule) = (0, RetryRule::default())));
+    search.take(with(&search.best, &|group| group.failures_known = FailuresKnown::AtOnce));
     let best = search.best.clone();
     search.take_first([true, false].map(|is_ring_aware| {
         with(&best, &|group| {

@@ -140,7 +140,8 @@ impl Writer<'_> {
     }
 
     fn action(&self, request: &Request, first: Option<&Request>) -> Action {
-        let &ClientGroup { n, r, w, quorum, timeout, context, .. } = &self.groups[request.group.index()];
+        let &ClientGroup { n, r, w, read_level, write_level, quorum, timeout, context, .. } =
+            &self.groups[request.group.index()];
         let key = self.config.keys.name(request.key);
         let via = request.via.map(|via| self.node_name(via));
         let timeout = Some(timeout).filter(|timeout| timeout.0 != Some(TIMEOUT));
@@ -151,14 +152,14 @@ impl Writer<'_> {
         };
         match (request.kind, &request.value) {
             (OpKind::Get | OpKind::Update, _) => {
-                Action::Get(Get { key, via, r, n, quorum, timeout, reaches: None, legs })
+                Action::Get(Get { key, via, r, read_level, n, quorum, timeout, reaches: None, legs })
             }
             (OpKind::Delete, _) | (OpKind::Put, Some(Value::Tombstone)) => {
-                Action::Delete(Delete { key, via, w, n, quorum, timeout, reaches: None, legs, context })
+                Action::Delete(Delete { key, via, w, write_level, n, quorum, timeout, reaches: None, legs, context })
             }
             (OpKind::Put, value) => {
                 let value = value.as_ref().map_or(OneOrMany::One("v".into()), |value| written(self.config, value));
-                Action::Put(Put { key, value, via, w, n, quorum, timeout, reaches: None, legs, context })
+                Action::Put(Put { key, value, via, w, write_level, n, quorum, timeout, reaches: None, legs, context })
             }
         }
     }

@@ -80,6 +80,7 @@ pub(super) fn select(spec: &mut Spec, replace: &mut dyn FnMut(&Select) -> Vec<Se
         }
         Action::Crash(Crash { nodes, .. })
         | Action::Restart(NodesOnly { nodes })
+        | Action::Cleanup(NodesOnly { nodes })
         | Action::Wipe(Wipe { nodes, .. })
         | Action::Pause(NodesOnly { nodes })
         | Action::Slow(Slow { nodes, .. })

@@ -5,10 +5,10 @@
 //! Chen, Regehr, "Swarm Testing", 2012). What is drawn is a function of the scenario and the seed. Each field has a
 //! stream of its own: one field more leaves the draws of the others as they were. What a file says is never overruled.
 
-mod draws;
 mod profile;
 
-use draws::Draws;
+use crate::scenario::draws::Draws;
+use crate::scenario::stores::variety;
 
 use crate::kernel::time::Span;
 use crate::scenario::decode::{Decode, defaults};
@@ -134,8 +134,16 @@ impl<'a> Swarm<'a> {
                     profile::draw_pace(&mut draws);
                 }
                 profile::draw_classes(&mut draws);
-                if draws.stream("register").chance(0.15) {
+                let is_register = draws.stream("register").chance(0.15);
+                if is_register {
                     profile::be_a_register(&mut draws);
+                }
+                match self.draft.store() {
+                    Some(store) => variety::draw_for(&mut draws, store),
+                    // These draws depend on each other and on the rest, so one that the command line overrules could make
+                    // the others invalid.
+                    None if self.set.iter().any(|path| path.starts_with("cluster")) => {}
+                    None => variety::draw(&mut draws, is_register),
                 }
                 draws.drawn.retain(|(path, _)| !self.is_set(path));
             }

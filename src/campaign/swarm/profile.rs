@@ -1,6 +1,5 @@
 //! What each seed of the built-in profile draws: its cluster, its clients, their pace, and the classes of faults.
 
-use super::draws::{Draws, exponential};
 use crate::kernel::math::pow;
 use crate::kernel::time::Span;
 use crate::protocol::config::{
@@ -8,6 +7,7 @@ use crate::protocol::config::{
     WriteCoordinator,
 };
 use crate::scenario::decode::defaults;
+use crate::scenario::draws::{Draws, exponential};
 use crate::scenario::json::Node;
 use crate::scenario::spec::*;
 use crate::version::{MergeRule, NextCounter};
@@ -56,7 +56,8 @@ pub(super) fn draw_cluster(draws: &mut Draws) {
     draw_requests(draws);
     draw_repair(draws);
     let retry_every = Span::from_secs(1);
-    let phi = Detector::Phi { threshold: 4.0, window: 1_000, heartbeat_every: Span::from_secs(1) };
+    let phi =
+        Detector::Phi { threshold: 4.0, window: 1_000, heartbeat_every: Span::from_secs(1), longest_interval: None };
     draws.pick(
         "cluster.detector",
         &[
@@ -70,7 +71,7 @@ pub(super) fn draw_cluster(draws: &mut Draws) {
     let gossip = |mode| Membership { mode, ..defaults() };
     let modes = [(4, GossipMode::PushPull), (1, GossipMode::Push), (1, GossipMode::Pull)];
     draws.pick("cluster.membership", &modes.map(|(weight, mode)| (weight, gossip(mode))));
-    let kept = |keep| Deletes::Tombstone { keep };
+    let kept = Deletes::kept_for;
     draws.pick("cluster.deletes", &[(7, kept(None)), (2, kept(Some(Span::from_secs(10)))), (1, Deletes::Remove)]);
     let plain: Storage = defaults();
     let slow = |read, write| Storage { read, write, ..plain.clone() };
@@ -163,7 +164,7 @@ pub(super) fn draw_clients(draws: &mut Draws) {
     );
     let contexts = [(6, ContextRule::LastSeen), (2, ContextRule::LastRead), (2, ContextRule::None)];
     draws.pick("clients.users.context", &contexts);
-    let polling = Polling { poll: Span::from_secs(5) };
+    let polling = Polling { poll: Span::from_secs(5), ..defaults() };
     let first = Among::Of(Selector(vec![Select::Node(Name("n1".into()))]));
     draws.pick(
         "clients.users.routing",
@@ -244,7 +245,7 @@ pub(super) fn be_a_register(draws: &mut Draws) {
     }
     draws.put("cluster.versioning", &Versioning::Dotted(defaults()));
     draws.put("cluster.read_repair", &Mechanism::On(ReadRepair { mode: RepairMode::Blocking, ..defaults() }));
-    draws.put("cluster.deletes", &Deletes::Tombstone { keep: None });
+    draws.put("cluster.deletes", &Deletes::kept_for(None));
     draws.put("clients.users.count", &1u32);
     draws.put("clients.users.retries", &0u32);
     let contacted = Coordination { write_coordinator: WriteCoordinator::Contacted, ..defaults() };

@@ -38,6 +38,12 @@ threats! {
     CrashesLoseAcked = "writes are acknowledged before they are durable, and nodes crash",
     EarlyAcks = "writes are acknowledged before they are durable",
     PartialQuorums = "R + W is not greater than N",
+    LevelsMiss = "the levels of reads and writes need not have a replica in common",
+    NotFoundEarly = "a read can end on fewer than R responses that did not find the key",
+    AcksWithoutCopy = "a write at the level `any` is acknowledged without a copy",
+    Cleanups = "a cleanup deletes keys whether their owners have them or not",
+    StrandedCopies = "nodes join or leave, and a former owner keeps late writes to itself",
+    EmptyJoins = "nodes join without data",
     SloppyQuorums = "the quorum is sloppy",
     NoWriteBack = "reads do not wait for read repair to reach a quorum",
     SeveralWriters = "there are several writers",
@@ -99,7 +105,7 @@ threats! {
 use Threat::*;
 
 /// Threats that make replicas lose versions.
-const LOSS: &[Threat] = &[DisksLoseData, CrashesLoseAcked];
+const LOSS: &[Threat] = &[DisksLoseData, CrashesLoseAcked, Cleanups];
 /// With clocks of server ids a write may appear to descend from a concurrent one if both have the same coordinator.
 const ALIKE: &[Threat] =
     &[ServerIdsOfSeveralWriters, ServerIdsOfLateWrites, ServerIdsOfOwnWrites, ServerIdsOfStaleReads];
@@ -109,6 +115,8 @@ const UNREPAIRED: &[Threat] = &[FaultsStay, NoAntiEntropy, FewRepairRounds, Loss
 const SESSION: &[Threat] = &[
     SloppyQuorums,
     PartialQuorums,
+    LevelsMiss,
+    NotFoundEarly,
     DisksLoseData,
     CrashesLoseAcked,
     MembersChange,
@@ -127,7 +135,7 @@ impl Property {
         match self {
             Property::NoLostAcknowledgedWrites => &[TimestampsDiscard],
             Property::NewestWriteWins => &[NoTimestamps],
-            Property::Regular | Property::Linearizable => &[PartialQuorums],
+            Property::Regular | Property::Linearizable => &[PartialQuorums, LevelsMiss],
             Property::CausalityTracked => &[TimestampsTrackNothing],
             Property::DotsUnique => &[TimestampsHaveNoDots],
             Property::TombstonesWin => &[NoTombstones],
@@ -141,11 +149,17 @@ impl Property {
         use Property::*;
         match self {
             // The copies of a node that never comes back are gone.
-            NoLostAcknowledgedWrites => &[ALIKE, LOSS, &[HintsLimited, NoHints, TombstonesExpire, FaultsStay]],
-            NewestWriteWins => &[LOSS, UNREPAIRED, &[TombstonesExpire, NoHints]],
-            Regular => &[&[SloppyQuorums], LOSS, &[MembersChange, TimestampsDecide, TombstonesExpire, ClocksTruncated]],
+            NoLostAcknowledgedWrites => {
+                &[ALIKE, LOSS, &[HintsLimited, NoHints, TombstonesExpire, FaultsStay, AcksWithoutCopy]]
+            }
+            NewestWriteWins => &[LOSS, UNREPAIRED, &[TombstonesExpire, NoHints, StrandedCopies]],
+            Regular => &[
+                &[SloppyQuorums, NotFoundEarly],
+                LOSS,
+                &[MembersChange, TimestampsDecide, TombstonesExpire, ClocksTruncated],
+            ],
             Linearizable => &[
-                &[SloppyQuorums],
+                &[SloppyQuorums, NotFoundEarly],
                 LOSS,
                 &[MembersChange, NoWriteBack, SeveralWriters, CoordinatedTwice, TimestampsDecide],
                 &[TombstonesExpire, ClocksTruncated, BlindWrites],
@@ -157,7 +171,7 @@ impl Property {
             WritesFollowReads => &[SESSION, &[NoWriteBack, BlindWrites]],
             // A node that has stored a write may hand the range over before the other replicas have stored it.
             AcksAreHonest => &[&[EarlyAcks, DisksLoseData, MembersChange]],
-            AvailableWhenReachable => &[&[Suffering, ReachUnknown, ConflictsRefused, OwnAckIgnored]],
+            AvailableWhenReachable => &[&[Suffering, ReachUnknown, ConflictsRefused, OwnAckIgnored, NotFoundEarly]],
             // Versions that one replica has lost, expired or handed over come back from another.
             ReplicasNeverGoBack | SecondExchangeIsQuiet => &[LOSS, &[MembersChange, TombstonesExpire]],
             CausalityTracked => &[&[ServerIds], LOSS],
@@ -169,7 +183,7 @@ impl Property {
             NoResurrectedSiblings | NoResurrectedDeletes => &[
                 &[ClocksTruncated, ClocksMerged],
                 LOSS,
-                &[TombstonesExpire, TimestampsDecide, HintsLimited, NoHints],
+                &[TombstonesExpire, TimestampsDecide, HintsLimited, NoHints, AcksWithoutCopy, StrandedCopies],
                 ALIKE,
                 UNREPAIRED,
             ],
@@ -179,7 +193,7 @@ impl Property {
             Convergence => &[UNREPAIRED, &[TombstonesExpireApart]],
             // The owner may lose the write after it has acknowledged the hint. Where clocks are merged or truncated, a
             // version that covers the write may be replaced by one that does not.
-            HintsReachOwners => &[LOSS, &[TombstonesExpire, ClocksMerged, ClocksTruncated]],
+            HintsReachOwners => &[LOSS, &[TombstonesExpire, ClocksMerged, ClocksTruncated, StrandedCopies]],
             // A node that has not learnt that an owner left keeps the hints for it.
             HintsFindOwners => {
                 &[&[FaultsStayForHints, LossStaysForHints, HintsThrottled, FewHintScans, HintsOfLeavers]]
@@ -193,7 +207,7 @@ impl Property {
             OwnershipKept => &[LOSS, &[UnconfirmedWhileMoving, TombstonesExpireWhileMoving, ReshuffledWhileMoving]],
             // A version that replaced a write at all owners may itself be replaced by one whose clock does not show it.
             ReadyNodesAreWhole => {
-                &[&[MembersStay], LOSS, &[TombstonesExpire, Unconfirmed, Reshuffled, ClocksTruncated]]
+                &[&[MembersStay], LOSS, &[TombstonesExpire, Unconfirmed, Reshuffled, ClocksTruncated, EmptyJoins]]
             }
             ListsAreDistinct => &[&[FewNodes]],
             RefusedWritesNeverAppear | OneReplyPerRequest | AnswersCountOnce | NoInventedValues | PruningIsSafe => &[],

@@ -127,6 +127,10 @@ impl<'a> Marker<'a> {
             | Note::Waited { .. }
             | Note::Removed { .. }
             | Note::Reaped { .. }
+            | Note::CleanedUp { .. }
+            | Note::Hedged { .. }
+            | Note::DigestsDiffer { .. }
+            | Note::HintPastWindow { .. }
             | Note::HintsSent { .. }
             | Note::WaitsForHints { .. }
             | Note::WaitedForHints { .. }

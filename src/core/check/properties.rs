@@ -210,7 +210,7 @@ fn rings(config: &RunConfig) -> Option<(Layout, Vec<RingAfter>)> {
     if config.ring.initial_members.is_empty() {
         return None;
     }
-    let layout = Layout::new(config.ring.clone());
+    let layout = config.layout();
     let mut rings = vec![(None, layout.initial_ring(&config.ring.initial_members))];
     for step in &config.steps {
         let Action::Admin { command, .. } = &step.action else { continue };
@@ -246,9 +246,18 @@ fn listed(names: &[String], nodes: &[NodeId]) -> String {
     if names.is_empty() { "no node".into() } else { names.join(", ") }
 }
 
-fn lists_are_distinct(_: &Layout, ring: &Ring) -> Vec<String> {
+/// The nodes of a list that are in a region.
+fn in_region(layout: &Layout, nodes: &[NodeId], region: u32) -> Vec<NodeId> {
+    nodes.iter().copied().filter(|node| layout.config().nodes[node.index()].region == region).collect()
+}
+
+fn lists_are_distinct(layout: &Layout, ring: &Ring) -> Vec<String> {
     let n = ring.replicas();
-    let wanted = (n as usize).min(ring.holders().len());
+    let room = |(&copies, region): (&u32, u32)| in_region(layout, ring.holders(), region).len().min(copies as usize);
+    let wanted = match layout.per_region() {
+        [] => (n as usize).min(ring.holders().len()),
+        copies => copies.iter().zip(0..).map(room).sum(),
+    };
     let ends = ring.range_ends().iter().filter_map(|&end| {
         let list = ring.replicas_of(end, n);
         let mut nodes = list.to_vec();
@@ -328,14 +337,24 @@ fn placement_is_fair(rings: &Rings<'_>) -> Finding {
             racks.dedup();
             racks.len()
         };
-        if ring_config.spread != Spread::Nodes {
-            let all = racks(ring.holders());
-            for &end in ring.range_ends() {
-                let list = ring.replicas_of(end, ring_config.replicas);
-                if racks(list) < all.min(list.len()) {
-                    let (when, owners, racks) = (when(names, *command), listed(names, list), racks(list));
-                    wrong.push(format!("{when} the owners of segment {end} ({owners}) span {racks} of {all} racks"));
-                }
+        let mut look_at = |holders: &[NodeId], list: &[NodeId], copies: u32, end: SegmentId| {
+            let (all, wanted) = (racks(holders), holders.len().min(copies as usize));
+            let is_spread = ring_config.spread == Spread::Nodes || racks(list) >= all.min(list.len());
+            if !is_spread || list.len() != wanted {
+                let (when, owners, racks) = (when(names, *command), listed(names, list), racks(list));
+                wrong.push(match is_spread {
+                    true => format!("{when} {owners} hold segment {end}, which needs {wanted} copies there"),
+                    false => format!("{when} {owners} of segment {end} are in {racks} of {all} racks"),
+                });
+            }
+        };
+        for &end in ring.range_ends() {
+            let list = ring.replicas_of(end, ring_config.replicas);
+            if layout.per_region().is_empty() && ring_config.spread != Spread::Nodes {
+                look_at(ring.holders(), list, ring_config.replicas, end);
+            }
+            for (&copies, region) in layout.per_region().iter().zip(0..) {
+                look_at(&in_region(layout, ring.holders(), region), &in_region(layout, list, region), copies, end);
             }
         }
         // A replacement has its predecessor's part, whatever its own capacity is.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use crate::cluster::precomputed::Precomputed;
 use crate::kernel::dist::Dist;
-use crate::kernel::ids::{KeyId, NodeId, OpId, SessionId};
+use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{CutSpec, Degrade, Leg};
 use crate::protocol::admin::{Admin, Task};
@@ -107,6 +107,8 @@ pub enum Fault {
     Crash {
         nodes: Vec<NodeId>,
         disk: DiskFate,
+        /// Whether they shut down cleanly and tell their peers.
+        announced: bool,
     },
     /// Running nodes lose data.
     Wipe {
@@ -132,6 +134,7 @@ pub enum Fault {
     },
     Skew {
         nodes: Vec<NodeId>,
+        clients: Vec<GroupId>,
         /// The offset in nanoseconds.
         by: i64,
     },
@@ -188,6 +191,8 @@ pub enum Action {
     Fault(Fault),
     /// Crashed nodes start again.
     Restart(Vec<NodeId>),
+    /// Nodes delete the keys that they hold and do not own.
+    Cleanup(Vec<NodeId>),
     /// A command of an administrator at a node.
     Admin {
         command: Admin,
@@ -331,6 +336,11 @@ pub struct RunConfig {
 }
 
 impl RunConfig {
+    /// The fixed part of its ring.
+    pub fn layout(&self) -> ring::Layout {
+        ring::Layout::new(self.ring.clone()).with_copies_per_region(&self.node.per_region)
+    }
+
     /// The expected number of operations that clients begin before a time, without retries; `None` if a group is
     /// closed, since its number depends on latency.
     pub fn operations_before(&self, until: SimTime) -> Option<f64> {

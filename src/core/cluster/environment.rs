@@ -8,12 +8,14 @@ use crate::kernel::agenda::{Agenda, Due};
 use crate::kernel::digest::Digest;
 use crate::kernel::ids::{Endpoint, NodeId, OpId};
 use crate::kernel::time::{SimTime, Span};
+use crate::network::config::Site;
 use crate::network::{Leg, MessageFate};
 use crate::node::Node;
 use crate::node::commons::Commons;
+use crate::node::geography::Location;
 use crate::node::message::Message;
 use crate::node::outputs::{Input, Output, Outputs, Wake};
-use crate::protocol::config::Detector;
+use crate::protocol::config::{CrashedPeers, Detector, ReadOrder};
 use crate::protocol::note::Note;
 use crate::protocol::stats::Stats;
 use crate::ring::{Placement, View};
@@ -41,6 +43,15 @@ pub(super) trait Listener {
     fn on_change_in_place(&mut self, env: &mut Environment<'_>, change: u32);
 }
 
+/// The clock of a group of clients.
+#[derive(Clone, Copy, Default, Debug)]
+pub(super) struct ClientClock {
+    /// How far it is ahead, in nanoseconds.
+    pub ahead: i64,
+    /// Writes that it has stamped while it was wrong.
+    pub skewed_stamps: u64,
+}
+
 /// The state that clients, script and faults share.
 pub(super) struct Environment<'a> {
     pub config: &'a RunConfig,
@@ -58,6 +69,8 @@ pub(super) struct Environment<'a> {
     /// Nodes that load balancers send to.
     pub serving: Vec<bool>,
     pub transport: Transport,
+    /// By group.
+    pub client_clocks: Vec<ClientClock>,
     pub waits: Waits,
     pub views: Views,
     /// Incremented whenever the reachability of nodes may have changed.
@@ -83,21 +96,26 @@ impl<'a> Environment<'a> {
     pub fn new(
         config: &'a RunConfig,
         observers: &'a mut [&'a mut dyn Observer],
-        commons: Commons,
+        mut commons: Commons,
         mut nodes: Vec<Node>,
         full_view: &View,
     ) -> Environment<'a> {
         let interests: Vec<Interest> = observers.iter().map(|observer| observer.interest()).collect();
         let interest = interest_of(&interests);
         let members = nodes.len();
-        let coordinators = config.groups.iter().map(|group| {
+        let coordinators = config.groups.iter().enumerate().map(|(number, group)| {
             matches!(group.routing, Routing::ClientDriven { .. }).then(|| {
+                commons.geography.add_coordinator(location_of(config, number));
                 let id = NodeId(nodes.len() as u32);
                 nodes.push(Node::new(&commons, id, full_view.clone()));
                 id
             })
         });
         let coordinators = coordinators.collect();
+        let transport = Transport::new(config, coordinators);
+        if matches!(config.node.reads.order, ReadOrder::Nearest | ReadOrder::Latency { .. }) {
+            commons.geography.set_distances(transport.distances(config));
+        }
         let initial = &config.ring.initial_members;
         Environment {
             agenda: Agenda::new(),
@@ -107,7 +125,8 @@ impl<'a> Environment<'a> {
             members,
             processes: Processes::new(nodes.len()),
             serving: (0..members as u32).map(|node| initial.contains(&NodeId(node))).collect(),
-            transport: Transport::new(config, coordinators),
+            transport,
+            client_clocks: vec![ClientClock::default(); config.groups.len() + config.scripted.len()],
             waits: Waits::default(),
             views: Views::new(&nodes[..members], initial),
             connections: 0,
@@ -335,6 +354,35 @@ impl<'a> Environment<'a> {
         self.processes.count_miss(node);
         if state == State::Paused {
             self.processes.hold(node, Waiting::Message(Delivery { message: delivery.message.take(), ..*delivery }));
+        } else {
+            self.refuse(node, delivery);
+        }
+    }
+
+    /// The machine of a crashed process refuses a request, if its sender acts on that.
+    #[cold]
+    fn refuse(&mut self, node: NodeId, delivery: &mut Delivery) {
+        let Header { from, op, attempt, number, .. } = delivery.header;
+        let is_noticed = match (&delivery.message, from.as_client()) {
+            (Message::Get { .. } | Message::Put { .. }, Some(session)) => {
+                let group = self.config.groups.get(self.transport.group(session).index());
+                group.is_some_and(|group| group.driver.reconnect.is_some())
+            }
+            (Message::Read { .. } | Message::Write { .. } | Message::Relay(_) | Message::Put { .. }, _) => {
+                self.config.node.coordination.crashed_peers == CrashedPeers::Refuse
+            }
+            _ => false,
+        };
+        if is_noticed {
+            self.handled = Some(number);
+            self.send(
+                Endpoint::node(node),
+                from,
+                op,
+                attempt,
+                &mut Message::Refused(Box::new(delivery.message.take())),
+            );
+            self.handled = None;
         }
     }
 
@@ -466,6 +514,16 @@ impl<'a> Environment<'a> {
     /// Totals of the scenario's nodes.
     pub fn stats(&self) -> Vec<Stats> {
         self.nodes[..self.members].iter().map(|node| node.stats).collect()
+    }
+}
+
+/// Where the clients of a group are.
+fn location_of(config: &RunConfig, group: usize) -> Location {
+    match config.network.groups.get(group) {
+        Some(&Site::Region(region)) => Location::At { region, rack: None },
+        Some(Site::Rack(place)) => Location::At { region: place.region, rack: Some(place.rack) },
+        Some(Site::Spread) => Location::Spread { regions: config.network.regions },
+        Some(Site::Nowhere) | None => Location::Nowhere,
     }
 }
 

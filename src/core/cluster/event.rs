@@ -97,6 +97,9 @@ pub(super) fn wake_code(wake: Wake) -> u64 {
         Wake::Recovery => 15 << 32,
         Wake::Late(request) => 16 << 32 ^ request.0,
         Wake::Progress => 17 << 32,
+        Wake::Hedge(request) => 18 << 32 ^ request.0,
+        Wake::PingTimeout => 19 << 32,
+        Wake::HintTurn(node) => 20 << 32 | u64::from(node.0),
     }
 }
 
@@ -105,6 +108,7 @@ pub(super) fn wake_code(wake: Wake) -> u64 {
 pub(super) fn content_hash(message: &Message) -> u64 {
     match message {
         Message::Write { version, .. } | Message::Repair { version, .. } => version.hash(),
+        Message::Relay(relay) => relay.version.hash(),
         Message::ReadReply { siblings: Some(siblings), .. } => siblings.hash(),
         Message::GetReply { outcome, fastest, siblings } => reply_hash(*outcome, fastest.0, siblings),
         Message::PutReply { outcome, version } => reply_hash(*outcome, 0, version.as_slice()),

@@ -28,6 +28,8 @@ struct Begun {
     hits: u64,
     /// Counters of the nodes at the beginning: their growth is the number of hits. Empty after the end.
     counters: Vec<(NodeId, u64)>,
+    /// The same for the stamps of clients.
+    stamps: Option<u64>,
 }
 
 /// All faults of a run, numbered as they begin.
@@ -55,7 +57,7 @@ impl Faults {
     /// Begins the fault of a step; without `lasts` it has no end.
     pub fn begin(&mut self, env: &mut Environment<'_>, script: &mut Script, step: u32, lasts: Option<Span>) {
         let number = self.begun.len() as u32;
-        self.begun.push(Begun { step, from: env.now, to: None, hits: 0, counters: Vec::new() });
+        self.begun.push(Begun { step, from: env.now, to: None, hits: 0, counters: Vec::new(), stamps: None });
         self.to_come -= 1;
         self.active.insert(number);
         if number == 0 {
@@ -70,6 +72,7 @@ impl Faults {
         let fault = fault_of(env.config, step);
         let nodes = watched(env, fault).iter();
         self.begun[number as usize].counters = nodes.map(|&node| (node, counter(env, fault, node))).collect();
+        self.begun[number as usize].stamps = Some(skewed_stamps_of_clients(env, fault));
         env.on_connections_changed(script);
         if matches!(fault, Fault::Wipe { .. }) {
             self.end(env, script, number);
@@ -90,6 +93,7 @@ impl Faults {
         fault.hits += grown;
         fault.counters.clear();
         self.active.remove(&number);
+        fault.stamps = None;
         env.record(u64::from(number), u64::from(step), 5 << 56);
         // Observers see the fault before its effects.
         if env.interest.faults {
@@ -110,7 +114,12 @@ impl Faults {
         let id = FaultId(number);
         let fault = fault_of(env.config, self.begun[number as usize].step);
         match (fault, turn) {
-            (Fault::Crash { nodes, disk }, Turn::Begins) => {
+            (Fault::Crash { nodes, disk, announced }, Turn::Begins) => {
+                for &node in nodes {
+                    if *announced && env.processes.is_up(node) {
+                        env.give(script, node, Input::Stop);
+                    }
+                }
                 nodes.iter().for_each(|&node| crash(env, node, *disk, number));
             }
             (Fault::Pause { nodes }, Turn::Begins) => nodes.iter().for_each(|&node| pause(env, node, number)),
@@ -151,8 +160,9 @@ impl Faults {
                 }
             }
 
-            (Fault::Skew { nodes, by }, turn) => {
+            (Fault::Skew { nodes, clients, by }, turn) => {
                 let by = if turn == Turn::Begins { *by } else { -by };
+                clients.iter().for_each(|group| env.client_clocks[group.index()].ahead += by);
                 nodes.iter().for_each(|&node| move_clock(env, script, node, by));
             }
 
@@ -198,7 +208,8 @@ impl Faults {
     fn growth(&self, env: &Environment<'_>, number: u32) -> u64 {
         let begun = &self.begun[number as usize];
         let fault = fault_of(env.config, begun.step);
-        begun.counters.iter().map(|&(node, before)| counter(env, fault, node) - before).sum()
+        let stamps = begun.stamps.map_or(0, |before| skewed_stamps_of_clients(env, fault) - before);
+        stamps + begun.counters.iter().map(|&(node, before)| counter(env, fault, node) - before).sum::<u64>()
     }
 
     /// The results of all faults.
@@ -237,6 +248,12 @@ fn counter(env: &Environment<'_>, fault: &Fault, node: NodeId) -> u64 {
         Fault::Skew { .. } => node.hardware.skewed_stamps,
         _ => node.stats.reads + node.stats.writes + node.stats.puts_coordinated + node.hardware.disk_errors,
     }
+}
+
+/// The writes that the clients of a fault have stamped by a wrong clock.
+fn skewed_stamps_of_clients(env: &Environment<'_>, fault: &Fault) -> u64 {
+    let Fault::Skew { clients, .. } = fault else { return 0 };
+    clients.iter().map(|group| env.client_clocks[group.index()].skewed_stamps).sum()
 }
 
 fn crash(env: &mut Environment<'_>, node: NodeId, disk: DiskFate, fault: u32) {
@@ -293,7 +310,7 @@ fn go_on(env: &mut Environment<'_>, script: &mut Script, node: NodeId, fault: u3
 /// Changes a node's clock, which may also change the tombstones that have expired.
 fn move_clock(env: &mut Environment<'_>, script: &mut Script, node: NodeId, by: i64) {
     env.nodes[node.index()].hardware.skew += by;
-    if let Deletes::Tombstone { keep: Some(_) } = env.config.node.deletes {
+    if let Deletes::Tombstone { keep: Some(_), .. } = env.config.node.deletes {
         env.wake(script, node, env.processes.life(node), Wake::Reap);
     }
 }

@@ -10,7 +10,7 @@ use crate::network;
 use crate::node::Node;
 use crate::node::commons::Commons;
 use crate::node::outputs::Input;
-use crate::ring::{Layout, View};
+use crate::ring::View;
 
 use super::clients::Clients;
 use super::config::{Action, RunConfig};
@@ -46,7 +46,7 @@ impl<'a> Simulation<'a> {
     /// A run at its beginning.
     pub fn new(config: &'a RunConfig, observers: &'a mut [&'a mut dyn Observer]) -> Simulation<'a> {
         let initial = &config.ring.initial_members;
-        let mut commons = Commons::new(config.node.clone(), Layout::new(config.ring.clone()), initial);
+        let mut commons = Commons::new(config.node.clone(), config.layout(), initial);
         commons.stamps_decide |= config.merges_by_age();
         let full_view = View::below(initial.len() as u32);
         let node = |id| {
@@ -212,6 +212,13 @@ impl<'a> Simulation<'a> {
             }
             Action::Inspect(what) => script.results.push(inspect(env, number, *what)),
             Action::Restart(nodes) => faults.restart(env, script, nodes),
+            Action::Cleanup(nodes) => {
+                for &node in nodes {
+                    if env.processes.is_up(node) {
+                        env.give(script, node, Input::Cleanup);
+                    }
+                }
+            }
             Action::Run { task, node, with } => {
                 if env.processes.is_up(*node) {
                     env.give(script, *node, Input::Run { task: *task, with: *with });

@@ -8,6 +8,7 @@ use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::network::{DropReason, Envelope, Leg, MessageFate, Network};
 use crate::node::message::Message;
+use crate::protocol::operation::RequestId;
 
 use super::config::{Fates, LegFate, RunConfig};
 
@@ -44,6 +45,17 @@ impl Transport {
     #[inline]
     pub fn group(&self, session: SessionId) -> GroupId {
         self.group_of[session.index()]
+    }
+
+    /// The mean delay in nanoseconds from each region to each other, between their first nodes.
+    pub fn distances(&self, config: &RunConfig) -> Vec<Vec<u64>> {
+        let first = |region| config.network.nodes.iter().position(|place| place.region == region);
+        let ends: Vec<Option<Endpoint>> =
+            (0..config.network.regions).map(|region| Some(Endpoint::node(NodeId(first(region)? as u32)))).collect();
+        let between = |from: &Option<Endpoint>, to: &Option<Endpoint>| {
+            from.zip(*to).map_or(0, |(from, to)| self.network.mean_delay(from, to, Leg::ReadRequest) as u64)
+        };
+        ends.iter().map(|from| ends.iter().map(|to| between(from, to)).collect()).collect()
     }
 
     /// The group of the client, if one endpoint is a client.
@@ -95,6 +107,8 @@ impl Transport {
         }
         let group = self.group_between(from, to);
         let replica = replica_end(leg, from, to);
+        // Clients have fewer than 256 attempts.
+        let attempt = attempt | u16::from(message.is_second_round()) << 8;
         self.network.send(now, &Envelope { from, to, group, leg, op: draws, replica, attempt, bytes: message.bytes() })
     }
 
@@ -154,9 +168,10 @@ pub(super) fn leg_of(from: Endpoint, message: &Message) -> Leg {
         Message::GetReply { .. } | Message::PutReply { .. } => Leg::ClientResponse,
         Message::Read { .. } => Leg::ReadRequest,
         Message::ReadReply { .. } | Message::NotOwner { of_write: false, .. } => Leg::ReadResponse,
-        Message::Write { .. } => Leg::WriteRequest,
+        Message::Write { .. } | Message::Relay(_) => Leg::WriteRequest,
+        Message::Refused(request) => leg_of_refusal(request),
         Message::WriteAck { .. } | Message::NotOwner { of_write: true, .. } => Leg::WriteAck,
-        Message::Repair { .. } | Message::RepairAck { .. } => Leg::ReadRepair,
+        Message::Repair { .. } | Message::RepairAck { .. } | Message::Reap { .. } => Leg::ReadRepair,
         Message::Hints { .. }
         | Message::HintsOffer { .. }
         | Message::HintsWanted { .. }
@@ -165,10 +180,21 @@ pub(super) fn leg_of(from: Endpoint, message: &Message) -> Leg {
         | Message::NoHints { .. } => Leg::Hint,
         Message::Exchange(_) => Leg::AntiEntropy,
         Message::Transfer(_) => Leg::Transfer,
-        Message::Gossip(_) => Leg::Gossip,
+        Message::Gossip(_) | Message::ShuttingDown { .. } => Leg::Gossip,
         Message::Probe { .. } | Message::ProbeAck | Message::InProgress { .. } | Message::Heartbeat { .. } => {
             Leg::Probe
         }
+    }
+}
+
+/// A refusal travels as the answer would.
+#[cold]
+fn leg_of_refusal(request: &Message) -> Leg {
+    match request {
+        Message::Read { .. } => Leg::ReadResponse,
+        Message::Write { .. } | Message::Relay(_) => Leg::WriteAck,
+        Message::Put { forwarded, .. } if *forwarded != RequestId::NONE => Leg::Forward,
+        _ => Leg::ClientResponse,
     }
 }
 

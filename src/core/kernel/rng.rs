@@ -63,6 +63,10 @@ pub enum Purpose {
     Swarm = 24,
     /// Trials of a prediction; entity: 0.
     Prediction = 25,
+    /// Keyed: the place of a replica in a random order of reads.
+    ReadOrder = 30,
+    /// Keyed: the replica that relays a write within its region.
+    Relay = 31,
 }
 
 /// A sequential generator for one purpose and entity: ChaCha with 8 rounds.

@@ -6,7 +6,9 @@ use std::cell::{Ref, RefCell};
 use super::freshness::Freshness;
 use super::judged::{Converged, Judged, JudgedTally, Recovery};
 use super::measured::{Measured, MetricValue, Scope};
-use super::metrics::{AntiEntropyCount, HintCount, LoadKind, MessageClass, Metric, MetricOp, Stat, VisibilityQuantile};
+use super::metrics::{
+    AntiEntropyCount, HintCount, LoadKind, LossCause, MessageClass, Metric, MetricOp, Stat, VisibilityQuantile,
+};
 use super::tally::{KINDS, Spread};
 use super::window::{WindowTotals, imbalance};
 use crate::cluster::outcome::MoveResult;
@@ -116,6 +118,9 @@ impl<'a> At<'a> {
             Metric::ClockTruncated => count(stats().clock_truncated),
             Metric::Hints(what) => count(hints(&stats(), what)),
             Metric::HintsReplaced => count(stats().hints_replaced),
+            Metric::HintsPastWindow => count(stats().hints_past_window),
+            Metric::ReadsHedged => ratio(stats().hedged_reads as f64, stats().gets_coordinated as f64),
+            Metric::ReadsMismatched => ratio(stats().digest_mismatches as f64, stats().gets_coordinated as f64),
             Metric::HintsHeldMax => count(stats().hints_held_max),
             Metric::HintsBytesMax => count(stats().hints_bytes_max),
             Metric::HintsAgeMax => {
@@ -238,7 +243,9 @@ impl<'a> At<'a> {
             Metric::LostFraction => {
                 self.judged(|judged| ratio(judged.lost.iter().sum::<u64>() as f64, judged.acked as f64))
             }
-            Metric::Lost(cause) => self.judged(|judged| when(judged.acked > 0, count(judged.lost[cause as usize]))),
+            Metric::Lost(cause) => self.lost_by(cause),
+            Metric::LostByCleanup => self.lost_by(LossCause::Cleanup),
+            Metric::LostNeverStored => self.lost_by(LossCause::NeverStored),
             Metric::LostInitialValues => {
                 self.judged(|judged| option(judged.lost_initial_values.map(|lost| lost as f64)))
             }
@@ -279,6 +286,10 @@ impl<'a> At<'a> {
     }
 
     /// What only the judge of consistency can say, if the run had one.
+    fn lost_by(&self, cause: LossCause) -> MetricValue {
+        self.judged(|judged| when(judged.acked > 0, count(judged.lost[cause as usize])))
+    }
+
     fn judged(self, value: impl FnOnce(&Judged) -> MetricValue) -> MetricValue {
         self.run.judged().map_or(MetricValue::NotJudged, value)
     }

@@ -49,11 +49,11 @@ pub struct Holdings {
 
 impl Holdings {
     /// Of the ring after these changes of the membership.
-    pub fn after(config: &ring::Config, changes: &[Admin]) -> Holdings {
+    pub fn after(config: &ring::Config, per_region: &[u32], changes: &[Admin]) -> Holdings {
         if config.nodes.is_empty() || (config.initial_members.is_empty() && changes.is_empty()) {
             return Holdings::default();
         }
-        let layout = ring::Layout::new(config.clone());
+        let layout = ring::Layout::new(config.clone()).with_copies_per_region(per_region);
         let Some(ring) = layout.ring_after(changes.iter().map(|command| command.change())) else {
             return Holdings::default();
         };

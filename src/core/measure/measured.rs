@@ -92,7 +92,7 @@ impl Measured {
             recorder.tallies[window * recorder.groups..][..recorder.groups].iter().for_each(|tally| all.add(tally));
             all
         });
-        let holdings = Holdings::after(&config.ring, &end.changes);
+        let holdings = Holdings::after(&config.ring, &config.node.per_region, &end.changes);
         // A node that joins or leaves has no share in the work of a window in which it served nothing.
         let mut throughout = holdings.clone();
         let changed = end.changes.iter().flat_map(|command| command.change().nodes());

@@ -240,6 +240,10 @@ impl Recorder {
             | Note::Answered { .. }
             | Note::Removed { .. }
             | Note::Reaped { .. }
+            | Note::CleanedUp { .. }
+            | Note::Hedged { .. }
+            | Note::DigestsDiffer { .. }
+            | Note::HintPastWindow { .. }
             | Note::WrittenOut { .. }
             | Note::Flushed { .. }
             | Note::RepairSent { .. }

@@ -11,7 +11,7 @@ use crate::kernel::ids::{Endpoint, GroupId, NodeId, SegmentId, SessionId};
 use crate::kernel::map::Map;
 use crate::network::{Leg, Network, Site};
 use crate::protocol::config::WriteCoordinator;
-use crate::ring::Layout;
+use crate::protocol::config::{Fanout, NotFound, RemoteWrites};
 use crate::version::Scheme;
 use crate::workload::config::{Arrival, GroupConfig, OperationKind, Pick, Routing};
 
@@ -63,6 +63,25 @@ pub fn questions(config: &RunConfig) -> Vec<Question> {
         .collect()
 }
 
+/// What the WARS model, in which all N replicas are asked and any R or W of them suffice, has no place for.
+pub fn outside_the_model(config: &RunConfig) -> Option<&'static str> {
+    let node = &config.node;
+    let mut profiles = config.groups.iter().map(|group| &node.profiles[usize::from(group.profile.0)]);
+    if profiles.any(|profile| profile.read_level.is_some() || profile.write_level.is_some()) {
+        Some("it waits for any R or W replicas, and here a level says whose responses count")
+    } else if node.reads.ask != Fanout::All {
+        Some("its reads ask all N replicas, and here `cluster.reads.ask` has them ask fewer")
+    } else if node.reads.digests {
+        Some("its reads take one round, and here `cluster.reads.digests` can add a second")
+    } else if node.reads.not_found != NotFound::Counts {
+        Some("it counts every response, and here `cluster.reads.not_found` does not")
+    } else if node.coordination.remote_writes == RemoteWrites::Relayed && config.network.regions > 1 {
+        Some("its writes go to each replica directly, and here `cluster.coordination.remote_writes` relays them")
+    } else {
+        None
+    }
+}
+
 /// Operations of a group and their weights.
 fn mix(group: &GroupConfig) -> Vec<(OperationKind, f64)> {
     match &group.arrival {
@@ -88,6 +107,9 @@ fn reads(group: &GroupConfig) -> bool {
 /// # Errors
 /// Why there are none.
 pub fn trial_setup(config: &RunConfig, question: &Question) -> Result<TrialSetup, String> {
+    if let Some(reason) = outside_the_model(config) {
+        return Err(format!("the model does not apply: {reason}"));
+    }
     let network = Network::new(&config.network, config.seed);
     let mut places = Places { network: &network, config, spots: Vec::new(), numbers: Map::default() };
     // A node's spot has its number.
@@ -101,7 +123,7 @@ pub fn trial_setup(config: &RunConfig, question: &Question) -> Result<TrialSetup
     if seats.iter().all(|seat| seat.reads == 0.0 && seat.follows == 0.0) {
         return Err("no client reads".into());
     }
-    let layout = Layout::new(config.ring.clone());
+    let layout = config.layout();
     let ring = layout.initial_ring(&config.ring.initial_members);
     let mut lists: BTreeMap<Vec<u32>, f64> = BTreeMap::new();
     for segment in (0..layout.segments()).map(SegmentId) {

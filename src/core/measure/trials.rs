@@ -102,6 +102,7 @@ impl Trials {
         let is_instant = storage.read.compile().is_zero() && storage.write.compile().is_zero();
         if read_repair.is_some()
             || hints.is_some()
+            || super::scene::outside_the_model(config).is_some()
             || !is_instant
             || storage.cache.is_some()
             || storage.buffer.is_some()

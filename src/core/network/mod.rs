@@ -329,6 +329,12 @@ impl Network {
         self.map.mean(client, node, Leg::ClientRequest)
     }
 
+    /// The mean delay of a message between two nodes, in nanoseconds, without faults.
+    pub(crate) fn mean_delay(&self, from: Endpoint, to: Endpoint, leg: Leg) -> f64 {
+        let (from, to) = self.spots(from, to, GroupId(0));
+        self.map.mean(from, to, leg)
+    }
+
     /// How long each bandwidth limit has been used so far: of senders, then of links.
     pub fn busy(&self, now: SimTime) -> Vec<Span> {
         self.pipes.iter().map(|pipe| pipe.used(now)).collect()

@@ -33,6 +33,7 @@ use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
+use crate::node::members::heartbeat;
 use crate::node::message::{KEY_BYTES, Message};
 use crate::node::outputs::Wake;
 use crate::node::storage::queue::{BackgroundTask, Job, JobWork};
@@ -367,7 +368,7 @@ impl Exchanges {
         self.conversations.remove(&number);
         cx.out.reach(Mark::ExchangeSilent);
         if is_unanswered {
-            cx.on_peer_timeout(peer);
+            heartbeat::on_peer_timeout(cx, peer);
         }
     }
 

@@ -11,7 +11,10 @@ use crate::kernel::map::Map;
 use crate::kernel::rng::Keyed;
 use crate::kernel::sampler::Sampler;
 use crate::node::anti_entropy::OwnedRanges;
-use crate::protocol::config::{Config, Detector};
+use crate::node::geography::Geography;
+use crate::protocol::config::{
+    Config, Deletes, Detector, KeptFrom, Pending, Reads, RemoteWrites, ReplacedNodes, Suspects,
+};
 use crate::ring::{ChangeLog, Directory, Layout, Placement, Rings, View};
 use crate::version::Scheme;
 
@@ -40,6 +43,10 @@ pub struct Commons {
     pub instant_storage: bool,
     /// Suspicion is knowledge.
     pub certain: bool,
+    /// Whether reads and writes without a level go to the first N and wait for a count, as Dynamo's do.
+    pub(crate) has_plain_reads: bool,
+    pub(crate) has_plain_writes: bool,
+    pub(crate) geography: Geography,
     /// Whether stamps order versions: at replicas, or where clients merge siblings.
     pub stamps_decide: bool,
     /// By node: requests that passed it over because their coordinator did not trust it.
@@ -60,7 +67,16 @@ impl Commons {
             && write_time.is_zero()
             && config.storage.cache.is_none()
             && config.storage.buffer.is_none();
+        let asks_suspects = config.coordination.suspects == Suspects::Asked;
+        let waits_for_all = matches!(config.deletes, Deletes::Tombstone { from: KeptFrom::AllHaveIt, .. });
         Commons {
+            has_plain_reads: asks_suspects && config.reads == Reads::OF_ALL && !waits_for_all,
+            has_plain_writes: asks_suspects
+                && config.pending == Pending::Ignore
+                && config.coordination.remote_writes == RemoteWrites::Direct
+                && !config.coordinators_hint()
+                && !waits_for_all,
+            geography: Geography::of(&layout.config().nodes),
             draws: Keyed::new(config.seed),
             borrowed_luck: Map::default(),
             stamps_decide: config.versioning.scheme == Scheme::LastWriteWins,
@@ -83,6 +99,12 @@ impl Commons {
     #[inline]
     pub fn luck(&self, op: OpId) -> u64 {
         self.borrowed_luck.get(&op).map_or(op.0, |other| other.0)
+    }
+
+    /// Whether replaced nodes are banned, and any replacement has been announced.
+    pub(crate) fn bans_anybody(&self) -> bool {
+        self.config.membership.replaced_nodes == ReplacedNodes::Banned
+            && self.changes.structural().iter().any(|&number| self.changes.get(number).kind.replaces())
     }
 
     /// The rings that follow from a view. Computed once for each view that is asked about.

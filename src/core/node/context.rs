@@ -45,6 +45,11 @@ impl Context<'_> {
         Rc::clone(self.memory.placement.insert(self.commons.placement(&self.disk.view)))
     }
 
+    /// Whether this is the coordinator that a client carries within itself (Dynamo §6.4).
+    pub fn is_within_client(&self) -> bool {
+        self.id.index() >= self.commons.config.capacity.len()
+    }
+
     /// Counts the first `n` of a list that a request coordinated here passes over.
     #[inline]
     pub fn count_passed_over(&mut self, list: &[NodeId], n: u8) {

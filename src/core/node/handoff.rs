@@ -1,5 +1,6 @@
 //! Hinted handoff (Dynamo §4.6): a stand-in keeps a write on disk for its owner, apart from its own data,
-//! and hands it over when the owner is back. A hint is deleted only after the owner has acknowledged it.
+//! and hands it over when the owner is back. A hint is deleted only after the owner has acknowledged it. Hints that
+//! coordinators keep (`request::hinting`) are delivered in the same way.
 //!
 //! An owner that has left the ring never comes back for its hints. Its keys have owners all the same, and which of
 //! them lacks a write cannot be seen from outside: each of them is offered the hint, takes it if it lacks it, and
@@ -16,6 +17,7 @@ use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
+use crate::node::members::heartbeat;
 use crate::node::message::Message;
 use crate::node::outputs::Wake;
 use crate::node::storage::queue::{Job, JobWork};
@@ -60,6 +62,10 @@ pub(super) struct Handoff {
     is_armed: bool,
     /// When the throttle lets the next batch go.
     free_at: SimTime,
+    /// The same for each receiver, where the throttle is shared.
+    free_for: Map<NodeId, SimTime>,
+    /// With delivery at the second scan: the hints of an owner below this number are in a closed file, and may go.
+    closed: Map<NodeId, u64>,
     /// Of hints whose owner has left: which of today's owners have it.
     taken: Map<HintKey, SmallVec<[NodeId; 3]>>,
     /// Owners that wait for their hints, and the number of their last call.
@@ -74,6 +80,17 @@ fn has_left(cx: &mut Context, owner: NodeId) -> bool {
 /// Whether hints go out as soon as somebody can take them; otherwise they wait for the scan.
 fn delivers_at_once(cx: &Context) -> bool {
     cx.commons.config.hints.is_some_and(|hints| hints.deliver == Deliver::Recovery) && !cx.disk.hints.is_empty()
+}
+
+fn shares_throttle(cx: &Context) -> bool {
+    cx.commons.config.hints.is_some_and(|hints| hints.throttle_is_shared)
+}
+
+/// Bytes a second: of all hints that this node sends, or with a shared throttle of those for one receiver.
+fn rate(cx: &mut Context) -> Option<f64> {
+    let rate = cx.commons.config.hints?.throttle?;
+    let others = if shares_throttle(cx) { cx.placement().ring.members().len().saturating_sub(1) } else { 1 };
+    Some(rate / others.max(1) as f64)
 }
 
 impl Handoff {
@@ -108,6 +125,9 @@ impl Handoff {
         self.taken.retain(|at| hints.get(*at).is_some());
         for owner in cx.disk.hints.owners() {
             self.hand_over(cx, owner);
+            if config.deliver == Deliver::SecondScan && (cx.trusts(owner) || has_left(cx, owner)) {
+                self.closed.insert(owner, cx.disk.hints.next_seq());
+            }
         }
     }
 
@@ -182,7 +202,7 @@ impl Handoff {
         if is_waiting || self.batches.values().any(|batch| batch.way == way && !batch.is_late) {
             return;
         }
-        if cx.now < self.free_at {
+        if cx.now < self.free_for.get(&way.to).copied().unwrap_or(self.free_at) {
             self.queue(cx, way, after);
             return;
         }
@@ -224,13 +244,16 @@ impl Handoff {
     fn cut(&self, cx: &mut Context, way: Way, after: Option<HintKey>) -> Vec<(HintKey, Version)> {
         let placement = cx.placement();
         let ring = &placement.ring;
-        let is_due = |at: &HintKey| {
+        let waits_for_scan = cx.commons.config.hints.is_some_and(|hints| hints.deliver == Deliver::SecondScan)
+            && !self.callers.contains_key(&way.owner);
+        let closed = if waits_for_scan { self.closed.get(&way.owner).copied().unwrap_or(0) } else { u64::MAX };
+        let is_for_receiver = |at: &HintKey| {
             way.to == way.owner
                 || ring.replicas_of(cx.commons.keys.segment(at.key), ring.replicas()).contains(&way.to)
                     && self.taken.get(at).is_none_or(|by| !by.contains(&way.to))
         };
-        let mut batch = cx.disk.hints.batch(way.owner, after, BATCH, is_due);
-        if let Some(rate) = cx.commons.config.hints.and_then(|hints| hints.throttle) {
+        let mut batch = cx.disk.hints.batch(way.owner, after, BATCH, |at| at.seq < closed && is_for_receiver(at));
+        if let Some(rate) = rate(cx) {
             let mut bytes = 0.0;
             let fits = batch.iter().take_while(|(_, version)| {
                 bytes += version.wire_bytes() as f64;
@@ -245,9 +268,10 @@ impl Handoff {
     /// Sends hints themselves: all that the throttle of a node is about, whoever they go to.
     #[expect(clippy::box_collection, reason = "a message carries them so, to be small where it carries none")]
     fn send(&mut self, cx: &mut Context, (to, op): (NodeId, OpId), batch: u32, hints: Box<Vec<(KeyId, Version)>>) {
-        if let Some(rate) = cx.commons.config.hints.and_then(|hints| hints.throttle) {
+        if let Some(rate) = rate(cx) {
             let bytes: u64 = hints.iter().map(|(_, version)| version.wire_bytes()).sum();
-            self.free_at = cx.now.max(self.free_at) + Span((bytes as f64 / rate * 1e9) as u64);
+            let free_at = if shares_throttle(cx) { self.free_for.entry(to).or_default() } else { &mut self.free_at };
+            *free_at = cx.now.max(*free_at) + Span((bytes as f64 / rate * 1e9) as u64);
         }
         cx.out.send(Endpoint::node(to), op, 0, Message::Hints { batch, hints });
     }
@@ -255,7 +279,20 @@ impl Handoff {
     /// A batch of a way waits for its turn.
     fn queue(&mut self, cx: &mut Context, way: Way, after: Option<HintKey>) {
         self.waiting.push_back((way, after));
-        self.arm(cx);
+        if shares_throttle(cx) {
+            let free_at = self.free_for.get(&way.to).map_or(cx.now, |&at| at.max(cx.now));
+            cx.out.wake(free_at.since(cx.now), Wake::HintTurn(way.to));
+        } else {
+            self.arm(cx);
+        }
+    }
+
+    /// It is the turn of the next batch for a receiver that has a share of the throttle to itself.
+    pub fn on_turn_of(&mut self, cx: &mut Context, to: NodeId) {
+        let place = self.waiting.iter().position(|(way, _)| way.to == to);
+        if let Some((way, after)) = place.and_then(|place| self.waiting.remove(place)) {
+            self.deliver(cx, way, after);
+        }
     }
 
     fn arm(&mut self, cx: &mut Context) {
@@ -338,7 +375,7 @@ impl Handoff {
         } else if !std::mem::replace(&mut batch.is_late, true) {
             let to = batch.way.to;
             cx.out.reach(Mark::HintsRetried);
-            cx.on_peer_timeout(to);
+            heartbeat::on_peer_timeout(cx, to);
         }
     }
 }
@@ -359,8 +396,22 @@ pub(super) fn on_offer(cx: &mut Context, (from, op): (NodeId, OpId), batch: u32,
 }
 
 impl Context<'_> {
+    /// Whether an owner has been away for longer than the window: by this node's suspicion, or by its oldest hint here,
+    /// which outlasts a restart.
+    fn is_past_window(&self, owner: NodeId) -> bool {
+        let Some(window) = self.commons.config.hints.and_then(|hints| hints.window) else { return false };
+        let suspected_at = self.memory.suspected_at.get(&owner).copied().filter(|_| !self.trusts(owner));
+        suspected_at.into_iter().chain(self.disk.hints.oldest_of(owner)).any(|since| self.now.since(since) > window)
+    }
+
     /// Keeps a write for its owner.
     pub(super) fn store_hint(&mut self, owner: NodeId, key: KeyId, version: &Version) -> Added {
+        if self.is_past_window(owner) {
+            self.stats.hints_past_window += 1;
+            self.out.reach(Mark::HintPastWindow);
+            self.out.note(|| Note::HintPastWindow { owner, key, version: version.clone() });
+            return Added::Dropped;
+        }
         self.disk.note_tombstones(self.commons, key, std::slice::from_ref(version));
         self.await_tombstones();
         let added = self.disk.hints.add(owner, key, version, self.disk.scheme, self.now);

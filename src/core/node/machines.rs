@@ -10,10 +10,11 @@ use crate::node::anti_entropy::Exchanges;
 use crate::node::handoff::recovery::Recovery;
 use crate::node::handoff::{self, Handoff};
 use crate::node::members::gossip::{Gossip, GossipMessage};
-use crate::node::members::{heartbeat, rumours};
+use crate::node::members::{heartbeat, ping, rumours};
 use crate::node::message::Message;
 use crate::node::outputs::{Asked, Input, Wake};
-use crate::node::request::{Arrival, Requests};
+use crate::node::request::partial;
+use crate::node::request::{self, Arrival, Requests};
 use crate::node::storage::queue::{BackgroundTask, Job, JobWork};
 use crate::node::storage::workers::Done;
 use crate::node::storage::{admission, buffer, replica, tombstones};
@@ -22,6 +23,7 @@ use crate::protocol::admin::Task;
 use crate::protocol::config::{Background, Detector, Flush};
 use crate::protocol::marks::Mark;
 use crate::protocol::note::Note;
+use crate::ring::Standing;
 
 /// The machines of one node. A crash forgets their states.
 #[derive(Debug)]
@@ -54,9 +56,15 @@ impl Machines {
             Input::Timer(timer) => self.requests.on_timer(cx, timer),
             Input::Wake(wake) => self.on_wake(cx, wake),
             Input::Start => self.on_start(cx),
+            Input::Cleanup => cx.clean_up(),
+            Input::Stop => {
+                buffer::on_shutdown(cx);
+                heartbeat::announce_shutdown(cx);
+            }
             Input::Peer { peer, reachable: true } => self.on_sign_of_life(cx, peer),
             Input::Peer { peer, reachable: false } => {
                 if cx.memory.detector.suspect(peer) {
+                    cx.memory.suspected_at.insert(peer, cx.now);
                     cx.out.note(|| Note::Suspected { peer });
                 }
             }
@@ -74,13 +82,11 @@ impl Machines {
     /// A message has arrived. Those of gets and puts are nearly all, and are read where they lie.
     #[inline(always)]
     pub fn receive(&mut self, cx: &mut Context, (from, op, attempt): (Endpoint, OpId, u16), message: &mut Message) {
-        // A heartbeat is weighed before it clears a suspicion.
-        if !cx.memory.detector.calm()
+        if (!cx.memory.detector.calm() || cx.memory.bans)
             && let Some(peer) = from.as_node()
-            && !cx.commons.certain
-            && !matches!(message, Message::Heartbeat { .. })
+            && !self.admits(cx, peer, message)
         {
-            self.on_sign_of_life(cx, peer);
+            return;
         }
         let sender = || from.as_node().expect("a client only asks");
         let asked = |key, profile| Asked { client: Endpoint::client(op.session()), op, attempt, key, profile };
@@ -91,8 +97,8 @@ impl Machines {
                 self.requests.on_put(cx, from, Arrival { asked, forwarded, began_at: cx.now, again, put });
             }
             Message::ForwardAck { request, refused } => self.requests.on_forward_ack(cx, request, refused),
-            Message::Read { request, key, as_owner } if cx.stores_at_once() => {
-                let answer = cx.answer_read(sender(), (op, attempt), (request, key), as_owner, false);
+            Message::Read { request, key, as_owner, part } if cx.stores_at_once() => {
+                let answer = cx.answer_read(sender(), (op, attempt), (request, key, part), as_owner, false);
                 cx.out.send(from, op, attempt, answer);
             }
             Message::Write { request, key, owner, durable, ref version } if cx.stores_at_once() => {
@@ -104,12 +110,31 @@ impl Machines {
             Message::Read { .. } | Message::Write { .. } | Message::Repair { .. } => {
                 cx.submit(Job { from: sender(), op, attempt, work: JobWork::Asked(message.take()) });
             }
-            Message::ReadReply { request, ref mut siblings } => {
-                self.requests.on_read_reply(cx, sender(), request, siblings.take())
+            Message::ReadReply { request, ref mut siblings, part } => {
+                partial::on_read_answer(&mut self.requests, cx, sender(), (request, part), siblings.take())
             }
             Message::WriteAck { request, stored } => self.requests.on_write_ack(cx, sender(), request, stored),
             _ => self.on_message(cx, sender(), (op, attempt), message.take()),
         }
+    }
+
+    /// Whether a peer's message is handled, which then is a sign of its life. That of a banned node is not.
+    #[inline(never)]
+    fn admits(&mut self, cx: &mut Context, peer: NodeId, message: &Message) -> bool {
+        if cx.memory.bans
+            && matches!(cx.commons.changes.standing(&cx.disk.view, peer), Standing::Replaced(_))
+            && !cx.placement().ring.is_member(peer)
+        {
+            return false;
+        }
+        // A heartbeat is weighed before it clears a suspicion.
+        if !cx.commons.certain
+            && !matches!(message, Message::Heartbeat { .. })
+            && heartbeat::shows_life(cx, peer, message)
+        {
+            self.on_sign_of_life(cx, peer);
+        }
+        true
     }
 
     /// The process starts: periodic tasks begin, each at a phase of its own.
@@ -171,7 +196,15 @@ impl Machines {
             Message::Gossip(gossip) => self.on_gossip(cx, sender, op, *gossip),
             Message::Exchange(exchange) => self.exchanges.on_message(cx, sender, op, *exchange),
             Message::Probe { .. } => cx.out.send(from, op, attempt, Message::ProbeAck),
-            Message::ProbeAck => {}
+            Message::ProbeAck => ping::on_answer(cx, sender),
+            Message::Relay(relay) => request::on_relay(cx, (op, attempt), *relay),
+            Message::Reap { key, tombstones } => tombstones::on_order(cx, key, *tombstones),
+            Message::Refused(refused) => {
+                cx.out.reach(Mark::ConnectionRefused);
+                heartbeat::on_peer_down(cx, sender);
+                self.requests.on_refused(cx, sender, *refused);
+            }
+            Message::ShuttingDown { life } => heartbeat::on_shutdown_of(cx, sender, life),
             Message::InProgress { batch } => self.on_progress(cx, sender, batch),
             Message::Heartbeat { life } => self.on_heartbeat(cx, sender, life),
         }
@@ -207,6 +240,9 @@ impl Machines {
             Wake::BufferWriter => buffer::on_time(cx),
             Wake::Admission => admission::on_time(cx),
             Wake::Progress => self.on_report_time(cx),
+            Wake::Hedge(request) => partial::on_hedge_time(&mut self.requests, cx, request),
+            Wake::PingTimeout => ping::on_timeout(cx),
+            Wake::HintTurn(to) => self.handoff.on_turn_of(cx, to),
         }
     }
 
@@ -233,9 +269,12 @@ impl Machines {
     }
 
     fn on_heartbeat(&mut self, cx: &mut Context, peer: NodeId, life: u32) {
-        if let Detector::Phi { window, .. } = cx.commons.config.detector {
+        if let Detector::Phi { window, longest_interval, .. } = cx.commons.config.detector {
+            if let Some(longest) = longest_interval {
+                cx.memory.detector.skip_interval_above(cx.now, peer, longest);
+            }
             cx.memory.detector.heartbeat(cx.now, peer, life, window);
-            if !cx.memory.detector.calm() {
+            if !cx.memory.detector.calm() && heartbeat::shows_life(cx, peer, &Message::Heartbeat { life }) {
                 self.on_sign_of_life(cx, peer);
             }
         }
@@ -259,6 +298,7 @@ impl Machines {
     /// What follows from a changed view.
     fn on_view_changed(&mut self, cx: &mut Context) {
         self.gossip.start(cx);
+        cx.memory.bans = cx.commons.bans_anybody();
         // Without a key in the run nothing can have to move, and no ring is worth its price.
         if !cx.commons.keys.is_empty() {
             self.review_ranges(cx);

@@ -4,4 +4,5 @@ pub(super) mod detector;
 pub mod gossip;
 pub(super) mod heartbeat;
 mod phi;
+pub(super) mod ping;
 pub(super) mod rumours;

@@ -32,6 +32,36 @@ pub struct Put {
     pub preferred: Option<NodeId>,
 }
 
+/// What a read asks of a replica.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum ReadPart {
+    Data,
+    /// A hash of the versions. The answer carries the versions, which the coordinator may only compare.
+    Digest,
+    /// The versions, in a second round after hashes have differed.
+    DataAgain,
+}
+
+/// The copy of a write that one node is to store.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct RelayedCopy {
+    pub node: NodeId,
+    /// The owner that the node stands in for.
+    pub owner: Option<NodeId>,
+    pub durable: bool,
+}
+
+/// A write for several nodes of one region. Each acknowledges it to the coordinator.
+#[derive(Clone, Debug)]
+pub struct RelayedWrite {
+    pub coordinator: NodeId,
+    pub request: RequestId,
+    pub key: KeyId,
+    pub version: Version,
+    /// That of the receiver, and those that it is to forward.
+    pub copies: Vec<RelayedCopy>,
+}
+
 /// One message. A `request` is numbered by its coordinator, a `batch` by the stand-in that sends it.
 #[derive(Clone, Debug)]
 pub enum Message {
@@ -58,9 +88,9 @@ pub enum Message {
     /// Answer to a client's write: the version written is the context to go on with.
     PutReply { outcome: Outcome, version: Option<Version> },
     /// A coordinator reads one replica, which it takes for an owner or asks as a stand-in.
-    Read { request: RequestId, key: KeyId, as_owner: bool },
+    Read { request: RequestId, key: KeyId, as_owner: bool, part: ReadPart },
     /// What a replica holds; `None` if its disk failed.
-    ReadReply { request: RequestId, siblings: Option<Siblings> },
+    ReadReply { request: RequestId, siblings: Option<Siblings>, part: ReadPart },
     /// A coordinator writes one replica.
     Write {
         request: RequestId,
@@ -71,6 +101,14 @@ pub enum Message {
         durable: bool,
         version: Version,
     },
+    /// A write that crosses to another region once, or a copy of it that is forwarded there.
+    Relay(Box<RelayedWrite>),
+    /// A read has found these tombstones at all owners: their lifetime begins.
+    Reap { key: KeyId, tombstones: Box<Siblings> },
+    /// The machine of a crashed process has refused the connection for this request.
+    Refused(Box<Message>),
+    /// A process shuts down, in this life.
+    ShuttingDown { life: u32 },
     /// A replica's answer; not `stored` if its disk failed.
     WriteAck { request: RequestId, stored: bool },
     /// The answer to a read or a write of a node that was taken for an owner, and has given up the range. Its view says
@@ -112,6 +150,10 @@ pub enum Message {
 pub const HEADER_BYTES: u64 = 48;
 /// Bytes of a key on the wire.
 pub const KEY_BYTES: u64 = 16;
+/// Bytes of the hash that answers a digest read: an MD5.
+const READ_DIGEST_BYTES: u64 = 16;
+/// Bytes of the address of a node.
+const ADDRESS_BYTES: u64 = 6;
 
 /// Bytes of a version's clock alone, as a context carries it.
 #[inline]
@@ -129,10 +171,24 @@ pub fn siblings_bytes(siblings: &Siblings) -> u64 {
 }
 
 impl Message {
+    /// Whether it stands for a refused connection, which no process sends.
+    pub fn is_refusal(&self) -> bool {
+        matches!(self, Message::Refused(_))
+    }
+
     /// Takes the message out of what holds it, where moving that as a whole would cost copies.
     #[inline]
     pub fn take(&mut self) -> Message {
         std::mem::replace(self, Message::ProbeAck)
+    }
+
+    /// Whether it belongs to the second round of a read, whose delays are drawn anew.
+    #[inline(always)]
+    pub fn is_second_round(&self) -> bool {
+        matches!(
+            self,
+            Message::Read { part: ReadPart::DataAgain, .. } | Message::ReadReply { part: ReadPart::DataAgain, .. }
+        )
     }
 
     /// Bytes on the wire.
@@ -140,12 +196,16 @@ impl Message {
     pub fn bytes(&self) -> u64 {
         HEADER_BYTES
             + match self {
-                Message::Get { .. } | Message::Read { .. } => KEY_BYTES,
+                Message::Get { .. } | Message::Read { .. } | Message::Reap { .. } => KEY_BYTES,
                 Message::Put { put, .. } => {
                     KEY_BYTES + u64::from(put.size) + put.context.iter().map(clock_bytes).sum::<u64>()
                 }
                 Message::GetReply { siblings, .. } => siblings_bytes(siblings),
                 Message::PutReply { version, .. } => version.as_ref().map_or(0, clock_bytes),
+                Message::ReadReply { siblings: Some(_), part: ReadPart::Digest, .. } => READ_DIGEST_BYTES,
+                Message::Relay(relay) => {
+                    KEY_BYTES + relay.version.wire_bytes() + ADDRESS_BYTES * relay.copies.len() as u64
+                }
                 Message::ReadReply { siblings, .. } => siblings.as_ref().map_or(0, siblings_bytes),
                 Message::Write { version, .. } | Message::Repair { version, .. } => KEY_BYTES + version.wire_bytes(),
                 Message::HintsOffer { hints, .. } => {
@@ -166,6 +226,8 @@ impl Message {
                 | Message::Probe { .. }
                 | Message::ProbeAck
                 | Message::InProgress { .. }
+                | Message::Refused(_)
+                | Message::ShuttingDown { .. }
                 | Message::Heartbeat { .. } => 0,
             }
     }

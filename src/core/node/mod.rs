@@ -3,7 +3,7 @@
 //!
 //! | module | what | Dynamo |
 //! |---|---|---|
-//! | `request` | coordinating a get or a put: whom to ask, counting answers, timeouts, read repair | §4.5, §4.6, §5 |
+//! | `request` | coordinating a get or a put: whom to ask, levels, counting answers, timeouts, read repair | §4.5, §4.6, §5 |
 //! | `storage` | what a replica stores, its queue, cache and write buffer, tombstones, what a crash loses | §5, §6.1, §6.5 |
 //! | `members` | gossip of membership changes, failure detection | §4.8 |
 //! | `handoff` | hinted handoff, and a recovering node that waits for its hints | §4.6 |
@@ -16,6 +16,7 @@ pub mod anti_entropy;
 pub mod commons;
 mod context;
 mod crash;
+pub(crate) mod geography;
 mod handoff;
 mod machines;
 pub mod members;

@@ -71,6 +71,12 @@ pub enum Wake {
     Late(RequestId),
     /// A recovered node calls for its hints again, or stops waiting for them.
     Recovery,
+    /// A read has waited long enough to ask one replica more.
+    Hedge(RequestId),
+    /// The pings of one round have had their time.
+    PingTimeout,
+    /// The next batch of hints for this node, after its share of the throttle.
+    HintTurn(NodeId),
 }
 
 /// What a node is given.
@@ -84,8 +90,12 @@ pub enum Input {
     Wake(Wake),
     /// The process has started: at the beginning, or after a crash.
     Start,
+    /// The process is about to shut down cleanly.
+    Stop,
     /// The perfect detector has seen a peer go or come back.
     Peer { peer: NodeId, reachable: bool },
+    /// An administrator has the keys deleted that others own.
+    Cleanup,
     /// An administrator's command.
     Admin(Admin),
     /// One background round now, with this peer if one is named.

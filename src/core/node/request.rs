@@ -6,7 +6,13 @@
 //! | `forward` | who may coordinate a write, and passing it on to them |
 //! | `redirect` | a replica that has given up the range |
 //! | `repair` | read repair |
-//! | `tally` | the state of one request: pure counting |
+//! | `plan` | the targets of a request with a level, with pending replicas, or without suspects |
+//! | `partial` | reads that ask only some replicas: spares, hedges, digests, "not found" |
+//! | `order`, `scores`, `hedge` | which replicas such a read prefers, and when it asks one more |
+//! | `relay` | writes that cross to another region once |
+//! | `hinting` | hints that the coordinator keeps |
+//! | `reaping` | tombstones that go when all owners have them |
+//! | `tally`, `needs` | the state of one request: pure counting |
 //! | `quorum` | whom a request goes to: pure decisions |
 //! | `versions` | the version that a write makes |
 //! | `slots` | ids of requests |
@@ -15,10 +21,19 @@
 
 mod forward;
 mod get;
+mod hedge;
+mod hinting;
+mod needs;
+mod order;
+pub(super) mod partial;
+mod plan;
 mod put;
 mod quorum;
+mod reaping;
 mod redirect;
+mod relay;
 mod repair;
+mod scores;
 pub mod slots;
 mod tally;
 mod versions;
@@ -27,8 +42,9 @@ use smallvec::SmallVec;
 
 use crate::kernel::ids::{Endpoint, NodeId, OpId};
 use crate::kernel::mutant::{self, Mutant};
-use crate::kernel::time::Span;
+use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
+use crate::node::members::heartbeat;
 use crate::node::message::Message;
 use crate::node::outputs::{Asked, Timer, Wake};
 use crate::node::storage::queue::{Job, JobWork};
@@ -36,11 +52,15 @@ use crate::node::storage::workers::Done;
 use crate::protocol::config::{Counting, Profile, ProfileId, Quorum};
 use crate::protocol::marks::Mark;
 use crate::protocol::operation::RequestId;
+use crate::ring::Placement;
 
 pub(super) use forward::Arrival;
+pub(super) use relay::on_relay;
 pub use slots::LIVES_MAX;
 
+use hedge::HedgeDelay;
 use quorum::Access;
+use scores::Scores;
 use slots::Slots;
 use tally::{Request, Standing, Target, Work};
 
@@ -48,10 +68,27 @@ use tally::{Request, Standing, Target, Work};
 #[derive(Debug)]
 pub(crate) struct Requests {
     pub open: Slots<Request>,
+    /// The measured latencies of replicas, where reads go by them.
+    scores: Option<Box<Scores>>,
+    /// The measured latency of reads, where hedges go by it.
+    hedge_delay: Option<Box<HedgeDelay>>,
 }
 
 fn profile(cx: &Context, id: ProfileId) -> Profile {
     cx.commons.config.profiles[usize::from(id.0)]
+}
+
+/// The profile on a ring, which has fewer owners than N where a region has fewer nodes than copies.
+#[inline(always)]
+fn profile_on(cx: &Context, placement: &Placement, id: ProfileId) -> Profile {
+    let profile = profile(cx, id);
+    Profile { n: u32::from(profile.n).min(placement.ring.owners_max()) as u8, ..profile }
+}
+
+/// The timeout of a get or a put.
+fn timeout_of(cx: &Context, request: &Request) -> Option<Span> {
+    let profile = profile(cx, request.asked.profile);
+    if matches!(request.work, Work::Get { .. }) { profile.timeout } else { profile.put_timeout }
 }
 
 /// What a plan of whom to ask is made of.
@@ -60,7 +97,10 @@ fn ask<'a>(cx: &Context, list: &'a [NodeId], profile: Profile, access: Access) -
     let config = &cx.commons.config;
     let quorum = if mutant::is(Mutant::M03) { Quorum::Sloppy } else { profile.quorum };
     // Hints that count for nothing leave a quorum strict.
-    let keeps_hints = access == Access::Write && config.hints.is_some() && config.stand_in_acks == Counting::Ignore;
+    let keeps_hints = access == Access::Write
+        && config.stand_in_acks == Counting::Ignore
+        && config.hints.is_some()
+        && !config.coordinators_hint();
     quorum::Ask {
         list,
         n: usize::from(profile.n),
@@ -80,7 +120,9 @@ fn question(id: RequestId, request: &Request, target: &Target, durable: bool) ->
     let (key, owner) = (request.asked.key, target.owner);
     match &request.work {
         Work::Put { version } => Message::Write { request: id, key, owner, durable, version: version.clone() },
-        Work::Get { .. } | Work::Forward { .. } => Message::Read { request: id, key, as_owner: owner.is_none() },
+        Work::Get { .. } | Work::Forward { .. } => {
+            Message::Read { request: id, key, as_owner: owner.is_none(), part: target.part }
+        }
     }
 }
 
@@ -97,7 +139,7 @@ fn set_first_timer(cx: &mut Context, id: RequestId, timeout: Option<Span>) {
 impl Requests {
     /// No requests, in this life of the process.
     pub fn new(life: u32) -> Requests {
-        Requests { open: Slots::new(life) }
+        Requests { open: Slots::new(life), scores: None, hedge_delay: None }
     }
 
     /// Asks a replica: another node by a message, this node's own storage directly. What that does at once is taken in.
@@ -119,11 +161,24 @@ impl Requests {
     /// This node's own storage has done its part of a request.
     pub fn on_own_answer(&mut self, cx: &mut Context, answer: Message) {
         match answer {
-            Message::ReadReply { request, siblings } => self.on_read_reply(cx, cx.id, request, siblings),
+            Message::ReadReply { request, siblings, part } => {
+                partial::on_read_answer(self, cx, cx.id, (request, part), siblings)
+            }
             Message::WriteAck { request, stored } => self.on_write_ack(cx, cx.id, request, stored),
             Message::NotOwner { request, view, .. } => self.on_not_owner(cx, cx.id, request, &view),
             Message::RepairAck { request, version } => self.on_repair_ack(cx, cx.id, request, &version),
             other => unreachable!("{other:?} answers no request"),
+        }
+    }
+
+    /// The machine of a crashed peer has refused a request.
+    pub fn on_refused(&mut self, cx: &mut Context, from: NodeId, refused: Message) {
+        match refused {
+            Message::Read { request, part, .. } => partial::on_read_answer(self, cx, from, (request, part), None),
+            Message::Write { request, .. } => self.on_write_ack(cx, from, request, false),
+            Message::Relay(relay) => self.on_relay_refused(cx, from, &relay),
+            Message::Put { forwarded, .. } if self.open.contains(forwarded) => self.forward_again(cx, forwarded),
+            _ => {}
         }
     }
 
@@ -147,8 +202,9 @@ impl Requests {
     /// timeout.
     fn on_peer_timeout(&mut self, cx: &mut Context, id: RequestId) {
         let request = self.open.get_mut(id).expect("its timer is live");
-        for peer in request.time_out() {
-            cx.on_peer_timeout(peer);
+        let peer_timeout = cx.commons.config.coordination.peer_timeout.expect("it has passed just now");
+        for peer in request.time_out(SimTime(cx.now.0 - peer_timeout.0)) {
+            heartbeat::on_peer_timeout(cx, peer);
         }
         if request.replied && matches!(request.work, Work::Get { .. }) {
             let until = request.replied_at + get::late_wait(cx);
@@ -161,7 +217,6 @@ impl Requests {
         }
         let has_asked_others = self.call_stand_ins(cx, id, Standing::TimedOut);
         let Some(request) = self.open.get_mut(id) else { return };
-        let peer_timeout = cx.commons.config.coordination.peer_timeout.expect("it has passed just now");
         let waited = cx.now.since(request.began_at);
         if has_asked_others {
             cx.out.set_timer(peer_timeout, Timer::Peer(id));
@@ -169,7 +224,7 @@ impl Requests {
         // A node that was paused gets its first timer late, and must not forget the request's own timeout: it is set
         // again when nobody is left to be asked. Of two such timers the second finds the request gone.
         if (waited == peer_timeout || !has_asked_others)
-            && let Some(timeout) = profile(cx, request.asked.profile).timeout
+            && let Some(timeout) = timeout_of(cx, request)
         {
             cx.out.set_timer(Span(timeout.0 - peer_timeout.0), Timer::Deadline(id));
         }
@@ -181,10 +236,13 @@ impl Requests {
     fn call_stand_ins(&mut self, cx: &mut Context, id: RequestId, standing: Standing) -> bool {
         let placement = cx.placement();
         let Some(request) = self.open.get_mut(id) else { return false };
+        if request.detail.is_some() && matches!(request.work, Work::Get { .. }) {
+            return partial::call_spares(self, cx, id, standing);
+        }
         let Asked { op, attempt, key, .. } = request.asked;
         let access = if matches!(request.work, Work::Get { .. }) { Access::Read } else { Access::Write };
         let list = placement.ring.list(cx.commons.keys.segment(key));
-        let ask = ask(cx, list, profile(cx, request.asked.profile), access);
+        let ask = ask(cx, list, profile_on(cx, &placement, request.asked.profile), access);
         let mut added: SmallVec<[(NodeId, Message); 4]> = SmallVec::new();
         for (owner, is_tried) in request.unserved(standing) {
             // The ring may have changed since the request began, and then whoever comes next has perhaps been asked already.
@@ -210,6 +268,7 @@ impl Requests {
         match self.open.get_mut(id) {
             Some(request) if !request.is_over() => {}
             Some(Request { work: Work::Get { .. }, .. }) => self.finish_get(cx, id),
+            Some(Request { detail: Some(_), .. }) => self.finish_put(cx, id),
             _ => self.open.end(id),
         }
     }

@@ -1,6 +1,6 @@
 //! What a node has: on disk, in memory, and the computer around them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 
 use crate::kernel::ids::{ActorId, KeyId, NodeId, SegmentId};
@@ -9,6 +9,7 @@ use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::SimTime;
 use crate::node::commons::Commons;
 use crate::node::members::detector::Detector;
+use crate::node::members::ping::Pings;
 use crate::node::storage::admission::SlidingPercentile;
 use crate::node::storage::buffer::BufferWriter;
 use crate::node::storage::cache::Cache;
@@ -65,6 +66,8 @@ pub(crate) struct Disk {
     /// Number of the last suspicion that it has denied. An older one must not be denied anew under a lower number,
     /// which nobody would believe.
     pub denied: u32,
+    /// Whether reads are answered with hints too. A stand-in's are, a coordinator's are not.
+    serves_hints: bool,
 }
 
 impl Disk {
@@ -85,6 +88,7 @@ impl Disk {
             lives: 0,
             conversations: 0,
             denied: 0,
+            serves_hints: !commons.config.coordinators_hint(),
             last_stamp: 0,
             issued: Map::default(),
         }
@@ -94,7 +98,7 @@ impl Disk {
     #[inline(always)]
     pub fn held(&self, key: KeyId) -> Siblings {
         let mut held = self.table.siblings(key);
-        if !self.hints.is_empty() {
+        if !self.hints.is_empty() && self.serves_hints {
             self.add_hints(key, &mut held);
         }
         held
@@ -202,6 +206,8 @@ fn roots_of(table: &Table, commons: &Commons) -> Roots {
 pub(crate) struct Memory {
     /// Whether reads are refused until other nodes have handed over their hints for this one.
     pub waits_for_hints: bool,
+    /// Whether there may be replaced nodes whose messages are dropped.
+    pub bans: bool,
     pub placement: Option<Rc<Placement>>,
     pub detector: Detector,
     pub ranges: Ranges,
@@ -214,6 +220,13 @@ pub(crate) struct Memory {
     pub is_reporting: bool,
     /// When the next tombstones go; no timer is set if none.
     pub reaps_at: Option<SimTime>,
+    /// Tombstones that a read has found at all owners, and when they go: the earliest first.
+    pub reaping: VecDeque<(SimTime, KeyId, Siblings)>,
+    /// When each peer became a suspect last.
+    pub suspected_at: Map<NodeId, SimTime>,
+    /// Peers that have announced their shutdown, and in which life.
+    pub shut_down: Map<NodeId, u32>,
+    pub pings: Pings,
 }
 
 impl Memory {
@@ -234,6 +247,11 @@ impl Memory {
             is_reporting: false,
             placement: None,
             reaps_at: None,
+            reaping: VecDeque::new(),
+            suspected_at: Map::default(),
+            shut_down: Map::default(),
+            pings: Pings::default(),
+            bans: commons.bans_anybody(),
             ranges: Ranges::default(),
             waits_for_hints: lives > 0 && matches!(recovered_node, Some(RecoveredNode::Waits)),
         }

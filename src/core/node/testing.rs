@@ -23,18 +23,23 @@ use crate::version::{self, NextCounter, Scheme, Siblings, Value, Version, Write,
 /// How long every message is under way.
 pub const DELAY: Span = Span::from_ms(1);
 
+pub const TRANSFER: Transfer = Transfer {
+    confirm: true,
+    batch: 1_000_000,
+    throttle: None,
+    joins: Joins::WithData,
+    leftovers: Leftovers::HandedOver,
+};
+
 /// Dynamo's defaults without anything periodic.
 pub fn config(n: u8) -> Config {
     Config {
         seed: 1,
         n,
-        profiles: vec![Profile {
-            n,
-            r: n.min(2),
-            w: n.min(2),
-            quorum: Quorum::Sloppy,
-            timeout: Some(Span::from_secs(1)),
-        }],
+        per_region: Vec::new(),
+        pending: Pending::Ignore,
+        reads: Reads::OF_ALL,
+        profiles: vec![Profile::new((n, n.min(2), n.min(2)), Quorum::Sloppy, Some(Span::from_secs(1)))],
         stand_in_acks: Counting::Count,
         own_ack: Counting::Count,
         versioning: Versioning {
@@ -48,6 +53,9 @@ pub fn config(n: u8) -> Config {
             peer_timeout: Some(Span::from_ms(100)),
             conflicts: Conflicts::Kept,
             unavailable: Unavailable::Tried,
+            suspects: Suspects::Asked,
+            remote_writes: RemoteWrites::Direct,
+            crashed_peers: CrashedPeers::Silent,
         },
         hints: None,
         read_repair: None,
@@ -58,10 +66,11 @@ pub fn config(n: u8) -> Config {
             fan_out: 1,
             rounds: Rounds::Spread,
             seeds: Vec::new(),
+            replaced_nodes: ReplacedNodes::Admitted,
         },
         detector: Detector::Local { failures: 1, retry_every: Span::from_secs(1) },
-        transfer: Transfer { confirm: true, batch: 1_000_000, throttle: None },
-        deletes: Deletes::Tombstone { keep: None },
+        transfer: TRANSFER,
+        deletes: Deletes::kept_for(None),
         storage: Storage {
             read: Dist::Constant(0),
             write: Dist::Constant(0),
@@ -113,7 +122,7 @@ impl Plan {
                 seeds: vec![NodeId(0)],
                 ..config(3).membership
             },
-            transfer: Transfer { confirm: true, batch: 2_000, throttle: None },
+            transfer: Transfer { batch: 2_000, ..TRANSFER },
             seed: 1,
             service: 0,
         }

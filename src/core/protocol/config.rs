@@ -6,6 +6,7 @@
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::Span;
+use crate::protocol::level::{Copies, Count, Level, Scope};
 use crate::version::Scheme;
 
 /// Strict or sloppy (Dynamo §4.6).
@@ -29,13 +30,158 @@ pub enum Counting {
 pub struct Profile {
     /// Length of the preference list that the operation uses.
     pub n: u8,
-    /// Answers a get waits for.
+    /// Answers a get waits for; with a level, the fewest that meet it.
     pub r: u8,
-    /// Acknowledgements a put waits for.
+    /// Acknowledgements a put waits for; with a level, the fewest that meet it.
     pub w: u8,
     pub quorum: Quorum,
-    /// After this the coordinator gives up; `None`: never.
+    /// After this the coordinator gives up a get; `None`: never.
     pub timeout: Option<Span>,
+    /// The same for a put.
+    pub put_timeout: Option<Span>,
+    /// Whose answers a get needs; `None`: any `r`.
+    pub read_level: Option<Level>,
+    /// Whose acknowledgements a put needs; `None`: any `w`.
+    pub write_level: Option<Level>,
+}
+
+impl Profile {
+    /// Any `r` and `w` of `n` nodes, with one timeout.
+    pub fn new((n, r, w): (u8, u8, u8), quorum: Quorum, timeout: Option<Span>) -> Profile {
+        Profile { n, r, w, quorum, timeout, put_timeout: timeout, read_level: None, write_level: None }
+    }
+
+    /// The level of its writes or reads, also where that is a plain count.
+    pub fn level(&self, of_writes: bool) -> Level {
+        let (level, count) = if of_writes { (self.write_level, self.w) } else { (self.read_level, self.r) };
+        level.unwrap_or_else(|| Level::of(Count::Number(count), Scope::Any))
+    }
+
+    /// The copies that an acknowledged write has for certain.
+    pub fn copies_at_ack(&self) -> u8 {
+        if self.write_level.is_some_and(|level| level.has(Scope::HintsToo)) { 0 } else { self.w }
+    }
+}
+
+/// What a write needs of pending replicas: nodes that are receiving its range. They get the write in any case.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Pending {
+    /// Their acknowledgements do not count.
+    Ignore,
+    /// Each raises W by one, and its acknowledgement counts.
+    Add,
+}
+
+/// Whether requests go to owners that the coordinator suspects.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Suspects {
+    /// Yes, unless a stand-in takes their place: the suspicion may be wrong.
+    Asked,
+    /// Only if the request cannot succeed without them.
+    Skipped,
+}
+
+/// How a write reaches the replicas in other regions.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum RemoteWrites {
+    Direct,
+    /// One replica of each region gets it, and forwards it to the others.
+    Relayed,
+}
+
+/// What a node learns that sends a request to a crashed process. A paused or unreachable one is always silent.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum CrashedPeers {
+    Silent,
+    /// The connection is refused, after one round trip.
+    Refuse,
+}
+
+/// How many replicas a read asks at first.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Fanout {
+    All,
+    /// As many as its level needs.
+    Needed,
+    /// So many, or those that its level needs.
+    AtLeast(u8),
+}
+
+/// The order in which a read that does not ask all replicas chooses them.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum ReadOrder {
+    /// That of the preference list.
+    List,
+    /// The coordinator itself, its rack, its region, then other regions by their delay.
+    Nearest,
+    Random,
+    /// As `Nearest`, unless measured latencies speak against it: Cassandra's dynamic snitch.
+    Latency {
+        /// The order changes when a replica is this share slower than the one that could have its place.
+        badness: f64,
+        /// The period of new scores.
+        every: Span,
+        /// The period after which all samples are cleared.
+        reset: Span,
+        /// Samples are rounded down to this.
+        tick: Span,
+    },
+}
+
+/// A delay that follows the latency of a coordinator's reads.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct HedgePercentile {
+    /// From 0 to 1.
+    pub percentile: f64,
+    pub at_least: Span,
+    pub at_most: Option<Span>,
+    /// The period after which the delay is computed again.
+    pub every: Span,
+    /// The weight of a sample halves in this time.
+    pub half_life: Span,
+}
+
+/// When a read asks one replica more than it needs: speculative retry.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum Hedge {
+    Never,
+    /// At the start.
+    Always,
+    After(Span),
+    Percentile(HedgePercentile),
+}
+
+/// What the answer "not found" means to a read.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum NotFound {
+    /// It counts like a value.
+    Counts,
+    /// It does not count: the read goes on while values can still meet its level (Riak's `notfound_ok: false`).
+    Waits,
+    /// The same, but a majority of such answers and errors ends the read (`basic_quorum`).
+    Majority,
+}
+
+/// Whom reads ask, and for what.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct Reads {
+    pub ask: Fanout,
+    pub order: ReadOrder,
+    pub hedge: Hedge,
+    /// Whether one replica is asked for the value, and the others for its hash.
+    pub digests: bool,
+    pub not_found: NotFound,
+}
+
+impl Reads {
+    /// Dynamo's reads: all replicas are asked for their versions.
+    pub const OF_ALL: Reads = Reads {
+        ask: Fanout::All,
+        order: ReadOrder::List,
+        hedge: Hedge::Never,
+        digests: false,
+        not_found: NotFound::Counts,
+    };
 }
 
 /// Index into [`Config::profiles`].
@@ -49,7 +195,7 @@ pub enum StampClock {
     Node,
     /// The same clock, but stamps may decrease when it is set back.
     Wall,
-    /// The client's clock, which is never skewed.
+    /// The client's clock.
     Client,
     /// A Lamport counter.
     Lamport,
@@ -105,15 +251,29 @@ pub struct Coordination {
     pub peer_timeout: Option<Span>,
     pub conflicts: Conflicts,
     pub unavailable: Unavailable,
+    pub suspects: Suspects,
+    pub remote_writes: RemoteWrites,
+    pub crashed_peers: CrashedPeers,
 }
 
-/// When a stand-in delivers its hints.
+/// Who keeps the write for an owner that has not got it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum HintHolder {
+    /// The next node of the preference list (Dynamo §4.6).
+    StandIn,
+    /// The coordinator, which answers no read with it (Cassandra).
+    Coordinator,
+}
+
+/// When hints are delivered.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Deliver {
     /// At the periodic scan only.
     Scan,
     /// Also as soon as the owner is trusted again.
     Recovery,
+    /// One scan that finds the owner trusted closes its file of hints, and the next one sends it (Cassandra).
+    SecondScan,
 }
 
 /// How a node behaves after a restart.
@@ -137,6 +297,11 @@ pub struct Hints {
     pub max_per_node: Option<u64>,
     /// Bytes per second one node may hand off.
     pub throttle: Option<f64>,
+    /// Whether the throttle is instead what one owner may receive: each other node has an equal share of it.
+    pub throttle_is_shared: bool,
+    pub holder: HintHolder,
+    /// No hint is made for an owner that has been down for longer; `None`: no limit.
+    pub window: Option<Span>,
     pub recovered_node: RecoveredNode,
     /// The maximum wait of a recovered node after its restart.
     pub wait_at_most: Span,
@@ -210,6 +375,15 @@ pub enum Rounds {
     Together,
 }
 
+/// What members do with the messages of a node that has been replaced.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum ReplacedNodes {
+    /// They take them, so the node hands over what it holds.
+    Admitted,
+    /// They drop them.
+    Banned,
+}
+
 /// Gossip (Dynamo §4.8).
 #[derive(Clone, PartialEq, Debug)]
 pub struct Membership {
@@ -220,6 +394,7 @@ pub struct Membership {
     pub rounds: Rounds,
     /// Nodes that all others know.
     pub seeds: Vec<NodeId>,
+    pub replaced_nodes: ReplacedNodes,
 }
 
 /// Failure detection (Dynamo §4.8.3).
@@ -240,6 +415,16 @@ pub enum Detector {
         window: u32,
         /// Period of heartbeats.
         heartbeat_every: Span,
+        /// Longer intervals are left out of the mean; `None`: none is.
+        longest_interval: Option<Span>,
+    },
+    /// Each node pings all others, and suspects one after unanswered pings.
+    Ping {
+        every: Span,
+        /// How long a ping waits for its answer.
+        timeout: Span,
+        /// Unanswered pings in a row.
+        failures: u32,
     },
     /// As `Local`, and suspicion is gossiped.
     Gossiped {
@@ -252,6 +437,24 @@ pub enum Detector {
     Perfect,
 }
 
+/// When a node that joins becomes an owner.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Joins {
+    /// When it has received its ranges.
+    WithData,
+    /// At once (Cassandra's `auto_bootstrap: false`).
+    Empty,
+}
+
+/// What a node does with keys that it holds and no longer owns.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Leftovers {
+    /// It deletes them once their owners have them.
+    HandedOver,
+    /// It keeps them to itself, until a cleanup deletes them.
+    Kept,
+}
+
 /// Moving ranges to new owners (Dynamo §4.9).
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Transfer {
@@ -261,6 +464,16 @@ pub struct Transfer {
     pub batch: u64,
     /// Bytes per second one node may send.
     pub throttle: Option<f64>,
+    pub joins: Joins,
+    pub leftovers: Leftovers,
+}
+
+/// When the lifetime of a tombstone begins.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum KeptFrom {
+    Delete,
+    /// When a read has found it at all owners (Riak).
+    AllHaveIt,
 }
 
 /// The effect of a delete.
@@ -269,8 +482,21 @@ pub enum Deletes {
     /// It writes a tombstone, which each replica keeps for this time by its own clock; `None`: forever.
     Tombstone {
         keep: Option<Span>,
+        from: KeptFrom,
     },
     Remove,
+}
+
+impl Deletes {
+    /// Tombstones that last so long after their delete; `None`: forever.
+    pub const fn kept_for(keep: Option<Span>) -> Deletes {
+        Deletes::Tombstone { keep, from: KeptFrom::Delete }
+    }
+
+    /// Whether a delete is ever forgotten.
+    pub const fn are_forgotten(self) -> bool {
+        !matches!(self, Deletes::Tombstone { keep: None, .. })
+    }
 }
 
 /// When a write is flushed to disk.
@@ -344,6 +570,10 @@ pub struct Config {
     pub seed: u64,
     /// N of the cluster: owners of a key.
     pub n: u8,
+    /// The copies in each region, which add up to `n`; empty if the ring spreads `n` copies by itself.
+    pub per_region: Vec<u32>,
+    pub pending: Pending,
+    pub reads: Reads,
     /// N, R and W of each class of operations; the first is the cluster's.
     pub profiles: Vec<Profile>,
     /// Whether acknowledgements of stand-ins count.
@@ -362,4 +592,17 @@ pub struct Config {
     pub storage: Storage,
     /// Capacity of each node; service times are divided by it (0 counts as 1).
     pub capacity: Vec<f64>,
+}
+
+impl Config {
+    /// The copies that the levels of a profile refer to.
+    pub fn copies(&self, profile: &Profile) -> Copies<'_> {
+        let n = if self.per_region.is_empty() { profile.n } else { self.n };
+        Copies { n: n.into(), per_region: &self.per_region }
+    }
+
+    /// Whether coordinators keep the hints.
+    pub fn coordinators_hint(&self) -> bool {
+        self.hints.is_some_and(|hints| hints.holder == HintHolder::Coordinator)
+    }
 }

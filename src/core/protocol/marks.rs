@@ -172,6 +172,31 @@ marks! {
     LeftoverHandedOver = "leftover_handed_over";
     /// Two nodes gossip, and each knows a membership change that the other does not.
     ViewsMerged = "views_merged";
+
+    /// A read asks one replica more, because others have not answered in time.
+    ReadHedged = "read_hedged";
+    /// Digests differ, and a read asks again for the values.
+    DigestsDiffer = "digests_differ";
+    /// A read asks another replica in the place of one that has failed, is late or has not found the key.
+    SpareAsked = "spare_asked";
+    /// Measured latencies change the order in which a read asks replicas.
+    OrderedByLatency = "ordered_by_latency";
+    /// A read ends because too many replicas have not found the key.
+    TooManyNotFound = "too_many_not_found";
+    /// A write waits for a pending replica's share of acknowledgements.
+    PendingAdded = "pending_added";
+    /// A replica forwards a write to others of its region.
+    WriteRelayed = "write_relayed";
+    /// A coordinator keeps a hint for a replica that it has sent the write to.
+    HintAfterRequest = "hint_after_request";
+    /// No hint is made, because its owner has been down for longer than the window.
+    HintPastWindow = "hint_past_window";
+    /// A crashed process refuses a request.
+    ConnectionRefused = "connection_refused";
+    /// A node learns that a peer shuts down.
+    ShutdownAnnounced = "shutdown_announced";
+    /// A read finds a tombstone at all owners, and has it removed.
+    ReapingOrdered = "reaping_ordered";
 }
 
 /// How often each mark was reached.

@@ -11,6 +11,7 @@
 pub mod admin;
 pub mod config;
 pub mod disk;
+pub mod level;
 pub mod marks;
 pub mod note;
 pub mod operation;

@@ -17,7 +17,7 @@ use super::operation::{Outcome, RequestId};
 pub enum Note {
     /// A replica's copy of a key has changed.
     Applied { key: KeyId, version: Version, by: AppliedBy },
-    /// A stand-in has stored a hint.
+    /// A stand-in or a coordinator has stored a hint.
     HintStored {
         owner: NodeId,
         key: KeyId,
@@ -96,6 +96,8 @@ pub enum Note {
     ExchangeOver { with: NodeId, op: OpId },
     /// The node has deleted a key that others own now.
     Removed { key: KeyId },
+    /// A cleanup has deleted a key that others own, whether they have it or not.
+    CleanedUp { key: KeyId },
     /// The node has deleted expired tombstones of a key; live siblings stay.
     Reaped { key: KeyId },
     /// The versions of a key have left the write buffer for the disk.
@@ -124,6 +126,12 @@ pub enum Note {
     Denied { number: u32 },
     /// A coordinator has enough answers to a read.
     Gathered { op: OpId, key: KeyId, from: SmallVec<[NodeId; 4]> },
+    /// A read asks one replica more, because others have not answered in time.
+    Hedged { op: OpId, key: KeyId, to: NodeId },
+    /// A read begins a second round, because digests differ.
+    DigestsDiffer { op: OpId, key: KeyId },
+    /// No hint is made for an owner, because it has been down for longer than the window.
+    HintPastWindow { owner: NodeId, key: KeyId, version: Version },
     /// Read repair sends a version to a stale replica.
     RepairSent { to: NodeId, key: KeyId, version: Version },
     /// This node's view of the membership has changed.

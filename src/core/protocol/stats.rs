@@ -131,6 +131,12 @@ stats! {
     exchanges_cut_short: Sum,
     /// Further nodes that were asked because a replica had not answered within the peer timeout.
     asked_after_timeout: Sum,
+    /// Reads that asked one replica more than they needed.
+    hedged_reads: Sum,
+    /// Reads that needed a second round because digests differed.
+    digest_mismatches: Sum,
+    /// Hints that were not made because their owner had been down for longer than the window.
+    hints_past_window: Sum,
 }
 
 impl Stats {

@@ -76,7 +76,9 @@ pub fn spread_violations(layout: &Layout, ring: &Ring, n: u32) -> u32 {
         if racks == 1 || spread == Spread::Nodes {
             return false;
         }
-        let too_few_regions = spread == Spread::Regions && distinct(list, |node| node.region) < n.min(regions);
+        let too_few_regions = spread == Spread::Regions
+            && layout.per_region().is_empty()
+            && distinct(list, |node| node.region) < n.min(regions);
         too_few_regions || distinct(list, |node| node.rack) < n
     };
     ring.range_ends().iter().filter(|&&segment| violates(ring.replicas_of(segment, n))).count() as u32

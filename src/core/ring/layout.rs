@@ -139,6 +139,7 @@ enum Cut {
 #[derive(Clone, PartialEq, Debug)]
 pub struct Layout {
     pub(super) config: Config,
+    per_region: Vec<u32>,
     cut: Cut,
     /// Tokens of all nodes, ascending; empty for rings that have none.
     pub(super) tokens: Vec<(u128, NodeId)>,
@@ -168,9 +169,24 @@ impl Layout {
                 Cut::Residues(modulus(holders, config.nodes.iter().filter(|n| n.capacity > 0.0).count() as u32))
             }
         };
-        let layout = Layout { config, cut, tokens };
+        let layout = Layout { config, per_region: Vec::new(), cut, tokens };
         assert!(layout.segments() > 0, "a ring has at least one segment");
         layout
+    }
+
+    /// The same with so many copies in each region, by its number, placed as Cassandra's `NetworkTopologyStrategy` does.
+    /// A region with fewer nodes has one copy on each. An empty list changes nothing.
+    ///
+    /// # Panics
+    /// If the copies do not add up to [`Config::replicas`].
+    pub fn with_copies_per_region(self, copies: &[u32]) -> Layout {
+        assert!(copies.is_empty() || copies.iter().sum::<u32>() == self.config.replicas, "the copies add up to N");
+        Layout { per_region: copies.to_vec(), ..self }
+    }
+
+    /// The copies in each region; empty if regions have none of their own.
+    pub fn per_region(&self) -> &[u32] {
+        &self.per_region
     }
 
     pub fn config(&self) -> &Config {

@@ -43,7 +43,7 @@ pub struct Change {
     /// When it was announced.
     pub issued_at: SimTime,
     pub kind: ChangeKind,
-    /// Whether no key existed when it was announced, so that no node needs to become ready.
+    /// Whether no node needs to become ready: no key existed when it was announced, or a node joins without data.
     pub moves_nothing: bool,
 }
 
@@ -201,6 +201,11 @@ impl ChangeKind {
             ChangeKind::Leave(node) | ChangeKind::Replace { old: node, .. } => Some(node),
             ChangeKind::Join(_) | ChangeKind::Ready { .. } => None,
         }
+    }
+
+    /// Whether one node takes the place of another.
+    pub fn replaces(self) -> bool {
+        matches!(self, ChangeKind::Replace { .. })
     }
 
     /// The nodes that join or leave.

@@ -19,6 +19,7 @@ mod membership;
 mod movement;
 mod place;
 mod placement;
+mod regional;
 mod trial;
 mod view;
 mod walk;

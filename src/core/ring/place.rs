@@ -23,6 +23,8 @@ pub struct Ring {
     pub(super) owners: Vec<NodeId>,
     replicas: u32,
     width: u32,
+    /// How many nodes of a list can be owners. Where a region has fewer nodes than copies, that is less than N.
+    owners_max: u32,
     pub(super) rows: Vec<NodeId>,
     /// Segments that end a range: those that end at a member's token (strategy 1), else all.
     range_ends: Vec<SegmentId>,
@@ -60,7 +62,8 @@ impl Layout {
     /// Builds the preference list of every segment.
     pub(super) fn ring(&self, members: Vec<NodeId>, seat: Vec<NodeId>, owners: Vec<NodeId>) -> Ring {
         let circle = Circle::of(self, &members, &seat, &owners);
-        let mut walk = Walk::new(circle.owners.clone(), &self.config.nodes, self.config.spread, self.config.replicas);
+        let mut walk = Walk::new(circle.owners.clone(), &self.config.nodes, self.config.spread, self.config.replicas)
+            .per_region(self.per_region(), self.config.spread);
         let width = walk.distinct().min(LIST_LENGTH.max(self.config.replicas + 8) as usize);
         let segments = self.segments();
         let mut rows = Vec::with_capacity(segments as usize * width);
@@ -81,7 +84,8 @@ impl Layout {
         let mut holders = circle.owners;
         holders.sort_unstable();
         holders.dedup();
-        Ring { members, holders, seat, owners, replicas: self.config.replicas, width: width as u32, rows, range_ends }
+        let (replicas, owners_max) = (self.config.replicas, walk.regional_owners().unwrap_or(width) as u32);
+        Ring { members, holders, seat, owners, replicas, width: width as u32, owners_max, rows, range_ends }
     }
 }
 
@@ -95,7 +99,12 @@ impl Ring {
 
     /// The first `n` of the list: the nodes that hold the segment.
     pub fn replicas_of(&self, segment: SegmentId, n: u32) -> &[NodeId] {
-        &self.list(segment)[..n.min(self.width) as usize]
+        &self.list(segment)[..n.min(self.owners_max) as usize]
+    }
+
+    /// How many nodes [`Ring::replicas_of`] returns at most.
+    pub(crate) fn owners_max(&self) -> u32 {
+        self.owners_max
     }
 
     /// The first of the list: the owner of the token or partition.

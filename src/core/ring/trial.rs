@@ -100,4 +100,5 @@ impl<'a> Trial<'a> {
 fn walk(layout: &Layout, owners: Vec<NodeId>, leaving: Option<NodeId>) -> Walk<'_> {
     let config = layout.config();
     Walk::passing(leaving, SIGHT, owners, &config.nodes, config.spread, config.replicas)
+        .per_region(layout.per_region(), config.spread)
 }

@@ -2,12 +2,13 @@
 //!
 //! A list consists of the distinct physical nodes in clockwise order, except that its first N are spread over failure
 //! domains: each is the first node from the least used region and rack, so every region, then every rack, is used once
-//! before any is used again. Positions do not matter here: the circle is a sequence of owners.
+//! before any is used again, unless regions have copies of their own (`regional`). Positions do not matter here: the circle is a sequence of owners.
 
 use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
 
 use super::layout::{NodeSpec, Spread};
+use super::regional::RegionalPicks;
 
 /// The use of a region and rack in the current list, least first: whether the region is used, how often the rack is,
 /// how often the region is.
@@ -25,6 +26,8 @@ pub(super) struct Walk<'a> {
     /// How many nodes of a list are spread over failure domains.
     apart: usize,
     places: Option<Places<'a>>,
+    regional: Option<RegionalPicks>,
+    nodes: &'a [NodeSpec],
     /// The current walk: nodes met so far, the walk in which each node was last met, the next point.
     met: Vec<NodeId>,
     met_in: Vec<u32>,
@@ -69,6 +72,8 @@ impl<'a> Walk<'a> {
             distinct: present.len(),
             apart: apart as usize,
             places: Some(places).filter(|places| spread != Spread::Nodes && places.racks > 1),
+            regional: None,
+            nodes,
             met: Vec::new(),
             met_in: vec![0; nodes.len()],
             number: 0,
@@ -76,6 +81,23 @@ impl<'a> Walk<'a> {
             seen: 0,
             picked: Vec::new(),
         }
+    }
+
+    /// The same walks with so many copies by region, if there are any such numbers.
+    pub(super) fn per_region(mut self, copies: &[u32], spread: Spread) -> Walk<'a> {
+        if !copies.is_empty() {
+            let mut present: Vec<NodeId> = self.circle.iter().copied().filter(|&n| Some(n) != self.passed).collect();
+            present.sort_unstable();
+            present.dedup();
+            let present: Vec<&NodeSpec> = present.iter().map(|node| &self.nodes[node.index()]).collect();
+            (self.regional, self.places) = (Some(RegionalPicks::new(copies, &present, spread)), None);
+        }
+        self
+    }
+
+    /// How many nodes of each list are owners, where regions have copies of their own.
+    pub(super) fn regional_owners(&self) -> Option<usize> {
+        self.regional.as_ref().map(RegionalPicks::owners)
     }
 
     /// The number of distinct nodes on the circle, the maximum length of a list.
@@ -115,6 +137,17 @@ impl<'a> Walk<'a> {
                 places.give_back(node);
             }
             self.places = Some(places);
+        }
+        if let Some(mut regional) = self.regional.take() {
+            regional.begin();
+            let (owners, mut k) = (regional.owners().min(width), 0);
+            while self.picked.len() < owners
+                && let Some(node) = self.met(k)
+            {
+                k += 1;
+                self.picked.extend(regional.takes(self.nodes[node.index()]).then_some(node));
+            }
+            self.regional = Some(regional);
         }
         rows.extend_from_slice(&self.picked);
         let mut missing = width - self.picked.len();

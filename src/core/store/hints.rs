@@ -5,7 +5,7 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use smallvec::SmallVec;
 
@@ -53,6 +53,8 @@ pub struct Hints {
     hints: BTreeMap<HintKey, Hint>,
     /// The same hints by arrival, oldest first.
     by_age: BTreeMap<u64, HintKey>,
+    /// Their owners and numbers.
+    by_owner: BTreeSet<(NodeId, u64)>,
     /// The hints for each key, in order: reads ask for every key, and most have none.
     by_key: Map<KeyId, SmallVec<[HintKey; 1]>>,
     next_seq: u64,
@@ -87,6 +89,7 @@ impl Hints {
         let bytes = version.wire_bytes();
         self.bytes += bytes;
         self.by_age.insert(at.seq, at);
+        self.by_owner.insert((owner, at.seq));
         let of_key = self.by_key.entry(key).or_default();
         of_key.insert(of_key.partition_point(|other| *other < at), at);
         self.hints.insert(at, Hint { version: version.clone(), created_at: now, bytes });
@@ -111,6 +114,17 @@ impl Hints {
     /// When the oldest hint was stored.
     pub fn oldest_at(&self) -> Option<SimTime> {
         self.by_age.values().next().map(|at| self.hints[at].created_at)
+    }
+
+    /// When the oldest hint for an owner was stored.
+    pub fn oldest_of(&self, owner: NodeId) -> Option<SimTime> {
+        let (_, seq) = self.by_owner.range((owner, 0)..=(owner, u64::MAX)).next()?;
+        Some(self.hints[&self.by_age[seq]].created_at)
+    }
+
+    /// The number that the next hint gets.
+    pub(crate) fn next_seq(&self) -> u64 {
+        self.next_seq
     }
 
     /// The owners of all hints, in order.
@@ -174,6 +188,7 @@ impl Hints {
     pub fn remove(&mut self, at: HintKey) -> bool {
         let Some(hint) = self.hints.remove(&at) else { return false };
         self.by_age.remove(&at.seq);
+        self.by_owner.remove(&(at.owner, at.seq));
         let of_key = self.by_key.get_mut(&at.key).expect("a hint's key is listed");
         of_key.retain(|other| *other != at);
         if of_key.is_empty() {

@@ -10,6 +10,7 @@ use crate::kernel::dist::Dist;
 use crate::kernel::ids::{KeyId, NodeId, SessionId};
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::config::ProfileId;
+use crate::protocol::operation::Outcome;
 use crate::version::MergeRule;
 
 /// Spacing of an open group's arrivals.
@@ -228,6 +229,41 @@ pub enum Routing {
     },
 }
 
+/// Where a retry goes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum RetryTo {
+    /// Where a first attempt might go.
+    Any,
+    Same,
+    /// To a node that the operation has not tried, while there is one.
+    Next,
+}
+
+/// Which failures are retried, and where.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RetryRule {
+    pub on: Vec<Outcome>,
+    pub to: RetryTo,
+}
+
+impl Default for RetryRule {
+    /// Every failure that may pass, anywhere.
+    fn default() -> RetryRule {
+        RetryRule { on: vec![Outcome::Timeout, Outcome::TooFewReplicas, Outcome::NoCoordinator], to: RetryTo::Any }
+    }
+}
+
+/// How clients deal with regions and failures, as the drivers of real stores do.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Driver {
+    /// Whether clients that know the ring contact only nodes of their own region.
+    pub stays_local: bool,
+    /// If clients learn of failures only by their effects: how often they try to reconnect to a node that they have
+    /// given up. `None`: they know at once whom they can reach.
+    pub reconnect: Option<Span>,
+    pub retry: RetryRule,
+}
+
 /// A group of identical sessions.
 #[derive(Clone, PartialEq, Debug)]
 pub struct GroupConfig {
@@ -261,6 +297,7 @@ pub struct GroupConfig {
     pub timeout: Option<Span>,
     /// The number of retries after a failure.
     pub retries: u32,
+    pub driver: Driver,
     /// Whether a perfect lock admits one operation of the group at a time.
     pub one_at_a_time: bool,
 }

@@ -186,6 +186,7 @@ pub(super) mod tests {
             profile: ProfileId(0),
             timeout: None,
             retries: 0,
+            driver: Default::default(),
             one_at_a_time: false,
         }
     }

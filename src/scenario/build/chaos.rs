@@ -46,6 +46,7 @@ impl Builder<'_> {
             down_at_once: chaos.down_at_once,
             crash: chaos.crash.as_on().map(|crash| to::Crash {
                 occurs: self.occurs("crash", &crash.every, Some(&crash.for_), &crash.among),
+                announced: crash.announced.0,
                 disk: vec![
                     (DiskFate::Kept, crash.disk.kept),
                     (DiskFate::TailLost, crash.disk.tail_lost),

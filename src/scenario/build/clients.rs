@@ -3,6 +3,7 @@
 use super::Builder;
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::SimTime;
+use crate::scenario::levels::Own;
 use crate::scenario::spec as from;
 use crate::workload::config as to;
 
@@ -35,9 +36,10 @@ impl Builder<'_> {
             value_size: self.dist(&format!("{path}.value_size"), &group.value_size),
             context: group.context,
             routing: self.routing(&path, &group.routing),
-            profile: self.profile(&path, group.n, group.r, group.w, group.quorum),
+            profile: self.profile(&path, Own::of_group(group)),
             timeout: group.timeout.0,
             retries: u32::from(self.byte(&format!("{path}.retries"), group.retries)),
+            driver: driver(group),
             one_at_a_time: group.one_at_a_time,
         }
     }
@@ -104,6 +106,18 @@ impl Builder<'_> {
             from::Routing::RingAware(polling) => to::Routing::RingAware { poll: polling.poll },
             from::Routing::ClientDriven(polling) => to::Routing::ClientDriven { poll: polling.poll },
         }
+    }
+}
+
+fn driver(group: &from::ClientGroup) -> to::Driver {
+    use from::Routing::{ClientDriven, RingAware};
+    to::Driver {
+        stays_local: matches!(&group.routing, RingAware(ring) | ClientDriven(ring) if ring.among == from::Reach::Near),
+        reconnect: match &group.failures_known {
+            from::FailuresKnown::AtOnce => None,
+            from::FailuresKnown::ByEffects(driver) => Some(driver.reconnect),
+        },
+        retry: group.retry_rule.clone(),
     }
 }
 

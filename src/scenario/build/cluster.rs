@@ -3,35 +3,34 @@
 use super::Builder;
 use crate::protocol::config as to;
 use crate::ring;
+use crate::scenario::levels::{Own, Replicas};
 use crate::scenario::spec as from;
 use crate::version::Scheme;
 
 impl Builder<'_> {
     /// Profile 0: the cluster's own N, R and W.
     pub(super) fn set_cluster_profile(&mut self) {
-        let here = &self.spec.cluster.replication;
-        self.profile("cluster.replication", Some(here.n), Some(here.r), Some(here.w), Some(here.quorum));
+        self.profile("cluster.replication", Own::default());
     }
 
-    /// The profile of these fields, the cluster's where one is missing. Alike ones are one. `r` or `w` that
-    /// is the cluster's follows a smaller `n` down.
-    pub(super) fn profile(
-        &mut self,
-        path: &str,
-        n: Option<u32>,
-        r: Option<u32>,
-        w: Option<u32>,
-        quorum: Option<to::Quorum>,
-    ) -> to::ProfileId {
+    /// The copies in each region; empty if regions have none of their own.
+    pub(super) fn per_region(&self) -> Vec<u32> {
+        Replicas::of(self.spec, &self.world.regions).per_region
+    }
+
+    /// The profile of a group or a step. Equal ones are one.
+    pub(super) fn profile(&mut self, path: &str, own: Own) -> to::ProfileId {
         let cluster = &self.spec.cluster;
-        let replication = &cluster.replication;
-        let n = n.unwrap_or(replication.n);
+        let [r, w] = Replicas::of(self.spec, &self.world.regions).answers(own);
         let profile = to::Profile {
-            n: self.byte(&format!("{path}.n"), n),
-            r: self.byte(&format!("{path}.r"), r.unwrap_or_else(|| replication.r.min(n))),
-            w: self.byte(&format!("{path}.w"), w.unwrap_or_else(|| replication.w.min(n))),
-            quorum: quorum.unwrap_or(replication.quorum),
+            n: self.byte(&format!("{path}.n"), own.n.unwrap_or(cluster.replication.n)),
+            r: self.byte(&format!("{path}.r"), r.count),
+            w: self.byte(&format!("{path}.w"), w.count),
+            quorum: own.quorum.unwrap_or(cluster.replication.quorum),
             timeout: cluster.coordination.timeout.0,
+            put_timeout: cluster.coordination.timeout_of_puts(),
+            read_level: r.level,
+            write_level: w.level,
         };
         let number = self.profiles.iter().position(|known| *known == profile).unwrap_or_else(|| {
             self.profiles.push(profile);
@@ -53,6 +52,9 @@ impl Builder<'_> {
         to::Config {
             seed: self.seed,
             n: self.byte("cluster.replication.n", replication.n),
+            per_region: self.per_region(),
+            pending: replication.pending,
+            reads: cluster.reads,
             profiles: self.profiles.clone(),
             stand_in_acks: replication.stand_in_acks,
             own_ack: replication.own_ack,
@@ -62,6 +64,9 @@ impl Builder<'_> {
                 peer_timeout: cluster.coordination.peer_timeout.0,
                 conflicts: cluster.coordination.conflicts,
                 unavailable: cluster.coordination.unavailable,
+                suspects: cluster.coordination.suspects,
+                remote_writes: cluster.coordination.remote_writes,
+                crashed_peers: cluster.coordination.crashed_peers,
             },
             hints: cluster.hints.as_on().copied(),
             read_repair: cluster.read_repair.as_on().copied(),
@@ -83,6 +88,7 @@ impl Builder<'_> {
             fan_out: membership.fan_out,
             rounds: membership.rounds,
             seeds: self.seeds(),
+            replaced_nodes: membership.replaced_nodes,
         }
     }
 

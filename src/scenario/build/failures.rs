@@ -173,7 +173,8 @@ impl Timeline {
             return;
         }
         let disk = if failure.kind == FailureKind::Disk { DiskFate::Lost } else { DiskFate::Kept };
-        let crash = Action::Crash(Crash { nodes: Selector(vec![Select::Node(self.name(node))]), disk });
+        let crash =
+            Action::Crash(Crash { nodes: Selector(vec![Select::Node(self.name(node))]), disk, announced: false });
         if replaces && failure.kind == FailureKind::Disk {
             self.up_after[node] = None;
             // No step begins at the end itself.

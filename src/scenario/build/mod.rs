@@ -204,7 +204,7 @@ impl<'a> Builder<'a> {
 
     fn first_ring(&self) -> &(Layout, Ring) {
         self.first_ring.get_or_init(|| {
-            let layout = Layout::new(self.ring());
+            let layout = Layout::new(self.ring()).with_copies_per_region(&self.per_region());
             let ring = layout.initial_ring(&layout.config().initial_members);
             (layout, ring)
         })
@@ -216,7 +216,7 @@ impl<'a> Builder<'a> {
         for (number, step) in steps.iter().enumerate() {
             let times = step.repeat.map_or(1, |(_, times)| u64::from(times));
             let (nodes, lives, identities) = match &step.action {
-                Action::Fault(Fault::Crash { nodes, disk: DiskFate::Kept }) => (nodes, times, 0),
+                Action::Fault(Fault::Crash { nodes, disk: DiskFate::Kept, .. }) => (nodes, times, 0),
                 Action::Fault(Fault::Crash { nodes, .. }) => (nodes, times, times),
                 Action::Fault(Fault::Wipe { nodes, .. }) => (nodes, 0, times),
                 _ => continue,

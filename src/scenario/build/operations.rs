@@ -5,6 +5,7 @@ use crate::cluster::config::{ContextSource, Fates, ScriptedKind, ScriptedOp};
 use crate::kernel::ids::{OpId, SessionId};
 use crate::kernel::time::Span;
 use crate::network::Leg;
+use crate::scenario::levels::Own;
 use crate::scenario::spec as from;
 use crate::version::MergeRule;
 
@@ -33,7 +34,7 @@ impl Builder<'_> {
             kind,
             key: self.key(operation.key),
             via: operation.via.as_ref().map(|via| self.node_id(via)),
-            profile: self.profile(&here, *operation.n, *operation.r, *operation.w, *operation.quorum),
+            profile: self.profile(&here, Own::of_operation(&operation)),
             timeout: operation.timeout.map_or(Some(TIMEOUT), |timeout| timeout.0),
             fates: self.fates(&operation),
             draws: step.draws.as_ref().and_then(|draws| self.draws(&format!("{path}.draws"), draws)),

@@ -56,6 +56,7 @@ impl Builder<'_> {
                 None => to::Inspect::Node(self.node_id(inspect.node.as_ref().expect("a key or a node is inspected"))),
             }),
             from::Action::Restart(restart) => to::Action::Restart(self.nodes(&format!("{here}.nodes"), &restart.nodes)),
+            from::Action::Cleanup(cleanup) => to::Action::Cleanup(self.nodes(&format!("{here}.nodes"), &cleanup.nodes)),
             from::Action::Join(admin) => {
                 let node = self.node_id(&admin.node);
                 self.admin(Admin::Join(node), &admin.via, &[node])
@@ -80,7 +81,11 @@ impl Builder<'_> {
     fn fault(&mut self, here: &str, action: &from::Action) -> to::Fault {
         let path = format!("{here}.nodes");
         match action {
-            from::Action::Crash(crash) => to::Fault::Crash { nodes: self.nodes(&path, &crash.nodes), disk: crash.disk },
+            from::Action::Crash(crash) => to::Fault::Crash {
+                nodes: self.nodes(&path, &crash.nodes),
+                disk: crash.disk,
+                announced: crash.announced,
+            },
             from::Action::Wipe(wipe) => to::Fault::Wipe {
                 nodes: self.nodes(&path, &wipe.nodes),
                 what: match (&wipe.keys, wipe.fraction) {
@@ -96,7 +101,10 @@ impl Builder<'_> {
             from::Action::DiskError(error) => {
                 to::Fault::DiskError { nodes: self.nodes(&path, &error.nodes), on: error.on, chance: error.chance.0 }
             }
-            from::Action::Skew(skew) => to::Fault::Skew { nodes: self.nodes(&path, &skew.nodes), by: skew.by.0 },
+            from::Action::Skew(skew) => {
+                let (nodes, clients) = self.selected(&path, &skew.nodes);
+                to::Fault::Skew { nodes, clients, by: skew.by.0 }
+            }
             from::Action::Cut(cut) => to::Fault::Cut(vec![self.cut(here, &cut.between, &cut.from, &cut.to)]),
             from::Action::Link(link) => to::Fault::Link {
                 ends: self.cut(here, &link.between, &link.from, &link.to),

@@ -29,6 +29,15 @@ impl Builder<'_> {
 
     /// The same, and the groups of clients that are named.
     pub(super) fn nodes_and_clients(&mut self, path: &str, selector: &Selector) -> (Vec<NodeId>, Vec<GroupId>) {
+        let (nodes, groups) = self.selected(path, selector);
+        if nodes.is_empty() {
+            self.fail(path, "no node is selected");
+        }
+        (nodes, groups)
+    }
+
+    /// The same where clients alone will do.
+    pub(super) fn selected(&mut self, path: &str, selector: &Selector) -> (Vec<NodeId>, Vec<GroupId>) {
         let (mut nodes, mut groups) = (Vec::new(), Vec::new());
         for part in &selector.0 {
             for end in self.select(path, part, &BTreeSet::new()) {
@@ -38,9 +47,6 @@ impl Builder<'_> {
                     End::Node(_) | End::Group(_) => {}
                 }
             }
-        }
-        if nodes.is_empty() {
-            self.fail(path, "no node is selected");
         }
         (nodes, groups)
     }

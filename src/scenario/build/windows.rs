@@ -61,6 +61,8 @@ fn lasts(number: usize, step: &Step, last_restarts: &BTreeMap<NodeId, usize>) ->
             step.lasts.is_some() || all_back
         }
         Action::Fault(_) => step.lasts.is_some(),
-        Action::Operation(_) | Action::Inspect(_) | Action::Restart(_) | Action::Run { .. } => false,
+        Action::Operation(_) | Action::Inspect(_) | Action::Restart(_) | Action::Cleanup(_) | Action::Run { .. } => {
+            false
+        }
     }
 }

@@ -5,8 +5,9 @@ use crate::check::wording::counted;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::network::Leg;
-use crate::protocol::config::{Counting, Flush};
+use crate::protocol::config::{Counting, Flush, HintHolder};
 use crate::scenario::errors::suggestion;
+use crate::scenario::levels::{Own, Replicas};
 use crate::scenario::properties::{has_writes, weakest_quorum};
 use crate::scenario::spec::*;
 use crate::scenario::visit::{DistAt, distributions, outermost};
@@ -142,13 +143,21 @@ fn explicit_tokens(rules: &mut Rules<'_>, tokens: &Map<Vec<Token>>) {
 
 fn replication(rules: &mut Rules<'_>) {
     let spec = rules.spec;
-    let Replication { n, r, w, .. } = spec.cluster.replication;
-    quorum(rules, "cluster.replication", n, r, w);
+    let Replication { n, r, w, read_level, write_level, .. } = spec.cluster.replication;
+    let is_regional = spec.cluster.replication.per_region.is_some();
+    // Levels and the copies of regions have rules of their own.
+    let plain = |count: u32, level: Option<Level>| if level.is_some() { 1 } else { count };
+    if !is_regional || n > 0 {
+        quorum(rules, "cluster.replication", n, plain(r, read_level), plain(w, write_level));
+    }
     let holders = rules.world.holders();
-    if n as usize > holders {
+    if n as usize > holders && !is_regional {
         let members = rules.world.nodes.iter().filter(|node| node.member).count();
         let what = counted(holders as u64, if members == holders { "member" } else { "data-holding member" });
         rules.fail("cluster.replication.n", format!("{n} is more than the {what}"));
+    }
+    if Replicas::of(spec, &rules.world.regions).answers(Own::default()).iter().any(|answers| answers.level.is_some()) {
+        return;
     }
     if r > 0 && w > 0 && u64::from(r) + u64::from(w) <= u64::from(n) {
         rules.notice(
@@ -175,7 +184,7 @@ fn hints(rules: &mut Rules<'_>) {
     let cuts_off = |action: &Action| matches!(action, Action::Crash(_) | Action::Pause(_) | Action::Cut(_));
     let are_needed = (spec.chaos.is_some() || any_action(spec, cuts_off)) && has_writes(spec);
     let holders = rules.world.holders();
-    if cluster.hints.as_on().is_none() {
+    if cluster.hints.as_on().is_none_or(|hints| hints.holder == HintHolder::Coordinator) {
         return;
     }
     if !has_stand_ins && are_given {
@@ -241,6 +250,11 @@ fn mechanisms(rules: &mut Rules<'_>) {
         Detector::Phi { window, heartbeat_every, .. } => {
             rules.positive("cluster.detector.phi.window", *window);
             rules.lasting("cluster.detector.phi.heartbeat_every", *heartbeat_every);
+        }
+        Detector::Ping { every, timeout, failures } => {
+            rules.lasting("cluster.detector.ping.every", *every);
+            rules.lasting("cluster.detector.ping.timeout", *timeout);
+            rules.positive("cluster.detector.ping.failures", *failures);
         }
         Detector::Perfect => {}
     }

@@ -5,6 +5,7 @@
 
 mod cluster;
 mod failures;
+mod levels;
 mod limits;
 mod operations;
 mod references;
@@ -33,6 +34,7 @@ pub fn check(spec: &Spec, tree: &Node, cx: &mut Errors) {
     cluster::check(&mut rules);
     references::check(&mut rules);
     operations::check(&mut rules);
+    levels::check(&mut rules);
     timeline::check(&mut rules);
     failures::check(&mut rules);
     limits::check(&mut rules);
@@ -133,7 +135,7 @@ impl Rules<'_> {
             }
             Select::Rack(_) | Select::Region(_) => {}
             Select::Client(_) | Select::Clients if !clients_too => {
-                self.fail(path, format!("{part} selects clients (allowed only in cuts and links)"));
+                self.fail(path, format!("{part} selects clients (allowed only in cuts, links and skews)"));
             }
             Select::Client(name) => {
                 let known = || world.groups.iter().chain(&world.scripted).map(String::as_str);

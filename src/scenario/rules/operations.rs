@@ -4,6 +4,7 @@ use super::Rules;
 use super::cluster::{finite, quorum};
 use crate::check::wording::counted;
 use crate::kernel::time::Span;
+use crate::scenario::levels::{Own, Replicas};
 use crate::scenario::spec::*;
 
 /// More operations than a session can number.
@@ -27,7 +28,7 @@ fn client(rules: &mut Rules<'_>, group: &ClientGroup) {
     let path = format!("clients.{}", group.name);
     rules.positive(format!("{path}.count"), group.count);
     rules.positive(format!("{path}.operations"), group.operations.0.unwrap_or(u64::MAX));
-    own_quorum(rules, &path, group.n, group.r, group.w);
+    own_quorum(rules, &path, Own::of_group(group));
     let Mix { get, update, remove, put, delete, write_then_read } = group.mix;
     finite(rules, &format!("{path}.mix"), [get, update, remove, put, delete, write_then_read].into_iter());
     if !matches!(group.arrival, Arrival::Trace(_)) && get + update + remove + put + delete + write_then_read <= 0.0 {
@@ -59,17 +60,21 @@ fn client(rules: &mut Rules<'_>, group: &ClientGroup) {
 }
 
 /// A quorum of a group or an operation, where what it does not say is the cluster's.
-fn own_quorum(rules: &mut Rules<'_>, path: &str, n: Option<u32>, r: Option<u32>, w: Option<u32>) {
-    if n.is_none() && r.is_none() && w.is_none() {
+fn own_quorum(rules: &mut Rules<'_>, path: &str, own: Own) {
+    if own.n.is_none() && own.r == (None, None) && own.w == (None, None) {
         return;
     }
-    let longest = longest_list(rules, path, n);
+    let longest = longest_list(rules, path, own.n);
     let base = &rules.spec.cluster.replication;
-    let (r, w) = (r.unwrap_or(base.r.min(longest)), w.unwrap_or(base.w.min(longest)));
+    let answers = Replicas::of(rules.spec, &rules.world.regions).answers(own);
+    // Levels have rules of their own.
+    let [r, w] = [(own.r, answers[0]), (own.w, answers[1])]
+        .map(|((count, _), answers)| count.unwrap_or(answers.count.clamp(1, longest.max(1))));
     let before = rules.cx.problems().len();
     quorum(rules, path, longest, r, w);
     let meets = |n: u32, r: u32, w: u32| u64::from(r) + u64::from(w) > u64::from(n);
-    if rules.cx.problems().len() == before && !meets(longest, r, w) && meets(base.n, base.r, base.w) {
+    let are_counts = answers.iter().all(|answers| answers.level.is_none());
+    if rules.cx.problems().len() == before && are_counts && !meets(longest, r, w) && meets(base.n, base.r, base.w) {
         rules.notice(path, format!("partial quorum (r {r} + w {w} ≤ n {longest}): reads may be stale"));
     }
 }

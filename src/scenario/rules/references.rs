@@ -86,7 +86,8 @@ fn step(rules: &mut Rules<'_>, number: usize) {
         | Action::Pause(NodesOnly { nodes })
         | Action::Slow(Slow { nodes, .. })
         | Action::DiskError(DiskError { nodes, .. })
-        | Action::Skew(Skew { nodes, .. }) => rules.selector(&format!("{here}.nodes"), nodes, false),
+        | Action::Cleanup(NodesOnly { nodes }) => rules.selector(&format!("{here}.nodes"), nodes, false),
+        Action::Skew(Skew { nodes, .. }) => rules.selector(&format!("{here}.nodes"), nodes, true),
         Action::Cut(Cut { between, from, to }) | Action::Link(LinkFault { between, from, to, .. }) => {
             between.iter().for_each(|between| groups(rules, &here, between, matches!(action, Action::Cut(_))));
             from.iter().for_each(|end| rules.selector(&format!("{here}.from"), end, true));

@@ -210,7 +210,14 @@ fn membership(rules: &mut Rules<'_>, path: &str, name: &str, member: bool, numbe
 }
 
 fn enough_left(rules: &mut Rules<'_>, path: &str, leaves: &[usize], lives: &[Life]) {
-    let left = lives.iter().zip(&rules.world.nodes).filter(|(life, node)| life.member && node.capacity > 0.0).count();
+    let left = || lives.iter().zip(&rules.world.nodes).filter(|(life, node)| life.member && node.capacity > 0.0);
+    if let Some(copies) = &rules.spec.cluster.replication.per_region {
+        if left().all(|(_, node)| copies.of(std::slice::from_ref(&node.region)) == [0]) {
+            rules.fail(path, "this would leave no member in a region that has copies");
+        }
+        return;
+    }
+    let left = left().count();
     let n = rules.spec.cluster.replication.n;
     // A cluster that never had enough members is told so already.
     if left >= n as usize || rules.world.holders() < n as usize {

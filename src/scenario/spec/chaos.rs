@@ -79,6 +79,8 @@ object! {
         among: Selector = "all",
         /// Weights of what a crash does to the disk.
         disk: DiskWeights = {"kept": 1},
+        /// The share of crashes that are clean shutdowns, which the process announces.
+        announced: Fraction = 0,
     }
 }
 

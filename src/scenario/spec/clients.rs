@@ -13,6 +13,8 @@ use super::super::names::{Name, Select, Selector, parse_select};
 use super::super::numbers::Fraction;
 use super::super::scalars::{Rate, SignedSpan, Size};
 use super::distribution::DistSpec;
+use super::driver::{FailuresKnown, Reach, RetryRule, WrittenRetries};
+use super::levels::{Level, WrittenAnswers};
 use crate::kernel::time::Span;
 use crate::protocol::config::Quorum;
 use crate::version::MergeRule;
@@ -57,15 +59,17 @@ object! {
         /// How far down the preference list this group's operations go. Default: the cluster's.
         n: Option<u32>,
         /// Responses that a read waits for. Default: the cluster's.
-        r: Option<u32>,
+        r: Option<u32> as WrittenAnswers<Option<u32>> and read_level: Option<Level>,
         /// Acknowledgements that a write waits for. Default: the cluster's.
-        w: Option<u32>,
+        w: Option<u32> as WrittenAnswers<Option<u32>> and write_level: Option<Level>,
         /// Whether the quorum is sloppy or strict. Default: the cluster's.
         quorum: Option<Quorum>,
         /// Time until the client gives up.
         timeout: OrNever = "2s",
-        /// Further attempts after a failure; a retried write is a new write.
-        retries: u32 = 0,
+        /// Further attempts after a failure; a retried write is a new write. An object also says which failures, and where.
+        retries: u32 as WrittenRetries and retry_rule: RetryRule = 0,
+        /// How the clients learn that a node is down.
+        failures_known: FailuresKnown = "at_once",
         /// A perfect lock: the group runs one operation at a time.
         one_at_a_time: bool = false,
     }
@@ -392,6 +396,8 @@ object! {
     pub struct Polling {
         /// How often the client fetches the ring.
         poll: Span = "10s",
+        /// With `"near"` it contacts replicas of its own region, then other nodes there, and never another region.
+        among: Reach = "all",
     }
 }
 

@@ -6,9 +6,11 @@ use super::super::errors::Errors;
 use super::super::json::{Node, Value};
 use super::super::names::Name;
 use super::super::scalars::{Position, Token};
+use super::levels::{Level, PerRegion, WrittenAnswers, WrittenCopies};
 use super::mechanisms::*;
+use super::reads::Reads;
 use crate::kernel::time::Span;
-use crate::protocol::config::{Counting, Quorum, StampClock};
+use crate::protocol::config::{Counting, Pending, Quorum, StampClock};
 use crate::ring::{Assignment, Boundary, HashKind, Spread};
 use crate::scenario::containers::Mechanism;
 use crate::version::NextCounter;
@@ -31,6 +33,8 @@ object! {
         placement: Placement = {},
         /// N, R, W and the kind of quorum.
         replication: Replication = {},
+        /// Which replicas a read asks, and for what.
+        reads: Reads = {},
         /// How versions of a key are ordered.
         versioning: Versioning = "vector_clock",
         /// Which node coordinates, and its timeouts.
@@ -208,12 +212,12 @@ object! {
 object! {
     /// The number of replicas, and how many responses reads and writes wait for.
     pub struct Replication {
-        /// Replicas of a key (the replication factor).
-        n: u32 = 3,
-        /// Responses that a read waits for.
-        r: u32 = 2,
-        /// Acknowledgements that a write waits for.
-        w: u32 = 2,
+        /// Replicas of a key (the replication factor): in all, or `{"per_region": 3}`.
+        n: u32 as WrittenCopies and per_region: Option<PerRegion> = 3,
+        /// Responses that a read waits for: a count, or a level such as `"local_quorum"`.
+        r: u32 as WrittenAnswers<u32> and read_level: Option<Level> = 2,
+        /// Acknowledgements that a write waits for: a count, or a level.
+        w: u32 as WrittenAnswers<u32> and write_level: Option<Level> = 2,
         /// Whether stand-ins (fallback nodes) take the place of unreachable replicas.
         quorum: Quorum = "sloppy",
         /// Whether the acknowledgement of a stand-in (fallback node) counts towards W. With `"ignore"` it stores a hint
@@ -221,6 +225,8 @@ object! {
         stand_in_acks: Counting = "count",
         /// Whether the coordinator's own copy counts.
         own_ack: Counting = "count",
+        /// Whether each node that is receiving a key's range (a pending replica) raises W by one and counts towards it.
+        pending: Pending = "ignore",
     }
 }
 

@@ -68,7 +68,7 @@ impl Failures {
 
     /// One action of each kind that the failures may become. They name no nodes.
     pub fn actions(&self) -> impl Iterator<Item = Action> {
-        let crash = |disk| Action::Crash(Crash { nodes: Selector(Vec::new()), disk });
+        let crash = |disk| Action::Crash(Crash { nodes: Selector(Vec::new()), disk, announced: false });
         let replace = || Action::Replace(Replace { node: Name(String::new()), with: Name(String::new()), via: None });
         let disk = self.disk.as_ref().map(|_| crash(DiskFate::Lost));
         let machine = self.machine.as_ref().map(|_| crash(DiskFate::Kept));

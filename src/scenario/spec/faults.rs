@@ -21,6 +21,8 @@ object! {
         nodes: Selector,
         /// Whether the disk keeps everything, loses what was not flushed, or loses everything.
         disk: DiskFate = "kept",
+        /// Whether the processes shut down cleanly: they write out their buffers and tell their peers.
+        announced: bool = false,
     }
 }
 
@@ -72,7 +74,7 @@ object! {
 object! {
     /// Clocks are offset.
     pub struct Skew {
-        /// The nodes.
+        /// The nodes, or clients such as `client:ann`.
         nodes: Selector,
         /// The offset; may be negative.
         by: SignedSpan,

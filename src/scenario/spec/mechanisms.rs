@@ -3,7 +3,7 @@
 use super::super::containers::{Mechanism, OrForever, OrNever, OrUnlimited};
 use super::super::decode::{Decode, Definitions, choice, object, words};
 use super::super::errors::Errors;
-use super::super::json::Node;
+use super::super::json::{Node, Value};
 use super::super::names::Name;
 use super::super::numbers::Fraction;
 use super::super::scalars::{Size, Throttle};
@@ -13,7 +13,8 @@ pub use crate::protocol::config::{
     AntiEntropy, Background, Buffer, Deletes, Detector, Hints, ReadRepair, RecoveredNode, Transfer,
 };
 use crate::protocol::config::{
-    Conflicts, Deliver, Flush, GossipMode, Pairs, RepairMode, Rounds, StandIns, Unavailable, WriteCoordinator,
+    Conflicts, CrashedPeers, Deliver, Flush, GossipMode, HintHolder, Joins, KeptFrom, Leftovers, Pairs, RemoteWrites,
+    RepairMode, ReplacedNodes, Rounds, StandIns, Suspects, Unavailable, WriteCoordinator,
 };
 
 object! {
@@ -22,8 +23,8 @@ object! {
         /// Who coordinates a write: any owner; the first healthy node of the preference list; the node that answered the
         /// preceding read first; or the contacted node, even outside the list.
         write_coordinator: WriteCoordinator = "any_of_list",
-        /// Time until the request fails.
-        timeout: OrNever = "1s",
+        /// Time until the request fails; `{"get": "5s", "put": "2s"}` has one for each.
+        timeout: OrNever as WrittenTimeouts and put_timeout: Option<OrNever> = "1s",
         /// Time until the next node of the preference list is tried.
         peer_timeout: OrNever = "100ms",
         /// Whether a write that conflicts with the stored versions is kept or refused.
@@ -31,22 +32,103 @@ object! {
         /// What happens if too few nodes seem to be up for R or W: `"at_once"` refuses the operation immediately, `"tried"`
         /// asks the suspected nodes anyway.
         unavailable: Unavailable = "tried",
+        /// Whether requests go to suspected replicas that have no stand-in, or skip them while the others suffice.
+        suspects: Suspects = "asked",
+        /// Whether a write goes to each replica in another region, or to one of them, which forwards it.
+        remote_writes: RemoteWrites = "direct",
+        /// Whether a crashed peer is silent, or refuses a request after one round trip and is suspected for it. A paused or
+        /// cut-off peer is always silent.
+        crashed_peers: CrashedPeers = "silent",
+    }
+}
+
+impl Coordination {
+    /// The timeout of writes; `timeout` is that of reads.
+    pub fn timeout_of_puts(&self) -> Option<Span> {
+        self.put_timeout.unwrap_or(self.timeout).0
+    }
+
+    /// The longer of the two timeouts; `None` if one is never.
+    pub fn longest_timeout(&self) -> Option<Span> {
+        Some(self.timeout.0?.max(self.timeout_of_puts()?))
+    }
+}
+
+object! {
+    /// Separate timeouts for reads and writes.
+    pub struct Timeouts {
+        /// Time until a read fails.
+        get: OrNever = "1s",
+        /// Time until a write fails.
+        put: OrNever = "1s",
+    }
+}
+
+/// The timeout of requests as a file has it, and that of writes if it has one of its own.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct WrittenTimeouts(pub OrNever, pub Option<OrNever>);
+
+impl Decode for WrittenTimeouts {
+    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+        match node.value {
+            Value::Map(_) => Timeouts::decode(node, cx).map(|both| WrittenTimeouts(both.get, Some(both.put))),
+            _ => OrNever::decode(node, cx).map(|timeout| WrittenTimeouts(timeout, None)),
+        }
+    }
+    fn encode(&self) -> serde_json::Value {
+        self.1.map_or_else(|| self.0.encode(), |put| Timeouts { get: self.0, put }.encode())
+    }
+    fn schema(defs: &mut Definitions) -> serde_json::Value {
+        serde_json::json!({ "oneOf": [OrNever::schema(defs), Timeouts::schema(defs)] })
+    }
+}
+
+object! {
+    /// A throttle that the nodes share, as Cassandra's `hinted_handoff_throttle`.
+    pub struct SharedThrottle {
+        /// What one owner receives at most: each other node sends to it at this rate divided by their number.
+        shared: Option<f64> as Throttle,
+    }
+}
+
+/// The throttle of hints as a file has it, and whether it is shared.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct HintThrottle(pub Option<f64>, pub bool);
+
+impl Decode for HintThrottle {
+    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+        match node.value {
+            Value::Map(_) => SharedThrottle::decode(node, cx).map(|throttle| HintThrottle(throttle.shared, true)),
+            _ => Throttle::decode(node, cx).map(|throttle| HintThrottle(throttle.0, false)),
+        }
+    }
+    fn encode(&self) -> serde_json::Value {
+        if self.1 { SharedThrottle { shared: self.0 }.encode() } else { Throttle(self.0).encode() }
+    }
+    fn schema(defs: &mut Definitions) -> serde_json::Value {
+        serde_json::json!({ "oneOf": [Throttle::schema(defs), SharedThrottle::schema(defs)] })
     }
 }
 
 object! {
     /// Hinted handoff.
     spells Hints {
-        /// How often a stand-in (fallback node) looks for hints to deliver.
+        /// Who keeps a hint: a stand-in (fallback node), or the coordinator, which needs a strict quorum and answers no
+        /// read with it.
+        holder: HintHolder = "stand_in",
+        /// No hint is made for an owner that has been suspected for longer than this, or whose oldest hint is older.
+        window: Option<Span> as OrUnlimited<Span> = "unlimited",
+        /// How often a node looks for hints to deliver.
         scan_every: Option<Span> as OrNever = "10s",
-        /// When hints are delivered: at each scan, or also as soon as the owner is seen again.
+        /// When hints are delivered: at each scan; also as soon as the owner is seen again; or at the second scan
+        /// that finds the owner up, as in Cassandra.
         deliver: Deliver = "scan",
         /// A hint expires after this time.
         ttl: Option<Span> as OrNever = "never",
         /// The most hints that a node holds.
         max_per_node: Option<u64> as OrUnlimited<u64> = "unlimited",
-        /// How fast hints are sent.
-        throttle: Option<f64> as Throttle = "unlimited",
+        /// How fast a node sends hints; with `{"shared": …}` how fast an owner receives them from all nodes.
+        throttle: Option<f64> as HintThrottle and throttle_is_shared: bool = "unlimited",
         /// Whether a restarted node serves reads immediately or waits for its hints.
         recovered_node: RecoveredNode = "serves",
         /// The longest that a restarted node waits for its hints.
@@ -95,6 +177,8 @@ object! {
         rounds: Rounds = "spread",
         /// Seed nodes, which every node knows. Default: the first node.
         seeds: Option<Vec<Name>>,
+        /// Whether members take the messages of a node that has been replaced, or drop them.
+        replaced_nodes: ReplacedNodes = "admitted",
     }
 }
 
@@ -116,6 +200,17 @@ choice! {
             window: u32 = 1000,
             /// The time between heartbeats.
             heartbeat_every: Span = "1s",
+            /// Longer intervals between heartbeats are left out of their mean.
+            longest_interval: Option<Span> as OrUnlimited<Span> = "unlimited",
+        },
+        /// Each node pings all others, and suspects one that leaves pings unanswered.
+        ping => Ping {
+            /// The time between pings.
+            every: Span = "2s",
+            /// How long a ping waits for its response.
+            timeout: Span = "2s",
+            /// Consecutive unanswered pings that cause suspicion.
+            failures: u32 = 10,
         },
         /// Like `local`, and suspicion is gossiped.
         gossiped => Gossiped {
@@ -138,6 +233,10 @@ object! {
         batch: u64 as Size = "1MB",
         /// How fast ranges are sent.
         throttle: Option<f64> as Throttle = "unlimited",
+        /// Whether a node that joins becomes an owner when it has received its ranges, or immediately and empty.
+        joins: Joins = "with_data",
+        /// Whether a node deletes keys that it no longer owns once their owners have them, or keeps them until a `cleanup`.
+        leftovers: Leftovers = "handed_over",
     }
 }
 
@@ -232,8 +331,10 @@ choice! {
     spells Deletes {
         /// A delete leaves a tombstone.
         tombstone => Tombstone {
-            /// How long after the delete the tombstone is kept.
+            /// How long the tombstone is kept.
             keep: Option<Span> as OrForever = "forever",
+            /// When that time begins: at the delete, or when a read has found the tombstone at all owners, as in Riak.
+            from: KeptFrom = "delete",
         },
         /// A delete leaves nothing.
         remove => Remove {},
@@ -244,7 +345,15 @@ words! {
     Unavailable { Tried = "tried", AtOnce = "at_once" }
     Conflicts { Kept = "kept", Refused = "refused" }
     RecoveredNode { Serves = "serves", Waits = "waits" }
-    Deliver { Scan = "scan", Recovery = "recovery" }
+    Deliver { Scan = "scan", Recovery = "recovery", SecondScan = "second_scan" }
+    HintHolder { StandIn = "stand_in", Coordinator = "coordinator" }
+    Suspects { Asked = "asked", Skipped = "skipped" }
+    RemoteWrites { Direct = "direct", Relayed = "relayed" }
+    CrashedPeers { Silent = "silent", Refuse = "refuse" }
+    ReplacedNodes { Admitted = "admitted", Banned = "banned" }
+    Joins { WithData = "with_data", Empty = "empty" }
+    Leftovers { HandedOver = "handed_over", Kept = "kept" }
+    KeptFrom { Delete = "delete", AllHaveIt = "all_have_it" }
     StandIns { Repaired = "repaired", PassedOver = "passed_over" }
     RepairMode { Async = "async", Blocking = "blocking" }
     Pairs { Random = "random", InTurn = "in_turn" }

@@ -7,24 +7,30 @@ pub mod chaos;
 pub mod clients;
 pub mod cluster;
 pub mod distribution;
+pub mod driver;
 pub mod expect;
 pub mod failures;
 pub mod faults;
+pub mod levels;
 pub mod mechanisms;
 pub mod network;
 pub mod outcome;
+pub mod reads;
 pub mod script;
 
 pub use chaos::*;
 pub use clients::*;
 pub use cluster::*;
 pub use distribution::*;
+pub use driver::*;
 pub use expect::*;
 pub use failures::*;
 pub use faults::*;
+pub use levels::*;
 pub use mechanisms::*;
 pub use network::*;
 pub use outcome::*;
+pub use reads::*;
 pub use script::*;
 
 pub use super::containers::{Map, Mechanism, OneOrMany, OrForever, OrNever, OrUnlimited};
@@ -34,6 +40,7 @@ use super::json::{Node, Value};
 pub use super::names::{Name, Select, Selector};
 pub use super::numbers::{Fraction, Seed, Seeds};
 pub use super::scalars::{Position, Rate, SignedSpan, Size, Throughput, Token};
+pub use super::stores::Store;
 use crate::kernel::time::Span;
 
 object! {
@@ -59,6 +66,8 @@ object! {
         duration: Option<Span>,
         /// A cool-down without new operations; convergence is checked at its end.
         settle: Span = "0s",
+        /// Takes the defaults of a real store for `cluster` and `clients`. What the file says overrides them.
+        store: Option<Store>,
         /// The nodes and protocol.
         cluster: Cluster,
         /// Network delays and losses.
@@ -82,6 +91,7 @@ object! {
         /// Seeds, and fields that take several values.
         sweep: Sweep = {},
     }
+    finish super::levels::with_counts;
 }
 
 /// The version of the format: always 1.

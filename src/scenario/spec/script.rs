@@ -10,6 +10,7 @@ use super::super::names::{Name, parse_name};
 use super::cluster::ItemValue;
 use super::distribution::DistSpec;
 use super::faults::*;
+use super::levels::{Level, WrittenAnswers};
 use super::outcome::{StepExpect, check_expect};
 use crate::kernel::time::Span;
 use crate::network::Leg;
@@ -130,6 +131,8 @@ actions! {
     replace => Replace(Replace), Command;
     /// Runs one round of a background task now.
     run => Run(RunTask), Other;
+    /// Nodes delete the keys that they hold and do not own, whether the owners have them or not.
+    cleanup => Cleanup(NodesOnly), Other;
 }
 
 impl Step {
@@ -162,6 +165,10 @@ pub struct Operation<'a> {
     pub r: &'a Option<u32>,
     /// Acks it waits for.
     pub w: &'a Option<u32>,
+    /// The level of its read, in the place of `r`.
+    pub read_level: Option<Level>,
+    /// The level of its write, in the place of `w`.
+    pub write_level: Option<Level>,
     /// Whether stand-ins take part.
     pub quorum: &'a Option<Quorum>,
     /// Until the client gives up.
@@ -178,16 +185,19 @@ impl Action {
     /// The operation, if a client does it.
     pub fn operation(&self) -> Option<Operation<'_>> {
         Some(match self {
-            Action::Get(Get { key, via, r, n, quorum, timeout, reaches, legs }) => {
-                Operation { key, via, n, r, w: &None, quorum, timeout, reaches, legs, context: None }
+            Action::Get(Get { key, via, r, read_level, n, quorum, timeout, reaches, legs }) => {
+                let (w, read_level, write_level) = (&None, *read_level, None);
+                Operation { key, via, n, r, w, read_level, write_level, quorum, timeout, reaches, legs, context: None }
             }
-            Action::Put(Put { key, via, w, n, quorum, timeout, reaches, legs, context, .. })
-            | Action::Delete(Delete { key, via, w, n, quorum, timeout, reaches, legs, context }) => {
-                Operation { key, via, n, r: &None, w, quorum, timeout, reaches, legs, context: Some(context) }
+            Action::Put(Put { key, via, w, write_level, n, quorum, timeout, reaches, legs, context, .. })
+            | Action::Delete(Delete { key, via, w, write_level, n, quorum, timeout, reaches, legs, context }) => {
+                let (r, read_level, write_level, context) = (&None, None, *write_level, Some(context));
+                Operation { key, via, n, r, w, read_level, write_level, quorum, timeout, reaches, legs, context }
             }
-            Action::Update(Update { key, via, r, w, timeout, .. }) => {
-                let (reaches, legs) = (&None, &None);
-                Operation { key, via, n: &None, r, w, quorum: &None, timeout, reaches, legs, context: None }
+            Action::Update(Update { key, via, r, w, read_level, write_level, timeout, .. }) => {
+                let (n, quorum, reaches, legs) = (&None, &None, &None, &None);
+                let (read_level, write_level) = (*read_level, *write_level);
+                Operation { key, via, n, r, w, read_level, write_level, quorum, timeout, reaches, legs, context: None }
             }
             _ => return None,
         })
@@ -266,7 +276,7 @@ object! {
         /// The node that the client contacts. Default: picked by a load balancer.
         via: Option<Name>,
         /// Responses that the read waits for. Default: the cluster's.
-        r: Option<u32>,
+        r: Option<u32> as WrittenAnswers<Option<u32>> and read_level: Option<Level>,
         /// How far down the preference list the operation goes. Default: the cluster's.
         n: Option<u32>,
         /// Whether the quorum is sloppy or strict. Default: the cluster's.
@@ -291,7 +301,7 @@ object! {
         /// The node that the client contacts. Default: picked by a load balancer.
         via: Option<Name>,
         /// Acknowledgements that the write waits for. Default: the cluster's.
-        w: Option<u32>,
+        w: Option<u32> as WrittenAnswers<Option<u32>> and write_level: Option<Level>,
         /// How far down the preference list the operation goes. Default: the cluster's.
         n: Option<u32>,
         /// Whether the quorum is sloppy or strict. Default: the cluster's.
@@ -316,7 +326,7 @@ object! {
         /// The node that the client contacts. Default: picked by a load balancer.
         via: Option<Name>,
         /// Acknowledgements that the write waits for. Default: the cluster's.
-        w: Option<u32>,
+        w: Option<u32> as WrittenAnswers<Option<u32>> and write_level: Option<Level>,
         /// How far down the preference list the operation goes. Default: the cluster's.
         n: Option<u32>,
         /// Whether the quorum is sloppy or strict. Default: the cluster's.
@@ -357,9 +367,9 @@ object! {
         /// The node that the client contacts. Default: picked by a load balancer.
         via: Option<Name>,
         /// Responses that the read waits for. Default: the cluster's.
-        r: Option<u32>,
+        r: Option<u32> as WrittenAnswers<Option<u32>> and read_level: Option<Level>,
         /// Acknowledgements that the write waits for. Default: the cluster's.
-        w: Option<u32>,
+        w: Option<u32> as WrittenAnswers<Option<u32>> and write_level: Option<Level>,
         /// Time until the client gives up.
         timeout: Option<OrNever>,
     }

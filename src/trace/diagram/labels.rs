@@ -52,6 +52,11 @@ pub fn message(recording: &Recording, names: Names<'_>, message: &Message, keys:
         leg if message.carries.is_empty() => leg.name().replace('_', " "),
         leg => format!("{} {}", leg.name().replace('_', " "), carries()),
     };
+    let text = match message.role {
+        Some(role) if role.stands_alone() => role.words().into(),
+        Some(role) => format!("{text}, {}", role.words()),
+        None => text,
+    };
     let again = if message.attempt > 0 && message.leg == Leg::ClientRequest { ", retry" } else { "" };
     let owner = match message.hint_for {
         Some(owner) if message.leg != Leg::Hint => format!(", for {}", names.node(owner)),

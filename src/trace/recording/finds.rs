@@ -9,7 +9,6 @@ use crate::cluster::config::RunConfig;
 use crate::kernel::map::Map;
 use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
-use crate::protocol::config::Deletes;
 use crate::protocol::operation::Outcome;
 use crate::staleness::{MISSED_SHOWN, ReadVerdict};
 use crate::version::Siblings;
@@ -63,7 +62,7 @@ impl Recording {
         follows: &BTreeMap<u32, SmallVec<[u32; 1]>>,
     ) {
         self.find_missed(stale);
-        self.find_lost(config.node.deletes != (Deletes::Tombstone { keep: None }), follows);
+        self.find_lost(config.node.deletes.are_forgotten(), follows);
         let stale = stale.iter().map(|(operation, _)| (FindKind::StaleRead, *operation));
         let failed =
             (0..).zip(&self.operations).filter(|(_, of)| !of.part && of.outcome.is_some_and(|of| of != Outcome::Ok));

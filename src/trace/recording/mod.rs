@@ -133,8 +133,47 @@ pub struct Message {
     pub listing: Option<Box<Listing>>,
     /// The owner, if it asks a stand-in to keep a hint or hands one over.
     pub hint_for: Option<NodeId>,
+    /// What its leg does not say.
+    pub role: Option<Role>,
     /// Index of the message that made its sender send it; `None` for timers, scripts and clients' own wishes.
     pub cause: Option<u32>,
+}
+
+/// A message that is not the usual one of its leg.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Role {
+    /// It asks for the hash of the versions, or has that of those which it carries.
+    Digest,
+    SecondRound,
+    /// A write that its receiver forwards within its region.
+    Relay,
+    /// A crashed process refuses a request.
+    Refusal,
+    /// All owners have a tombstone.
+    Reap,
+    Shutdown,
+}
+
+impl Role {
+    pub const ALL: [Role; 6] =
+        [Role::Digest, Role::SecondRound, Role::Relay, Role::Refusal, Role::Reap, Role::Shutdown];
+
+    /// What a label says of it.
+    pub const fn words(self) -> &'static str {
+        match self {
+            Role::Digest => "digest",
+            Role::SecondRound => "second round",
+            Role::Relay => "to relay",
+            Role::Refusal => "connection refused",
+            Role::Reap => "remove the tombstone",
+            Role::Shutdown => "shutting down",
+        }
+    }
+
+    /// Whether the words say all, and are not added to those of the leg.
+    pub const fn stands_alone(self) -> bool {
+        matches!(self, Role::Refusal | Role::Reap | Role::Shutdown)
+    }
 }
 
 impl Message {

@@ -6,8 +6,8 @@ use std::rc::Rc;
 use smallvec::SmallVec;
 
 use super::{
-    Batch, Hint, HintEnd, Listing, Made, Message, MessageEnd, Operation, PreferenceList, Purpose, Recording, Stored,
-    Stretch, What,
+    Batch, Hint, HintEnd, Listing, Made, Message, MessageEnd, Operation, PreferenceList, Purpose, Recording, Role,
+    Stored, Stretch, What,
 };
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspector;
@@ -17,7 +17,7 @@ use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{Leg, MessageFate};
 use crate::node::anti_entropy::ExchangeMessage;
-use crate::node::message::Message as Sent;
+use crate::node::message::{Message as Sent, ReadPart};
 use crate::node::transfer::{LeftoverMessage, TransferMessage};
 use crate::protocol::note::{AppliedBy, Note};
 use crate::ring::Placement;
@@ -357,7 +357,7 @@ impl<'a> Recorder<'a> {
     fn on_note(&mut self, at: At, note: &Note, nodes: Inspector<'_>) {
         match note {
             Note::Applied { key, by, .. } => self.look(at, *key, Some(*by), nodes),
-            Note::Removed { key } | Note::Reaped { key } => self.look(at, *key, None, nodes),
+            Note::Removed { key } | Note::CleanedUp { key } | Note::Reaped { key } => self.look(at, *key, None, nodes),
             Note::HintStored { key, .. } => self.look_for_hints(at, Some(*key), HintEnd::Replaced, nodes),
             Note::HintDelivered { key, .. } => self.look_for_hints(at, Some(*key), HintEnd::Delivered, nodes),
             Note::HintDropped { key, expired: true, .. } => {
@@ -410,6 +410,7 @@ impl<'a> Recorder<'a> {
             further,
             listing: purpose(message).map(|purpose| Box::new(Listing { purpose, keys: keys.to_vec() })),
             hint_for: self.hint_for(header, message),
+            role: role(message),
             cause: self.cause(header, cause),
         };
         match fate {
@@ -428,6 +429,7 @@ impl<'a> Recorder<'a> {
             Sent::Write { owner, .. } | Sent::Repair { owner, .. } => {
                 owner.filter(|&owner| header.to.as_node() != Some(owner))
             }
+            Sent::Relay(relay) => relay.copies.iter().find(|copy| header.to.as_node() == Some(copy.node))?.owner,
             Sent::Hints { .. } | Sent::HintsOffer { .. } => self.hints_of.take(),
             _ => None,
         }
@@ -497,6 +499,21 @@ fn purpose(message: &Sent) -> Option<Purpose> {
     }
 }
 
+fn role(message: &Sent) -> Option<Role> {
+    match message {
+        Sent::Read { part, .. } | Sent::ReadReply { part, .. } => match part {
+            ReadPart::Data => None,
+            ReadPart::Digest => Some(Role::Digest),
+            ReadPart::DataAgain => Some(Role::SecondRound),
+        },
+        Sent::Relay(relay) if relay.copies.len() > 1 => Some(Role::Relay),
+        Sent::Refused(_) => Some(Role::Refusal),
+        Sent::Reap { .. } => Some(Role::Reap),
+        Sent::ShuttingDown { .. } => Some(Role::Shutdown),
+        _ => None,
+    }
+}
+
 /// The versions of a key that a message carries, and those of the other keys of a batch.
 fn contents(message: &Sent, key: Option<KeyId>) -> (Siblings, Option<Batch>) {
     let batch = |items: &[(KeyId, Siblings)]| {
@@ -510,6 +527,7 @@ fn contents(message: &Sent, key: Option<KeyId>) -> (Siblings, Option<Batch>) {
         | Sent::Write { version, .. }
         | Sent::Repair { version, .. }
         | Sent::RepairAck { version, .. } => one(version),
+        Sent::Relay(relay) => one(&relay.version),
         Sent::Hints { hints, .. } | Sent::HintsOffer { hints, .. } => {
             // Siblings of one key are hints of their own.
             let (own, further): (Vec<_>, Vec<_>) = hints.iter().partition(|(of, _)| Some(*of) == key);

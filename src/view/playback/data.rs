@@ -19,7 +19,9 @@ use crate::protocol::config::StampClock;
 use crate::protocol::note::AppliedBy;
 use crate::protocol::operation::Outcome;
 use crate::trace::names::Names;
-use crate::trace::recording::{FindKind, Hint, HintEnd, Made, Message, MessageEnd, Operation, Recording, Stored, What};
+use crate::trace::recording::{
+    FindKind, Hint, HintEnd, Made, Message, MessageEnd, Operation, Recording, Role, Stored, What,
+};
 use crate::version::{Scheme, Version, WriteId};
 
 /// Runs with more messages than this have whole microseconds, which halves what their times take.
@@ -113,6 +115,7 @@ impl<'a> Numbers<'a> {
             "tick_ns": self.tick, "end": self.at(self.recording.end), "scheme": scheme,
             "total": self.recording.messages.len(), "left_out": kept.left_out, "lanes": self.lanes.described(),
             "legs": Leg::ALL.map(|leg| json!([leg.name().replace('_', " "), class(leg)])),
+            "roles": Role::ALL.map(|role| json!([role.words(), role.stands_alone()])),
             "actors": self.actors.keys().map(|actor| self.names.actor(*actor)).collect::<Vec<_>>(),
             "keys": texts(self.keys.keys().map(|key| self.names.key(*key))),
             "steps": (0..self.config.steps.len() as u32).map(|step| self.names.step(step)).collect::<Vec<_>>(),
@@ -161,6 +164,10 @@ impl<'a> Numbers<'a> {
             ("owner", Plain),
         ];
         let mut json = table(columns, rows);
+        if all().any(|(_, message)| message.role.is_some()) {
+            let role = |(_, message): (usize, &Message)| [message.role.map_or(0, |role| role as i64 + 1)];
+            json["role"] = table([("role", Plain)], all().map(role))["role"].take();
+        }
         json["carries"] = lists(Signed, all().map(|(_, message)| self.carried(message)));
         json["cause"] =
             table([("cause", Plain)], all().map(|(at, message)| [self.cause(kept, at, message)]))["cause"].take();

@@ -79,10 +79,20 @@ class Words {
     return this.run.messages.fate[message] >= LOST;
   }
 
+  /** The words for a message on its leg, and what its role adds to them or says in their place. */
+  withRole(message, usual) {
+    const { role } = this.run.messages;
+    const [words, standsAlone] = (role && this.run.roles[role[message] - 1]) || [];
+    return !words ? usual : standsAlone ? words : `${usual}, ${words}`;
+  }
+
   /** A message in a few letters, beside its arrow. */
   brief(message) {
-    const { fate, owner } = this.run.messages;
-    if (this.isLost(message)) return `lost: ${FATES[fate[message]]}`;
+    return this.isLost(message) ? `lost: ${FATES[this.run.messages.fate[message]]}` : this.withRole(message, this.briefOfLeg(message));
+  }
+
+  briefOfLeg(message) {
+    const { owner } = this.run.messages;
     const carried = this.run.carried(message);
     const hint = owner[message] ? ` → hint for ${this.lane(owner[message] - 1)}` : "";
     if (carried.length) return this.versions(carried) + hint;
@@ -105,7 +115,7 @@ class Words {
     const hint = owner[message] ? `, a hint for ${this.lane(owner[message] - 1)}` : "";
     const leg = this.leg(message);
     const what = leg === "client request" && operation[message] >= 0 ? VERBS[this.run.operations.kind[operation[message]]] : leg.replace("client response", "response");
-    return `${what}${about}${says}${hint}${FATES[fate[message]] && fate[message] !== 0 ? ` ${this.isLost(message) ? "LOST" : ""} (${FATES[fate[message]]})` : ""}`;
+    return `${this.withRole(message, `${what}${about}${says}${hint}`)}${FATES[fate[message]] && fate[message] !== 0 ? ` ${this.isLost(message) ? "LOST" : ""} (${FATES[fate[message]]})` : ""}`;
   }
 
   /** Who an operation's client is, and which of its operations it is. */

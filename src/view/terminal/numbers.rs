@@ -45,6 +45,9 @@ fn losses(facts: &mut Vec<(String, String)>, measured: &Measured) {
     if let Some(lost) = harm(Metric::LostInitialValues) {
         facts.push(("lost initial values".into(), lost));
     }
+    if let Some(items) = harm(Metric::ResurrectedItems) {
+        facts.push(("resurrected".into(), format!("{items} deleted or removed, and there again")));
+    }
     if let Some(writes) = harm(Metric::UnreachableWrites) {
         facts.push(("unreachable writes".into(), format!("{writes}, only on nodes that are down or paused")));
     }

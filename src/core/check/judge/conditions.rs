@@ -189,7 +189,7 @@ impl Judge<'_> {
             (!only_owners || self.replicas.owners(key).contains(&id))
                 && self.conditions.could_answer(config, asker, id, began)
         };
-        let needed = if is_write { profile.w } else { profile.r };
+        let needed = if is_write { profile.copies_at_ack() } else { profile.r };
         let count = (0..config.node_names.len() as u32).map(NodeId).filter(could_answer).take(needed.into()).count();
         if count < usize::from(needed) {
             let (node, key) = (self.node_name(coordinator), self.key_name(key));
@@ -201,11 +201,12 @@ impl Judge<'_> {
     }
 
     /// A message was sent: its sender must be running, and no cut may separate it from the receiver.
-    pub(super) fn on_sent(&mut self, header: Header, fate: MessageFate) {
+    pub(super) fn on_sent(&mut self, header: Header, fate: MessageFate, is_refusal: bool) {
         if !matches!(fate, MessageFate::Lost(_)) {
             self.crosses_no_cut(header);
         }
-        if let Some(node) = header.from.as_node()
+        // A connection is refused by the machine, not by the process.
+        if let Some(node) = header.from.as_node().filter(|_| !is_refusal)
             && self.conditions.crashed.get(node.index()).copied().unwrap_or(false)
         {
             let node = self.node_name(node);
@@ -275,7 +276,7 @@ fn is_prompt(config: &RunConfig) -> bool {
         Action::Operation(operation) => operation.timeout,
         _ => None,
     });
-    let timeouts = config.node.profiles.iter().filter_map(|profile| profile.timeout);
+    let timeouts = config.node.profiles.iter().flat_map(|profile| [profile.timeout, profile.put_timeout]).flatten();
     let timeouts = timeouts.chain(config.groups.iter().filter_map(|group| group.timeout)).chain(of_steps);
     is_instant && !queues && timeouts.min().is_none_or(|least| header * (MESSAGES as f64) < least.0 as f64)
 }

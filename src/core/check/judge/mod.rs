@@ -36,7 +36,6 @@ use crate::cluster::observation::{Ending, Finished, Interest, Observation, Obser
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
 use crate::measure::judged::Judged;
-use crate::protocol::config::Deletes;
 use crate::protocol::note::Note;
 use crate::protocol::operation::Outcome;
 use crate::version::Scheme;
@@ -133,7 +132,7 @@ impl<'a> Judge<'a> {
             config,
             now: SimTime::ZERO,
             scheme: config.node.versioning.scheme,
-            tombstones_go: config.node.deletes != (Deletes::Tombstone { keep: None }),
+            tombstones_go: config.node.deletes.are_forgotten(),
             backlog: Backlog::default(),
             ghost: Ghost::new(config.keys.preloaded()),
             spent: Spent::default(),
@@ -226,6 +225,7 @@ impl<'a> Judge<'a> {
             }
             Note::ExchangeOver { with, op } => self.sent_keys.over(self.now, node, with, op),
             Note::Waited { .. } | Note::Served { .. } | Note::Gathered { .. } | Note::Reached(_) => {}
+            Note::Hedged { .. } | Note::DigestsDiffer { .. } | Note::HintPastWindow { .. } => {}
             _ => self.on_rare_note(node, note, nodes),
         }
         self.keep_up(nodes);
@@ -243,6 +243,7 @@ impl<'a> Judge<'a> {
                 self.on_given_up(node, *key);
                 self.on_removed(node, *key, false, nodes);
             }
+            Note::CleanedUp { key } => self.on_cleaned_up(node, *key, nodes),
             Note::Reaped { key } => self.on_removed(node, *key, true, nodes),
             Note::ViewChanged => {
                 self.conditions.last_change = self.now;
@@ -344,7 +345,7 @@ impl Observer for Judge<'_> {
             }
             Observation::Finished(finished) => self.on_finished(finished),
             Observation::FirstValue { key, version } => self.on_first_value(key, version),
-            Observation::Sent { header, fate, .. } => self.on_sent(header, fate),
+            Observation::Sent { header, fate, message, .. } => self.on_sent(header, fate, message.is_refusal()),
             Observation::Arrived { header, sent_at, end, .. } => self.on_arrived(header, sent_at, end),
             _ => self.on_rare(observation),
         }

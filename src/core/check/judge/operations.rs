@@ -16,7 +16,7 @@ use crate::cluster::observation::Finished;
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
-use crate::measure::metrics::SessionGuarantee;
+use crate::measure::metrics::{LossCause, SessionGuarantee};
 use crate::protocol::config::{Counting, ProfileId, Quorum};
 use crate::protocol::operation::{Outcome, attempt_of};
 use crate::version::{Scheme, Siblings, Version};
@@ -272,6 +272,9 @@ impl Judge<'_> {
     fn is_honest(&mut self, leader: NodeId, key: KeyId, version: &Version, profile: ProfileId, disks: Disks<'_>) {
         let (strict, only_owners) = (self.is_strict(profile), self.only_owners_count(profile));
         let profile = self.config.node.profiles[usize::from(profile.0)];
+        if profile.copies_at_ack() == 0 {
+            return self.may_be_nowhere(key, version);
+        }
         let Some(write) = self.ghost.key_mut(key).find(version) else { return };
         let owners = if only_owners { self.replicas.owners(key) } else { &[] };
         let counts = |holder: &NodeId| !only_owners || owners.contains(holder);
@@ -291,6 +294,13 @@ impl Judge<'_> {
                 let holders = counted(holders as u64, "node");
                 format!("{node} acknowledged a write of {key} with W = {}, but it is on {holders}", profile.w)
             });
+        }
+    }
+
+    /// A write is acknowledged at a level that needs no copy. If it has none and is lost, that is why.
+    fn may_be_nowhere(&mut self, key: KeyId, version: &Version) {
+        if !self.replicas.anywhere(key, |_| true).any(|held| covers(held, version, self.scheme)) {
+            self.ghost.key_mut(key).befalls(LossCause::NeverStored, |write| write.is(version));
         }
     }
 

@@ -256,6 +256,14 @@ impl Judge<'_> {
         self.compare(key, nodes.keys.len(), Some(nodes));
     }
 
+    /// A cleanup has deleted a key, of which the node may have had the only copy.
+    pub(super) fn on_cleaned_up(&mut self, node: NodeId, key: KeyId, nodes: Inspector<'_>) {
+        let before = self.replicas.of(key).set(node, Siblings::new());
+        self.ghost.key_mut(key).befalls(LossCause::Cleanup, |version| before.iter().any(|held| version.is(held)));
+        self.forget_what_is_nowhere(key, Some(nodes.of(node)));
+        self.compare(key, nodes.keys.len(), Some(nodes));
+    }
+
     /// A replica has deleted a tombstone with all that it covered.
     fn has_deleted(&mut self, node: NodeId, key: KeyId, tombstone: &Version) {
         let ghost = self.ghost.key_mut(key);

@@ -85,7 +85,8 @@ impl Plan<'_> {
             let weights: Vec<f64> = crash.disk.iter().map(|&(_, weight)| weight).collect();
             self.each((1, "crash"), &crash.occurs, |plan, stream, draw| {
                 let disk = crash.disk[weighted(stream, &weights)].0;
-                plan.goes_down(&draw).then(|| Fault::Crash { nodes: vec![draw.node], disk })
+                let announced = crash.announced > 0.0 && stream.chance(crash.announced);
+                plan.goes_down(&draw).then(|| Fault::Crash { nodes: vec![draw.node], disk, announced })
             });
         }
         if let Some(occurs) = &config.pause {
@@ -161,7 +162,7 @@ impl Plan<'_> {
             self.each((7, "skew"), &skew.occurs, |_, stream, draw| {
                 let by = sample(&skew.by, stream) as i64;
                 let by = if stream.chance(0.5) { by } else { -by };
-                Some(Fault::Skew { nodes: vec![draw.node], by })
+                Some(Fault::Skew { nodes: vec![draw.node], clients: Vec::new(), by })
             });
         }
     }
@@ -321,7 +322,7 @@ mod tests {
     impl Default for Crash {
         /// All disks are kept.
         fn default() -> Crash {
-            Crash { occurs: Occurrence::default(), disk: vec![(DiskFate::Kept, 1.0)] }
+            Crash { occurs: Occurrence::default(), disk: vec![(DiskFate::Kept, 1.0)], announced: 0.0 }
         }
     }
 

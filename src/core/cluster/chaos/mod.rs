@@ -49,6 +49,8 @@ pub struct Crash {
     pub occurs: Occurrence,
     /// Fates of the disk and their weights.
     pub disk: Vec<(DiskFate, f64)>,
+    /// The chance that the process shuts down cleanly and tells its peers.
+    pub announced: f64,
 }
 
 /// Candidates that are slower.

@@ -6,6 +6,7 @@ mod group;
 mod lookahead;
 mod memory;
 mod operation;
+mod pool;
 mod routing;
 mod unfinished;
 
@@ -13,9 +14,11 @@ use slab::Slab;
 
 use crate::cluster::observation::{Finished, Header, Observation, Reception};
 use crate::kernel::ids::{Endpoint, GroupId, OpId, SessionId};
-use crate::kernel::time::Span;
+use crate::kernel::time::{SimTime, Span};
+use crate::network::Leg;
 use crate::node::message::Message;
 use crate::node::outputs::Input;
+use crate::protocol::config::StampClock;
 use crate::protocol::operation::{Outcome, write_id};
 use crate::staleness::{ReadVerdict, Staleness};
 use crate::version::{MergeRule, Siblings, Value, Version, merge_values};
@@ -163,7 +166,6 @@ impl Clients {
         let mut op = PendingOperation {
             profile: config.profile,
             timeout: config.timeout,
-            retries: config.retries,
             intended_at: at,
             stage_at: at,
             windows,
@@ -248,13 +250,17 @@ impl Clients {
             env.schedule(REFUSAL, Event::NoCoordinator(name, attempt));
             return;
         };
+        op.contacted = Some(to);
+        let mut now = env.now;
         if op.reads() {
             op.asked = Some(to);
+        } else if env.client_clocks[op.group.index()].ahead != 0 {
+            now = skewed_stamp(env, op.group);
         }
         if let Some(timeout) = op.timeout {
             env.set_timer(timeout, RunTimer::Client(name, attempt));
         }
-        let (from, mut message) = (Endpoint::client(op.session()), op.request(env.now));
+        let (from, mut message) = (Endpoint::client(op.session()), op.request(now));
         if to.index() < env.members {
             env.send(from, Endpoint::node(to), name, attempt, &mut message);
         } else {
@@ -272,6 +278,9 @@ impl Clients {
                 Answer { outcome, read: siblings, written: None, fastest: Some(fastest) }
             }
             Message::PutReply { outcome, version } => Answer { written: version, ..Answer::without_data(outcome) },
+            Message::Refused(_) if delivery.header.leg == Leg::ClientResponse => {
+                return self.on_refused(env, script, (op, attempt));
+            }
             message => {
                 let session = to.as_client().expect("it came to a client");
                 let group = env.transport.group(session);
@@ -289,6 +298,19 @@ impl Clients {
         }
     }
 
+    /// The node that a driver has contacted has crashed. The request goes to another one, which is no retry.
+    #[cold]
+    fn on_refused(&mut self, env: &mut Environment<'_>, script: &mut Script, (op, attempt): (OpId, u16)) {
+        let Some(place) = env.waits.end(op, attempt).map(|place| place as usize) else { return };
+        let op = &mut self.operations[place];
+        self.router.give_up(env, op, op.contacted.expect("the attempt went to a node"));
+        if op.goes_elsewhere() {
+            self.send_request(env, script, place);
+        } else {
+            self.on_answer(env, script, place, Answer::without_data(Outcome::NoCoordinator));
+        }
+    }
+
     /// A client learns that no node accepts its connection.
     pub fn on_no_coordinator(&mut self, env: &mut Environment<'_>, script: &mut Script, op: OpId, attempt: u16) {
         if let Some(place) = env.waits.end(op, attempt) {
@@ -302,6 +324,7 @@ impl Clients {
         if let Some(place) = env.waits.end(op, attempt) {
             env.events += 1;
             env.record(op.0, u64::from(attempt), 2 << 56);
+            self.router.on_timeout(env, &self.operations[place as usize]);
             self.on_answer(env, script, place as usize, Answer::without_data(Outcome::Timeout));
         }
     }
@@ -309,9 +332,10 @@ impl Clients {
     /// The current part was answered or has timed out.
     fn on_answer(&mut self, env: &mut Environment<'_>, script: &mut Script, place: usize, answer: Answer) {
         let op = &mut self.operations[place];
-
-        if op.tries_again(answer.outcome) {
-            op.attempt += 1;
+        if answer.outcome != Outcome::Ok
+            && let Some(group) = env.config.groups.get(op.group.index())
+            && op.tries_again(answer.outcome, (group.retries, &group.driver.retry))
+        {
             self.send_request(env, script, place);
             return;
         }
@@ -402,6 +426,14 @@ impl Clients {
     pub fn redirects(&self) -> u64 {
         self.router.redirects
     }
+}
+
+/// The time on the wrong clock of a group, for the stamp of a write.
+#[cold]
+fn skewed_stamp(env: &mut Environment<'_>, group: GroupId) -> SimTime {
+    let clock = &mut env.client_clocks[group.index()];
+    clock.skewed_stamps += u64::from(env.config.node.versioning.stamp == StampClock::Client);
+    SimTime(env.now.0.saturating_add_signed(clock.ahead))
 }
 
 /// The value that a scripted update writes.

@@ -9,7 +9,10 @@ use crate::protocol::config::ProfileId;
 use crate::protocol::operation::{Outcome, RequestId};
 use crate::version::{Siblings, Value, Version};
 use crate::workload::OpKind;
-use crate::workload::config::OperationKind;
+use crate::workload::config::{OperationKind, RetryRule, RetryTo};
+
+/// The id of a write has room for 256 attempts.
+const LAST_ATTEMPT: u16 = 255;
 
 /// The current part of an operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -37,7 +40,12 @@ pub(super) struct PendingOperation {
     pub key: KeyId,
     pub profile: ProfileId,
     pub timeout: Option<Span>,
-    pub retries: u32,
+    /// Retries that the current part has made. An attempt whose connection was refused is none.
+    pub retried: u32,
+    /// The node of the current attempt.
+    pub contacted: Option<NodeId>,
+    /// The nodes that the current part has tried before, if it is to avoid them.
+    pub avoided: Vec<NodeId>,
     /// When the whole should have begun.
     pub intended_at: SimTime,
     /// When this stage should have begun.
@@ -83,7 +91,9 @@ impl PendingOperation {
             key,
             profile: ProfileId(0),
             timeout: None,
-            retries: 0,
+            retried: 0,
+            contacted: None,
+            avoided: Vec::new(),
             intended_at: now,
             stage_at: now,
             first_sent_at: now,
@@ -130,9 +140,27 @@ impl PendingOperation {
         }
     }
 
-    /// Whether the client retries after this outcome.
-    pub fn tries_again(&self, outcome: Outcome) -> bool {
-        outcome != Outcome::Ok && outcome != Outcome::Refused && u32::from(self.attempt) < self.retries
+    /// Whether the client retries after this failure; then the next attempt begins.
+    pub fn tries_again(&mut self, outcome: Outcome, (times, rule): (u32, &RetryRule)) -> bool {
+        let retries = self.retried < times && rule.on.contains(&outcome) && self.attempt < LAST_ATTEMPT;
+        if retries {
+            (self.retried, self.attempt) = (self.retried + 1, self.attempt + 1);
+            match rule.to {
+                RetryTo::Any => self.contacted = None,
+                RetryTo::Same => {}
+                RetryTo::Next => self.avoided.extend(self.contacted.take()),
+            }
+        }
+        retries
+    }
+
+    /// Whether the client goes on to another node after a refused connection, which has had no effect.
+    pub fn goes_elsewhere(&mut self) -> bool {
+        let has_attempts = self.attempt < LAST_ATTEMPT;
+        if has_attempts {
+            (self.attempt, self.contacted) = (self.attempt + 1, None);
+        }
+        has_attempts
     }
 
     /// Begins the second part, which has its own id.
@@ -141,11 +169,12 @@ impl PendingOperation {
         self.stage = stage;
         self.stage_at = now;
         self.first_sent_at = now;
-        self.attempt = 0;
+        (self.attempt, self.retried, self.contacted) = (0, 0, None);
+        self.avoided.clear();
         self.context = Siblings::new();
     }
 
-    /// The request of the current part.
+    /// The request of the current part; `now` is by the client's clock.
     pub fn request(&self, now: SimTime) -> Message {
         let &PendingOperation { key, profile, .. } = self;
         if self.reads() {
@@ -208,9 +237,8 @@ mod tests {
     fn a_refused_request_is_not_tried_again() {
         let name = OpId::of_session(SessionId(0), 0);
         let mut get = PendingOperation::new(name, GroupId(0), OperationKind::Get, KeyId(1), SimTime(0));
-        get.retries = 1;
-        assert!(get.tries_again(Outcome::Timeout) && !get.tries_again(Outcome::Refused));
-        get.attempt = 1;
-        assert!(!get.tries_again(Outcome::Timeout), "one retry is all");
+        let once = (1, &RetryRule::default());
+        assert!(!get.tries_again(Outcome::Refused, once) && get.tries_again(Outcome::Timeout, once));
+        assert!(!get.tries_again(Outcome::Timeout, once), "one retry is all");
     }
 }

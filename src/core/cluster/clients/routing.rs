@@ -18,6 +18,7 @@ use crate::workload::config::{Failover, Pick, Routing};
 use crate::workload::session::scale;
 
 use super::operation::PendingOperation;
+use super::pool::{GivenUp, Pool};
 
 /// The ring as a group of clients knows it.
 struct Known {
@@ -32,6 +33,7 @@ pub(super) struct Router {
     /// The available nodes by (group, region), as of `connections`.
     available: Map<(GroupId, u32), Vec<NodeId>>,
     connections: u64,
+    given_up: GivenUp,
     /// How often ring-aware clients refreshed a stale ring.
     pub redirects: u64,
 }
@@ -43,6 +45,7 @@ impl Router {
             turns: vec![0; config.groups.len() + config.scripted.len()],
             available: Map::default(),
             connections: 0,
+            given_up: GivenUp::default(),
             redirects: 0,
         }
     }
@@ -52,6 +55,12 @@ impl Router {
         if let Some(via) = op.via {
             // A process that is down refuses the connection.
             return (!env.processes.is_down(via)).then_some(via);
+        }
+        if !self.given_up.is_empty() {
+            self.reconnect(env, op);
+        }
+        if op.contacted.is_some_and(|same| same.index() >= env.members || is_in_reach(env, &self.given_up, op, same)) {
+            return op.contacted;
         }
         let bits = env.commons.draws.bits(Purpose::Routing, env.commons.luck(op.op), tag(0, 0, op.attempt));
         match env.config.groups.get(op.group.index()).map(|group| &group.routing) {
@@ -75,6 +84,30 @@ impl Router {
         }
     }
 
+    /// A driver gives up a node, if it learns of failures by their effects.
+    pub fn give_up(&mut self, env: &Environment<'_>, op: &PendingOperation, node: NodeId) {
+        if let Some(period) = reconnect_period(env, op) {
+            self.given_up.add(pool_of(env, op), node, env.now + period);
+            self.available.clear();
+        }
+    }
+
+    /// A request has timed out: its node is given up unless it answers a heartbeat.
+    pub fn on_timeout(&mut self, env: &Environment<'_>, op: &PendingOperation) {
+        if let Some(node) = op.contacted.filter(|&node| node.index() < env.members && !answers(env, op, node)) {
+            self.give_up(env, op, node);
+        }
+    }
+
+    #[cold]
+    fn reconnect(&mut self, env: &Environment<'_>, op: &PendingOperation) {
+        if let Some(period) = reconnect_period(env, op)
+            && self.given_up.reconnect(pool_of(env, op), env.now, period, |node| answers(env, op, node))
+        {
+            self.available.clear();
+        }
+    }
+
     /// The load balancer's choice among the reachable nodes.
     #[inline(always)]
     fn balance(
@@ -89,14 +122,14 @@ impl Router {
             self.connections = env.connections;
             self.available.clear();
         }
-        let network = &env.transport.network;
+        let (network, given_up) = (&env.transport.network, &self.given_up);
         let region = network.region_of(Endpoint::client(op.session()), op.group);
         let nodes = self.available.entry((op.group, region.unwrap_or(u32::MAX))).or_insert_with(|| {
             if let Some(nodes) = among {
-                return nodes.iter().copied().filter(|&node| is_in_reach(env, op, node)).collect();
+                return nodes.iter().copied().filter(|&node| is_in_reach(env, given_up, op, node)).collect();
             }
             let all = (0..env.members as u32).map(NodeId).filter(|node| env.serving[node.index()]);
-            let open: Vec<NodeId> = all.filter(|&node| is_in_reach(env, op, node)).collect();
+            let open: Vec<NodeId> = all.filter(|&node| is_in_reach(env, given_up, op, node)).collect();
             let region_of = |node: NodeId| network.region_of(Endpoint::node(node), op.group);
             let is_served = region.is_none() || open.iter().any(|&node| region_of(node) == region);
             let chosen = if is_served || failover == Failover::Never {
@@ -111,6 +144,11 @@ impl Router {
         });
         if nodes.is_empty() {
             return None;
+        }
+        if !op.avoided.is_empty()
+            && let Some(next) = any_untried(op, nodes.iter().copied(), bits)
+        {
+            return Some(next);
         }
         let index = match pick {
             Pick::Random => scale(bits, nodes.len() as u64) as usize,
@@ -177,12 +215,21 @@ impl Router {
         let segment = env.commons.keys.segment(op.key);
         for second_look in [false, true] {
             let known = self.known[op.group.index()].as_ref()?;
-            let list = known.placement.ring.list(segment).iter().copied();
-            let able: SmallVec<[NodeId; 8]> = list.filter(|&node| is_in_reach(env, op, node)).take(n).collect();
+            let ring = &known.placement.ring;
+            if env.config.groups[op.group.index()].driver.stays_local {
+                return self.local_replica(env, op, Rc::clone(ring).replicas_of(segment, n as u32), bits);
+            }
+            let list = ring.list(segment).iter().copied().filter(|&node| is_in_reach(env, &self.given_up, op, node));
+            let able: SmallVec<[NodeId; 8]> = list.take(n.min(ring.owners_max() as usize)).collect();
             if able.is_empty() {
                 return None;
             }
             let any = able[scale(bits, able.len() as u64) as usize];
+            if !op.avoided.is_empty()
+                && let Some(next) = any_untried(op, able.iter().copied(), bits)
+            {
+                return Some(next);
+            }
             let node = match env.config.node.coordination.write_coordinator {
                 _ if op.reads() => any,
                 WriteCoordinator::First => able[0],
@@ -201,10 +248,50 @@ impl Router {
         }
         unreachable!("the second look always answers")
     }
+
+    /// As Cassandra's drivers choose: a replica in the client's region at random, then any other node there.
+    fn local_replica(
+        &mut self,
+        env: &Environment<'_>,
+        op: &PendingOperation,
+        owners: &[NodeId],
+        bits: u64,
+    ) -> Option<NodeId> {
+        let (_, region) = pool_of(env, op);
+        let is_local = |node: &NodeId| region == NOWHERE || env.config.ring.nodes[node.index()].region == region;
+        let able = owners.iter().copied().filter(is_local).filter(|&node| is_in_reach(env, &self.given_up, op, node));
+        any_untried(op, able, bits).or_else(|| self.balance(env, op, None, (Pick::Random, Failover::Never), bits))
+    }
 }
 
-/// Whether a client can open a connection to a node.
-fn is_in_reach(env: &Environment<'_>, op: &PendingOperation, node: NodeId) -> bool {
+/// The region of clients that are in none.
+const NOWHERE: u32 = u32::MAX;
+
+/// One of the nodes that an operation has not tried, at random.
+fn any_untried(op: &PendingOperation, nodes: impl Iterator<Item = NodeId>, bits: u64) -> Option<NodeId> {
+    let untried: SmallVec<[NodeId; 8]> = nodes.filter(|node| !op.avoided.contains(node)).collect();
+    (!untried.is_empty()).then(|| untried[scale(bits, untried.len() as u64) as usize])
+}
+
+fn pool_of(env: &Environment<'_>, op: &PendingOperation) -> Pool {
+    (op.group, env.transport.network.region_of(Endpoint::client(op.session()), op.group).unwrap_or(NOWHERE))
+}
+
+fn reconnect_period(env: &Environment<'_>, op: &PendingOperation) -> Option<Span> {
+    env.config.groups.get(op.group.index())?.driver.reconnect
+}
+
+/// Whether a node would answer a client now.
+fn answers(env: &Environment<'_>, op: &PendingOperation, node: NodeId) -> bool {
+    let client = Endpoint::client(op.session());
+    env.processes.is_up(node) && env.transport.network.reachable(client, Endpoint::node(node), op.group)
+}
+
+/// Whether a client can open a connection to a node, as far as it knows.
+fn is_in_reach(env: &Environment<'_>, given_up: &GivenUp, op: &PendingOperation, node: NodeId) -> bool {
+    if reconnect_period(env, op).is_some() {
+        return given_up.is_empty() || !given_up.has(pool_of(env, op), node);
+    }
     let client = Endpoint::client(op.session());
     !env.processes.is_down(node) && env.transport.network.reachable(client, Endpoint::node(node), op.group)
 }

@@ -325,6 +325,16 @@ metrics! {
     HintsReplaced = "hints.replaced", Count, Node;
     /// From the intended start to the response, for successful operations only.
     LatencyOk(op: MetricOp, stat: Stat) = "{}.latency_ok.{}", Ms, Client;
+    /// Acknowledged writes whose last copy a cleanup deleted.
+    LostByCleanup = "lost.cleanup", Count, Run, Judge;
+    /// Writes that were acknowledged at the level `any` without a copy or a hint, and are lost.
+    LostNeverStored = "lost.never_stored", Count, Run, Judge;
+    /// Share of coordinated reads that asked one replica more than they needed: speculative retries.
+    ReadsHedged = "reads.hedged", Fraction, Node;
+    /// Share of coordinated reads that needed a second round because digests differed.
+    ReadsMismatched = "reads.digest_mismatches", Fraction, Node;
+    /// Hints that were not made because their owner had been down for longer than the window.
+    HintsPastWindow = "hints.past_window", Count, Node;
 }
 
 impl Metric {

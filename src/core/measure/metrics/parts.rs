@@ -17,19 +17,23 @@ pub(super) trait PathPart: Sized {
     }
 }
 
+/// Variants after `apart` are no part of a path: each has a metric of its own, at the end of the table.
 macro_rules! part {
-    ($(#[doc = $doc:literal])+ pub enum $name:ident $place:literal { $( $variant:ident = $word:literal ),+ $(,)? }) => {
+    (
+        $(#[doc = $doc:literal])+ pub enum $name:ident $place:literal { $( $variant:ident = $word:literal ),+ $(,)? }
+        $(apart { $( $other:ident = $other_word:literal ),+ })?
+    ) => {
         $(#[doc = $doc])+
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-        pub enum $name { $( #[doc = $word] $variant, )+ }
+        pub enum $name { $( #[doc = $word] $variant, )+ $($( #[doc = $other_word] $other, )+)? }
 
         impl $name {
             /// All of them, in the order of results.
-            pub const ALL: &'static [$name] = &[$($name::$variant),+];
+            pub const ALL: &'static [$name] = &[$($name::$variant,)+ $($($name::$other),+)?];
 
             /// How a path writes it.
             pub const fn word(self) -> &'static str {
-                match self { $( $name::$variant => $word, )+ }
+                match self { $( $name::$variant => $word, )+ $($( $name::$other => $other_word, )+)? }
             }
         }
 
@@ -45,7 +49,7 @@ macro_rules! part {
                 self.word().to_string()
             }
             fn in_files() -> Vec<Self> {
-                Self::ALL.to_vec()
+                vec![$($name::$variant),+]
             }
         }
     };
@@ -77,6 +81,7 @@ part! {
         LastWriteWins = "last_write_wins", ClockCollision = "clock_collision", Truncation = "truncation", StandInCrash = "stand_in_crash",
         HintExpired = "hint_expired", DiskLoss = "disk_loss", Unflushed = "unflushed", Tombstone = "tombstone", Unexplained = "unexplained",
     }
+    apart { Cleanup = "cleanup", NeverStored = "never_stored" }
 }
 part! {
     /// Load of what.

@@ -138,6 +138,9 @@ mod tests {
             ttl: None,
             max_per_node: None,
             throttle: None,
+            throttle_is_shared: false,
+            holder: crate::protocol::config::HintHolder::StandIn,
+            window: None,
             recovered_node: RecoveredNode::Waits,
             wait_at_most: Span::from_secs(60),
         });

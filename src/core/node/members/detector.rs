@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use crate::kernel::ids::NodeId;
 use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
-use crate::kernel::time::SimTime;
+use crate::kernel::time::{SimTime, Span};
 use crate::node::members::phi::Arrivals;
 use crate::protocol::config::Detector as Config;
 
@@ -117,16 +117,26 @@ impl Detector {
         let limit = match config {
             Config::Local { failures, .. } | Config::Gossiped { failures, .. } => *failures,
             Config::Phi { .. } => return self.overdue(config, now, peer) && self.suspect(peer),
-            Config::Perfect => return false,
+            Config::Ping { .. } | Config::Perfect => return false,
         };
-        let record = self.record(peer);
-        record.failures += 1;
-        let is_new = record.failures >= limit && self.suspect(peer);
+        let is_new = self.count_failure(peer, limit);
         if is_new && matches!(config, Config::Gossiped { .. }) {
             let number = self.number_of(peer).unwrap_or(0);
             self.rumoured.insert(peer, Rumoured { number, suspected: true, disproved: false });
         }
         is_new
+    }
+
+    /// One more failure in a row, of which `limit` make a suspect. Returns whether the peer becomes one now.
+    pub(crate) fn count_failure(&mut self, peer: NodeId, limit: u32) -> bool {
+        let record = self.record(peer);
+        record.failures += 1;
+        record.failures >= limit && self.suspect(peer)
+    }
+
+    /// A heartbeat that comes now ends no interval if the last one is longer ago than this.
+    pub(crate) fn skip_interval_above(&mut self, now: SimTime, peer: NodeId, longest: Span) {
+        self.arrivals.get_mut(&peer).into_iter().for_each(|arrivals| arrivals.skip_interval_above(now, longest));
     }
 
     /// A heartbeat has come from a life of the peer. Call before [`Detector::sign_of_life`].
@@ -275,7 +285,7 @@ mod tests {
     #[test]
     fn a_peer_whose_heartbeats_stay_away_is_suspected_and_a_heartbeat_clears_it() {
         let period = Span::from_secs(1);
-        let config = Config::Phi { threshold: 8.0, window: 10, heartbeat_every: period };
+        let config = Config::Phi { threshold: 8.0, window: 10, heartbeat_every: period, longest_interval: None };
         let at = |s: u64| SimTime::ZERO + Span::from_secs(s);
         let mut detector = Detector::default();
         assert!(detector.look(&config, at(0), [PEER].into_iter()).is_empty());
@@ -300,7 +310,7 @@ mod tests {
         // Exponential intervals: P(φ > 1 before the next heartbeat) = 10^-1. Without those that end a suspicion the mean
         // would shrink, each time more. A sign of life in between makes no interval shorter.
         let period = Span::from_secs(1);
-        let config = Config::Phi { threshold: 1.0, window: 1000, heartbeat_every: period };
+        let config = Config::Phi { threshold: 1.0, window: 1000, heartbeat_every: period, longest_interval: None };
         let mut draws = crate::kernel::rng::Stream::new(7, crate::kernel::rng::Purpose::Phase, 0);
         let mut detector = Detector::default();
         let (mut now, mut wrong, heartbeats) = (SimTime::ZERO, 0u32, 40_000u32);
@@ -321,7 +331,8 @@ mod tests {
 
     #[test]
     fn a_sign_of_life_makes_no_interval_shorter() {
-        let config = Config::Phi { threshold: 8.0, window: 10, heartbeat_every: Span::from_secs(1) };
+        let config =
+            Config::Phi { threshold: 8.0, window: 10, heartbeat_every: Span::from_secs(1), longest_interval: None };
         let at = |s: u64| SimTime::ZERO + Span::from_secs(s);
         let mut detector = Detector::default();
         for second in 1..=20 {
@@ -334,7 +345,8 @@ mod tests {
 
     #[test]
     fn a_peer_that_never_sent_a_heartbeat_is_suspected_too() {
-        let config = Config::Phi { threshold: 8.0, window: 10, heartbeat_every: Span::from_secs(1) };
+        let config =
+            Config::Phi { threshold: 8.0, window: 10, heartbeat_every: Span::from_secs(1), longest_interval: None };
         let mut detector = Detector::default();
         let mut suspected = None;
         for second in 0..40 {

@@ -22,7 +22,7 @@ use crate::node::members::rumours;
 use crate::node::message::Message;
 use crate::node::outputs::Wake;
 use crate::protocol::admin::Admin;
-use crate::protocol::config::{GossipMode, Rounds};
+use crate::protocol::config::{GossipMode, Joins, Rounds};
 use crate::protocol::marks::Mark;
 use crate::protocol::note::Note;
 use crate::ring::{ChangeKind, Difference, Standing, Step, View};
@@ -143,7 +143,8 @@ impl Gossip {
 
     /// Announces a change, which this node is the first to know. Whoever calls sees to what follows from a changed view.
     fn announce(&mut self, cx: &mut Context, kind: ChangeKind) {
-        let moves_nothing = cx.commons.keys.is_empty();
+        let joins_empty = matches!(kind, ChangeKind::Join(_)) && cx.commons.config.transfer.joins == Joins::Empty;
+        let moves_nothing = cx.commons.keys.is_empty() || joins_empty;
         let number = cx.commons.changes.announce(cx.now, kind, moves_nothing);
         cx.disk.view.insert(number);
         self.count_learnt(cx, 1);

@@ -4,32 +4,82 @@
 //! The opinions themselves are formed in `detector`; here they meet messages, periods and observers.
 
 use crate::kernel::ids::NodeId;
+use crate::kernel::time::Span;
 use crate::node::Context;
 use crate::node::message::Message;
 use crate::node::outputs::Wake;
-use crate::protocol::config::Detector;
+use crate::protocol::config::{CrashedPeers, Detector};
+use crate::protocol::marks::Mark;
 use crate::protocol::note::Note;
 
-impl Context<'_> {
-    /// A peer has not answered in time.
-    pub fn on_peer_timeout(&mut self, peer: NodeId) {
-        if peer != self.id && self.memory.detector.on_timeout(&self.commons.config.detector, self.now, peer) {
-            self.stats.suspicions += 1;
-            self.out.note(|| Note::Suspected { peer });
-            self.begin_probing();
-        }
-    }
+/// How often a node that goes by heartbeats or pings tries to connect to a suspect, where connections can be refused.
+const RECONNECT: Span = Span::from_secs(1);
 
-    /// Sets the first probes of a suspect, unless probes are due anyway.
-    pub fn begin_probing(&mut self) {
-        let (Detector::Local { retry_every, .. } | Detector::Gossiped { retry_every, .. }) =
-            self.commons.config.detector
-        else {
-            return;
-        };
-        if !std::mem::replace(&mut self.memory.detector.is_probing, true) {
-            self.out.wake(retry_every, Wake::Probe);
-        }
+/// The detector has begun to suspect a peer.
+pub fn on_suspected(cx: &mut Context, peer: NodeId) {
+    cx.stats.suspicions += 1;
+    cx.memory.suspected_at.insert(peer, cx.now);
+    cx.out.note(|| Note::Suspected { peer });
+}
+
+/// A peer is down for certain: it has refused a connection, or announced its shutdown.
+pub fn on_peer_down(cx: &mut Context, peer: NodeId) {
+    if !cx.commons.certain && cx.memory.detector.suspect(peer) {
+        on_suspected(cx, peer);
+        begin_probing(cx);
+    }
+}
+
+/// Tells the other members that this process shuts down.
+pub fn announce_shutdown(cx: &mut Context) {
+    let (placement, me) = (cx.placement(), cx.id);
+    let op = cx.conversation();
+    for &peer in placement.ring.members().iter().filter(|&&peer| peer != me && placement.ring.is_member(me)) {
+        cx.out.send_node(peer, op, Message::ShuttingDown { life: cx.disk.lives });
+    }
+}
+
+/// A peer shuts down.
+pub fn on_shutdown_of(cx: &mut Context, peer: NodeId, life: u32) {
+    cx.out.reach(Mark::ShutdownAnnounced);
+    cx.memory.shut_down.insert(peer, life);
+    on_peer_down(cx, peer);
+}
+
+/// Whether a message shows that its sender runs. What a process sent before its announced shutdown may come after the
+/// announcement; then only the answer to a probe, or a heartbeat of a later life, is believed.
+pub fn shows_life(cx: &mut Context, peer: NodeId, message: &Message) -> bool {
+    let shows = match (message, cx.memory.shut_down.get(&peer)) {
+        (Message::Refused(_) | Message::ShuttingDown { .. }, _) => false,
+        (Message::Heartbeat { life }, Some(ended)) => life > ended,
+        (_, None) | (Message::ProbeAck, _) => true,
+        (_, Some(_)) => cx.trusts(peer),
+    };
+    if shows && !cx.memory.shut_down.is_empty() {
+        cx.memory.shut_down.remove(&peer);
+    }
+    shows
+}
+
+/// A peer has not answered in time.
+pub fn on_peer_timeout(cx: &mut Context, peer: NodeId) {
+    if peer != cx.id && cx.memory.detector.on_timeout(&cx.commons.config.detector, cx.now, peer) {
+        on_suspected(cx, peer);
+        begin_probing(cx);
+    }
+}
+
+/// Sets the first probes of a suspect, unless probes are due anyway.
+pub fn begin_probing(cx: &mut Context) {
+    let config = &cx.commons.config;
+    let retry_every = match config.detector {
+        Detector::Local { retry_every, .. } | Detector::Gossiped { retry_every, .. } => retry_every,
+        // Heartbeats and pings reach members only, and anybody may have been refused.
+        _ if config.coordination.crashed_peers == CrashedPeers::Refuse => RECONNECT,
+        Detector::Phi { .. } | Detector::Ping { .. } | Detector::Perfect => return,
+    };
+    if !std::mem::replace(&mut cx.memory.detector.is_probing, true) {
+        cx.out.wake(retry_every, Wake::Probe);
     }
 }
 
@@ -42,20 +92,20 @@ pub fn on_probe_time(cx: &mut Context) {
     }
     cx.memory.detector.is_probing = false;
     if !suspects.is_empty() {
-        cx.begin_probing();
+        begin_probing(cx);
     }
 }
 
-/// Sets the first heartbeat of this life.
+/// Sets the first heartbeat or ping of this life.
 pub fn start(cx: &mut Context) {
-    if let Detector::Phi { heartbeat_every, .. } = cx.commons.config.detector {
-        cx.out.wake(cx.phase(2, heartbeat_every), Wake::Heartbeat);
+    if let Detector::Phi { heartbeat_every: every, .. } | Detector::Ping { every, .. } = cx.commons.config.detector {
+        cx.out.wake(cx.phase(2, every), Wake::Heartbeat);
     }
 }
 
 /// Heartbeats go out to all members, and theirs are looked at.
 pub fn on_time(cx: &mut Context) {
-    let Detector::Phi { heartbeat_every, .. } = cx.commons.config.detector else { return };
+    let Detector::Phi { heartbeat_every, .. } = cx.commons.config.detector else { return super::ping::on_time(cx) };
     cx.out.wake(heartbeat_every, Wake::Heartbeat);
     let ring = cx.placement().ring.clone();
     let me = cx.id;
@@ -67,8 +117,7 @@ pub fn on_time(cx: &mut Context) {
         }
     }
     for peer in cx.memory.detector.look(&cx.commons.config.detector, cx.now, others()) {
-        cx.stats.suspicions += 1;
-        cx.out.note(|| Note::Suspected { peer });
+        on_suspected(cx, peer);
     }
 }
 
@@ -87,7 +136,8 @@ mod tests {
     #[test]
     fn a_crashed_node_is_suspected_by_all_within_the_bound_and_nobody_else_is() {
         let mut config = config(3);
-        config.detector = Detector::Phi { threshold: 8.0, window: 100, heartbeat_every: Span::from_ms(100) };
+        config.detector =
+            Detector::Phi { threshold: 8.0, window: 100, heartbeat_every: Span::from_ms(100), longest_interval: None };
         let mut world = World::new(config, 5, 10);
         world.run_for(Span::from_secs(10));
         assert!((0..5).all(|node| suspects(&world, node).is_empty()), "no loss, no false suspicion");
@@ -117,7 +167,7 @@ mod tests {
         world.run_for(Span::from_ms(10));
         // A message of node 0 stays unanswered for no fault of node 4.
         let time_out = |world: &mut World| {
-            world.step(0, |cx| cx.on_peer_timeout(NodeId(4)));
+            world.step(0, |cx| on_peer_timeout(cx, NodeId(4)));
         };
         time_out(&mut world);
         assert_eq!(suspects(&world, 0), [4]);
@@ -139,7 +189,8 @@ mod tests {
     #[test]
     fn lost_heartbeats_below_the_threshold_make_no_suspect() {
         let mut config = config(2);
-        config.detector = Detector::Phi { threshold: 8.0, window: 100, heartbeat_every: Span::from_ms(100) };
+        config.detector =
+            Detector::Phi { threshold: 8.0, window: 100, heartbeat_every: Span::from_ms(100), longest_interval: None };
         let mut world = World::new(config, 2, 2);
         world.run_for(Span::from_secs(2));
         let sent = world.sent;
@@ -157,9 +208,9 @@ mod tests {
         let mut world = World::new(config(2), 2, 2);
         for _ in 0..5 {
             let probes = world.step(0, |cx| {
-                cx.on_peer_timeout(NodeId(1));
+                on_peer_timeout(cx, NodeId(1));
                 cx.memory.detector.sign_of_life(cx.now, NodeId(1));
-                cx.on_peer_timeout(NodeId(1));
+                on_peer_timeout(cx, NodeId(1));
                 let is_probe = |output: &Output| matches!(output, Output::Wake { wake: Wake::Probe, .. });
                 cx.out.drain().filter(is_probe).count()
             });

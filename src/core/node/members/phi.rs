@@ -47,6 +47,12 @@ impl Arrivals {
         self.sum += u64::from(interval);
     }
 
+    /// A heartbeat that comes now ends no interval if the last one is longer ago than this. So a long partition does not
+    /// delay the next suspicion (as in Cassandra).
+    pub(crate) fn skip_interval_above(&mut self, now: SimTime, longest: Span) {
+        self.heartbeat.take_if(|(before, _)| now.since(*before) > longest);
+    }
+
     /// The peer lives, but this was no heartbeat: the time counts from now, the interval goes on.
     pub fn seen(&mut self, now: SimTime) {
         self.last_at = self.last_at.max(now);

@@ -4,6 +4,7 @@ use crate::kernel::ids::{NodeId, OpId};
 use crate::node::Context;
 use crate::node::members::detector::{News, Rumour};
 use crate::node::members::gossip::{self, GossipMessage};
+use crate::node::members::heartbeat;
 use crate::node::message::Message;
 use crate::protocol::marks::Mark;
 use crate::protocol::note::Note;
@@ -39,9 +40,8 @@ pub fn on_rumour(cx: &mut Context, rumour: Rumour) -> bool {
         }
         News::Suspected => {
             cx.out.reach(Mark::SuspectedByRumour);
-            cx.stats.suspicions += 1;
-            cx.out.note(|| Note::Suspected { peer });
-            cx.begin_probing();
+            heartbeat::on_suspected(cx, peer);
+            heartbeat::begin_probing(cx);
         }
         News::Trusted => cx.out.note(|| Note::Trusted { peer }),
     }

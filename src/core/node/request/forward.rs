@@ -8,10 +8,11 @@ use crate::kernel::ids::{Endpoint, KeyId, NodeId};
 use crate::kernel::rng::{Purpose, tag};
 use crate::kernel::time::SimTime;
 use crate::node::Context;
+use crate::node::members::heartbeat;
 use crate::node::message::{Message, Put};
 use crate::node::outputs::{Asked, Timer};
 use crate::node::request::tally::{Request, Work};
-use crate::node::request::{Requests, profile};
+use crate::node::request::{Requests, profile, profile_on};
 use crate::protocol::config::{Profile, ProfileId, Quorum, Unavailable, WriteCoordinator};
 use crate::protocol::marks::Mark;
 use crate::protocol::operation::{Outcome, RequestId};
@@ -63,12 +64,11 @@ fn able_to_coordinate(
 
 /// Whether this node may coordinate a write of the key.
 fn may_coordinate(cx: &Context, placement: &Placement, key: KeyId, id: ProfileId) -> bool {
-    if cx.id.index() >= cx.commons.config.capacity.len() {
-        // The coordinator that a client carries within itself (Dynamo §6.4) coordinates what it is given.
+    if cx.is_within_client() {
         return true;
     }
     let list = placement.ring.list(cx.commons.keys.segment(key));
-    let mut able = able_to_coordinate(list, profile(cx, id), |node| cx.trusts(node));
+    let mut able = able_to_coordinate(list, profile_on(cx, placement, id), |node| cx.trusts(node));
     match cx.commons.config.coordination.write_coordinator {
         WriteCoordinator::Contacted => true,
         WriteCoordinator::First => able.next() == Some(cx.id),
@@ -79,7 +79,7 @@ fn may_coordinate(cx: &Context, placement: &Placement, key: KeyId, id: ProfileId
 /// Chooses who is to coordinate a write that this node may not, among those that have not been tried.
 fn choose_coordinator(cx: &Context, placement: &Placement, arrival: &Arrival, tried: &[NodeId]) -> Option<NodeId> {
     let Asked { op, attempt, key, .. } = arrival.asked;
-    let profile = profile(cx, arrival.asked.profile);
+    let profile = profile_on(cx, placement, arrival.asked.profile);
     let list = placement.ring.list(cx.commons.keys.segment(key));
     let is_new = |node: NodeId| !tried.contains(&node);
     let mut healthy: SmallVec<[NodeId; 8]>;
@@ -132,7 +132,7 @@ impl Requests {
         let Asked { op, attempt, key, profile: profile_id, .. } = asked;
         let message = Message::Put { key, profile: profile_id, forwarded: id, again, put };
         cx.out.send(Endpoint::node(to), op, attempt, message);
-        if let Some(timeout) = cx.commons.config.coordination.peer_timeout.or(profile(cx, profile_id).timeout) {
+        if let Some(timeout) = cx.commons.config.coordination.peer_timeout.or(profile(cx, profile_id).put_timeout) {
             cx.out.set_timer(timeout, Timer::Peer(id));
         }
     }
@@ -149,12 +149,20 @@ impl Requests {
 
     /// The chosen coordinator has not taken the write over in time: the next one is tried.
     pub(super) fn on_forward_timeout(&mut self, cx: &mut Context, id: RequestId) {
-        let Request { asked, began_at, work, .. } = self.open.remove(id).expect("its timer is live");
-        let Work::Forward { put, tried } = work else { unreachable!("only a forward waits like this") };
+        let Some(Request { work: Work::Forward { tried, .. }, .. }) = self.open.get_mut(id) else {
+            unreachable!("only a forward waits like this")
+        };
         cx.out.reach(Mark::ForwardSilent);
-        cx.on_peer_timeout(*tried.last().expect("it went to somebody"));
+        heartbeat::on_peer_timeout(cx, *tried.last().expect("it went to somebody"));
+        self.forward_again(cx, id);
+    }
+
+    /// Forwards a write to another node, if there is time left.
+    pub(super) fn forward_again(&mut self, cx: &mut Context, id: RequestId) {
+        let Request { asked, began_at, work, .. } = self.open.remove(id).expect("the caller found it");
+        let Work::Forward { put, tried } = work else { unreachable!("only a forward is passed on") };
         let waited = cx.now.since(began_at);
-        if profile(cx, asked.profile).timeout.is_none_or(|timeout| waited < timeout) {
+        if profile(cx, asked.profile).put_timeout.is_none_or(|timeout| waited < timeout) {
             let placement = cx.placement();
             let arrival = Arrival { asked, forwarded: RequestId::NONE, began_at, again: true, put };
             self.forward(cx, &placement, arrival, tried);
@@ -170,7 +178,7 @@ mod tests {
     fn the_first_healthy_nodes_of_the_list_may_coordinate_a_write() {
         let list: Vec<NodeId> = (0..5).map(NodeId).collect();
         let able = |quorum| {
-            let profile = Profile { n: 3, r: 2, w: 2, quorum, timeout: None };
+            let profile = Profile::new((3, 2, 2), quorum, None);
             able_to_coordinate(&list, profile, |node| node != NodeId(1)).map(|node| node.0).collect::<Vec<_>>()
         };
         assert_eq!(able(Quorum::Sloppy), [0, 2, 3]);

@@ -8,12 +8,12 @@ use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::rng::{Purpose, tag, unit};
 use crate::kernel::time::Span;
 use crate::node::Context;
-use crate::node::message::Message;
+use crate::node::message::{Message, ReadPart};
 use crate::node::outputs::{Asked, Timer};
 use crate::node::request::quorum::{self, Access};
 use crate::node::request::repair::plan_repairs;
 use crate::node::request::tally::{Repairing, Request, Standing, Target, Work};
-use crate::node::request::{Requests, ask, profile, set_first_timer};
+use crate::node::request::{Requests, ask, profile, profile_on, reaping, set_first_timer};
 use crate::protocol::config::RepairMode;
 use crate::protocol::marks::Mark;
 use crate::protocol::note::Note;
@@ -21,7 +21,7 @@ use crate::protocol::operation::{Outcome, RequestId};
 use crate::version::{self, Siblings};
 
 /// The answer to a read that has found nothing out.
-fn without_data(cx: &Context, outcome: Outcome) -> Message {
+pub(super) fn without_data(cx: &Context, outcome: Outcome) -> Message {
     Message::GetReply { outcome, fastest: cx.id, siblings: Siblings::new() }
 }
 
@@ -30,23 +30,32 @@ pub(super) fn late_wait(cx: &Context) -> Span {
     cx.commons.config.read_repair.map_or(Span::ZERO, |repair| repair.wait)
 }
 
+/// Whether a read repairs what it finds stale.
+#[inline(always)]
+pub(super) fn draws_repair(cx: &Context, Asked { op, attempt, .. }: Asked) -> bool {
+    cx.commons.config.read_repair.is_some_and(|repair| {
+        let bits = || cx.commons.draws.bits(Purpose::ReadRepair, cx.commons.luck(op), tag(0, 0, attempt));
+        repair.chance >= 1.0 || unit(bits()) < repair.chance
+    })
+}
+
 impl Requests {
     pub(in crate::node) fn on_get(&mut self, cx: &mut Context, asked: Asked) {
         let Asked { op, attempt, key, .. } = asked;
-        let profile = profile(cx, asked.profile);
         let placement = cx.placement();
+        let profile = profile_on(cx, &placement, asked.profile);
         let list = placement.ring.list(cx.commons.keys.segment(key));
         cx.count_passed_over(list, profile.n);
+        if !cx.commons.has_plain_reads || profile.read_level.is_some() {
+            return super::partial::on_partial_get(self, cx, asked);
+        }
         let planned = quorum::plan(ask(cx, list, profile, Access::Read), |node| cx.trusts(node));
         let Some((targets, next)) = planned else {
             cx.out.answer(asked, without_data(cx, Outcome::TooFewReplicas));
             return;
         };
         cx.stats.gets_coordinated += 1;
-        let repairs = cx.commons.config.read_repair.is_some_and(|repair| {
-            let bits = || cx.commons.draws.bits(Purpose::ReadRepair, cx.commons.luck(op), tag(0, 0, attempt));
-            repair.chance >= 1.0 || unit(bits()) < repair.chance
-        });
+        let repairs = draws_repair(cx, asked);
         let (count, owners) = (targets.len(), &list[..list.len().min(placement.ring.replicas() as usize)]);
         let work = Work::Get { replies: SmallVec::new(), repairing: None, repairs };
         let id = self.open.insert(Request::new(asked, profile.r, cx.now, (targets, next), work));
@@ -57,18 +66,12 @@ impl Requests {
             let Target { node, owner, .. } = request.targets[index];
             // An operation with a larger N of its own also asks nodes that no ring makes owners.
             let as_owner = owner.is_none() && (usize::from(profile.n) <= owners.len() || owners.contains(&node));
-            self.send(cx, node, (op, attempt), Message::Read { request: id, key, as_owner });
+            self.send(cx, node, (op, attempt), Message::Read { request: id, key, as_owner, part: ReadPart::Data });
         }
     }
 
-    /// A replica's answer to a read coordinated here; nothing if its disk failed.
-    pub(in crate::node) fn on_read_reply(
-        &mut self,
-        cx: &mut Context,
-        from: NodeId,
-        id: RequestId,
-        siblings: Option<Siblings>,
-    ) {
+    /// Counts the answer of a replica; nothing if it has failed.
+    pub(super) fn on_read_reply(&mut self, cx: &mut Context, from: NodeId, id: RequestId, siblings: Option<Siblings>) {
         let Some(request) = self.open.get_mut(id) else {
             cx.out.reach(self.open.mark_of_stray(id));
             return;
@@ -80,6 +83,9 @@ impl Requests {
         }
         if is_stand_in && siblings.as_ref().is_some_and(|held| !held.is_empty()) {
             cx.out.reach(Mark::ReadByStandIn);
+        }
+        if request.detail.is_some() {
+            return super::partial::on_partial_reply(self, cx, id, index, siblings);
         }
         let Work::Get { replies, repairing, .. } = &mut request.work else { return };
         let Some(siblings) = siblings else {
@@ -100,7 +106,7 @@ impl Requests {
     }
 
     /// Enough answers are in: reconcile and reply, or first repair if the read blocks on that.
-    fn answer_get(&mut self, cx: &mut Context, id: RequestId) {
+    pub(super) fn answer_get(&mut self, cx: &mut Context, id: RequestId) {
         let request = self.open.get_mut(id).expect("the caller found it");
         let Work::Get { replies, repairing, repairs } = &mut request.work else { return };
         let is_blocking =
@@ -123,7 +129,7 @@ impl Requests {
     pub(super) fn reply_to_get(&mut self, cx: &mut Context, id: RequestId, count: usize) {
         let scheme = cx.commons.config.versioning.scheme;
         let request = self.open.get_mut(id).expect("the caller found it");
-        let Work::Get { replies, repairs, .. } = &request.work else { return };
+        let Work::Get { replies, .. } = &request.work else { return };
         let replies = &replies[..count];
         let siblings = if mutant::is(Mutant::M04) {
             let first = replies.iter().find_map(|(_, held)| held.first());
@@ -133,15 +139,23 @@ impl Requests {
         } else {
             version::reconcile(scheme, replies.iter().map(|(_, held)| held.versions()))
         };
-        let (fastest, repairs) = (replies[0].0, *repairs);
-        request.replied = true;
+        let fastest = replies[0].0;
         cx.out.note_read(|| {
             let from = replies.iter().map(|(node, _)| *node).collect();
             Note::Gathered { op: request.asked.op, key: request.asked.key, from }
         });
         cx.out.note_answer(|| request.counted_answers(id, replies.iter().map(|(node, _)| *node)));
         cx.out.answer(request.asked, Message::GetReply { outcome: Outcome::Ok, fastest, siblings });
-        if repairs && request.is_waiting() {
+        self.after_reply(cx, id);
+    }
+
+    /// The client has its answer. A read that repairs waits a little for the late replicas.
+    #[inline(always)]
+    pub(super) fn after_reply(&mut self, cx: &mut Context, id: RequestId) {
+        super::partial::measure_read(self, cx, id);
+        let request = self.open.get_mut(id).expect("the caller found it");
+        request.replied = true;
+        if matches!(request.work, Work::Get { repairs: true, .. }) && request.is_waiting() {
             // The peers' timeout comes first as a rule, and sees to the rest of the wait; see `on_peer_timeout`.
             let (began_at, wait) = (request.began_at, late_wait(cx));
             let timeout = profile(cx, request.asked.profile).timeout;
@@ -163,6 +177,9 @@ impl Requests {
     pub(in crate::node) fn finish_get(&mut self, cx: &mut Context, id: RequestId) {
         let Some(request) = self.open.get_mut(id) else { return };
         let Work::Get { replies, repairs, .. } = &request.work else { return };
+        if !cx.commons.has_plain_reads {
+            reaping::order(cx, request.asked, replies);
+        }
         if !*repairs || replies.windows(2).all(|pair| pair[0].1.same(&pair[1].1)) {
             self.open.end(id);
             return;
@@ -201,6 +218,7 @@ impl Requests {
         }
         cx.out.reach(Mark::ReadTimedOut);
         cx.out.answer(request.asked, without_data(cx, Outcome::Timeout));
+        super::partial::measure_read(self, cx, id);
         self.open.end(id);
     }
 }

@@ -11,23 +11,62 @@ use crate::node::outputs::Asked;
 use crate::node::request::forward::{Arrival, refuse};
 use crate::node::request::quorum::{self, Access};
 use crate::node::request::tally::{Request, Standing, Target, Work};
-use crate::node::request::{Requests, ask, profile, question, set_first_timer, versions};
-use crate::protocol::config::Conflicts;
+use crate::node::request::{Requests, ask, plan, profile_on, question, set_first_timer, timeout_of, versions};
+use crate::protocol::config::{Conflicts, Pending};
+use crate::protocol::level::Scope;
 use crate::protocol::marks::Mark;
 use crate::protocol::note::Note;
 use crate::protocol::operation::{Outcome, RequestId, write_id};
 use crate::ring::Placement;
 use crate::version::Scheme;
 
+/// Whether the copy for the target at this place bypasses the write buffer (Dynamo §6.1).
+#[inline(always)]
+pub(super) fn is_durable(cx: &Context, place: usize) -> bool {
+    cx.commons.config.storage.buffer.is_some_and(|buffer| place < usize::from(buffer.durable_copies))
+}
+
+/// Tells the client that its write has enough acknowledgements.
+#[inline(always)]
+fn acknowledge(cx: &mut Context, id: RequestId, request: &mut Request) {
+    request.replied = true;
+    let has_answered = |target: &Target| target.standing == Standing::Answered;
+    if cx.out.interest.marks
+        && request.targets.iter().any(|target| target.owner.is_some() && target.counts && has_answered(target))
+    {
+        cx.out.reach(Mark::AckedWithStandIn);
+    }
+    let Work::Put { version } = &request.work else { return };
+    let reply = Message::PutReply { outcome: Outcome::Ok, version: Some(version.clone()) };
+    let answered = request.targets.iter().filter(|target| has_answered(target)).map(|target| target.node);
+    if cx.out.interest.answers && !never_fails(request) {
+        cx.out.notify(request.counted_answers(id, answered));
+    }
+    cx.out.answer(request.asked, reply);
+}
+
+/// Whether a write succeeds without any copy.
+fn never_fails(request: &Request) -> bool {
+    request.detail.as_ref().is_some_and(|detail| detail.needs.has(Scope::HintsToo))
+}
+
 impl Requests {
     pub(super) fn coordinate_put(&mut self, cx: &mut Context, placement: &Placement, from: Endpoint, arrival: Arrival) {
         let Arrival { asked, ref put, .. } = arrival;
         let Asked { op, attempt, key, .. } = asked;
-        let profile = profile(cx, asked.profile);
+        let profile = profile_on(cx, placement, asked.profile);
         let segment = cx.commons.keys.segment(key);
         let list = placement.ring.list(segment);
         cx.count_passed_over(list, profile.n);
-        let planned = quorum::plan(ask(cx, list, profile, Access::Write), |node| cx.trusts(node));
+        let mut detail = None;
+        let planned = if cx.commons.has_plain_writes && profile.write_level.is_none() {
+            quorum::plan(ask(cx, list, profile, Access::Write), |node| cx.trusts(node))
+        } else {
+            plan::plan(cx, placement, asked, Access::Write).map(|plan| {
+                detail = Some(plan.detail);
+                (plan.targets, plan.next)
+            })
+        };
         let Some((targets, next)) = planned else {
             refuse(cx, from, &arrival, Outcome::TooFewReplicas);
             return;
@@ -60,21 +99,18 @@ impl Requests {
         } else {
             cx.out.note_change(note);
         }
-        let gaining = placement.gaining.get(&segment).map(|gaining| {
-            let extra = gaining.iter().copied().filter(|&node| !targets.iter().any(|target| target.node == node));
-            extra.collect::<SmallVec<[NodeId; 2]>>()
-        });
         let count = targets.len();
         let work = Work::Put { version: version.clone() };
-        let id = self.open.insert(Request::new(asked, profile.w, cx.now, (targets, next), work));
-        // Dynamo §6.1: of the copies in write buffers, so many are written through all the same.
-        let durable_copies = cx.commons.config.storage.buffer.map_or(0, |buffer| usize::from(buffer.durable_copies));
-        for index in 0..count {
-            // This node's own copy may be stored at once, and be all that was waited for.
-            let Some(request) = self.open.get_mut(id) else { break };
-            let target = request.targets[index];
-            let copy = question(id, request, &target, index < durable_copies);
-            self.send(cx, target.node, (op, attempt), copy);
+        let is_plain = detail.is_none();
+        let id = self.open.insert(Request::new(asked, profile.w, cx.now, (targets, next), work).with(detail));
+        let gaining = placement.gaining.get(&segment).and_then(|gaining| self.beside_targets(cx, id, gaining));
+        if is_plain {
+            self.send_copies(cx, id, 0..count);
+        } else {
+            super::hinting::hint_for_skipped(self, cx, id, placement);
+            self.send_copies_by_region(cx, id);
+            self.answer_put_if_met(cx, id);
+            self.close(cx, id);
         }
         for node in gaining.into_iter().flatten() {
             cx.out.reach(Mark::WriteToFutureOwner);
@@ -87,7 +123,26 @@ impl Requests {
         {
             cx.out.answer(asked, Message::PutReply { outcome: Outcome::Ok, version: Some(version.clone()) });
         }
-        set_first_timer(cx, id, profile.timeout);
+        set_first_timer(cx, id, profile.put_timeout);
+    }
+
+    /// The pending replicas that get a write without being waited for.
+    #[cold]
+    fn beside_targets(&mut self, cx: &Context, id: RequestId, gaining: &[NodeId]) -> Option<SmallVec<[NodeId; 2]>> {
+        let request = self.open.get_mut(id).filter(|_| cx.commons.config.pending == Pending::Ignore)?;
+        Some(gaining.iter().copied().filter(|&node| !request.has_tried(node)).collect())
+    }
+
+    /// Sends the write to the targets at these places.
+    #[inline(always)]
+    pub(super) fn send_copies(&mut self, cx: &mut Context, id: RequestId, places: impl Iterator<Item = usize>) {
+        for index in places {
+            // This node's own copy may be stored at once, and be all that was waited for.
+            let Some(request) = self.open.get_mut(id) else { break };
+            let (target, Asked { op, attempt, .. }) = (request.targets[index], request.asked);
+            let copy = question(id, request, &target, is_durable(cx, index));
+            self.send(cx, target.node, (op, attempt), copy);
+        }
     }
 
     /// A replica's answer to a write coordinated here.
@@ -103,28 +158,44 @@ impl Requests {
             request.counted += 1;
         }
         if !request.replied && request.enough() {
-            request.replied = true;
-            let has_answered = |target: &Target| target.standing == Standing::Answered;
-            if cx.out.interest.marks
-                && request.targets.iter().any(|target| target.owner.is_some() && target.counts && has_answered(target))
-            {
-                cx.out.reach(Mark::AckedWithStandIn);
-            }
-            let Work::Put { version } = &request.work else { return };
-            let reply = Message::PutReply { outcome: Outcome::Ok, version: Some(version.clone()) };
-            let answered = request.targets.iter().filter(|target| has_answered(target)).map(|target| target.node);
-            cx.out.note_answer(|| request.counted_answers(id, answered));
-            cx.out.answer(request.asked, reply);
+            acknowledge(cx, id, request);
         }
         if !stored {
+            super::hinting::hint_for_failed(self, cx, id, from);
+            self.answer_put_if_met(cx, id);
             self.call_stand_ins(cx, id, Standing::Failed);
         }
         self.close(cx, id);
     }
 
+    /// A hint may have met the level of a write.
+    fn answer_put_if_met(&mut self, cx: &mut Context, id: RequestId) {
+        if let Some(request) = self.open.get_mut(id).filter(|request| !request.replied && never_fails(request))
+            && request.enough()
+        {
+            acknowledge(cx, id, request);
+        }
+    }
+
+    /// Ends an answered write whose targets have had their time, unless its timeout is still to make hints for them.
+    pub(super) fn finish_put(&mut self, cx: &mut Context, id: RequestId) {
+        let request = self.open.get_mut(id).expect("the caller found it");
+        let is_unanswered = request.targets.iter().any(|target| target.standing.is_open());
+        if is_unanswered && cx.commons.config.coordinators_hint() && timeout_of(cx, request).is_some() {
+            return;
+        }
+        super::hinting::hint_for_silent(self, cx, id);
+        let request = self.open.remove(id).expect("it was there just now");
+        self.verify_delete(cx, &request);
+    }
+
     /// The write's own timeout: nobody knows whether it has happened.
     pub(super) fn on_put_timeout(&mut self, cx: &mut Context, id: RequestId) {
-        let Some(request) = self.open.remove(id).filter(|request| !request.replied) else { return };
+        super::hinting::hint_for_silent(self, cx, id);
+        let Some(mut request) = self.open.remove(id).filter(|request| !request.replied) else { return };
+        if never_fails(&request) {
+            return acknowledge(cx, id, &mut request);
+        }
         if request.targets.iter().any(|target| target.standing == Standing::Answered) {
             cx.out.reach(Mark::TimedOutThoughStored);
         }

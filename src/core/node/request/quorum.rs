@@ -4,6 +4,7 @@
 use smallvec::SmallVec;
 
 use crate::kernel::ids::NodeId;
+use crate::node::message::ReadPart;
 use crate::node::request::{Standing, Target};
 use crate::protocol::config::{Counting, Quorum, Unavailable};
 
@@ -99,7 +100,7 @@ pub fn next_in_place_of(
 pub fn target(ask: Ask<'_>, node: NodeId, owner: Option<NodeId>) -> Target {
     let counts =
         (owner.is_none() || ask.stand_ins == Some(Counting::Count)) && (node != ask.me || ask.own == Counting::Count);
-    Target { node, owner, counts, standing: Standing::Waiting }
+    Target { node, owner, counts, standing: Standing::Waiting, part: ReadPart::Data }
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use crate::kernel::ids::NodeId;
 use crate::node::Context;
 use crate::node::outputs::Asked;
 use crate::node::request::quorum::{self, Access};
-use crate::node::request::tally::{Standing, Work};
+use crate::node::request::tally::{Standing, Target, Work};
 use crate::node::request::{Requests, ask, profile, question};
 use crate::protocol::operation::RequestId;
 use crate::ring::View;
@@ -18,8 +18,9 @@ impl Requests {
         let access = if matches!(request.work, Work::Get { .. }) { Access::Read } else { Access::Write };
         let (placement, profile) = (cx.commons.placement(view), profile(cx, request.asked.profile));
         let owners = placement.ring.replicas_of(cx.commons.keys.segment(key), profile.n.into());
-        if access == Access::Write && owners.contains(&from) {
-            // An operation with a larger N of its own reaches beyond the owners.
+        let is_pending = request.detail.as_ref().is_some_and(|detail| detail.pending.contains(&from));
+        if access == Access::Write && (owners.contains(&from) || is_pending) {
+            // An operation with a larger N of its own reaches beyond the owners, and so does one with pending replicas.
             return self.on_write_ack(cx, from, id, true);
         }
         let is_needed = access == Access::Write || !request.replied;
@@ -32,7 +33,11 @@ impl Requests {
         };
         let Some(index) = request.add(from, false) else { return };
         request.targets[index].standing = Standing::Replaced;
-        let target = quorum::target(ask(cx, owners, profile, access), new_owner, None);
+        let part = request.targets[index].part;
+        let target = Target { part, ..quorum::target(ask(cx, owners, profile, access), new_owner, None) };
+        if let Some(detail) = &mut request.detail {
+            detail.spares.retain(|spare| spare.node != new_owner);
+        }
         request.targets.push(target);
         let message = question(id, request, &target, false);
         self.send(cx, new_owner, (op, attempt), message);

@@ -6,8 +6,9 @@ use smallvec::SmallVec;
 
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
-use crate::node::message::Put;
+use crate::node::message::{Put, ReadPart};
 use crate::node::outputs::Asked;
+use crate::node::request::needs::Needs;
 use crate::protocol::note::Note;
 use crate::protocol::operation::RequestId;
 use crate::version::{Siblings, Version};
@@ -23,6 +24,15 @@ pub enum Standing {
     Failed,
     /// It has given up the range, and a new owner is asked in its place.
     Replaced,
+    /// It has answered that it does not have the key, and that does not count.
+    NotFound,
+}
+
+impl Standing {
+    /// Whether an answer may still come.
+    pub fn is_open(self) -> bool {
+        matches!(self, Standing::Waiting | Standing::TimedOut)
+    }
 }
 
 /// One node that a request was sent to.
@@ -34,6 +44,28 @@ pub struct Target {
     /// Whether its answer counts towards R or W.
     pub counts: bool,
     pub standing: Standing,
+    /// What a read has asked it for.
+    pub part: ReadPart,
+}
+
+/// The state of a request that does more than ask the first N and count R or W answers.
+#[derive(Debug)]
+pub struct Detail {
+    pub needs: Needs,
+    /// Replicas that a read has not asked, the best first.
+    pub spares: SmallVec<[Target; 4]>,
+    /// Who was asked after the beginning, and when: their time for an answer counts from then.
+    pub asked_later: SmallVec<[(NodeId, SimTime); 2]>,
+    /// Pending replicas among the targets of a write.
+    pub pending: SmallVec<[NodeId; 2]>,
+    pub is_second_round: bool,
+}
+
+impl Detail {
+    pub fn new(needs: Needs) -> Box<Detail> {
+        let (spares, asked_later, pending) = Default::default();
+        Box::new(Detail { needs, spares, asked_later, pending, is_second_round: false })
+    }
 }
 
 /// The repairs that a blocking read waits for.
@@ -84,6 +116,7 @@ pub struct Request {
     pub began_at: SimTime,
     pub targets: SmallVec<[Target; 4]>,
     pub work: Work,
+    pub detail: Option<Box<Detail>>,
 }
 
 impl Request {
@@ -95,13 +128,33 @@ impl Request {
         (targets, next): (SmallVec<[Target; 4]>, u16),
         work: Work,
     ) -> Request {
-        Request { asked, need, counted: 0, replied: false, replied_at: began_at, next, began_at, targets, work }
+        Request {
+            asked,
+            need,
+            counted: 0,
+            replied: false,
+            replied_at: began_at,
+            next,
+            began_at,
+            targets,
+            work,
+            detail: None,
+        }
+    }
+
+    #[inline(always)]
+    pub fn with(self, detail: Option<Box<Detail>>) -> Request {
+        Request { detail, ..self }
+    }
+
+    /// The same request without a client that waits for it.
+    pub fn already_answered(self) -> Request {
+        Request { replied: true, ..self }
     }
 
     /// Takes the answer of a node. Returns the target's index, or `None` if the node was not asked or has answered already.
     pub fn add(&mut self, from: NodeId, well: bool) -> Option<usize> {
-        let is_open = |target: &Target| matches!(target.standing, Standing::Waiting | Standing::TimedOut);
-        let index = self.targets.iter().position(|target| target.node == from && is_open(target))?;
+        let index = self.targets.iter().position(|target| target.node == from && target.standing.is_open())?;
         let target = &mut self.targets[index];
         if well {
             target.standing = Standing::Answered;
@@ -113,8 +166,12 @@ impl Request {
     }
 
     /// Whether as many counting answers are in as are needed.
+    #[inline]
     pub fn enough(&self) -> bool {
-        self.counted >= self.need
+        match &self.detail {
+            None => self.counted >= self.need,
+            Some(detail) => detail.needs.are_met(&self.targets, |target| target.standing == Standing::Answered),
+        }
     }
 
     /// Whether some node may still answer within its time.
@@ -129,14 +186,20 @@ impl Request {
 
     /// Whether as many counting answers can still come as are needed, if no other node is asked.
     pub fn can_succeed(&self) -> bool {
-        let is_open = |target: &&Target| matches!(target.standing, Standing::Waiting | Standing::TimedOut);
-        let open = self.targets.iter().filter(|target| target.counts).filter(is_open).count();
+        if let Some(detail) = &self.detail {
+            let may_count = |target: &Target| target.standing.is_open() || target.standing == Standing::Answered;
+            return detail.needs.are_met(&self.targets, may_count);
+        }
+        let open = self.targets.iter().filter(|target| target.counts && target.standing.is_open()).count();
         usize::from(self.counted) + open >= usize::from(self.need)
     }
 
-    /// The peer timeout has passed. Returns who has not answered within it.
-    pub fn time_out(&mut self) -> SmallVec<[NodeId; 4]> {
-        let waiting = self.targets.iter_mut().filter(|target| target.standing == Standing::Waiting);
+    /// The peer timeout has passed for those that were asked until this time. Returns who has not answered within it.
+    pub fn time_out(&mut self, asked_until: SimTime) -> SmallVec<[NodeId; 4]> {
+        let asked_later = self.detail.as_ref().map_or(&[][..], |detail| &detail.asked_later);
+        let has_time = |node: NodeId| asked_later.iter().any(|&(later, at)| later == node && at > asked_until);
+        let waiting =
+            self.targets.iter_mut().filter(|target| target.standing == Standing::Waiting && !has_time(target.node));
         waiting
             .map(|target| {
                 target.standing = Standing::TimedOut;
@@ -178,7 +241,13 @@ mod tests {
         let session = SessionId(0);
         let (client, op) = (Endpoint::client(session), OpId::of_session(session, 0));
         let asked = Asked { client, op, attempt: 0, key: KeyId(0), profile: ProfileId(0) };
-        let target = |node| Target { node: NodeId(node), owner: None, counts: true, standing: Standing::Waiting };
+        let target = |node| Target {
+            node: NodeId(node),
+            owner: None,
+            counts: true,
+            standing: Standing::Waiting,
+            part: ReadPart::Data,
+        };
         let work = Work::Get { replies: SmallVec::new(), repairing: None, repairs: false };
         Request::new(asked, 2, SimTime::ZERO, ((0..3).map(target).collect(), 3), work)
     }
@@ -198,7 +267,7 @@ mod tests {
     fn late_answer_after_the_peer_timeout_counts() {
         let mut request = request();
         request.add(NodeId(1), true);
-        assert_eq!(request.time_out()[..], [NodeId(0), NodeId(2)]);
+        assert_eq!(request.time_out(SimTime::ZERO)[..], [NodeId(0), NodeId(2)]);
         assert!(!request.is_waiting() && request.can_succeed());
         request.add(NodeId(0), true);
         assert!(request.enough());
@@ -208,7 +277,7 @@ mod tests {
     fn one_stand_in_is_called_for_each_owner_that_has_not_answered() {
         let mut request = request();
         request.add(NodeId(1), true);
-        request.time_out();
+        request.time_out(SimTime::ZERO);
         assert_eq!(request.unserved(Standing::TimedOut)[..], [(NodeId(0), true), (NodeId(2), true)]);
         let stand_in = Target { node: NodeId(3), owner: Some(NodeId(0)), ..request.targets[0] };
         request.targets.push(Target { standing: Standing::Waiting, ..stand_in });

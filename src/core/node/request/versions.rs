@@ -4,7 +4,7 @@ use crate::kernel::ids::KeyId;
 use crate::kernel::time::SimTime;
 use crate::node::Context;
 use crate::node::message::Put;
-use crate::protocol::config::{Deletes, StampClock};
+use crate::protocol::config::{Deletes, KeptFrom, StampClock};
 use crate::protocol::marks::Mark;
 use crate::version::{self, NextCounter, Scheme, Siblings, Version, Whole, Write, WriteId};
 
@@ -58,7 +58,8 @@ fn goes_by_skewed_clock(cx: &Context, made: &Version) -> bool {
     let (config, tick) = (&cx.commons.config, cx.commons.config.versioning.tick);
     let is_stamped = matches!(config.versioning.stamp, StampClock::Node | StampClock::Wall)
         && cx.clock_reading() / tick != cx.now.0 / tick;
-    let expires = made.is_tombstone() && matches!(config.deletes, Deletes::Tombstone { keep: Some(_) });
+    let expires =
+        made.is_tombstone() && matches!(config.deletes, Deletes::Tombstone { keep: Some(_), from: KeptFrom::Delete });
     is_stamped && cx.commons.stamps_decide || expires || !made.evicted().is_empty()
 }
 

@@ -48,6 +48,13 @@ pub fn on_time(cx: &mut Context) {
     debug_assert!(done.is_none(), "storage with a buffer takes time");
 }
 
+/// A process that shuts down cleanly writes out its whole buffer.
+pub fn on_shutdown(cx: &mut Context) {
+    while let Some((key, _)) = cx.disk.buffered.pop_first() {
+        cx.out.note_change(|| Note::WrittenOut { key });
+    }
+}
+
 /// Storage has written an object out.
 pub fn on_written(cx: &mut Context) {
     let Some((key, written)) = cx.memory.buffer_writer.writing.take() else { return };
@@ -204,7 +211,7 @@ mod tests {
 
     #[test]
     fn a_buffered_write_that_an_expired_tombstone_removes_is_not_reported_as_on_disk() {
-        let deletes = Deletes::Tombstone { keep: Some(Span::from_ms(1)) };
+        let deletes = Deletes::kept_for(Some(Span::from_ms(1)));
         let (mut world, keys) = world(Config { deletes, ..buffered(10, 0, Flush::BeforeAck) }, 1);
         put(&mut world, keys[0], 1);
         world.run_for(Span::from_ms(5));

@@ -222,7 +222,12 @@ mod tests {
             from: NodeId(0),
             op: OpId(u64::from(number)),
             attempt: 0,
-            work: JobWork::Asked(Message::Read { request: RequestId(0), key: KeyId(0), as_owner: true }),
+            work: JobWork::Asked(Message::Read {
+                request: RequestId(0),
+                key: KeyId(0),
+                as_owner: true,
+                part: crate::node::message::ReadPart::Data,
+            }),
         }
     }
 

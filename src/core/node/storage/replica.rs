@@ -5,7 +5,7 @@ use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::rng::{Purpose, tag, unit};
 use crate::kernel::time::Span;
 use crate::node::Context;
-use crate::node::message::Message;
+use crate::node::message::{Message, ReadPart};
 use crate::node::outputs::Wake;
 use crate::node::storage::buffer;
 use crate::node::storage::queue::{Job, JobWork};
@@ -29,8 +29,8 @@ impl Context<'_> {
             JobWork::Background { task, .. } => return Some(Done::Task(task)),
         };
         let answer = match message {
-            Message::Read { request, key, as_owner } => {
-                self.answer_read(from, (op, attempt), (request, key), as_owner, fails)
+            Message::Read { request, key, as_owner, part } => {
+                self.answer_read(from, (op, attempt), (request, key, part), as_owner, fails)
             }
             Message::Write { request, .. } if fails => Message::WriteAck { request, stored: false },
             Message::Write { request, key, owner, durable, version } => {
@@ -95,7 +95,7 @@ impl Context<'_> {
         &mut self,
         coordinator: NodeId,
         (op, attempt): (OpId, u16),
-        (request, key): (RequestId, KeyId),
+        (request, key, part): (RequestId, KeyId, ReadPart),
         as_owner: bool,
         fails: bool,
     ) -> Message {
@@ -111,7 +111,7 @@ impl Context<'_> {
         if siblings.is_some() {
             self.out.note_answer(|| Note::Replied { to: coordinator, op, attempt, request });
         }
-        Message::ReadReply { request, siblings }
+        Message::ReadReply { request, siblings, part }
     }
 
     /// What a coordinator gets whose write was stored here, or was not. `owner` is the node that this one stands in for.

@@ -1,22 +1,23 @@
 //! Tombstones: what a delete leaves, so that older versions elsewhere do not come back (Dynamo speaks of none; as in
 //! Cassandra). Each carries the time of its delete by its coordinator's clock, and each replica removes it `keep` later
 //! by its own, also beside a live sibling. So all of them forget a delete together, and nobody brings it back.
+//! Or, as in Riak, its lifetime begins when a read has found it at all owners (`request::reaping`).
 
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::{SimTime, Span};
 use crate::node::commons::Commons;
 use crate::node::outputs::Wake;
 use crate::node::{Context, Disk};
-use crate::protocol::config::Deletes;
+use crate::protocol::config::{Deletes, KeptFrom};
 use crate::protocol::marks::Mark;
 use crate::protocol::note::Note;
 use crate::version::{Siblings, Version};
 
-/// How long tombstones are kept, if they go at all.
+/// How long tombstones are kept after their delete, if they go by that.
 fn keep(commons: &Commons) -> Option<Span> {
     match commons.config.deletes {
-        Deletes::Tombstone { keep } => keep,
-        Deletes::Remove => None,
+        Deletes::Tombstone { keep, from: KeptFrom::Delete } => keep,
+        Deletes::Tombstone { from: KeptFrom::AllHaveIt, .. } | Deletes::Remove => None,
     }
 }
 
@@ -26,8 +27,8 @@ impl Context<'_> {
         version.is_tombstone()
             && match self.commons.config.deletes {
                 Deletes::Remove => true,
-                Deletes::Tombstone { keep } => {
-                    keep.is_some_and(|keep| self.clock_reading() >= (version.deleted_at() + keep).0)
+                Deletes::Tombstone { .. } => {
+                    keep(self.commons).is_some_and(|keep| self.clock_reading() >= (version.deleted_at() + keep).0)
                 }
             }
     }
@@ -55,8 +56,25 @@ impl Context<'_> {
     }
 }
 
+/// A read has found these tombstones at all owners.
+pub fn on_order(cx: &mut Context, key: KeyId, tombstones: Siblings) {
+    if let Deletes::Tombstone { keep: Some(keep), .. } = cx.commons.config.deletes {
+        cx.memory.reaping.push_back((cx.now + keep, key, tombstones));
+        cx.out.wake(keep, Wake::Reap);
+    }
+}
+
 /// The time of some tombstone is over, or the clock has been set.
 pub fn on_time(cx: &mut Context) {
+    while cx.memory.reaping.front().is_some_and(|(at, ..)| *at <= cx.now)
+        && let Some((_, key, tombstones)) = cx.memory.reaping.pop_front()
+    {
+        if tombstones.same(cx.disk.table.get(key)) {
+            cx.disk.keep_only(cx.commons, key, Siblings::new());
+            cx.out.note_change(|| Note::Reaped { key });
+            cx.out.reach(Mark::TombstoneReaped);
+        }
+    }
     let Some(keep) = keep(cx.commons) else { return };
     // A timer that an earlier one has overtaken still fires, and finds another one set.
     cx.memory.reaps_at = cx.memory.reaps_at.filter(|&at| at > cx.now);

@@ -124,5 +124,6 @@ fn service_time(commons: &Commons, me: NodeId, access: &Access, cache: &mut Cach
     };
     stats.cache_hits += u64::from(kind == 2);
     let bits = commons.draws.bits(Purpose::Service, commons.luck(job.op), tag(kind, me.0, job.attempt));
-    sampler.sample(if *number == 0 { bits } else { derive(bits, u64::from(*number)) })
+    let number = number + u32::from(matches!(&job.work, JobWork::Asked(message) if message.is_second_round()));
+    sampler.sample(if number == 0 { bits } else { derive(bits, u64::from(number)) })
 }

@@ -4,7 +4,7 @@
 //! node handed over itself and has not changed since is dropped as soon as the change is in force. Of all
 //! else, written here late, or held by a node that was down when its ranges moved, the owners are shown the
 //! hashes, take what they lack, and only then is it dropped. For a while after a segment was lost this node
-//! watches it, since writes by an old ring may still arrive.
+//! watches it, since writes by an old ring may still arrive. Where leftovers are kept, none of this happens.
 
 use std::collections::BTreeMap;
 
@@ -16,6 +16,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
 use crate::node::transfer::message::{LeftoverMessage, TransferMessage, send};
 use crate::node::transfer::source::Source;
+use crate::protocol::config;
 use crate::protocol::marks::Mark;
 use crate::protocol::note::Note;
 use crate::ring::Placement;
@@ -74,6 +75,9 @@ impl Leftovers {
 impl Source {
     /// Drops what is safe elsewhere and shows the owners the rest.
     pub fn tend_leftovers(&mut self, cx: &mut Context) {
+        if cx.commons.config.transfer.leftovers == config::Leftovers::Kept {
+            cx.memory.ranges.leftovers.segments.clear();
+        }
         if cx.memory.ranges.leftovers.segments.is_empty() {
             return;
         }
@@ -168,6 +172,22 @@ impl Source {
 fn may_gain(cx: &Context, placement: &Placement, segment: SegmentId) -> bool {
     placement.gaining.get(&segment).is_some_and(|gaining| gaining.contains(&cx.id))
         || cx.has_promised(placement, segment)
+}
+
+impl Context<'_> {
+    /// Deletes the keys that this node neither owns nor is receiving, whoever else has them: `nodetool cleanup`.
+    pub fn clean_up(&mut self) {
+        let placement = self.placement();
+        for key in self.disk.table.keys_sorted() {
+            let segment = self.commons.keys.segment(key);
+            if !placement.ring.holds(self.id, segment) && !may_gain(self, &placement, segment) {
+                self.disk.keep_only(self.commons, key, Siblings::new());
+                self.disk.unflushed.remove(&key);
+                self.disk.buffered.remove(&key);
+                self.out.note_change(|| Note::CleanedUp { key });
+            }
+        }
+    }
 }
 
 /// What an owner wants is read.

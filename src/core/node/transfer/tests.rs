@@ -4,7 +4,7 @@ use super::*;
 use crate::kernel::time::Span;
 use crate::node::message::Message;
 use crate::node::outputs::Output;
-use crate::node::testing::{Plan, World};
+use crate::node::testing::{Plan, TRANSFER, World};
 use crate::protocol::admin::Admin;
 use crate::protocol::config::Transfer;
 use crate::protocol::disk::DiskFate;
@@ -116,7 +116,8 @@ fn where_ranges_follow_tokens_sources_scan_all_they_hold() {
 
 #[test]
 fn without_asking_first_each_old_owner_sends_a_copy() {
-    let plan = Plan { transfer: Transfer { confirm: false, batch: 2_000, throttle: None }, ..Plan::new(8, 1) };
+    let plan =
+        Plan { transfer: Transfer { confirm: false, batch: 2_000, throttle: None, ..TRANSFER }, ..Plan::new(8, 1) };
     let mut world = filled(plan);
     world.admin(0, Admin::Join(NodeId(8)));
     world.run_for(Span::from_secs(20));
@@ -128,7 +129,10 @@ fn without_asking_first_each_old_owner_sends_a_copy() {
 
 #[test]
 fn a_throttle_spreads_a_transfer_over_time() {
-    let plan = Plan { transfer: Transfer { confirm: true, batch: 2_000, throttle: Some(1_000.0) }, ..Plan::new(8, 1) };
+    let plan = Plan {
+        transfer: Transfer { confirm: true, batch: 2_000, throttle: Some(1_000.0), ..TRANSFER },
+        ..Plan::new(8, 1)
+    };
     let mut world = filled(plan);
     world.admin(0, Admin::Join(NodeId(8)));
     world.run_for(Span::from_secs(4));
@@ -144,7 +148,7 @@ fn a_throttle_spreads_a_transfer_over_time() {
 fn a_change_takes_as_long_as_the_writes_of_its_copies_and_sends_none_twice() {
     for (seed, service_ms) in [(1, 2), (2, 5), (3, 20)] {
         for admin in [Admin::Join(NodeId(6)), Admin::Replace { old: NodeId(5), new: NodeId(6) }] {
-            let transfer = Transfer { confirm: seed != 3, batch: 1_000_000, throttle: None };
+            let transfer = Transfer { confirm: seed != 3, batch: 1_000_000, throttle: None, ..TRANSFER };
             let plan = Plan { seed, transfer, service: service_ms * 1_000_000, ..Plan::new(6, 1) };
             let mut world = filled(plan);
             let change = world.commons.changes.initial();
@@ -172,7 +176,10 @@ fn a_change_takes_as_long_as_the_writes_of_its_copies_and_sends_none_twice() {
 
 #[test]
 fn a_source_that_crashes_half_way_is_replaced() {
-    let plan = Plan { transfer: Transfer { confirm: true, batch: 2_000, throttle: Some(4_000.0) }, ..Plan::new(6, 1) };
+    let plan = Plan {
+        transfer: Transfer { confirm: true, batch: 2_000, throttle: Some(4_000.0), ..TRANSFER },
+        ..Plan::new(6, 1)
+    };
     let mut world = filled(plan);
     world.admin(0, Admin::Join(NodeId(6)));
     world.run_for(Span::from_secs(3));
@@ -195,7 +202,10 @@ fn a_source_that_crashes_half_way_is_replaced() {
 #[test]
 fn a_receiver_that_crashes_half_way_begins_again() {
     for (fate, confirm) in [(DiskFate::Kept, true), (DiskFate::Lost, true), (DiskFate::Lost, false)] {
-        let plan = Plan { transfer: Transfer { confirm, batch: 2_000, throttle: Some(4_000.0) }, ..Plan::new(6, 1) };
+        let plan = Plan {
+            transfer: Transfer { confirm, batch: 2_000, throttle: Some(4_000.0), ..TRANSFER },
+            ..Plan::new(6, 1)
+        };
         let mut world = filled(plan);
         world.admin(0, Admin::Join(NodeId(6)));
         world.run_for(Span::from_secs(3));
@@ -260,7 +270,7 @@ fn writes_during_changes_reach_all_owners() {
         (3, Plan::new(7, 2).kind),
         (4, Plan::new(7, 2).kind),
     ] {
-        let transfer = Transfer { confirm: seed != 4, batch: 2_000, throttle: Some(20_000.0) };
+        let transfer = Transfer { confirm: seed != 4, batch: 2_000, throttle: Some(20_000.0), ..TRANSFER };
         let mut world = filled(Plan { kind, transfer, seed, service: 100_000, ..Plan::new(7, 2) });
         let mut draws = crate::kernel::rng::Stream::new(seed, crate::kernel::rng::Purpose::Key, 0);
         let mut keys: Vec<KeyId> = (0..KEYS).map(KeyId).collect();

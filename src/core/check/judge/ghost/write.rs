@@ -213,7 +213,7 @@ impl Write {
 
     /// Why it is lost, if it is. What a newer version has hidden would be lost without any mishap.
     pub fn cause(&self) -> LossCause {
-        const CAUSES: [LossCause; 8] = [
+        const CAUSES: [LossCause; 10] = [
             LossCause::LastWriteWins,
             LossCause::Tombstone,
             LossCause::Truncation,
@@ -222,6 +222,8 @@ impl Write {
             LossCause::HintExpired,
             LossCause::DiskLoss,
             LossCause::Unflushed,
+            LossCause::Cleanup,
+            LossCause::NeverStored,
         ];
         let befell = |cause: &LossCause| self.mishaps & 1 << *cause as u16 != 0;
         CAUSES.into_iter().find(befell).unwrap_or(LossCause::Unexplained)

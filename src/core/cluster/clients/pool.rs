@@ -1,0 +1,45 @@
+//! The nodes that drivers have given up, where they learn of failures only by their effects.
+//!
+//! A driver gives up a node that refuses its connection, or that is silent when a request has timed out. It then tries to
+//! reconnect at a fixed period. The sessions of a group in one region share what they know.
+
+use std::collections::BTreeMap;
+
+use crate::kernel::ids::{GroupId, NodeId};
+use crate::kernel::time::{SimTime, Span};
+
+/// A group, and the region of some of its sessions.
+pub(super) type Pool = (GroupId, u32);
+
+#[derive(Default)]
+pub(super) struct GivenUp {
+    /// When each is tried next.
+    nodes: BTreeMap<(Pool, NodeId), SimTime>,
+}
+
+impl GivenUp {
+    pub fn is_empty(&self) -> bool {
+        self.nodes.is_empty()
+    }
+
+    pub fn has(&self, pool: Pool, node: NodeId) -> bool {
+        self.nodes.contains_key(&(pool, node))
+    }
+
+    pub fn add(&mut self, pool: Pool, node: NodeId, tried_next_at: SimTime) {
+        self.nodes.entry((pool, node)).or_insert(tried_next_at);
+    }
+
+    /// Makes the attempts to reconnect that are due. Returns whether one has succeeded.
+    pub fn reconnect(&mut self, pool: Pool, now: SimTime, period: Span, answers: impl Fn(NodeId) -> bool) -> bool {
+        let count = self.nodes.len();
+        self.nodes.retain(|&(of, node), tried_at| {
+            if of != pool || now < *tried_at {
+                return true;
+            }
+            *tried_at = *tried_at + Span((now.since(*tried_at).0 / period.0 + 1) * period.0);
+            !answers(node)
+        });
+        self.nodes.len() < count
+    }
+}

@@ -1,0 +1,51 @@
+//! Failure detection by pings, as in ScyllaDB and Garage: each node pings all members, and suspects one after some
+//! unanswered pings in a row. Any message of a suspect clears the suspicion.
+
+use std::collections::VecDeque;
+
+use crate::kernel::ids::NodeId;
+use crate::kernel::map::Map;
+use crate::kernel::time::SimTime;
+use crate::node::Context;
+use crate::node::members::heartbeat;
+use crate::node::message::Message;
+use crate::node::outputs::Wake;
+use crate::protocol::config::Detector;
+
+/// The pings of one process.
+#[derive(Debug, Default)]
+pub(crate) struct Pings {
+    /// The rounds that wait for their timeout: when each began, and whom it pinged.
+    rounds: VecDeque<(SimTime, Vec<NodeId>)>,
+    answered_at: Map<NodeId, SimTime>,
+}
+
+/// Pings all other members.
+pub fn on_time(cx: &mut Context) {
+    let Detector::Ping { every, timeout, .. } = cx.commons.config.detector else { return };
+    cx.out.wake(every, Wake::Heartbeat);
+    let placement = cx.placement();
+    let peers: Vec<NodeId> = placement.ring.members().iter().copied().filter(|&node| node != cx.id).collect();
+    let op = cx.conversation();
+    peers.iter().for_each(|&peer| cx.out.send_node(peer, op, Message::Probe { sent_at: cx.now }));
+    cx.memory.pings.rounds.push_back((cx.now, peers));
+    cx.out.wake(timeout, Wake::PingTimeout);
+}
+
+pub fn on_answer(cx: &mut Context, peer: NodeId) {
+    if matches!(cx.commons.config.detector, Detector::Ping { .. }) {
+        cx.memory.pings.answered_at.insert(peer, cx.now);
+    }
+}
+
+/// The oldest round has had its time.
+pub fn on_timeout(cx: &mut Context) {
+    let Detector::Ping { failures, .. } = cx.commons.config.detector else { return };
+    let Some((began_at, peers)) = cx.memory.pings.rounds.pop_front() else { return };
+    for peer in peers {
+        let is_silent = cx.memory.pings.answered_at.get(&peer).is_none_or(|&at| at < began_at);
+        if is_silent && cx.memory.detector.count_failure(peer, failures) {
+            heartbeat::on_suspected(cx, peer);
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! The delay of a speculative retry that follows a percentile of one coordinator's reads, as Cassandra computes it: the
+//! upper edge of a bucket in a histogram whose counts decay.
+
+use crate::kernel::math::pow;
+use crate::kernel::time::{SimTime, Span};
+use crate::node::request::scores::next_multiple;
+use crate::protocol::config::HedgePercentile;
+
+/// Enough buckets for some hours.
+const BUCKETS: usize = 128;
+
+/// The upper edges in microseconds: each is 1.2 times the last, rounded, and at least one more.
+const EDGES: [u64; BUCKETS] = {
+    let mut edges = [1; BUCKETS];
+    let mut at = 1;
+    while at < BUCKETS {
+        let next = (edges[at - 1] * 12 + 5) / 10;
+        edges[at] = if next == edges[at - 1] { next + 1 } else { next };
+        at += 1;
+    }
+    edges
+};
+
+#[derive(Debug)]
+pub struct HedgeDelay {
+    rules: HedgePercentile,
+    weights: [f64; BUCKETS],
+    /// Before its limits apply; `None` while there is neither a sample nor a timeout.
+    delay: Option<Span>,
+    renews_at: SimTime,
+}
+
+impl HedgeDelay {
+    /// Until there are samples, the delay is half of the timeout of reads.
+    pub fn new(rules: HedgePercentile, timeout: Option<Span>, now: SimTime) -> HedgeDelay {
+        let delay = timeout.map(|timeout| Span(timeout.0 / 2));
+        HedgeDelay { rules, weights: [0.0; BUCKETS], delay, renews_at: next_multiple(now, rules.every) }
+    }
+
+    /// A read has ended, whatever its outcome.
+    pub fn record(&mut self, now: SimTime, latency: Span) {
+        self.advance(now);
+        self.weights[EDGES.partition_point(|&edge| edge < latency.0 / 1_000).min(BUCKETS - 1)] += 1.0;
+    }
+
+    /// The delay for a read that begins now.
+    pub fn at(&mut self, now: SimTime) -> Option<Span> {
+        self.advance(now);
+        let delay = self.delay.map(|delay| delay.max(self.rules.at_least));
+        delay.into_iter().chain(self.rules.at_most).min()
+    }
+
+    fn advance(&mut self, now: SimTime) {
+        if now < self.renews_at {
+            return;
+        }
+        let all: f64 = self.weights.iter().sum();
+        let mut below = 0.0;
+        let reaches = |&weight: &f64| {
+            below += weight;
+            weight > 0.0 && below >= self.rules.percentile * all
+        };
+        if let Some(bucket) = self.weights.iter().position(reaches) {
+            self.delay = Some(Span::from_us(EDGES[bucket]));
+        }
+        let next = next_multiple(now, self.rules.every);
+        let factor = pow(0.5, next.since(self.renews_at).0 as f64 / self.rules.half_life.0 as f64);
+        self.weights.iter_mut().for_each(|weight| *weight *= factor);
+        self.renews_at = next;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const RULES: HedgePercentile = HedgePercentile {
+        percentile: 0.99,
+        at_least: Span::ZERO,
+        at_most: None,
+        every: Span::from_secs(5),
+        half_life: Span::from_secs(60),
+    };
+
+    fn at(seconds: u64) -> SimTime {
+        SimTime::ZERO + Span::from_secs(seconds)
+    }
+
+    fn after_reads(rules: HedgePercentile) -> HedgeDelay {
+        let mut delay = HedgeDelay::new(rules, Some(Span::from_secs(5)), at(0));
+        (0..995).for_each(|_| delay.record(at(1), Span::from_ms(1)));
+        (0..5).for_each(|_| delay.record(at(1), Span::from_ms(100)));
+        delay
+    }
+
+    #[test]
+    fn the_delay_is_half_the_timeout_and_then_the_upper_edge_of_the_percentile() {
+        assert!(EDGES.windows(3).any(|edges| edges == [924, 1109, 1331]));
+        let mut delay = after_reads(RULES);
+        assert_eq!(delay.at(at(4)), Some(Span::from_ms(2_500)));
+        assert_eq!(delay.at(at(5)), Some(Span::from_us(1_109)));
+        assert_eq!(delay.at(at(100_000)), Some(Span::from_us(1_109)));
+    }
+
+    #[test]
+    fn old_samples_fade() {
+        let mut delay = after_reads(RULES);
+        delay.record(at(600), Span::from_us(1_200));
+        assert_eq!(delay.at(at(605)), Some(Span::from_us(1_331)));
+    }
+
+    #[test]
+    fn the_delay_keeps_to_its_limits() {
+        let (at_least, at_most) = (Span::from_ms(2), Some(Span::from_ms(50)));
+        let mut delay = after_reads(HedgePercentile { at_least, at_most, ..RULES });
+        assert_eq!((delay.at(at(4)), delay.at(at(5))), (at_most, Some(at_least)));
+    }
+}

@@ -1,0 +1,58 @@
+//! Hints that the coordinator keeps, as in Cassandra: at once for a replica that the write skips or that reports a failure,
+//! and at the timeout for one that has not acknowledged it, even if the client has had its answer.
+
+use smallvec::SmallVec;
+
+use crate::kernel::ids::NodeId;
+use crate::node::Context;
+use crate::node::request::Requests;
+use crate::node::request::tally::{Request, Work};
+use crate::protocol::marks::Mark;
+use crate::protocol::operation::RequestId;
+use crate::ring::Placement;
+use crate::store::Added;
+
+/// Keeps the write for these replicas.
+fn hint(cx: &mut Context, request: &mut Request, replicas: &[NodeId]) {
+    let (Work::Put { version }, Some(detail)) = (&request.work, &mut request.detail) else { return };
+    for &replica in replicas {
+        if replica != cx.id && cx.store_hint(replica, request.asked.key, version) != Added::Dropped {
+            detail.needs.hints += 1;
+        }
+    }
+}
+
+/// The request, if this node keeps hints for it. A client has no disk.
+fn hinting<'a>(requests: &'a mut Requests, cx: &Context, id: RequestId) -> Option<&'a mut Request> {
+    requests.open.get_mut(id).filter(|_| cx.commons.config.coordinators_hint() && !cx.is_within_client())
+}
+
+/// Hints for the owners and pending replicas that a write is not sent to.
+pub(super) fn hint_for_skipped(requests: &mut Requests, cx: &mut Context, id: RequestId, placement: &Placement) {
+    let Some(request) = hinting(requests, cx, id) else { return };
+    let segment = cx.commons.keys.segment(request.asked.key);
+    let n = cx.commons.config.profiles[usize::from(request.asked.profile.0)].n;
+    let pending = placement.gaining.get(&segment).into_iter().flatten().filter(|&&node| !cx.trusts(node));
+    let replicas = placement.ring.replicas_of(segment, n.into()).iter().chain(pending).copied();
+    let skipped: SmallVec<[NodeId; 4]> = replicas.filter(|&node| !request.has_tried(node)).collect();
+    hint(cx, request, &skipped);
+}
+
+/// A hint for a replica that has not stored a write.
+pub(super) fn hint_for_failed(requests: &mut Requests, cx: &mut Context, id: RequestId, replica: NodeId) {
+    if let Some(request) = hinting(requests, cx, id) {
+        cx.out.reach(Mark::HintAfterRequest);
+        hint(cx, request, &[replica]);
+    }
+}
+
+/// Hints for the replicas that have not answered a write which ends now.
+pub(super) fn hint_for_silent(requests: &mut Requests, cx: &mut Context, id: RequestId) {
+    let Some(request) = hinting(requests, cx, id) else { return };
+    let silent = request.targets.iter().filter(|target| target.standing.is_open());
+    let silent: SmallVec<[NodeId; 4]> = silent.map(|target| target.node).collect();
+    if !silent.is_empty() {
+        cx.out.reach(Mark::HintAfterRequest);
+        hint(cx, request, &silent);
+    }
+}

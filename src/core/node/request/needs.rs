@@ -1,0 +1,70 @@
+//! The needs of one request at its coordinator: which targets count for which quota. Pure counting.
+
+use std::rc::Rc;
+
+use smallvec::SmallVec;
+
+use crate::kernel::ids::NodeId;
+use crate::node::request::tally::Target;
+use crate::protocol::level::{Quota, Scope};
+
+/// The quotas of a request, all of which must be met.
+#[derive(Clone, Debug)]
+pub struct Needs {
+    quotas: SmallVec<[Quota; 2]>,
+    /// The region of each node.
+    regions: Rc<[u32]>,
+    /// Hints that the coordinator has stored for this write.
+    pub hints: u32,
+}
+
+impl Needs {
+    pub fn new(quotas: SmallVec<[Quota; 2]>, regions: Rc<[u32]>) -> Needs {
+        Needs { quotas, regions, hints: 0 }
+    }
+
+    /// Whether a quota has this scope.
+    pub fn has(&self, scope: Scope) -> bool {
+        self.quotas.iter().any(|quota| quota.of == scope)
+    }
+
+    fn is_in(&self, quota: &Quota, node: NodeId) -> bool {
+        quota.region.is_none_or(|region| self.regions[node.index()] == region)
+    }
+
+    fn counts(&self, quota: &Quota, target: &Target) -> bool {
+        match quota.of {
+            Scope::HintsToo => true,
+            Scope::Owners => target.counts && target.owner.is_none(),
+            Scope::Any | Scope::Local | Scope::EachRegion => target.counts && self.is_in(quota, target.node),
+        }
+    }
+
+    fn lacks(&self, quota: &Quota, targets: &[Target], is_given: &impl Fn(&Target) -> bool) -> bool {
+        let answers = targets.iter().filter(|target| is_given(target) && self.counts(quota, target)).count() as u32;
+        answers + if quota.of == Scope::HintsToo { self.hints } else { 0 } < quota.count
+    }
+
+    /// Whether the targets that pass a test meet all quotas.
+    pub fn are_met(&self, targets: &[Target], is_given: impl Fn(&Target) -> bool) -> bool {
+        !self.quotas.iter().any(|quota| self.lacks(quota, targets, &is_given))
+    }
+
+    /// Whether another target would count for a quota that those do not meet.
+    pub fn lack(&self, other: &Target, targets: &[Target], is_given: impl Fn(&Target) -> bool) -> bool {
+        self.quotas.iter().any(|quota| self.counts(quota, other) && self.lacks(quota, targets, &is_given))
+    }
+
+    /// Whether a target counts for any quota.
+    pub fn can_use(&self, target: &Target) -> bool {
+        self.quotas.iter().any(|quota| self.counts(quota, target))
+    }
+
+    /// A pending replica raises the quotas that it counts for, among those of some scopes.
+    pub fn add_pending(&mut self, node: NodeId, raises: impl Fn(Scope) -> bool) {
+        for at in 0..self.quotas.len() {
+            let quota = self.quotas[at];
+            self.quotas[at].count += u32::from(raises(quota.of) && self.is_in(&quota, node));
+        }
+    }
+}

@@ -1,0 +1,43 @@
+//! The order in which a read prefers the replicas that it could ask.
+
+use crate::kernel::rng::{Purpose, tag};
+use crate::kernel::time::Span;
+use crate::node::Context;
+use crate::node::outputs::Asked;
+use crate::node::request::scores::{self, Scores};
+use crate::node::request::tally::Target;
+use crate::node::request::{Requests, profile};
+use crate::protocol::config::ReadOrder;
+use crate::protocol::marks::Mark;
+
+/// What an unanswered read counts as where reads have no timeout.
+const PATIENCE: Span = Span::from_secs(5);
+
+impl Requests {
+    /// Sorts replicas, which come in the order of the preference list. Suspects are last in any order.
+    pub(super) fn sort_replicas(&mut self, cx: &mut Context, asked: Asked, replicas: &mut [Target]) {
+        let Asked { op, attempt, .. } = asked;
+        let commons = &*cx.commons;
+        let order = commons.config.reads.order;
+        match order {
+            ReadOrder::List => {}
+            ReadOrder::Random => replicas.sort_by_key(|replica| {
+                commons.draws.bits(Purpose::ReadOrder, commons.luck(op), tag(0, replica.node.0, attempt))
+            }),
+            ReadOrder::Nearest | ReadOrder::Latency { .. } => {
+                replicas.sort_by_key(|replica| commons.geography.remoteness(cx.id, op, replica.node));
+            }
+        }
+        replicas.sort_by_key(|replica| !cx.trusts(replica.node));
+        if let ReadOrder::Latency { badness, every, reset, tick } = order {
+            let rules =
+                scores::Rules { every, reset, tick, timeout: profile(cx, asked.profile).timeout.unwrap_or(PATIENCE) };
+            let scores = self.scores.get_or_insert_with(|| Box::new(Scores::new(rules, cx.now)));
+            scores.advance(cx.now);
+            let trusted = replicas.partition_point(|replica| cx.trusts(replica.node));
+            if scores::sort_if_bad(&mut replicas[..trusted], badness, |replica| scores.of(replica.node)) {
+                cx.out.reach(Mark::OrderedByLatency);
+            }
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! The targets of a request that has a level, adds pending replicas or skips suspects, and whether it can succeed at all.
+
+use smallvec::SmallVec;
+
+use crate::kernel::ids::NodeId;
+use crate::node::Context;
+use crate::node::outputs::Asked;
+use crate::node::request::needs::Needs;
+use crate::node::request::quorum::{self, Access, Ask};
+use crate::node::request::tally::{Detail, Target};
+use crate::node::request::{ask, profile_on};
+use crate::protocol::config::{Pending, Suspects, Unavailable};
+use crate::protocol::level::Scope;
+use crate::protocol::marks::Mark;
+use crate::ring::Placement;
+
+/// Whom a request may go to, and what it needs of them.
+pub(super) struct Plan {
+    pub targets: SmallVec<[Target; 4]>,
+    /// Where in the preference list the next stand-in is looked for.
+    pub next: u16,
+    pub detail: Box<Detail>,
+}
+
+/// `None` if the nodes that may be asked cannot meet the level.
+pub(super) fn plan(cx: &mut Context, placement: &Placement, asked: Asked, access: Access) -> Option<Plan> {
+    let config = &cx.commons.config;
+    let profile = profile_on(cx, placement, asked.profile);
+    let segment = cx.commons.keys.segment(asked.key);
+    let geography = &cx.commons.geography;
+    let level = profile.level(access == Access::Write);
+    let quotas = level.quotas(config.copies(&profile), geography.region_of(cx.id, asked.op));
+    let needs = Needs::new(quotas, geography.regions.clone());
+    let gaining = placement.gaining.get(&segment).filter(|_| access == Access::Write && config.pending == Pending::Add);
+    let gaining = gaining.map_or(&[][..], |gaining| gaining);
+    let ask = Ask { need: 0, ..ask(cx, placement.ring.list(segment), profile, access) };
+    let skips = config.coordination.suspects == Suspects::Skipped;
+    let plan = among(cx, Ask { certain: ask.certain || skips, ..ask }, needs.clone(), gaining)
+        .or_else(|| among(cx, ask, needs, gaining).filter(|_| skips))?;
+    if !gaining.is_empty() {
+        cx.out.reach(Mark::PendingAdded);
+    }
+    Some(plan)
+}
+
+/// The plan with these pending replicas. If `ask` is certain, it has no suspects.
+fn among(cx: &Context, ask: Ask<'_>, mut needs: Needs, gaining: &[NodeId]) -> Option<Plan> {
+    let (mut targets, next) = quorum::plan(ask, |node| cx.trusts(node))?;
+    let mut pending = SmallVec::new();
+    for &node in gaining {
+        if (cx.trusts(node) || !ask.certain) && targets.iter().all(|target| target.node != node) {
+            targets.push(quorum::target(ask, node, None));
+            pending.push(node);
+        }
+        // As in Cassandra, a write at each region's quorum begins if it could succeed without the addition.
+        needs.add_pending(node, |scope| !matches!(scope, Scope::HintsToo | Scope::EachRegion));
+    }
+    let is_hopeful = |target: &Target| ask.unavailable == Unavailable::Tried || cx.trusts(target.node);
+    if !needs.has(Scope::HintsToo) && !needs.are_met(&targets, is_hopeful) {
+        return None;
+    }
+    gaining.iter().for_each(|&node| needs.add_pending(node, |scope| scope == Scope::EachRegion));
+    let mut detail = Detail::new(needs);
+    detail.pending = pending;
+    Some(Plan { targets, next, detail })
+}

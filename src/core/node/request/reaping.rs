@@ -1,0 +1,76 @@
+//! Tombstones that go only when all owners have them, as in Riak. Any read that finds the same tombstones at all owners
+//! tells them so, and a delete is followed by such a read. Without one a tombstone stays.
+
+use smallvec::SmallVec;
+
+use crate::kernel::ids::{Endpoint, NodeId};
+use crate::kernel::time::Span;
+use crate::node::Context;
+use crate::node::message::Message;
+use crate::node::outputs::{Asked, Timer};
+use crate::node::request::quorum::{self, Access};
+use crate::node::request::tally::{Request, Standing, Work};
+use crate::node::request::{Requests, ask, profile_on, question};
+use crate::node::storage::tombstones;
+use crate::protocol::config::{Deletes, KeptFrom};
+use crate::protocol::marks::Mark;
+use crate::version::{Siblings, Version};
+
+/// How long the read after a delete waits if reads have no timeout.
+const PATIENCE: Span = Span::from_secs(60);
+
+fn is_on(cx: &Context) -> bool {
+    matches!(cx.commons.config.deletes, Deletes::Tombstone { keep: Some(_), from: KeptFrom::AllHaveIt })
+}
+
+/// A read ends with these answers: if they are the same tombstones of all owners, their lifetime begins.
+pub(super) fn order(cx: &mut Context, Asked { op, attempt, key, .. }: Asked, replies: &[(NodeId, Siblings)]) {
+    let Some((_, first)) = replies.first().filter(|_| is_on(cx)) else { return };
+    if first.is_empty() || !first.iter().all(Version::is_tombstone) {
+        return;
+    }
+    let placement = cx.placement();
+    let owners = placement.ring.replicas_of(cx.commons.keys.segment(key), placement.ring.replicas());
+    let has_them = |owner: &NodeId| replies.iter().any(|(node, held)| node == owner && held.same(first));
+    if !owners.iter().all(has_them) {
+        return;
+    }
+    cx.out.reach(Mark::ReapingOrdered);
+    for &owner in owners {
+        if owner == cx.id {
+            tombstones::on_order(cx, key, first.clone());
+        } else {
+            let order = Message::Reap { key, tombstones: Box::new(first.clone()) };
+            cx.out.send(Endpoint::node(owner), op, attempt, order);
+        }
+    }
+}
+
+impl Requests {
+    /// A write has ended. If it is a delete that all owners have stored, they are read.
+    pub(super) fn verify_delete(&mut self, cx: &mut Context, write: &Request) {
+        if !is_on(cx) || !matches!(&write.work, Work::Put { version } if version.is_tombstone()) {
+            return;
+        }
+        let (asked, placement) = (write.asked, cx.placement());
+        let owners = placement.ring.replicas_of(cx.commons.keys.segment(asked.key), placement.ring.replicas());
+        let has_stored = |&owner: &NodeId| {
+            write.targets.iter().any(|target| target.node == owner && target.standing == Standing::Answered)
+        };
+        if !owners.iter().all(has_stored) {
+            return;
+        }
+        let profile = profile_on(cx, &placement, asked.profile);
+        let targets = owners.iter().map(|&owner| quorum::target(ask(cx, owners, profile, Access::Read), owner, None));
+        let work = Work::Get { replies: SmallVec::new(), repairing: None, repairs: false };
+        let read = Request::new(asked, owners.len() as u8, cx.now, (targets.collect(), 0), work);
+        // No client waits for it.
+        let id = self.open.insert(read.already_answered());
+        cx.out.set_timer(profile.timeout.unwrap_or(PATIENCE), Timer::Late(id));
+        for (place, &owner) in owners.iter().enumerate() {
+            let Some(read) = self.open.get_mut(id) else { break };
+            let message = question(id, read, &read.targets[place], false);
+            self.send(cx, owner, (asked.op, asked.attempt), message);
+        }
+    }
+}

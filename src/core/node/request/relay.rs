@@ -1,0 +1,74 @@
+//! Writes that cross to another region once, as Cassandra's do: a replica drawn at random forwards the write to the
+//! others of its region, and all acknowledge it to the coordinator. If that replica is silent, its region misses the write.
+
+use smallvec::SmallVec;
+
+use crate::kernel::ids::{Endpoint, NodeId, OpId};
+use crate::kernel::rng::{Purpose, tag};
+use crate::node::Context;
+use crate::node::message::{Message, RelayedCopy, RelayedWrite};
+use crate::node::outputs::Asked;
+use crate::node::request::Requests;
+use crate::node::request::put::is_durable;
+use crate::node::request::tally::Work;
+use crate::node::storage::queue::{Job, JobWork};
+use crate::protocol::config::RemoteWrites;
+use crate::protocol::marks::Mark;
+use crate::protocol::operation::RequestId;
+
+impl Requests {
+    /// Sends a write to all its targets: directly, or through one node of each other region.
+    pub(super) fn send_copies_by_region(&mut self, cx: &mut Context, id: RequestId) {
+        let request = self.open.get_mut(id).expect("it has just begun");
+        let (Asked { op, attempt, key, .. }, Work::Put { version }) = (request.asked, &request.work) else { return };
+        let geography = &cx.commons.geography;
+        let region_at = |place: usize| geography.regions[request.targets[place].node.index()];
+        let local = geography.region_of(cx.id, op);
+        let relays = cx.commons.config.coordination.remote_writes == RemoteWrites::Relayed;
+        let (mut remote, direct): (SmallVec<[usize; 8]>, SmallVec<[usize; 8]>) =
+            (0..request.targets.len()).partition(|&place| relays && region_at(place) != local);
+        remote.sort_by_key(|&place| region_at(place));
+        for places in remote.chunk_by(|&one, &other| region_at(one) == region_at(other)) {
+            let copy = |&place: &usize| {
+                let target = request.targets[place];
+                RelayedCopy { node: target.node, owner: target.owner, durable: is_durable(cx, place) }
+            };
+            let copies: Vec<RelayedCopy> = places.iter().map(copy).collect();
+            // A suspect relays only if all are.
+            let mut able: SmallVec<[NodeId; 4]> = copies.iter().map(|copy| copy.node).collect();
+            if able.iter().any(|&node| cx.trusts(node)) {
+                able.retain(|node| cx.trusts(*node));
+            }
+            let bits =
+                cx.commons.draws.bits(Purpose::Relay, cx.commons.luck(op), tag(0, region_at(places[0]), attempt));
+            let to = able[((u128::from(bits) * able.len() as u128) >> 64) as usize];
+            let relay = RelayedWrite { coordinator: cx.id, request: id, key, version: version.clone(), copies };
+            cx.out.send(Endpoint::node(to), op, attempt, Message::Relay(Box::new(relay)));
+        }
+        self.send_copies(cx, id, direct.into_iter());
+    }
+
+    /// The node that was to relay a write has crashed: the others of its region get the write directly.
+    pub(super) fn on_relay_refused(&mut self, cx: &mut Context, from: NodeId, relay: &RelayedWrite) {
+        let Some(request) = self.open.get_mut(relay.request).filter(|_| relay.coordinator == cx.id) else { return };
+        let is_left_out = |node: NodeId| node != from && relay.copies.iter().any(|copy| copy.node == node);
+        let places: SmallVec<[usize; 4]> =
+            (0..request.targets.len()).filter(|&place| is_left_out(request.targets[place].node)).collect();
+        self.send_copies(cx, relay.request, places.into_iter());
+        self.on_write_ack(cx, from, relay.request, false);
+    }
+}
+
+/// A write has come for this node, and perhaps for others of its region. Those get it before it is stored here.
+pub(in crate::node) fn on_relay(cx: &mut Context, (op, attempt): (OpId, u16), relay: RelayedWrite) {
+    let RelayedWrite { coordinator, request, key, version, copies } = relay;
+    let me = cx.id;
+    for &copy in copies.iter().filter(|copy| copy.node != me) {
+        cx.out.reach(Mark::WriteRelayed);
+        let forwarded = RelayedWrite { coordinator, request, key, version: version.clone(), copies: vec![copy] };
+        cx.out.send(Endpoint::node(copy.node), op, attempt, Message::Relay(Box::new(forwarded)));
+    }
+    let RelayedCopy { owner, durable, .. } = *copies.iter().find(|copy| copy.node == me).expect("it is for this node");
+    let work = JobWork::Asked(Message::Write { request, key, owner, durable, version });
+    cx.submit(Job { from: coordinator, op, attempt, work });
+}

@@ -1,0 +1,164 @@
+//! Consistency levels: whose answers a request waits for, and how many (Cassandra's levels, Riak's `pr` and `pw`).
+//!
+//! A level is a few needs, all of which must be met. For one coordinator they become quotas, which a request counts.
+
+#![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
+
+use smallvec::SmallVec;
+
+/// How many answers a need takes. `Quorum` and `All` follow the copies as configured, also where nodes are fewer.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Count {
+    Number(u8),
+    /// More than half.
+    Quorum,
+    All,
+}
+
+/// Whose answers count for a need.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Scope {
+    Any,
+    /// Nodes in the region of the coordinator.
+    Local,
+    /// Each region that has copies must meet the count by itself.
+    EachRegion,
+    /// Owners, and no stand-ins.
+    Owners,
+    /// A hint is as good as a copy, and the write never fails: Cassandra's `ANY`.
+    HintsToo,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Need {
+    pub count: Count,
+    pub of: Scope,
+}
+
+/// The needs of reads or of writes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Level([Option<Need>; Level::NEEDS_MAX]);
+
+/// The copies of a key.
+#[derive(Clone, Copy, Debug)]
+pub struct Copies<'a> {
+    /// In all.
+    pub n: u32,
+    /// By region; empty if the ring does not place copies by region.
+    pub per_region: &'a [u32],
+}
+
+/// So many answers of some nodes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Quota {
+    pub count: u32,
+    /// The region of the nodes, if it matters.
+    pub region: Option<u32>,
+    pub of: Scope,
+}
+
+impl Count {
+    /// The number among so many copies, at least 1.
+    pub fn among(self, copies: u32) -> u32 {
+        match self {
+            Count::Number(count) => count.into(),
+            Count::Quorum => copies / 2 + 1,
+            Count::All => copies.max(1),
+        }
+    }
+}
+
+impl Level {
+    /// The most needs of a level.
+    pub const NEEDS_MAX: usize = 4;
+
+    /// `None` for no need, or too many.
+    pub fn new(needs: &[Need]) -> Option<Level> {
+        (1..=Level::NEEDS_MAX).contains(&needs.len()).then(|| Level(std::array::from_fn(|at| needs.get(at).copied())))
+    }
+
+    /// A level of one need.
+    pub fn of(count: Count, of: Scope) -> Level {
+        Level(std::array::from_fn(|at| (at == 0).then_some(Need { count, of })))
+    }
+
+    pub fn needs(&self) -> impl Iterator<Item = Need> + '_ {
+        self.0.iter().flatten().copied()
+    }
+
+    /// Whether a need has this scope.
+    pub fn has(&self, scope: Scope) -> bool {
+        self.needs().any(|need| need.of == scope)
+    }
+
+    /// The quotas of a coordinator in the region `local`.
+    pub fn quotas(&self, copies: Copies<'_>, local: u32) -> SmallVec<[Quota; 2]> {
+        let mut quotas = SmallVec::new();
+        for Need { count, of } in self.needs() {
+            let quota = |copies, region| Quota { count: count.among(copies), region, of };
+            match of {
+                Scope::Local if copies.per_region.is_empty() => quotas.push(quota(copies.n, Some(local))),
+                Scope::Local => {
+                    quotas.push(quota(copies.per_region.get(local as usize).copied().unwrap_or(0), Some(local)));
+                }
+                Scope::EachRegion if !copies.per_region.is_empty() => {
+                    let regions = copies.per_region.iter().zip(0..).filter(|(copies, _)| **copies > 0);
+                    quotas.extend(regions.map(|(&copies, region)| quota(copies, Some(region))));
+                }
+                Scope::Any | Scope::EachRegion | Scope::Owners | Scope::HintsToo => quotas.push(quota(copies.n, None)),
+            }
+        }
+        quotas
+    }
+
+    /// The fewest answers that meet it at a coordinator whose region has copies.
+    pub fn fewest_answers(&self, copies: Copies<'_>) -> u32 {
+        let regions = copies.per_region.iter().zip(0..).filter(|(copies, _)| **copies > 0).map(|(_, region)| region);
+        let answers = |local| answers_for(&self.quotas(copies, local));
+        regions.map(answers).min().unwrap_or_else(|| answers(0))
+    }
+}
+
+/// The answers that quotas need of one region.
+pub fn answers_in(quotas: &[Quota], region: u32) -> u32 {
+    quotas.iter().filter(|quota| quota.region == Some(region)).map(|quota| quota.count).max().unwrap_or(0)
+}
+
+/// The fewest answers that meet all quotas.
+pub fn answers_for(quotas: &[Quota]) -> u32 {
+    let is_first = |at: usize| quotas[..at].iter().all(|earlier| earlier.region != quotas[at].region);
+    let regions = (0..quotas.len()).filter(|&at| is_first(at)).filter_map(|at| quotas[at].region);
+    let by_region = regions.map(|region| answers_in(quotas, region)).sum();
+    quotas.iter().map(|quota| quota.count).fold(by_region, u32::max)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const UNEVEN: Copies = Copies { n: 8, per_region: &[3, 0, 5] };
+
+    fn counts(level: Level, local: u32) -> Vec<(u32, Option<u32>)> {
+        level.quotas(UNEVEN, local).iter().map(|quota| (quota.count, quota.region)).collect()
+    }
+
+    #[test]
+    fn a_quorum_is_of_the_copies_in_its_scope() {
+        assert_eq!(counts(Level::of(Count::Quorum, Scope::Any), 0), [(5, None)]);
+        assert_eq!(counts(Level::of(Count::Quorum, Scope::Local), 2), [(3, Some(2))]);
+        assert_eq!(counts(Level::of(Count::Quorum, Scope::EachRegion), 1), [(2, Some(0)), (3, Some(2))]);
+    }
+
+    #[test]
+    fn a_region_without_copies_cannot_meet_a_local_need() {
+        assert_eq!(counts(Level::of(Count::All, Scope::Local), 1), [(1, Some(1))]);
+    }
+
+    #[test]
+    fn one_answer_serves_several_needs() {
+        let (local, each) = (Need { count: Count::All, of: Scope::Local }, Count::Number(1));
+        let level = Level::new(&[local, Need { count: each, of: Scope::EachRegion }]).unwrap();
+        assert_eq!(answers_for(&level.quotas(UNEVEN, 2)), 6);
+        assert_eq!(level.fewest_answers(UNEVEN), 4);
+    }
+}

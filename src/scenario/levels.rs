@@ -1,0 +1,241 @@
+//! What the operations of a scenario wait for, and whether every read has a replica in common with every write.
+
+use super::spec::*;
+use super::world::World;
+use crate::protocol::config::{Quorum, WriteCoordinator};
+use crate::protocol::level::{Copies, Count, Need, Quota, Scope, answers_for, answers_in};
+use crate::workload::config::Failover;
+
+/// What a group or a step says of N, R and W. The rest is the cluster's.
+#[derive(Clone, Copy, Default, Debug)]
+pub struct Own {
+    /// How far down the list it goes.
+    pub n: Option<u32>,
+    /// R, or the level in its place.
+    pub r: (Option<u32>, Option<Level>),
+    /// W, or the level in its place.
+    pub w: (Option<u32>, Option<Level>),
+    /// Whether stand-ins take part.
+    pub quorum: Option<Quorum>,
+}
+
+impl Own {
+    /// Of a group.
+    pub fn of_group(group: &ClientGroup) -> Own {
+        Own { n: group.n, r: (group.r, group.read_level), w: (group.w, group.write_level), quorum: group.quorum }
+    }
+
+    /// Of a step.
+    pub fn of_operation(op: &Operation<'_>) -> Own {
+        Own { n: *op.n, r: (*op.r, op.read_level), w: (*op.w, op.write_level), quorum: *op.quorum }
+    }
+}
+
+/// What reads or writes wait for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Answers {
+    /// The fewest that do.
+    pub count: u32,
+    /// Whose they must be, unless any will do.
+    pub level: Option<Level>,
+}
+
+/// The copies of keys in a scenario.
+pub struct Replicas<'a> {
+    replication: &'a Replication,
+    /// By the number of the region; empty if regions have none of their own.
+    pub per_region: Vec<u32>,
+    regions: u32,
+}
+
+impl<'a> Replicas<'a> {
+    /// Of a scenario with these regions.
+    pub fn of(spec: &'a Spec, regions: &[String]) -> Replicas<'a> {
+        let replication = &spec.cluster.replication;
+        let per_region = replication.per_region.as_ref().map_or_else(Vec::new, |copies| copies.of(regions));
+        Replicas { replication, per_region, regions: regions.len() as u32 }
+    }
+
+    /// The copies that operations with this N of their own go to.
+    pub fn copies(&self, n: Option<u32>) -> Copies<'_> {
+        Copies { n: n.unwrap_or(self.replication.n), per_region: &self.per_region }
+    }
+
+    /// What reads and writes wait for. A count of the cluster's follows a smaller `n` down.
+    pub fn answers(&self, own: Own) -> [Answers; 2] {
+        let Replication { r, w, read_level, write_level, .. } = *self.replication;
+        let copies = self.copies(own.n);
+        [(own.r, r, read_level), (own.w, w, write_level)].map(|(own, usual, usual_level)| match (own, usual_level) {
+            ((Some(count), None), _) => Answers { count, level: None },
+            ((_, Some(level)), _) | (_, Some(level)) => Answers {
+                count: level.fewest_answers(copies),
+                level: Some(level).filter(|level| !self.is_count(level)),
+            },
+            ((None, None), None) => Answers { count: usual.min(copies.n), level: None },
+        })
+    }
+
+    /// Whether any nodes meet a level, if they are enough.
+    fn is_count(&self, level: &Level) -> bool {
+        level.needs().all(|need| match need.of {
+            Scope::Any => true,
+            Scope::Local => self.regions == 1,
+            Scope::EachRegion => self.per_region.is_empty(),
+            Scope::Owners | Scope::HintsToo => false,
+        })
+    }
+}
+
+/// Works out N from the copies of the regions, and R and W from their levels.
+pub(super) fn with_counts(mut spec: Spec) -> Spec {
+    let Replication { per_region, read_level, write_level, .. } = &spec.cluster.replication;
+    if per_region.is_none() && read_level.is_none() && write_level.is_none() {
+        return spec;
+    }
+    let regions = World::of(&spec).regions;
+    if let Some(copies) = per_region {
+        spec.cluster.replication.n = copies.of(&regions).into_iter().fold(0, u32::saturating_add);
+    }
+    // Sums of larger numbers could overflow, and the rules refuse them.
+    if spec.cluster.replication.n <= u8::MAX.into() {
+        let [r, w] = Replicas::of(&spec, &regions).answers(Own::default());
+        let replication = &mut spec.cluster.replication;
+        replication.r = if replication.read_level.is_some() { r.count } else { replication.r };
+        replication.w = if replication.write_level.is_some() { w.count } else { replication.w };
+    }
+    spec
+}
+
+/// The reads or the writes of a group or a step.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Demand {
+    /// What they wait for.
+    pub answers: Answers,
+    /// How far down the list they go.
+    pub n: u32,
+    /// Whether stand-ins take part.
+    pub quorum: Quorum,
+    /// The region of their coordinators, if it is always the same.
+    region: Option<u32>,
+}
+
+impl Demand {
+    /// Whether a need has this scope.
+    pub fn has(&self, scope: Scope) -> bool {
+        self.answers.level.is_some_and(|level| level.has(scope))
+    }
+
+    /// Whether some answers must be those of owners.
+    pub fn needs_owners(&self) -> bool {
+        self.quorum == Quorum::Strict || self.has(Scope::Owners)
+    }
+}
+
+/// All reads and writes of a scenario; without any, those of the cluster's N, R and W.
+pub struct Demands<'a> {
+    replicas: Replicas<'a>,
+    /// Each kind once.
+    pub reads: Vec<Demand>,
+    /// Each kind once.
+    pub writes: Vec<Demand>,
+}
+
+impl<'a> Demands<'a> {
+    /// Of a scenario.
+    pub fn of(spec: &'a Spec, world: &World) -> Demands<'a> {
+        let mut demands =
+            Demands { replicas: Replicas::of(spec, &world.regions), reads: Vec::new(), writes: Vec::new() };
+        let region_of = |name: &str| world.regions.iter().position(|region| region == name).map(|at| at as u32);
+        let stays = spec.cluster.coordination.write_coordinator == WriteCoordinator::Contacted;
+        for group in &spec.clients {
+            let region = home_of(group, world).and_then(region_of);
+            let writes_there = stays && !matches!(group.routing, Routing::ClientDriven(_));
+            demands.add(Own::of_group(group), [Some(region), Some(region.filter(|_| writes_there))]);
+        }
+        for step in &spec.script {
+            let Some(operation) = step.action.operation() else { continue };
+            let via = operation.via.as_ref().and_then(|via| world.node(via));
+            let region = via.and_then(|node| region_of(&world.nodes[node].region));
+            let reads = !matches!(step.action, Action::Put(_) | Action::Delete(_));
+            let writes = !matches!(step.action, Action::Get(_));
+            demands.add(
+                Own::of_operation(&operation),
+                [reads.then_some(region), writes.then_some(region.filter(|_| stays))],
+            );
+        }
+        let (has_reads, has_writes) = (!demands.reads.is_empty(), !demands.writes.is_empty());
+        let quorum = demands.reads.iter().chain(&demands.writes).next().map(|demand| demand.quorum);
+        demands.add(Own { quorum, ..Own::default() }, [(!has_reads).then_some(None), (!has_writes).then_some(None)]);
+        demands
+    }
+
+    /// Adds the read and the write, each if it has a place: the region of its coordinator, or none that is known.
+    fn add(&mut self, own: Own, places: [Option<Option<u32>>; 2]) {
+        let (n, quorum) = (self.replicas.copies(own.n).n, own.quorum.unwrap_or(self.replicas.replication.quorum));
+        let each = [&mut self.reads, &mut self.writes].into_iter().zip(self.replicas.answers(own)).zip(places);
+        for ((known, answers), place) in each {
+            let demand = place.map(|region| Demand { answers, n, quorum, region });
+            known.extend(demand.filter(|demand| !known.contains(demand)));
+        }
+    }
+
+    /// Reads and writes.
+    pub fn all(&self) -> impl Iterator<Item = &Demand> {
+        self.reads.iter().chain(&self.writes)
+    }
+
+    /// The largest N.
+    pub fn n(&self) -> u32 {
+        self.all().map(|demand| demand.n).max().expect("there is a read and a write")
+    }
+
+    /// Whether the answers to each of some operations and to each of others have a replica in common.
+    pub fn meet(&self, these: &[Demand], those: &[Demand]) -> bool {
+        let [these, those] = [these, those].map(|all| all.iter().flat_map(|one| self.quotas(one)).collect::<Vec<_>>());
+        let n = u64::from(self.n());
+        these.iter().all(|one| {
+            those.iter().all(|other| {
+                let mut regions = self.replicas.per_region.iter().zip(0..);
+                u64::from(answers_for(one)) + u64::from(answers_for(other)) > n
+                    || regions.any(|(&copies, region)| answers_in(one, region) + answers_in(other, region) > copies)
+            })
+        })
+    }
+
+    /// What a demand needs of replicas, at each coordinator that it may have.
+    fn quotas(&self, demand: &Demand) -> Vec<Vec<Quota>> {
+        let Some(level) = demand.answers.level else {
+            return vec![vec![Quota { count: demand.answers.count, region: None, of: Scope::Any }]];
+        };
+        let of_owners = demand.quorum == Quorum::Sloppy && demand.has(Scope::Owners);
+        let binds = |quota: &Quota| quota.of != Scope::HintsToo && (!of_owners || quota.of == Scope::Owners);
+        let regions = demand.region.map_or(0..self.replicas.regions, |region| region..region + 1);
+        let copies = self.replicas.copies(Some(demand.n));
+        regions.map(|region| level.quotas(copies, region).into_iter().filter(binds).collect()).collect()
+    }
+}
+
+/// The region that the requests of a group never leave.
+fn home_of<'w>(group: &'w ClientGroup, world: &'w World) -> Option<&'w str> {
+    let stays = match &group.routing {
+        Routing::LoadBalancer(balancer) => balancer.among == Among::Near && balancer.failover == Failover::Never,
+        Routing::RingAware(polling) => polling.among == Reach::Near,
+        Routing::ClientDriven(_) => true,
+    };
+    match &group.location {
+        Location::Region(region) if stays => Some(region),
+        Location::Rack(rack) if stays => world.racks.iter().find(|(name, _)| *name == rack.0).map(|(_, of)| &of[..]),
+        _ => None,
+    }
+}
+
+/// The most answers that a need can have.
+pub fn room_for(need: Need, copies: Copies<'_>) -> u32 {
+    let regions = || copies.per_region.iter().copied().filter(|&copies| copies > 0);
+    match (need.of, need.count) {
+        (Scope::HintsToo, Count::Number(_)) => 1,
+        (Scope::Local, _) => regions().max().unwrap_or(copies.n),
+        (Scope::EachRegion, _) => regions().min().unwrap_or(copies.n),
+        _ => copies.n,
+    }
+}

@@ -1,0 +1,173 @@
+//! Rules about copies for each region, consistency levels, and the fields that go with them.
+
+use super::Rules;
+use crate::check::wording::counted;
+use crate::protocol::config::{HintHolder, KeptFrom, Quorum, WriteCoordinator};
+use crate::protocol::level::{Count, Scope};
+use crate::scenario::errors::suggestion;
+use crate::scenario::levels::{Demands, Own, Replicas, room_for};
+use crate::scenario::spec::*;
+
+pub(super) fn check(rules: &mut Rules<'_>) {
+    let spec = rules.spec;
+    let replication = &spec.cluster.replication;
+    if replication.per_region.is_some() && !per_region(rules) {
+        return;
+    }
+    let own = Own { r: (None, replication.read_level), w: (None, replication.write_level), ..Own::default() };
+    levels(rules, "cluster.replication", own);
+    for group in &spec.clients {
+        levels(rules, &format!("clients.{}", group.name), Own::of_group(group));
+        driver(rules, group);
+    }
+    for (number, step) in spec.script.iter().enumerate() {
+        if let Some(operation) = step.action.operation() {
+            levels(rules, &format!("{}.{}", rules.steps[number], step.action.name()), Own::of_operation(&operation));
+        }
+    }
+    if rules.cx.is_empty() {
+        demands(rules);
+    }
+    reads(rules);
+    if spec.cluster.deletes == (Deletes::Tombstone { keep: None, from: KeptFrom::AllHaveIt }) {
+        rules.notice("cluster.deletes.tombstone.from", "has no effect while tombstones are kept forever");
+    }
+}
+
+/// Returns whether the copies are such that levels can be worked out.
+fn per_region(rules: &mut Rules<'_>) -> bool {
+    const PATH: &str = "cluster.replication.n.per_region";
+    let (replication, world) = (&rules.spec.cluster.replication, rules.world);
+    let problems = rules.cx.problems().len();
+    if let Some(PerRegion::Named(named)) = &replication.per_region {
+        for name in named.names().filter(|name| world.regions.iter().all(|region| region != name)) {
+            let hint = suggestion(name, world.regions.iter().map(String::as_str));
+            rules.fail(format!("{PATH}.{name}"), format!("unknown region {name:?}{hint}"));
+        }
+    }
+    let mut placed = 0;
+    for (region, copies) in world.regions.iter().zip(Replicas::of(rules.spec, &world.regions).per_region) {
+        let holders = world.nodes.iter().filter(|node| node.member && node.capacity > 0.0 && node.region == *region);
+        let holders = holders.count() as u64;
+        placed += holders.min(copies.into());
+        if holders < copies.into() {
+            let nodes = counted(holders, "node");
+            rules.notice(
+                PATH,
+                format!("region {region:?} has {nodes} for {copies} copies, but levels count all {copies}"),
+            );
+        }
+    }
+    if replication.n > u8::MAX.into() {
+        rules.fail(PATH, format!("{} copies in all (allowed at most 255)", replication.n));
+    } else if placed == 0 && rules.cx.problems().len() == problems {
+        rules.fail(PATH, "no region with members has a copy");
+    }
+    rules.cx.problems().len() == problems
+}
+
+/// The levels that the cluster, a group or a step has of its own.
+fn levels(rules: &mut Rules<'_>, path: &str, own: Own) {
+    let replicas = Replicas::of(rules.spec, &rules.world.regions);
+    if own.n.is_some() && !replicas.per_region.is_empty() {
+        rules.fail(format!("{path}.n"), "cannot be used with `cluster.replication.n.per_region`");
+    }
+    for (field, level) in [("r", own.r.1), ("w", own.w.1)] {
+        let path = format!("{path}.{field}");
+        for need in level.iter().flat_map(Level::needs) {
+            let room = room_for(need, replicas.copies(own.n));
+            let is_alone = level == Some(Level::of(Count::Number(1), Scope::HintsToo));
+            let is_regional = replicas.per_region.is_empty() && rules.world.regions.len() > 1;
+            match (need.of, need.count) {
+                (Scope::HintsToo, _) if field == "r" => rules.fail(&path, "\"any\" is a level of writes only"),
+                (Scope::HintsToo, _) if !is_alone => {
+                    rules.fail(&path, "\"hints_too\" needs the count 1 and no other need")
+                }
+                (Scope::EachRegion, _) if is_regional => {
+                    rules.fail(&path, "a need of each region requires `cluster.replication.n` {\"per_region\": …}");
+                }
+                (_, Count::Number(0)) => rules.positive(&path, 0u32),
+                (_, Count::Number(count)) if u32::from(count) > room => {
+                    rules.fail(
+                        &path,
+                        format!("{count} exceeds the {} that can answer", counted(room.into(), "replica")),
+                    );
+                }
+                _ => {}
+            }
+        }
+    }
+}
+
+/// What holds of all operations together.
+fn demands(rules: &mut Rules<'_>) {
+    let (cluster, demands) = (&rules.spec.cluster, Demands::of(rules.spec, rules.world));
+    let holder = cluster.hints.as_on().map(|hints| hints.holder);
+    if holder == Some(HintHolder::Coordinator) && demands.writes.iter().any(|write| write.quorum == Quorum::Sloppy) {
+        rules.fail(
+            "cluster.hints.holder",
+            "coordinators keep hints only under a strict quorum: set `quorum` to \"strict\"",
+        );
+    }
+    if demands.writes.iter().any(|write| write.has(Scope::Local))
+        && cluster.coordination.write_coordinator != WriteCoordinator::Contacted
+    {
+        let message =
+            "must be \"contacted\" where writes have a local level, or a write may be forwarded to another region";
+        rules.fail("cluster.coordination.write_coordinator", message);
+    }
+    if demands.all().any(|demand| demand.answers.level.is_some()) && !demands.meet(&demands.reads, &demands.writes) {
+        let message = "a read and a write may have no replica in common (local levels meet only within one region): reads \
+                       may be stale, so `regular` and `linearizable` are not asserted";
+        let is_local = demands.all().any(|demand| demand.has(Scope::Local));
+        let message =
+            if is_local { message.into() } else { message.replace(" (local levels meet only within one region)", "") };
+        rules.notice("cluster.replication", message);
+    }
+}
+
+fn driver(rules: &mut Rules<'_>, group: &ClientGroup) {
+    let (path, cluster) = (format!("clients.{}", group.name), &rules.spec.cluster);
+    if let FailuresKnown::ByEffects(driver) = &group.failures_known {
+        rules.lasting(format!("{path}.failures_known.by_effects.reconnect"), driver.reconnect);
+    }
+    let Routing::ClientDriven(polling) = &group.routing else { return };
+    let coordinates_writes = matches!(cluster.versioning, Versioning::LastWriteWins(_));
+    if coordinates_writes && polling.among == Reach::Near {
+        rules.notice(&format!("{path}.routing"), "`among` has no effect: these clients coordinate reads and writes");
+    }
+    if coordinates_writes && cluster.hints.as_on().is_some_and(|hints| hints.holder == HintHolder::Coordinator) {
+        rules.notice(&format!("{path}.routing"), "clients that coordinate keep no hints");
+    }
+    let answers = Replicas::of(rules.spec, &rules.world.regions).answers(Own::of_group(group));
+    let is_local = answers.iter().any(|answers| answers.level.is_some_and(|level| level.has(Scope::Local)));
+    if is_local && group.location == Location::Nowhere {
+        rules.fail(format!("{path}.location"), "clients that coordinate at a local level must be in a region");
+    }
+}
+
+fn reads(rules: &mut Rules<'_>) {
+    let reads = rules.spec.cluster.reads;
+    if let ReadOrder::Latency { every, reset, tick, .. } = reads.order {
+        for (field, span) in [("every", every), ("reset", reset), ("tick", tick)] {
+            rules.lasting(format!("cluster.reads.order.latency.{field}"), span);
+        }
+    }
+    if let Hedge::Percentile(HedgePercentile { at_least, at_most, every, half_life, .. }) = reads.hedge {
+        rules.lasting("cluster.reads.hedge.every", every);
+        rules.lasting("cluster.reads.hedge.half_life", half_life);
+        if let Some(at_most) = at_most.filter(|at_most| *at_most < at_least) {
+            rules.fail("cluster.reads.hedge.at_most", format!("{at_most} is less than `at_least` {at_least}"));
+        }
+    }
+    match reads.ask {
+        Fanout::AtLeast(count) => rules.positive("cluster.reads.ask", count),
+        Fanout::All if reads.hedge != Hedge::Never => {
+            rules.notice("cluster.reads.hedge", "has no effect while reads ask all replicas: set `ask` to \"needed\"");
+        }
+        Fanout::All if reads.order != ReadOrder::List && !reads.digests => {
+            rules.notice("cluster.reads.order", "has no effect while reads ask all replicas: set `ask` to \"needed\"");
+        }
+        Fanout::All | Fanout::Needed => {}
+    }
+}

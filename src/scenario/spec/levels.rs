@@ -1,0 +1,214 @@
+//! Copies for each region, and consistency levels (`docs/stores.md`).
+
+use serde_json::{Value as Json, json};
+
+use super::super::containers::Map;
+use super::super::decode::{Decode, Definitions, decode_word, object, words, words_schema, wrong};
+use super::super::errors::Errors;
+use super::super::json::{Node, Value};
+use crate::protocol::config::Pending;
+pub use crate::protocol::level::Level;
+use crate::protocol::level::{Count, Need, Scope};
+
+/// The copies of a key in each region.
+#[derive(Clone, Debug, PartialEq)]
+pub enum PerRegion {
+    /// So many in every region.
+    Each(u32),
+    /// By name; a region that is not named has none.
+    Named(Map<u32>),
+}
+
+impl PerRegion {
+    /// The copies in each of these regions.
+    pub fn of(&self, regions: &[String]) -> Vec<u32> {
+        let copies = |region: &String| match self {
+            PerRegion::Each(copies) => *copies,
+            PerRegion::Named(copies) => copies.get(region).copied().unwrap_or(0),
+        };
+        regions.iter().map(copies).collect()
+    }
+}
+
+impl Decode for PerRegion {
+    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+        match node.value {
+            Value::Map(_) => Map::decode(node, cx).map(PerRegion::Named),
+            _ => u32::decode(node, cx).map(PerRegion::Each),
+        }
+    }
+    fn encode(&self) -> Json {
+        match self {
+            PerRegion::Each(copies) => copies.encode(),
+            PerRegion::Named(copies) => copies.encode(),
+        }
+    }
+    fn schema(defs: &mut Definitions) -> Json {
+        json!({ "oneOf": [u32::schema(defs), Map::<u32>::schema(defs)] })
+    }
+}
+
+object! {
+    /// A replication factor for each region, as in Cassandra's `NetworkTopologyStrategy`.
+    pub struct RegionalCopies {
+        /// The copies in every region, or by the name of the region.
+        per_region: PerRegion,
+    }
+}
+
+/// N as a file has it: a count, or copies for each region. Their sum is worked out when the regions are known.
+#[derive(Clone, Debug)]
+pub struct WrittenCopies(pub u32, pub Option<PerRegion>);
+
+impl PartialEq for WrittenCopies {
+    fn eq(&self, other: &Self) -> bool {
+        self.1 == other.1 && (self.1.is_some() || self.0 == other.0)
+    }
+}
+
+impl Decode for WrittenCopies {
+    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+        match node.value {
+            Value::Map(_) => RegionalCopies::decode(node, cx).map(|copies| WrittenCopies(0, Some(copies.per_region))),
+            _ => u32::decode(node, cx).map(|n| WrittenCopies(n, None)),
+        }
+    }
+    fn encode(&self) -> Json {
+        self.1.clone().map_or_else(|| self.0.encode(), |per_region| RegionalCopies { per_region }.encode())
+    }
+    fn schema(defs: &mut Definitions) -> Json {
+        json!({ "oneOf": [u32::schema(defs), RegionalCopies::schema(defs)] })
+    }
+}
+
+const COUNTS: [(&str, Count); 2] = [("quorum", Count::Quorum), ("all", Count::All)];
+
+impl Decode for Count {
+    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+        match node.value {
+            Value::Number(_) => u8::decode(node, cx).map(Count::Number),
+            _ => decode_word(node, &COUNTS, cx),
+        }
+    }
+    fn encode(&self) -> Json {
+        match self {
+            Count::Number(count) => count.encode(),
+            Count::Quorum => json!("quorum"),
+            Count::All => json!("all"),
+        }
+    }
+    fn schema(defs: &mut Definitions) -> Json {
+        json!({ "oneOf": [u8::schema(defs), words_schema(&COUNTS.map(|(word, _)| word))] })
+    }
+}
+
+object! {
+    /// So many responses of some nodes.
+    spells Need {
+        /// How many: a number, `"quorum"` or `"all"` of the copies that `of` covers.
+        count: Count,
+        /// Whose responses count: any node's; those in the coordinator's region; each region's for itself; owners' and not
+        /// stand-ins'; or, for writes, also hints.
+        of: Scope = "any",
+    }
+}
+
+/// Cassandra's names of levels.
+const NAMED: [(&str, Need); 9] = [
+    ("one", Need { count: Count::Number(1), of: Scope::Any }),
+    ("two", Need { count: Count::Number(2), of: Scope::Any }),
+    ("three", Need { count: Count::Number(3), of: Scope::Any }),
+    ("quorum", Need { count: Count::Quorum, of: Scope::Any }),
+    ("all", Need { count: Count::All, of: Scope::Any }),
+    ("local_one", Need { count: Count::Number(1), of: Scope::Local }),
+    ("local_quorum", Need { count: Count::Quorum, of: Scope::Local }),
+    ("each_quorum", Need { count: Count::Quorum, of: Scope::EachRegion }),
+    ("any", Need { count: Count::Number(1), of: Scope::HintsToo }),
+];
+
+/// A need in any of its spellings.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct WrittenNeed(Need);
+
+impl Decode for WrittenNeed {
+    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+        let named = |text: &str| NAMED.iter().find(|(word, _)| word.eq_ignore_ascii_case(text)).map(|(_, need)| *need);
+        let need = match &node.value {
+            Value::Number(_) => Need { count: Count::Number(u8::decode(node, cx)?), of: Scope::Any },
+            Value::Text(text) => named(text).or_else(|| decode_word(node, &NAMED, cx))?,
+            Value::Map(_) => Need::decode(node, cx)?,
+            _ => return wrong(node, cx, "not a level", "a count, a name like \"quorum\", or {\"count\", \"of\"}"),
+        };
+        Some(WrittenNeed(need))
+    }
+    fn encode(&self) -> Json {
+        NAMED.iter().find(|(_, need)| *need == self.0).map_or_else(|| self.0.encode(), |(word, _)| json!(word))
+    }
+    fn schema(defs: &mut Definitions) -> Json {
+        json!({ "oneOf": [u8::schema(defs), words_schema(&NAMED.map(|(word, _)| word)), Need::schema(defs)] })
+    }
+}
+
+impl Decode for Level {
+    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+        let needs = match node.value {
+            Value::List(_) => Vec::<WrittenNeed>::decode(node, cx)?,
+            _ => vec![WrittenNeed::decode(node, cx)?],
+        };
+        let level = Level::new(&needs.iter().map(|need| need.0).collect::<Vec<_>>());
+        level.or_else(|| wrong(node, cx, "not a level", &format!("a list of 1 to {} needs", Level::NEEDS_MAX)))
+    }
+    fn encode(&self) -> Json {
+        match self.needs().map(WrittenNeed).collect::<Vec<_>>() {
+            one if one.len() == 1 => one[0].encode(),
+            several => several.encode(),
+        }
+    }
+    fn schema(defs: &mut Definitions) -> Json {
+        defs.define("Level", &|defs| {
+            let mut cases = WrittenNeed::schema(defs);
+            let list = json!({ "type": "array", "items": cases, "minItems": 1, "maxItems": Level::NEEDS_MAX });
+            cases["oneOf"].as_array_mut().expect("a need has several spellings").push(list);
+            cases["description"] =
+                json!("A count, the name of a consistency level, a need, or a list of needs that must all be met.");
+            cases
+        })
+    }
+}
+
+/// R or W as a file has it: a count, or a level. The count that a level takes is worked out when the copies are known.
+#[derive(Clone, Copy, Debug)]
+pub struct WrittenAnswers<T>(pub T, pub Option<Level>);
+
+impl<T: PartialEq> PartialEq for WrittenAnswers<T> {
+    fn eq(&self, other: &Self) -> bool {
+        self.1 == other.1 && (self.1.is_some() || self.0 == other.0)
+    }
+}
+
+impl<T: Decode + Default> Decode for WrittenAnswers<T> {
+    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+        match &node.value {
+            Value::Text(text) if text.starts_with(|first: char| first.is_ascii_digit()) => {}
+            Value::Text(_) | Value::Map(_) | Value::List(_) => {
+                return Level::decode(node, cx).map(|level| WrittenAnswers(T::default(), Some(level)));
+            }
+            _ => {}
+        }
+        T::decode(node, cx).map(|count| WrittenAnswers(count, None))
+    }
+    fn absent() -> Option<Self> {
+        T::absent().map(|count| WrittenAnswers(count, None))
+    }
+    fn encode(&self) -> Json {
+        self.1.map_or_else(|| self.0.encode(), |level| level.encode())
+    }
+    fn schema(defs: &mut Definitions) -> Json {
+        Level::schema(defs)
+    }
+}
+
+words! {
+    Scope { Any = "any", Local = "local", EachRegion = "each_region", Owners = "owners", HintsToo = "hints_too" }
+    Pending { Ignore = "ignore", Add = "add" }
+}

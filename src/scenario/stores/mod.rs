@@ -1,0 +1,87 @@
+//! The defaults of real stores, which `"store"` lays under a scenario before it is understood.
+//!
+//! Each is a fragment of a scenario. It is pinned: a change would alter the runs of existing files, so new defaults get a
+//! new name. Nothing below this layer knows the name of a store.
+
+pub(crate) mod variety;
+
+use super::decode::{Decode, words};
+use super::errors::Errors;
+use super::json::{Entry, Node, Value};
+
+words! {
+    /// A store whose defaults a scenario takes.
+    pub enum Store {
+        /// Apache Cassandra 4.1 with its Java driver.
+        Cassandra41 = "cassandra-4.1",
+        /// ScyllaDB 6 without tablets.
+        ScyllaDb6 = "scylladb-6",
+        /// Riak KV 3 with a bucket type.
+        Riak3 = "riak-3",
+    }
+}
+
+/// Fields whose value is one of several forms. Another form replaces the store's.
+const CHOICES: [&str; 7] = ["ring", "versioning", "order", "detector", "deletes", "routing", "failures_known"];
+
+impl Store {
+    /// All of them.
+    pub const ALL: [Store; 3] = [Store::Cassandra41, Store::ScyllaDb6, Store::Riak3];
+
+    /// Its defaults: `cluster`, and under `clients` those of every group.
+    pub fn defaults(self) -> serde_json::Value {
+        let text = match self {
+            Store::Cassandra41 => include_str!("cassandra-4.1.json"),
+            Store::ScyllaDb6 => include_str!("scylladb-6.json"),
+            Store::Riak3 => include_str!("riak-3.json"),
+        };
+        serde_json::from_str(text).expect("the defaults are JSON")
+    }
+
+    /// The store that a tree names, if it names one rightly.
+    pub fn of(tree: &Node) -> Option<Store> {
+        Store::decode(tree.get("store")?, &mut Errors::default())
+    }
+}
+
+/// The tree with the defaults of its store in the place of `store`; `None` if it names none. They are said where `store` is.
+pub fn expanded(tree: &Node) -> Option<Node> {
+    let defaults = Node::from_json(&Store::of(tree)?.defaults(), &tree.get("store")?.origin);
+    let mut tree = tree.clone();
+    let Value::Map(entries) = &mut tree.value else { return None };
+    entries.retain(|entry| entry.name != "store");
+    for Entry { name, node, .. } in entries {
+        match (name.as_str(), defaults.get(name), &mut node.value) {
+            ("cluster", Some(cluster), Value::Map(_)) => lay_under(node, cluster, name),
+            ("clients", Some(group), Value::List(groups)) => {
+                groups.iter_mut().filter(|own| own.value != Value::Null).for_each(|own| lay_under(own, group, name));
+            }
+            _ => {}
+        }
+    }
+    Some(tree)
+}
+
+/// Fills in what the value of a field leaves out. Objects merge field by field; anything else of the file's stays as it is.
+fn lay_under(own: &mut Node, default: &Node, field: &str) {
+    let defaults = if let Value::Map(defaults) = &default.value { &defaults[..] } else { &[] };
+    let form = defaults.first().filter(|_| CHOICES.contains(&field)).map(|form| form.name.as_str());
+    let is_bare = |text: &str| form.unwrap_or("on").eq_ignore_ascii_case(text) && !defaults.is_empty();
+    match &mut own.value {
+        Value::Null => *own = default.clone(),
+        Value::Text(text) if is_bare(text) => *own = default.clone(),
+        Value::Bool(true) if is_bare("on") => *own = default.clone(),
+        Value::Map(entries) if form.is_none_or(|form| entries.iter().any(|entry| entry.name == form)) => {
+            // A number of partitions for each node excludes one for the ring.
+            let has_partitions = entries.iter().any(|entry| entry.name == "per_node");
+            for default in defaults {
+                match entries.iter_mut().find(|entry| entry.name == default.name) {
+                    Some(entry) => lay_under(&mut entry.node, &default.node, &default.name),
+                    None if default.name == "partitions" && has_partitions => {}
+                    None => entries.push(default.clone()),
+                }
+            }
+        }
+        _ => {}
+    }
+}

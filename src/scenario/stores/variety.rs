@@ -1,0 +1,165 @@
+//! What seeds of the built-in profile draw of the mechanisms of Dynamo's descendants: regions, levels, reads that ask few
+//! replicas, hints at the coordinator, drivers.
+
+use serde_json::{Value as Json, json};
+
+use crate::protocol::config::Quorum;
+use crate::scenario::draws::Draws;
+use crate::scenario::json::{Node, Origin};
+use crate::scenario::spec::{Map, Mechanism, Store};
+
+/// The share of seeds that draw any of them.
+const SHARE: f64 = 0.4;
+
+fn put(draws: &mut Draws, path: &str, value: Json) {
+    draws.put(path, &Node::from_json(&value, &Origin::Nowhere));
+}
+
+/// Sets a path to one of some values, by weight; `null` leaves it as it is. Returns the value.
+fn pick(draws: &mut Draws, path: &str, choices: Json) -> Json {
+    let choices: Vec<(u64, Json)> = serde_json::from_value(choices).expect("choices are weights and values");
+    let value = draws.choose(&format!("stores.{path}"), &choices);
+    if !value.is_null() {
+        put(draws, path, value.clone());
+    }
+    value
+}
+
+fn is_on(draws: &Draws, path: &str) -> bool {
+    draws.get::<Mechanism<Map<Node>>>(path).is_some_and(|mechanism| mechanism != Mechanism::Off)
+}
+
+/// A register keeps what its guarantees need.
+pub(crate) fn draw(draws: &mut Draws, is_register: bool) {
+    if !draws.stream("stores").chance(SHARE) {
+        return;
+    }
+    draw_reads(draws, is_register);
+    draw_requests(draws);
+    draw_hints(draws);
+    if is_register {
+        return;
+    }
+    if draws.stream("stores.regions").chance(0.5) {
+        draw_regions(draws);
+        pick(draws, "cluster.coordination.remote_writes", json!([[1, null], [2, "relayed"]]));
+    } else if draws.get("cluster.replication.quorum") == Some(Quorum::Sloppy) {
+        draw_owners(draws);
+    }
+    pick(draws, "cluster.replication.pending", json!([[1, null], [2, "add"]]));
+    pick(draws, "cluster.transfer.leftovers", json!([[3, null], [1, "kept"]]));
+    pick(draws, "cluster.transfer.joins", json!([[5, null], [1, "empty"]]));
+    let unanimous = json!({ "tombstone": { "keep": "3s", "from": "all_have_it" } });
+    pick(draws, "cluster.deletes", json!([[4, null], [1, unanimous]]));
+    draw_drivers(draws);
+}
+
+/// With a store, its defaults take the place of the draws, but for regions, levels and the kinds of faults.
+pub(crate) fn draw_for(draws: &mut Draws, store: Store) {
+    let defaults = store.defaults();
+    let is_the_stores = |path: &str| match path.split('.').collect::<Vec<_>>()[..] {
+        // Service times are no default, and without anti-entropy replicas need not converge.
+        ["cluster", "storage" | "anti_entropy", ..] => false,
+        ["cluster", field, ..] => defaults["cluster"].get(field).is_some(),
+        ["clients", _, field, ..] => defaults["clients"].get(field).is_some(),
+        _ => false,
+    };
+    draws.drawn.retain(|(path, _)| !is_the_stores(path));
+    ["cluster.ring", "cluster.versioning", "cluster.hints"].into_iter().for_each(|path| put(draws, path, Json::Null));
+    if defaults["cluster"]["replication"]["quorum"] == "sloppy" {
+        draw_owners(draws);
+        // It gossips once a minute, and replicas converge only after the last range has moved.
+        if is_on(draws, "chaos.join") {
+            put(draws, "settle", json!("20min"));
+        }
+        pick(draws, "cluster.reads.not_found", json!([[2, null], [1, "waits"], [1, "majority"]]));
+    } else if draws.stream("stores.regions").chance(0.6) {
+        draw_regions(draws);
+    } else {
+        pick(draws, "cluster.replication.r", json!([[1, null], [3, "quorum"], [1, "all"]]));
+        pick(draws, "cluster.replication.w", json!([[1, null], [3, "quorum"], [1, "all"], [1, "any"]]));
+    }
+    draw_shutdowns(draws);
+}
+
+/// Two regions with copies of their own, and levels.
+fn draw_regions(draws: &mut Draws) {
+    // Liveness is judged only while each region has the nodes that the levels need.
+    let leaves = is_on(draws, "chaos.leave");
+    put(draws, "cluster.nodes", json!(if leaves { 10 } else { 7 }));
+    put(draws, "cluster.regions", json!(["east", "west"]));
+    pick(draws, "cluster.racks", json!([[1, 2], [1, 3], [1, 4]]));
+    pick(draws, "network.between_regions", json!([[1, "2ms"], [1, { "exponential": { "mean": "10ms" } }]]));
+    pick(draws, "cluster.replication.n.per_region", json!([[2, 2], [2, 3], [1, { "east": 3, "west": 1 }]]));
+    let levels = json!([[1, "local_one"], [3, "local_quorum"], [3, "quorum"], [2, "each_quorum"]]);
+    pick(draws, "cluster.replication.r", levels);
+    let levels = json!([
+        [1, "any"],
+        [3, "local_quorum"],
+        [3, "quorum"],
+        [3, "each_quorum"],
+        [1, if leaves { "quorum" } else { "all" }]
+    ]);
+    if pick(draws, "cluster.replication.w", levels) == "local_quorum" {
+        put(draws, "cluster.coordination.write_coordinator", json!("contacted"));
+    }
+}
+
+/// Answers of owners beside those of anybody: Riak's `pr` and `pw`.
+fn draw_owners(draws: &mut Draws) {
+    let of_owners = |count: u32| json!([2, { "count": count, "of": "owners" }]);
+    for path in ["cluster.replication.r", "cluster.replication.w"] {
+        pick(draws, path, json!([[2, null], [1, of_owners(1)], [3, of_owners(2)]]));
+    }
+}
+
+fn draw_reads(draws: &mut Draws, is_register: bool) {
+    if !pick(draws, "cluster.reads.ask", json!([[1, null], [5, "needed"], [1, 2]])).is_null() {
+        let latency = json!({ "latency": { "badness": 0.1, "tick": "100us", "reset": "5s" } });
+        pick(draws, "cluster.reads.order", json!([[1, null], [2, "nearest"], [1, "random"], [2, latency]]));
+        let percentile = json!({ "percentile": 0.9, "every": "200ms" });
+        pick(draws, "cluster.reads.hedge", json!([[2, null], [1, "always"], [2, "3ms"], [2, percentile]]));
+    }
+    pick(draws, "cluster.reads.digests", json!([[1, null], [1, true]]));
+    if !is_register {
+        pick(draws, "cluster.reads.not_found", json!([[6, null], [1, "waits"], [1, "majority"]]));
+    }
+}
+
+fn draw_requests(draws: &mut Draws) {
+    let timeouts = json!([[2, null], [1, { "get": "1s", "put": "400ms" }], [1, { "get": "300ms", "put": "800ms" }]]);
+    pick(draws, "cluster.coordination.timeout", timeouts);
+    pick(draws, "cluster.coordination.peer_timeout", json!([[3, null], [1, "never"]]));
+    pick(draws, "cluster.coordination.suspects", json!([[1, null], [1, "skipped"]]));
+    pick(draws, "cluster.coordination.crashed_peers", json!([[1, null], [1, "refuse"]]));
+    let ping = json!({ "ping": { "every": "500ms", "timeout": "300ms", "failures": 2 } });
+    let phi = json!({ "phi": { "threshold": 2, "heartbeat_every": "300ms", "longest_interval": "600ms" } });
+    pick(draws, "cluster.detector", json!([[4, null], [1, ping], [1, phi]]));
+    draw_shutdowns(draws);
+}
+
+fn draw_shutdowns(draws: &mut Draws) {
+    if is_on(draws, "chaos.crash") {
+        pick(draws, "chaos.crash.announced", json!([[1, null], [1, 0.5]]));
+    }
+}
+
+fn draw_hints(draws: &mut Draws) {
+    if !is_on(draws, "cluster.hints") {
+        return;
+    }
+    if draws.get("cluster.replication.quorum") == Some(Quorum::Strict) {
+        pick(draws, "cluster.hints.holder", json!([[1, null], [4, "coordinator"]]));
+    }
+    pick(draws, "cluster.hints.window", json!([[2, null], [1, "1s"]]));
+    pick(draws, "cluster.hints.deliver", json!([[2, null], [1, "second_scan"]]));
+    pick(draws, "cluster.hints.throttle", json!([[3, null], [1, { "shared": "4kB/s" }]]));
+}
+
+fn draw_drivers(draws: &mut Draws) {
+    let near = json!({ "ring_aware": { "poll": "5s", "among": "near" } });
+    pick(draws, "clients.users.routing", json!([[2, null], [1, near]]));
+    pick(draws, "clients.users.failures_known", json!([[1, null], [1, "by_effects"]]));
+    let next = json!({ "times": 1, "on": ["too_few_replicas"], "to": "next" });
+    pick(draws, "clients.users.retries", json!([[3, null], [2, next], [1, { "times": 2, "to": "same" }]]));
+}

@@ -1,0 +1,112 @@
+//! `"store"`: its defaults lie under the file, and never change. And what is wrong with the new fields.
+
+use dynamo_sim::scenario::spec::Store;
+
+use super::*;
+use crate::common::{assert_golden, folder};
+
+fn small(store: Json) -> Json {
+    json!({ "version": 1, "store": store, "duration": "30s", "cluster": { "nodes": 5 },
+        "clients": [{ "name": "app", "arrival": { "open": { "rate": "50/s" } }, "mix": { "get": 3, "put": 1, "delete": 1 } }],
+        "script": [{ "at": "1s", "for": "5s", "crash": { "nodes": "n2" } }] })
+}
+
+fn open(scenario: &Json) -> Scenario {
+    Scenario::from_text(&scenario.to_string()).unwrap()
+}
+
+fn expanded(scenario: &Json) -> Json {
+    serde_json::from_str(&open(scenario).expanded().unwrap()).unwrap()
+}
+
+#[test]
+fn defaults_are_pinned_and_written_out_give_the_same_run() {
+    use dynamo_sim::scenario::decode::Decode;
+    let mut pinned = String::new();
+    for store in Store::ALL {
+        let scenario = small(store.encode());
+        let folder = folder(&[("s.json", &scenario.to_string())]);
+        let written = crate::common::text(&folder.run("validate s.json --expand").stdout);
+        assert!(!written.contains("\"store\""));
+        let digest = open(&scenario).run().unwrap().digest();
+        assert_eq!(Scenario::from_text(&written).unwrap().run().unwrap().digest(), digest);
+        pinned += &format!("{} {digest:032x}\n{written}", store.encode());
+    }
+    assert_golden(
+        "tests/golden/stores.txt",
+        &pinned,
+        "UPDATE_GOLDEN=1 cargo test stores::defaults, but never change a store's defaults",
+    );
+}
+
+#[test]
+fn objects_merge_field_by_field_and_other_forms_replace() {
+    let field = |store: &str, path: &str, own: Json| {
+        let whole = expanded(&with(small(json!(store)), path, own));
+        path.split('.').fold(&whole, |value, field| &value[field]).clone()
+    };
+    let cassandra = |path, own| field("cassandra-4.1", path, own);
+    assert_eq!(cassandra("cluster.coordination.timeout", json!({ "get": "1s" })), json!({ "get": "1s", "put": "2s" }));
+    assert_eq!(cassandra("cluster.detector", json!({ "local": {} })), json!({ "local": {} }));
+    assert_eq!(cassandra("cluster.detector", json!("phi"))["phi"]["longest_interval"], "2s");
+    assert_eq!(
+        (cassandra("cluster.hints", json!("off")), &cassandra("cluster.hints", json!("on"))["window"]),
+        (json!("off"), &json!("3h"))
+    );
+    let ring = field("riak-3", "cluster.ring.equal_partitions", json!({ "per_node": 4 }));
+    assert_eq!(ring, json!({ "per_node": 4, "assignment": "striped" }));
+}
+
+#[test]
+fn an_axis_can_vary_the_store() {
+    let sweep = open(&small(Json::Null)).axis("store", "store", ["cassandra-4.1", "riak-3"]).unwrap().sweep().unwrap();
+    let alone =
+        ["cassandra-4.1", "riak-3"].map(|store| format!("{:032x}", open(&small(json!(store))).run().unwrap().digest()));
+    assert_eq!(sweep.digests(), alone);
+}
+
+#[test]
+fn what_cannot_work_is_refused_with_its_field() {
+    for (path, value, says) in [
+        ("store", json!("cassandra"), "store: unknown value (got \"cassandra\", allowed \"cassandra-4.1\""),
+        ("cluster.replication.n.per_region", json!({ "eest": 3 }), "unknown region \"eest\"; did you mean"),
+        ("cluster.replication.n.per_region", json!(0), "no region with members has a copy"),
+        ("cluster.replication.n.per_region", json!(u32::MAX), "allowed at most 255"),
+        ("cluster.replication.r", json!("any"), "cluster.replication.r: \"any\" is a level of writes only"),
+        ("cluster.replication.r", json!("local_qourum"), "did you mean \"local_quorum\""),
+        ("cluster.replication.w", json!({ "count": 4, "of": "local" }), "4 exceeds the 3 replicas that can answer"),
+        ("cluster.replication.w", json!([]), "a list of 1 to 4 needs"),
+        ("cluster.replication", json!({ "n": 3, "w": "each_quorum" }), "requires `cluster.replication.n`"),
+        (
+            "cluster.replication.quorum",
+            json!("sloppy"),
+            "cluster.hints.holder: coordinators keep hints only under a strict",
+        ),
+        ("cluster.coordination.write_coordinator", json!("first"), "must be \"contacted\""),
+        ("cluster.reads.hedge.every", json!("0s"), "cluster.reads.hedge.every: must be longer than 0s"),
+        ("script", json!([with(get("E1", 1), "get.n", 2)]), "cannot be used with `cluster.replication.n.per_region`"),
+    ] {
+        let error =
+            open(&with(two_regions(), path, value)).validate().err().unwrap_or_else(|| panic!("{says}")).to_string();
+        assert!(error.contains(says), "{error}");
+    }
+}
+
+#[test]
+fn predict_says_when_its_model_does_not_apply() {
+    let error = open(&small(json!("cassandra-4.1"))).predict().err().unwrap().to_string();
+    assert!(error.contains("the model does not apply") && error.contains("cluster.reads.ask"), "{error}");
+}
+
+#[test]
+fn traces_and_diagrams_show_digests_relays_and_speculative_retries() {
+    let steps = [silent("E2"), put("E1", "quorum"), with(get("E1", "local_quorum"), "at", "1000.5ms")];
+    let scenario = with(with(two_regions(), "cluster.reads.hedge", "10ms"), "script", steps);
+    let folder = folder(&[("s.json", &scenario.to_string())]);
+    folder.exits(
+        "trace s.json",
+        0,
+        &["digest request K", "speculative retry: also asks E3", "for W1, W2, W3", "stores a hint for E2"],
+    );
+    folder.exits("trace s.json --format mermaid", 0, &["read, digest", "to relay"]);
+}

@@ -1,0 +1,63 @@
+//! Drivers: whom they contact, what they retry, and how they learn of failures.
+
+use super::*;
+
+/// One session in the east writes every 100 ms, so many times.
+fn app(operations: u32, w: &str) -> Json {
+    let group = json!({ "name": "app", "location": "region:east", "start": "1s", "operations": operations, "w": w,
+        "arrival": { "closed": { "think": "100ms" } }, "keys": { "only": ["K"] }, "mix": { "put": 1 } });
+    with(with(with(two_regions(), "clients", [group]), "duration", "30s"), "network.client", "1ms")
+}
+
+fn contacted(story: &Story) -> Vec<&str> {
+    story.receivers(Leg::ClientRequest)
+}
+
+fn count(story: &Story, node: &str) -> usize {
+    contacted(story).iter().filter(|to| **to == node).count()
+}
+
+#[test]
+fn a_driver_contacts_local_replicas_and_then_other_local_nodes_only() {
+    let healthy = story(app(60, "one"), &[]);
+    assert!(["E1", "E2", "E3"].iter().all(|node| count(&healthy, node) > 5) && count(&healthy, "E4") == 0);
+    let crashed = story(app(60, "one"), &[down(&["E1", "E2", "E3"])]);
+    assert_eq!((count(&crashed, "E4"), contacted(&crashed).len()), (60, 63));
+    let gone = story(app(5, "one"), &[down(&["E1", "E2", "E3", "E4"])]);
+    assert!(contacted(&gone).iter().all(|node| node.starts_with('E')));
+}
+
+#[test]
+fn unavailable_is_retried_once_at_another_node() {
+    let story = story(app(1, "all"), &[down(&["W1"])]);
+    assert!(matches!(contacted(&story)[..], [first, second] if first != second), "{:?}", contacted(&story));
+}
+
+#[test]
+fn a_write_that_times_out_is_not_retried() {
+    assert_eq!(contacted(&story(app(1, "all"), &[silent("W1")])).len(), 1);
+}
+
+#[test]
+fn a_retry_can_stay_with_its_node() {
+    let mut scenario = app(1, "all");
+    scenario["clients"][0]["retries"] = json!({ "times": 5, "to": "same" });
+    let story = story(scenario, &[down(&["W1"])]);
+    assert_eq!(count(&story, contacted(&story)[0]), 6);
+}
+
+#[test]
+fn a_driver_learns_of_a_crash_by_one_refusal_and_reconnects() {
+    let story = story(app(200, "one"), &[with(silent("E1"), "for", "10s")]);
+    let seconds =
+        story.sent.iter().filter(|sent| sent.from == "client" && sent.to == "E1").map(|sent| sent.at.0 / 1_000_000_000);
+    let (before, after): (Vec<u64>, Vec<u64>) = seconds.partition(|second| *second < 10);
+    assert!(before.len() == 1 && after[0] <= 11, "{before:?} {after:?}");
+    assert_eq!(story.end.nodes.iter().map(|node| node.puts_coordinated).sum::<u64>(), 200);
+}
+
+#[test]
+fn a_driver_gives_up_a_paused_node_after_a_timeout() {
+    let story = story(app(100, "one"), &[json!({ "at": "0s", "pause": { "nodes": "E1" } })]);
+    assert_eq!(count(&story, "E1"), 1);
+}

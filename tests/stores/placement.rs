@@ -1,0 +1,56 @@
+//! Copies for each region, by the rule of `NetworkTopologyStrategy`.
+
+use dynamo_sim::kernel::ids::SegmentId;
+use dynamo_sim::ring::shares_any;
+
+use super::*;
+
+/// Nodes A, B, … in ring order, with one range each and in the racks that the letters name.
+fn ring(racks: &str, copies: u32) -> Json {
+    let names: Vec<String> = ('A'..).take(racks.len()).map(String::from).collect();
+    let nodes = names.iter().zip(racks.chars()).map(|(name, rack)| json!({ "name": name, "rack": rack.to_string() }));
+    let cluster = json!({ "nodes": nodes.collect::<Json>(), "ring": { "owners": names }, "replication": { "n": { "per_region": copies } } });
+    with(one_region(), "cluster", cluster)
+}
+
+fn replicas(racks: &str, copies: u32) -> String {
+    let config = config(&ring(racks, copies).to_string(), &[], 1);
+    let ring = config.layout().initial_ring(&config.ring.initial_members);
+    ring.replicas_of(SegmentId(0), copies).iter().map(|node| &config.node_names[node.index()][..]).collect()
+}
+
+#[test]
+fn each_rack_is_used_once_before_any_twice() {
+    assert_eq!(replicas("aabbc", 3), "ACE");
+}
+
+#[test]
+fn repeats_of_a_rack_go_to_the_first_nodes_met() {
+    assert_eq!((&replicas("aaabb", 3)[..], &replicas("aaabb", 4)[..]), ("ABD", "ABCD"));
+}
+
+#[test]
+fn a_node_alone_in_its_rack_owns_everything() {
+    let config = config(&ring("aaaaab", 3).to_string(), &[], 1);
+    let layout = config.layout();
+    let shares = shares_any(&layout, &layout.initial_ring(&config.ring.initial_members), 3);
+    let whole: f64 = shares.iter().sum::<f64>() / 3.0;
+    assert_eq!(
+        shares.iter().map(|share| (share / whole * 6.0).round()).collect::<Vec<_>>(),
+        [3.0, 3.0, 2.0, 2.0, 2.0, 6.0]
+    );
+}
+
+#[test]
+fn levels_count_the_copies_as_configured_where_nodes_are_fewer() {
+    assert_eq!(story(ring("aa", 3), &[put("A", "quorum")]).last(), ("ok", 2));
+    assert_eq!(story(ring("aa", 3), &[put("A", "all")]).last(), UNAVAILABLE);
+}
+
+#[test]
+fn a_region_with_few_nodes_does_not_borrow_those_of_another() {
+    let uneven = with(two_regions(), "cluster.replication.n.per_region", json!({ "east": 1, "west": 4 }));
+    let story = story(uneven, &[put("E1", "quorum")]);
+    assert_eq!(story.end.stored_keys, [1, 0, 0, 0, 1, 1, 1]);
+    assert!(["E2", "E3"].iter().all(|node| story.stats(node).writes == 0));
+}

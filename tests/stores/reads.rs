@@ -1,0 +1,138 @@
+//! Reads that ask only as many replicas as they need: digests, the second round, speculative retry.
+
+use dynamo_sim_core::node::message::ReadPart;
+
+use super::*;
+
+/// The replicas that were asked for a part.
+fn asked(story: &Story, wanted: ReadPart) -> Vec<&str> {
+    let is_for = |sent: &&Sent| matches!(sent.message, Message::Read { part, .. } if part == wanted);
+    story.sent.iter().filter(is_for).map(|sent| &sent.to[..]).collect()
+}
+
+/// A write that only one replica gets, and leaves no hints.
+fn written_to(replica: &str, read: Json, scenario: Json) -> Story {
+    let write = with(with(put("X", "one"), "put.reaches", [replica]), "at", "0s");
+    story(with(scenario, "cluster.hints", "off"), &[write, read])
+}
+
+#[test]
+fn a_quorum_read_asks_one_replica_for_the_value_and_one_for_a_digest() {
+    let story = story(one_region(), &[get("X", "quorum")]);
+    assert_eq!(
+        (story.last(), asked(&story, ReadPart::Data), asked(&story, ReadPart::Digest)),
+        (("ok", 2), vec!["A"], vec!["B"])
+    );
+    let digest = story.between_nodes().find(|sent| sent.from == "B").unwrap();
+    assert_eq!(digest.message.bytes(), 48 + 16);
+}
+
+#[test]
+fn differing_digests_cost_a_second_round_and_a_blocking_repair_a_third() {
+    let messages = |story: &Story| story.between_nodes().filter(|sent| sent.at.0 >= 1_000_000_000).count();
+    let blocking = written_to("A", get("X", "quorum"), one_region());
+    assert_eq!((blocking.last(), messages(&blocking), blocking.read()), (("ok", 6), 10, &["new".to_string()][..]));
+    assert_eq!(blocking.receivers(Leg::ReadRepair), ["B", "X"]);
+    let none = written_to("A", get("X", "quorum"), with(one_region(), "cluster.read_repair", "off"));
+    assert_eq!((none.last(), messages(&none), none.read()), (("ok", 4), 8, &["new".to_string()][..]));
+}
+
+#[test]
+fn a_newer_digest_is_not_outvoted_by_the_value() {
+    assert_eq!(written_to("B", get("X", "quorum"), one_region()).read(), ["new"]);
+}
+
+#[test]
+fn the_second_round_has_delays_of_its_own() {
+    let jitter = with(one_region(), "network.within_region", json!({ "exponential": { "mean": "1ms" } }));
+    let story = written_to("A", get("X", "quorum"), jitter);
+    let times = |leg| story.sent.iter().filter(move |sent| sent.leg == leg && (sent.from == "A" || sent.to == "A"));
+    let ways: Vec<u64> =
+        times(Leg::ReadRequest).zip(times(Leg::ReadResponse)).map(|(to, from)| from.at.0 - to.at.0).collect();
+    assert!(ways.len() == 2 && ways[0] != ways[1], "{ways:?}");
+}
+
+#[test]
+fn a_read_at_one_stays_stale_however_often() {
+    let again =
+        |second: u32| with(with(get("X", "one"), "at", format!("{second}s")), "expect", json!({ "values": ["old"] }));
+    let write = with(with(put("X", "one"), "put.reaches", ["B", "C"]), "at", "0s");
+    let in_order = with(with(one_region(), "cluster.hints", "off"), "cluster.reads.order", "nearest");
+    let story = story(in_order, &[write, again(1), again(2), again(3)]);
+    assert_eq!((story.receivers(Leg::ReadRequest), story.receivers(Leg::ReadRepair)), (vec!["A"; 3], vec![]));
+}
+
+#[test]
+fn speculative_retry_bounds_the_wait_for_a_silent_replica() {
+    for (hedge, outcome) in [("10ms", ("ok", 12)), ("never", ("timeout", 5_000)), ("99p", ("ok", 2_502))] {
+        for dead in ["A", "B"] {
+            let story = story(with(one_region(), "cluster.reads.hedge", hedge), &[silent(dead), get("X", "quorum")]);
+            assert_eq!(story.last(), outcome, "{hedge} without {dead}");
+            // It asks for the value only if that has not come.
+            assert_eq!(asked(&story, ReadPart::Data).contains(&"C"), hedge != "never" && dead == "A");
+        }
+    }
+}
+
+#[test]
+fn each_quorum_never_retries_speculatively() {
+    let story = story(with(two_regions(), "cluster.reads.hedge", "10ms"), &[silent("W1"), get("E1", "each_quorum")]);
+    assert_eq!(story.last(), ("timeout", 5_000));
+}
+
+#[test]
+fn always_asks_one_replica_more_at_the_start() {
+    let parts = |level| {
+        let story = story(with(one_region(), "cluster.reads.hedge", "always"), &[get("X", level)]);
+        [ReadPart::Data, ReadPart::Digest].map(|part| asked(&story, part).len())
+    };
+    assert_eq!((parts("one"), parts("quorum")), ([2, 0], [1, 2]));
+}
+
+#[test]
+fn a_read_asks_a_given_number_or_what_it_needs() {
+    let count = |ask: u8, level| {
+        story(with(one_region(), "cluster.reads.ask", ask), &[get("X", level)]).receivers(Leg::ReadRequest).len()
+    };
+    assert_eq!([count(2, "one"), count(1, "quorum"), count(9, "one")], [2, 2, 3]);
+}
+
+#[test]
+fn orders_prefer_the_list_the_nearest_or_nobody() {
+    let firsts = |order: &str| {
+        let story = story(
+            with(two_regions(), "cluster.reads", json!({ "order": order, "hedge": "never" })),
+            &vec![get("W3", "one"); 60],
+        );
+        story.names.iter().filter(|node| story.stats(node).reads > 0).cloned().collect::<Vec<_>>().join(" ")
+    };
+    assert_eq!(["list", "nearest", "random"].map(firsts), ["E1", "W3", "E1 E2 E3 W1 W2 W3"]);
+}
+
+#[test]
+fn the_dynamic_snitch_moves_reads_away_from_a_slow_replica() {
+    let slow = json!({ "at": "0s", "slow": { "nodes": "A", "network": 10 } });
+    let reads = (0..20).map(|number| with(get("X", "one"), "at", format!("{}ms", 1_000 + 200 * number)));
+    let story = story(one_region(), &[slow].into_iter().chain(reads).collect::<Vec<_>>());
+    assert_eq!((story.stats("A").reads, story.last()), (1, ("ok", 2)));
+}
+
+#[test]
+fn a_crashed_replica_refuses_and_a_paused_one_is_silent() {
+    let scenario =
+        with(with(one_region(), "cluster.coordination.crashed_peers", "refuse"), "cluster.reads.hedge", "never");
+    let later = with(get("X", "quorum"), "at", "2s");
+    assert_eq!(story(scenario.clone(), &[silent("A"), get("X", "quorum")]).last(), ("ok", 4));
+    assert_eq!(story(scenario.clone(), &[silent("A"), get("X", "quorum"), later]).last(), ("ok", 2));
+    let pause = json!({ "at": "0s", "pause": { "nodes": "A" } });
+    assert_eq!(story(scenario, &[pause, get("X", "quorum")]).last(), ("timeout", 5_000));
+}
+
+#[test]
+fn a_spare_is_asked_after_the_peer_timeout_and_has_its_own() {
+    let scenario =
+        with(with(one_region(), "cluster.coordination.peer_timeout", "100ms"), "cluster.reads.hedge", "never");
+    assert_eq!(story(scenario.clone(), &[silent("A"), get("X", "one")]).last(), ("ok", 102));
+    let hedged = with(scenario, "cluster.reads.hedge", "90ms");
+    assert_eq!(story(hedged, &[silent("A"), silent("B"), get("X", "one")]).last(), ("ok", 192));
+}

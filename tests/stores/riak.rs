@@ -1,0 +1,74 @@
+//! Riak: answers of primaries, "not found", and the reaping of tombstones.
+
+use super::*;
+
+/// The primaries of K are A, B and C, its fallbacks D and E. X coordinates.
+fn riak() -> Json {
+    let owners = ["A", "B", "C", "D", "E"];
+    let nodes = json!(["A", "B", "C", "D", "E", { "name": "X", "capacity": 0 }]);
+    let cluster = json!({ "nodes": nodes, "ring": { "owners": owners }, "detector": "perfect", "anti_entropy": "off",
+        "coordination": { "write_coordinator": "contacted" } });
+    with(with(one_region(), "store", "riak-3"), "cluster", cluster)
+}
+
+fn and_of_primaries(count: u32) -> Json {
+    json!([2, { "count": count, "of": "owners" }])
+}
+
+#[test]
+fn fallbacks_answer_not_found_unless_primaries_are_required() {
+    let late_primary = |r: Json| with(get("X", r), "get.legs", json!({ "read_response": { "C": "9ms" } }));
+    assert_eq!(story(riak(), &[down(&["A", "B"]), late_primary(and_of_primaries(2))]).last(), UNAVAILABLE);
+    let of_fallbacks = story(riak(), &[down(&["A", "B"]), late_primary(json!(2))]);
+    assert_eq!((of_fallbacks.last(), of_fallbacks.read().len()), (("ok", 2), 0));
+    assert_eq!(story(riak(), &[down(&["A", "B"]), late_primary(and_of_primaries(1))]).read(), ["old"]);
+}
+
+/// A, B and C answer in this order, and only one has the value.
+fn only_at(holder: &str, r: u32, not_found: &str) -> Story {
+    let others: Vec<&str> = ["A", "B", "C"].into_iter().filter(|node| *node != holder).collect();
+    let read = with(get("X", r), "get.legs", json!({ "read_response": { "A": "1ms", "B": "2ms", "C": "3ms" } }));
+    story(
+        with(riak(), "cluster.reads.not_found", not_found),
+        &[json!({ "at": "0s", "wipe": { "nodes": others } }), read],
+    )
+}
+
+#[test]
+fn not_found_counts_waits_or_needs_a_majority() {
+    for (not_found, latency, values) in [("counts", 2, 0), ("waits", 4, 1), ("majority", 3, 0)] {
+        let story = only_at("C", 1, not_found);
+        assert_eq!((story.last(), story.read().len()), (("ok", latency), values), "{not_found}");
+    }
+}
+
+#[test]
+fn one_value_does_not_satisfy_two_and_is_repaired_all_the_same() {
+    let story = only_at("A", 2, "waits");
+    assert_eq!((story.last(), &story.end.stored_keys[..3]), (("too_few_replicas", 4), &[1, 1, 1][..]));
+}
+
+#[test]
+fn a_fallback_counts_for_w_and_not_for_pw() {
+    let acks = json!({ "write_ack": { "A": "1ms", "D": "2ms", "C": "3ms" } });
+    let latency = |w: Json| story(riak(), &[down(&["B"]), with(put("X", w), "put.legs", acks.clone())]).last();
+    assert_eq!((latency(json!(2)), latency(and_of_primaries(2))), (("ok", 3), ("ok", 4)));
+}
+
+fn tombstones(steps: &[Json], settle: &str) -> u64 {
+    let delete = json!({ "at": "1s", "client": "ann", "delete": { "key": "K", "via": "X" } });
+    story(with(riak(), "settle", settle), &[&[delete], steps].concat()).end.stored_keys.iter().sum()
+}
+
+#[test]
+fn tombstones_go_three_seconds_after_a_delete_that_all_primaries_have() {
+    assert_eq!((tombstones(&[], "2.9s"), tombstones(&[], "3.1s")), (3, 0));
+}
+
+#[test]
+fn tombstones_of_an_outage_stay_until_a_get_finds_them_at_all_primaries() {
+    let (outage, read) = (with(down(&["C"]), "for", "10s"), |at| with(get("X", 2), "at", at));
+    assert_eq!(tombstones(&[outage.clone(), read("5s")], "10min"), 3);
+    let after = [outage, read("60s")];
+    assert_eq!((tombstones(&after, "2.9s"), tombstones(&after, "3.1s")), (3, 0));
+}

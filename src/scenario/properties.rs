@@ -376,6 +376,7 @@ impl<'a> Facts<'a> {
             ConflictsRefused => cluster.coordination.conflicts == Conflicts::Refused,
             OwnAckIgnored => cluster.replication.own_ack == Counting::Ignore,
             RequestsOpen => !self.ends_requests(),
+            RegionsMove => self.moves() && cluster.replication.per_region.is_some(),
             MembersChange => self.moves(),
             MembersStay => !self.moves(),
             LeaversScatter => self.leaves() && matches!(cluster.ring, Ring::EqualPartitions(_) | Ring::Owners(_)),

@@ -85,6 +85,7 @@ threats! {
     NoSeeds = "without seed nodes the cluster can split into two rings",
     FewGossipRounds = "nodes join or leave, and `settle` is shorter than 20 rounds of gossip",
     Suffering = "there is message loss, or a `link`, `slow` or `disk_error` fault",
+    RegionsMove = "members change while regions have replicas of their own",
     ReachUnknown = "the failure detector is not `perfect`",
     DelaysUnbounded = "delays are unbounded",
     ConflictsRefused = "conflicting writes are refused",
@@ -171,7 +172,10 @@ impl Property {
             WritesFollowReads => &[SESSION, &[NoWriteBack, BlindWrites]],
             // A node that has stored a write may hand the range over before the other replicas have stored it.
             AcksAreHonest => &[&[EarlyAcks, DisksLoseData, MembersChange]],
-            AvailableWhenReachable => &[&[Suffering, ReachUnknown, ConflictsRefused, OwnAckIgnored, NotFoundEarly]],
+            // A coordinator that has not heard of a change may be sent on to a replica whose region does not count.
+            AvailableWhenReachable => {
+                &[&[Suffering, ReachUnknown, ConflictsRefused, OwnAckIgnored, NotFoundEarly, RegionsMove]]
+            }
             // Versions that one replica has lost, expired or handed over come back from another.
             ReplicasNeverGoBack | SecondExchangeIsQuiet => &[LOSS, &[MembersChange, TombstonesExpire]],
             CausalityTracked => &[&[ServerIds], LOSS],

@@ -3,7 +3,7 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::protocol::config::Quorum;
+use crate::protocol::config::{Detector, Quorum};
 use crate::scenario::draws::Draws;
 use crate::scenario::json::{Node, Origin};
 use crate::scenario::spec::{Map, Mechanism, Store};
@@ -27,6 +27,11 @@ fn pick(draws: &mut Draws, path: &str, choices: Json) -> Json {
 
 fn is_on(draws: &Draws, path: &str) -> bool {
     draws.get::<Mechanism<Map<Node>>>(path).is_some_and(|mechanism| mechanism != Mechanism::Off)
+}
+
+/// Availability is guaranteed with the perfect detector only, so those seeds keep what it needs.
+fn knows_reach(draws: &Draws) -> bool {
+    draws.get("cluster.detector") == Some(Detector::Perfect)
 }
 
 /// A register keeps what its guarantees need.
@@ -121,7 +126,7 @@ fn draw_reads(draws: &mut Draws, is_register: bool) {
         pick(draws, "cluster.reads.hedge", json!([[2, null], [1, "always"], [2, "3ms"], [2, percentile]]));
     }
     pick(draws, "cluster.reads.digests", json!([[1, null], [1, true]]));
-    if !is_register {
+    if !is_register && !knows_reach(draws) {
         pick(draws, "cluster.reads.not_found", json!([[6, null], [1, "waits"], [1, "majority"]]));
     }
 }
@@ -134,7 +139,9 @@ fn draw_requests(draws: &mut Draws) {
     pick(draws, "cluster.coordination.crashed_peers", json!([[1, null], [1, "refuse"]]));
     let ping = json!({ "ping": { "every": "500ms", "timeout": "300ms", "failures": 2 } });
     let phi = json!({ "phi": { "threshold": 2, "heartbeat_every": "300ms", "longest_interval": "600ms" } });
-    pick(draws, "cluster.detector", json!([[4, null], [1, ping], [1, phi]]));
+    if !knows_reach(draws) {
+        pick(draws, "cluster.detector", json!([[4, null], [1, ping], [1, phi]]));
+    }
     draw_shutdowns(draws);
 }
 

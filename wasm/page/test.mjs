@@ -145,7 +145,7 @@ const tests = {
     await page.click("#again");
     const [, digest] = QUICKSTART.exec(await state(/seed 2 .*digest/));
     await page.click("#share");
-    await state(/carries/);
+    await state(/contains the scenario/);
     const link = new URL(page.url()).hash;
     await close();
     const again = await open(link);

@@ -27,11 +27,11 @@ mod scenario;
 mod selection;
 mod setting;
 mod shrink;
-mod status;
 mod sweep;
 mod trace;
 mod writer;
 
+pub use crate::campaign::Status;
 pub use crate::campaign::answer::{Answer, Bound, BoundFit, Fit, SettingFit};
 pub use crate::campaign::fit::{
     ComparedQuantile, ComparedSeries, FittedDelay, Warning as FitWarning, WarningKind as FitWarningKind,
@@ -79,7 +79,6 @@ pub use run::Run;
 pub use scenario::Scenario;
 pub use setting::Setting;
 pub use shrink::{Counterexample, CounterexampleFiles, ScenarioSize, ShrinkOptions};
-pub use status::Status;
 pub use sweep::{Shard, ShardResult, Sweep};
 pub use trace::{Finds, Trace, TraceFormat};
 pub use writer::{Job, SweepWriter, Worker};

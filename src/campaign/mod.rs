@@ -50,6 +50,7 @@ pub mod seeds;
 pub mod shrink;
 mod shrunk;
 pub mod statistics;
+mod status;
 pub mod swarm;
 mod sweep_notices;
 pub mod wording;
@@ -80,6 +81,7 @@ pub use play::{Checks, RunResult, RunSummaries, RunSummary, play};
 pub use play::{Kept, KeptRuns, Played, Wanted};
 use promise::Overlap;
 use sampling::Sampling;
+pub use status::Status;
 
 /// The greatest number of runs in one campaign; more are taken for a typing error.
 pub const MAX_RUNS: u64 = 1_000_000;

@@ -39,11 +39,11 @@ impl Status {
         }
     }
 
-    pub(super) fn from_key(key: &str) -> Option<Status> {
+    pub(crate) fn from_key(key: &str) -> Option<Status> {
         Status::ALL.into_iter().find(|status| status.key() == key)
     }
 
-    pub(super) fn from_exit_code(code: u8) -> Status {
+    pub(crate) fn from_exit_code(code: u8) -> Status {
         Status::ALL.into_iter().find(|status| status.exit_code() == code).expect("a verdict has one of these codes")
     }
 }

@@ -4,7 +4,7 @@ use super::host::Abort;
 use super::selection::Selection;
 use super::{Error, Scenario, Status};
 use crate::campaign::{Checks, RunResult, RunSummaries};
-use crate::check::{Judgement, exit_status};
+use crate::check::Judgement;
 use crate::protocol::plugin;
 #[cfg(feature = "cli")]
 use crate::{campaign::Campaign, cluster::config::RunConfig, scenario::Loaded, view::terminal};
@@ -58,7 +58,7 @@ impl Replay {
 
     /// The verdict on this run alone.
     pub fn status(&self) -> Status {
-        Status::from_exit_code(exit_status(&self.judgements, self.run.has_broken_step()))
+        Status::of(&self.judgements, self.run.has_broken_step())
     }
 
     /// What the command line prints, in this many columns, with ANSI styles.

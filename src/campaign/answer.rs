@@ -13,6 +13,7 @@ use super::evidence::{Evidence, Sample};
 use super::harms::unseen;
 use super::load_limit::LoadLimit;
 use super::wording::{beside, count, counted, limit, list, share};
+use crate::campaign::Status;
 use crate::check::evaluate::median;
 use crate::check::expectation::Query;
 use crate::kernel::sort;
@@ -60,6 +61,15 @@ impl Answer {
     /// The settings with this verdict, in order.
     pub fn with(&self, fit: Fit) -> impl Iterator<Item = &SettingFit> {
         self.settings.iter().filter(move |setting| setting.fit == fit)
+    }
+
+    /// Passed if some setting meets the bounds, violated if all fail.
+    pub(crate) fn status(&self) -> Status {
+        match self.settings.first().map(|setting| setting.fit) {
+            Some(Fit::Meets) => Status::Passed,
+            Some(Fit::Fails) => Status::Violated,
+            Some(Fit::Undecided) | None => Status::Inconclusive,
+        }
     }
 
     /// The setting to take: the first of [`Answer::best`].

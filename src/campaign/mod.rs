@@ -60,7 +60,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::check::expectation::Query;
-use crate::check::{Expectation, Judgement, exit_status};
+use crate::check::{Expectation, Judgement};
 use crate::cluster::config::RunConfig;
 use crate::cluster::precomputed::Precomputed;
 use crate::kernel::mutant;
@@ -70,7 +70,6 @@ use crate::scenario::source::Source;
 use crate::scenario::spec::Spec;
 use crate::scenario::{Loaded, build, levels, load};
 use advice::Advice;
-use answer::Fit;
 use axes::Contender;
 use bounds::Requirement;
 use evidence::{Evidence, Questions};
@@ -240,24 +239,18 @@ impl Campaign {
 }
 
 impl Results {
-    /// `held`, `broken`, `inconclusive`, or `failed` if the program failed in a run. A choice has held if some setting meets
-    /// its bounds, and is broken if all fail.
+    /// The overall verdict. A choice has passed if some setting meets its bounds, and is violated if all fail.
+    pub(crate) fn verdict(&self) -> Status {
+        match self.advice.answer.as_ref().filter(|_| self.advice.sampling == Sampling::Choice) {
+            _ if self.kept.failed().next().is_some() => Status::Failed,
+            Some(answer) => answer.status(),
+            None => Status::of(&self.judgements, self.kept.runs().iter().any(|run| run.broken_step.is_some())),
+        }
+    }
+
+    /// The overall verdict as files have it.
     pub fn status(&self) -> &'static str {
-        if self.kept.failed().next().is_some() {
-            return "failed";
-        }
-        if let Some(answer) = self.advice.answer.as_ref().filter(|_| self.advice.sampling == Sampling::Choice) {
-            return match answer.settings.first().map(|setting| setting.fit) {
-                Some(Fit::Meets) => "held",
-                Some(Fit::Fails) => "broken",
-                Some(Fit::Undecided) | None => "inconclusive",
-            };
-        }
-        match exit_status(&self.judgements, self.kept.runs().iter().any(|run| run.broken_step.is_some())) {
-            0 => "held",
-            1 => "broken",
-            _ => "inconclusive",
-        }
+        self.verdict().key()
     }
 }
 

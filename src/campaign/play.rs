@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 #[doc(hidden)]
 pub use self::{Checks as Wanted, RunResult as Played, RunSummaries as KeptRuns, RunSummary as Kept};
-use super::outlook;
+use super::{Status, outlook};
 use crate::check::audit::Auditor;
 use crate::check::expectation::{Expectation, Narrow, Query, Subject};
 use crate::check::judge::{Judge, Wants};
 use crate::check::properties::{self, Finding, Property};
-use crate::check::{Judgement, Marker, Runs};
+use crate::check::{Judgement, Marker, Runs, Verdict};
 use crate::cluster::Simulation;
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::Observer;
@@ -353,26 +353,23 @@ impl RunSummaries {
         whole.map(|run| format!("{:032x}", run.digest)).collect()
     }
 
-    /// How a run stands: whether the program failed in it, nothing was broken, something was, or something could not be
-    /// judged.
-    pub fn status(&self, run: &RunSummary, judgements: &[Judgement]) -> &'static str {
+    /// The verdict on one run. An expectation that another seed has violated does not count against it.
+    pub(crate) fn verdict(&self, run: &RunSummary, judgements: &[Judgement]) -> Status {
         if run.failed.is_some() {
-            return "failed";
+            return Status::Failed;
         }
         let place = self.of(run.setting).binary_search_by_key(&run.seed, |other| other.seed);
         let place = place.ok().map(|place| place as u32);
-        let own = judgements.iter().filter(|judgement| judgement.setting == run.setting);
-        let mut status = "held";
-        for judgement in own {
-            match judgement.verdict {
-                crate::check::Verdict::Broken if judgement.broken_by.is_none() || judgement.broken_by == place => {
-                    return "broken";
-                }
-                crate::check::Verdict::NotJudged => status = "inconclusive",
-                _ => {}
-            }
-        }
-        if run.broken_step.is_some() { "broken" } else { status }
+        let is_own = |judgement: &&Judgement| {
+            judgement.setting == run.setting
+                && (judgement.verdict != Verdict::Broken || judgement.broken_by.is_none_or(|by| Some(by) == place))
+        };
+        Status::of(judgements.iter().filter(is_own), run.broken_step.is_some())
+    }
+
+    /// The same as files have it.
+    pub fn status(&self, run: &RunSummary, judgements: &[Judgement]) -> &'static str {
+        self.verdict(run, judgements).key()
     }
 }
 

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use crate::check::{Judgement, Verdict};
+
 /// The overall verdict on the expectations.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
@@ -17,7 +19,21 @@ pub enum Status {
 }
 
 impl Status {
-    const ALL: [Status; 4] = [Status::Passed, Status::Inconclusive, Status::Violated, Status::Failed];
+    pub(crate) const ALL: [Status; 4] = [Status::Passed, Status::Inconclusive, Status::Violated, Status::Failed];
+
+    /// The worst of the verdicts on expectations and on steps.
+    pub(crate) fn of<'a>(judgements: impl IntoIterator<Item = &'a Judgement>, is_a_step_broken: bool) -> Status {
+        let of_steps = if is_a_step_broken { Status::Violated } else { Status::Passed };
+        judgements.into_iter().map(|judgement| Status::of_verdict(judgement.verdict)).fold(of_steps, Status::max)
+    }
+
+    pub(crate) const fn of_verdict(verdict: Verdict) -> Status {
+        match verdict {
+            Verdict::Held => Status::Passed,
+            Verdict::NotJudged => Status::Inconclusive,
+            Verdict::Broken => Status::Violated,
+        }
+    }
 
     /// The exit status of the program: 0, 3, 1 or 70.
     pub const fn exit_code(self) -> u8 {

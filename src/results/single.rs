@@ -1,7 +1,7 @@
 //! A single run that is over, judged, and its files.
 
-use crate::campaign::{Campaign, RunResult, RunSummaries, expect};
-use crate::check::{Judgement, exit_status};
+use crate::campaign::{Campaign, RunResult, RunSummaries, Status, expect};
+use crate::check::Judgement;
 use crate::cluster::config::RunConfig;
 use crate::results::files::pretty;
 use crate::results::summary::{RunDescription, summary};
@@ -37,14 +37,18 @@ impl<'a> SingleRun<'a> {
         SingleRun { campaign, notices, config, run, kept, judgements }
     }
 
+    fn verdict(&self) -> Status {
+        Status::of(&self.judgements, self.run.has_broken_step())
+    }
+
     /// The exit status that it gives a program.
     pub fn exit_status(&self) -> u8 {
-        exit_status(&self.judgements, self.run.has_broken_step())
+        self.verdict().exit_code()
     }
 
     /// `held`, `broken` or `inconclusive`.
     pub fn status(&self) -> &'static str {
-        self.kept.status(&self.kept.runs()[0], &self.judgements)
+        self.verdict().key()
     }
 
     /// `summary.json`.

@@ -6,6 +6,7 @@ use std::io::Write;
 use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
 
+use crate::campaign::Status;
 use crate::campaign::fold::Aggregate;
 use crate::campaign::play::{RunSummaries, step_name};
 use crate::campaign::statistics::{Middle, middle};
@@ -270,7 +271,8 @@ pub(super) fn summary_rows(
     let mut rows = vec![header];
     for setting in &loaded.settings {
         let runs = kept.of(setting.number);
-        let broken = runs.iter().filter(|run| kept.status(run, &judgements[run.setting as usize]) == "broken").count();
+        let verdicts = runs.iter().map(|run| kept.verdict(run, &judgements[run.setting as usize]));
+        let broken = verdicts.filter(|verdict| *verdict == Status::Violated).count();
         let seeds = runs.iter().filter(|run| run.failed.is_none()).count();
         rows.push([of_setting(setting), vec![seeds.to_string(), broken.to_string()]].concat());
     }

@@ -5,15 +5,15 @@
 //! `scripts/reference.sh error-rates` runs it.
 
 use dynamo_sim::campaign::Campaign;
-use dynamo_sim::campaign::answer::{Fit, Trial};
-use dynamo_sim::campaign::axes::Contender;
-use dynamo_sim::campaign::bounds::{Reading, Requirement};
-use dynamo_sim::campaign::estimate::{TAIL, geometric_mean};
-use dynamo_sim::campaign::evidence::{Evidence, Sample};
+use dynamo_sim::campaign::advice::answer::{Fit, Trial};
+use dynamo_sim::campaign::advice::axes::Contender;
+use dynamo_sim::campaign::advice::bounds::{Reading, Requirement};
+use dynamo_sim::campaign::advice::estimate::{TAIL, geometric_mean};
+use dynamo_sim::campaign::advice::evidence::{Evidence, Sample};
+use dynamo_sim::campaign::advice::frontier::dominators;
+use dynamo_sim::campaign::advice::precision::SettingPrecision;
+use dynamo_sim::campaign::advice::sampling::Sampling;
 use dynamo_sim::campaign::fold::Aggregate;
-use dynamo_sim::campaign::frontier::dominators;
-use dynamo_sim::campaign::precision::SettingPrecision;
-use dynamo_sim::campaign::sampling::Sampling;
 use dynamo_sim::check::expectation::{BoundKind, Query};
 use dynamo_sim::kernel::math::{exp, normal_quantile};
 use dynamo_sim::kernel::rng::{Purpose, Stream};

@@ -6,11 +6,11 @@ use std::fmt::Display;
 use serde_json::{Value as Json, json};
 
 use super::{Error, Plan, Scenario, Sweep};
-use crate::campaign::axes::{CANDIDATES, QUORUM_PATHS};
-use crate::campaign::estimate::SEEDS_MIN;
+use crate::campaign::advice::axes::{CANDIDATES, QUORUM_PATHS};
+use crate::campaign::advice::estimate::SEEDS_MIN;
+use crate::campaign::advice::promise::{candidates, level_of, levels};
+use crate::campaign::advice::sampling::{PRECISION_STEP, Sampling};
 use crate::campaign::fold::window_vocabulary;
-use crate::campaign::promise::{candidates, level_of, levels};
-use crate::campaign::sampling::{PRECISION_STEP, Sampling};
 use crate::campaign::{Campaign, MAX_RUNS, Replication};
 use crate::check::expectation::Query;
 use crate::measure::Metric;

@@ -6,9 +6,9 @@ use std::path::Path;
 use serde_json::json;
 
 use super::{Destination, Error, Host, Job, Plan, Shard, Threads};
+use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::fold::Aggregate;
 use crate::campaign::play::rehearse;
-use crate::campaign::sampling::Sampling;
 use crate::check::wording::counted;
 use crate::cluster::config::RunConfig;
 use crate::kernel::time::SimTime;

@@ -32,14 +32,14 @@ mod trace;
 mod writer;
 
 pub use crate::campaign::Status;
-pub use crate::campaign::answer::{Answer, Bound, BoundFit, Fit, SettingFit};
+pub use crate::campaign::advice::answer::{Answer, Bound, BoundFit, Fit, SettingFit};
+pub use crate::campaign::advice::frontier::{DominatedSetting, Frontier, TradeOff};
+pub use crate::campaign::advice::harms::{Harm, HarmKind};
+pub use crate::campaign::advice::load_limit::LoadLimit;
+pub use crate::campaign::advice::precision::{LatencyEstimate, Precision, SettingPrecision};
 pub use crate::campaign::fit::{
     ComparedQuantile, ComparedSeries, FittedDelay, Warning as FitWarning, WarningKind as FitWarningKind,
 };
-pub use crate::campaign::frontier::{DominatedSetting, Frontier, TradeOff};
-pub use crate::campaign::harms::{Harm, HarmKind};
-pub use crate::campaign::load_limit::LoadLimit;
-pub use crate::campaign::precision::{LatencyEstimate, Precision, SettingPrecision};
 pub use crate::check::Property;
 pub use crate::history::Format as HistoryFormat;
 pub use crate::kernel::ids::NodeId;

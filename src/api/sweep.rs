@@ -9,8 +9,8 @@ use std::sync::Arc;
 
 use super::plan::is_same_place;
 use super::{Coverage, Destination, Error, Existing, Plan, Results, Scenario, Status, SweepWriter};
+use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::fold::Aggregate;
-use crate::campaign::sampling::Sampling;
 use crate::campaign::{self, MAX_RUNS, RunSummary};
 use crate::results::journal::Codec;
 use crate::results::merge::{MergedRuns, join, withdraw_unpaired};

@@ -26,26 +26,14 @@
 //! ```
 
 pub mod advice;
-pub mod answer;
-pub mod axes;
-pub mod bounds;
-mod dominance;
-pub mod estimate;
-pub mod evidence;
 pub mod expect;
 pub mod fit;
 pub mod fold;
-pub mod frontier;
-pub mod harms;
 pub mod ladder;
-pub mod load_limit;
 pub mod nines;
 mod outlook;
 pub mod play;
-pub mod precision;
 pub mod predict;
-pub mod promise;
-pub mod sampling;
 pub mod seeds;
 pub mod shrink;
 mod shrunk;
@@ -53,7 +41,6 @@ pub mod statistics;
 mod status;
 pub mod swarm;
 mod sweep_notices;
-pub mod wording;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -70,16 +57,18 @@ use crate::scenario::source::Source;
 use crate::scenario::spec::Spec;
 use crate::scenario::{Loaded, build, levels, load};
 use advice::Advice;
-use axes::Contender;
-use bounds::Requirement;
-use evidence::{Evidence, Questions};
+use advice::axes::Contender;
+use advice::bounds::Requirement;
+use advice::evidence::{Evidence, Questions};
+#[doc(hidden)]
+pub use advice::frontier;
+use advice::frontier::Frontier;
+use advice::promise::Overlap;
+use advice::sampling::Sampling;
 use fold::{Aggregate, Record};
-use frontier::Frontier;
 pub use play::{Checks, RunResult, RunSummaries, RunSummary, play};
 #[doc(hidden)]
 pub use play::{Kept, KeptRuns, Played, Wanted};
-use promise::Overlap;
-use sampling::Sampling;
 pub use status::Status;
 
 /// The greatest number of runs in one campaign; more are taken for a typing error.
@@ -137,7 +126,7 @@ impl Campaign {
         let expectations = expect::expectations(&loaded)?;
         let mut campaign = Campaign {
             wanted: Checks::of(&expectations),
-            requirements: bounds::requirements(&loaded, &expectations),
+            requirements: advice::bounds::requirements(&loaded, &expectations),
             loaded,
             expectations,
             seeds,

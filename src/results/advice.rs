@@ -3,13 +3,13 @@
 use serde_json::{Number, Value as Json, json};
 
 use crate::campaign::advice::Advice;
-use crate::campaign::answer::{Answer, Bound, BoundFit, Fit, SettingFit};
-use crate::campaign::evidence::{ALL, BEFORE};
-use crate::campaign::frontier::{DominatedSetting, Frontier, TradeOff};
-use crate::campaign::harms::{Harm, HarmKind};
-use crate::campaign::load_limit::LoadLimit;
-use crate::campaign::precision::{LatencyEstimate, Precision, SettingPrecision};
-use crate::campaign::wording::significant;
+use crate::campaign::advice::answer::{Answer, Bound, BoundFit, Fit, SettingFit};
+use crate::campaign::advice::evidence::{ALL, BEFORE};
+use crate::campaign::advice::frontier::{DominatedSetting, Frontier, TradeOff};
+use crate::campaign::advice::harms::{Harm, HarmKind};
+use crate::campaign::advice::load_limit::LoadLimit;
+use crate::campaign::advice::precision::{LatencyEstimate, Precision, SettingPrecision};
+use crate::campaign::advice::wording::significant;
 
 /// Shares of rare harms need significant digits, where other numbers have six decimals.
 const DIGITS: usize = 6;

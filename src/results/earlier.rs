@@ -9,8 +9,8 @@ use super::manifest;
 use super::provenance::{Header, Provenance};
 use super::run_dir::StoredResults;
 use crate::campaign::Campaign;
+use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::fold::{Record, Rows};
-use crate::campaign::sampling::Sampling;
 use crate::kernel::mutant;
 
 /// Finished runs, read where they lie.

@@ -8,7 +8,7 @@ use std::fmt;
 use serde_json::{Value as Json, json};
 
 use crate::campaign::Campaign;
-use crate::campaign::sampling::Sampling;
+use crate::campaign::advice::sampling::Sampling;
 use crate::scenario::policies::HASH_PREFIX;
 
 /// Marks what this source simulates and measures: a hash of the golden digests and the metrics. A test in

@@ -14,10 +14,10 @@ use super::journal::COMPLETE;
 use super::provenance::Build;
 use super::run_dir::{Manifest, StoredResults};
 use super::{advice, manifest, upgrade};
-use crate::campaign::answer::Answer;
-use crate::campaign::frontier::Frontier;
-use crate::campaign::harms::Harm;
-use crate::campaign::precision::Precision;
+use crate::campaign::advice::answer::Answer;
+use crate::campaign::advice::frontier::Frontier;
+use crate::campaign::advice::harms::Harm;
+use crate::campaign::advice::precision::Precision;
 use crate::scenario::files::cells::unguarded;
 
 /// Rows of a CSV file under their names.

@@ -5,7 +5,7 @@ use std::io::Write;
 
 use serde_json::{Map, Value as Json, json};
 
-use crate::campaign::axes::Role;
+use crate::campaign::advice::axes::Role;
 use crate::campaign::fold::{Aggregate, Numbers, headline};
 use crate::campaign::statistics::{level, middle, neighbours, paired};
 use crate::campaign::{Campaign, Replication, Results};

@@ -3,9 +3,9 @@
 use super::common::{capital, metric_words, tail_latency, window_words, with_interval};
 use super::harms::{pooled, share_text};
 use super::settings::{Setting, Settings};
-use crate::campaign::answer::{Bound, BoundFit, Fit};
-use crate::campaign::harms::HarmKind;
-use crate::campaign::wording::{beside, count, counted, limit, quantity};
+use crate::campaign::advice::answer::{Bound, BoundFit, Fit};
+use crate::campaign::advice::harms::HarmKind;
+use crate::campaign::advice::wording::{beside, count, counted, limit, quantity};
 use crate::check::evaluate::median;
 use crate::measure::Metric;
 use crate::measure::metrics::Unit;

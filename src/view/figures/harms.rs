@@ -2,8 +2,8 @@
 
 use super::common::{Estimate, MOST_NAMES, capital, listed};
 use super::settings::{Setting, Settings};
-use crate::campaign::harms::{Harm, HarmKind};
-use crate::campaign::wording::{count, counted, share, significant};
+use crate::campaign::advice::harms::{Harm, HarmKind};
+use crate::campaign::advice::wording::{count, counted, share, significant};
 use crate::kernel::sort;
 use crate::plot::scorecard::{Cell, Column, Row, Scorecard};
 

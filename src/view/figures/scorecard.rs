@@ -4,9 +4,9 @@ use super::common::{as_text, distinct, listed};
 use super::criteria::{self, Criterion, Source};
 use super::harms::zero_note;
 use super::settings::{Setting, Settings};
-use crate::campaign::answer::Fit;
-use crate::campaign::harms::HarmKind;
-use crate::campaign::wording::{counted, share};
+use crate::campaign::advice::answer::Fit;
+use crate::campaign::advice::harms::HarmKind;
+use crate::campaign::advice::wording::{counted, share};
 use crate::kernel::sort;
 use crate::plot::scorecard::{Row, Scorecard, Verdict};
 

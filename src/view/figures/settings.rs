@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use serde_json::Value as Json;
 
 use super::common::{MOST_NAMES, MOST_SERIES, as_text, axis, distinct, list, shortened, value_label};
-use crate::campaign::answer::{Answer, SettingFit};
-use crate::campaign::axes::CANDIDATES;
-use crate::campaign::frontier::Frontier;
-use crate::campaign::harms::{Harm, HarmKind};
+use crate::campaign::advice::answer::{Answer, SettingFit};
+use crate::campaign::advice::axes::CANDIDATES;
+use crate::campaign::advice::frontier::Frontier;
+use crate::campaign::advice::harms::{Harm, HarmKind};
 use crate::campaign::statistics::level;
 use crate::measure::share::percent;
 use crate::plot::apart;

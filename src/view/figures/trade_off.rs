@@ -6,7 +6,7 @@ use super::common::{
 use super::common::{lower, value_label, window_words, with_interval};
 use super::harms::{pooled, zero_note};
 use super::settings::{Setting, Settings};
-use crate::campaign::harms::HarmKind;
+use crate::campaign::advice::harms::HarmKind;
 use crate::kernel::sort;
 use crate::plot::figure::{self, Axis, Figure, Form, Mark, Panel, Point, Scale, Series};
 use crate::results::reader::Row;

@@ -2,8 +2,8 @@
 
 use super::common::{MOST_PANELS, about_run, axis, finite, listed, series};
 use super::settings::{Setting, Settings};
-use crate::campaign::harms::HarmKind;
-use crate::campaign::wording::count;
+use crate::campaign::advice::harms::HarmKind;
+use crate::campaign::advice::wording::count;
 use crate::kernel::sort;
 use crate::measure::share::percent;
 use crate::plot::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale};

@@ -3,9 +3,9 @@
 use std::fmt::Write;
 
 use super::{BOLD, DIM, GREEN, RED, RESET, YELLOW, columns, paragraph, things};
-use crate::campaign::answer::{Answer, Fit, SettingFit};
-use crate::campaign::precision::Precision;
-use crate::campaign::wording::{limit, share};
+use crate::campaign::advice::answer::{Answer, Fit, SettingFit};
+use crate::campaign::advice::precision::Precision;
+use crate::campaign::advice::wording::{limit, share};
 use crate::measure::metrics::Unit;
 
 /// The most settings that are listed with one verdict.

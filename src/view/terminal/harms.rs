@@ -3,9 +3,9 @@
 use super::numbers::by_reason;
 use super::{DIM, align, brief, count, paragraph, table};
 use crate::campaign::advice::Advice;
+use crate::campaign::advice::harms::{Harm, HarmKind};
+use crate::campaign::advice::wording::share;
 use crate::campaign::fold::{Aggregate, Numbers};
-use crate::campaign::harms::{Harm, HarmKind};
-use crate::campaign::wording::share;
 use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp};
 

@@ -4,11 +4,11 @@
 
 use super::{DIM, align, brief, paragraph, table, things};
 use crate::campaign::Results;
-use crate::campaign::estimate::mean_and_error;
-use crate::campaign::evidence::ALL;
-use crate::campaign::harms::HarmKind;
-use crate::campaign::precision::LatencyEstimate;
-use crate::campaign::wording::{beside, share, significant};
+use crate::campaign::advice::estimate::mean_and_error;
+use crate::campaign::advice::evidence::ALL;
+use crate::campaign::advice::harms::HarmKind;
+use crate::campaign::advice::precision::LatencyEstimate;
+use crate::campaign::advice::wording::{beside, share, significant};
 use crate::check::Runs;
 use crate::check::evaluate::median;
 use crate::check::expectation::{Narrow, Query};
@@ -224,7 +224,7 @@ fn heading(query: &Query, mark: &str) -> String {
         Unit::PerSecond => " /s",
         Unit::Count | Unit::Fraction | Unit::PerOp | Unit::Ratio => "",
     };
-    let narrowing = crate::campaign::bounds::subject(query)[path.len()..].replacen(' ', "\n", 1);
+    let narrowing = crate::campaign::advice::bounds::subject(query)[path.len()..].replacen(' ', "\n", 1);
     match path.rfind('.').filter(|_| !path.contains('(')) {
         Some(dot) => format!("{}\n{}{unit}{mark}{narrowing}", &path[..dot], &path[dot + 1..]),
         None => format!("{path}{unit}{mark}{narrowing}"),

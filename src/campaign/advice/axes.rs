@@ -1,8 +1,8 @@
 //! What the axes of a sweep mean for a comparison: which settings compete, and what they are called.
 
-use super::Replication;
 use super::load_limit::{LoadPoint, load_axis};
 use super::promise::Promise;
+use crate::campaign::Replication;
 use crate::scenario::spec::Axis;
 use crate::scenario::{Loaded, build};
 

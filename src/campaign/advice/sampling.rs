@@ -3,12 +3,12 @@
 //! Seeds are added in rounds, and a setting is judged only when its round is complete. So the runs of a sweep depend on
 //! neither the number of jobs nor interruptions.
 
-use super::Campaign;
 use super::answer::Trial;
 use super::estimate::SEEDS_MIN;
 use super::evidence::Evidence;
-use super::fold::Aggregate;
 use super::precision::SettingPrecision;
+use crate::campaign::Campaign;
+use crate::campaign::fold::Aggregate;
 use crate::check::expectation::Subject;
 
 /// Looking after fewer new seeds stops too often on a streak of similar runs.

@@ -1,13 +1,27 @@
-//! What a sweep advises, besides its frontier.
+//! What a sweep advises: its harms, its frontier, the settings that meet its bounds, and how many seeds that takes.
 
-use super::answer::{Answer, Trial};
-use super::axes::Contender;
-use super::bounds::Requirement;
-use super::evidence::{Evidence, Latencies, Questions};
-use super::harms::{Harm, harms};
-use super::load_limit::add_load_limits;
-use super::precision::{Precision, SettingPrecision};
-use super::sampling::Sampling;
+pub mod answer;
+pub mod axes;
+pub mod bounds;
+mod dominance;
+pub mod estimate;
+pub mod evidence;
+pub mod frontier;
+pub mod harms;
+pub mod load_limit;
+pub mod precision;
+pub mod promise;
+pub mod sampling;
+pub mod wording;
+
+use answer::{Answer, Trial};
+use axes::Contender;
+use bounds::Requirement;
+use evidence::{Evidence, Latencies, Questions};
+use harms::{Harm, harms};
+use load_limit::add_load_limits;
+use precision::{Precision, SettingPrecision};
+use sampling::Sampling;
 
 /// The advice of a sweep.
 #[derive(Clone, Debug)]

@@ -2,9 +2,9 @@
 
 use super::bounds::{Reading, Requirement};
 use super::estimate::Events;
-use super::fold::{Aggregate, Row};
 use super::harms::HarmKind;
-use super::play::{Checks, RunSummary};
+use crate::campaign::fold::{Aggregate, Row};
+use crate::campaign::play::{Checks, RunSummary};
 use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, MetricOp, Stat};

@@ -7,10 +7,10 @@
 
 use super::estimate::{Estimate, Events, RUNS_WITH_EVENTS_MIN, SEEDS_MIN, geometric_mean, mean, pooled};
 use super::evidence::{events, number, successes};
-use super::fold::Row;
 use super::harms::{HarmKind, unseen};
-use super::play::{Checks, RunSummary};
 use super::wording::{self, counted, share};
+use crate::campaign::fold::Row;
+use crate::campaign::play::{Checks, RunSummary};
 use crate::check::expectation::{BoundKind, Expectation, Over, Query, Subject};
 use crate::check::{Finding, Property};
 use crate::measure::metrics::{MetricOp, Unit};
@@ -355,7 +355,7 @@ fn counts(query: &Query, share: f64, row: &Row) -> Option<Events> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::campaign::estimate::TAIL;
+    use crate::campaign::advice::estimate::TAIL;
 
     fn required(path: &str, kind: BoundKind, limit: f64) -> Requirement {
         let query = Query { metric: Metric::from_path(path).expect("a metric"), narrow: Default::default() };

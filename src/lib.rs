@@ -4,6 +4,7 @@ pub use api::*;
 pub use dynamo_sim_core::{ring, store, version};
 
 mod api;
+mod encoding;
 pub mod history;
 
 // The layers of `docs/architecture.md`, and the paths of released versions.

@@ -16,10 +16,6 @@ pub mod journal {
     pub use crate::results::{journal::*, provenance::Header};
 }
 
-pub mod merge {
-    pub use crate::results::merge::{MergedRuns as Merged, *};
-}
-
 /// The root exports this as `node`.
 pub mod node {
     pub use dynamo_sim_core::node::*;

@@ -15,7 +15,7 @@ const LAYERS: &[&[&str]] = &[
     &["trace"],
     &["results"],
     &["campaign"],
-    &["scenario"],
+    &["scenario", "encoding"],
     &["check", "measure"],
     &["cluster"],
     &["workload", "staleness"],
@@ -215,7 +215,7 @@ fn only_hosts_use_threads_clocks_processes_and_standard_streams() {
 
 /// Who may handle JSON: `scenario` knows how an experiment is spelled, the layers from `results` up write and read files, and
 /// `plot` tells the script of a page about its marks.
-const KNOW_JSON: &[&str] = &["api", "scenario", "results", "trace", "history", "view", "cli", "plot"];
+const KNOW_JSON: &[&str] = &["api", "scenario", "results", "trace", "history", "view", "cli", "plot", "encoding.rs"];
 
 #[test]
 fn only_scenario_knows_how_an_experiment_is_spelled() {

@@ -25,7 +25,9 @@ fn finish(directory: &Path, files: &[(&str, &str)], seeds: &[u64]) {
     write(directory, files);
     let hash = |text: &str| json!(format!("{:032x}", xxhash_rust::xxh3::xxh3_128(text.as_bytes())));
     let hashes: serde_json::Map<_, _> = files.iter().map(|(name, text)| (name.to_string(), hash(text))).collect();
-    let manifest = sealed(&json!({ "program": program_name(), "seeds": seeds, "files": hashes }));
+    let manifest = sealed(&json!({
+        "format": 5, "scenario_hash": "00ff", "program": program_name(), "seeds": seeds, "digests": [], "files": hashes,
+    }));
     write(directory, &[("manifest.json", &manifest)]);
 }
 
@@ -35,7 +37,7 @@ fn program_name() -> String {
 
 /// Three settings of N, R and W: the first is fast and stale, the second slower and fresh, the third is beaten.
 fn sweep(directory: &Path) {
-    let setting = |number: u64, [n, r, w]: [u64; 3]| json!({ "setting": number, "n": n, "r": r, "w": w, "nodes": 5 });
+    let setting = |number: u64, [n, r, w]: [u64; 3]| json!({ "setting": number, "values": {}, "n": n, "r": r, "w": w, "quorum": "strict", "nodes": 5 });
     let harm = |setting: u64, kind: &str, total: u64, runs_with: u64, [low, high]: [f64; 2]| {
         json!({ "setting": setting, "kind": kind, "total": total, "operations": 1000, "runs_with": runs_with, "runs": 6,
             "fraction": total as f64 / 1e3, "low": low, "high": high })
@@ -48,11 +50,13 @@ fn sweep(directory: &Path) {
         harm(2, "stale_reads", 0, 0, [0.0, 0.459]),
     ];
     let summary = json!({
-        "format": 1, "scenario": "small", "harms": harms,
-        "axes": [{ "name": "n" }, { "name": "r" }, { "name": "w" }],
+        "format": 1, "scenario": "small", "about": "", "status": "held", "seeds": [1, 2, 3, 4, 5, 6], "harms": harms,
+        "axes": (["n", "r", "w"].map(|name| json!({ "name": name, "values": [] }))),
+        "skipped": [], "statements": [], "notices": [],
         "settings": [setting(0, [3, 1, 1]), setting(1, [3, 2, 2]), setting(2, [3, 3, 3])],
-        "expect": [{ "text": "ops.rate above 1" }],
-        "frontier": { "of": ["get.latency.p999_ms"], "best": [0, 1], "dominated": [{ "setting": 2, "by": [1] }] },
+        "expect": [{ "text": "ops.rate above 1", "setting": 0, "value": 2, "held": true, "because": "", "claim": null }],
+        "frontier": { "of": ["get.latency.p999_ms"], "window": "all", "best": [0, 1],
+            "dominated": [{ "setting": 2, "by": [1], "text": "" }] },
     });
     let metrics = ["get.latency.p999_ms", "put.latency.p999_ms", "stale.fraction", "convergence.time_ms"];
     let columns: Vec<String> =
@@ -105,7 +109,9 @@ fn sweep(directory: &Path) {
 fn run(directory: &Path) {
     let share = |share: f64| json!({ "load.share": share, "coordinator.share": 0, "stored.share": share });
     let summary = json!({
-        "scenario": "small", "seed": 7, "virtual_ms": 4000.0, "setting": {},
+        "format": 1, "scenario": "small", "seed": 7, "digest": "00ff", "status": "held", "virtual_ms": 4000.0,
+        "setting": {}, "metrics": {}, "windows": {}, "clients": {}, "samples": {},
+        "steps": [], "expect": [], "properties": [], "notices": [],
         "nodes": { "A": share(0.5), "B": share(0.25), "C": share(0.25) },
         "faults": [
             { "step": "split", "kind": "cut", "from_ms": 1000.0, "to_ms": 2500.0, "hits": 3 },
@@ -478,7 +484,7 @@ fn edit(path: &Path, from: &str, to: &str) {
 #[test]
 fn bad_results_are_refused_with_their_place() {
     type Change = fn(&Path);
-    let cases: [(&str, Change, &[&str], i32, &str); 17] = [
+    let cases: [(&str, Change, &[&str], i32, &str); 18] = [
         ("nothing", |_| {}, &["empty"], 2, "empty: "),
         (
             "no results",
@@ -502,6 +508,13 @@ fn bad_results_are_refused_with_their_place() {
             "staleness.csv:3: fresh is not a number (got \"x1\")",
         ),
         ("no JSON", |at| write(&at.join("r"), &[("summary.json", "{")]), &["r"], 2, "summary.json: "),
+        (
+            "no summary",
+            |at| finish(&at.join("r"), &[("summary.json", r#"{ "format": "one" }"#)], &[7]),
+            &["r"],
+            2,
+            "summary.json: `format` must be a whole number",
+        ),
         ("missing", |at| fs::remove_file(at.join("r/latency.csv")).unwrap(), &["r"], 2, "latency.csv: "),
         (
             "edited",

@@ -13,7 +13,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 use crate::common::{Folder, Table, copy, folder, root};
 
 /// The folders of `tests/released`. The first two are named for their builds.
-const RELEASES: [&str; 4] = ["be0eea6", "1b82a3f", "0.2.0", "format-4"];
+const RELEASES: [&str; 5] = ["be0eea6", "1b82a3f", "0.2.0", "format-4", "c970450"];
 const MERGE: &str = "merge stored.json shard-1-of-2 shard-2-of-2 -o merged";
 const RESUME: &str = "sweep stored.json --seeds 1..5000 --resume -o interrupted";
 const SHARDS: [&str; 2] = ["shard-1-of-2", "shard-2-of-2"];
@@ -105,10 +105,11 @@ fn assert_same_values(found: &[BTreeMap<String, String>], wanted: &[BTreeMap<Str
 }
 
 #[test]
-fn the_mark_of_the_build_follows_the_golden_digests_and_the_metrics() {
-    let digests = fs::read_to_string(root().join("tests/golden/digests.txt")).expect("they are there");
+fn the_mark_of_the_build_follows_the_golden_runs_the_stores_and_the_metrics() {
+    let read = |name: &str| fs::read_to_string(root().join("tests/golden").join(name)).expect("it is there");
+    let golden = ["digests.txt", "metrics.txt", "stores.txt"].map(read).concat();
     let columns = Metric::all().into_iter().chain(window_vocabulary()).map(|metric| metric.column());
-    let all: Vec<String> = digests.lines().map(String::from).chain(columns).collect();
+    let all: Vec<String> = golden.lines().map(String::from).chain(columns).collect();
     let mark = format!("{:012x}", xxh3_64(all.join("\n").as_bytes()) >> 16);
     assert!(BUILD == mark, "runs or metrics have changed: set BUILD in src/results/provenance.rs to \"{mark}\"");
 }
@@ -121,7 +122,7 @@ fn the_version_and_the_manifest_name_the_build_and_the_data() {
     for (command, out) in [("run data.json --seed 1", "one"), ("sweep data.json", "all")] {
         folder.exits(&format!("{command} -o {out}"), 0, &[]);
         let manifest = folder.json(&format!("{out}/manifest.json"));
-        assert_eq!([&manifest["format"], &manifest["build"], &manifest["data"]], [&json!(4), &json!(BUILD), &data]);
+        assert_eq!([&manifest["format"], &manifest["build"], &manifest["data"]], [&json!(5), &json!(BUILD), &data]);
     }
 }
 
@@ -165,6 +166,23 @@ fn the_advice_for_an_earlier_format_is_computed_from_its_runs() {
         assert_eq!((earlier.frontier(), earlier.harms()), (current.frontier(), current.harms()));
         // The bounds are unknown without the data file.
         assert_eq!(earlier.answer().map(|answer| answer.best), (name == "plain").then(|| vec![0]));
+    }
+}
+
+#[test]
+fn the_settings_of_every_release_get_their_guarantees() {
+    for release in RELEASES {
+        let sweep =
+            dynamo_sim::Results::open(root().join("tests/released").join(release).join("sweep")).expect("it opens");
+        let regular = |setting: &dynamo_sim::Setting| {
+            setting.guarantees().iter().find(|one| one.property == "regular").expect("it is listed").because.clone()
+        };
+        // N = 3 and W = 2, with R = 1 and 2.
+        assert_eq!(
+            sweep.settings().iter().map(regular).collect::<Vec<_>>(),
+            ["R + W is not greater than N", ""],
+            "{release}"
+        );
     }
 }
 
@@ -237,18 +255,10 @@ fn released_metrics_keep_their_order() {
 
 #[test]
 fn finished_runs_of_released_journals_become_results_by_the_command_that_the_refusal_names() {
-    for (release, finished) in [("be0eea6", 2), ("1b82a3f", 4), ("0.2.0", 3)] {
+    for (release, finished) in [("be0eea6", 2), ("1b82a3f", 4), ("0.2.0", 3), ("c970450", 7)] {
         let folder = Folder::of(release);
-        let mut build = release;
-        if release == "0.2.0" {
-            // The sample may be of this very build.
-            build = "dynamo-sim 7.1.1";
-            folder.edit_journal("interrupted/journal.partial", |number, line| {
-                if number == 0 {
-                    line["program"] = json!(build);
-                }
-            });
-        }
+        let manifest = folder.json("sweep/manifest.json");
+        let build = manifest["build"].as_str().unwrap_or(release);
         let runs = folder.salvage(build);
         let mut wanted = folder.table("sweep/runs.csv");
         wanted.retain(|row| runs.iter().any(|run| run["digest"] == row["digest"]));

@@ -5,6 +5,7 @@
 use std::fmt;
 
 use crate::protocol::plugin;
+use crate::results::error::StoredError;
 use crate::results::files::OutputError;
 use crate::scenario::errors::Errors;
 use crate::scenario::json::Origin;
@@ -144,6 +145,12 @@ impl std::error::Error for Error {}
 impl From<Errors> for Error {
     fn from(errors: Errors) -> Error {
         Error::Scenario(Box::new(errors))
+    }
+}
+
+impl From<StoredError> for Error {
+    fn from(error: StoredError) -> Error {
+        Error::stored(error.into())
     }
 }
 

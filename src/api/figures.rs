@@ -101,6 +101,6 @@ impl Results {
     /// The same with a link to the file of its [`playback`](Results::playback).
     pub fn report_beside(&self, playback: Option<&str>) -> Result<String, Error> {
         let tables = self.tables()?;
-        page_of(tables, &figures::drawings(tables), playback).map_err(Error::stored)
+        Ok(page_of(tables, &figures::drawings(tables), playback)?)
     }
 }

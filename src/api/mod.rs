@@ -40,6 +40,7 @@ pub use crate::campaign::advice::precision::{LatencyEstimate, Precision, Setting
 pub use crate::campaign::fit::{
     ComparedQuantile, ComparedSeries, FittedDelay, Warning as FitWarning, WarningKind as FitWarningKind,
 };
+pub use crate::campaign::guarantees::PropertyGuarantee;
 pub use crate::check::Property;
 pub use crate::history::Format as HistoryFormat;
 pub use crate::kernel::ids::NodeId;
@@ -70,7 +71,9 @@ pub use playback::{Playback, PlaybackOptions};
 #[cfg(not(target_family = "wasm"))]
 pub use plot::{FigureChoice, ImageFormat, PlotOptions, Plots, plot_all};
 pub use predict::{Comparison, PredictOptions, PredictedSetting, Prediction};
-pub use program::{BUILD, coverage_points, field_paths, figure_names, metric_paths, program, schema, write_file};
+pub use program::{
+    BUILD, coverage_points, field_paths, figure_names, metric_paths, program, results_schema, schema, write_file,
+};
 #[cfg(debug_assertions)]
 pub use program::{SeededBug, plant_bug, seeded_bugs};
 pub use replay::Replay;

@@ -4,11 +4,11 @@ use core::time::Duration;
 
 use serde_json::Value as Json;
 
-use super::results::text;
 use super::trace::stretch;
 use super::{Error, Policies, Results, Scenario};
 use crate::campaign::Campaign;
 use crate::kernel::time::SimTime;
+use crate::results::summaries::Summary;
 use crate::view::playback::{self, Opening, Runs, SeedRuns, Visibility, played, recorded, together};
 
 /// Settings that a page may have, if none was chosen.
@@ -108,11 +108,10 @@ impl Results {
 
     /// The same for a run with policies.
     pub fn playback_with(&self, max_memory: u64, policies: &Policies) -> Result<String, Error> {
-        let (Some(path), Some(seed)) = (self.path(), self.summary["seed"].as_u64()) else {
+        let (Some(path), Summary::Run(summary)) = (self.path(), &self.summary) else {
             return Err(Error::input("only the saved results of a single run can be played back"));
         };
-        let set =
-            self.manifest["set"].as_object().into_iter().flatten().map(|(path, value)| (path.clone(), text(value)));
+        let (set, seed) = (self.manifest.set.0.clone(), summary.seed);
         let scenario = Scenario::load(path.join("scenario.json"))?
             .policies(policies)
             .overrides(set)
@@ -120,7 +119,7 @@ impl Results {
             .max_memory(max_memory);
         let selection = scenario.select(1)?;
         let run = recorded(&selection.config, &Opening::default()).map_err(|why| scenario.error(why))?;
-        if self.summary["digest"] != format!("{:032x}", run.digest) {
+        if summary.digest != format!("{:032x}", run.digest) {
             let why = "the scenario stored with these results gives a different run: they come from another build, or from `--chaos` (for that, use `trace --chaos --seed N --format html`)";
             return Err(Error::about(&path.to_string_lossy())(why.into()));
         }

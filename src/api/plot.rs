@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use super::{Error, Figure, Layout, OutputError, Results, write_file};
 use crate::plot::{Drawing, Sheet};
 use crate::results::reader;
+use crate::results::summaries::Summary;
 use crate::scenario::errors::nearest;
 use crate::view::figures;
 
@@ -95,11 +96,11 @@ impl Results {
     fn file_of(&self, figure: &Figure, options: &PlotOptions) -> (PathBuf, String) {
         let beside = self.path().and_then(Path::parent).filter(|parent| !parent.as_os_str().is_empty());
         let directory = options.out.clone().unwrap_or_else(|| beside.unwrap_or(Path::new(".")).join("figures"));
-        let prefix = match self.path() {
-            _ if !self.is_sweep() => format!("run-{}-", self.summary["seed"]),
+        let prefix = match &self.summary {
+            Summary::Run(run) => format!("run-{}-", run.seed),
             // A sweep of the same scenario may lie beside it.
-            Some(path) if path.ends_with("choose") => "choose-".into(),
-            _ => String::new(),
+            Summary::Sweep(_) if self.path().is_some_and(|path| path.ends_with("choose")) => "choose-".into(),
+            Summary::Sweep(_) => String::new(),
         };
         (directory, prefix + figure.name())
     }

@@ -16,6 +16,11 @@ pub fn schema() -> String {
     pretty(&crate::scenario::published_schema())
 }
 
+/// The JSON Schema of `summary.json` and `manifest.json`, in all their formats.
+pub fn results_schema() -> String {
+    pretty(&crate::results::summaries::schema())
+}
+
 /// The paths of the fields that [`Scenario::set`](crate::Scenario::set) can override.
 pub fn field_paths() -> Vec<String> {
     crate::scenario::paths::fields(&crate::scenario::schema()).into_iter().collect()

@@ -1,36 +1,34 @@
-//! The results of a run or a sweep. They are their files, so fresh and opened ones are alike.
+//! The results of a run or a sweep. Fresh ones are read from their files too, so they equal those that are opened later.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::fmt;
-use std::fs::File;
 use std::io::Read;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use serde_json::Value as Json;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::plan::is_same_place;
 use super::{Answer, Destination, Error, Frontier, Harm, Plan, Precision, Setting, Status};
+use crate::encoding::Encoded;
+use crate::results::error::Cause;
+use crate::results::manifest::ManifestFile;
 use crate::results::provenance::Provenance;
 use crate::results::reader as files;
 use crate::results::run_dir::{MANIFEST, StoredResults};
 use crate::results::run_dir::{Manifest, RunDir};
-use crate::results::{advice, journal, manifest, ongoing};
+use crate::results::store::Store;
+use crate::results::summaries::{ExpectationOfRun, ExpectationOfSweep, SUMMARY, Summary, SummaryOfSweep, Value};
+use crate::results::{journal, ongoing};
 
 /// The judged results of a run or a sweep, in memory or in a directory.
 pub struct Results {
     store: Store,
-    pub(super) manifest: Json,
-    pub(super) summary: Json,
+    pub(super) manifest: ManifestFile,
+    pub(super) summary: Summary,
     settings: Vec<Setting>,
     /// All tables, which are large and only needed for figures.
     tables: OnceCell<files::Results>,
-}
-
-enum Store {
-    Memory(BTreeMap<String, Vec<u8>>),
-    Directory(PathBuf),
 }
 
 /// The verdict on one expectation of the scenario, in one setting.
@@ -59,14 +57,14 @@ impl Plan {
         let mut files: BTreeMap<String, Vec<u8>> =
             files.into_iter().map(|(name, bytes)| (name.into(), bytes)).collect();
         // A sweep that stops early has fewer seeds than its plan.
-        let summary = files.get("summary.json").and_then(|bytes| serde_json::from_slice::<Json>(bytes).ok());
-        let seeds = summary.and_then(|summary| summary["seeds"].as_array()?.iter().map(Json::as_u64).collect());
-        let (hash, seeds): (_, Vec<u64>) = (self.hash(), seeds.unwrap_or_else(|| self.seeds().collect()));
+        let summary = files.get(SUMMARY).and_then(|bytes| serde_json::from_slice(bytes).ok());
+        let seeds = summary.and_then(|json| SummaryOfSweep::decode(&json).ok()).map(|summary| summary.seeds);
+        let (hash, seeds) = (self.hash(), seeds.unwrap_or_else(|| self.seeds().collect()));
         let manifest = Manifest { scenario_hash: &hash, set: &self.scenario.set, shard: None, seeds: &seeds, digests };
         let hashes: Vec<_> = files.iter().map(|(name, bytes)| (name.clone(), xxh3_128(bytes))).collect();
         let text = manifest.text(&Provenance::of(&self.campaign, None), &hashes);
         files.insert(MANIFEST.into(), text.into_bytes());
-        Results::new(Store::Memory(files))
+        Results::of_store(Store::Memory(files))
     }
 }
 
@@ -74,60 +72,74 @@ impl Results {
     /// Opens the directory of a run or a sweep, which any release may have written. A file that was edited or damaged is
     /// refused when it is read.
     pub fn open(path: impl AsRef<Path>) -> Result<Results, Error> {
-        Results::of_tables(files::Results::read(path.as_ref()).map_err(Error::stored)?)
+        Results::of_tables(files::Results::of_directory(path.as_ref())?)
     }
 
     /// The same for a directory that may also hold several results, such as `results/NAME`.
     pub fn open_all(path: impl AsRef<Path>) -> Result<Vec<Results>, Error> {
-        files::Results::open(path.as_ref()).map_err(Error::stored)?.into_iter().map(Results::of_tables).collect()
+        files::Results::all_in(path.as_ref())?.into_iter().map(Results::of_tables).collect()
     }
 
     fn of_tables(tables: files::Results) -> Result<Results, Error> {
-        let mut results = Results::written(tables.path())?;
-        // That of an earlier format has got its advice there.
-        if let files::Results::Sweep(sweep) = &tables {
-            results.summary = sweep.summary.clone();
-        }
+        let results =
+            Results::new(Store::Directory(tables.path().into()), tables.manifest().clone(), tables.summary())?;
         Ok(Results { tables: tables.into(), ..results })
     }
 
-    /// Those in a directory, unchecked.
+    /// Those that this program has just written to a directory.
     pub(super) fn written(path: &Path) -> Result<Results, Error> {
-        Results::new(Store::Directory(path.into()))
+        Results::of_store(Store::Directory(path.into()))
     }
 
-    fn new(store: Store) -> Result<Results, Error> {
-        let json = |name: &str| serde_json::from_slice(&store.bytes(name)?).map_err(|error| store.error(name, error));
-        let (manifest, summary): (Json, Json) = (json(MANIFEST)?, json("summary.json")?);
-        let settings = match manifest["files"].get("summary.csv") {
-            Some(_) => Setting::of_sweep(&summary, &store.bytes("summary.csv")?)
-                .map_err(|error| store.error("summary.csv", error))?,
-            None => vec![Setting::of_run(&summary)],
+    fn of_store(store: Store) -> Result<Results, Error> {
+        let manifest: ManifestFile = store.value(MANIFEST)?;
+        let summary = match manifest.is_of_a_sweep() {
+            true => Summary::Sweep(Box::new(store.value(SUMMARY)?)),
+            false => Summary::Run(Box::new(store.value(SUMMARY)?)),
+        };
+        Results::new(store, manifest, summary)
+    }
+
+    fn new(store: Store, manifest: ManifestFile, summary: Summary) -> Result<Results, Error> {
+        let settings = match &summary {
+            Summary::Run(run) => vec![Setting::of_run(run)],
+            Summary::Sweep(sweep) => Setting::of_sweep(sweep, &store.bytes("summary.csv")?)
+                .map_err(|error| Cause::Csv(error).at(store.place("summary.csv")))?,
         };
         Ok(Results { store, manifest, summary, settings, tables: OnceCell::new() })
     }
 
+    fn of_sweep(&self) -> Option<&SummaryOfSweep> {
+        match &self.summary {
+            Summary::Run(_) => None,
+            Summary::Sweep(sweep) => Some(sweep),
+        }
+    }
+
     /// The name of the experiment.
     pub fn name(&self) -> &str {
-        self.summary["scenario"].as_str().unwrap_or_default()
+        match &self.summary {
+            Summary::Run(run) => &run.scenario,
+            Summary::Sweep(sweep) => &sweep.scenario,
+        }
     }
 
     /// The directory, unless they are in memory.
     pub fn path(&self) -> Option<&Path> {
-        match &self.store {
-            Store::Memory(_) => None,
-            Store::Directory(path) => Some(path),
-        }
+        self.store.path()
     }
 
     /// Whether they are of a sweep, and not of a single run.
     pub fn is_sweep(&self) -> bool {
-        self.manifest["files"].get("runs.csv").is_some()
+        self.of_sweep().is_some()
     }
 
     /// The overall verdict.
     pub fn status(&self) -> Status {
-        self.summary["status"].as_str().and_then(Status::from_key).unwrap_or(Status::Inconclusive)
+        match &self.summary {
+            Summary::Run(run) => run.status,
+            Summary::Sweep(sweep) => sweep.status,
+        }
     }
 
     /// The settings with their metrics; a single run has one.
@@ -137,80 +149,85 @@ impl Results {
 
     /// The verdict on each expectation in each setting.
     pub fn expectations(&self) -> Vec<Expectation> {
-        let expectation = |json: &Json| Expectation {
-            text: text(&json["text"]),
-            setting: json["setting"].as_u64().unwrap_or(0) as usize,
-            status: match json["held"].as_bool() {
-                Some(true) => Status::Passed,
-                Some(false) => Status::Violated,
-                None => Status::Inconclusive,
-            },
-            value: json["value"].as_f64(),
-            reason: text(&json["because"]),
+        let of_run = |one: &ExpectationOfRun| Expectation {
+            text: one.text.clone(),
+            setting: 0,
+            status: Status::of_verdict(one.held),
+            value: one.value.and_then(Value::number),
+            reason: one.because.clone(),
         };
-        list(&self.summary["expect"]).map(expectation).collect()
+        let of_sweep = |one: &ExpectationOfSweep| Expectation {
+            text: one.text.clone(),
+            setting: one.setting,
+            status: Status::of_verdict(one.held),
+            value: one.value.number(),
+            reason: one.because.clone(),
+        };
+        match &self.summary {
+            Summary::Run(run) => run.expect.iter().map(of_run).collect(),
+            Summary::Sweep(sweep) => sweep.expect.iter().map(of_sweep).collect(),
+        }
     }
 
     /// Which settings of a sweep meet its bounds. There is none without bounds, or with one setting or one seed, unless a
     /// setting was to be chosen.
     pub fn answer(&self) -> Option<Answer> {
-        advice::answer(&self.summary)
+        self.of_sweep()?.answer.clone()
     }
 
     /// The lost writes, stale reads and failed operations of each setting of a sweep, in all its runs.
     pub fn harms(&self) -> Vec<Harm> {
-        advice::harms(&self.summary)
+        self.of_sweep().map_or_else(Vec::new, |sweep| sweep.harms.clone())
     }
 
     /// The settings of a sweep that no other dominates, if any compete.
     pub fn frontier(&self) -> Option<Frontier> {
-        advice::frontier(&self.summary)
+        self.of_sweep()?.frontier.clone()
     }
 
     /// The headline latencies of a sweep that was asked for a precision.
     pub fn precision(&self) -> Option<Precision> {
-        advice::precision(&self.summary)
+        self.of_sweep()?.precision.clone()
     }
 
     /// What to know before believing the numbers.
     pub fn notices(&self) -> Vec<String> {
-        list(&self.summary["notices"]).map(text).collect()
+        match &self.summary {
+            Summary::Run(run) => run.notices.clone(),
+            Summary::Sweep(sweep) => sweep.notices.clone(),
+        }
     }
 
     /// The digest of each run in hexadecimal, by setting and then by seed.
     pub fn digests(&self) -> Vec<String> {
-        list(&self.manifest["digests"]).map(text).collect()
+        self.manifest.digests.clone()
     }
 
     /// The names of the files, without `manifest.json`.
     pub fn file_names(&self) -> impl Iterator<Item = &str> {
-        self.manifest["files"].as_object().into_iter().flat_map(|files| files.keys()).map(String::as_str)
+        self.manifest.files.names()
     }
 
     /// The content of a file, such as `runs.csv`. One that has changed on disk is refused.
     pub fn file(&self, name: &str) -> Result<Vec<u8>, Error> {
         self.verify([name])?;
-        self.store.bytes(name)
+        Ok(self.store.bytes(name)?)
     }
 
     /// The same piece by piece.
     pub fn reader(&self, name: &str) -> Result<Box<dyn Read + '_>, Error> {
         self.verify([name])?;
-        self.store.reader(name)
+        Ok(self.store.reader(name)?)
     }
 
     /// Makes sure that a directory still holds these results, and that these of its files are as they were written.
     fn verify<'a>(&self, names: impl IntoIterator<Item = &'a str>) -> Result<(), Error> {
         let Some(path) = self.path() else { return Ok(()) };
-        let stored = StoredResults::open(path).map_err(Error::stored)?;
-        if stored.manifest != self.manifest {
-            return Err(Error::stored(format!("{}: has been overwritten with other results", path.display())));
+        let stored = StoredResults::read(path)?;
+        if stored.declared != self.manifest {
+            return Err(Cause::Overwritten.at(path).into());
         }
-        names
-            .into_iter()
-            .filter(|name| *name != MANIFEST)
-            .try_for_each(|name| stored.verify(name))
-            .map_err(Error::stored)
+        Ok(names.into_iter().filter(|name| *name != MANIFEST).try_for_each(|name| stored.check(name))?)
     }
 
     /// Writes all files into a directory, as the command line does.
@@ -221,7 +238,7 @@ impl Results {
         if self.path().is_some_and(|path| is_same_place(path, destination.path())) {
             return Ok(());
         }
-        let provenance = manifest::provenance(&self.manifest);
+        let provenance = self.manifest.provenance();
         let mut directory = RunDir::prepare_for(destination.path(), &provenance, destination.may())?;
         for name in self.file_names().chain([MANIFEST]) {
             let mut file = self.store.reader(name)?;
@@ -238,10 +255,10 @@ impl Results {
         }
         self.verify([])?;
         let tables = match &self.store {
-            Store::Directory(path) => files::Results::read(path),
-            Store::Memory(files) => files::Results::of_files(self.manifest.clone(), files),
+            Store::Directory(path) => files::Results::of_directory(path)?,
+            Store::Memory(_) => files::Results::made(&self.store, self.manifest.clone(), self.is_sweep(), None)?,
         };
-        tables.map(|tables| self.tables.get_or_init(|| tables)).map_err(Error::stored)
+        Ok(self.tables.get_or_init(|| tables))
     }
 }
 
@@ -250,38 +267,4 @@ impl fmt::Debug for Results {
         let mut fields = f.debug_struct("Results");
         fields.field("name", &self.name()).field("status", &self.status()).finish_non_exhaustive()
     }
-}
-
-impl Store {
-    fn reader(&self, name: &str) -> Result<Box<dyn Read + '_>, Error> {
-        // The names come from a manifest, which anybody may have written.
-        if name.contains(['/', '\\']) {
-            return Err(self.error(name, "is not a file name"));
-        }
-        Ok(match self {
-            Store::Memory(files) => Box::new(&files.get(name).ok_or_else(|| self.error(name, "is missing"))?[..]),
-            Store::Directory(path) => Box::new(File::open(path.join(name)).map_err(|error| self.error(name, error))?),
-        })
-    }
-
-    fn bytes(&self, name: &str) -> Result<Vec<u8>, Error> {
-        let mut bytes = Vec::new();
-        self.reader(name)?.read_to_end(&mut bytes).map_err(|error| self.error(name, error))?;
-        Ok(bytes)
-    }
-
-    fn error(&self, name: &str, reason: impl fmt::Display) -> Error {
-        Error::stored(match self {
-            Store::Memory(_) => format!("{name}: {reason}"),
-            Store::Directory(path) => format!("{}: {reason}", path.join(name).display()),
-        })
-    }
-}
-
-pub(super) fn list(json: &Json) -> impl Iterator<Item = &Json> {
-    json.as_array().into_iter().flatten()
-}
-
-pub(super) fn text(json: &Json) -> String {
-    json.as_str().unwrap_or_default().into()
 }

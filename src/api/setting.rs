@@ -4,11 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use serde_json::Value as Json;
-
-use super::Error;
-use super::results::{list, text};
+use super::{Error, PropertyGuarantee};
 use crate::measure::Metric;
+use crate::results::summaries::{SummaryOfRun, SummaryOfSweep};
 use crate::scenario::metrics;
 use crate::scenario::sweep::axis_called;
 
@@ -20,26 +18,28 @@ pub struct Setting {
     /// The place of each column in `numbers`.
     columns: Arc<BTreeMap<String, usize>>,
     numbers: Vec<Option<f64>>,
+    guarantees: Vec<PropertyGuarantee>,
 }
 
 impl Setting {
-    pub(super) fn of_run(summary: &Json) -> Setting {
-        let metrics = || summary["metrics"].as_object().into_iter().flatten();
+    pub(super) fn of_run(summary: &SummaryOfRun) -> Setting {
         Setting {
             number: 0,
-            values: values(&summary["setting"]),
-            columns: Arc::new(metrics().map(|(column, _)| column.clone()).zip(0..).collect()),
-            numbers: metrics().map(|(_, value)| value.as_f64()).collect(),
+            values: summary.setting.0.clone(),
+            columns: Arc::new(summary.metrics.names().map(String::from).zip(0..).collect()),
+            numbers: summary.metrics.0.iter().map(|(_, value)| value.number()).collect(),
+            guarantees: summary.guarantees.clone(),
         }
     }
 
     /// From `summary.json` and `summary.csv`, which list the settings in the same order.
-    pub(super) fn of_sweep(summary: &Json, table: &[u8]) -> Result<Vec<Setting>, csv::Error> {
+    pub(super) fn of_sweep(summary: &SummaryOfSweep, table: &[u8]) -> Result<Vec<Setting>, csv::Error> {
         let mut reader = csv::Reader::from_reader(table);
         let columns: Arc<BTreeMap<_, _>> = Arc::new(reader.headers()?.iter().map(String::from).zip(0..).collect());
-        let settings = list(&summary["settings"]).zip(reader.records()).enumerate().map(|(number, (setting, row))| {
+        let settings = summary.settings.iter().zip(reader.records()).enumerate().map(|(number, (setting, row))| {
             let numbers = row?.iter().map(|cell| cell.parse().ok()).collect();
-            Ok(Setting { number, values: values(&setting["values"]), columns: Arc::clone(&columns), numbers })
+            let (values, guarantees) = (setting.values.0.clone(), setting.guarantees.clone());
+            Ok(Setting { number, values, columns: Arc::clone(&columns), numbers, guarantees })
         });
         settings.collect()
     }
@@ -79,14 +79,15 @@ impl Setting {
         self.cell(name, ".low").zip(self.cell(name, ".high"))
     }
 
+    /// What its configuration promises clients. It is empty for results before format 5 whose scenario names data files.
+    pub fn guarantees(&self) -> &[PropertyGuarantee] {
+        &self.guarantees
+    }
+
     fn cell(&self, name: &str, suffix: &str) -> Option<f64> {
         let column = Metric::from_path(name).map_or(name.into(), |metric| metric.column());
         *self.numbers.get(*self.columns.get(&(column + suffix))?)?
     }
-}
-
-fn values(json: &Json) -> Vec<(String, String)> {
-    json.as_object().into_iter().flatten().map(|(axis, value)| (axis.clone(), text(value))).collect()
 }
 
 impl fmt::Display for Setting {

@@ -69,7 +69,7 @@ impl Plan {
         self.conclude(folded, |sweep| {
             let (mut files, mut runs) = (sweep.files().map_err(Error::stored)?, Vec::new());
             let provenance = Provenance::of(&self.campaign, None);
-            journal::write(&mut runs, &provenance, &codec, texts.into_values().map(Ok)).map_err(Error::stored)?;
+            journal::write(&mut runs, &provenance, &codec, texts.into_values().map(Ok)).expect("memory can be written");
             files.push((journal::FINISHED, runs));
             files.push(("scenario.json", self.campaign.loaded.text.clone().into_bytes()));
             self.results(files, &sweep.results.kept.digests())
@@ -99,7 +99,7 @@ impl Plan {
                 && let Some(written) = StoredResults::of_runs(path, &provenance)
             {
                 // A run in which the program failed has no digest.
-                let digests = written.manifest["digests"].as_array().map_or(0, Vec::len);
+                let digests = written.declared.digests.len();
                 let runs = self.jobs_of(Some(shard), &Aggregate::default()).len();
                 return Ok(ShardResult { runs, failed: runs.saturating_sub(digests), was_complete: true });
             }
@@ -131,7 +131,7 @@ impl Plan {
     ) -> Result<Sweep, Error> {
         let (destination, mut plan) = (destination.into(), self.clone());
         let merged = join(Arc::make_mut(&mut plan.campaign), shards, coverage);
-        let MergedRuns { folded, provenance, notices } = merged.map_err(|reason| self.stored_error(reason))?;
+        let MergedRuns { folded, provenance, notices } = merged.map_err(|error| self.stored_error(error.into()))?;
         plan.notices.extend(notices);
         folded.runs().for_each(|run| plan.report_bug(run));
         // Its journal would be taken away before it is read.
@@ -154,7 +154,9 @@ impl Plan {
             // No sweep can go on from the runs of another build, or from some of its runs.
             if provenance.build() == Build::current() && provenance.partial.is_none() {
                 let (codec, texts) = (Codec::new(&self.campaign), sweep.results.folded.texts());
-                directory.stream(journal::FINISHED, |out| journal::write(out, &provenance, &codec, texts))?;
+                directory.stream(journal::FINISHED, |out| {
+                    journal::write(out, &provenance, &codec, texts).map_err(|error| error.to_string())
+                })?;
             }
             let seeds: Vec<u64> = sweep.results.folded.seeds().into_iter().collect();
             let digests = sweep.results.kept.digests();

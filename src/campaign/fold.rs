@@ -5,8 +5,8 @@
 //! order, so neither does any file: whether runs were played in one go, went on after an interruption, or come from shards.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::sync::Arc;
+use std::{fmt, io};
 
 #[doc(hidden)]
 pub use self::Aggregate as Folded;
@@ -142,7 +142,7 @@ pub trait Rows: fmt::Debug + Send + Sync {
     ///
     /// # Errors
     /// Why it cannot be read.
-    fn unknown(&self, _at: u64) -> Result<UnknownValues, String> {
+    fn unknown(&self, _at: u64) -> io::Result<UnknownValues> {
         Ok(Vec::new())
     }
 
@@ -150,8 +150,8 @@ pub trait Rows: fmt::Debug + Send + Sync {
     ///
     /// # Errors
     /// Why it cannot be read.
-    fn text(&self, _at: u64) -> Result<String, String> {
-        Err("only the numbers of the run are stored".into())
+    fn text(&self, _at: u64) -> io::Result<String> {
+        Err(io::Error::other("only the numbers of the run are stored"))
     }
 }
 
@@ -387,12 +387,12 @@ impl Aggregate {
     }
 
     /// Notes columns that stored runs have and this build has no metric for.
-    pub fn note_unknown_columns(&mut self, names: impl IntoIterator<Item = String>) {
+    pub(crate) fn note_unknown_columns(&mut self, names: impl IntoIterator<Item = String>) {
         self.unknown.extend(names);
     }
 
     /// Their names, sorted.
-    pub fn unknown_columns(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn unknown_columns(&self) -> impl Iterator<Item = &str> {
         self.unknown.iter().map(String::as_str)
     }
 
@@ -400,7 +400,7 @@ impl Aggregate {
     ///
     /// # Errors
     /// Its row cannot be read.
-    pub fn unknown_numbers(&self, run: &RunSummary) -> Result<Vec<Option<f64>>, String> {
+    pub(crate) fn unknown_numbers(&self, run: &RunSummary) -> io::Result<Vec<Option<f64>>> {
         let values = match self.runs.get(&(run.setting, run.seed)) {
             Some((_, Place::There(rows, at))) if !self.unknown.is_empty() => rows.unknown(*at)?,
             _ => Vec::new(),
@@ -410,7 +410,7 @@ impl Aggregate {
     }
 
     /// Gives a setting its place in columns even if it has no run.
-    pub fn add_setting(&mut self, setting: u32) {
+    pub(crate) fn add_setting(&mut self, setting: u32) {
         self.settings.entry(setting).or_default();
     }
 
@@ -437,9 +437,9 @@ impl Aggregate {
     }
 
     /// Each run as its journal has it, in the order of settings, then of seeds. A run in memory is an error.
-    pub fn texts(&self) -> impl Iterator<Item = Result<String, String>> {
+    pub(crate) fn texts(&self) -> impl Iterator<Item = io::Result<String>> {
         self.runs.values().map(|(_, place)| match place {
-            Place::Here(_) => Err("the run is in no journal".into()),
+            Place::Here(_) => Err(io::Error::other("the run is in no journal")),
             Place::There(rows, at) => rows.text(*at),
         })
     }

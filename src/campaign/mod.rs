@@ -29,6 +29,7 @@ pub mod advice;
 pub mod expect;
 pub mod fit;
 pub mod fold;
+pub(crate) mod guarantees;
 pub mod ladder;
 pub mod nines;
 mod outlook;

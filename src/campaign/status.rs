@@ -3,6 +3,7 @@
 use std::fmt;
 
 use crate::check::{Judgement, Verdict};
+use crate::encoding::keyed;
 
 /// The overall verdict on the expectations.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -17,6 +18,8 @@ pub enum Status {
     /// The simulator itself failed in a run. This takes precedence over the verdicts of the others.
     Failed,
 }
+
+keyed!(Status, Status::ALL, Status::key);
 
 impl Status {
     pub(crate) const ALL: [Status; 4] = [Status::Passed, Status::Inconclusive, Status::Violated, Status::Failed];
@@ -53,10 +56,6 @@ impl Status {
             Status::Violated => "broken",
             Status::Failed => "failed",
         }
-    }
-
-    pub(crate) fn from_key(key: &str) -> Option<Status> {
-        Status::ALL.into_iter().find(|status| status.key() == key)
     }
 
     pub(crate) fn from_exit_code(code: u8) -> Status {

@@ -125,7 +125,11 @@ enum Command {
     /// List the example scenarios, or write one to a file
     Example(example::ExampleArguments),
     /// Print the JSON Schema of scenario files
-    Schema,
+    Schema {
+        /// Print that of summary.json and manifest.json instead
+        #[arg(long)]
+        results: bool,
+    },
     /// List scenarios with one line about each
     List {
         /// The directory of the scenarios. Without one: `scenarios` if it exists, otherwise the examples
@@ -332,7 +336,8 @@ fn dispatch(command: Command) -> Result<u8, Stop> {
             Ok(results.max().unwrap_or(HELD))
         }
         Command::Example(arguments) => example::example(&arguments),
-        Command::Schema => print_data(crate::schema().as_bytes()),
+        Command::Schema { results: false } => print_data(crate::schema().as_bytes()),
+        Command::Schema { results: true } => print_data(crate::results_schema().as_bytes()),
         Command::List { marks: true, .. } => list::print(&crate::coverage_points()),
         Command::List { directory, marks: false } => list::list(directory.as_deref()),
         Command::Report(arguments) => report::report(&arguments),

@@ -221,6 +221,7 @@ mod tests {
             "expect",
             "properties",
             "notices",
+            "guarantees",
         ];
         assert_eq!(fields, documented);
     }

@@ -5,7 +5,6 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::journal::{self, Codec, Shelf};
-use super::manifest;
 use super::provenance::{Header, Provenance};
 use super::run_dir::StoredResults;
 use crate::campaign::Campaign;
@@ -24,9 +23,9 @@ pub struct EarlierRuns {
 impl EarlierRuns {
     /// Those in a directory, if they are intact, have the same origin, and the campaign goes on from where they end.
     pub fn open(path: &Path, campaign: &Campaign) -> Option<EarlierRuns> {
-        let stored = StoredResults::open(path).ok().filter(|_| mutant::planted().is_none())?;
-        let (earlier, wanted) = (manifest::provenance(&stored.manifest), Provenance::of(campaign, None));
-        let (first, last) = manifest::seeds_run(&stored.manifest)?;
+        let stored = StoredResults::read(path).ok().filter(|_| mutant::planted().is_none())?;
+        let (earlier, wanted) = (stored.declared.provenance(), Provenance::of(campaign, None));
+        let (first, last) = stored.declared.seeds_run()?;
         let (from, to) = campaign.seeds;
         let has_room = from <= first && last <= to && (from == first || campaign.sampling == Sampling::Fixed);
         let continues =
@@ -37,7 +36,7 @@ impl EarlierRuns {
         if !continues || is_repeat || (Provenance { header, sampling: wanted.sampling, ..earlier }) != wanted {
             return None;
         }
-        stored.verify(journal::FINISHED).ok()?;
+        stored.check(journal::FINISHED).ok()?;
         let (place, mut codec, mut places) = (path.join(journal::FINISHED), Codec::new(campaign), BTreeMap::new());
         let note = |record: Record, at| places.insert((record.kept.setting, record.kept.seed), at).is_none();
         journal::read(&place, |_| Ok(()), &mut codec, note).ok()?;

@@ -23,6 +23,7 @@ use xxhash_rust::xxh3::Xxh3;
 use crate::campaign::fold::{Record, Row, Rows, UnknownValues};
 use crate::campaign::play::RunSummary;
 use crate::kernel::sort;
+use crate::results::error::{Cause, StoredError, system};
 use crate::results::files::OutputError;
 use crate::results::provenance::{Build, Header, Provenance};
 pub use codec::Codec;
@@ -37,7 +38,7 @@ pub const NAME: &str = "journal.partial";
 pub const COMPLETE: &str = "runs.jsonl";
 
 /// The name in the directory of a finished sweep, where it lets a larger sweep take the runs over.
-pub const FINISHED: &str = "journal.jsonl";
+pub(crate) const FINISHED: &str = "journal.jsonl";
 
 /// The limit of the first line in bytes: a file without a line end that early is no journal, however long it is.
 const LONGEST_HEAD: u64 = 1 << 22;
@@ -111,14 +112,14 @@ impl Lines {
     }
 
     /// The number of the line, from 1, at which [`Damage::Drop`] has ended the reading.
-    pub fn damaged_line(&self) -> Option<usize> {
+    pub(crate) fn damaged_line(&self) -> Option<usize> {
         self.damaged_line
     }
 }
 
 /// What happens at a damaged line.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Damage {
+pub(crate) enum Damage {
     /// The journal is refused.
     Refuse,
     /// The line and all that follow are dropped.
@@ -130,16 +131,15 @@ pub enum Damage {
 /// # Errors
 /// Why it cannot be read.
 pub fn header(path: &Path) -> Result<Header, String> {
-    provenance(path).map(|provenance| provenance.header)
+    Ok(provenance(path)?.header)
 }
 
 /// Where the runs of a journal came from.
 ///
 /// # Errors
 /// Why it cannot be read.
-pub fn provenance(path: &Path) -> Result<Provenance, String> {
-    let opened = open(path)?.ok_or_else(|| format!("{}: is not the journal of a sweep", path.display()))?;
-    Ok(opened.head.provenance)
+pub(crate) fn provenance(path: &Path) -> Result<Provenance, StoredError> {
+    Ok(open(path)?.ok_or_else(|| Cause::NoJournal.at(path))?.head.provenance)
 }
 
 /// A journal whose first line was read.
@@ -156,13 +156,13 @@ fn first_line(path: &Path) -> std::io::Result<(BufReader<File>, Vec<u8>)> {
 }
 
 /// Opens a journal; `None` if not even its first line is whole.
-fn open(path: &Path) -> Result<Option<Opened>, String> {
-    let (reader, first) = first_line(path).map_err(|error| format!("{}: {error}", path.display()))?;
+fn open(path: &Path) -> Result<Option<Opened>, StoredError> {
+    let (reader, first) = first_line(path).map_err(system(path))?;
     if (first.len() as u64) < LONGEST_HEAD && !first.ends_with(b"\n") {
         return Ok(None);
     }
     let json = serde_json::from_slice::<Json>(&first).unwrap_or_default();
-    let head = Head::parse(&json).map_err(|why| format!("{}:1: {why}", path.display()))?;
+    let head = Head::parse(&json).map_err(|cause| cause.at_line(path, 1))?;
     Ok(Some(Opened { reader, first, head }))
 }
 
@@ -182,30 +182,31 @@ pub fn read(
     codec: &mut Codec,
     each: impl FnMut(Record, u64) -> bool,
 ) -> Result<Option<Lines>, String> {
-    read_with(path, |found| check(&found.header), Damage::Refuse, codec, each)
+    Ok(read_with(path, |found| check(&found.header).err(), Damage::Refuse, codec, each)?)
 }
 
-/// As [`read`], with a check of the whole provenance and a choice of what happens at a damaged line.
+/// As [`read`], with a choice of what happens at a damaged line. `differs` says why its runs are not the wanted ones.
 pub(super) fn read_with(
     path: &Path,
-    check: impl FnOnce(&Provenance) -> Result<(), String>,
+    differs: impl FnOnce(&Provenance) -> Option<String>,
     damage: Damage,
     codec: &mut Codec,
     mut each: impl FnMut(Record, u64) -> bool,
-) -> Result<Option<Lines>, String> {
-    let place = path.display();
+) -> Result<Option<Lines>, StoredError> {
     let Some(Opened { mut reader, first, head: Head { provenance, schema } }) = open(path)? else { return Ok(None) };
-    check(&provenance).map_err(|why| format!("{place}: {why}"))?;
+    if let Some(why) = differs(&provenance) {
+        return Err(Cause::OtherRuns(why).at(path));
+    }
     let has_seals = schema.format != Format::One;
     let mut lines = Lines::new(&provenance, first);
     if has_seals && !lines.seal.fits(&lines.first) {
-        return Err(format!("{place}:1: the line is damaged"));
+        return Err(Cause::DamagedLine.at_line(path, 1));
     }
     let layout = codec.open(schema);
     let mut line = Vec::new();
     loop {
         line.clear();
-        let length = reader.read_until(b'\n', &mut line).map_err(|error| format!("{place}: {error}"))?;
+        let length = reader.read_until(b'\n', &mut line).map_err(system(path))?;
         let number = lines.runs.len() + 2;
         if !line.ends_with(b"\n") {
             // A cut line is the usual end of a killed sweep, but zero bytes may hide many runs.
@@ -216,13 +217,13 @@ pub(super) fn read_with(
         let is_intact = !has_seals || seal.fits(&line);
         let Some(record) = is_intact.then(|| codec.decode(&line, &layout)).flatten() else {
             return match damage {
-                Damage::Refuse => Err(format!("{place}:{number}: the line is damaged")),
+                Damage::Refuse => Err(Cause::DamagedLine.at_line(path, number as u64)),
                 Damage::Drop => Ok(Some(Lines { damaged_line: Some(number), ..lines })),
             };
         };
         let (setting, seed) = (record.kept.setting, record.kept.seed);
         if !each(record, lines.whole) {
-            return Err(format!("{place}:{number}: the run is a duplicate"));
+            return Err(Cause::DuplicateRun.at_line(path, number as u64));
         }
         lines.runs.push((setting, seed, lines.whole, length));
         lines.whole += length as u64;
@@ -243,17 +244,17 @@ pub fn has_runs(path: &Path) -> bool {
 ///
 /// # Errors
 /// The first error among the texts, or what the operating system says.
-pub fn write(
+pub(crate) fn write(
     out: &mut dyn Write,
     runs: &Provenance,
     codec: &Codec,
-    texts: impl Iterator<Item = Result<String, String>>,
-) -> Result<(), String> {
+    texts: impl Iterator<Item = std::io::Result<String>>,
+) -> std::io::Result<()> {
     let head = Head { provenance: runs.clone(), schema: codec.own.schema.clone() }.json().to_string();
     let mut seal = Seal::default();
     std::iter::once(Ok(head)).chain(texts).try_for_each(|text| {
         let line = seal.line(text?.strip_suffix('}').expect("a line is an object").into());
-        out.write_all(&line).map_err(|error| error.to_string())
+        out.write_all(&line)
     })
 }
 
@@ -278,7 +279,7 @@ impl Journal {
     ///
     /// # Errors
     /// What the operating system says.
-    pub fn begin_for(path: &Path, runs: &Provenance, codec: &Codec) -> Result<Journal, OutputError> {
+    pub(crate) fn begin_for(path: &Path, runs: &Provenance, codec: &Codec) -> Result<Journal, OutputError> {
         Journal::create(path, &Head { provenance: runs.clone(), schema: codec.own.schema.clone() })
     }
 
@@ -307,7 +308,7 @@ impl Journal {
     }
 
     /// What was read of it and written since.
-    pub fn lines(&self) -> &Lines {
+    pub(crate) fn lines(&self) -> &Lines {
         &self.lines
     }
 
@@ -359,8 +360,7 @@ impl Journal {
             file.read_exact(&mut bytes)?;
             let (before, line) = bytes.split_at(SEAL);
             if !Seal::read(before).is_some_and(|mut before| before.fits(line)) {
-                let place = self.path.display();
-                return Err(std::io::Error::other(format!("{place}: the line at byte {at} is damaged")));
+                return Err(Cause::DamagedAt { byte: at }.at(&self.path).into());
             }
             out.write_all(&seal.line(line[..length - SEAL].to_vec()))?;
         }
@@ -391,11 +391,10 @@ impl Shelf {
         Ok(Arc::new(Shelf { path: path.to_path_buf(), file, layout }))
     }
 
-    fn stored(&self, at: u64) -> Result<StoredRow, String> {
-        let fail = |reason: String| format!("{}: {reason}", self.path.display());
-        let line = self.line(at).map_err(|error| fail(error.to_string()))?;
+    fn stored(&self, at: u64) -> Result<StoredRow, StoredError> {
+        let line = self.line(at).map_err(system(&self.path))?;
         let row = serde_json::from_slice(&line).ok().and_then(|json| row_of(&json, &self.layout));
-        row.ok_or_else(|| fail("was changed while it was read".into()))
+        row.ok_or_else(|| Cause::ChangedMeanwhile.at(&self.path))
     }
 
     fn line(&self, at: u64) -> std::io::Result<Vec<u8>> {
@@ -416,21 +415,20 @@ fn line_of(mut file: &File, at: u64) -> std::io::Result<Vec<u8>> {
 
 impl Rows for Shelf {
     fn row(&self, at: u64) -> Result<Row, String> {
-        self.stored(at).map(|stored| stored.row)
+        Ok(self.stored(at)?.row)
     }
 
-    fn unknown(&self, at: u64) -> Result<UnknownValues, String> {
-        self.stored(at).map(|stored| stored.unknown)
+    fn unknown(&self, at: u64) -> std::io::Result<UnknownValues> {
+        Ok(self.stored(at)?.unknown)
     }
 
-    fn text(&self, at: u64) -> Result<String, String> {
-        let read = |at| self.line(at).map_err(|error| format!("{}: {error}", self.path.display()));
+    fn text(&self, at: u64) -> std::io::Result<String> {
+        let read = |at| self.line(at).map_err(system(&self.path));
         let (before, line) = (read(at.saturating_sub(SEAL as u64))?, read(at)?);
         // The text gets a new checksum, which must not cover damage.
         let is_intact = Seal::read(&before).is_some_and(|mut before| before.fits(&line));
         let own = is_intact.then(|| std::str::from_utf8(&line[..line.len() - SEAL]).ok()).flatten();
-        own.map(|own| format!("{own}}}"))
-            .ok_or_else(|| format!("{}: the line at byte {at} is damaged", self.path.display()))
+        Ok(own.map(|own| format!("{own}}}")).ok_or_else(|| Cause::DamagedAt { byte: at }.at(&self.path))?)
     }
 }
 

@@ -1,123 +1,215 @@
-//! The formats of a directory of results, which its manifest tells, and what the manifest says of their origin.
+//! What `manifest.json` holds in every format: the origin of the runs, and the hashes of the files.
 
-use serde_json::{Value as Json, json};
+#![allow(missing_docs, reason = "a field whose name says it has no comment")]
+
+use serde_json::Value as Json;
 
 use super::provenance::{
-    Build, DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, changed_files, data_of, described,
-    sampling_json, sampling_of,
+    Build, DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, changed_files, described,
 };
+use crate::campaign::advice::sampling::Sampling;
+use crate::encoding::{Named, keyed, record};
 use crate::scenario::policies::HASH_PREFIX;
 
-/// The format that this program writes. Format 1 has no hash of the manifest and no confidence levels. Format 2 has both.
-/// Format 3 is the first to state its number, the build and the data files. In format 4 a sweep has its harms, its answer
-/// and its journal, and its frontier has the present rules.
-pub(super) const FORMAT: u64 = 4;
+/// The format that this program writes. `docs/results.md` lists what each one has added.
+pub(super) const FORMAT: u64 = 5;
 
 /// All fields of format 1.
 const FIRST_FIELDS: [&str; 7] = ["scenario_hash", "program", "set", "shard", "seeds", "digests", "files"];
 
-/// The number of a manifest's format. Any field that format 1 lacks rules it out, so damage to the name of the
-/// manifest's own hash cannot switch that check off.
-pub(super) fn format(manifest: &Json) -> u64 {
-    let is_first = |fields: &serde_json::Map<String, Json>| {
+/// Whether a manifest predates the hash of itself. Any field that format 1 lacks rules it out, so damage to the name of
+/// that hash cannot switch its check off.
+pub(super) fn is_of_format_1(manifest: &Json) -> bool {
+    manifest.as_object().is_some_and(|fields| {
         fields.contains_key("files") && fields.keys().all(|field| FIRST_FIELDS.contains(&field.as_str()))
-    };
-    manifest["format"].as_u64().unwrap_or(if manifest.as_object().is_some_and(is_first) { 1 } else { 2 })
-}
-
-/// The build that simulated the runs.
-pub(super) fn build(manifest: &Json) -> Build {
-    let unmarked = match format(manifest) {
-        1 => FIRST_RELEASE,
-        2 => SECOND_RELEASE,
-        _ => "unknown",
-    };
-    Build {
-        program: manifest["program"].as_str().unwrap_or("an unknown program").into(),
-        mark: manifest["build"].as_str().unwrap_or(unmarked).into(),
-    }
-}
-
-/// The data files and the policies; `None` if they were not recorded.
-fn data(manifest: &Json) -> Option<DataHashes> {
-    let mut data = match manifest.get("data") {
-        None if format(manifest) >= 3 => DataHashes::new(),
-        data => data_of(data?)?,
-    };
-    let policies = data_of(&manifest["policies"]).into_iter().flatten();
-    data.extend(policies.map(|(name, hash)| (format!("{HASH_PREFIX}{name}"), hash)));
-    Some(data)
-}
-
-/// The origin of the runs, as a manifest of any format records it.
-pub(crate) fn provenance(manifest: &Json) -> Provenance {
-    let Build { program, mark } = build(manifest);
-    let scenario_hash = manifest["scenario_hash"].as_str().unwrap_or_default().into();
-    let header = Header { scenario_hash, program, seeds: seeds(manifest).unwrap_or_default(), shard: None };
-    let partial = manifest["partial"]["runs"].as_u64().zip(manifest["partial"]["of"].as_u64());
-    Provenance { header, mark, data: data(manifest), partial, sampling: sampling_of(&manifest["sampling"]) }
-}
-
-/// The first and the last seed that the runs were planned with.
-fn seeds(manifest: &Json) -> Option<(u64, u64)> {
-    ends(&manifest["sampling"]["seeds"]).or_else(|| seeds_run(manifest))
-}
-
-/// The first and the last seed that any setting has.
-pub(super) fn seeds_run(manifest: &Json) -> Option<(u64, u64)> {
-    ends(&manifest["seeds"])
-}
-
-fn ends(seeds: &Json) -> Option<(u64, u64)> {
-    seeds.as_array().and_then(|seeds| Some((seeds.first()?.as_u64()?, seeds.last()?.as_u64()?)))
-}
-
-/// Records the origin of the runs in a manifest of this program.
-pub(super) fn record(manifest: &mut Json, runs: &Provenance) {
-    manifest["program"] = json!(runs.header.program);
-    manifest["build"] = json!(runs.mark);
-    if runs.build() != Build::current() {
-        manifest["merged_by"] = json!(Build::current().to_string());
-    }
-    let mut data = runs.data.clone();
-    let policies =
-        data.iter().flatten().filter_map(|(name, hash)| Some((name.strip_prefix(HASH_PREFIX)?.into(), hash.clone())));
-    let policies: DataHashes = policies.collect();
-    data.iter_mut().for_each(|data| data.retain(|name, _| !name.starts_with(HASH_PREFIX)));
-    if data.as_ref().is_none_or(|data| !data.is_empty()) {
-        manifest["data"] = json!(data);
-    }
-    if !policies.is_empty() {
-        manifest["policies"] = json!(policies);
-    }
-    if let Some((finished, planned)) = runs.partial {
-        manifest["partial"] = json!({ "runs": finished, "of": planned });
-    }
-    if let Some(mut sampling) = sampling_json(runs.sampling) {
-        sampling["seeds"] = json!([runs.header.seeds.0, runs.header.seeds.1]);
-        manifest["sampling"] = sampling;
-    }
-}
-
-/// What a manifest is of, unless it is of these runs.
-pub(super) fn other_runs(manifest: &Json, runs: &Provenance) -> Option<String> {
-    let header = &runs.header;
-    let finished = manifest["partial"]["runs"].as_u64().unwrap_or(u64::MAX);
-    Some(if build(manifest) != runs.build() {
-        format!("results of {}, not of {}", build(manifest), runs.build())
-    } else if manifest["scenario_hash"] != header.scenario_hash {
-        "results of another scenario, or with other --set values or bounds".into()
-    } else if let Some(files) = changed_files(data(manifest).as_ref(), runs.data.as_ref()) {
-        format!("results that were run with {files}")
-    } else if sampling_of(&manifest["sampling"]) != runs.sampling {
-        format!("results of {}", described(sampling_of(&manifest["sampling"])))
-    } else if seeds(manifest) != Some(header.seeds) {
-        "results of other seeds".into()
-    } else if manifest["shard"] != json!(header.shard.map(|(number, of)| [number, of])) {
-        "results of another shard".into()
-    } else if runs.partial.is_some_and(|(new, _)| new < finished) {
-        "results of more runs".into()
-    } else {
-        return None;
     })
+}
+
+record! {
+    /// The manifest of a directory of results.
+    #[derive(Clone, PartialEq, Debug, Default)]
+    #[non_exhaustive]
+    pub struct ManifestFile {
+        /// Formats 1 and 2 do not state theirs.
+        pub format: Option<u64> [Sparse],
+        /// Of the scenario and of what was set.
+        pub scenario_hash: String,
+        /// Name and version of the program that simulated the runs.
+        pub program: String,
+        /// The mark of what that program simulates and measures.
+        pub build: Option<String> [Sparse],
+        /// The value of each override, by its path.
+        pub set: Named<String> [Sparse],
+        /// The number of the shard from 1, and of how many.
+        pub shard: Option<(u32, u32)> [Sparse],
+        /// Those that any setting has.
+        pub seeds: Vec<u64>,
+        /// Of the runs, by setting and then by seed.
+        pub digests: Vec<String>,
+        /// The build that merged the runs of another.
+        pub merged_by: Option<String> [Sparse],
+        /// The hash of each data file; null if they were not recorded.
+        pub data: Option<Option<DataHashes>> [Sparse],
+        /// The hash of the code of each policy in use.
+        pub policies: DataHashes [Sparse],
+        /// If runs are missing.
+        pub partial: Option<PartialRuns> [Sparse],
+        /// If seeds were added as they were needed.
+        pub sampling: Option<SamplingRule> [Sparse],
+        /// The hash of each other file.
+        pub files: Named<String> [Sparse],
+        /// The hash of the manifest without this field. Format 1 has none.
+        pub xxh3: Option<String> [Sparse],
+    }
+}
+
+record! {
+    /// How many of the planned runs are there.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct PartialRuns {
+        pub runs: u64,
+        pub of: u64,
+    }
+}
+
+record! {
+    /// How seeds were added.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct SamplingRule {
+        rule: RuleName,
+        /// The precision that was asked for.
+        target: Option<f64> [Sparse],
+        /// The seeds of its first round.
+        first: Option<usize> [Sparse],
+        /// The first and the last seed that the budget allows.
+        seeds: Option<(u64, u64)> [Sparse],
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+enum RuleName {
+    Choice,
+    Precision,
+}
+
+keyed!(RuleName, [RuleName::Choice, RuleName::Precision], RuleName::key);
+
+impl RuleName {
+    const fn key(self) -> &'static str {
+        match self {
+            RuleName::Choice => "choice",
+            RuleName::Precision => "precision",
+        }
+    }
+}
+
+impl SamplingRule {
+    /// `None` for fixed seeds.
+    pub(super) fn of(sampling: Sampling, seeds: Option<(u64, u64)>) -> Option<SamplingRule> {
+        match sampling {
+            Sampling::Fixed => None,
+            Sampling::Choice => Some(SamplingRule { rule: RuleName::Choice, target: None, first: None, seeds }),
+            Sampling::Precision { target, first } => {
+                Some(SamplingRule { rule: RuleName::Precision, target: Some(target), first: Some(first), seeds })
+            }
+        }
+    }
+
+    pub(super) fn sampling(rule: Option<&SamplingRule>) -> Sampling {
+        match rule {
+            Some(SamplingRule { rule: RuleName::Choice, .. }) => Sampling::Choice,
+            Some(&SamplingRule { target: Some(target), first: Some(first), .. }) => {
+                Sampling::Precision { target, first }
+            }
+            _ => Sampling::Fixed,
+        }
+    }
+}
+
+impl ManifestFile {
+    /// The number of its format.
+    pub(crate) fn format(&self) -> u64 {
+        self.format.unwrap_or(if self.xxh3.is_none() { 1 } else { 2 })
+    }
+
+    /// Whether it is of a sweep, and not of a single run or a shard.
+    pub(crate) fn is_of_a_sweep(&self) -> bool {
+        self.files.get("runs.csv").is_some()
+    }
+
+    /// The build that simulated the runs.
+    pub(super) fn build(&self) -> Build {
+        let unmarked = match self.format() {
+            1 => FIRST_RELEASE,
+            2 => SECOND_RELEASE,
+            _ => "unknown",
+        };
+        Build { program: self.program.clone(), mark: self.build.as_deref().unwrap_or(unmarked).into() }
+    }
+
+    /// The data files and the policies; `None` if they were not recorded.
+    fn inputs(&self) -> Option<DataHashes> {
+        let mut data = self.data.clone().unwrap_or_else(|| (self.format() >= 3).then(DataHashes::new))?;
+        data.extend(self.policies.iter().map(|(name, hash)| (format!("{HASH_PREFIX}{name}"), hash.clone())));
+        Some(data)
+    }
+
+    /// The origin of the runs.
+    pub(crate) fn provenance(&self) -> Provenance {
+        let Build { program, mark } = self.build();
+        let planned = self.sampling.as_ref().and_then(|rule| rule.seeds).or_else(|| self.seeds_run());
+        let (scenario_hash, seeds) = (self.scenario_hash.clone(), planned.unwrap_or_default());
+        Provenance {
+            header: Header { scenario_hash, program, seeds, shard: self.shard },
+            mark,
+            data: self.inputs(),
+            partial: self.partial.as_ref().map(|partial| (partial.runs, partial.of)),
+            sampling: SamplingRule::sampling(self.sampling.as_ref()),
+        }
+    }
+
+    /// The first and the last seed that any setting has.
+    pub(super) fn seeds_run(&self) -> Option<(u64, u64)> {
+        Some((*self.seeds.first()?, *self.seeds.last()?))
+    }
+
+    /// Records the origin of the runs.
+    pub(super) fn record(&mut self, runs: &Provenance) {
+        (self.program, self.build) = (runs.header.program.clone(), Some(runs.mark.clone()));
+        self.merged_by = (runs.build() != Build::current()).then(|| Build::current().to_string());
+        let mut data = DataHashes::new();
+        for (name, hash) in runs.data.iter().flatten() {
+            match name.strip_prefix(HASH_PREFIX) {
+                Some(policy) => self.policies.insert(policy.into(), hash.clone()),
+                None => data.insert(name.clone(), hash.clone()),
+            };
+        }
+        self.data = if runs.data.is_none() { Some(None) } else { (!data.is_empty()).then_some(Some(data)) };
+        self.partial = runs.partial.map(|(runs, of)| PartialRuns { runs, of });
+        self.sampling = SamplingRule::of(runs.sampling, Some(runs.header.seeds));
+    }
+
+    /// What it is of, unless it is of these runs.
+    pub(super) fn other_runs(&self, runs: &Provenance) -> Option<String> {
+        let own = self.provenance();
+        Some(if own.build() != runs.build() {
+            format!("results of {}, not of {}", own.build(), runs.build())
+        } else if own.header.scenario_hash != runs.header.scenario_hash {
+            "results of another scenario, or with other --set values or bounds".into()
+        } else if let Some(files) = changed_files(own.data.as_ref(), runs.data.as_ref()) {
+            format!("results that were run with {files}")
+        } else if own.sampling != runs.sampling {
+            format!("results of {}", described(own.sampling))
+        } else if own.header.seeds != runs.header.seeds {
+            "results of other seeds".into()
+        } else if own.header.shard != runs.header.shard {
+            "results of another shard".into()
+        } else if runs.partial.is_some_and(|(new, _)| own.partial.is_none_or(|(finished, _)| new < finished)) {
+            "results of more runs".into()
+        } else {
+            return None;
+        })
+    }
 }

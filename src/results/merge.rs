@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use super::error::{Cause, StoredError};
 use super::journal::{self, Codec, Damage};
 use super::ongoing;
 use super::provenance::{Build, Provenance, printable};
@@ -49,15 +50,20 @@ struct Part<'a> {
 ///
 /// # Errors
 /// Which journal is missing, damaged, or of another scenario, other data, other seeds or another build than the rest.
-pub fn join(campaign: &mut Campaign, directories: &[PathBuf], coverage: Coverage) -> Result<MergedRuns, String> {
-    let parts: Result<Vec<Part<'_>>, String> = directories.iter().map(|one| part(campaign, one, coverage)).collect();
+pub(crate) fn join(
+    campaign: &mut Campaign,
+    directories: &[PathBuf],
+    coverage: Coverage,
+) -> Result<MergedRuns, StoredError> {
+    let parts: Result<Vec<Part<'_>>, StoredError> =
+        directories.iter().map(|one| part(campaign, one, coverage)).collect();
     let parts = parts?;
-    let first = parts.first().ok_or("no directory was given")?;
+    let first = parts.first().ok_or_else(|| Cause::NoDirectory.at(""))?;
     let (from, to) = first.provenance.header.seeds;
     let settings = campaign.loaded.settings.len() as u64;
     let planned = to.checked_sub(from).map(|more| more.saturating_add(1).saturating_mul(settings));
     let Some(planned) = planned.filter(|runs| *runs <= MAX_RUNS) else {
-        return Err(format!("{}: has the seeds {from}..{to}, which is not a valid range", first.path.display()));
+        return Err(Cause::InvalidSeeds { from, to }.at(&first.path));
     };
     // Whatever rule added the seeds, the runs that are there are judged as they are.
     (campaign.seeds, campaign.sampling) = ((from, to), Sampling::Fixed);
@@ -75,7 +81,7 @@ pub fn join(campaign: &mut Campaign, directories: &[PathBuf], coverage: Coverage
     campaign.loaded.settings.iter().for_each(|setting| folded.add_setting(setting.number));
     let seeds = folded.seeds();
     let (Some(least), Some(greatest)) = (seeds.first(), seeds.last()) else {
-        return Err(format!("{}: holds no finished run", first.path.display()));
+        return Err(Cause::NoFinishedRun.at(&first.path));
     };
     if (folded.count() as u64) < planned {
         provenance.header.seeds = (*least, *greatest);
@@ -99,18 +105,15 @@ pub fn join(campaign: &mut Campaign, directories: &[PathBuf], coverage: Coverage
     Ok(MergedRuns { folded, provenance, notices })
 }
 
-fn part<'a>(campaign: &Campaign, directory: &'a Path, coverage: Coverage) -> Result<Part<'a>, String> {
+fn part<'a>(campaign: &Campaign, directory: &'a Path, coverage: Coverage) -> Result<Part<'a>, StoredError> {
     let (complete, interrupted) = (directory.join(journal::COMPLETE), directory.join(journal::NAME));
     let (path, is_complete) = match (complete.is_file(), interrupted.is_file(), coverage) {
         // A shard that was killed before its manifest was written still has its journal.
         (true, true, Coverage::Partial) if !directory.join("manifest.json").is_file() => (interrupted, false),
         (true, ..) => (complete, true),
         (false, true, Coverage::Partial) => (interrupted, false),
-        (false, true, Coverage::Complete) => {
-            let why = "the shard is not complete; sweep --resume continues it, merge --partial takes its finished runs";
-            return Err(format!("{}: {why}", directory.display()));
-        }
-        (false, false, _) => return Err(format!("{}: holds no shard of a sweep", directory.display())),
+        (false, true, Coverage::Complete) => return Err(Cause::IncompleteShard.at(directory)),
+        (false, false, _) => return Err(Cause::NoShard.at(directory)),
     };
     let mut provenance = journal::provenance(&path)?;
     provenance.sampling = Sampling::Fixed;
@@ -129,10 +132,10 @@ impl Part<'_> {
         codec: &mut Codec,
         folded: &mut Aggregate,
         stays_open: bool,
-    ) -> Result<Option<String>, String> {
+    ) -> Result<Option<String>, StoredError> {
         let before = folded.count();
         let damage = if self.is_complete { Damage::Refuse } else { Damage::Drop };
-        let lines = ongoing::fold(&self.path, codec, |_| Ok(()), damage, folded, stays_open)?;
+        let lines = ongoing::fold(&self.path, codec, |_| None, damage, folded, stays_open)?;
         if !self.is_complete {
             // Results hold no path.
             let of =
@@ -149,55 +152,53 @@ impl Part<'_> {
             missing += usize::from(!folded.has(campaign.loaded.settings[setting].number, seed));
         }
         if missing > 0 || folded.count() - before != all {
-            return Err(format!("{}: {missing} of {all} runs are missing", self.path.display()));
+            return Err(Cause::MissingRuns { missing, all }.at(&self.path));
         }
-        let written = StoredResults::open(self.directory)?;
-        [journal::COMPLETE, "scenario.json"].iter().try_for_each(|name| written.verify(name))?;
+        let written = StoredResults::read(self.directory)?;
+        [journal::COMPLETE, "scenario.json"].iter().try_for_each(|name| written.check(name))?;
         Ok(None)
     }
 }
 
-fn common_build(parts: &[Part<'_>]) -> Result<Build, String> {
+fn common_build(parts: &[Part<'_>]) -> Result<Build, StoredError> {
     let build = parts[0].provenance.build();
     match parts.iter().find(|part| part.provenance.build() != build) {
-        Some(other) => Err(format!(
-            "{}: it was written by {}, and {} by {build}; runs of different builds cannot be joined",
-            other.path.display(),
-            other.provenance.build(),
-            parts[0].path.display()
-        )),
+        Some(other) => {
+            let (own, first) = (other.provenance.build(), parts[0].path.clone());
+            Err(Cause::OtherBuild { own, first, of_first: build }.at(&other.path))
+        }
         None => Ok(build),
     }
 }
 
 /// Checks that all parts are of the wanted runs, and are different shards of one division.
-fn belong_together(parts: &[Part<'_>], wanted: &Provenance) -> Result<(), String> {
+fn belong_together(parts: &[Part<'_>], wanted: &Provenance) -> Result<(), StoredError> {
     let division = |part: &Part<'_>| part.provenance.header.shard.map(|(_, of)| of);
     for (at, part) in parts.iter().enumerate() {
-        let (place, shard) = (part.path.display(), part.provenance.header.shard);
+        let (place, shard) = (&part.path, part.provenance.header.shard);
         if let Some(why) = part.provenance.differs(wanted) {
-            return Err(format!("{place}: {why}"));
+            return Err(Cause::OtherRuns(why).at(place));
         }
         match (division(part), division(&parts[0])) {
             (Some(own), Some(first)) if own != first => {
-                return Err(format!("{place}: it is one of {own} shards, but the first is one of {first}"));
+                return Err(Cause::OtherDivision { own, first }.at(place));
             }
-            (None, _) if parts.len() > 1 || part.is_complete => return Err(format!("{place}: is not a shard")),
+            (None, _) if parts.len() > 1 || part.is_complete => return Err(Cause::NotAShard.at(place)),
             _ => {}
         }
         if let Some(twice) = parts[..at].iter().find(|other| other.provenance.header.shard == shard) {
-            return Err(format!("{place}: the same shard as {}", twice.path.display()));
+            return Err(Cause::SameShard { as_at: twice.path.clone() }.at(place));
         }
     }
     Ok(())
 }
 
-fn all_shards_are_there(parts: &[Part<'_>]) -> Result<(), String> {
+fn all_shards_are_there(parts: &[Part<'_>]) -> Result<(), StoredError> {
     let there: BTreeSet<(u32, u32)> = parts.iter().filter_map(|part| part.provenance.header.shard).collect();
     let of = there.first().map_or(0, |(_, of)| *of);
     let missing = (1..=of).filter(|number| !there.contains(&(*number, of))).take(MAX_RUNS as usize);
-    let missing: Vec<String> = missing.map(|number| format!("{number}/{of}")).collect();
-    if missing.is_empty() { Ok(()) } else { Err(format!("shards are missing: {}", missing.join(", "))) }
+    let numbers: Vec<u32> = missing.collect();
+    if numbers.is_empty() { Ok(()) } else { Err(Cause::MissingShards { numbers, of }.at("")) }
 }
 
 /// Notices that name what the journals hold and this build does not know.

@@ -1,18 +1,20 @@
 //! Results on disk: JSON, CSV and HDR files, the same bytes for the same seed. None holds a time of day, host or path.
 
-pub mod advice;
 pub mod command;
-pub mod earlier;
-pub mod files;
+pub(crate) mod earlier;
+pub(crate) mod error;
+pub(crate) mod files;
 pub mod journal;
 pub(crate) mod manifest;
-pub mod merge;
+pub(crate) mod merge;
 pub mod ongoing;
 mod packed;
 pub mod provenance;
 pub mod reader;
 pub mod run_dir;
 pub mod single;
+pub(crate) mod store;
+pub(crate) mod summaries;
 pub mod summary;
 pub mod sweep;
 pub mod tables;

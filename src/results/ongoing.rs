@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::command::{assignments, quoted};
+use super::error::{Cause, StoredError};
 use super::files::OutputError;
 use super::journal::{self, Codec, Damage, Journal, Lines, Shelf};
 use super::provenance::{Build, Header, Provenance};
@@ -19,11 +20,11 @@ use crate::campaign::fold::{Aggregate, Record, Rows};
 pub const REPORT: &str = "report.partial";
 
 /// Where a journal is set aside whose first line was lost.
-pub const SET_ASIDE: &str = "journal.damaged.partial";
+pub(crate) const SET_ASIDE: &str = "journal.damaged.partial";
 
 /// How a sweep is resumed.
 #[derive(Clone, Copy, Debug)]
-pub struct Resumption<'a> {
+pub(crate) struct Resumption<'a> {
     /// What happens at a damaged line.
     pub damage: Damage,
     /// The scenario file, for the command that a refusal suggests.
@@ -126,7 +127,7 @@ impl OpenSweep {
     ///
     /// # Errors
     /// As [`OpenSweep::resume`].
-    pub fn resume_with(
+    pub(crate) fn resume_with(
         path: &Path,
         campaign: &Campaign,
         header: &Header,
@@ -140,8 +141,8 @@ impl OpenSweep {
         // Nothing is overwritten before the journal is known to belong to the same runs.
         let directory = RunDir::prepare_for(path, &runs, OverwritePolicy::Overwrite)?;
         let (mut codec, mut folded) = (Codec::new(campaign), Aggregate::default());
-        let check = |found: &Provenance| {
-            same_runs(found, &runs).map_err(|why| match found.build() == Build::current() {
+        let differs = |found: &Provenance| {
+            other_runs(found, &runs).map(|why| match found.build() == Build::current() {
                 true => why,
                 false => format!(
                     "{why}; only that build can add runs. `{}` writes the finished runs as results",
@@ -149,7 +150,8 @@ impl OpenSweep {
                 ),
             })
         };
-        let lines = fold(&place, &mut codec, check, how.damage, &mut folded, true).map_err(Refusal::Journal)?;
+        let lines = fold(&place, &mut codec, differs, how.damage, &mut folded, true);
+        let lines = lines.map_err(|error| Refusal::Journal(error.into()))?;
         directory.remove(REPORT)?;
         let journal = match lines {
             Some(lines) => Journal::go_on(&place, lines),
@@ -180,7 +182,11 @@ impl OpenSweep {
     ///
     /// # Errors
     /// What the operating system says.
-    pub fn add_text_if(&mut self, text: &str, is_wanted: impl Fn(u32, u64) -> bool) -> Result<bool, OutputError> {
+    pub(crate) fn add_text_if(
+        &mut self,
+        text: &str,
+        is_wanted: impl Fn(u32, u64) -> bool,
+    ) -> Result<bool, OutputError> {
         let record = self.codec.record(text.as_bytes()).filter(|run| is_wanted(run.kept.setting, run.kept.seed));
         let Some(record) = record.filter(|run| !self.folded.has(run.kept.setting, run.kept.seed)) else {
             return Ok(false);
@@ -207,40 +213,34 @@ pub fn read(
     folded: &mut Aggregate,
     stays_open: bool,
 ) -> Result<Option<Lines>, String> {
-    fold(
-        place,
-        codec,
-        |found| same_runs(found, &Provenance { sampling: found.sampling, ..wanted.clone().into() }),
-        Damage::Refuse,
-        folded,
-        stays_open,
-    )
+    let differs =
+        |found: &Provenance| other_runs(found, &Provenance { sampling: found.sampling, ..wanted.clone().into() });
+    Ok(fold(place, codec, differs, Damage::Refuse, folded, stays_open)?)
 }
 
-fn same_runs(found: &Provenance, wanted: &Provenance) -> Result<(), String> {
+/// Why the runs that were found are not the wanted ones.
+fn other_runs(found: &Provenance, wanted: &Provenance) -> Option<String> {
     let of = |runs: &Provenance| match runs.header.shard {
         Some((number, of)) => format!("shard {number}/{of}"),
         None => "a whole sweep".into(),
     };
-    match found.differs(wanted) {
-        Some(why) => Err(why),
-        None if of(found) != of(wanted) => Err(format!("it belongs to {}, not to {}", of(found), of(wanted))),
-        None => Ok(()),
-    }
+    let shard = || (of(found) != of(wanted)).then(|| format!("it belongs to {}, not to {}", of(found), of(wanted)));
+    found.differs(wanted).or_else(shard)
 }
 
-/// Folds the runs of a journal that passes a check.
+/// Folds the runs of a journal, unless they differ from the wanted ones.
 pub(super) fn fold(
     place: &Path,
     codec: &mut Codec,
-    check: impl FnOnce(&Provenance) -> Result<(), String>,
+    differs: impl FnOnce(&Provenance) -> Option<String>,
     damage: Damage,
     folded: &mut Aggregate,
     stays_open: bool,
-) -> Result<Option<Lines>, String> {
-    let rows = Shelf::open(place, codec, stays_open).map_err(|error| error.to_string())?;
+) -> Result<Option<Lines>, StoredError> {
+    let rows = Shelf::open(place, codec, stays_open);
+    let rows = rows.map_err(|error| Cause::System(std::io::Error::other(error.reason)).at(place))?;
     let each = |record, at| folded.add_stored(record, Arc::clone(&rows) as Arc<dyn Rows>, at);
-    let lines = journal::read_with(place, check, damage, codec, each)?;
+    let lines = journal::read_with(place, differs, damage, codec, each)?;
     folded.note_unknown_columns(codec.unknown_columns());
     Ok(lines)
 }
@@ -249,8 +249,8 @@ pub(super) fn fold(
 /// Returns whether there was one.
 ///
 /// # Errors
-/// As [`RunDir::prepare_for`], or the journal cannot be renamed.
-pub fn set_aside_headless(path: &Path, runs: &Provenance) -> Result<bool, OutputError> {
+/// As [`RunDir::prepare`], or the journal cannot be renamed.
+pub(crate) fn set_aside_headless(path: &Path, runs: &Provenance) -> Result<bool, OutputError> {
     let place = path.join(journal::NAME);
     if !place.is_file() || !journal::has_lost_its_head(&place) {
         return Ok(false);
@@ -279,7 +279,7 @@ pub fn close(
 ///
 /// # Errors
 /// As [`RunDir::write`].
-pub fn close_with_seeds(
+pub(crate) fn close_with_seeds(
     directory: &mut RunDir,
     campaign: &Campaign,
     set: &[(String, String)],

@@ -5,15 +5,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use serde_json::{Value as Json, json};
-
 use crate::campaign::Campaign;
 use crate::campaign::advice::sampling::Sampling;
 use crate::scenario::policies::HASH_PREFIX;
 
-/// Marks what this source simulates and measures: a hash of the golden digests and the metrics. A test in
-/// `tests/stored.rs` prints the new value when either changes.
-pub const BUILD: &str = "76d99bb3ae42";
+/// Marks what this source simulates and measures: a hash of the files in `tests/golden` that pin runs, metrics and stores,
+/// and of the names of the metrics. A test in `tests/stored.rs` prints the new value when one changes.
+pub const BUILD: &str = "c1e74dace0f5";
 
 /// The releases of version 0.1.0 stored no mark. Their formats tell them apart, and their commits name them.
 pub(super) const FIRST_RELEASE: &str = "be0eea6";
@@ -147,29 +145,6 @@ pub(super) fn changed_files(one: Option<&DataHashes>, other: Option<&DataHashes>
     let changed: Vec<&str> = names.filter(|name| one.get(*name) != other.get(*name)).map(String::as_str).collect();
     let what = if changed.iter().all(|name| name.starts_with(HASH_PREFIX)) { "code" } else { "data" };
     (!changed.is_empty()).then(|| printable(&format!("other {what} in {}", changed.join(", "))))
-}
-
-/// The field `data` of a manifest or a journal; `None` if it is no map of hashes.
-pub(super) fn data_of(json: &Json) -> Option<DataHashes> {
-    json.as_object()?.iter().map(|(name, hash)| Some((name.clone(), hash.as_str()?.to_string()))).collect()
-}
-
-/// The field `sampling` of a manifest or a journal, which a sweep with fixed seeds does not have.
-pub(super) fn sampling_json(sampling: Sampling) -> Option<Json> {
-    match sampling {
-        Sampling::Fixed => None,
-        Sampling::Choice => Some(json!({ "rule": "choice" })),
-        Sampling::Precision { target, first } => Some(json!({ "rule": "precision", "target": target, "first": first })),
-    }
-}
-
-/// The same, read back.
-pub(super) fn sampling_of(json: &Json) -> Sampling {
-    match (json["target"].as_f64(), json["first"].as_u64()) {
-        _ if json["rule"] == "choice" => Sampling::Choice,
-        (Some(target), Some(first)) => Sampling::Precision { target, first: first as usize },
-        _ => Sampling::Fixed,
-    }
 }
 
 /// A rule as messages name it.

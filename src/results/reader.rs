@@ -3,21 +3,21 @@
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use csv::{Position, StringRecord};
 use serde_json::Value as Json;
 
+use super::error::{Cause, StoredError, system};
 use super::files::sorted_entries;
 use super::journal::COMPLETE;
+use super::manifest::ManifestFile;
 use super::provenance::Build;
-use super::run_dir::{Manifest, StoredResults};
-use super::{advice, manifest, upgrade};
-use crate::campaign::advice::answer::Answer;
-use crate::campaign::advice::frontier::Frontier;
-use crate::campaign::advice::harms::Harm;
-use crate::campaign::advice::precision::Precision;
+use super::run_dir::{MANIFEST, Manifest, StoredResults};
+use super::store::Store;
+use super::summaries::{SUMMARY, Summary, SummaryOfRun, SummaryOfSweep};
+use super::upgrade;
+use crate::encoding::Encoded;
 use crate::scenario::files::cells::unguarded;
 
 /// Rows of a CSV file under their names.
@@ -28,22 +28,21 @@ pub struct Table {
 }
 
 impl Table {
-    /// Reads a CSV text, whose cells are numbers or empty except in columns of texts; `name` is said where it is wrong.
-    ///
-    /// # Errors
-    /// File, line and what is wrong.
-    fn parse(name: &str, text: &[u8], is_text: impl Fn(&str) -> bool) -> Result<Table, String> {
+    /// Reads a CSV text, whose cells are numbers or empty except in columns of texts. Errors name `path`.
+    fn parse(path: &Path, text: &[u8], is_text: impl Fn(&str) -> bool) -> Result<Table, StoredError> {
         let line = |place: Option<&Position>| place.map_or(0, Position::line);
         let mut reader = csv::Reader::from_reader(text);
-        let header = reader.headers().map_err(|error| format!("{name}:1: {error}"))?;
+        let header = reader.headers().map_err(|error| Cause::Csv(error).at_line(path, 1))?;
         let header: Vec<String> = header.iter().map(String::from).collect();
-        let rows = reader.records().collect::<Result<Vec<_>, _>>();
-        let rows = rows.map_err(|error| format!("{name}:{}: {error}", line(error.position())))?;
+        let rows = reader.records().collect::<Result<Vec<_>, _>>().map_err(|error| {
+            let line = line(error.position());
+            Cause::Csv(error).at_line(path, line)
+        })?;
         for row in &rows {
             for (column, cell) in header.iter().zip(row) {
                 if !cell.is_empty() && cell.parse::<f64>().is_err() && !is_text(column) {
-                    let shown: String = cell.chars().take(40).collect();
-                    return Err(format!("{name}:{}: {column} is not a number (got {shown:?})", line(row.position())));
+                    let (column, cell) = (column.clone(), cell.chars().take(40).collect());
+                    return Err(Cause::NoNumber { column, cell }.at_line(path, line(row.position())));
                 }
             }
         }
@@ -100,6 +99,9 @@ pub struct RunFiles {
     /// `staleness.csv`.
     pub staleness: Table,
     pub scenario: String,
+    /// The manifest and the summary as values.
+    pub origin: ManifestFile,
+    pub values: SummaryOfRun,
 }
 
 /// A sweep: `results/<name>/sweep`.
@@ -123,25 +125,9 @@ pub struct SweepFiles {
     /// `differences.csv`: neighbouring settings, paired by seed.
     pub differences: Table,
     pub scenario: String,
-}
-
-impl SweepFiles {
-    /// By setting, then by kind.
-    pub fn harms(&self) -> Vec<Harm> {
-        advice::harms(&self.summary)
-    }
-
-    pub fn frontier(&self) -> Option<Frontier> {
-        advice::frontier(&self.summary)
-    }
-
-    pub fn answer(&self) -> Option<Answer> {
-        advice::answer(&self.summary)
-    }
-
-    pub fn precision(&self) -> Option<Precision> {
-        advice::precision(&self.summary)
-    }
+    /// The manifest and the summary as values, with the advice and the guarantees of this program.
+    pub origin: ManifestFile,
+    pub values: SummaryOfSweep,
 }
 
 /// Columns that hold texts, besides those of axes.
@@ -165,27 +151,33 @@ impl Results {
         }
     }
 
-    fn manifest(&self) -> &Json {
+    pub(crate) fn manifest(&self) -> &ManifestFile {
         match self {
-            Results::Run(run) => &run.manifest,
-            Results::Sweep(sweep) => &sweep.manifest,
+            Results::Run(run) => &run.origin,
+            Results::Sweep(sweep) => &sweep.origin,
+        }
+    }
+
+    pub(crate) fn summary(&self) -> Summary {
+        match self {
+            Results::Run(run) => Summary::Run(Box::new(run.values.clone())),
+            Results::Sweep(sweep) => Summary::Sweep(Box::new(sweep.values.clone())),
         }
     }
 
     /// The build that simulated the runs.
-    pub fn build(&self) -> Build {
-        manifest::build(self.manifest())
+    pub(crate) fn build(&self) -> Build {
+        self.manifest().build()
     }
 
     /// What pages and figures leave out because the format of these results lacks it, as a sentence.
-    pub fn omissions(&self) -> Option<String> {
+    pub(crate) fn omissions(&self) -> Option<String> {
         let missing = match self {
             Results::Run(_) => "a valid interval of P(fresh), and the failed operations and recovery time of faults",
             Results::Sweep(_) => "a valid interval of P(fresh), the levels of intervals in tables, and recovery times",
         };
         let build = self.build();
-        (manifest::format(self.manifest()) == 1)
-            .then(|| format!("Left out, because results of {build} lack them: {missing}."))
+        (self.manifest().format() == 1).then(|| format!("Left out, because results of {build} lack them: {missing}."))
     }
 
     /// Reads one directory: of a run or of a sweep.
@@ -193,16 +185,16 @@ impl Results {
     /// # Errors
     /// What is missing, damaged, edited or in a later format, and in which file.
     pub fn read(path: &Path) -> Result<Results, String> {
-        let written = StoredResults::open(path)?;
-        if !written.manifest["shard"].is_null() {
-            return Err(format!("{}: is a shard of a sweep; `merge` joins it with the others", path.display()));
+        Ok(Results::of_directory(path)?)
+    }
+
+    pub(crate) fn of_directory(path: &Path) -> Result<Results, StoredError> {
+        let written = StoredResults::read(path)?;
+        if written.declared.shard.is_some() {
+            return Err(Cause::IsShard.at(path));
         }
-        let text = |name: &str| {
-            let path = path.join(name);
-            fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))
-        };
-        let is_sweep = written.manifest["files"].get("runs.csv").is_some();
-        Results::made(path, written.manifest.clone(), is_sweep, &text, &|name| written.verify(name))
+        let (manifest, is_sweep) = (written.declared.clone(), written.declared.is_of_a_sweep());
+        Results::made(&Store::Directory(path.into()), manifest, is_sweep, Some(&written))
     }
 
     /// Results that were never written: what a run or a sweep says its files are.
@@ -210,56 +202,47 @@ impl Results {
     /// # Errors
     /// A file is missing, or is not what the page and the figures need.
     pub fn in_memory(manifest: &Manifest<'_>, files: &[(&'static str, Vec<u8>)]) -> Result<Results, String> {
-        Results::of_files(
-            manifest.json(),
-            &files.iter().map(|(name, bytes)| (name.to_string(), bytes.clone())).collect(),
-        )
+        let files: BTreeMap<_, _> = files.iter().map(|(name, bytes)| (name.to_string(), bytes.clone())).collect();
+        let is_sweep = files.contains_key("runs.csv");
+        Ok(Results::made(&Store::Memory(files), manifest.declared(), is_sweep, None)?)
     }
 
-    pub(crate) fn of_files(manifest: Json, files: &BTreeMap<String, Vec<u8>>) -> Result<Results, String> {
-        let text = |name: &str| {
-            let bytes = files.get(name).ok_or_else(|| format!("{name}: is missing"))?;
-            String::from_utf8(bytes.clone()).map_err(|error| format!("{name}: {error}"))
-        };
-        Results::made(Path::new(""), manifest, files.contains_key("runs.csv"), &text, &|_| Ok(()))
-    }
-
-    /// From the texts of files. What makes no sense is said with its place, before it is said that the file is another.
-    fn made(
-        path: &Path,
-        manifest: Json,
+    /// From files, which are compared with those that were `written`. What makes no sense in a table is said with its place,
+    /// before it is said that the file is another.
+    pub(crate) fn made(
+        store: &Store,
+        origin: ManifestFile,
         is_sweep: bool,
-        text: &dyn Fn(&str) -> Result<String, String>,
-        verify: &dyn Fn(&str) -> Result<(), String>,
-    ) -> Result<Results, String> {
-        let json = |name: &str| -> Result<Json, String> {
-            let json = serde_json::from_str(&text(name)?)
-                .map_err(|error| format!("{}: {error}", path.join(name).display()))?;
-            verify(name).map(|()| json)
-        };
-        let table = |name: &str, texts: &[String]| {
-            let place = path.join(name).display().to_string();
-            let is_text = |column: &str| TEXTS.contains(&column) || texts.iter().any(|text| text == column);
-            let table = Table::parse(&place, text(name)?.as_bytes(), is_text)?;
+        written: Option<&StoredResults>,
+    ) -> Result<Results, StoredError> {
+        let verify = |name: &str| written.map_or(Ok(()), |written| written.check(name));
+        let table = |name: &str, texts: &[&str]| {
+            let is_text = |column: &str| TEXTS.contains(&column) || texts.contains(&column);
+            let table = Table::parse(&store.place(name), &store.bytes(name)?, is_text)?;
             verify(name).map(|()| table)
         };
-        let scenario = || verify("scenario.json").and_then(|()| text("scenario.json"));
+        let scenario = || verify("scenario.json").and_then(|()| store.text("scenario.json"));
+        let (path, manifest, summary) =
+            (store.path().unwrap_or(Path::new("")).into(), origin.encode(), store.json(SUMMARY)?);
+        verify(SUMMARY)?;
         if !is_sweep {
-            return Ok(Results::Run(Box::new(RunFiles {
-                summary: json("summary.json")?,
+            let mut run = RunFiles {
+                values: store.decoded(SUMMARY, &summary)?,
                 timeline: table("timeline.csv", &[])?,
                 latency: table("latency.csv", &[])?,
                 staleness: table("staleness.csv", &[])?,
                 scenario: scenario()?,
-                path: path.to_path_buf(),
+                path,
                 manifest,
-            })));
+                summary,
+                origin,
+            };
+            upgrade::run(&mut run);
+            return Ok(Results::Run(Box::new(run)));
         }
-        let summary = json("summary.json")?;
-        let axes = summary["axes"].as_array().map_or(&[][..], Vec::as_slice);
-        let axes: Vec<String> = axes.iter().filter_map(|axis| axis["name"].as_str().map(String::from)).collect();
+        let values: SummaryOfSweep = store.decoded(SUMMARY, &summary)?;
+        let axes: Vec<&str> = values.axes.iter().map(|axis| axis.name.as_str()).collect();
         let mut sweep = SweepFiles {
-            summary,
             runs: table("runs.csv", &axes)?,
             settings: table("summary.csv", &axes)?,
             windows: table("windows.csv", &axes)?,
@@ -267,12 +250,13 @@ impl Results {
             staleness: table("staleness.csv", &axes)?,
             differences: table("differences.csv", &axes)?,
             scenario: scenario()?,
-            path: path.to_path_buf(),
+            path,
             manifest,
+            summary,
+            origin,
+            values,
         };
-        if manifest::format(&sweep.manifest) < 4 {
-            upgrade::add_advice(&mut sweep);
-        }
+        upgrade::sweep(&mut sweep);
         Ok(Results::Sweep(Box::new(sweep)))
     }
 
@@ -282,17 +266,18 @@ impl Results {
     /// # Errors
     /// There are none, or one of them cannot be read.
     pub fn open(path: &Path) -> Result<Vec<Results>, String> {
-        if path.join("manifest.json").is_file() {
-            return Ok(vec![Results::read(path)?]);
+        Ok(Results::all_in(path)?)
+    }
+
+    pub(crate) fn all_in(path: &Path) -> Result<Vec<Results>, StoredError> {
+        if path.join(MANIFEST).is_file() {
+            return Ok(vec![Results::of_directory(path)?]);
         }
-        let names = sorted_entries(path).map_err(|error| format!("{}: {error}", path.display()))?;
-        let places = names.iter().map(|name| path.join(name)).filter(|place| place.join("manifest.json").is_file());
+        let names = sorted_entries(path).map_err(system(path))?;
+        let places = names.iter().map(|name| path.join(name)).filter(|place| place.join(MANIFEST).is_file());
         // Shards lie beside what they were joined to.
         let places = places.filter(|place| !place.join(COMPLETE).is_file());
-        let found: Vec<Results> = places.map(|place| Results::read(&place)).collect::<Result<_, _>>()?;
-        if found.is_empty() {
-            return Err(format!("{}: holds no results of a run or a sweep", path.display()));
-        }
-        Ok(found)
+        let found: Vec<Results> = places.map(|place| Results::of_directory(&place)).collect::<Result<_, _>>()?;
+        if found.is_empty() { Err(Cause::NoResults.at(path)) } else { Ok(found) }
     }
 }

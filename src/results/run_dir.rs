@@ -7,13 +7,15 @@ use std::fs;
 use std::io::{BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
+use super::error::{Cause, StoredError, system};
 use super::files::{OutputError, pretty, publish, sorted_entries, write_new};
 use super::journal;
-use super::manifest::{self, FORMAT, other_runs};
+use super::manifest::{FORMAT, ManifestFile, is_of_format_1};
 use super::provenance::{BUILD, Build, Header, Provenance, program};
+use crate::encoding::{Encoded, Named};
 use crate::kernel::sort;
 
 pub(crate) const MANIFEST: &str = "manifest.json";
@@ -41,20 +43,17 @@ pub enum OverwritePolicy {
 }
 
 impl RunDir {
-    /// As [`RunDir::prepare_for`], without comparing or recording data files.
-    ///
-    /// # Errors
-    /// As [`RunDir::prepare_for`].
-    pub fn prepare(path: &Path, runs: &Header, may: OverwritePolicy) -> Result<RunDir, OutputError> {
-        RunDir::prepare_for(path, &runs.clone().into(), may)
-    }
-
     /// Makes the directory if it is missing and makes sure that it can be written. One that holds anything but
     /// earlier results of the same runs is refused, unless it may be overwritten.
     ///
     /// # Errors
     /// If it is a file, cannot be made or written, holds something else, or another process writes there.
-    pub fn prepare_for(path: &Path, runs: &Provenance, may: OverwritePolicy) -> Result<RunDir, OutputError> {
+    pub fn prepare(path: &Path, runs: &Header, may: OverwritePolicy) -> Result<RunDir, OutputError> {
+        RunDir::prepare_for(path, &runs.clone().into(), may)
+    }
+
+    /// The same, where data files are compared and recorded too.
+    pub(crate) fn prepare_for(path: &Path, runs: &Provenance, may: OverwritePolicy) -> Result<RunDir, OutputError> {
         let fail = |reason: String| OutputError { path: path.to_path_buf(), reason };
         let system = |error: std::io::Error| fail(error.to_string());
         if path.exists() && !path.is_dir() {
@@ -68,7 +67,8 @@ impl RunDir {
         let entries = sorted_entries(path).map_err(system)?;
         let names: Vec<String> = entries.into_iter().filter(|name| !name.ends_with(".partial")).collect();
         let manifest = fs::read(path.join(MANIFEST)).ok().and_then(|bytes| serde_json::from_slice::<Json>(&bytes).ok());
-        let other = manifest.as_ref().map_or(Some("other files".into()), |manifest| other_runs(manifest, runs));
+        let declared = manifest.as_ref().and_then(|manifest| ManifestFile::decode(manifest).ok());
+        let other = declared.map_or(Some("other files".into()), |manifest| manifest.other_runs(runs));
         if let Some(other) = other.filter(|_| !names.is_empty() && may == OverwritePolicy::Begin) {
             return Err(fail(format!("holds {other}; --force overwrites them, --out names another directory")));
         }
@@ -119,7 +119,7 @@ impl RunDir {
     }
 
     /// The origin of the runs that it is for.
-    pub fn provenance(&self) -> &Provenance {
+    pub(crate) fn provenance(&self) -> &Provenance {
         &self.runs
     }
 
@@ -219,6 +219,8 @@ pub struct StoredResults {
     path: PathBuf,
     /// What the manifest says.
     pub manifest: Json,
+    /// The same as a value.
+    pub(crate) declared: ManifestFile,
 }
 
 impl StoredResults {
@@ -227,22 +229,23 @@ impl StoredResults {
     /// # Errors
     /// It is missing, damaged, or in a later format.
     pub fn open(path: &Path) -> Result<StoredResults, String> {
+        Ok(StoredResults::read(path)?)
+    }
+
+    pub(crate) fn read(path: &Path) -> Result<StoredResults, StoredError> {
         let place = path.join(MANIFEST);
-        let wrong = |reason: &str| format!("{}: {reason}", place.display());
-        let text = fs::read_to_string(&place).map_err(|error| wrong(&error.to_string()))?;
-        let manifest: Json = serde_json::from_str(&text).map_err(|error| wrong(&error.to_string()))?;
-        let format = manifest::format(&manifest);
-        if format > FORMAT {
-            let build = manifest::build(&manifest);
-            return Err(wrong(&format!(
-                "results of {build} in format {format}; this program reads formats 1 to {FORMAT}"
-            )));
+        let text = fs::read_to_string(&place).map_err(system(&place))?;
+        let manifest: Json = serde_json::from_str(&text).map_err(|error| Cause::Json(error).at(&place))?;
+        // A later format may have other fields.
+        if let Some(format) = manifest["format"].as_u64().filter(|format| *format > FORMAT) {
+            let [program, mark] = ["program", "build"].map(|name| manifest[name].as_str().unwrap_or("unknown").into());
+            return Err(Cause::LaterResults { build: Build { program, mark }, format }.at(place));
         }
-        let predates_seals = format == 1 && manifest.get("format").is_none();
-        if !predates_seals && !is_sealed(&text) {
-            return Err(wrong("was damaged or edited: its own hash does not match – run the scenario again"));
+        if !is_of_format_1(&manifest) && !is_sealed(&text) {
+            return Err(Cause::Unsealed.at(place));
         }
-        Ok(StoredResults { path: path.to_path_buf(), manifest })
+        let declared = ManifestFile::decode(&manifest).map_err(|mismatch| Cause::Mismatch(mismatch).at(place))?;
+        Ok(StoredResults { path: path.to_path_buf(), manifest, declared })
     }
 
     /// The complete results of these runs, if a directory has them as they were written.
@@ -251,13 +254,12 @@ impl StoredResults {
     }
 
     /// The same, where the data files must match too.
-    pub fn of_runs(path: &Path, runs: &Provenance) -> Option<StoredResults> {
+    pub(crate) fn of_runs(path: &Path, runs: &Provenance) -> Option<StoredResults> {
         let is_whole = |written: &StoredResults| {
-            let files = written.manifest["files"].as_object();
-            let mut names = files.into_iter().flat_map(|files| files.keys());
-            other_runs(&written.manifest, runs).is_none() && names.all(|name| written.verify(name).is_ok())
+            let manifest = &written.declared;
+            manifest.other_runs(runs).is_none() && manifest.files.names().all(|name| written.check(name).is_ok())
         };
-        StoredResults::open(path).ok().filter(is_whole)
+        StoredResults::read(path).ok().filter(is_whole)
     }
 
     /// Makes sure that a file is the one that was written.
@@ -265,24 +267,22 @@ impl StoredResults {
     /// # Errors
     /// It is not, or it cannot be read.
     pub fn verify(&self, name: &str) -> Result<(), String> {
+        Ok(self.check(name)?)
+    }
+
+    pub(crate) fn check(&self, name: &str) -> Result<(), StoredError> {
         let place = self.path.join(name);
-        let fail = |error: std::io::Error| format!("{}: {error}", place.display());
         // Piece by piece: the journal of a shard may be larger than memory.
-        let (mut file, mut hash) = (fs::File::open(&place).map_err(fail)?, Xxh3::new());
+        let (mut file, mut hash) = (fs::File::open(&place).map_err(system(&place))?, Xxh3::new());
         let mut piece = vec![0; 1 << 16];
         loop {
-            match file.read(&mut piece).map_err(fail)? {
+            match file.read(&mut piece).map_err(system(&place))? {
                 0 => break,
                 length => hash.update(&piece[..length]),
             }
         }
-        if self.manifest["files"][name] != format!("{:032x}", hash.digest128()) {
-            return Err(format!(
-                "{}: was damaged or edited: its hash does not match {MANIFEST} – run the scenario again",
-                place.display()
-            ));
-        }
-        Ok(())
+        let is_same = self.declared.files.get(name) == Some(&format!("{:032x}", hash.digest128()));
+        if is_same { Ok(()) } else { Err(Cause::Edited.at(place)) }
     }
 }
 
@@ -304,25 +304,29 @@ pub struct Manifest<'a> {
 impl Manifest<'_> {
     /// The file, with the origin of the runs and the hashes of the other files in the order of their names.
     pub(crate) fn text(&self, runs: &Provenance, files: &[(String, u128)]) -> String {
-        let mut json = self.json();
-        manifest::record(&mut json, runs);
-        json["files"] = files.iter().map(|(name, hash)| (name.clone(), format!("{hash:032x}"))).collect();
-        sealed(&json)
+        let mut manifest = self.declared();
+        manifest.record(runs);
+        manifest.files = files.iter().map(|(name, hash)| (name.clone(), format!("{hash:032x}"))).collect();
+        sealed(&manifest.encode())
     }
 
     /// What it says, and which program says it.
     pub fn json(&self) -> Json {
-        let mut json =
-            json!({ "format": FORMAT, "scenario_hash": self.scenario_hash, "program": program(), "build": BUILD });
-        if !self.set.is_empty() {
-            json["set"] = self.set.iter().cloned().collect();
+        self.declared().encode()
+    }
+
+    pub(super) fn declared(&self) -> ManifestFile {
+        ManifestFile {
+            format: Some(FORMAT),
+            scenario_hash: self.scenario_hash.into(),
+            program: program(),
+            build: Some(BUILD.into()),
+            set: Named(self.set.to_vec()),
+            shard: self.shard,
+            seeds: self.seeds.to_vec(),
+            digests: self.digests.to_vec(),
+            ..ManifestFile::default()
         }
-        if let Some((number, of)) = self.shard {
-            json["shard"] = json!([number, of]);
-        }
-        json["seeds"] = json!(self.seeds);
-        json["digests"] = json!(self.digests);
-        json
     }
 }
 

@@ -1,10 +1,13 @@
 //! A single run that is over, judged, and its files.
 
+use crate::campaign::guarantees::guarantees;
 use crate::campaign::{Campaign, RunResult, RunSummaries, Status, expect};
 use crate::check::Judgement;
 use crate::cluster::config::RunConfig;
+use crate::encoding::Encoded;
 use crate::results::files::pretty;
-use crate::results::summary::{RunDescription, summary};
+use crate::results::summaries::SummaryOfRun;
+use crate::results::summary::{RunDescription, of_run};
 use crate::results::tables;
 
 /// The only run of a campaign.
@@ -64,7 +67,8 @@ impl<'a> SingleRun<'a> {
             properties: &expect::looked_at(loaded, expectations, self.run),
             notices: self.notices,
         };
-        pretty(&summary(&about, self.config, self.run))
+        let guarantees = guarantees(&loaded.settings[0].spec);
+        pretty(&SummaryOfRun { guarantees, ..of_run(&about, self.config, self.run) }.encode())
     }
 
     /// All files but the history and the manifest, by name.

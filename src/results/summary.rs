@@ -1,15 +1,19 @@
 //! `summary.json` of a run: its numbers, flat where it can be.
 
-use serde_json::{Number, Value as Json, json};
+use serde_json::Value as Json;
 
+use super::summaries::{
+    ExpectationOfRun, FaultOutcome, PropertyOutcome, StepOutcome, SummaryOfRun, Value, with_six_decimals,
+};
+use crate::campaign::Status;
 use crate::campaign::expect::Inspection;
 use crate::campaign::play::{RunResult, group_names, step_name};
 use crate::check::{Finding, Judgement, Verdict};
 use crate::cluster::config::{Action, RunConfig, ScriptedKind};
 use crate::cluster::outcome::{FaultResult, StepResult};
+use crate::encoding::{Encoded, Named};
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::measure::metrics::{Narrowing, Unit};
-use crate::measure::number::plain;
 use crate::measure::{Measured, Metric, Scope};
 
 /// What a summary says besides the numbers.
@@ -31,19 +35,13 @@ pub struct RunDescription<'a> {
 
 /// A number of a file: a whole one for counts and bytes, with decimals otherwise.
 pub fn number(value: f64, unit: Unit) -> Json {
-    let text = plain(value);
-    if matches!(unit, Unit::Count | Unit::Bytes)
-        && let Ok(whole) = text.parse::<i64>()
-    {
-        return json!(whole);
-    }
-    text.parse::<f64>().ok().and_then(Number::from_f64).map_or(Json::Null, Json::Number)
+    Value::of(Some(value), unit).encode()
 }
 
-/// A scope's metrics: what has too few samples is `null`, what was not there is missing.
-fn metrics(measured: &Measured, scope: &Scope, wanted: impl Fn(&Metric) -> bool) -> Json {
+/// A scope's metrics.
+fn metrics(measured: &Measured, scope: &Scope, wanted: impl Fn(&Metric) -> bool) -> Named<Value> {
     let values = measured.values(scope, wanted).into_iter();
-    values.map(|(metric, value)| (metric.column(), value.number().map(|value| number(value, metric.unit())))).collect()
+    values.map(|(metric, value)| (metric.column(), Value::of(value.number(), metric.unit()))).collect()
 }
 
 /// What became of an expectation, as files have it: `null` if it was not judged.
@@ -53,11 +51,6 @@ pub(crate) fn held(verdict: Verdict) -> Option<bool> {
         Verdict::Broken => Some(false),
         Verdict::NotJudged => None,
     }
-}
-
-/// An object without the fields that have no value.
-fn object<const N: usize>(fields: [(&str, Option<Json>); N]) -> Json {
-    fields.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
 }
 
 /// Metrics of nodes that one alone does not have.
@@ -92,6 +85,13 @@ fn is_of_a_node(metric: &Metric) -> bool {
 /// # Panics
 /// If the run did not keep its numbers.
 pub fn summary(about: &RunDescription<'_>, config: &RunConfig, run: &RunResult) -> Json {
+    let mut json = of_run(about, config, run).encode();
+    json["status"] = about.status.into();
+    json
+}
+
+/// The same as a value, with the status that its verdicts give, and without the guarantees, which are the scenario's.
+pub(super) fn of_run(about: &RunDescription<'_>, config: &RunConfig, run: &RunResult) -> SummaryOfRun {
     let measured = run.measured.as_ref().expect("a summary is made of runs that kept all numbers");
     let all = Scope::default();
     let windows = config.windows.iter().enumerate().skip(1).filter(|(number, _)| measured.was_open(*number as u32));
@@ -101,48 +101,45 @@ pub fn summary(about: &RunDescription<'_>, config: &RunConfig, run: &RunResult) 
     });
     let clients = group_names(config).enumerate().map(|(number, name)| {
         let scope = Scope { client: Some(GroupId(number as u16)), ..Scope::default() };
-        (name, metrics(measured, &scope, is_of_a_client))
+        (name.into(), metrics(measured, &scope, is_of_a_client))
     });
     let nodes = config.node_names.iter().enumerate().map(|(number, name)| {
         let scope = Scope { nodes: Some(vec![NodeId(number as u32)]), ..Scope::default() };
         (name.clone(), metrics(measured, &scope, is_of_a_node))
     });
-    let notices: Vec<&String> = about.notices.iter().chain(&run.end.notices).collect();
-    json!({
-        "format": 1,
-        "scenario": about.scenario,
-        "seed": run.seed,
-        "digest": format!("{:032x}", run.end.digest),
-        "status": about.status,
-        "virtual_ms": number(run.end.ended_at.as_ms(), Unit::Ms),
-        "setting": about.setting.iter().cloned().collect::<Json>(),
-        "metrics": metrics(measured, &all, |_| true),
-        "windows": windows.collect::<Json>(),
-        "clients": clients.collect::<Json>(),
-        "nodes": nodes.collect::<Json>(),
-        "samples": measured.samples(&all).into_iter().collect::<Json>(),
-        "faults": faults(config, run, measured),
-        "steps": steps(config, run),
-        "expect": expect(about, run),
-        "properties": properties(about.properties),
-        "notices": notices,
-    })
+    let own = || about.judgements.iter().filter(|judgement| judgement.setting == run.setting);
+    SummaryOfRun {
+        format: 1,
+        scenario: about.scenario.into(),
+        seed: run.seed,
+        digest: format!("{:032x}", run.end.digest),
+        status: Status::of(own(), run.has_broken_step()),
+        virtual_ms: with_six_decimals(run.end.ended_at.as_ms()),
+        setting: Named(about.setting.to_vec()),
+        metrics: metrics(measured, &all, |_| true),
+        windows: windows.collect(),
+        clients: clients.collect(),
+        nodes: nodes.collect(),
+        samples: Named(measured.samples(&all)),
+        faults: run.end.faults.iter().map(|one| fault(config, one, measured)).collect(),
+        steps: run.end.steps.iter().map(|one| step(config, one)).collect(),
+        expect: own().map(expectation).collect(),
+        properties: about.properties.iter().map(property).collect(),
+        notices: [about.notices, &run.end.notices].concat(),
+        guarantees: Vec::new(),
+    }
 }
 
-fn faults(config: &RunConfig, run: &RunResult, measured: &Measured) -> Json {
-    let one = |fault: &FaultResult| {
-        let recovery = measured.recovery_from(fault);
-        object([
-            ("step", Some(json!(step_name(config, fault.step)))),
-            ("kind", Some(json!(config.steps.get(fault.step as usize).map_or("fault", |step| kind(&step.action))))),
-            ("from_ms", Some(number(fault.from.as_ms(), Unit::Ms))),
-            ("to_ms", Some(json!(fault.to.map(|to| number(to.as_ms(), Unit::Ms))))),
-            ("hits", Some(json!(fault.hits))),
-            ("failures", Some(json!(measured.failures_during(fault)))),
-            ("recovery_ms", recovery.map(|took| json!(took.number().map(|took| number(took, Unit::Ms))))),
-        ])
-    };
-    run.end.faults.iter().map(one).collect()
+fn fault(config: &RunConfig, fault: &FaultResult, measured: &Measured) -> FaultOutcome {
+    FaultOutcome {
+        step: step_name(config, fault.step),
+        kind: config.steps.get(fault.step as usize).map_or("fault", |step| kind(&step.action)).into(),
+        from_ms: with_six_decimals(fault.from.as_ms()),
+        to_ms: fault.to.map(|to| with_six_decimals(to.as_ms())),
+        hits: fault.hits,
+        failures: Some(measured.failures_during(fault)),
+        recovery_ms: measured.recovery_from(fault).map(|took| Value::of(took.number(), Unit::Ms)),
+    }
 }
 
 /// How a file writes the action.
@@ -158,56 +155,44 @@ fn kind(action: &Action) -> &'static str {
     }
 }
 
-fn steps(config: &RunConfig, run: &RunResult) -> Json {
-    let one = |step: &StepResult| {
-        let is_read = matches!(
-            config.steps.get(step.step as usize).map(|step| &step.action),
-            Some(Action::Operation(operation)) if operation.kind == ScriptedKind::Get
-        );
-        let coordinator = step.coordinator.and_then(|node| config.node_names.get(node.index()));
-        object([
-            ("step", Some(json!(step_name(config, step.step)))),
-            ("outcome", step.outcome.map(|outcome| json!(outcome.word()))),
-            ("values", (is_read || !step.values.is_empty()).then(|| json!(step.values))),
-            ("latency_ms", step.latency.map(|latency| number(latency.as_ms(), Unit::Ms))),
-            ("coordinator", coordinator.map(|node| json!(node))),
-            ("stale", step.stale.map(Json::Bool)),
-            ("held", step.broken.as_ref().map(|broken| json!(broken.is_empty()))),
-            ("broken", step.broken.as_ref().filter(|broken| !broken.is_empty()).map(|broken| json!(broken))),
-        ])
-    };
-    run.end.steps.iter().map(one).collect()
+fn step(config: &RunConfig, step: &StepResult) -> StepOutcome {
+    let is_read = matches!(
+        config.steps.get(step.step as usize).map(|step| &step.action),
+        Some(Action::Operation(operation)) if operation.kind == ScriptedKind::Get
+    );
+    StepOutcome {
+        step: step_name(config, step.step),
+        outcome: step.outcome.map(|outcome| outcome.word().into()),
+        values: (is_read || !step.values.is_empty()).then(|| step.values.clone()),
+        latency_ms: step.latency.map(|latency| with_six_decimals(latency.as_ms())),
+        coordinator: step.coordinator.and_then(|node| config.node_names.get(node.index()).cloned()),
+        stale: step.stale,
+        held: step.broken.as_ref().map(Vec::is_empty),
+        broken: step.broken.clone().unwrap_or_default(),
+    }
 }
 
-fn expect(about: &RunDescription<'_>, run: &RunResult) -> Json {
-    let own = about.judgements.iter().filter(|judgement| judgement.setting == run.setting);
-    own.map(|judgement| {
-        object([
-            ("text", Some(json!(judgement.text))),
-            ("value", judgement.value.map(|value| number(value, judgement.unit))),
-            ("unit", judgement.value.map(|_| json!(judgement.unit.name()))),
-            ("held", Some(json!(held(judgement.verdict)))),
-            ("because", (!judgement.because.is_empty()).then(|| json!(judgement.because))),
-            ("claim", judgement.claim.as_ref().map(|claim| json!(claim))),
-        ])
-    })
-    .collect()
+fn expectation(judgement: &Judgement) -> ExpectationOfRun {
+    ExpectationOfRun {
+        text: judgement.text.clone(),
+        value: judgement.value.map(|value| Value::of(Some(value), judgement.unit)),
+        unit: judgement.value.map(|_| judgement.unit),
+        held: judgement.verdict,
+        because: judgement.because.clone(),
+        claim: judgement.claim.clone(),
+    }
 }
 
-/// Properties that were looked at. `because` says why one is not asserted, else what was seen.
-fn properties(looked: &[Inspection]) -> Json {
-    let one = |looked: &Inspection| {
-        let (violations, seen) = match &looked.finding {
-            Finding::Held => (Some(0), None),
-            Finding::Violated { violations, example } => (Some(*violations), Some(example.as_str())),
-            Finding::NotJudged(because) => (None, Some(*because)),
-        };
-        object([
-            ("name", Some(json!(looked.property.name()))),
-            ("asserted", Some(json!(looked.not_asserted.is_none()))),
-            ("violations", Some(json!(violations))),
-            ("because", looked.not_asserted.or(seen).map(|because| json!(because))),
-        ])
+fn property(looked: &Inspection) -> PropertyOutcome {
+    let (violations, seen) = match &looked.finding {
+        Finding::Held => (Some(0), None),
+        Finding::Violated { violations, example } => (Some(*violations), Some(example.as_str())),
+        Finding::NotJudged(because) => (None, Some(*because)),
     };
-    looked.iter().map(one).collect()
+    PropertyOutcome {
+        name: looked.property.name().into(),
+        asserted: looked.not_asserted.is_none(),
+        violations,
+        because: looked.not_asserted.or(seen).map(String::from),
+    }
 }

@@ -3,23 +3,29 @@
 use std::collections::BTreeSet;
 use std::io::Write;
 
-use serde_json::{Map, Value as Json, json};
+use serde_json::{Map, json};
 
 use crate::campaign::advice::axes::Role;
 use crate::campaign::fold::{Aggregate, Numbers, headline};
+use crate::campaign::guarantees::guarantees;
 use crate::campaign::statistics::{level, middle, neighbours, paired};
 use crate::campaign::{Campaign, Replication, Results};
 use crate::check::Judgement;
+use crate::encoding::{Encoded, Named};
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, Unit};
 use crate::measure::number::decimal;
-use crate::protocol::config::Quorum;
-use crate::results::advice;
 use crate::results::files::{OutputError, pretty};
 use crate::results::run_dir::RunDir;
-use crate::results::summary::{held, number};
+use crate::results::summaries::{
+    AxisOfSweep, ExpectationOfSweep, FailedRun, Levels, SettingOfSweep, SkippedSetting, SummaryOfSweep, Value,
+    with_six_decimals,
+};
+use crate::results::summary::number;
 use crate::results::tables::{self, Lines, axes, csv, header, of_setting, texts};
+use crate::scenario::Setting;
 use crate::scenario::quantity::AxisUnit;
+use crate::scenario::spec::Axis;
 use crate::scenario::sweep::{AxisValue, points_of};
 
 /// Quantiles of `latency.csv`: finer than those of a run, as many runs have more samples.
@@ -42,7 +48,7 @@ pub struct Sweep<'a> {
     pub notices: &'a [String],
 }
 
-fn by_axis(values: &[AxisValue]) -> Json {
+fn by_axis(values: &[AxisValue]) -> Named<String> {
     values.iter().map(|value| (value.axis.clone(), value.value.label())).collect()
 }
 
@@ -85,7 +91,7 @@ impl Sweep<'_> {
     fn medians(&self) -> Result<Vec<(&'static str, Vec<u8>)>, String> {
         let Results { folded, kept, judgements, .. } = self.results;
         let mut settings = tables::summary_rows(&self.campaign.loaded, folded, kept, judgements)?;
-        advice::append_harms(&mut settings, &self.results.advice.harms);
+        tables::append_harms(&mut settings, &self.results.advice.harms);
         Ok(vec![
             ("summary.csv", csv(settings)),
             ("summary.json", self.summary().into_bytes()),
@@ -98,58 +104,35 @@ impl Sweep<'_> {
 
     /// `summary.json`.
     pub fn summary(&self) -> String {
-        let axes = self.campaign.loaded.base.sweep.axes.iter().map(|axis| {
-            let points: Vec<String> = points_of(axis).iter().map(|point| point.label()).collect();
-            let mut json = json!({ "name": axis.name.to_string(), "values": points });
-            if let Some(unit) = AxisUnit::of(&points).filter(|unit| *unit != AxisUnit::None) {
-                json["unit"] = json!(unit.name());
-                json["numbers"] = points.iter().map(|label| unit.number(label)).collect();
-            }
-            if Role::of(axis) == Role::Load {
-                json["load"] = json!(true);
-            }
-            json
-        });
-        let settings = self.campaign.loaded.settings.iter().zip(self.replication).map(|(setting, of)| {
-            let quorum = match of.quorum {
-                Quorum::Strict => "strict",
-                Quorum::Sloppy => "sloppy",
-            };
-            let mut json = json!({
-                "setting": setting.number, "values": by_axis(&setting.values),
-                "n": of.n, "r": of.r, "w": of.w, "quorum": quorum, "nodes": of.nodes,
-            });
-            if of.levels != [None; 2] {
-                let [r, w] = of.labels();
-                json["levels"] = json!({ "r": r, "w": w, "overlap": of.overlap.key() });
-            }
-            json
-        });
-        let skipped = self.campaign.loaded.skipped.iter();
-        let skipped = skipped.map(|one| json!({ "values": by_axis(&one.values), "because": one.because }));
-        let seeds = self.results.folded.seeds();
-        let mut json = json!({
-            "format": 1,
-            "scenario": self.campaign.loaded.name,
-            "about": self.campaign.loaded.about,
-            "status": self.results.status(),
-            "seeds": seeds,
-            "level": number(level(seeds.len()), Unit::Fraction),
-            "axes": axes.collect::<Vec<_>>(),
-            "settings": settings.collect::<Vec<_>>(),
-            "skipped": skipped.collect::<Vec<_>>(),
-            "expect": self.results.judgements.iter().map(expectation).collect::<Vec<_>>(),
-        });
-        advice::write_frontier(&mut json, self.results.frontier.as_ref());
-        if !self.failed.is_empty() {
-            let failed = self.failed.iter().map(|(setting, seed, because, replay)| {
-                json!({ "setting": setting, "seed": seed, "because": because, "replay": replay })
-            });
-            json["failed"] = failed.collect();
-        }
-        json["notices"] = self.notices.iter().chain(&self.results.notices).cloned().collect();
-        advice::write(&mut json, &self.results.advice);
-        pretty(&json)
+        let (loaded, Results { folded, judgements, frontier, advice, notices, .. }) =
+            (&self.campaign.loaded, self.results);
+        let skipped = loaded.skipped.iter();
+        let skipped = skipped.map(|one| SkippedSetting { values: by_axis(&one.values), because: one.because.clone() });
+        let failed = self.failed.iter().cloned();
+        let seeds: Vec<u64> = folded.seeds().into_iter().collect();
+        let mut summary = SummaryOfSweep {
+            format: 1,
+            scenario: loaded.name.clone(),
+            about: loaded.about.clone(),
+            status: self.results.verdict(),
+            level: Some(with_six_decimals(level(seeds.len()))),
+            seeds,
+            axes: loaded.base.sweep.axes.iter().map(axis).collect(),
+            settings: loaded.settings.iter().zip(self.replication).map(|(one, of)| setting(one, of)).collect(),
+            skipped: skipped.collect(),
+            expect: judgements.iter().map(expectation).collect(),
+            frontier: None,
+            statements: Vec::new(),
+            failed: failed
+                .map(|(setting, seed, because, replay)| FailedRun { setting, seed, because, replay })
+                .collect(),
+            notices: [self.notices, notices].concat(),
+            harms: advice.harms.clone(),
+            answer: advice.answer.clone(),
+            precision: advice.precision.clone(),
+        };
+        summary.set_frontier(frontier.clone());
+        pretty(&summary.encode())
     }
 
     /// `latency.csv`: the samples of all seeds together.
@@ -248,13 +231,43 @@ impl Sweep<'_> {
     }
 }
 
-fn expectation(judgement: &Judgement) -> Json {
-    let value = judgement.value.map(|value| number(value, judgement.unit));
-    json!({
-        "text": judgement.text, "setting": judgement.setting, "value": value, "unit": judgement.unit.name(),
-        "held": held(judgement.verdict),
-        "because": judgement.because, "claim": judgement.claim,
-    })
+fn axis(axis: &Axis) -> AxisOfSweep {
+    let values: Vec<String> = points_of(axis).iter().map(|point| point.label()).collect();
+    let unit = AxisUnit::of(&values).filter(|unit| *unit != AxisUnit::None);
+    AxisOfSweep {
+        name: axis.name.to_string(),
+        unit: unit.and_then(AxisUnit::name).map(String::from),
+        numbers: unit.iter().flat_map(|unit| values.iter().map(|label| unit.number(label))).collect(),
+        values,
+        load: Role::of(axis) == Role::Load,
+    }
+}
+
+fn setting(setting: &Setting, of: &Replication) -> SettingOfSweep {
+    let [r, w] = of.labels();
+    SettingOfSweep {
+        setting: setting.number as usize,
+        values: by_axis(&setting.values),
+        n: of.n,
+        r: of.r,
+        w: of.w,
+        quorum: of.quorum,
+        nodes: of.nodes,
+        levels: (of.levels != [None; 2]).then_some(Levels { r, w, overlap: of.overlap }),
+        guarantees: guarantees(&setting.spec),
+    }
+}
+
+fn expectation(judgement: &Judgement) -> ExpectationOfSweep {
+    ExpectationOfSweep {
+        text: judgement.text.clone(),
+        setting: judgement.setting as usize,
+        value: Value::of(judgement.value, judgement.unit),
+        unit: Some(judgement.unit),
+        held: judgement.verdict,
+        because: judgement.because.clone(),
+        claim: judgement.claim.clone(),
+    }
 }
 
 /// The report of a sweep that was interrupted: which runs are done, and the medians of the settings so far.
@@ -276,7 +289,7 @@ pub fn unfinished(campaign: &Campaign, runs: usize, folded: &Aggregate) -> Resul
     })?;
     let settings = loaded.settings.iter().zip(metrics).map(|(setting, metrics)| {
         let seeds: Vec<u64> = (seeds.0..=seeds.1).filter(|seed| folded.has(setting.number, *seed)).collect();
-        json!({ "setting": setting.number, "values": by_axis(&setting.values), "seeds_done": seeds, "metrics": metrics })
+        json!({ "setting": setting.number, "values": by_axis(&setting.values).encode(), "seeds_done": seeds, "metrics": metrics })
     });
     Ok(pretty(&json!({
         "complete": false,

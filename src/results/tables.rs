@@ -7,11 +7,13 @@ use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
 
 use crate::campaign::Status;
+use crate::campaign::advice::harms::{Harm, HarmKind};
 use crate::campaign::fold::Aggregate;
 use crate::campaign::play::{RunSummaries, step_name};
 use crate::campaign::statistics::{Middle, middle};
 use crate::check::Judgement;
 use crate::cluster::config::RunConfig;
+use crate::encoding::rounded;
 use crate::kernel::time::Span;
 use crate::measure::freshness::Freshness;
 use crate::measure::histogram::{Histogram, LARGEST};
@@ -238,7 +240,7 @@ pub fn runs(
         cells.extend(row.numbers(&columns).zip(&formats).map(|(number, format)| number.map_or(String::new(), format)));
         match folded.unknown_numbers(run) {
             Ok(numbers) => cells.extend(numbers.into_iter().map(|number| number.map_or(String::new(), decimal))),
-            Err(why) => return unread = Some(why),
+            Err(why) => return unread = Some(why.to_string()),
         }
         lines.write(cells);
     })?;
@@ -282,6 +284,30 @@ pub(super) fn summary_rows(
         }
     })?;
     Ok(rows)
+}
+
+/// Appends the harms to these rows.
+pub(super) fn append_harms(rows: &mut [Vec<String>], harms: &[Harm]) {
+    const COLUMNS: [&str; 6] = ["total", "operations", "runs_with", "fraction", "low", "high"];
+    let Some((header, rows)) = rows.split_first_mut() else { return };
+    for kind in HarmKind::ALL {
+        let first = header.len();
+        header.extend(COLUMNS.map(|column| format!("harms.{}.{column}", kind.key())));
+        rows.iter_mut().for_each(|row| row.resize(header.len(), String::new()));
+        for harm in harms.iter().filter(|harm| harm.kind == kind) {
+            let counts = [harm.total, harm.operations, harm.runs_with as u64].map(|count| count.to_string());
+            rows[harm.setting][first..]
+                .clone_from_slice(&[counts, [harm.fraction, harm.low, harm.high].map(estimate)].concat());
+        }
+    }
+}
+
+/// The cell of an estimate, with significant digits.
+fn estimate(value: f64) -> String {
+    match rounded(value) {
+        whole if whole.fract() == 0.0 => format!("{whole}.0"),
+        value => value.to_string(),
+    }
 }
 
 /// Looking through all judgements for each run would be quadratic in the settings.

@@ -1,12 +1,12 @@
-//! The advice for a sweep in results format 1 to 3, computed from its `runs.csv` when it is opened.
+//! What results of earlier formats lack, computed when they are opened.
 //!
-//! The frontier that these formats store ignores rare harms and durability, so it is replaced. They have windows only as
-//! medians, so everything is of whole runs, and a bound on a window stays undecided.
+//! Formats 1 to 4 have no guarantees, which their scenario gives. The frontier of formats 1 to 3 ignores rare harms and
+//! durability, so the advice is made anew from `runs.csv`. They have windows only as medians, so everything is of whole
+//! runs, and a bound on a window stays undecided.
 
-use serde_json::Value as Json;
-
-use super::advice;
-use super::reader::{Row as Cells, SweepFiles};
+use super::manifest::ManifestFile;
+use super::reader::{Row as Cells, RunFiles, SweepFiles};
+use super::summaries::{SettingOfSweep, Value};
 use crate::campaign::Replication;
 use crate::campaign::advice::Advice;
 use crate::campaign::advice::axes::{AxisRole, Contender};
@@ -17,14 +17,16 @@ use crate::campaign::advice::promise::Promise;
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::expect::expectations;
 use crate::campaign::fold::Row;
+use crate::campaign::guarantees::guarantees;
 use crate::campaign::play::{Checks, RunSummary};
-use crate::check::Finding;
 use crate::check::expectation::{Narrow, Query};
-use crate::measure::metrics::{MetricOp, Stat};
+use crate::check::{Finding, Verdict};
+use crate::encoding::Encoded;
+use crate::measure::metrics::{MetricOp, Stat, Unit};
 use crate::measure::{Metric, MetricValue};
-use crate::protocol::config::{Profile, Quorum};
-use crate::scenario::Draft;
+use crate::protocol::config::Profile;
 use crate::scenario::source::Memory;
+use crate::scenario::{Draft, Loaded};
 
 /// What the stored scenario says about its settings.
 #[derive(Default)]
@@ -34,9 +36,43 @@ struct Setup {
     checks: Checks,
 }
 
+/// The stored scenario. Results do not hold its data files, without which it cannot be understood.
+fn with_scenario<T>(text: &str, manifest: &ManifestFile, then: impl FnOnce(Option<&Draft>, Option<Loaded>) -> T) -> T {
+    let source = Memory::new("scenario.jsonc", text);
+    let draft = Draft::read(&source, &manifest.set.0).ok();
+    then(draft.as_ref(), draft.as_ref().and_then(|draft| draft.understand().ok()))
+}
+
+pub(super) fn run(run: &mut RunFiles) {
+    if run.origin.format() < 5
+        && let Some(loaded) = with_scenario(&run.scenario, &run.origin, |_, loaded| loaded)
+        && let [setting] = &loaded.settings[..]
+    {
+        run.values.guarantees = guarantees(&setting.spec);
+    }
+}
+
+pub(super) fn sweep(sweep: &mut SweepFiles) {
+    if sweep.origin.format() >= 5 {
+        return;
+    }
+    let (setup, loaded) = with_scenario(&sweep.scenario, &sweep.origin, |draft, loaded| {
+        let loaded = loaded.filter(|loaded| loaded.settings.len() == sweep.values.settings.len());
+        (loaded.as_ref().and_then(Setup::of).or_else(|| Setup::of_axes(draft?, &sweep.values.settings)), loaded)
+    });
+    for (stored, setting) in sweep.values.settings.iter_mut().zip(loaded.iter().flat_map(|loaded| &loaded.settings)) {
+        stored.guarantees = guarantees(&setting.spec);
+    }
+    if let Some(setup) = setup.filter(|_| sweep.origin.format() < 4) {
+        add_advice(sweep, setup);
+    }
+    sweep.summary = sweep.values.encode();
+    // With the digits of a file, as fresh results have them.
+    sweep.values = Encoded::decode(&sweep.summary).expect("what was encoded can be decoded");
+}
+
 /// Puts harms, frontier and answer into the summary.
-pub(super) fn add_advice(sweep: &mut SweepFiles) {
-    let Some(Setup { contenders, requirements, checks }) = setup(sweep) else { return };
+fn add_advice(sweep: &mut SweepFiles, Setup { contenders, requirements, checks }: Setup) {
     let questions = Questions { checks: &checks, requirements: &requirements, rank_by: None };
     let is_needed = |metric: &Metric| match metric {
         Metric::Latency(_, stat) if [Stat::P50, Stat::P99, Stat::P999].contains(stat) => true,
@@ -48,53 +84,48 @@ pub(super) fn add_advice(sweep: &mut SweepFiles) {
         Metric::all().into_iter().filter(is_needed).map(|one| (one.column(), one)).collect();
     // Findings are not stored by run. An expectation without a value that did not pass may be about a property.
     let mut passed = vec![true; contenders.len()];
-    for judgement in sweep.summary["expect"].as_array().into_iter().flatten() {
-        let setting = judgement["setting"].as_u64().and_then(|setting| passed.get_mut(setting as usize));
-        if let Some(passed) = setting.filter(|_| judgement["value"].is_null() && judgement["unit"] == "count") {
-            *passed &= judgement["held"] == true;
+    for judgement in
+        sweep.values.expect.iter().filter(|one| (one.value, one.unit) == (Value::Unknown, Some(Unit::Count)))
+    {
+        if let Some(passed) = passed.get_mut(judgement.setting) {
+            *passed &= judgement.held == Verdict::Held;
         }
     }
     let mut evidence = Evidence { settings: vec![Vec::new(); contenders.len()] };
-    for (run, row) in sweep.runs.rows().filter_map(|cells| run(cells, &columns, &checks, &passed)) {
+    for (run, row) in sweep.runs.rows().filter_map(|cells| stored_run(cells, &columns, &checks, &passed)) {
         evidence.add(&run, &row, questions);
     }
-    advice::write_frontier(&mut sweep.summary, Frontier::of(&contenders, &evidence).as_ref());
-    advice::write(&mut sweep.summary, &Advice::new(contenders, &evidence, questions, Sampling::Fixed, 0));
+    sweep.values.set_frontier(Frontier::of(&contenders, &evidence));
+    let advice = Advice::new(contenders, &evidence, questions, Sampling::Fixed, 0);
+    (sweep.values.harms, sweep.values.answer) = (advice.harms, advice.answer);
 }
 
-fn setup(sweep: &SweepFiles) -> Option<Setup> {
-    let set = sweep.manifest["set"].as_object().into_iter().flatten();
-    let set: Vec<(String, String)> =
-        set.filter_map(|(path, value)| Some((path.clone(), value.as_str()?.into()))).collect();
-    let source = Memory::new("scenario.jsonc", &sweep.scenario);
-    let (draft, settings) = (Draft::read(&source, &set).ok(), sweep.summary["settings"].as_array()?);
-    let loaded = draft.as_ref().and_then(|draft| draft.understand().ok());
-    let whole = loaded.filter(|loaded| loaded.settings.len() == settings.len()).and_then(|loaded| {
-        let (contenders, expectations) =
-            (Contender::all(&loaded, loaded.base.seed.0).ok()?, expectations(&loaded).ok()?);
-        Some(Setup {
-            contenders,
-            requirements: requirements(&loaded, &expectations),
-            checks: Checks::of(&expectations),
-        })
-    });
-    // Results do not hold the data files of a scenario. Without them its bounds are unknown, but not its axes.
-    whole.or_else(|| {
-        let axes = AxisRole::all(&draft?.base()?.sweep.axes);
-        let contender = |setting: &Json| {
-            let labels = setting["values"].as_object()?.values().map(|label| label.as_str().map(String::from));
-            let [n, r, w] = ["n", "r", "w"].map(|name| setting[name].as_u64().and_then(|count| count.try_into().ok()));
-            let quorum = if setting["quorum"] == "strict" { Quorum::Strict } else { Quorum::Sloppy };
-            let profile = Profile::new((n?, r?, w?), quorum, None);
-            let replication = Replication::of_profile(&profile, &[], setting["nodes"].as_u64()? as usize);
-            Some(Contender::new(&axes, &labels.collect::<Option<Vec<_>>>()?, replication, vec![Promise::of(&profile)]))
+impl Setup {
+    fn of(loaded: &Loaded) -> Option<Setup> {
+        let (contenders, expectations) = (Contender::all(loaded, loaded.base.seed.0).ok()?, expectations(loaded).ok()?);
+        Some(Setup { contenders, requirements: requirements(loaded, &expectations), checks: Checks::of(&expectations) })
+    }
+
+    /// Without its data files the bounds of a scenario are unknown, but not its axes.
+    fn of_axes(draft: &Draft, settings: &[SettingOfSweep]) -> Option<Setup> {
+        let axes = AxisRole::all(&draft.base()?.sweep.axes);
+        let contender = |setting: &SettingOfSweep| {
+            let labels: Vec<String> = setting.values.0.iter().map(|(_, label)| label.clone()).collect();
+            let profile = Profile::new((setting.n, setting.r, setting.w), setting.quorum, None);
+            let replication = Replication::of_profile(&profile, &[], setting.nodes);
+            Contender::new(&axes, &labels, replication, vec![Promise::of(&profile)])
         };
-        Some(Setup { contenders: settings.iter().map(contender).collect::<Option<_>>()?, ..Setup::default() })
-    })
+        Some(Setup { contenders: settings.iter().map(contender).collect(), ..Setup::default() })
+    }
 }
 
 /// A row of `runs.csv` as a run. `passed` tells for each setting whether all its properties passed.
-fn run(cells: Cells<'_>, columns: &[(String, Metric)], checks: &Checks, passed: &[bool]) -> Option<(RunSummary, Row)> {
+fn stored_run(
+    cells: Cells<'_>,
+    columns: &[(String, Metric)],
+    checks: &Checks,
+    passed: &[bool],
+) -> Option<(RunSummary, Row)> {
     let setting: u32 = cells.text("setting").parse().ok()?;
     let value =
         |(column, metric): &(String, Metric)| Some((metric.clone(), MetricValue::Number(cells.number(column)?)));

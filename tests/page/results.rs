@@ -249,6 +249,20 @@ fn the_chooser_offers_levels_and_says_where_their_quorums_overlap() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn overlapping_quorums_promise_nothing_where_timestamps_decide() {
+    let skewed = include_str!("../field/skewed-clock.json").replacen('{', r#"{ "name": "choice","#, 1);
+    // Without the skew no read is stale, which is no guarantee either.
+    for scenario in [skewed.clone(), skewed.replace("500ms", "0ms")] {
+        let seen =
+            seen(&page(results(&scenario).path()).1, r#"return document.getElementById("chooser").textContent;"#, &[]);
+        let text = seen.as_str().expect("a text");
+        assert!(text.contains("because timestamps decide which write is the newest"), "{text}");
+        assert!(!text.contains("regular") && !text.contains("guaranteed by"), "{text}");
+    }
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn the_chooser_shows_the_numbers_of_the_files() {
     let folder = sweep();
     let (_, html) = page(folder.path());

@@ -16,45 +16,50 @@ use super::wording::{beside, count, counted, limit, list, share};
 use crate::campaign::Status;
 use crate::check::evaluate::median;
 use crate::check::expectation::Query;
+use crate::encoding::record;
 use crate::kernel::sort;
 use crate::measure::Metric;
 use crate::measure::metrics::Unit;
 
-/// The settings of a sweep, judged by its bounds.
-#[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
-pub struct Answer {
-    /// The answer in one sentence.
-    pub statement: String,
-    /// The number of the first setting that meets all bounds; one for each load if the load varies. Empty if none meets
-    /// them, or if only the load varies.
-    pub best: Vec<usize>,
-    /// What orders the settings, in words; empty if they cost the same.
-    pub order: String,
-    pub bounds: Vec<Bound>,
-    /// Those that meet all bounds, then the undecided ones, then those that fail; each of them in `order`.
-    pub settings: Vec<SettingFit>,
-    /// How sure the verdicts are.
-    pub notes: Vec<String>,
-    /// In a sweep over load, between which loads the bounds break.
-    pub load_limits: Vec<LoadLimit>,
+record! {
+    /// The settings of a sweep, judged by its bounds.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct Answer {
+        /// The answer in one sentence.
+        pub statement: String,
+        /// The number of the first setting that meets all bounds; one for each load if the load varies. Empty if none meets
+        /// them, or if only the load varies.
+        pub best: Vec<usize>,
+        /// What orders the settings, in words; empty if they cost the same.
+        pub order: String,
+        pub bounds: Vec<Bound>,
+        /// Those that meet all bounds, then the undecided ones, then those that fail; each of them in `order`.
+        pub settings: Vec<SettingFit>,
+        /// How sure the verdicts are.
+        pub notes: Vec<String>,
+        /// In a sweep over load, between which loads the bounds break.
+        pub load_limits: Vec<LoadLimit> [Later],
+    }
 }
 
-/// The verdict on one setting.
-#[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
-pub struct SettingFit {
-    /// Its number.
-    pub setting: usize,
-    /// `N=3 R=1 W=2`.
-    pub name: String,
-    /// The worst of its verdicts.
-    pub fit: Fit,
-    pub seeds: usize,
-    /// The bounds that it breaks, that are open, or that it meets only on average.
-    pub text: String,
-    /// One for each of [`Answer::bounds`].
-    pub bounds: Vec<BoundFit>,
+record! {
+    /// The verdict on one setting.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct SettingFit {
+        /// Its number.
+        pub setting: usize,
+        /// `N=3 R=1 W=2`.
+        pub name: String,
+        /// The worst of its verdicts.
+        pub fit: Fit,
+        pub seeds: usize,
+        /// The bounds that it breaks, that are open, or that it meets only on average.
+        pub text: String,
+        /// One for each of [`Answer::bounds`].
+        pub bounds: Vec<BoundFit>,
+    }
 }
 
 impl Answer {

@@ -13,6 +13,7 @@ use crate::campaign::fold::Row;
 use crate::campaign::play::{Checks, RunSummary};
 use crate::check::expectation::{BoundKind, Expectation, Over, Query, Subject};
 use crate::check::{Finding, Property};
+use crate::encoding::{keyed, record};
 use crate::measure::metrics::{MetricOp, Unit};
 use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
@@ -28,6 +29,8 @@ pub enum Fit {
     Fails,
 }
 
+keyed!(Fit, Fit::ALL, Fit::key);
+
 impl Fit {
     pub const ALL: [Fit; 3] = [Fit::Meets, Fit::Undecided, Fit::Fails];
 
@@ -41,38 +44,42 @@ impl Fit {
     }
 }
 
-/// A limit on a metric, or a property, that every setting is held to.
-#[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
-pub struct Bound {
-    /// `get.latency.p999 in down < 20 ms`.
-    pub text: String,
-    /// The number of the expectation that it comes from, from 0.
-    pub expectation: usize,
-    /// The metric's column; `None` for a property.
-    pub metric: Option<String>,
-    /// `None` for the whole run.
-    pub window: Option<String>,
-    /// In the metric's unit; `None` for a property.
-    pub limit: Option<f64>,
-    /// Whether smaller values meet it.
-    pub is_upper: bool,
+record! {
+    /// A limit on a metric, or a property, that every setting is held to.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct Bound {
+        /// `get.latency.p999 in down < 20 ms`.
+        pub text: String,
+        /// The number of the expectation that it comes from, from 0.
+        pub expectation: usize,
+        /// The metric's column; `None` for a property.
+        pub metric: Option<String>,
+        /// `None` for the whole run.
+        pub window: Option<String>,
+        /// In the metric's unit; `None` for a property.
+        pub limit: Option<f64>,
+        /// Whether smaller values meet it.
+        pub is_upper: bool,
+    }
 }
 
-/// The verdict on one bound in one setting.
-#[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
-pub struct BoundFit {
-    pub fit: Fit,
-    /// The pooled share, the geometric mean of a time, or else the mean; for a property, the share of runs that violate it.
-    pub value: Option<f64>,
-    /// The ends of its interval, which is wider than one of 95 % so that all verdicts together are that sure.
-    pub low: Option<f64>,
-    pub high: Option<f64>,
-    /// The runs whose own value breaks the bound.
-    pub violated_runs: usize,
-    /// Why there is no verdict, or how few runs it rests on.
-    pub note: String,
+record! {
+    /// The verdict on one bound in one setting.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct BoundFit {
+        pub fit: Fit,
+        /// The pooled share, the geometric mean of a time, or else the mean; for a property, the share of runs that violate it.
+        pub value: Option<f64> [Rounded],
+        /// The ends of its interval, which is wider than one of 95 % so that all verdicts together are that sure.
+        pub low: Option<f64> [Rounded],
+        pub high: Option<f64> [Rounded],
+        /// The runs whose own value breaks the bound.
+        pub violated_runs: usize,
+        /// Why there is no verdict, or how few runs it rests on.
+        pub note: String,
+    }
 }
 
 /// What one run says of a bound.

@@ -14,7 +14,7 @@ pub const ALL: &str = "all";
 /// The window before the first fault.
 pub const BEFORE: &str = "before";
 
-const WINDOWS: [&str; 2] = [ALL, BEFORE];
+pub(super) const WINDOWS: [&str; 2] = [ALL, BEFORE];
 const OPS: [MetricOp; 3] = [MetricOp::Get, MetricOp::Put, MetricOp::Update];
 /// In the order of preference.
 const STATS: [Stat; 3] = [Stat::P999, Stat::P99, Stat::P50];

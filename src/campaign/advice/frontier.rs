@@ -11,11 +11,12 @@ use super::axes::Contender;
 pub use super::dominance::dominators;
 use super::dominance::{Contest, Criterion, Lead, MARGIN};
 use super::estimate::{Events, RUNS_WITH_EVENTS_MIN, SEEDS_MIN};
-use super::evidence::{Evidence, Latencies, Questions, Sample, percentile};
+use super::evidence::{Evidence, Latencies, Questions, Sample, WINDOWS, percentile};
 use super::harms::HarmKind;
 use super::wording::{count, counted, list, share, significant};
 use crate::campaign::fold::{Aggregate, Numbers};
 use crate::campaign::play::Checks;
+use crate::encoding::{keyed, record};
 use crate::kernel::math::exp;
 use crate::kernel::sort;
 use crate::measure::Metric;
@@ -26,49 +27,58 @@ const DOMINATORS_MAX: usize = 10;
 
 const UNAVAILABILITY: &str = "unavailability";
 
-/// A setting that another one dominates.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct DominatedSetting {
-    /// Its number.
-    pub setting: u32,
-    /// The numbers of those that dominate it, at most ten.
-    pub by: Vec<u32>,
-    /// A sentence about it and one of those, which is on the frontier if any is.
-    pub text: String,
+record! {
+    /// A setting that another one dominates.
+    #[derive(Clone, PartialEq, Eq, Debug)]
+    pub struct DominatedSetting {
+        /// Its number.
+        pub setting: u32,
+        /// The numbers of those that dominate it, at most ten.
+        pub by: Vec<u32>,
+        /// A sentence about it and one of those, which is on the frontier if any is.
+        pub text: String,
+    }
 }
 
-/// A setting that stays on the frontier only because a faster one promises less or did more harm.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub struct TradeOff {
-    /// Its number.
-    pub setting: u32,
-    /// The number of the faster one.
-    pub by: u32,
-    /// The same as a sentence.
-    pub text: String,
+record! {
+    /// A setting that stays on the frontier only because a faster one promises less or did more harm.
+    #[derive(Clone, PartialEq, Eq, Debug)]
+    #[non_exhaustive]
+    pub struct TradeOff {
+        /// Its number.
+        pub setting: u32,
+        /// The number of the faster one.
+        pub by: u32,
+        /// The same as a sentence.
+        pub text: String,
+    }
 }
 
-/// The settings that no other dominates.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Frontier {
-    /// What they are compared by, as files call it.
-    pub of: Vec<String>,
-    /// Their numbers.
-    pub best: Vec<u32>,
-    /// The others.
-    pub dominated: Vec<DominatedSetting>,
-    /// Which are on the frontier: a sentence for each group of settings that are compared with one another.
-    pub statements: Vec<String>,
-    /// What to know about the comparison.
-    pub notes: Vec<String>,
-    /// The window in which latency is compared.
-    pub window: &'static str,
-    /// False if there are too few seeds or no latency, so that nothing could be compared.
-    pub conclusive: bool,
-    /// Why slower settings are on it.
-    pub trade_offs: Vec<TradeOff>,
+record! {
+    /// The settings that no other dominates.
+    #[derive(Clone, PartialEq, Eq, Debug, Default)]
+    pub struct Frontier {
+        /// What they are compared by, as files call it.
+        pub of: Vec<String>,
+        /// The window in which latency is compared.
+        pub window: &'static str,
+        /// Their numbers.
+        pub best: Vec<u32>,
+        /// The others.
+        pub dominated: Vec<DominatedSetting>,
+        /// False if there are too few seeds or no latency, so that nothing could be compared.
+        pub conclusive: bool [Later],
+        /// Why slower settings are on it.
+        pub trade_offs: Vec<TradeOff> [Later],
+        /// Which are on the frontier: a sentence for each group of settings that are compared with one another.
+        pub statements: Vec<String> [Later],
+        /// What to know about the comparison.
+        pub notes: Vec<String> [Later],
+    }
 }
+
+// The only borrowed text of files is the window of a frontier.
+keyed!(&'static str, WINDOWS, std::convert::identity::<&str>);
 
 /// Compares the settings of a finished sweep. `None` if no two of them compete.
 ///

@@ -6,6 +6,7 @@
 use super::estimate::{Events, RUNS_WITH_EVENTS_MIN, TAIL, pooled};
 use super::evidence::{Evidence, Sample};
 use super::wording::{count, counted, share};
+use crate::encoding::{keyed, record};
 use crate::measure::share::exact;
 
 /// What can go wrong for an operation.
@@ -19,6 +20,8 @@ pub enum HarmKind {
     /// Of all operations; those that never ended count too.
     FailedOperations,
 }
+
+keyed!(HarmKind, HarmKind::ALL, HarmKind::key);
 
 impl HarmKind {
     pub const ALL: [HarmKind; 3] = [HarmKind::LostWrites, HarmKind::StaleReads, HarmKind::FailedOperations];
@@ -42,25 +45,31 @@ impl HarmKind {
     }
 }
 
-/// One kind of harm in all runs of a setting.
-#[derive(Clone, Copy, PartialEq, Debug)]
-#[non_exhaustive]
-pub struct Harm {
-    pub setting: usize,
-    pub kind: HarmKind,
-    pub total: u64,
-    /// The operations that it could have happened to.
-    pub operations: u64,
-    /// The runs that had any.
-    pub runs_with: usize,
-    /// The runs that had such operations.
-    pub runs: usize,
-    /// `total` over `operations`.
-    pub fraction: f64,
-    /// The lower end of its 95 % interval.
-    pub low: f64,
-    /// The upper end. If `total` is 0 it bounds the share of runs with any, since one bad run may harm all its operations.
-    pub high: f64,
+record! {
+    /// One kind of harm in all runs of a setting.
+    #[derive(Clone, Copy, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct Harm {
+        pub setting: usize,
+        pub kind: HarmKind,
+        pub total: u64,
+        /// The operations that it could have happened to.
+        pub operations: u64,
+        /// The runs that had any.
+        pub runs_with: usize,
+        /// The runs that had such operations.
+        pub runs: usize,
+        /// `total` over `operations`.
+        pub fraction: f64 [Rounded],
+        /// The lower end of its 95 % interval.
+        pub low: f64 [Rounded],
+        /// The upper end. If `total` is 0 it bounds the share of runs with any, since one bad run may harm all its operations.
+        pub high: f64 [Rounded],
+    }
+    and {
+        /// The total and the runs that had any, in words.
+        text: String,
+    }
 }
 
 impl Harm {

@@ -5,23 +5,26 @@ use std::collections::BTreeMap;
 use super::answer::{Answer, Bound, BoundFit, Fit};
 use super::axes::{Contender, Role};
 use super::wording::list;
+use crate::encoding::record;
 use crate::kernel::sort;
 use crate::scenario::quantity::AxisUnit;
 use crate::scenario::spec::Axis;
 use crate::scenario::sweep::points_of;
 
-/// Where one bound breaks as the load grows, with all other axes fixed.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub struct LoadLimit {
-    /// The place of the bound in [`Answer::bounds`].
-    pub bound: usize,
-    /// The setting with the highest load that meets it, below `beyond`.
-    pub within: Option<usize>,
-    /// The setting with the lowest load that breaks it.
-    pub beyond: Option<usize>,
-    /// The same as a sentence.
-    pub text: String,
+record! {
+    /// Where one bound breaks as the load grows, with all other axes fixed.
+    #[derive(Clone, PartialEq, Eq, Debug)]
+    #[non_exhaustive]
+    pub struct LoadLimit {
+        /// The place of the bound in [`Answer::bounds`].
+        pub bound: usize,
+        /// The setting with the highest load that meets it, below `beyond`.
+        pub within: Option<usize>,
+        /// The setting with the lowest load that breaks it.
+        pub beyond: Option<usize>,
+        /// The same as a sentence.
+        pub text: String,
+    }
 }
 
 /// The place of a setting on the axis of load.

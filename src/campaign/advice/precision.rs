@@ -8,38 +8,45 @@
 use super::bounds::{Reading, Requirement};
 use super::estimate::{TAIL, geometric_mean};
 use super::evidence::{ALL, Latencies, Sample};
+use crate::encoding::record;
 use crate::measure::Metric;
 
-/// The precision that was asked for, and what each setting has reached.
-#[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
-pub struct Precision {
-    /// The greatest ratio of an interval's upper end to its estimate, minus 1.
-    pub target: f64,
-    pub settings: Vec<SettingPrecision>,
+record! {
+    /// The precision that was asked for, and what each setting has reached.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct Precision {
+        /// The greatest ratio of an interval's upper end to its estimate, minus 1.
+        pub target: f64,
+        pub settings: Vec<SettingPrecision>,
+    }
 }
 
-/// The headline latencies of one setting.
-#[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
-pub struct SettingPrecision {
-    pub setting: usize,
-    pub seeds: usize,
-    /// False if the budget ended first, or if there is no latency.
-    pub reached: bool,
-    pub latencies: Vec<LatencyEstimate>,
+record! {
+    /// The headline latencies of one setting.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct SettingPrecision {
+        pub setting: usize,
+        pub seeds: usize,
+        /// False if the budget ended first, or if there is no latency.
+        pub reached: bool,
+        pub latencies: Vec<LatencyEstimate>,
+    }
 }
 
-/// The geometric mean of a percentile over the runs, with its 95 % interval, in milliseconds.
-#[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
-pub struct LatencyEstimate {
-    /// The metric's column.
-    pub metric: String,
-    pub window: String,
-    pub value: f64,
-    pub low: f64,
-    pub high: f64,
+record! {
+    /// The geometric mean of a percentile over the runs, with its 95 % interval, in milliseconds.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct LatencyEstimate {
+        /// The metric's column.
+        pub metric: String,
+        pub window: String,
+        pub value: f64 [Rounded],
+        pub low: f64 [Rounded],
+        pub high: f64 [Rounded],
+    }
 }
 
 impl LatencyEstimate {

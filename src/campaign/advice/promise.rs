@@ -3,6 +3,7 @@
 //! Durability enters a comparison here, by configuration, since no affordable number of seeds would show it.
 
 use crate::cluster::config::RunConfig;
+use crate::encoding::keyed;
 use crate::protocol::config::{Profile, Quorum};
 use crate::protocol::level::{Copies, Scope};
 use crate::scenario::levels::quotas_meet;
@@ -17,6 +18,8 @@ pub enum Overlap {
     /// All.
     Always,
 }
+
+keyed!(Overlap, [Overlap::None, Overlap::WithinRegion, Overlap::Always], Overlap::key);
 
 impl Overlap {
     /// Of the operations with this profile. `per_region` is empty if regions have no copies of their own.

@@ -6,10 +6,11 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::campaign::fold::window_vocabulary;
 use crate::campaign::play::Checks;
 use crate::check::expectation::{Narrow, Query};
+use crate::encoding::Encoded;
 use crate::measure::Metric;
-use crate::results::provenance::{
-    FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, data_of, printable, sampling_json, sampling_of,
-};
+use crate::results::error::Cause;
+use crate::results::manifest::SamplingRule;
+use crate::results::provenance::{DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, printable};
 
 /// The released formats. A format also fixes how distributions are stored: the cells of the histograms, and the numbers
 /// of operations and outcomes.
@@ -103,39 +104,33 @@ impl Head {
             "columns": schema.columns,
             "window_columns": schema.window_columns,
         });
-        if let Some(sampling) = sampling_json(*sampling) {
-            json["sampling"] = sampling;
+        if let Some(sampling) = SamplingRule::of(*sampling, None) {
+            json["sampling"] = sampling.encode();
         }
         json
     }
 
     /// # Errors
     /// The line begins no journal, or one in a format that this program does not know.
-    pub fn parse(json: &Json) -> Result<Head, String> {
-        let no_journal = || "is not the journal of a sweep".to_string();
-        let header = header(json).ok_or_else(no_journal)?;
+    pub fn parse(json: &Json) -> Result<Head, Cause> {
+        let header = header(json).ok_or(Cause::NoJournal)?;
         let program = printable(&header.program);
-        let (schema, mark) = match json["journal"].as_u64().ok_or_else(no_journal)? {
+        let (schema, mark) = match json["journal"].as_u64().ok_or(Cause::NoJournal)? {
             // A checksum shows that the number is damaged.
             1 if json.get("xxh3").is_none() => (Schema::unnamed(Format::One, "", ""), FIRST_RELEASE),
             5 => {
                 let columns = include_str!("released/5-columns.txt");
                 let schema = Schema::unnamed(Format::Five, columns, include_str!("released/5-window-columns.txt"));
                 if json["metrics"] != schema.hash() {
-                    return Err(format!(
-                        "has metrics that match no release of {program}; merge it with the build that wrote it"
-                    ));
+                    return Err(Cause::UnknownMetrics { program });
                 }
                 (schema, SECOND_RELEASE)
             }
-            6 => (named(json).ok_or_else(no_journal)?, json["build"].as_str().ok_or_else(no_journal)?),
-            other => {
-                return Err(format!(
-                    "is a journal of format {other}, which this program cannot read; use {program} or later"
-                ));
-            }
+            6 => (named(json).ok_or(Cause::NoJournal)?, json["build"].as_str().ok_or(Cause::NoJournal)?),
+            format => return Err(Cause::LaterJournal { program, format }),
         };
-        let (data, sampling) = (data_of(&json["data"]), sampling_of(&json["sampling"]));
+        let data = DataHashes::decode(&json["data"]).ok();
+        let sampling = SamplingRule::sampling(SamplingRule::decode(&json["sampling"]).ok().as_ref());
         let provenance = Provenance { header, mark: mark.into(), data, partial: None, sampling };
         Ok(Head { provenance, schema })
     }

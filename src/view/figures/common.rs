@@ -2,8 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value as Json;
-
 use super::settings::{Setting, Settings};
 use crate::measure::number::plain;
 use crate::plot::figure::{Axis, Form, Mark, Point, Scale, Series};
@@ -39,24 +37,10 @@ pub fn shortened(text: &str) -> String {
     }
 }
 
-/// Text of a JSON text or number.
-pub fn as_text(json: &Json) -> String {
-    json.as_str().map_or_else(|| if json.is_null() { String::new() } else { json.to_string() }, String::from)
-}
-
-/// The items of a JSON list.
-pub fn list(json: &Json) -> impl Iterator<Item = &Json> {
-    json.as_array().into_iter().flatten()
-}
-
 /// The line below the title of a run's figure.
 pub fn about_run(run: &RunFiles, points: &str) -> String {
-    let setting = run.summary["setting"].as_object();
-    let values = setting.into_iter().flatten().map(|(axis, value)| format!(", {axis}={}", as_text(value)));
-    let values: String = values.collect();
-    format!("{}{values}, seed {}. {points}", as_text(&run.summary["scenario"]), as_text(&run.summary["seed"]))
-        .trim_end()
-        .to_string()
+    let values: String = run.values.setting.0.iter().map(|(axis, value)| format!(", {axis}={value}")).collect();
+    format!("{}{values}, seed {}. {points}", run.values.scenario, run.values.seed).trim_end().to_string()
 }
 
 /// A cell that is a number one can draw.

@@ -1,8 +1,6 @@
 //! The throughput–latency curve of a sweep over load, with its bounds.
 
-use super::common::{
-    Estimate, MOST_LINES, OPERATIONS, as_text, axis, distinct, list, metric_axis, metric_label, not_drawn,
-};
+use super::common::{Estimate, MOST_LINES, OPERATIONS, axis, distinct, metric_axis, metric_label, not_drawn};
 use super::common::{series, tail_latency, window_words, with_interval};
 use super::metric::scale_of;
 use super::settings::{Setting, Settings};
@@ -42,9 +40,9 @@ impl Lines<'_> {
 
 /// The numeric axis of load with the most values. Results before format 4 do not mark it; there an axis of rates is one.
 fn load_axis(settings: &Settings) -> Option<NumericAxis> {
-    let numeric = list(&settings.files.summary["axes"]).filter_map(|described| {
-        let axis = NumericAxis::of(settings, &as_text(&described["name"]))?;
-        let is_load = described["load"] == true || axis.unit == AxisUnit::PerSecond && described["unit"].is_null();
+    let numeric = settings.files.values.axes.iter().filter_map(|described| {
+        let axis = NumericAxis::of(settings, &described.name)?;
+        let is_load = described.load || axis.unit == AxisUnit::PerSecond && described.unit.is_none();
         (is_load && settings.axes.contains(&axis.name)).then_some(axis)
     });
     numeric.max_by_key(|axis| settings.values(&axis.name).len())

@@ -12,11 +12,11 @@ const SHARES: [(&str, &str); 3] = [
 
 /// A bar a node, and the share each would have if all had the same.
 pub fn load(run: &RunFiles) -> Option<Figure> {
-    let nodes = run.summary["nodes"].as_object()?;
-    let names: Vec<String> = nodes.keys().cloned().collect();
+    let nodes = &run.values.nodes;
+    let names: Vec<String> = nodes.names().map(String::from).collect();
     let mut panels = Vec::new();
     for (metric, label) in SHARES {
-        let share = |at: usize| nodes[&names[at]][metric].as_f64().filter(|share| share.is_finite());
+        let share = |at: usize| nodes.0[at].1.get(metric)?.number();
         let points: Vec<Point> =
             (0..names.len()).filter_map(|at| Some(Point { x: at as f64, y: share(at)?, ..Point::default() })).collect();
         if points.iter().all(|point| point.y == 0.0) {

@@ -1,7 +1,5 @@
 //! Any metric of a sweep against an axis or another metric.
 
-use serde_json::Value as Json;
-
 use super::common::{self, Estimate, MOST_PANELS, MOST_SERIES, axis, distinct, listed, lower};
 use super::common::{metric_axis, metric_label, not_drawn, series, value_label, with_interval};
 use super::harms::{kind_of, pooled, zero_note};
@@ -88,7 +86,7 @@ impl Horizontal {
                 let at = names.iter().position(|name| name == setting.value(axis))?;
                 Some((at as f64, None))
             }
-            Horizontal::Positions(axis) => Some((number(setting.value(axis))? * setting.nodes? as f64, None)),
+            Horizontal::Positions(axis) => Some((number(setting.value(axis))? * setting.nodes as f64, None)),
         }
     }
 
@@ -290,7 +288,7 @@ pub fn balance(settings: &Settings) -> Option<Figure> {
     const AXIS: &str = "per_node";
     let sweep = settings.files;
     let is_there = settings.axes.iter().any(|axis| axis == AXIS) && sweep.settings.has(BALANCE);
-    let is_numeric = |setting: &Setting| number(setting.value(AXIS)).is_some() && setting.nodes.is_some();
+    let is_numeric = |setting: &Setting| number(setting.value(AXIS)).is_some();
     if !is_there || !settings.list.iter().all(is_numeric) {
         return None;
     }
@@ -304,8 +302,7 @@ pub fn balance(settings: &Settings) -> Option<Figure> {
 pub fn of_expectations(settings: &Settings, others: &[Drawing]) -> Vec<Figure> {
     let sweep = settings.files;
     let metrics = metrics(sweep);
-    let expectations = sweep.summary["expect"].as_array().map_or(&[][..], Vec::as_slice);
-    let words = expectations.iter().filter_map(|one| Json::as_str(&one["text"])?.split_whitespace().next());
+    let words = sweep.values.expect.iter().filter_map(|one| one.text.split_whitespace().next());
     let is_shown = |metric: &str| {
         let is_drawn = |name: &str| others.iter().any(|figure| figure.caption().name.starts_with(name));
         (is_drawn("trade-off") && (metric.starts_with("stale.") || metric.contains("latency.p999")))

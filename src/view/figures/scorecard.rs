@@ -1,6 +1,6 @@
 //! Which setting to take, and why: a row for each setting, a column for each criterion.
 
-use super::common::{as_text, distinct, listed};
+use super::common::{distinct, listed};
 use super::criteria::{self, Criterion, Source};
 use super::harms::zero_note;
 use super::settings::{Setting, Settings};
@@ -25,8 +25,7 @@ pub fn scorecard(settings: &Settings) -> Option<Scorecard> {
         None => format!("Latency, staleness and availability by {}", settings.of_what()),
     };
     let keys = "Each key has N replicas; a read waits for R of them, a write for W.";
-    let about =
-        format!("{} {}", as_text(&settings.files.summary["about"]), if settings.are_quorums { keys } else { "" });
+    let about = format!("{} {}", settings.files.values.about, if settings.are_quorums { keys } else { "" });
     Some(Scorecard {
         name: "scorecard".into(),
         title,

@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value as Json;
-
-use super::common::{MOST_NAMES, MOST_SERIES, as_text, axis, distinct, list, shortened, value_label};
+use super::common::{MOST_NAMES, MOST_SERIES, axis, distinct, shortened, value_label};
 use crate::campaign::advice::answer::{Answer, SettingFit};
 use crate::campaign::advice::axes::CANDIDATES;
 use crate::campaign::advice::frontier::Frontier;
@@ -14,6 +12,7 @@ use crate::measure::share::percent;
 use crate::plot::apart;
 use crate::plot::figure::{Axis, Form, Point, Scale};
 use crate::results::reader::{Row, SweepFiles, Table};
+use crate::results::summaries::SettingOfSweep;
 
 /// The axes that are N, R and W.
 const QUORUM_AXES: [&str; 3] = ["n", "r", "w"];
@@ -24,8 +23,8 @@ pub struct Setting<'a> {
     /// Name and value on each axis.
     values: Vec<(String, &'a str)>,
     /// N, R and W as the scenario spells them, which need not be numbers.
-    quorum: Option<[String; 3]>,
-    pub nodes: Option<u64>,
+    quorum: [String; 3],
+    pub nodes: usize,
     /// Its row of `summary.csv`.
     pub summary: Row<'a>,
     pub windows: Vec<Row<'a>>,
@@ -78,8 +77,8 @@ pub struct Settings<'a> {
     pub are_quorums: bool,
     /// The fewest and the most seeds of a setting.
     pub seeds: (u64, u64),
-    pub answer: Option<Answer>,
-    pub frontier: Option<Frontier>,
+    pub answer: Option<&'a Answer>,
+    pub frontier: Option<&'a Frontier>,
 }
 
 /// The rows of a table by setting. Searching the table for each setting would take quadratic time.
@@ -89,42 +88,29 @@ fn by_setting(table: &Table) -> BTreeMap<&str, Vec<Row<'_>>> {
     rows
 }
 
-/// Names of the axes: as the summary says; else the columns between the setting's number and its seeds.
-fn axis_names(sweep: &SweepFiles) -> Vec<String> {
-    match sweep.summary["axes"].as_array() {
-        Some(axes) => axes.iter().map(|axis| as_text(&axis["name"])).collect(),
-        None => sweep.settings.header().iter().skip(1).take_while(|name| *name != "seeds").cloned().collect(),
-    }
-}
-
 /// N, R and W: the label on an axis of that name, else what took effect.
-fn quorum(row: &Row<'_>, about: &Json) -> Option<[String; 3]> {
+fn quorum(row: &Row<'_>, about: &SettingOfSweep) -> [String; 3] {
     if let [n, r, w] = row.text(CANDIDATES).split('/').collect::<Vec<_>>()[..] {
-        return Some([n, r, w].map(String::from));
+        return [n, r, w].map(String::from);
     }
-    let part = |name: &str| match (row.text(name), &about[name]) {
-        ("", Json::Null | Json::Object(_) | Json::Array(_)) => None,
-        ("", value) => Some(as_text(value)),
-        (label, _) => Some(label.to_string()),
-    };
-    Some([part("n")?, part("r")?, part("w")?])
+    [("n", about.n), ("r", about.r), ("w", about.w)].map(|(name, count)| match row.text(name) {
+        "" => count.to_string(),
+        label => label.to_string(),
+    })
 }
 
 impl<'a> Settings<'a> {
     pub fn of(files: &'a SweepFiles) -> Settings<'a> {
-        let all_axes = axis_names(files);
-        let described = list(&files.summary["settings"]).map(|one| (as_text(&one["setting"]), one));
-        let described: BTreeMap<String, &Json> = described.collect();
+        let all_axes: Vec<String> = files.values.axes.iter().map(|axis| axis.name.clone()).collect();
         let mut tables = [&files.windows, &files.latency, &files.staleness].map(by_setting);
-        let setting = |(at, summary): (usize, Row<'a>)| {
+        let setting = |(about, summary): (&SettingOfSweep, Row<'a>)| {
             let number = summary.text("setting");
-            let about = described.get(number).copied().unwrap_or(&Json::Null);
             let [windows, latency, staleness] = tables.each_mut().map(|table| table.remove(number).unwrap_or_default());
             Setting {
-                number: number.parse().unwrap_or(at),
+                number: about.setting,
                 values: all_axes.iter().map(|axis| (axis.clone(), summary.text(axis))).collect(),
                 quorum: quorum(&summary, about),
-                nodes: about["nodes"].as_u64(),
+                nodes: about.nodes,
                 summary,
                 windows,
                 latency,
@@ -136,15 +122,14 @@ impl<'a> Settings<'a> {
                 dominated_by: None,
             }
         };
-        let list: Vec<Setting> = files.settings.rows().enumerate().map(setting).collect();
+        let list: Vec<Setting> = files.values.settings.iter().zip(files.settings.rows()).map(setting).collect();
         let varies = |axis: &&String| list.iter().any(|setting| setting.value(axis) != list[0].value(axis));
         let axes: Vec<String> = all_axes.iter().filter(varies).cloned().collect();
         let is_of_quorums = |axis: &String| QUORUM_AXES.contains(&axis.as_str()) || axis == CANDIDATES;
-        let are_quorums =
-            !axes.is_empty() && axes.iter().all(is_of_quorums) && list.iter().all(|setting| setting.quorum.is_some());
+        let are_quorums = !axes.is_empty() && axes.iter().all(is_of_quorums);
         let seeds = || list.iter().filter_map(|setting| setting.summary.number("seeds")).map(|seeds| seeds as u64);
         let seeds = (seeds().min().unwrap_or(0), seeds().max().unwrap_or(0));
-        let (answer, frontier) = (files.answer(), files.frontier());
+        let (answer, frontier) = (files.values.answer.as_ref(), files.values.frontier.as_ref());
         let mut settings = Settings { files, list, all_axes, axes, are_quorums, seeds, answer, frontier };
         settings.add_advice();
         settings
@@ -155,7 +140,7 @@ impl<'a> Settings<'a> {
         let mut settings: BTreeMap<usize, &mut Setting> = self.list.iter_mut().map(|one| (one.number, one)).collect();
         let mut change =
             |number: usize, change: &dyn Fn(&mut Setting)| settings.get_mut(&number).map(|one| change(one));
-        for harm in self.files.harms() {
+        for &harm in &self.files.values.harms {
             change(harm.setting, &|setting| setting.harms.push(harm));
         }
         for (rank, fit) in self.answer.iter().flat_map(|answer| &answer.settings).enumerate() {
@@ -199,9 +184,9 @@ impl<'a> Settings<'a> {
 
     /// N, R and W of a setting, or its values on the axes that vary.
     pub fn parts(&self, setting: &Setting) -> Vec<String> {
-        match &setting.quorum {
-            Some(quorum) if self.are_quorums => quorum.iter().map(|part| shortened(part)).collect(),
-            _ => self.axes.iter().map(|axis| shortened(setting.value(axis))).collect(),
+        match self.are_quorums {
+            true => setting.quorum.iter().map(|part| shortened(part)).collect(),
+            false => self.axes.iter().map(|axis| shortened(setting.value(axis))).collect(),
         }
     }
 
@@ -245,13 +230,13 @@ impl<'a> Settings<'a> {
             1 => "one setting".to_string(),
             count => format!("{} settings", apart(&count.to_string())),
         };
-        let scenario = as_text(&self.files.summary["scenario"]);
+        let scenario = &self.files.values.scenario;
         format!("{scenario}: {settings}, {}. {points}", self.seeds_text()).trim_end().to_string()
     }
 
     /// `seed 1`, `seeds 1–5` or how many.
     fn seeds_text(&self) -> String {
-        let seeds: Vec<u64> = list(&self.files.manifest["seeds"]).filter_map(Json::as_u64).collect();
+        let seeds = &self.files.values.seeds;
         match (self.seeds, &seeds[..]) {
             ((least, most), _) if least < most => format!("{least} to {most} seeds each"),
             (_, []) => "no seed".into(),

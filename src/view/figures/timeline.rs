@@ -5,6 +5,7 @@ use crate::measure::number::plain;
 use crate::plot::apart;
 use crate::plot::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale, Shade};
 use crate::results::reader::{Row, RunFiles};
+use crate::results::summaries::FaultOutcome;
 
 /// A panel: its axis, and the columns with the names of their lines.
 type Strip = (Axis, &'static [(&'static str, &'static str)]);
@@ -24,7 +25,7 @@ fn strips() -> Vec<Strip> {
 
 /// Latency, success, staleness, hints and divergence by bucket of time.
 pub fn timeline(run: &RunFiles) -> Option<Figure> {
-    let mut end = run.summary["virtual_ms"].as_f64().filter(|end| end.is_finite()).map(|ms| ms / 1e3);
+    let mut end = Some(run.values.virtual_ms).filter(|end| end.is_finite()).map(|ms| ms / 1e3);
     let mut rows: Vec<Row> = run.timeline.rows().collect();
     let mut panels = Vec::new();
     let mut notes = Vec::new();
@@ -97,12 +98,11 @@ fn before_idle_end(rows: &[Row<'_>]) -> Option<usize> {
 }
 
 fn shades(run: &RunFiles, end: Option<f64>) -> Vec<Shade> {
-    let faults = run.summary["faults"].as_array().map_or(&[][..], Vec::as_slice);
-    let one = |fault: &serde_json::Value| {
-        let from = fault["from_ms"].as_f64()? / 1e3;
-        let to = fault["to_ms"].as_f64().map(|ms| ms / 1e3).or(end).unwrap_or(from);
+    let one = |fault: &FaultOutcome| {
+        let from = fault.from_ms / 1e3;
+        let to = fault.to_ms.map(|ms| ms / 1e3).or(end).unwrap_or(from);
         let to = end.map_or(to, |end| to.min(end));
-        (from <= to).then(|| Shade { from, to, label: fault["step"].as_str().unwrap_or("fault").to_string() })
+        (from <= to).then(|| Shade { from, to, label: fault.step.clone() })
     };
-    faults.iter().filter_map(one).collect()
+    run.values.faults.iter().filter_map(one).collect()
 }

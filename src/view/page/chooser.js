@@ -10,7 +10,7 @@ const latencyName = (kind) => LATENCIES[kind] || `operations during “${kind.sl
 /** Metrics that are pooled over the runs: a median would hide what a few of them had. */
 const POOLED = { "lost.fraction": "lost_writes", "stale.fraction": "stale_reads" };
 const HARMS = { lost_writes: "Lost acknowledged writes", stale_reads: "Stale reads", failed_operations: "Failed operations" };
-const GUARANTEED = "guaranteed by overlapping quorums unless a disk is lost";
+const GUARANTEED = "guaranteed by this configuration under the faults of this scenario";
 
 /** Looks up the rows of a setting. */
 function bySetting(rows) {
@@ -75,16 +75,11 @@ class Sweep {
     return this.harmsOf(setting).find((harm) => harm.kind === kind);
   }
 
-  /** Whether overlapping strict quorums rule out stale reads. */
-  isRegular(setting) {
-    return [setting.n, setting.r, setting.w].every(isNumber) && guarantee(setting).kind === "regular";
-  }
-
   /** The total of a harm, and in how many runs it came. */
   total(setting, kind) {
     const harm = this.harm(setting, kind);
     if (!harm) return { value: null };
-    const isGuaranteed = kind === "stale_reads" && harm.total === 0 && this.isRegular(setting);
+    const isGuaranteed = kind === "stale_reads" && harm.total === 0 && standing(setting, "regular")?.guaranteed;
     return { value: harm.total, note: isGuaranteed ? GUARANTEED : harm.text.replace(/^\S+ /, "") };
   }
 
@@ -100,7 +95,7 @@ class Sweep {
 
   fresh(setting, after) {
     const row = this.stalenessOf(setting).find((one) => Number(one.after_ms) === after);
-    // An interval says how little the runs prove, which does not matter where the quorums prove it.
+    // An interval says how little the runs prove, which does not matter where the configuration guarantees it.
     if (row && toNumber(row.fresh) === 1 && this.total(setting, "stale_reads").note === GUARANTEED) return { value: 1, note: GUARANTEED };
     return row ? { value: toNumber(row.fresh), ...(row.independent && { low: toNumber(row.low), high: toNumber(row.high) }), note: `${plain(toNumber(row.reads))} reads` } : { value: null };
   }
@@ -130,27 +125,29 @@ class Sweep {
 /** N, R or W of a setting, by the name of its level if it has one. */
 const written = (setting, name) => String(setting.levels?.[name] ?? setting[name]);
 
-/** What R + W against N means, in plain words. Levels say whose answers count, so their counts alone do not decide it. */
-function guarantee({ n, r, w, quorum, levels }) {
-  const isLocal = levels?.overlap === "within_region";
+/** Whether a setting guarantees a property, as its results record it. */
+const standing = (setting, property) => setting.guarantees.find((one) => one.property === property);
+
+/** What a setting guarantees, in plain words, after what R + W against N means. */
+function guarantee(setting) {
+  const { n, r, w, quorum, levels } = setting;
+  const [regular, kept] = ["regular", "no_lost_acknowledged_writes"].map((property) => standing(setting, property));
   const meets = levels ? levels.overlap !== "none" : r + w > n;
   const isSloppy = quorum === "sloppy";
   const sum = levels ? `Reads at ${levels.r} and writes at ${levels.w}, N = ${n}` : `R + W = ${r + w} ${meets ? ">" : "≤"} N = ${n}`;
-  const overlap = !meets
-    ? "Read and write quorums need not overlap, so a read can miss an acknowledged write. Consistency is eventual; the table below shows how often reads are stale."
-    : isSloppy
-      ? "Read and write quorums overlap while all replicas are reachable. The quorum is sloppy, however: stand-ins (fallback nodes) answer for unreachable replicas, and a read can then miss an acknowledged write."
-      : isLocal
-        ? "Read and write quorums overlap within a region: a read returns the writes that were acknowledged in its own region, unless a replica loses its disk. It can miss a write of another region."
-        : "Read and write quorums always overlap, so reads are regular: a read that starts after a write was acknowledged returns that write or a newer one, unless a replica loses its disk. A read concurrent with a write may return either value.";
-  const lost = levels?.w === "any" ? "A write may be acknowledged with only a hint, before any replica has it."
-    : w === 1 ? "A write is acknowledged with one copy: it is lost if that node loses its disk before replicating it."
-    : `A write is acknowledged with ${w} copies: it survives the loss of any ${w - 1 === 1 ? "one of them" : `${w - 1} of them`}.`;
+  const overlap = !meets ? "Read and write quorums need not overlap."
+    : isSloppy ? "Read and write quorums overlap while all replicas are reachable."
+    : levels?.overlap === "within_region" ? "Read and write quorums overlap within a region." : "Read and write quorums always overlap.";
+  const reads = !regular ? "These results do not record what the setting guarantees."
+    : regular.guaranteed ? "Under the faults of this scenario, reads are regular: a read that starts after a write was acknowledged returns that write or a newer one."
+    : `Nothing guarantees that a read returns an acknowledged write, because ${regular.because}; the table below shows how often reads were stale.`;
+  const copies = levels?.w === "any" ? "A write may be acknowledged with only a hint, before any replica has it." : `A write is acknowledged with ${w === 1 ? "one copy" : `${w} copies`}.`;
+  const lost = !kept ? "" : kept.guaranteed ? "No fault of this scenario can lose it." : `Nothing guarantees that it is kept, because ${kept.because}.`;
   const down = isSloppy
     ? "If stand-ins count towards the quorum, reads and writes stay available as long as enough nodes are reachable."
     : levels?.w === "any" ? `A read needs at least ${r} of a key's ${n} replicas up.`
       : `A read needs ${levels ? "at least " : ""}${r} of a key's ${n} replicas up, a write ${w}.`;
-  return { sum, kind: meets ? (isSloppy || isLocal ? "weakened" : "regular") : "eventual", words: [overlap, down, lost] };
+  return { sum, kind: regular?.guaranteed ? "regular" : meets ? "weakened" : "eventual", words: [overlap, reads, down, copies, lost] };
 }
 
 /** What is chosen by: N, R and W where they tell settings apart, and the axes that say something else. */

@@ -7,6 +7,7 @@ mod data;
 use super::html::{Page, filled};
 use crate::plot::figure::Figure;
 use crate::plot::{Drawing, escaped, marks};
+use crate::results::error::StoredError;
 use crate::results::provenance::program;
 use crate::results::reader::Results;
 
@@ -29,11 +30,11 @@ pub fn page(results: &Results, figures: &[Figure]) -> Result<String, String> {
 /// # Errors
 /// As [`page`].
 pub fn page_beside(results: &Results, figures: &[Figure], playback: Option<&str>) -> Result<String, String> {
-    page_of(results, &figures.iter().cloned().map(Drawing::Chart).collect::<Vec<_>>(), playback)
+    Ok(page_of(results, &figures.iter().cloned().map(Drawing::Chart).collect::<Vec<_>>(), playback)?)
 }
 
 /// The same with figures of any kind.
-pub(crate) fn page_of(results: &Results, figures: &[Drawing], playback: Option<&str>) -> Result<String, String> {
+pub(crate) fn page_of(results: &Results, figures: &[Drawing], playback: Option<&str>) -> Result<String, StoredError> {
     let mut data = data::of(results)?;
     data["build"] = results.build().to_string().into();
     data["made_by"] = program().into();

@@ -1,0 +1,488 @@
+//! Typed values as the JSON of result files: one declaration gives a type, its encoding, its decoding and its schema.
+//!
+//! Scenarios have a reader of their own, since people write them. These files are written by a program, perhaps a later
+//! one, so fields that are unknown are skipped, and the first field that does not fit ends the reading.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+pub(crate) use serde_json::Value as Json;
+use serde_json::{Map, Number, json};
+
+/// A value of a result file.
+pub(crate) trait Encoded: Sized {
+    /// Whether `null` is one of its values, so that an `Option` of it is `None` only where the field is missing.
+    const HAS_NULL: bool = false;
+
+    fn encode(&self) -> Json;
+
+    fn decode(json: &Json) -> Result<Self, Mismatch>;
+
+    fn schema() -> Json;
+
+    /// The value of a field that may be missing.
+    fn empty() -> Option<Self> {
+        None
+    }
+
+    fn is_empty(&self) -> bool {
+        false
+    }
+}
+
+/// A value that is not what its place in a file must hold.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Mismatch {
+    /// The fields and list positions that lead to it, the innermost first.
+    path: Vec<String>,
+    wanted: &'static str,
+}
+
+impl Mismatch {
+    pub fn of(wanted: &'static str) -> Mismatch {
+        Mismatch { path: Vec::new(), wanted }
+    }
+
+    fn within(mut self, name: &dyn fmt::Display) -> Mismatch {
+        self.path.push(name.to_string());
+        self
+    }
+}
+
+impl fmt::Display for Mismatch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let path: Vec<&str> = self.path.iter().rev().map(String::as_str).collect();
+        match path[..] {
+            [] => write!(f, "it must be {}", self.wanted),
+            _ => write!(f, "`{}` must be {}", path.join(".").replace(char::is_control, " "), self.wanted),
+        }
+    }
+}
+
+/// How a field departs from being always there.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Rule {
+    /// It is left out when it is empty.
+    Sparse,
+    /// Earlier formats lack it, and it is empty there.
+    Later,
+    /// It is written with six significant digits. Six decimals would leave nothing of the share of a rare harm.
+    Rounded,
+}
+
+/// Declares a struct that result files hold. Fields are written in this order, each by the [`Rule`]s in its brackets.
+/// Those after `and` are written from the methods of their names, and never read.
+macro_rules! record {
+    (
+        $(#[$meta:meta])*
+        $vis:vis struct $name:ident {
+            $( $(#[doc = $doc:literal])* $field_vis:vis $field:ident: $type:ty $([$($rule:ident),+])?, )+
+        }
+        $( and { $( $(#[doc = $derived_doc:literal])* $derived:ident: $derived_type:ty, )+ } )?
+    ) => {
+        $(#[$meta])*
+        $vis struct $name { $( $(#[doc = $doc])* $field_vis $field: $type, )+ }
+
+        const _: () = {
+            use $crate::encoding::*;
+
+            impl Encoded for $name {
+                fn encode(&self) -> Json {
+                    let mut object = Object::default();
+                    $( object.put(stringify!($field), &[$($(Rule::$rule),+)?], &self.$field); )+
+                    $($( object.put(stringify!($derived), &[], &self.$derived()); )+)?
+                    object.into()
+                }
+
+                fn decode(json: &Json) -> Result<$name, Mismatch> {
+                    json.as_object().ok_or(Mismatch::of("an object"))?;
+                    Ok($name { $( $field: field(json, stringify!($field), &[$($(Rule::$rule),+)?])?, )+ })
+                }
+
+                fn schema() -> Json {
+                    object_schema(&[
+                        $( FieldSchema {
+                            name: stringify!($field),
+                            doc: concat!($($doc),*),
+                            rules: &[$($(Rule::$rule),+)?],
+                            schema: <$type>::schema,
+                        }, )+
+                        $($( FieldSchema {
+                            name: stringify!($derived),
+                            doc: concat!($($derived_doc),*),
+                            rules: &[],
+                            schema: <$derived_type>::schema,
+                        }, )+)?
+                    ])
+                }
+            }
+        };
+    };
+}
+pub(crate) use record;
+
+/// Encodes a type that has few values as their words.
+macro_rules! keyed {
+    ($type:ty, $all:expr, $key:expr) => {
+        const _: () = {
+            use $crate::encoding::*;
+
+            impl Encoded for $type {
+                fn encode(&self) -> Json {
+                    $key(*self).into()
+                }
+
+                fn decode(json: &Json) -> Result<$type, Mismatch> {
+                    $all.iter().copied().find(|one| *json == $key(*one)).ok_or(Mismatch::of("one of its known words"))
+                }
+
+                fn schema() -> Json {
+                    words_schema($all.iter().map(Encoded::encode).collect())
+                }
+            }
+        };
+    };
+}
+pub(crate) use keyed;
+
+/// An object while it is written.
+#[derive(Default)]
+pub(crate) struct Object(Map<String, Json>);
+
+impl Object {
+    pub fn put(&mut self, name: &str, rules: &[Rule], value: &impl Encoded) {
+        if !(rules.contains(&Rule::Sparse) && value.is_empty()) {
+            self.insert(name, rules, value.encode());
+        }
+    }
+
+    fn insert(&mut self, name: &str, rules: &[Rule], json: Json) {
+        let rounded = json.as_f64().filter(|_| rules.contains(&Rule::Rounded)).map(|value| rounded(value).encode());
+        self.0.insert(name.into(), rounded.unwrap_or(json));
+    }
+}
+
+impl From<Object> for Json {
+    fn from(object: Object) -> Json {
+        Json::Object(object.0)
+    }
+}
+
+/// An estimate as files have it.
+pub(crate) fn rounded(value: f64) -> f64 {
+    format!("{value:.5e}").parse().unwrap_or(value)
+}
+
+fn may_be_missing(rules: &[Rule]) -> bool {
+    rules.contains(&Rule::Sparse) || rules.contains(&Rule::Later)
+}
+
+pub(crate) fn field<T: Encoded>(object: &Json, name: &str, rules: &[Rule]) -> Result<T, Mismatch> {
+    let value = match object.get(name) {
+        Some(json) => T::decode(json),
+        None => T::empty().filter(|_| may_be_missing(rules)).ok_or(Mismatch::of("there")),
+    };
+    value.map_err(|mismatch| mismatch.within(&name))
+}
+
+pub(crate) struct FieldSchema {
+    pub name: &'static str,
+    pub doc: &'static str,
+    pub rules: &'static [Rule],
+    pub schema: fn() -> Json,
+}
+
+pub(crate) fn object_schema(fields: &[FieldSchema]) -> Json {
+    let (mut properties, mut required) = (Map::new(), Vec::new());
+    for field in fields {
+        let mut schema = (field.schema)();
+        if !field.doc.is_empty() {
+            schema["description"] = field.doc.trim().replace("[`", "`").replace("`]", "`").into();
+        }
+        properties.insert(field.name.into(), schema);
+        if !may_be_missing(field.rules) {
+            required.push(field.name);
+        }
+    }
+    json!({ "type": "object", "properties": properties, "required": required })
+}
+
+pub(crate) fn words_schema(words: Vec<Json>) -> Json {
+    json!({ "enum": words })
+}
+
+macro_rules! whole_numbers {
+    ($($type:ty),+) => {$(
+        impl Encoded for $type {
+            fn encode(&self) -> Json {
+                (*self).into()
+            }
+
+            fn decode(json: &Json) -> Result<$type, Mismatch> {
+                json.as_u64().and_then(|whole| whole.try_into().ok()).ok_or(Mismatch::of("a whole number"))
+            }
+
+            fn schema() -> Json {
+                json!({ "type": "integer", "minimum": 0 })
+            }
+        }
+    )+};
+}
+whole_numbers!(u8, u32, u64, usize);
+
+/// JSON has no infinity, so what is never reached is `null`.
+impl Encoded for f64 {
+    fn encode(&self) -> Json {
+        Number::from_f64(*self).map_or(Json::Null, Json::Number)
+    }
+
+    fn decode(json: &Json) -> Result<f64, Mismatch> {
+        json.as_f64().or(json.is_null().then_some(f64::INFINITY)).ok_or(Mismatch::of("a number"))
+    }
+
+    fn schema() -> Json {
+        json!({ "type": ["number", "null"] })
+    }
+}
+
+impl Encoded for bool {
+    fn encode(&self) -> Json {
+        (*self).into()
+    }
+
+    fn decode(json: &Json) -> Result<bool, Mismatch> {
+        json.as_bool().ok_or(Mismatch::of("true or false"))
+    }
+
+    fn schema() -> Json {
+        json!({ "type": "boolean" })
+    }
+
+    fn empty() -> Option<bool> {
+        Some(false)
+    }
+
+    fn is_empty(&self) -> bool {
+        !self
+    }
+}
+
+impl Encoded for String {
+    fn encode(&self) -> Json {
+        self.as_str().into()
+    }
+
+    fn decode(json: &Json) -> Result<String, Mismatch> {
+        json.as_str().map(String::from).ok_or(Mismatch::of("a text"))
+    }
+
+    fn schema() -> Json {
+        json!({ "type": "string" })
+    }
+
+    fn empty() -> Option<String> {
+        Some(String::new())
+    }
+
+    fn is_empty(&self) -> bool {
+        self.as_str().is_empty()
+    }
+}
+
+impl<T: Encoded> Encoded for Option<T> {
+    const HAS_NULL: bool = true;
+
+    fn encode(&self) -> Json {
+        self.as_ref().map_or(Json::Null, T::encode)
+    }
+
+    fn decode(json: &Json) -> Result<Option<T>, Mismatch> {
+        if json.is_null() && !T::HAS_NULL { Ok(None) } else { T::decode(json).map(Some) }
+    }
+
+    fn schema() -> Json {
+        json!({ "anyOf": [T::schema(), { "type": "null" }] })
+    }
+
+    fn empty() -> Option<Option<T>> {
+        Some(None)
+    }
+
+    fn is_empty(&self) -> bool {
+        self.is_none()
+    }
+}
+
+impl<T: Encoded> Encoded for Vec<T> {
+    fn encode(&self) -> Json {
+        let mut items = Vec::with_capacity(self.len());
+        for item in self {
+            items.push(item.encode());
+        }
+        Json::Array(items)
+    }
+
+    fn decode(json: &Json) -> Result<Vec<T>, Mismatch> {
+        let mut items = Vec::new();
+        for item in json.as_array().ok_or(Mismatch::of("a list"))? {
+            items.push(T::decode(item).map_err(|mismatch| mismatch.within(&items.len()))?);
+        }
+        Ok(items)
+    }
+
+    fn schema() -> Json {
+        json!({ "type": "array", "items": T::schema() })
+    }
+
+    fn empty() -> Option<Vec<T>> {
+        Some(Vec::new())
+    }
+
+    fn is_empty(&self) -> bool {
+        self.as_slice().is_empty()
+    }
+}
+
+impl<T: Encoded> Encoded for (T, T) {
+    fn encode(&self) -> Json {
+        json!([self.0.encode(), self.1.encode()])
+    }
+
+    fn decode(json: &Json) -> Result<(T, T), Mismatch> {
+        <[T; 2]>::try_from(Vec::decode(json)?).map(Into::into).map_err(|_| Mismatch::of("a list of two"))
+    }
+
+    fn schema() -> Json {
+        json!({ "type": "array", "items": T::schema(), "minItems": 2, "maxItems": 2 })
+    }
+}
+
+/// Values by name, in the order of their file.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Named<T>(pub Vec<(String, T)>);
+
+impl<T> Named<T> {
+    /// The value of a name.
+    pub fn get(&self, name: &str) -> Option<&T> {
+        self.0.iter().find(|(known, _)| known == name).map(|(_, value)| value)
+    }
+
+    /// All names, in order.
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().map(|(name, _)| name.as_str())
+    }
+}
+
+impl<T> Default for Named<T> {
+    fn default() -> Named<T> {
+        Named(Vec::new())
+    }
+}
+
+impl<T> FromIterator<(String, T)> for Named<T> {
+    fn from_iter<I: IntoIterator<Item = (String, T)>>(values: I) -> Named<T> {
+        Named(values.into_iter().collect())
+    }
+}
+
+impl<T: Encoded> Encoded for Named<T> {
+    fn encode(&self) -> Json {
+        let mut object = Object::default();
+        for (name, value) in &self.0 {
+            object.insert(name, &[], value.encode());
+        }
+        object.into()
+    }
+
+    fn decode(json: &Json) -> Result<Named<T>, Mismatch> {
+        let mut values = Vec::new();
+        for (name, value) in json.as_object().ok_or(Mismatch::of("an object"))? {
+            values.push((name.clone(), T::decode(value).map_err(|mismatch| mismatch.within(name))?));
+        }
+        Ok(Named(values))
+    }
+
+    fn schema() -> Json {
+        json!({ "type": "object", "additionalProperties": T::schema() })
+    }
+
+    fn empty() -> Option<Named<T>> {
+        Some(Named::default())
+    }
+
+    fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
+impl Encoded for BTreeMap<String, String> {
+    fn encode(&self) -> Json {
+        json!(self)
+    }
+
+    fn decode(json: &Json) -> Result<Self, Mismatch> {
+        Ok(Named::decode(json)?.0.into_iter().collect())
+    }
+
+    fn schema() -> Json {
+        Named::<String>::schema()
+    }
+
+    fn empty() -> Option<Self> {
+        Some(BTreeMap::new())
+    }
+
+    fn is_empty(&self) -> bool {
+        BTreeMap::is_empty(self)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    record! {
+        #[derive(PartialEq, Debug)]
+        struct Part {
+            /// What it is called.
+            name: String,
+            share: f64 [Rounded],
+            notes: Vec<String> [Sparse],
+            since: Option<u32> [Later],
+            data: Option<Option<u32>> [Sparse],
+        }
+        and {
+            length: usize,
+        }
+    }
+
+    impl Part {
+        fn length(&self) -> usize {
+            self.name.len()
+        }
+    }
+
+    #[test]
+    fn one_declaration_writes_reads_and_describes_a_value() {
+        let part = Part { name: "disk".into(), share: 2e-9 / 3.0, notes: Vec::new(), since: None, data: Some(None) };
+        let text = r#"{"name":"disk","share":6.66667e-10,"since":null,"data":null,"length":4}"#;
+        assert_eq!(part.encode().to_string(), text);
+        assert_eq!(Part::decode(&part.encode()), Ok(Part { share: 6.66667e-10, ..part }));
+        let earlier = Part::decode(&json!({ "name": "", "share": null, "unknown": 1 })).expect("it has what it needs");
+        assert_eq!((earlier.share, earlier.since, earlier.data), (f64::INFINITY, None, None));
+        let schema = Part::schema();
+        assert_eq!(schema["required"], json!(["name", "share", "length"]));
+        assert_eq!(schema["properties"]["name"], json!({ "type": "string", "description": "What it is called." }));
+    }
+
+    #[test]
+    fn a_value_that_does_not_fit_is_named_by_its_path() {
+        let said = |json: Json| Named::<Vec<Part>>::decode(&json).expect_err("it does not fit").to_string();
+        assert_eq!(said(json!({ "a": [{ "name": "" }] })), "`a.0.share` must be there");
+        assert_eq!(
+            said(json!({ "a": [{ "name": "", "share": 1, "notes": ["", 2] }] })),
+            "`a.0.notes.1` must be a text"
+        );
+        assert_eq!(said(json!([])), "it must be an object");
+    }
+}

@@ -1,0 +1,190 @@
+//! Why stored results, shards or journals cannot be used.
+
+use std::fmt;
+use std::path::{Path, PathBuf};
+
+use super::manifest::FORMAT;
+use super::provenance::Build;
+use super::run_dir::MANIFEST;
+use crate::encoding::Mismatch;
+
+/// What is wrong with a stored file or directory.
+#[derive(Debug)]
+pub(crate) struct StoredError {
+    pub path: PathBuf,
+    /// From 1.
+    pub line: Option<u64>,
+    pub cause: Box<Cause>,
+}
+
+/// The kinds of [`StoredError`].
+#[derive(Debug)]
+pub(crate) enum Cause {
+    System(std::io::Error),
+    Json(serde_json::Error),
+    Csv(csv::Error),
+    Mismatch(Mismatch),
+    NoNumber {
+        column: String,
+        cell: String,
+    },
+    NoColumn(&'static str),
+    Missing,
+    NoFileName,
+    /// Its hash is not the one that the manifest has.
+    Edited,
+    /// The manifest's hash of itself does not match.
+    Unsealed,
+    Overwritten,
+    LaterResults {
+        build: Build,
+        format: u64,
+    },
+    NoResults,
+    IsShard,
+    NoJournal,
+    LaterJournal {
+        program: String,
+        format: u64,
+    },
+    UnknownMetrics {
+        program: String,
+    },
+    DamagedLine,
+    DamagedAt {
+        byte: u64,
+    },
+    ChangedMeanwhile,
+    DuplicateRun,
+    /// It is not of the wanted runs, for this reason.
+    OtherRuns(String),
+    NoShard,
+    NotAShard,
+    IncompleteShard,
+    NoFinishedRun,
+    InvalidSeeds {
+        from: u64,
+        to: u64,
+    },
+    MissingRuns {
+        missing: usize,
+        all: usize,
+    },
+    OtherBuild {
+        own: Build,
+        first: PathBuf,
+        of_first: Build,
+    },
+    OtherDivision {
+        own: u32,
+        first: u32,
+    },
+    SameShard {
+        as_at: PathBuf,
+    },
+    /// These shards, of so many, are in no directory.
+    MissingShards {
+        numbers: Vec<u32>,
+        of: u32,
+    },
+    NoDirectory,
+}
+
+impl Cause {
+    pub fn at(self, path: impl AsRef<Path>) -> StoredError {
+        StoredError { path: path.as_ref().into(), line: None, cause: Box::new(self) }
+    }
+
+    pub fn at_line(self, path: impl AsRef<Path>, line: u64) -> StoredError {
+        StoredError { line: Some(line), ..self.at(path) }
+    }
+}
+
+/// For `map_err`: what the operating system says of a file.
+pub(crate) fn system(path: &Path) -> impl Fn(std::io::Error) -> StoredError {
+    move |error| Cause::System(error).at(path)
+}
+
+impl fmt::Display for StoredError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.line {
+            _ if self.path.as_os_str().is_empty() => write!(f, "{}", self.cause),
+            Some(line) => write!(f, "{}:{line}: {}", self.path.display(), self.cause),
+            None => write!(f, "{}: {}", self.path.display(), self.cause),
+        }
+    }
+}
+
+impl std::error::Error for StoredError {}
+
+/// Rows that lie in a journal are read like any file.
+impl From<StoredError> for std::io::Error {
+    fn from(error: StoredError) -> std::io::Error {
+        std::io::Error::other(error)
+    }
+}
+
+/// Released functions return the message.
+impl From<StoredError> for String {
+    fn from(error: StoredError) -> String {
+        error.to_string()
+    }
+}
+
+impl fmt::Display for Cause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        const AGAIN: &str = "run the scenario again";
+        match self {
+            Cause::System(error) => error.fmt(f),
+            Cause::Json(error) => error.fmt(f),
+            Cause::Csv(error) => error.fmt(f),
+            Cause::Mismatch(mismatch) => write!(f, "{mismatch}; {AGAIN}"),
+            Cause::NoNumber { column, cell } => write!(f, "{column} is not a number (got {cell:?})"),
+            Cause::NoColumn(column) => write!(f, "there is no column `{column}`; {AGAIN}"),
+            Cause::Missing => f.write_str("is missing"),
+            Cause::NoFileName => f.write_str("is not a file name"),
+            Cause::Edited => write!(f, "was damaged or edited: its hash does not match {MANIFEST} – {AGAIN}"),
+            Cause::Unsealed => write!(f, "was damaged or edited: its own hash does not match – {AGAIN}"),
+            Cause::Overwritten => f.write_str("has been overwritten with other results"),
+            Cause::LaterResults { build, format } => {
+                write!(f, "results of {build} in format {format}; this program reads formats 1 to {FORMAT}")
+            }
+            Cause::NoResults => f.write_str("holds no results of a run or a sweep"),
+            Cause::IsShard => f.write_str("is a shard of a sweep; `merge` joins it with the others"),
+            Cause::NoJournal => f.write_str("is not the journal of a sweep"),
+            Cause::LaterJournal { program, format } => {
+                write!(f, "is a journal of format {format}, which this program cannot read; use {program} or later")
+            }
+            Cause::UnknownMetrics { program } => {
+                write!(f, "has metrics that match no release of {program}; merge it with the build that wrote it")
+            }
+            Cause::DamagedLine => f.write_str("the line is damaged"),
+            Cause::DamagedAt { byte } => write!(f, "the line at byte {byte} is damaged"),
+            Cause::ChangedMeanwhile => f.write_str("was changed while it was read"),
+            Cause::DuplicateRun => f.write_str("the run is a duplicate"),
+            Cause::OtherRuns(why) => f.write_str(why),
+            Cause::NoShard => f.write_str("holds no shard of a sweep"),
+            Cause::NotAShard => f.write_str("is not a shard"),
+            Cause::IncompleteShard => f.write_str(
+                "the shard is not complete; sweep --resume continues it, merge --partial takes its finished runs",
+            ),
+            Cause::NoFinishedRun => f.write_str("holds no finished run"),
+            Cause::InvalidSeeds { from, to } => write!(f, "has the seeds {from}..{to}, which is not a valid range"),
+            Cause::MissingRuns { missing, all } => write!(f, "{missing} of {all} runs are missing"),
+            Cause::OtherBuild { own, first, of_first } => write!(
+                f,
+                "it was written by {own}, and {} by {of_first}; runs of different builds cannot be joined",
+                first.display()
+            ),
+            Cause::OtherDivision { own, first } => {
+                write!(f, "it is one of {own} shards, but the first is one of {first}")
+            }
+            Cause::SameShard { as_at } => write!(f, "the same shard as {}", as_at.display()),
+            Cause::MissingShards { numbers, of } => {
+                let shards: Vec<String> = numbers.iter().map(|number| format!("{number}/{of}")).collect();
+                write!(f, "shards are missing: {}", shards.join(", "))
+            }
+            Cause::NoDirectory => f.write_str("no directory was given"),
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! Where the files of results are: in memory or in a directory.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+
+use serde_json::Value as Json;
+
+use super::error::{Cause, StoredError, system};
+use crate::encoding::Encoded;
+
+/// The files of a run or a sweep.
+pub(crate) enum Store {
+    Memory(BTreeMap<String, Vec<u8>>),
+    Directory(PathBuf),
+}
+
+impl Store {
+    pub fn path(&self) -> Option<&Path> {
+        match self {
+            Store::Memory(_) => None,
+            Store::Directory(path) => Some(path),
+        }
+    }
+
+    /// How messages name a file.
+    pub fn place(&self, name: &str) -> PathBuf {
+        self.path().unwrap_or(Path::new("")).join(name)
+    }
+
+    pub fn reader(&self, name: &str) -> Result<Box<dyn Read + '_>, StoredError> {
+        let place = self.place(name);
+        // The names come from a manifest, which anybody may have written.
+        if name.contains(['/', '\\']) {
+            return Err(Cause::NoFileName.at(place));
+        }
+        Ok(match self {
+            Store::Memory(files) => Box::new(&files.get(name).ok_or_else(|| Cause::Missing.at(place))?[..]),
+            Store::Directory(_) => Box::new(File::open(&place).map_err(system(&place))?),
+        })
+    }
+
+    pub fn bytes(&self, name: &str) -> Result<Vec<u8>, StoredError> {
+        let mut bytes = Vec::new();
+        self.reader(name)?.read_to_end(&mut bytes).map_err(system(&self.place(name)))?;
+        Ok(bytes)
+    }
+
+    pub fn text(&self, name: &str) -> Result<String, StoredError> {
+        io::read_to_string(self.reader(name)?).map_err(system(&self.place(name)))
+    }
+
+    pub fn json(&self, name: &str) -> Result<Json, StoredError> {
+        serde_json::from_slice(&self.bytes(name)?).map_err(|error| Cause::Json(error).at(self.place(name)))
+    }
+
+    /// The value that the JSON of this file encodes.
+    pub fn decoded<T: Encoded>(&self, name: &str, json: &Json) -> Result<T, StoredError> {
+        T::decode(json).map_err(|mismatch| Cause::Mismatch(mismatch).at(self.place(name)))
+    }
+
+    pub fn value<T: Encoded>(&self, name: &str) -> Result<T, StoredError> {
+        self.decoded(name, &self.json(name)?)
+    }
+}

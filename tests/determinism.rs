@@ -7,6 +7,8 @@
 use std::path::Path;
 use std::process::Command;
 
+use dynamo_sim::campaign::fold::{Record, Row};
+use dynamo_sim::campaign::{Checks, play};
 use dynamo_sim::cluster;
 use dynamo_sim::cluster::config::RunConfig;
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
@@ -118,6 +120,19 @@ fn golden_digests_have_not_moved() {
     });
     let now: String = lines.collect();
     assert_golden("tests/golden/digests.txt", &now, "UPDATE_GOLDEN=1 cargo test determinism::");
+}
+
+/// A corrected metric moves no digest, and the mark of the build must follow it all the same.
+#[test]
+fn the_metrics_of_the_golden_runs_have_not_moved() {
+    let lines = RUNS.iter().map(|(file, setting, seed, changes)| {
+        let config = config(file, *setting, *seed, changes);
+        let Row { columns, windows, .. } = Record::of(&config, &play(&config, 0, &Checks::default(), true)).row;
+        let values = columns.iter().chain(windows.iter().flat_map(|(_, values)| values));
+        let text: String = values.map(|(metric, value)| format!("{metric} {:?}\n", value.number())).collect();
+        format!("{:016x}  {file} setting {setting} seed {seed}\n", xxhash_rust::xxh3::xxh3_64(text.as_bytes()))
+    });
+    assert_golden("tests/golden/metrics.txt", &lines.collect::<String>(), "UPDATE_GOLDEN=1 cargo test determinism::");
 }
 
 /// Runs the program and returns its exit status; results go to `out`.

@@ -28,9 +28,10 @@ fn defaults_are_pinned_and_written_out_give_the_same_run() {
         let folder = folder(&[("s.json", &scenario.to_string())]);
         let written = crate::common::text(&folder.run("validate s.json --expand").stdout);
         assert!(!written.contains("\"store\""));
-        let digest = open(&scenario).run().unwrap().digest();
+        let run = open(&scenario).run().unwrap();
+        let (digest, metrics) = (run.digest(), xxhash_rust::xxh3::xxh3_64(&run.csv().unwrap()));
         assert_eq!(Scenario::from_text(&written).unwrap().run().unwrap().digest(), digest);
-        pinned += &format!("{} {digest:032x}\n{written}", store.encode());
+        pinned += &format!("{} {digest:032x}, metrics {metrics:016x}\n{written}", store.encode());
     }
     assert_golden(
         "tests/golden/stores.txt",

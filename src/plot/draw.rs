@@ -427,18 +427,17 @@ fn stretches(points: &[Point]) -> Vec<std::ops::Range<usize>> {
     found
 }
 
-/// The intervals of a line as a band.
+/// The intervals of a line as a band. It has a gap where a point has none, since a band of no width would claim certainty.
 fn band(points: &[Point], at: &[At], place: &Place, ink: Ink, canvas: &mut dyn Canvas) {
-    if points.len() < 2 || points.iter().all(|point| point.y_interval.is_none()) {
-        return;
-    }
-    let end = |point: &Point, high: bool| {
-        let (low_end, high_end) = point.y_interval.unwrap_or((point.y, point.y));
-        place.y.place(if high { high_end } else { low_end })
+    let ends = |(point, at): (&Point, &At)| {
+        let (low, high) = point.y_interval.filter(|(_, high)| high.is_finite())?;
+        Some([low, high].map(|end| (at.0, place.y.place(end))))
     };
-    let over = points.iter().zip(at).map(|(point, at)| (at.0, end(point, true)));
-    let under = points.iter().zip(at).rev().map(|(point, at)| (at.0, end(point, false)));
-    canvas.area(&over.chain(under).collect::<Vec<_>>(), ink.clear(0.16));
+    let ends: Vec<Option<[At; 2]>> = points.iter().zip(at).map(ends).collect();
+    for stretch in ends.split(Option::is_none).filter(|stretch| stretch.len() > 1) {
+        let edge = |side: usize| stretch.iter().flatten().map(move |ends| ends[side]);
+        canvas.area(&edge(1).chain(edge(0).rev()).collect::<Vec<_>>(), ink.clear(0.16));
+    }
 }
 
 /// A text beside what it names.

@@ -23,7 +23,7 @@ fn frontier(results: &Results) -> Frontier {
 
 /// The terminal's text without styles and line breaks.
 fn screen(sweep: &Sweep) -> String {
-    let text = sweep.text(100).expect("it can be read");
+    let text = sweep.details(100).expect("it can be read");
     let mut pieces = text.split('\u{1b}');
     let first = pieces.next().unwrap_or_default().to_string();
     one_line(&pieces.filter_map(|piece| piece.split_once('m')).fold(first, |all, (_, rest)| all + rest))
@@ -46,7 +46,7 @@ fn writes_that_a_minority_of_runs_lost_are_shown_and_count() {
     let sweep = sweep.expect("it is valid");
     assert_eq!(sweep.settings()[0].metric("lost.writes"), Some(0.0), "the median hides them");
     let (one, three) = (harm(&sweep, 0, HarmKind::LostWrites), harm(&sweep, 1, HarmKind::LostWrites));
-    assert_eq!(one.text(), "25,687 in 42 of 100 runs");
+    assert_eq!(one.text(), "25,687 lost writes in 42 of 100 runs");
     assert!((one.low - 0.064).abs() < 1e-3 && (one.high - 0.112).abs() < 1e-3, "{one:?}");
     assert_eq!(three.text(), "0 in 100 runs; up to 3.62% of runs may have some");
     assert_eq!(frontier(&sweep).best, [0, 1]);
@@ -62,7 +62,7 @@ fn rare_stale_reads_keep_overlapping_quorums_on_the_frontier() {
     let stale = harm(&sweep, 0, HarmKind::StaleReads);
     assert!(stale.total > 0 && stale.is_rough() && stale.fraction < 1e-4, "{stale:?}");
     assert_eq!(frontier(&sweep).dominated, []);
-    assert_shows(&sweep, &["~ rough: few runs had any"]);
+    assert_shows(&sweep, &["~ rough: it rests on fewer than 10 runs"]);
 }
 
 #[test]
@@ -97,7 +97,10 @@ fn latency_is_compared_in_a_window_that_has_operations() {
     let sweep = swept(&field("frontier-no-latency"));
     let found = frontier(&sweep);
     assert_eq!((found.window, &found.of[0][..], &found.best[..]), ("all", "get.latency.p99_ms", &[0][..]));
-    assert_shows(&sweep, &["N=4 R=3 W=3 is dominated by N=4 R=2 W=3: its get P99 is", "compared over the whole run"]);
+    assert_shows(
+        &sweep,
+        &["N=4 R=3 W=3 is dominated by N=4 R=2 W=3: in a typical run its get P99 is", "compared over the whole run"],
+    );
 }
 
 #[test]
@@ -136,7 +139,11 @@ fn a_load_is_no_choice_to_dominate() {
     let answer = sweep.answer().expect("there is a bound");
     assert_eq!(
         (sweep.frontier(), &answer.statement[..], answer.best.len()),
-        (None, "get.latency.p50 < 4 ms is met up to 1000/s; undecided at 4500/s", 0)
+        (
+            None,
+            "get.latency.p50 < 4 ms is met up to 1000/s; undecided at 4500/s; up to 52.2% of runs may be worse than any seen",
+            0
+        )
     );
     let both = swept(&scenario.axis("nodes", "cluster.nodes", [6, 12]).expect("it is a field"));
     let found = frontier(&both);
@@ -175,7 +182,10 @@ fn a_sweep_with_bounds_begins_with_the_cheapest_setting_that_meets_them() {
         screen(&sweep)
             .starts_with("slo 3 settings, 20 seeds each, 60 runs N=3 R=1 W=2 is the cheapest setting that meets all 3")
     );
-    assert_shows(&sweep, &["meets it on average; violated in 3 of 20 runs", "is above 0.1%", "is above 20 ms"]);
+    assert_shows(
+        &sweep,
+        &["met by all runs together, but violated in 3 of 20 runs", "is above 0.1%", "is above 20 ms"],
+    );
     assert_shows(&sweep, &["✗ get.latency.p999 in down below 20ms: violated in 1 of 3 settings"]);
     assert!(frontier(&sweep).best.contains(&1));
 }
@@ -210,13 +220,13 @@ fn released_sweeps_get_their_advice_when_they_are_opened() {
 }
 
 #[test]
-#[ignore = "simulates 600 runs of 16,000 operations"]
-fn choose_finds_the_answer_to_the_objectives_in_under_half_the_runs() {
+#[ignore = "simulates 200 runs of 16,000 operations"]
+fn choose_finds_the_answer_to_the_objectives_in_a_fifth_of_the_runs() {
     let choice = field("slo").budget(80).choose().expect("it is valid");
     assert_eq!(choice.status(), Status::Passed);
-    assert_eq!(names(&choice, Fit::Meets), ["N=3 R=1 W=2", "N=4 R=2 W=1", "N=4 R=1 W=3", "N=4 R=2 W=2", "N=4 R=2 W=3"]);
+    assert_eq!(names(&choice, Fit::Meets), ["N=3 R=1 W=2"]);
     assert_eq!(choice.answer().and_then(|answer| Some(answer.choice()?.name.clone())).as_deref(), Some("N=3 R=1 W=2"));
-    assert!(choice.digests().len() < 22 * 80 / 2, "{} runs", choice.digests().len());
+    assert!(choice.digests().len() < 22 * 80 / 5, "{} runs", choice.digests().len());
 }
 
 #[test]

@@ -77,14 +77,15 @@ fn writes_that_a_minority_of_runs_lost_are_drawn() {
 #[test]
 fn latency_is_drawn_from_a_window_that_has_operations() {
     let swept = Swept::of(&field("frontier-no-latency"));
-    let medians = swept.folder.table("out/summary.csv");
-    let medians: Vec<f64> = medians.iter().map(|row| row["get.latency.p99_ms"].parse().expect("a number")).collect();
+    let pooled = swept.folder.table("out/summary.csv");
+    let pooled: Vec<f64> =
+        pooled.iter().map(|row| row["pooled.get.latency.p999_ms"].parse().expect("a number")).collect();
     let figure = swept.chart("trade-off-get");
     let dots = figure.panels[0].series.iter().filter(|series| series.mark == Mark::Dots);
-    assert_eq!(dots.flat_map(|series| &series.points).map(|point| point.x).collect::<Vec<_>>(), medians);
+    assert_eq!(dots.flat_map(|series| &series.points).map(|point| point.x).collect::<Vec<_>>(), pooled);
     assert_eq!(figure.notes[0], "Latency is measured in the whole run.");
     let card = swept.card("scorecard");
-    assert_eq!(card.columns[0].details, ["P99 in the whole run"]);
+    assert_eq!(card.columns[0].details, ["P99.9 in the whole run"]);
     assert!(card.notes.iter().any(|note| note.contains("after 6 runs, up to 45.9% of runs")), "{:?}", card.notes);
 }
 
@@ -143,7 +144,9 @@ fn small_quorum_example() -> Json {
 fn the_scorecard_marks_the_answer_and_why_each_other_setting_is_out() {
     let swept = Swept::of(&small_quorum_example());
     let card = swept.card("scorecard");
-    assert_eq!(card.title, "N=3 R=2 W=2 is the cheapest setting that meets all 3 bounds", "{}", swept.screen);
+    let title =
+        "N=3 R=2 W=2 is the cheapest setting that meets all 3 bounds; up to 52.2% of runs may be worse than any seen";
+    assert_eq!(card.title, title, "{}", swept.screen);
     let titles: Vec<&str> = card.columns.iter().map(|column| column.title.as_str()).collect();
     assert_eq!(titles, ["Read latency", "Write latency", "Stale reads", "Failed operations"]);
     let rows: Vec<_> = card.rows.iter().map(|row| (row.labels.concat(), row.is_highlighted, &row.remark[..])).collect();

@@ -46,14 +46,15 @@ impl Host for Impatient {
 }
 
 #[test]
-fn choose_tries_the_usual_quorums_and_adds_seeds_only_where_a_verdict_is_open() {
+fn choose_tries_the_usual_quorums_and_adds_seeds_only_to_what_may_be_the_answer() {
     let place = quick();
-    let says = "N=2 R=1 W=2 is the cheapest setting that meets both bounds; as cheap: N=2 R=2 W=1";
-    place.exits(FRESH, 0, &[says, "get.latency.p50 < 9 ms; stale.reads = 0", "results in results/quick/choose"]);
+    let says = "N=2 R=1 W=2 is the cheapest setting that meets both bounds; as cheap but not confirmed: N=2 R=2 W=1";
+    place.exits(FRESH, 0, &[says, "get.latency.p50 < 9 ms", "stale.reads = 0", "results in results/quick/choose"]);
     let results = opened(&place, "results/quick/choose");
     let answer = results.answer().expect("it was chosen");
     let seeds = |fit| answer.with(fit).map(|setting| setting.seeds).collect::<Vec<_>>();
-    assert_eq!((answer.settings.len(), seeds(Fit::Meets)), (10, vec![12; 6]), "a zero holds only at the budget");
+    assert_eq!((answer.settings.len(), seeds(Fit::Meets)), (10, vec![12]), "a bound is met only at the budget");
+    assert!(seeds(Fit::Undecided).len() >= 5 && seeds(Fit::Undecided).iter().all(|seeds| *seeds == 5));
     assert_eq!(seeds(Fit::Fails).iter().min(), Some(&5));
     assert_eq!(results.digests().len(), answer.settings.iter().map(|setting| setting.seeds).sum::<usize>());
     place.ok("plot results/quick/choose --format svg");
@@ -75,11 +76,13 @@ fn choose_tries_the_usual_quorums_and_adds_seeds_only_where_a_verdict_is_open() 
 fn the_status_of_choose_says_whether_some_setting_meets_the_bounds() {
     let place = quick();
     place.exits("choose quick.json -o own", 1, &["No setting meets the bound", "5 seeds each", "get.count"]);
+    // No 600 gets can show that under one in a thousand is slow.
     place.exits(
-        "choose quick.json --require get.latency.p999<1s -o few",
+        "choose quick.json --require get.latency.p999<1s --budget 6 -o few",
         3,
-        &["5 seeds each", "too few samples: a run needs 10,000"],
+        &["too close to", "more seeds may decide"],
     );
+    place.exits("choose quick.json --require recovery.time<1s -o none", 3, &["5 seeds each", "recovery.time: no data"]);
     place.exits(
         "choose quick.json --require regular --budget 5 -o regular",
         0,
@@ -102,7 +105,7 @@ fn a_choice_has_the_same_bytes_with_any_jobs_interruptions_and_workers() {
 
     let plan = scenario.plan_choice().expect("it is valid");
     let stopped = Destination::new(place.join("stopped")).existing(Existing::ResumeIfInterrupted);
-    for runs in [20, 45] {
+    for runs in [20, 35] {
         let ended = plan.clone().host(Arc::new(Impatient(runs.into()))).sweep_into(stopped.clone());
         assert!(
             matches!(&ended, Err(Error::Interrupted(text)) if text.contains("`choose` with the same")),
@@ -130,7 +133,7 @@ fn a_precision_adds_seeds_in_tens_until_it_is_reached_or_the_budget_ends() {
     place.exits(&format!("{sweep} --precision 2% -j 1 -o two"), 0, &["known to within 2%", "±"]);
     let precision = opened(&place, "two").precision().expect("it was asked for");
     for setting in &precision.settings {
-        assert!(setting.reached && setting.seeds > 10 && setting.seeds % 10 == 0, "{setting:?}");
+        assert!(setting.reached && setting.seeds > 40 && setting.seeds % 10 == 0, "{setting:?}");
         assert!(setting.latencies.len() == 2 && setting.latencies.iter().all(|one| one.high <= 1.020_01 * one.value));
     }
     let most = precision.settings.iter().map(|setting| setting.seeds).max().expect("there are settings");
@@ -161,7 +164,7 @@ fn a_finished_sweep_takes_more_seeds_without_running_the_old_ones_again() {
         place.refused(&format!("{sweep} {other} -o out"), 4, "--force");
     }
     assert!(!place.exits(&format!("{sweep} --seeds 1..10 -o whole --force"), 0, &[]).contains("taken from"));
-    place.exits(&format!("{sweep} --precision 50% -o out"), 0, &["18 runs were taken", "10 seeds each"]);
+    place.exits(&format!("{sweep} --precision 50% -o out"), 0, &["18 runs were taken", "40 seeds each"]);
     place.write("whole/journal.jsonl", place.read("whole/journal.jsonl").replacen("\"seed\":2", "\"seed\":3", 1));
     place.refused(&format!("{sweep} --seeds 1..11 -o whole"), 4, "--force");
 }
@@ -190,7 +193,7 @@ fn a_dry_run_gives_the_least_and_the_most_runs() {
     );
     let plan: serde_json::Value =
         place.ok("sweep quick.json --precision 2% --dry-run --format json").parse().expect("it is JSON");
-    assert_eq!([&plan["runs_least"], &plan["runs"]], [10, 200]);
+    assert_eq!([&plan["runs_least"], &plan["runs"]], [40, 200]);
     assert_eq!(entries(place.path()).len(), 1, "the scenario is alone");
 }
 

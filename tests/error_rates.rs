@@ -1,24 +1,24 @@
-//! How often the advice of a sweep is wrong. Sweeps are drawn from a pool of real runs, whose own average is the truth, or
+//! How often the advice of a sweep is wrong. Sweeps are drawn from a pool of real runs, whose operations together are the truth, or
 //! from a distribution.
 //!
 //! The short test runs with every `cargo test`. The long one writes the page `results/reference/error-rates.md`;
 //! `scripts/reference.sh error-rates` runs it.
 
 use dynamo_sim::campaign::Campaign;
-use dynamo_sim::campaign::advice::answer::{Fit, Trial};
 use dynamo_sim::campaign::advice::axes::Contender;
 use dynamo_sim::campaign::advice::bounds::{Reading, Requirement};
-use dynamo_sim::campaign::advice::estimate::{TAIL, geometric_mean};
+use dynamo_sim::campaign::advice::estimate::{Events, TAIL};
 use dynamo_sim::campaign::advice::evidence::{Evidence, Sample};
-use dynamo_sim::campaign::advice::frontier::dominators;
-use dynamo_sim::campaign::advice::precision::SettingPrecision;
+use dynamo_sim::campaign::advice::latency::{Estimator, Latency};
 use dynamo_sim::campaign::advice::sampling::Sampling;
-use dynamo_sim::campaign::fold::Aggregate;
-use dynamo_sim::check::expectation::{BoundKind, Query};
-use dynamo_sim::kernel::math::{exp, normal_quantile};
+use dynamo_sim::campaign::advice::trial::Trial;
+use dynamo_sim::campaign::fold::{Aggregate, Distributions};
+use dynamo_sim::campaign::frontier::dominators;
+use dynamo_sim::check::expectation::{BoundKind, Narrow, Query};
+use dynamo_sim::kernel::math::{exp, normal_quantile, sqrt};
 use dynamo_sim::kernel::rng::{Purpose, Stream};
 use dynamo_sim::measure::Metric;
-use dynamo_sim::{Frontier, Harm, HarmKind};
+use dynamo_sim::{Fit, Frontier, Harm, HarmKind};
 use rayon::prelude::*;
 
 use crate::common::{Set, assert_golden, load_file};
@@ -69,7 +69,8 @@ impl Study {
             draws.shuffle(&mut places);
             places[..seeds].sort_unstable();
             let own = |runs: &Vec<Sample>| places[..seeds].iter().map(|place| runs[*place].clone()).collect();
-            let evidence = Evidence { settings: pool.evidence.settings.iter().map(own).collect() };
+            let evidence =
+                Evidence { settings: pool.evidence.settings.iter().map(own).collect(), ..Evidence::default() };
             let frontier = Frontier::of(&pool.contenders, &evidence).filter(|frontier| frontier.conclusive);
             frontier.expect("they are compared").dominated.iter().any(|one| settings.contains(&one.setting))
         });
@@ -86,20 +87,23 @@ impl Study {
         for (settings, most) in [1, 22].into_iter().zip(most) {
             let trial = Trial::new(std::slice::from_ref(bound), settings, Sampling::Choice.looks(80));
             self.measure(format!("a false \"meets\" among {settings}: {what}"), most, |draws| {
-                (0..settings).any(|_| trial.judge(&samples(80, || run(draws))).0 == [Fit::Meets])
+                (0..settings).any(|_| meets(&trial, || run(draws)))
             });
         }
     }
 
-    /// The interval at which `--precision 2%` stops misses the truth.
-    fn precision(&mut self, what: &str, truth: f64, run: impl Fn(&mut Stream) -> Reading + Sync) {
-        let (bound, target) = ([below("get.latency.p999", truth)], 0.02);
-        self.measure(format!("the interval of `--precision 2%` misses {what}"), 0.1, |draws| {
-            let runs = samples(200, || run(draws));
-            let looks = Sampling::Precision { target, first: 10 }.looks(runs.len());
-            let mut all = looks.into_iter().map(|seeds| SettingPrecision::of(0, &runs[..seeds], &bound, target));
-            let found = &all.find(|precision| precision.reached).expect("the budget is enough").latencies[0];
-            !(found.low..=found.high).contains(&truth)
+    /// The same for a percentile of real runs, whose bound is the percentile of all their operations; and the 95 % interval
+    /// of the first look of `--precision` misses that.
+    fn percentile(&mut self, what: &str, runs: &[Distributions], asked: (&str, Option<&str>), most: [f64; 3]) {
+        let truth = pooled(&below(asked, 1.0), runs.iter()).value;
+        let bound = below(asked, truth);
+        let readings: Vec<Reading> =
+            runs.iter().map(|run| Reading::Events(bound.beyond(run).expect("it has gets"))).collect();
+        self.verdicts(what, &bound, [most[0], most[1]], |draws| *one_of(&readings, draws));
+        self.measure(format!("the interval misses {what}, 40 seeds"), most[2], |draws| {
+            let drawn: Vec<&Distributions> = (0..40).map(|_| one_of(runs, draws)).collect();
+            let (low, high) = pooled(&bound, drawn.into_iter()).interval.expect("there are several runs");
+            !(low..=high).contains(&truth)
         });
     }
 
@@ -111,15 +115,29 @@ impl Study {
                 dominators(&[latencies], 8).iter().any(|by| !by.is_empty())
             });
         }
-        let run = |draws: &mut Stream| Reading::Value(log_normal(0.05, draws));
-        self.verdicts("a log-normal latency", &below("get.latency.p999", 1.0), [0.05; 2], run);
-        self.precision("a log-normal latency", 1.0, run);
+        // Of 10,000 operations a log-normal number is slow, 100 in the mean.
+        let run = |draws: &mut Stream| {
+            let mean = 100.0 * log_normal(0.3, draws) / exp(0.3 * 0.3 / 2.0);
+            let count = (mean + sqrt(mean) * normal_quantile(draws.unit().max(1e-12))).round() as u64;
+            Reading::Events(Events { count, operations: 10_000 })
+        };
+        self.verdicts(
+            "a P99 whose share of slow operations is log-normal",
+            &below(("get.latency.p99", None), 1.0),
+            [0.05; 2],
+            run,
+        );
     }
 
     fn losses(&mut self, name: &str, runs: &[Sample], most: [f64; 2]) {
         let truth = Harm::of(0, HarmKind::LostWrites, runs).expect("it was measured");
         let run = |draws: &mut Stream| Reading::Events(one_of(runs, draws).harms[HarmKind::LostWrites as usize]);
-        self.verdicts(&format!("the lost writes of {name}"), &below("lost.fraction", truth.fraction), most, run);
+        self.verdicts(
+            &format!("the lost writes of {name}"),
+            &below(("lost.fraction", None), truth.fraction),
+            most,
+            run,
+        );
     }
 }
 
@@ -140,6 +158,23 @@ fn pool(name: &str, set: Set<'_>, seeds: u64) -> Pool {
     Pool { contenders, evidence: campaign.evidence(&folded).expect("the runs are in memory") }
 }
 
+/// The latencies of each run of a scenario of `tests/field` with one setting.
+fn latencies(name: &str, set: Set<'_>, seeds: u64) -> Vec<Distributions> {
+    let campaign =
+        Campaign::new(load_file(format!("tests/field/{name}.json"), set), Some((1, seeds))).expect("it is valid");
+    let run = |(setting, seed)| campaign.play_one(setting, seed).expect("it runs").distributions;
+    campaign.jobs().into_par_iter().map(run).map(|run| Distributions { freshness: Default::default(), ..run }).collect()
+}
+
+/// The percentile that a bound is about, of these runs together.
+fn pooled<'a>(bound: &Requirement, runs: impl Iterator<Item = &'a Distributions> + Clone) -> Latency {
+    let mut all = Distributions::default();
+    runs.clone().zip(0..).for_each(|(run, seed)| all.add(run, seed));
+    let mut estimator = Estimator::new(vec![bound.percentile().expect("it is one").clone()], &all);
+    runs.for_each(|run| estimator.add(run));
+    estimator.finish(TAIL).remove(0)
+}
+
 fn one_of<'a, T>(all: &'a [T], draws: &mut Stream) -> &'a T {
     &all[draws.below(all.len() as u64) as usize]
 }
@@ -148,10 +183,19 @@ fn drawn(runs: &[Sample], seeds: usize, draws: &mut Stream) -> Vec<Sample> {
     (0..seeds).map(|_| one_of(runs, draws).clone()).collect()
 }
 
-fn samples(seeds: usize, mut reading: impl FnMut() -> Reading) -> Vec<Sample> {
-    let mut all = vec![Sample::default(); seeds];
-    all.iter_mut().for_each(|sample| sample.readings.push(reading()));
-    all
+/// Whether a setting meets its bound, if it gets seeds as long as its verdict is open.
+fn meets(trial: &Trial<'_>, mut reading: impl FnMut() -> Reading) -> bool {
+    let mut runs: Vec<Sample> = Vec::new();
+    let mut next_look = Some(5);
+    while let Some(seeds) = next_look {
+        runs.resize_with(seeds, || {
+            let mut run = Sample::default();
+            run.readings.push(reading());
+            run
+        });
+        next_look = trial.judge(&runs).next_look;
+    }
+    trial.judge(&runs).fit == Fit::Meets
 }
 
 /// With the geometric mean 1.
@@ -159,8 +203,10 @@ fn log_normal(sigma: f64, draws: &mut Stream) -> f64 {
     exp(sigma * normal_quantile(draws.unit().max(1e-12)))
 }
 
-fn below(path: &str, limit: f64) -> Requirement {
-    let query = Query { metric: Metric::from_path(path).expect("it is a metric"), narrow: Default::default() };
+/// A bound on a metric in a window.
+fn below((path, window): (&str, Option<&str>), limit: f64) -> Requirement {
+    let narrow = Narrow { window: window.map(String::from), ..Narrow::default() };
+    let query = Query { metric: Metric::from_path(path).expect("it is a metric"), narrow };
     Requirement::new(0, &query, BoundKind::Below, limit).expect("it has a good side")
 }
 
@@ -197,20 +243,18 @@ fn the_page_of_error_rates_is_current() {
     study.dominance("R=W=2 of `rare-stale` is dominated", &stale, &[3], 8, 0.0);
     study.dominance("W=2 of `durability` is dominated", &pool("durability", &[], 16), &[1], 8, 0.0);
     study.synthetic();
-    let answer = [("sweep.axes", "[]"), ("cluster.replication.r", "1")];
-    let readings: Vec<Reading> =
-        pool("slo", &answer, 200).evidence.settings[0].iter().map(|run| run.readings[0]).collect();
-    let times = readings.iter().map(|reading| if let Reading::Value(time) = reading { *time } else { f64::NAN });
-    let truth = geometric_mean(&times.collect::<Vec<_>>(), TAIL).value;
-    let (what, run) = ("the P99.9 of `slo` with N=3 R=1 W=2", |draws: &mut Stream| *one_of(&readings, draws));
-    study.verdicts(what, &below("get.latency.p999", truth), [0.06, 0.12], run);
-    study.precision(what, truth, run);
+    let (p99, p999) = (("get.latency.p99", None), ("get.latency.p999", None));
+    study.percentile("the P99 of `no-queue`", &latencies("sure/no-queue", &[], 800), p99, [0.025, 0.025, 0.06]);
+    let busy = latencies("sure/busy-queue", &[], 800);
+    study.percentile("the P99 of `busy-queue`", &busy, p99, [0.04, 0.12, 0.12]);
+    study.percentile("the P99.9 of `busy-queue`", &busy, p999, [0.2, 0.9, 0.4]);
     study.losses("`one-copy-wins` with one copy", &copies.evidence.settings[0], [0.05; 2]);
     study.losses("`copysets` with one token", copysets, [0.06, 0.3]);
     let mut page = String::from(
         "# How often advice is wrong\n\n\
          Written by `scripts/reference.sh error-rates`. Each rate is of 1,000 sweeps, drawn from a pool of runs of a scenario in\n\
-         `tests/field/advice` or from a distribution. [Choosing a setting](../../docs/choose.md) explains the methods.\n\n\
+         `tests/field` or from a distribution. The truth is the value of all operations of the pool together.\n\
+         [How verdicts are reached](../../docs/methods/choose.md) has the methods.\n\n\
          A false \"meets\" is counted in the worst case: the truth of 1 or of 22 settings lies exactly on the bound. The budget is 80 seeds.\n\n\
          | error | sweeps |\n|---|---|\n",
     );

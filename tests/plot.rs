@@ -192,9 +192,13 @@ fn the_trade_off_has_a_point_a_setting_with_its_intervals() {
     };
     let fast = point(0, 10.0, 0.01, Some((9.0, 12.0)), Some((0.008, 0.02)), "3/1/1");
     assert_eq!(drawn(first), ("r=1".into(), 0, false, vec![fast]));
-    let rare = point(1, 30.0, 0.002, None, Some((0.0001, 0.01)), "3/2/2");
+    let rare = point(1, 30.0, 0.002, Some((30.0, 30.0)), Some((0.0001, 0.01)), "3/2/2");
     assert_eq!(drawn(second), ("r=2".into(), 1, false, vec![rare]), "its median is 0");
-    assert_eq!(drawn(third), ("r=3".into(), 2, true, vec![point(2, 90.0, 0.0, None, None, "3/3/3")]), "it is beaten");
+    assert_eq!(
+        drawn(third),
+        ("r=3".into(), 2, true, vec![point(2, 90.0, 0.0, Some((90.0, 90.0)), None, "3/3/3")]),
+        "it is beaten"
+    );
 }
 
 #[test]

@@ -164,8 +164,11 @@ fn the_advice_for_an_earlier_format_is_computed_from_its_runs() {
         let earlier = open();
         assert!(current.frontier().is_some_and(|frontier| frontier.dominated.len() == 1), "{:?}", current.frontier());
         assert_eq!((earlier.frontier(), earlier.harms()), (current.frontier(), current.harms()));
-        // The bounds are unknown without the data file.
-        assert_eq!(earlier.answer().map(|answer| answer.best), (name == "plain").then(|| vec![0]));
+        // The bounds are unknown without the data file, and `runs.csv` has no latencies to pool.
+        let lacks = |answer: dynamo_sim::Answer| {
+            answer.best.is_empty() && answer.settings[0].text.contains("lack its latencies")
+        };
+        assert_eq!(earlier.answer().map(lacks), (name == "plain").then_some(true));
     }
 }
 
@@ -259,8 +262,10 @@ fn finished_runs_of_released_journals_become_results_by_the_command_that_the_ref
         let folder = Folder::of(release);
         let manifest = folder.json("sweep/manifest.json");
         let build = manifest["build"].as_str().unwrap_or(release);
-        let runs = folder.salvage(build);
-        let mut wanted = folder.table("sweep/runs.csv");
+        let (mut runs, mut wanted) = (folder.salvage(build), folder.table("sweep/runs.csv"));
+        assert_eq!(runs.len(), finished);
+        // The sweep beside it has three seeds.
+        runs.retain(|run| run["seed"].parse::<u64>().is_ok_and(|seed| seed <= 3));
         wanted.retain(|row| runs.iter().any(|run| run["digest"] == row["digest"]));
         // A column that only other runs have is not there.
         wanted.iter_mut().for_each(|row| row.retain(|column, cell| !cell.is_empty() || runs[0].contains_key(column)));
@@ -359,25 +364,6 @@ fn shards_of_two_builds_are_refused_by_name() {
     folder.relabel("two", "build", "0123456789ab");
     folder.exits("merge stored.json one two", 2, &[BUILD, "0123456789ab"]);
     assert!(!folder.join("results").exists(), "nothing is written");
-}
-
-#[test]
-fn results_of_another_build_are_overwritten_only_by_force() {
-    for release in &RELEASES[..2] {
-        let folder = Folder::of(release);
-        for (command, out) in [
-            ("run stored.json --set sweep=null", "run"),
-            ("run stored.json", "sweep"),
-            ("sweep stored.json --shard 1/2 --resume", "shard-1-of-2"),
-        ] {
-            let before = folder.files(out);
-            folder.exits(&format!("{command} -o {out}"), 4, &[release, BUILD, "--force"]);
-            assert_eq!(before, folder.files(out));
-        }
-        folder.exits(MERGE, 0, &[]);
-        folder.exits("run stored.json -o merged", 4, &[release]);
-        folder.exits("run stored.json -o merged --force", 0, &[]);
-    }
 }
 
 #[test]

@@ -51,6 +51,7 @@ mod scenario_format;
 mod shrink;
 mod stored;
 mod stores;
+mod sure;
 mod sweep;
 mod trace;
 mod words;

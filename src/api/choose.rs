@@ -1,21 +1,23 @@
 //! Bounds, and sweeps that add seeds until they can answer.
 
 use std::collections::BTreeMap;
-use std::fmt::Display;
 
 use serde_json::{Value as Json, json};
 
 use super::{Error, Plan, Scenario, Sweep};
-use crate::campaign::advice::axes::{CANDIDATES, QUORUM_PATHS};
+use crate::campaign::advice::axes::{CANDIDATES, QUORUM_PATHS, Role};
 use crate::campaign::advice::estimate::SEEDS_MIN;
+use crate::campaign::advice::precision::FIRST_LOOK;
 use crate::campaign::advice::promise::{candidates, level_of, levels};
-use crate::campaign::advice::sampling::{PRECISION_STEP, Sampling};
+use crate::campaign::advice::ranking::RankBy;
+use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::fold::window_vocabulary;
 use crate::campaign::{Campaign, MAX_RUNS, Replication};
-use crate::check::expectation::Query;
 use crate::measure::Metric;
+use crate::scenario::errors::nearest;
 use crate::scenario::levels::written;
-use crate::scenario::requirement;
+use crate::scenario::sweep::{axis_called, written_name};
+use crate::scenario::{Loaded, requirement};
 
 /// The default budgets, in seeds for each setting.
 const CHOICE_BUDGET: u64 = 80;
@@ -26,7 +28,7 @@ const PRECISION_BUDGET: u64 = 200;
 pub(super) struct Goal {
     pub precision: Option<f64>,
     pub budget: Option<u64>,
-    rank_by: Option<Query>,
+    rank_by: Option<String>,
 }
 
 impl Scenario {
@@ -42,23 +44,45 @@ impl Scenario {
         Ok(self.overrides([(EXPECT.into(), Json::Array(all).to_string())]))
     }
 
-    /// Orders the settings of the [`Answer`](crate::Answer) by a metric instead of their cost: `put.latency.p99`, or
-    /// `put.latency.p99 in before`.
-    pub fn rank_by(mut self, metric: &str) -> Result<Scenario, Error> {
-        let wrong = |reason: &dyn Display| Error::input(format!("cannot rank by {metric:?}: {reason}"));
-        let query = requirement::parse_query(metric).map_err(|reason| wrong(&reason))?;
-        match query.narrow.window {
-            None if !Metric::all().contains(&query.metric) => return Err(wrong(&"it is no column of runs.csv")),
-            Some(_) if !window_vocabulary().contains(&query.metric) => {
-                return Err(wrong(&"it is no column of windows.csv"));
-            }
-            _ => self.goal.rank_by = Some(query),
-        }
+    /// Orders the settings of the [`Answer`](crate::Answer) before their cost does: by a metric, such as `put.latency.p99`
+    /// or `put.latency.p99 in before`, or along an axis, such as `nodes`, which must have been added.
+    pub fn rank_by(mut self, metric_or_axis: &str) -> Result<Scenario, Error> {
+        self.goal.rank_by = Some(metric_or_axis.trim().into());
+        self.order(|| Ok(self.clone().overrides([("expect".into(), "[]".into())]).campaign()?.loaded))?;
         Ok(self)
     }
 
+    /// The order that was asked for. A name of both a metric and an axis means the metric.
+    fn order(&self, loaded: impl FnOnce() -> Result<Loaded, Error>) -> Result<Option<RankBy>, Error> {
+        let Some(text) = &self.goal.rank_by else { return Ok(None) };
+        let wrong = |reason: &str| Err(Error::input(format!("cannot rank by {text:?}: {reason}")));
+        let no_metric = match requirement::parse_query(text) {
+            Ok(query) if query.narrow.window.is_none() && !Metric::all().contains(&query.metric) => {
+                return wrong("it is no column of runs.csv");
+            }
+            Ok(query) if query.narrow.window.is_some() && !window_vocabulary().contains(&query.metric) => {
+                return wrong("it is no column of windows.csv");
+            }
+            Ok(query) => return Ok(Some(RankBy::Metric(query))),
+            Err(reason) => reason.to_string(),
+        };
+        let loaded = loaded()?;
+        let axes = &loaded.base.sweep.axes;
+        let called = axis_called(text, axes.iter().map(|axis| &*axis.name));
+        let names: Vec<&str> = axes.iter().map(|axis| written_name(&axis.name)).collect();
+        match (axes.iter().position(|axis| Some(&*axis.name) == called), nearest(text, names.iter().copied())) {
+            (Some(at), _) if Role::of(&axes[at]) == Role::Load => {
+                wrong("a load is no choice; without --by, the answer says between which loads a bound breaks")
+            }
+            (Some(at), _) => Ok(Some(RankBy::axis(&loaded, at))),
+            (None, Some(near)) => wrong(&format!("no such metric or axis; did you mean `{near}`?")),
+            (None, None) if names.is_empty() => wrong(&no_metric),
+            (None, None) => wrong(&format!("the axes are {}, and it is no metric: {no_metric}", names.join(", "))),
+        }
+    }
+
     /// Lets a sweep add seeds until the 95 % intervals of its headline latencies reach no further than this share, such as
-    /// 0.02. Its seeds are then the least that each setting gets. It is also the precision of [`nines`](Scenario::nines).
+    /// 0.02. Each setting gets 40 seeds at least, or the scenario's if they are more. It is also the precision of [`nines`](Scenario::nines).
     pub fn precision(mut self, share: f64) -> Scenario {
         self.goal.precision = Some(share);
         self
@@ -71,7 +95,7 @@ impl Scenario {
         self
     }
 
-    /// Finds the settings that meet all bounds, in memory. It adds seeds only where a verdict is open. A scenario without
+    /// Finds the cheapest setting that meets all bounds, in memory. Only one that may be the answer gets more than five seeds. A scenario without
     /// axes gets one with the usual choices of N, R and W.
     ///
     /// The status is `Passed` if some setting meets the bounds, `Violated` if all fail, and otherwise `Inconclusive`.
@@ -163,7 +187,7 @@ impl Scenario {
         if !(1e-6..=1.0).contains(&target) {
             return Err(self.error(format!("a precision is a share above 0 and at most 1, like 0.02 (got {target})")));
         }
-        let first = campaign.budget().max(PRECISION_STEP) as u64;
+        let first = campaign.budget().max(FIRST_LOOK) as u64;
         let budget = self.goal.budget.unwrap_or(first.max(PRECISION_BUDGET));
         // Six decimals are read back from a journal as the same number.
         let sampling = Sampling::Precision { target: (target * 1e6).round() / 1e6, first: first.min(budget) as usize };
@@ -191,7 +215,7 @@ impl Scenario {
                 self.error("settings are ranked among those that meet the bounds, and there is no bound".into())
             );
         }
-        campaign.rank_by.clone_from(&self.goal.rank_by);
+        campaign.rank_by = self.order(|| Ok(campaign.loaded.clone()))?;
         Ok(campaign)
     }
 }

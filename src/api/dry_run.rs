@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::json;
 
 use super::{Destination, Error, Host, Job, Plan, Shard, Threads};
-use crate::campaign::advice::sampling::Sampling;
+use crate::campaign::advice::sampling::{Rounds, Sampling};
 use crate::campaign::fold::Aggregate;
 use crate::campaign::play::rehearse;
 use crate::check::wording::counted;
@@ -60,7 +60,11 @@ impl Plan {
         let is_stored = |job: &Job| earlier.as_ref().is_some_and(|earlier| earlier.has(job.setting as u32, job.seed));
         let (stored, jobs): (Vec<Job>, Vec<Job>) =
             self.jobs_of(shard, &Aggregate::default()).into_iter().partition(is_stored);
-        let least = self.round(shard, &Aggregate::default())?.iter().filter(|job| !is_stored(job)).count();
+        let least = self
+            .round(shard, &Aggregate::default(), &mut Rounds::default())?
+            .iter()
+            .filter(|job| !is_stored(job))
+            .count();
         let cost = Cost::of(self, &jobs, clock).map_err(|reason| self.scenario.error(reason))?;
         let threads = self.scenario.host.threads();
         Ok(DryRun { plan: self, shard, runs: jobs.len(), least, stored: stored.len(), threads, cost })

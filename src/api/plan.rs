@@ -8,7 +8,7 @@ use super::{Error, Host, OutputError, Scenario};
 use crate::campaign::{Campaign, Replication, RunSummary};
 use crate::protocol::plugin;
 use crate::results::provenance::{DataHashes, Provenance};
-use crate::results::run_dir::OverwritePolicy;
+use crate::results::run_dir::{OverwritePolicy, RunDir};
 use crate::scenario::sweep::describe;
 
 /// The runs of a scenario that was found valid: each setting with each seed.
@@ -120,6 +120,14 @@ impl Plan {
         self.bug_of(run).inspect(|bug| self.scenario.host.say(bug));
     }
 
+    /// Says where the results of another build have gone, if the directory had any.
+    pub(super) fn report_set_aside(&self, directory: &RunDir) {
+        if let Some((build, place)) = directory.set_aside() {
+            let (from, to) = (directory.path().display(), place.display());
+            self.scenario.host.say(&format!("note: {from} held results of {build}; they are now in {to}"));
+        }
+    }
+
     /// The same kind of error as [`Scenario::error`], about what was stored.
     pub(super) fn stored_error(&self, reason: String) -> Error {
         Error::Stored { file: Some(self.scenario.source.name().into()), reason }
@@ -134,7 +142,8 @@ pub struct Destination {
     pub(super) long_table: bool,
 }
 
-/// What happens if a directory is not empty. Complete results of the same runs are always replaced, and a sweep with more
+/// What happens if a directory is not empty. Complete results of the same runs are always replaced, those of the same
+/// scenario by another build move to `earlier/` beside it, and a sweep with more
 /// seeds takes over the runs of a finished one unless it overwrites. Only sweeps and shards are resumed; elsewhere, to resume is to refuse.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]

@@ -53,6 +53,7 @@ impl Plan {
         destination.refuse_long_table()?;
         let provenance = Provenance::of(&self.campaign, None);
         let mut directory = RunDir::prepare_for(&destination.path, &provenance, destination.may())?;
+        self.report_set_aside(&directory);
         let history = simulation.has_history().then(|| directory.begin(HISTORY)).transpose()?;
         // An incomplete history is useless.
         let ended = simulation.run(history).inspect_err(|_| drop(directory.remove(&format!("{HISTORY}.partial"))));

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use super::{Error, PropertyGuarantee};
 use crate::measure::Metric;
 use crate::results::summaries::{SummaryOfRun, SummaryOfSweep};
+use crate::results::tables::POOLED;
 use crate::scenario::metrics;
 use crate::scenario::sweep::axis_called;
 
@@ -77,6 +78,21 @@ impl Setting {
     /// The confidence interval of the median over the seeds; its level is in `summary.csv`. A single run has none.
     pub fn interval(&self, name: &str) -> Option<(f64, f64)> {
         self.cell(name, ".low").zip(self.cell(name, ".high"))
+    }
+
+    /// A P50, P99 or P99.9 of gets, puts or updates over the operations of all runs of a sweep together, in milliseconds.
+    /// It is infinite if failed operations reach it. Results before format 5 have none.
+    pub fn pooled(&self, name: &str) -> Option<f64> {
+        self.pooled_cell(name, "")
+    }
+
+    /// Its 95 % interval. One run gives none.
+    pub fn pooled_interval(&self, name: &str) -> Option<(f64, f64)> {
+        self.pooled_cell(name, ".low").zip(self.pooled_cell(name, ".high"))
+    }
+
+    fn pooled_cell(&self, name: &str, suffix: &str) -> Option<f64> {
+        self.cell(&format!("{POOLED}{}", Metric::from_path(name).map_or(name.into(), |metric| metric.column())), suffix)
     }
 
     /// What its configuration promises clients. It is empty for results before format 5 whose scenario names data files.

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use super::plan::is_same_place;
 use super::{Coverage, Destination, Error, Existing, Plan, Results, Scenario, Status, SweepWriter};
-use crate::campaign::advice::sampling::Sampling;
+use crate::campaign::advice::sampling::{Rounds, Sampling};
 use crate::campaign::fold::Aggregate;
 use crate::campaign::{self, MAX_RUNS, RunSummary};
 use crate::results::journal::Codec;
@@ -19,6 +19,8 @@ use crate::results::provenance::{Build, Provenance};
 use crate::results::run_dir::RunDir;
 use crate::results::run_dir::StoredResults;
 use crate::results::{journal, sweep};
+#[cfg(feature = "cli")]
+use crate::view::terminal::Extent;
 
 /// A finished sweep. It dereferences to its [`Results`].
 #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the text needs the runs"))]
@@ -59,7 +61,8 @@ impl Plan {
     /// As [`Scenario::sweep`].
     pub fn sweep(&self) -> Result<Sweep, Error> {
         let (mut folded, mut texts, codec) = (Aggregate::default(), BTreeMap::new(), Codec::new(&self.campaign));
-        while let jobs @ [_, ..] = &self.round(None, &folded)?[..] {
+        let mut rounds = Rounds::default();
+        while let jobs @ [_, ..] = &self.round(None, &folded, &mut rounds)?[..] {
             self.simulate(jobs, folded.count(), |record| {
                 texts.insert((record.kept.setting, record.kept.seed), codec.text(&record));
                 folded.add(record);
@@ -139,6 +142,7 @@ impl Plan {
             return Err(Error::input(format!("--out: {} is one of the shards", destination.path.display())));
         }
         let directory = RunDir::prepare_for(destination.path(), &provenance, destination.may())?;
+        plan.report_set_aside(&directory);
         plan.write_sweep(directory, folded, destination.long_table)
     }
 
@@ -192,12 +196,22 @@ impl Sweep {
     /// What the command line prints, in this many columns, with ANSI styles.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> Result<String, Error> {
+        self.screen(width, Extent::Answer)
+    }
+
+    /// The same with all settings, tables and reasons, as with `--details`.
+    #[cfg(feature = "cli")]
+    pub fn details(&self, width: usize) -> Result<String, Error> {
+        self.screen(width, Extent::Details)
+    }
+
+    #[cfg(feature = "cli")]
+    fn screen(&self, width: usize, extent: Extent) -> Result<String, Error> {
         let Plan { campaign, notices, .. } = &self.plan;
-        let ranked = campaign.rank_by.iter().filter(|query| query.narrow.window.is_none());
-        let asked: Vec<_> = ranked.map(|query| query.metric.clone()).collect();
+        let ranked = campaign.rank_by.as_ref().and_then(|by| by.query());
         let title = super::replay::title(&campaign.loaded, notices, width);
-        crate::view::terminal::sweep(&title, &campaign.loaded, &self.judged, &asked)
-            .map_err(|reason| self.plan.stored_error(reason))
+        crate::view::terminal::sweep(&title, &campaign.loaded, &self.judged, ranked, extent)
+            .map_err(|error| self.plan.stored_error(error.to_string()))
     }
 }
 

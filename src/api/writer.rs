@@ -5,7 +5,7 @@ use std::path::Path;
 use super::host::Abort;
 use super::{Destination, Error, Existing, Host, OutputError, Plan, Progress, Shard, Sweep};
 use crate::campaign::RunSummary;
-use crate::campaign::advice::sampling::Sampling;
+use crate::campaign::advice::sampling::{Rounds, Sampling};
 use crate::campaign::fold::{Aggregate, Record};
 use crate::kernel::sort;
 use crate::results::earlier::EarlierRuns;
@@ -35,6 +35,7 @@ pub struct SweepWriter {
     /// The runs that must end before more are planned, by seed and setting, and how many of them are missing.
     round: Vec<Job>,
     missing: usize,
+    rounds: Rounds,
     earlier: Option<EarlierRuns>,
     /// The number of runs that were taken from there.
     reused: usize,
@@ -61,15 +62,15 @@ impl Plan {
     /// All runs, seed by seed, so that an interrupted sweep has runs of all settings. For a precision or a choice, they are
     /// those of the first round.
     pub fn jobs(&self) -> Vec<Job> {
-        self.round(None, &Aggregate::default()).expect("there is no run to read")
+        self.round(None, &Aggregate::default(), &mut Rounds::default()).expect("there is no run to read")
     }
 
     /// The runs that are not done and are known to be needed.
-    pub(super) fn round(&self, shard: Option<Shard>, done: &Aggregate) -> Result<Vec<Job>, Error> {
+    pub(super) fn round(&self, shard: Option<Shard>, done: &Aggregate, rounds: &mut Rounds) -> Result<Vec<Job>, Error> {
         if shard.is_some() {
             return Ok(self.jobs_of(shard, done));
         }
-        let jobs = self.campaign.next_round(done).map_err(|reason| self.stored_error(reason))?;
+        let jobs = rounds.next(&self.campaign, done).map_err(|error| self.stored_error(error.to_string()))?;
         let mut jobs: Vec<Job> = jobs.into_iter().map(|(setting, seed)| Job { setting, seed }).collect();
         sort::by_key(&mut jobs, |job| (job.seed, job.setting));
         Ok(jobs)
@@ -168,10 +169,20 @@ impl SweepWriter {
         if let Some(line) = ongoing.journal.lines().damaged_line() {
             plan.report_damage(path, line, "the runs from there on are repeated");
         }
+        plan.report_set_aside(&ongoing.directory);
         ongoing.folded.runs().for_each(|run| plan.report_bug(run));
         let (plan, long_table) = (plan.clone(), destination.long_table);
-        let mut writer =
-            SweepWriter { plan, shard, long_table, ongoing, round: Vec::new(), missing: 0, earlier, reused: 0 };
+        let mut writer = SweepWriter {
+            plan,
+            shard,
+            long_table,
+            ongoing,
+            round: Vec::new(),
+            missing: 0,
+            rounds: Rounds::default(),
+            earlier,
+            reused: 0,
+        };
         writer.advance()?;
         Ok(writer)
     }
@@ -179,7 +190,7 @@ impl SweepWriter {
     /// Begins the next round that has runs to simulate, if the last one is complete.
     fn advance(&mut self) -> Result<(), Error> {
         while self.missing == 0 {
-            self.round = self.plan.round(self.shard, &self.ongoing.folded)?;
+            self.round = self.plan.round(self.shard, &self.ongoing.folded, &mut self.rounds)?;
             if self.round.is_empty() {
                 break;
             }

@@ -4,13 +4,16 @@
 //! and is read again when all runs are over; distributions are added up by setting. Sums of counts do not depend on the
 //! order, so neither does any file: whether runs were played in one go, went on after an interruption, or come from shards.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::{fmt, io};
 
 #[doc(hidden)]
 pub use self::Aggregate as Folded;
-use super::play::{Checks, RunResult, RunSummaries, RunSummary};
+use super::play::{Checks, RunResult, RunSummaries, RunSummary, scope};
+use super::pool::{Percentile, Pool, Population, Times};
+use super::recovery;
 use crate::cluster::config::{Action, RunConfig, WindowSpan};
 use crate::kernel::sort;
 use crate::measure::freshness::Freshness;
@@ -88,6 +91,8 @@ pub struct Row {
     pub windows: Vec<(String, Values)>,
     /// Share of operations that failed in the worst window of a fault; without faults, of all.
     pub unavailability: Option<f64>,
+    /// A fault that had not recovered when the load ended.
+    pub unrecovered: Option<String>,
 }
 
 fn number(values: &Values, metric: &Metric) -> Option<f64> {
@@ -146,6 +151,14 @@ pub trait Rows: fmt::Debug + Send + Sync {
         Ok(Vec::new())
     }
 
+    /// The latencies of the run at that place.
+    ///
+    /// # Errors
+    /// Why they cannot be read.
+    fn latencies(&self, _at: u64) -> io::Result<Distributions> {
+        Ok(Distributions::default())
+    }
+
     /// The whole run at that place, as its journal has it.
     ///
     /// # Errors
@@ -171,15 +184,42 @@ pub struct Distributions {
     pub latency: BTreeMap<(usize, usize), Cells>,
     /// How reads become fresh.
     pub freshness: Freshness,
+    /// The operations that never ended, by kind.
+    pub unfinished: [u64; MetricOp::ALL.len()],
+    /// Latencies in a window, of a group or from the sending: those with a bound, and those before the first fault.
+    pub pools: BTreeMap<Population, Pool>,
 }
 
 impl Distributions {
     /// Adds those of the run with this seed.
-    fn add(&mut self, other: &Distributions, seed: u64) {
+    pub fn add(&mut self, other: &Distributions, seed: u64) {
         for (place, cells) in &other.latency {
             self.latency.entry(*place).or_default().add(cells);
         }
+        for (population, pool) in &other.pools {
+            let own = self.pools.entry(population.clone()).or_default();
+            own.ok.add(&pool.ok);
+            own.failed += pool.failed;
+        }
+        self.unfinished.iter_mut().zip(other.unfinished).for_each(|(own, other)| *own += other);
         self.freshness.add_run(&other.freshness, seed);
+    }
+
+    /// The populations whose latencies may be there.
+    pub(crate) fn populations(&self) -> impl Iterator<Item = Population> {
+        MetricOp::ALL.iter().map(|op| Population::of(*op, None)).chain(self.pools.keys().cloned())
+    }
+
+    /// The operations that a percentile is about; `None` if there are none, or if they were not stored.
+    pub(crate) fn times(&self, percentile: &Percentile) -> Option<Times<'_>> {
+        static NONE: Cells = Cells { cells: Vec::new(), count: 0, min: 0, max: 0 };
+        let (population, kind) = (&percentile.population, percentile.population.op as usize);
+        let of = |outcome: usize| self.latency.get(&(kind, outcome)).unwrap_or(&NONE);
+        let times = match population.is_whole() {
+            true => Times { ok: of(0), failed: of(1).count + self.unfinished[kind] },
+            false => self.pools.get(population).map(|pool| Times { ok: &pool.ok, failed: pool.failed })?,
+        };
+        Some(percentile.among(times)).filter(|times| times.operations() > 0)
     }
 }
 
@@ -230,10 +270,27 @@ impl Record {
                 columns: measured.values(&Scope::default(), |_| true),
                 windows: windows.map(|(number, window)| (window.name.clone(), values(number))).collect(),
                 unavailability: unavailability(config, measured),
+                unrecovered: recovery::outlasting_the_load(config, measured),
             },
-            distributions: Distributions { latency, freshness: tally.freshness.clone() },
+            distributions: Distributions {
+                latency,
+                freshness: tally.freshness.clone(),
+                unfinished: std::array::from_fn(|kind| tally.unfinished(kind)),
+                pools: pools(config, played, measured),
+            },
         }
     }
+}
+
+fn pools(config: &RunConfig, played: &RunResult, measured: &Measured) -> BTreeMap<Population, Pool> {
+    let asked = played.answers.keys().filter_map(Percentile::of).map(|percentile| percentile.population);
+    let headline = [MetricOp::Get, MetricOp::Put, MetricOp::Update].map(|op| Population::of(op, Some("before")));
+    let pool = |population: Population| {
+        let scope = scope(config, &population.narrow())?;
+        let pool = Pool::of(measured.tally(scope.window, scope.client), &population);
+        (pool.ok.count + pool.failed > 0).then_some((population, pool))
+    };
+    asked.chain(headline).filter(|population| !population.is_whole()).filter_map(pool).collect()
 }
 
 /// Share of operations that failed in the worst window of a fault, else while there were faults, else in all.
@@ -302,6 +359,8 @@ pub struct Window {
 pub struct Aggregate {
     runs: BTreeMap<(u32, u64), (Arc<RunSummary>, Place)>,
     settings: BTreeMap<u32, Distributions>,
+    /// The latencies of the runs whose rows are in memory.
+    latencies: BTreeMap<(u32, u64), Arc<Distributions>>,
     /// Both in the order of the vocabulary.
     columns: Vec<Metric>,
     headline: Vec<Metric>,
@@ -325,7 +384,12 @@ impl Aggregate {
     pub fn add(&mut self, record: Record) -> bool {
         let Record { kept, row, distributions } = record;
         let row = Arc::new(row);
-        self.take(kept, &row, &distributions, Place::Here(Arc::clone(&row)))
+        let run = (kept.setting, kept.seed);
+        let is_new = self.take(kept, &row, &distributions, Place::Here(Arc::clone(&row)));
+        self.latencies
+            .entry(run)
+            .or_insert(Arc::new(Distributions { freshness: Freshness::default(), ..distributions }));
+        is_new
     }
 
     /// The same for a run whose row lies elsewhere and can be read again.
@@ -364,6 +428,27 @@ impl Aggregate {
     /// The runs in the order of settings, then of seeds.
     pub fn runs(&self) -> impl Iterator<Item = &RunSummary> {
         self.runs.values().map(|(kept, _)| &**kept)
+    }
+
+    /// Those of a setting.
+    pub(crate) fn runs_of(&self, setting: u32) -> impl Iterator<Item = &RunSummary> {
+        self.runs.range((setting, 0)..=(setting, u64::MAX)).map(|(_, (kept, _))| &**kept)
+    }
+
+    /// The row of one of its runs.
+    pub(crate) fn row(&self, run: &RunSummary) -> io::Result<Cow<'_, Row>> {
+        match &self.runs[&(run.setting, run.seed)].1 {
+            Place::Here(row) => Ok(Cow::Borrowed(row)),
+            Place::There(rows, at) => rows.row(*at).map(Cow::Owned).map_err(io::Error::other),
+        }
+    }
+
+    /// The latencies of one of its runs.
+    pub(crate) fn latencies(&self, run: &RunSummary) -> io::Result<Cow<'_, Distributions>> {
+        match &self.runs[&(run.setting, run.seed)].1 {
+            Place::Here(_) => Ok(Cow::Borrowed(&self.latencies[&(run.setting, run.seed)])),
+            Place::There(rows, at) => rows.latencies(*at).map(Cow::Owned),
+        }
     }
 
     /// What was added up of a setting.
@@ -559,7 +644,7 @@ mod tests {
             let row = Row {
                 columns: vec![few, (Metric::StaleFraction, count)],
                 windows: windows.collect(),
-                unavailability: None,
+                ..Row::default()
             };
             Record { kept, row, distributions: Distributions::default() }
         };

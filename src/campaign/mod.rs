@@ -34,7 +34,9 @@ pub mod ladder;
 pub mod nines;
 mod outlook;
 pub mod play;
+pub mod pool;
 pub mod predict;
+pub(crate) mod recovery;
 pub mod seeds;
 pub mod shrink;
 mod shrunk;
@@ -47,7 +49,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::check::expectation::Query;
 use crate::check::{Expectation, Judgement};
 use crate::cluster::config::RunConfig;
 use crate::cluster::precomputed::Precomputed;
@@ -65,6 +66,7 @@ use advice::evidence::{Evidence, Questions};
 pub use advice::frontier;
 use advice::frontier::Frontier;
 use advice::promise::Overlap;
+use advice::ranking::RankBy;
 use advice::sampling::Sampling;
 use fold::{Aggregate, Record};
 pub use play::{Checks, RunResult, RunSummaries, RunSummary, play};
@@ -90,8 +92,8 @@ pub struct Campaign {
     pub sampling: Sampling,
     /// The expectations that are bounds for all settings.
     pub requirements: Vec<Requirement>,
-    /// The metric that orders the settings of the answer, instead of their cost.
-    pub rank_by: Option<Query>,
+    /// What orders the settings of the answer, instead of their cost.
+    pub(crate) rank_by: Option<RankBy>,
     /// From the first run, if there are several.
     precomputed: Arc<Precomputed>,
 }
@@ -109,7 +111,7 @@ pub struct Results {
     pub frontier: Option<Frontier>,
     /// The harms of each setting, and which settings meet the bounds.
     pub advice: Advice,
-    /// Disks and links that were asked for too much.
+    /// What to know about the runs, such as disks and links that were asked for too much.
     pub notices: Vec<String>,
 }
 
@@ -208,10 +210,11 @@ impl Campaign {
     pub fn judge(&self, folded: Aggregate) -> Result<Results, String> {
         let kept = folded.kept(&self.wanted);
         let judgements = self.evaluate(&kept);
-        let notices = sweep_notices::of_settings(&self.loaded, &folded)?;
-        let (contenders, evidence) = (Contender::all(&self.loaded, self.seeds.0)?, self.evidence(&folded)?);
+        let evidence = self.evidence(&folded).map_err(|error| error.to_string())?;
+        let notices = [sweep_notices::of_settings(&self.loaded, &folded)?, advice::warnings(&evidence)].concat();
+        let contenders = Contender::all(&self.loaded, self.seeds.0)?;
         let frontier = Frontier::of(&contenders, &evidence);
-        let advice = Advice::new(contenders, &evidence, self.questions(), self.sampling, self.budget());
+        let advice = Advice::new(contenders, evidence, self.questions(), self.sampling, &self.trial());
         Ok(Results { folded, kept, judgements, frontier, advice, notices })
     }
 
@@ -219,8 +222,8 @@ impl Campaign {
     ///
     /// # Errors
     /// Numbers that lie outside of memory cannot be read.
-    pub fn evidence(&self, folded: &Aggregate) -> Result<Evidence, String> {
-        Evidence::of(folded, self.loaded.settings.len(), self.questions())
+    pub fn evidence(&self, folded: &Aggregate) -> std::io::Result<Evidence> {
+        Evidence::of(folded, self.loaded.settings.len(), self.questions(), self.trial().tail)
     }
 
     fn questions(&self) -> Questions<'_> {

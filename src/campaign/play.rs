@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 #[doc(hidden)]
 pub use self::{Checks as Wanted, RunResult as Played, RunSummaries as KeptRuns, RunSummary as Kept};
-use super::{Status, outlook};
+use super::{Status, outlook, recovery};
 use crate::check::audit::Auditor;
 use crate::check::expectation::{Expectation, Narrow, Query, Subject};
 use crate::check::judge::{Judge, Wants};
@@ -184,6 +184,8 @@ pub(crate) fn play_while(
     }
     if keeps_all || !wanted.queries.is_empty() {
         end.notices.extend(measured.iter().flat_map(|measured| outlook::after(config, measured)));
+        let unrecovered = measured.as_ref().and_then(|measured| recovery::outlasting_the_load(config, measured));
+        end.notices.extend(unrecovered.as_deref().map(recovery::notice));
     }
     let answer = |query: &Query| match (&measured, scope(config, &query.narrow)) {
         (Some(measured), Some(scope)) => measured.value(&query.metric, &scope),

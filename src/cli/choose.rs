@@ -27,6 +27,9 @@ pub(super) struct ChooseArguments {
     /// Format of standard output
     #[arg(long, value_enum, default_value_t = Format::Text)]
     format: Format,
+    /// Print all settings, tables and reasons
+    #[arg(long)]
+    details: bool,
     /// Print the settings to try and the estimated cost without running them
     #[arg(long, conflicts_with = "resume")]
     dry_run: bool,
@@ -37,8 +40,8 @@ pub(super) struct ChooseArguments {
 
 /// Runs the settings of a scenario until each meets its bounds or fails one.
 pub(super) fn choose(arguments: ChooseArguments) -> Result<u8, Stop> {
-    let ChooseArguments { file, bounds, budget, seeds, jobs, results, format, dry_run, resume } = arguments;
-    let common = Common { seed: None, seeds, jobs, results, format };
+    let ChooseArguments { file, bounds, budget, seeds, jobs, results, format, details, dry_run, resume } = arguments;
+    let common = Common { seed: None, seeds, jobs, results, format, details };
     let scenario = bounds.apply(common.scenario(&file)?)?;
     let plan = budget.into_iter().fold(scenario, crate::Scenario::budget).plan_choice()?;
     sweep::simulate_as("choose", plan, &common, &How { dry_run, resume, ..How::default() })

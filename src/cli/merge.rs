@@ -21,6 +21,9 @@ pub(super) struct MergeArguments {
     /// Format of standard output
     #[arg(long, value_enum, default_value_t = Format::Text)]
     format: Format,
+    /// Print all settings, tables and reasons
+    #[arg(long)]
+    details: bool,
     #[command(flatten)]
     bounds: sweep::Bounds,
     /// Also write long.csv: a row for each run, window and metric
@@ -33,7 +36,12 @@ pub(super) struct MergeArguments {
 
 /// Joins the shards of a sweep.
 pub(super) fn merge(arguments: &MergeArguments) -> Result<u8, Stop> {
-    let common = Common { results: arguments.results.clone(), format: arguments.format, ..Common::default() };
+    let common = Common {
+        results: arguments.results.clone(),
+        format: arguments.format,
+        details: arguments.details,
+        ..Common::default()
+    };
     let plan = arguments.bounds.apply(common.scenario(&arguments.file)?)?.host(sweep::host(&common)).validate()?;
     let (coverage, name) =
         if arguments.partial { (Coverage::Partial, "partial") } else { (Coverage::Complete, "sweep") };

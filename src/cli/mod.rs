@@ -232,6 +232,9 @@ struct Common {
     /// Format of standard output
     #[arg(long, value_enum, default_value_t = Format::Text)]
     format: Format,
+    /// Of a sweep, print all settings, tables and reasons
+    #[arg(long)]
+    details: bool,
 }
 
 impl Common {

@@ -31,8 +31,8 @@ pub(super) struct Bounds {
     /// A bound, like 'get.latency.p999<20ms'; may be repeated, and replaces the scenario's expectations
     #[arg(long, value_name = "BOUND")]
     require: Vec<String>,
-    /// Order the settings that meet the bounds by this metric, instead of their cost
-    #[arg(long, value_name = "METRIC")]
+    /// Order the settings that meet the bounds by this metric or along this axis, instead of their cost
+    #[arg(long, value_name = "METRIC|AXIS")]
     by: Option<String>,
 }
 
@@ -127,6 +127,7 @@ pub(super) fn simulate_as(name: &str, plan: Plan, common: &Common, how: &How) ->
 pub(super) fn print(sweep: &Sweep, common: &Common) -> Result<u8, Stop> {
     match common.format {
         _ if common.results.quiet => Ok(HELD),
+        Format::Text if common.details => print_results(sweep, &sweep.details(terminal_width())?),
         Format::Text => print_results(sweep, &sweep.text(terminal_width())?),
         Format::Json => print_file(sweep, "summary.json"),
         Format::Csv => print_file(sweep, "runs.csv"),

@@ -24,7 +24,8 @@ impl EarlierRuns {
     /// Those in a directory, if they are intact, have the same origin, and the campaign goes on from where they end.
     pub fn open(path: &Path, campaign: &Campaign) -> Option<EarlierRuns> {
         let stored = StoredResults::read(path).ok().filter(|_| mutant::planted().is_none())?;
-        let (earlier, wanted) = (stored.declared.provenance(), Provenance::of(campaign, None));
+        let wanted = Provenance::of(campaign, None);
+        let earlier = Provenance { aliases: wanted.aliases.clone(), ..stored.declared.provenance() };
         let (first, last) = stored.declared.seeds_run()?;
         let (from, to) = campaign.seeds;
         let has_room = from <= first && last <= to && (from == first || campaign.sampling == Sampling::Fixed);

@@ -20,14 +20,14 @@ use std::sync::Arc;
 use serde_json::Value as Json;
 use xxhash_rust::xxh3::Xxh3;
 
-use crate::campaign::fold::{Record, Row, Rows, UnknownValues};
+use crate::campaign::fold::{Distributions, Record, Row, Rows, UnknownValues};
 use crate::campaign::play::RunSummary;
 use crate::kernel::sort;
 use crate::results::error::{Cause, StoredError, system};
 use crate::results::files::OutputError;
 use crate::results::provenance::{Build, Header, Provenance};
 pub use codec::Codec;
-use codec::{StoredRow, row_of};
+use codec::{latencies_of, row_of};
 use head::{Format, Head, Schema};
 use layout::Layout;
 
@@ -391,10 +391,11 @@ impl Shelf {
         Ok(Arc::new(Shelf { path: path.to_path_buf(), file, layout }))
     }
 
-    fn stored(&self, at: u64) -> Result<StoredRow, StoredError> {
+    /// What `pick` finds in the line at a place.
+    fn stored<T>(&self, at: u64, pick: impl FnOnce(&Json, &Layout) -> Option<T>) -> Result<T, StoredError> {
         let line = self.line(at).map_err(system(&self.path))?;
-        let row = serde_json::from_slice(&line).ok().and_then(|json| row_of(&json, &self.layout));
-        row.ok_or_else(|| Cause::ChangedMeanwhile.at(&self.path))
+        let found = serde_json::from_slice(&line).ok().and_then(|json| pick(&json, &self.layout));
+        found.ok_or_else(|| Cause::ChangedMeanwhile.at(&self.path))
     }
 
     fn line(&self, at: u64) -> std::io::Result<Vec<u8>> {
@@ -415,11 +416,15 @@ fn line_of(mut file: &File, at: u64) -> std::io::Result<Vec<u8>> {
 
 impl Rows for Shelf {
     fn row(&self, at: u64) -> Result<Row, String> {
-        Ok(self.stored(at)?.row)
+        Ok(self.stored(at, row_of)?.row)
     }
 
     fn unknown(&self, at: u64) -> std::io::Result<UnknownValues> {
-        Ok(self.stored(at)?.unknown)
+        Ok(self.stored(at, row_of)?.unknown)
+    }
+
+    fn latencies(&self, at: u64) -> std::io::Result<Distributions> {
+        Ok(self.stored(at, |json, layout| latencies_of(json, layout, &row_of(json, layout)?.row))?)
     }
 
     fn text(&self, at: u64) -> std::io::Result<String> {

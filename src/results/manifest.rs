@@ -167,6 +167,7 @@ impl ManifestFile {
             data: self.inputs(),
             partial: self.partial.as_ref().map(|partial| (partial.runs, partial.of)),
             sampling: SamplingRule::sampling(self.sampling.as_ref()),
+            aliases: Vec::new(),
         }
     }
 
@@ -189,6 +190,12 @@ impl ManifestFile {
         self.data = if runs.data.is_none() { Some(None) } else { (!data.is_empty()).then_some(Some(data)) };
         self.partial = runs.partial.map(|(runs, of)| PartialRuns { runs, of });
         self.sampling = SamplingRule::of(runs.sampling, Some(runs.header.seeds));
+    }
+
+    /// Whether it is of the scenario of these runs, by another build. A later format may have files that it does not name.
+    pub(super) fn is_superseded_by(&self, runs: &Provenance) -> bool {
+        let is_same = self.scenario_hash == runs.header.scenario_hash || runs.aliases.contains(&self.scenario_hash);
+        is_same && self.build() != runs.build() && self.format() <= FORMAT
     }
 
     /// What it is of, unless it is of these runs.

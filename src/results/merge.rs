@@ -97,11 +97,7 @@ pub(crate) fn join(
             .push("the journals do not record their data files, so a mix of different data cannot be ruled out".into());
     }
     notices.extend(unknown(&codec, &folded));
-    for expectation in &mut campaign.expectations {
-        if let Subject::Property { properties, is_all: true, .. } = &mut expectation.subject {
-            properties.iter_mut().for_each(|asserted| asserted.retain(|property| codec.may_have(*property)));
-        }
-    }
+    codec.assert_only_what_was_checked(campaign);
     Ok(MergedRuns { folded, provenance, notices })
 }
 

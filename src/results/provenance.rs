@@ -98,6 +98,8 @@ pub struct Provenance {
     pub partial: Option<(u64, u64)>,
     /// How many of the header's seeds each setting gets.
     pub sampling: Sampling,
+    /// The hashes that earlier programs gave the same scenario.
+    pub(super) aliases: Vec<String>,
 }
 
 impl Provenance {
@@ -110,7 +112,8 @@ impl Provenance {
     /// Of runs in this build with the data files of a campaign.
     pub(super) fn with_data(header: Header, campaign: &Campaign) -> Provenance {
         let data = campaign.loaded.identity().data.into_iter().map(|(name, hash)| (name, format!("{hash:032x}")));
-        Provenance { data: Some(data.collect()), sampling: campaign.sampling, ..Provenance::from(header) }
+        let aliases = campaign.loaded.earlier_hashes().map(|hash| format!("{hash:032x}")).collect();
+        Provenance { data: Some(data.collect()), aliases, sampling: campaign.sampling, ..Provenance::from(header) }
     }
 
     /// The build that simulated the runs.
@@ -134,7 +137,14 @@ impl Provenance {
 /// Of runs in this build whose data files are not known.
 impl From<Header> for Provenance {
     fn from(header: Header) -> Provenance {
-        Provenance { header, mark: BUILD.into(), data: None, partial: None, sampling: Sampling::Fixed }
+        Provenance {
+            header,
+            mark: BUILD.into(),
+            data: None,
+            partial: None,
+            sampling: Sampling::Fixed,
+            aliases: Vec::new(),
+        }
     }
 }
 

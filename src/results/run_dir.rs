@@ -12,9 +12,9 @@ use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use super::error::{Cause, StoredError, system};
 use super::files::{OutputError, pretty, publish, sorted_entries, write_new};
-use super::journal;
 use super::manifest::{FORMAT, ManifestFile, is_of_format_1};
 use super::provenance::{BUILD, Build, Header, Provenance, program};
+use super::{aside, journal};
 use crate::encoding::{Encoded, Named};
 use crate::kernel::sort;
 
@@ -31,6 +31,8 @@ pub struct RunDir {
     /// Files of earlier results, the manifest first. They stay until the first new one is whole: a run that is
     /// stopped takes nothing away.
     earlier: Vec<String>,
+    /// The build whose results were there, and where they are kept.
+    set_aside: Option<(Build, PathBuf)>,
 }
 
 /// What a directory must be before results go there.
@@ -68,8 +70,11 @@ impl RunDir {
         let names: Vec<String> = entries.into_iter().filter(|name| !name.ends_with(".partial")).collect();
         let manifest = fs::read(path.join(MANIFEST)).ok().and_then(|bytes| serde_json::from_slice::<Json>(&bytes).ok());
         let declared = manifest.as_ref().and_then(|manifest| ManifestFile::decode(manifest).ok());
-        let other = declared.map_or(Some("other files".into()), |manifest| manifest.other_runs(runs));
-        if let Some(other) = other.filter(|_| !names.is_empty() && may == OverwritePolicy::Begin) {
+        let other = declared.as_ref().map_or(Some("other files".into()), |manifest| manifest.other_runs(runs));
+        let superseded = declared.filter(|manifest| may == OverwritePolicy::Begin && manifest.is_superseded_by(runs));
+        if let Some(other) =
+            other.filter(|_| !names.is_empty() && may == OverwritePolicy::Begin && superseded.is_none())
+        {
             return Err(fail(format!("holds {other}; --force overwrites them, --out names another directory")));
         }
         if may == OverwritePolicy::Begin && journal::has_runs(&path.join(journal::NAME)) {
@@ -84,11 +89,29 @@ impl RunDir {
         }
         let probe = path.join("writable.partial");
         fs::write(&probe, b"").and_then(|()| fs::remove_file(&probe)).map_err(system)?;
+        let set_aside = superseded.map(|old| aside::keep(path, &old).map(|place| (old.build(), place))).transpose();
+        let set_aside = set_aside.map_err(|error| {
+            fail(format!(
+                "holds results of another build, which cannot be moved aside ({error}); --force overwrites them"
+            ))
+        })?;
         // What the earlier manifest names would be stale beside the new files.
         let old = manifest.as_ref().and_then(|manifest| manifest["files"].as_object());
         let old = old.into_iter().flat_map(|files| files.keys()).filter(|name| !name.contains(['/', '\\'])).cloned();
         let earlier = manifest.is_some().then(|| MANIFEST.to_string()).into_iter().chain(old).collect();
-        Ok(RunDir { path: path.to_path_buf(), _lock: lock, runs: runs.clone(), written: Vec::new(), earlier })
+        Ok(RunDir {
+            path: path.to_path_buf(),
+            _lock: lock,
+            runs: runs.clone(),
+            written: Vec::new(),
+            earlier,
+            set_aside,
+        })
+    }
+
+    /// The build whose results were there, and where they are kept.
+    pub(crate) fn set_aside(&self) -> Option<&(Build, PathBuf)> {
+        self.set_aside.as_ref()
     }
 
     /// Takes away what earlier results are there.

@@ -76,6 +76,8 @@ record! {
         pub failures: Option<u64> [Sparse],
         /// From its end until no copy was missing; null if that did not happen.
         pub recovery_ms: Option<Value> [Sparse],
+        /// Whether the run ended while copies were missing and something was still at work that may restore them.
+        pub cut_short: bool [Sparse],
     }
 }
 

@@ -8,6 +8,7 @@ use super::summaries::{
 use crate::campaign::Status;
 use crate::campaign::expect::Inspection;
 use crate::campaign::play::{RunResult, group_names, step_name};
+use crate::campaign::recovery::is_cut_short;
 use crate::check::{Finding, Judgement, Verdict};
 use crate::cluster::config::{Action, RunConfig, ScriptedKind};
 use crate::cluster::outcome::{FaultResult, StepResult};
@@ -139,6 +140,7 @@ fn fault(config: &RunConfig, fault: &FaultResult, measured: &Measured) -> FaultO
         hits: fault.hits,
         failures: Some(measured.failures_during(fault)),
         recovery_ms: measured.recovery_from(fault).map(|took| Value::of(took.number(), Unit::Ms)),
+        cut_short: is_cut_short(config, measured, fault),
     }
 }
 

@@ -92,6 +92,9 @@ impl Sweep<'_> {
         let Results { folded, kept, judgements, .. } = self.results;
         let mut settings = tables::summary_rows(&self.campaign.loaded, folded, kept, judgements)?;
         tables::append_harms(&mut settings, &self.results.advice.harms);
+        let of_whole_runs: Vec<_> =
+            self.results.advice.pooled.iter().map(|latencies| (&latencies[..], "all")).collect();
+        tables::append_pooled(&mut settings, &of_whole_runs);
         Ok(vec![
             ("summary.csv", csv(settings)),
             ("summary.json", self.summary().into_bytes()),
@@ -188,6 +191,9 @@ impl Sweep<'_> {
                 }
             },
         )?;
+        let pooled = &self.results.advice.pooled;
+        let of: Vec<_> = places.iter().map(|(setting, window)| (&pooled[*setting as usize][..], *window)).collect();
+        tables::append_pooled(&mut rows, &of);
         Ok(csv(rows))
     }
 

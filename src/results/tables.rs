@@ -7,7 +7,9 @@ use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
 
 use crate::campaign::Status;
+use crate::campaign::advice::evidence::{OPS, STATS, pooled_in};
 use crate::campaign::advice::harms::{Harm, HarmKind};
+use crate::campaign::advice::latency::Latency;
 use crate::campaign::fold::Aggregate;
 use crate::campaign::play::{RunSummaries, step_name};
 use crate::campaign::statistics::{Middle, middle};
@@ -28,6 +30,9 @@ use crate::scenario::sweep::is_column;
 use crate::scenario::{Loaded, Setting};
 
 const QUANTILES: [f64; 11] = [0.01, 0.1, 0.25, 0.5, 0.75, 0.9, 0.95, 0.99, 0.999, 0.9999, 1.0];
+
+/// What the columns of all runs together begin with, beside those of medians over the runs.
+pub(crate) const POOLED: &str = "pooled.";
 
 /// Outcomes that latencies are told apart by.
 pub(super) const OUTCOMES: [&str; 2] = ["ok", "failed"];
@@ -107,7 +112,9 @@ pub fn timeline(config: &RunConfig, measured: &Measured) -> Vec<u8> {
     let mut rows = vec![header];
     let divergent = measured.judged().map_or(&[][..], |judged| &judged.divergent_by_bucket);
     for (bucket, row) in measured.timeline().iter().enumerate() {
-        let seconds = row.to.since(row.at).as_secs();
+        // No operation can begin in the rest of a bucket in which the load ends.
+        let until = config.duration.filter(|end| row.at < *end && *end < row.to).unwrap_or(row.to);
+        let seconds = until.since(row.at).as_secs();
         let rate = if seconds > 0.0 { decimal(row.started as f64 / seconds) } else { String::new() };
         let mut cells = vec![decimal(row.at.as_ms()), rate];
         cells.extend(row.ended.map(|[ended, ok]| share([ok, ended])));
@@ -298,6 +305,30 @@ pub(super) fn append_harms(rows: &mut [Vec<String>], harms: &[Harm]) {
             let counts = [harm.total, harm.operations, harm.runs_with as u64].map(|count| count.to_string());
             rows[harm.setting][first..]
                 .clone_from_slice(&[counts, [harm.fraction, harm.low, harm.high].map(estimate)].concat());
+        }
+    }
+}
+
+/// Appends the pooled percentiles that any row has: after the header, each row is of these latencies in this window.
+pub(super) fn append_pooled(rows: &mut [Vec<String>], of: &[(&[Latency], &str)]) {
+    let Some((header, rows)) = rows.split_first_mut() else { return };
+    for op in OPS {
+        let mut failed = vec![String::new(); rows.len()];
+        for metric in STATS.into_iter().rev().map(|stat| Metric::Latency(op, stat)) {
+            let found: Vec<_> = of.iter().map(|(latencies, window)| pooled_in(latencies, window, &metric)).collect();
+            if found.iter().all(Option::is_none) {
+                continue;
+            }
+            header.extend(["", ".low", ".high"].map(|end| format!("{POOLED}{}{end}", metric.column())));
+            for ((row, latency), failed) in rows.iter_mut().zip(found).zip(&mut failed) {
+                let (low, high) = latency.and_then(|latency| latency.interval).unzip();
+                row.extend([latency.map(|one| one.value), low, high].map(|time| time.map_or(String::new(), decimal)));
+                latency.inspect(|latency| *failed = estimate(latency.failed.fraction()));
+            }
+        }
+        if failed.iter().any(|share| !share.is_empty()) {
+            header.push(format!("{POOLED}{}.failed.fraction", op.word()));
+            rows.iter_mut().zip(failed).for_each(|(row, share)| row.push(share));
         }
     }
 }

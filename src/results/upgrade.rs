@@ -2,21 +2,29 @@
 //!
 //! Formats 1 to 4 have no guarantees, which their scenario gives. The frontier of formats 1 to 3 ignores rare harms and
 //! durability, so the advice is made anew from `runs.csv`. They have windows only as medians, so everything is of whole
-//! runs, and a bound on a window stays undecided.
+//! runs, and a bound on a window or a percentile stays undecided. The verdicts of format 4 are about averages of runs and
+//! may have come early, so they are made anew from its journal.
 
+use super::journal::{self, Codec, Damage};
 use super::manifest::ManifestFile;
+use super::ongoing;
 use super::reader::{Row as Cells, RunFiles, SweepFiles};
+use super::run_dir::StoredResults;
 use super::summaries::{SettingOfSweep, Value};
+use crate::campaign::Campaign;
 use crate::campaign::Replication;
+use crate::campaign::Status;
 use crate::campaign::advice::Advice;
 use crate::campaign::advice::axes::{AxisRole, Contender};
 use crate::campaign::advice::bounds::{Requirement, requirements};
 use crate::campaign::advice::evidence::{ALL, Evidence, Questions};
 use crate::campaign::advice::frontier::Frontier;
 use crate::campaign::advice::promise::Promise;
+use crate::campaign::advice::ranking::RankBy;
 use crate::campaign::advice::sampling::Sampling;
+use crate::campaign::advice::trial::Trial;
 use crate::campaign::expect::expectations;
-use crate::campaign::fold::Row;
+use crate::campaign::fold::{Aggregate, Distributions, Row};
 use crate::campaign::guarantees::guarantees;
 use crate::campaign::play::{Checks, RunSummary};
 use crate::check::expectation::{Narrow, Query};
@@ -25,6 +33,7 @@ use crate::encoding::Encoded;
 use crate::measure::metrics::{MetricOp, Stat, Unit};
 use crate::measure::{Metric, MetricValue};
 use crate::protocol::config::Profile;
+use crate::scenario::requirement::parse_query;
 use crate::scenario::source::Memory;
 use crate::scenario::{Draft, Loaded};
 
@@ -63,12 +72,43 @@ pub(super) fn sweep(sweep: &mut SweepFiles) {
     for (stored, setting) in sweep.values.settings.iter_mut().zip(loaded.iter().flat_map(|loaded| &loaded.settings)) {
         stored.guarantees = guarantees(&setting.spec);
     }
-    if let Some(setup) = setup.filter(|_| sweep.origin.format() < 4) {
-        add_advice(sweep, setup);
+    let was_chosen = sweep.origin.provenance().sampling == Sampling::Choice;
+    let (answer, precision) = (sweep.values.answer.take(), sweep.values.precision.take());
+    let order = answer.as_ref().map_or("", |answer| &answer.order);
+    match loaded.filter(|_| sweep.origin.format() == 4).and_then(|loaded| judged_again(sweep, loaded, order)) {
+        Some(advice) => (sweep.values.answer, sweep.values.precision) = (advice.answer, advice.precision),
+        None if sweep.origin.format() < 4 => setup.into_iter().for_each(|setup| add_advice(sweep, setup)),
+        None if answer.is_some() || precision.is_some() => sweep.values.notices.push(
+            "the verdicts of these results rest on averages of runs, and they lack the journal or the data files that \
+             verdicts about all operations need; run the sweep again"
+                .into(),
+        ),
+        None => {}
+    }
+    if was_chosen && sweep.values.status != Status::Failed {
+        sweep.values.status = sweep.values.answer.as_ref().map_or(Status::Inconclusive, |answer| answer.status());
     }
     sweep.summary = sweep.values.encode();
     // With the digits of a file, as fresh results have them.
     sweep.values = Encoded::decode(&sweep.summary).expect("what was encoded can be decoded");
+}
+
+/// The advice from the journal of a sweep that has an answer in this order, if the journal is there and whole.
+fn judged_again(sweep: &SweepFiles, loaded: Loaded, order: &str) -> Option<Advice> {
+    let origin = sweep.origin.provenance();
+    let mut campaign = Campaign::new(loaded, Some(origin.header.seeds)).ok()?;
+    if campaign.requirements.is_empty() && origin.sampling == Sampling::Fixed {
+        return None;
+    }
+    let metric = order.strip_prefix("lowest ").or(order.strip_prefix("highest "));
+    (campaign.sampling, campaign.rank_by) =
+        (origin.sampling, metric.and_then(|by| parse_query(by).ok()).map(RankBy::Metric));
+    StoredResults::read(&sweep.path).and_then(|stored| stored.check(journal::FINISHED)).ok()?;
+    let (place, mut codec, mut folded) =
+        (sweep.path.join(journal::FINISHED), Codec::new(&campaign), Aggregate::default());
+    ongoing::fold(&place, &mut codec, |_| None, Damage::Refuse, &mut folded, true).ok()?;
+    codec.assert_only_what_was_checked(&mut campaign);
+    Some(campaign.judge(folded).ok()?.advice)
 }
 
 /// Puts harms, frontier and answer into the summary.
@@ -91,12 +131,13 @@ fn add_advice(sweep: &mut SweepFiles, Setup { contenders, requirements, checks }
             *passed &= judgement.held == Verdict::Held;
         }
     }
-    let mut evidence = Evidence { settings: vec![Vec::new(); contenders.len()] };
+    let mut evidence = Evidence::new(contenders.len());
     for (run, row) in sweep.runs.rows().filter_map(|cells| stored_run(cells, &columns, &checks, &passed)) {
-        evidence.add(&run, &row, questions);
+        evidence.add(&run, &row, &Distributions::default(), questions);
     }
     sweep.values.set_frontier(Frontier::of(&contenders, &evidence));
-    let advice = Advice::new(contenders, &evidence, questions, Sampling::Fixed, 0);
+    let trial = Trial::new(&requirements, contenders.len(), Vec::new());
+    let advice = Advice::new(contenders, evidence, questions, Sampling::Fixed, &trial);
     (sweep.values.harms, sweep.values.answer) = (advice.harms, advice.answer);
 }
 

@@ -104,7 +104,12 @@ impl Loaded {
 
     /// Whether a hash that any version has stored is that of this text and these overrides.
     pub fn has_hash(&self, stored: u128) -> bool {
-        stored == self.hash || self.overrides.hashes_verbatim(&self.text).contains(&stored)
+        stored == self.hash || self.earlier_hashes().any(|hash| hash == stored)
+    }
+
+    /// The hashes that earlier versions may have given this text and these overrides.
+    pub(crate) fn earlier_hashes(&self) -> impl Iterator<Item = u128> + use<> {
+        self.overrides.hashes_verbatim(&self.text).into_iter()
     }
 }
 

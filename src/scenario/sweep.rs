@@ -43,6 +43,11 @@ pub(crate) fn renamed(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
     name
 }
 
+/// The name of an axis for people: as its scenario has it, without what keeps it apart from a column.
+pub(crate) fn written_name(axis: &str) -> &str {
+    axis.strip_suffix("_axis").filter(|name| is_column(name)).unwrap_or(axis)
+}
+
 /// The axis among those of results that a user means by `name`, which may be its name in the scenario file.
 pub fn axis_called<'a>(name: &str, axes: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let is_meant = |axis: &&str| *axis == name || axis.trim_end_matches("_axis") == name && is_column(name);
@@ -94,7 +99,7 @@ pub struct Combination {
 pub fn describe(values: &[AxisValue]) -> String {
     values
         .iter()
-        .map(|value| format!("{}={}", value.axis, printable(&value.value.label())))
+        .map(|value| format!("{}={}", written_name(&value.axis), printable(&value.value.label())))
         .collect::<Vec<_>>()
         .join(", ")
 }

@@ -36,6 +36,25 @@ const GREEN: &str = "\u{1b}[32m";
 const YELLOW: &str = "\u{1b}[33m";
 pub(super) const RESET: &str = "\u{1b}[0m";
 
+/// The words of the page too.
+const NOTHING_TESTED: &str = "the scenario has no expectations, so nothing was tested";
+
+/// How much is shown.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Extent {
+    /// What fits a screen.
+    Answer,
+    /// All settings, tables and reasons.
+    Details,
+}
+
+impl Extent {
+    /// How many items of a list are shown, if a screen has room for so many.
+    fn of(self, on_a_screen: usize) -> usize {
+        if self == Extent::Answer { on_a_screen } else { usize::MAX }
+    }
+}
+
 /// What stands above the numbers.
 #[derive(Clone, Copy, Debug)]
 pub struct Title<'a> {
@@ -188,7 +207,7 @@ pub fn run(
     let own: Vec<&Judgement> = judgements.iter().filter(|judgement| judgement.setting == run.setting).collect();
     expectations(&mut out, &own, title.width);
     if own.is_empty() && run.end.steps.iter().all(|step| step.broken.is_none()) {
-        let _ = writeln!(out, "\n  {DIM}the scenario has no expectations, so nothing was tested{RESET}");
+        let _ = writeln!(out, "\n  {DIM}{NOTHING_TESTED}{RESET}");
     }
     unasserted(&mut out, properties, title.width);
     notices(&mut out, "\n", title.notices.iter().chain(&run.end.notices), title.width);

@@ -4,6 +4,7 @@ use super::load_limit::{LoadPoint, load_axis};
 use super::promise::Promise;
 use crate::campaign::Replication;
 use crate::scenario::spec::Axis;
+use crate::scenario::sweep::written_name;
 use crate::scenario::{Loaded, build};
 
 /// The name of the axis that `choose` adds to a scenario without any.
@@ -59,7 +60,7 @@ impl AxisRole {
     /// One for each axis.
     pub fn all(axes: &[Axis]) -> Vec<AxisRole> {
         let one = |axis: &Axis| AxisRole {
-            name: axis.name.to_string(),
+            name: written_name(&axis.name).into(),
             role: Role::of(axis),
             sets_only_quorums: sets_only_quorums(axis),
         };

@@ -1,16 +1,19 @@
 //! The bounds of a scenario, and the verdict on one of them over some runs of a setting.
 //!
-//! A verdict is about the pooled share, the geometric mean of a time, or the mean of anything else. It is not about each
-//! run: enough seeds would break every bound on something that varies.
+//! A verdict is about a share of all operations, or the mean of anything else. A bound on a percentile is one on a share:
+//! that of the operations that are too slow or fail. It is not about each run, since enough seeds would break every bound on
+//! something that varies.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-use super::estimate::{Estimate, Events, RUNS_WITH_EVENTS_MIN, SEEDS_MIN, geometric_mean, mean, pooled};
+use super::estimate::{Estimate, Events, SEEDS_MIN, mean, pooled};
 use super::evidence::{events, number, successes};
-use super::harms::{HarmKind, unseen};
-use super::wording::{self, counted, share};
-use crate::campaign::fold::Row;
+use super::harms::{HarmKind, worse_than_seen};
+use super::latency::Latency;
+use super::wording;
+use crate::campaign::fold::{Distributions, Row};
 use crate::campaign::play::{Checks, RunSummary};
+use crate::campaign::pool::Percentile;
 use crate::check::expectation::{BoundKind, Expectation, Over, Query, Subject};
 use crate::check::{Finding, Property};
 use crate::encoding::{keyed, record};
@@ -21,9 +24,9 @@ use crate::scenario::Loaded;
 /// How a setting stands to a bound, or to all of them.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Fit {
-    /// The whole confidence interval is on the good side.
+    /// The whole confidence interval is on the good side, after all the seeds that were planned.
     Meets,
-    /// More seeds, or longer runs, are needed to tell.
+    /// More seeds, or longer runs, are needed to tell. In a choice, a setting behind the answer does not get them.
     Undecided,
     /// The whole interval is on the other side.
     Fails,
@@ -70,22 +73,26 @@ record! {
     #[non_exhaustive]
     pub struct BoundFit {
         pub fit: Fit,
-        /// The pooled share, the geometric mean of a time, or else the mean; for a property, the share of runs that violate it.
+        /// The pooled share or percentile, or else the mean; for a property, the share of runs that violate it. A percentile
+        /// that failed operations reach has none.
         pub value: Option<f64> [Rounded],
         /// The ends of its interval, which is wider than one of 95 % so that all verdicts together are that sure.
         pub low: Option<f64> [Rounded],
         pub high: Option<f64> [Rounded],
         /// The runs whose own value breaks the bound.
         pub violated_runs: usize,
-        /// Why there is no verdict, or how few runs it rests on.
+        /// Why there is no verdict, or how many runs may be worse than any that it rests on.
         pub note: String,
+        /// The share of operations that failed or never ended, if they reach the percentile.
+        pub failed: Option<f64> [Sparse, Rounded],
     }
 }
 
 /// What one run says of a bound.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Reading {
-    /// A share with its counts. For a share of successes the events are the failures.
+    /// A share with its counts. For a share of successes the events are the failures; for a percentile, the operations
+    /// that fail or are slower than the limit.
     Events(Events),
     /// Any other number; for a property, 1 if it was violated.
     Value(f64),
@@ -96,6 +103,8 @@ pub enum Reading {
     TooFewSamples,
     /// The run failed, or did not keep the value.
     Unknown,
+    /// An earlier format did not keep the latencies.
+    NotStored,
     /// The configuration rules the property out.
     Impossible,
 }
@@ -113,6 +122,7 @@ enum Target {
         query: Query,
         kind: BoundKind,
         limit: f64,
+        percentile: Option<Percentile>,
     },
     /// What is asserted in each setting.
     Properties {
@@ -127,8 +137,8 @@ pub struct Look {
     pub verdict: BoundFit,
     /// Whether more seeds cannot make the bound hold.
     pub is_stuck: bool,
-    /// The runs with an event, if they are too few to rule out a rare bad run.
-    pub rare: Option<usize>,
+    /// Whether the interval has values on both sides of the limit.
+    pub is_open: bool,
 }
 
 /// The expectations that ask the same of every setting. Those with `where`, `versus` or `along` describe particular
@@ -179,7 +189,26 @@ impl Requirement {
             limit: Some(limit),
             is_upper: matches!(kind, BoundKind::Below | BoundKind::AtMost),
         };
-        Some(Requirement { bound, target: Target::Metric { query: query.clone(), kind, limit } })
+        // That some operation of each run is slow says nothing of a share.
+        let percentile = Percentile::of(query).filter(|percentile| percentile.q < 1.0 || bound.is_upper);
+        Some(Requirement { bound, target: Target::Metric { query: query.clone(), kind, limit, percentile } })
+    }
+
+    /// The percentile of latency that it limits, if it does.
+    pub fn percentile(&self) -> Option<&Percentile> {
+        match &self.target {
+            Target::Metric { percentile, .. } => percentile.as_ref(),
+            Target::Properties { .. } => None,
+        }
+    }
+
+    /// The operations of a run that fail or are slower than the limit of a percentile. Doubt counts against the bound.
+    pub fn beyond(&self, latencies: &Distributions) -> Option<Events> {
+        let Target::Metric { kind, limit, percentile: Some(percentile), .. } = &self.target else { return None };
+        let from = ((limit * 1e6).round() as u64)
+            .saturating_add(u64::from(matches!(kind, BoundKind::AtMost | BoundKind::Above)));
+        let times = latencies.times(percentile)?;
+        Some(Events { count: times.count_from(from, self.bound.is_upper), operations: times.operations() })
     }
 
     /// What is measured; `None` for a property.
@@ -191,24 +220,20 @@ impl Requirement {
     }
 
     /// What a run says of it. `checks` are what the run was asked.
-    pub fn read(&self, run: &RunSummary, row: &Row, checks: &Checks) -> Reading {
+    pub(super) fn read(&self, run: &RunSummary, row: &Row, latencies: &Distributions, checks: &Checks) -> Reading {
         match &self.target {
             _ if run.failed.is_some() => Reading::Unknown,
-            Target::Metric { query, .. } => {
-                match checks
-                    .queries
-                    .iter()
-                    .zip(&run.answers)
-                    .find(|(asked, _)| *asked == query)
-                    .map(|(_, value)| *value)
-                {
+            Target::Metric { query, percentile, .. } => {
+                let answer = checks.queries.iter().zip(&run.answers).find(|(asked, _)| *asked == query);
+                match answer.map(|(_, value)| *value) {
+                    Some(MetricValue::NothingToMeasure) => Reading::Absent,
+                    _ if percentile.is_some() => self.beyond(latencies).map_or(Reading::NotStored, Reading::Events),
                     Some(MetricValue::Number(value)) => {
                         counts(query, value, row).map_or(Reading::Value(value), Reading::Events)
                     }
                     Some(MetricValue::Never) => Reading::Value(f64::INFINITY),
                     Some(MetricValue::AtLeast(least)) => Reading::AtLeast(least),
                     Some(MetricValue::TooFewSamples) => Reading::TooFewSamples,
-                    Some(MetricValue::NothingToMeasure) => Reading::Absent,
                     Some(MetricValue::NotJudged) | None => Reading::Unknown,
                 }
             }
@@ -239,40 +264,71 @@ impl Requirement {
         }
     }
 
-    /// The verdict over some runs. `tail` is the chance of error of each end of the interval. A bound on something rare holds
-    /// only at the last look, since stopping at the first quiet runs would nearly always miss the bad ones.
+    /// Whether what runs say of it is on the good side: for a percentile that is a share of operations.
+    pub fn allows_reading(&self, value: f64) -> bool {
+        match self.percentile() {
+            Some(percentile) => (value <= (1.0 - percentile.q) * (1.0 + 1e-9)) == self.bound.is_upper,
+            None => self.allows(value),
+        }
+    }
+
+    /// The verdict over some runs. `tail` is the chance of error of each end of the interval. A bound is met only at the
+    /// last look, since stopping at the first quiet runs would nearly always miss the bad ones.
     pub fn look(&self, readings: &[Reading], tail: f64, is_last: bool) -> Look {
         let values: Vec<f64> = readings.iter().filter_map(|reading| self.value(*reading)).collect();
-        let violated_runs = values.iter().filter(|value| !self.allows(**value)).count();
+        let needed = self.percentile().map_or(0, |percentile| percentile.metric.samples_needed());
+        let is_violated = |reading: &&Reading| {
+            let is_short = matches!(reading, Reading::Events(events) if events.operations < needed);
+            !is_short && self.value(**reading).is_some_and(|value| !self.allows_reading(value))
+        };
+        let violated_runs = readings.iter().filter(is_violated).count();
         let gap = self.gap(readings, values.len());
         let estimate = (!values.is_empty()).then(|| self.estimate(readings, &values, tail));
         let interval = estimate.and_then(|estimate| estimate.interval).filter(|_| !self.forbids_any());
-        let sides =
-            interval.filter(|_| values.len() >= SEEDS_MIN).map(|ends| [ends.0, ends.1].map(|end| self.allows(end)));
-        let rare = self.rare(readings, &values);
+        let sides = interval.map(|ends| [ends.0, ends.1].map(|end| self.allows_reading(end)));
+        let is_sure = |side: bool| values.len() >= SEEDS_MIN && sides == Some([side; 2]);
         let is_open_above = readings.iter().any(|reading| matches!(reading, Reading::AtLeast(_)));
-        let holds = sides == Some([true; 2]) || self.forbids_any() && values.len() >= SEEDS_MIN;
+        let holds = is_sure(true) || self.forbids_any() && values.len() >= SEEDS_MIN;
         let fit = match () {
             () if readings.contains(&Reading::Impossible) || self.forbids_any() && violated_runs > 0 => Fit::Fails,
-            () if sides == Some([false; 2]) && (self.bound.is_upper || !is_open_above) => Fit::Fails,
-            () if holds && gap.is_none() && (is_last || rare.is_none()) => Fit::Meets,
+            () if is_sure(false) && (self.bound.is_upper || !is_open_above) => Fit::Fails,
+            () if holds && gap.is_none() && is_last => Fit::Meets,
             () => Fit::Undecided,
         };
-        let runs = counted(values.len(), "run");
-        let note = match rare.filter(|_| fit == Fit::Meets) {
-            Some(0) => format!("seen in 0 of {runs}; up to {} of runs may have some", share(unseen(values.len()))),
-            Some(with) => format!("seen in {with} of {runs}"),
-            None => gap.clone().unwrap_or_default(),
-        };
+        let note = if fit == Fit::Meets { worse_than_seen(values.len()) } else { gap.clone().unwrap_or_default() };
         let (value, (low, high)) = (estimate.map(|estimate| estimate.value), interval.unzip());
-        Look { verdict: BoundFit { fit, value, low, high, violated_runs, note }, is_stuck: gap.is_some(), rare }
+        Look {
+            verdict: BoundFit { fit, value, low, high, violated_runs, note, failed: None },
+            is_stuck: gap.is_some(),
+            is_open: sides.is_some_and(|[low, high]| low != high),
+        }
+    }
+
+    /// Gives the verdict on a percentile its time in place of its share. The interval has the limit exactly if the verdict
+    /// is open, so that the two cannot disagree.
+    pub(super) fn in_time(&self, look: &mut Look, latencies: &[Latency]) {
+        let (Some(percentile), Some(limit)) = (self.percentile(), self.bound.limit) else { return };
+        let latency = latencies.iter().find(|latency| latency.percentile == *percentile);
+        let interval = latency.and_then(|latency| {
+            let (low, high) = latency.joint_interval?;
+            Some(match () {
+                () if look.is_open => (low.min(limit), high.max(limit)),
+                () if latency.value < limit => (low, high.min(limit)),
+                () => (low.max(limit), high),
+            })
+        });
+        let finite = |time: Option<f64>| time.filter(|time| time.is_finite());
+        let (value, (low, high)) = (latency.map(|latency| latency.value), interval.unzip());
+        (look.verdict.value, look.verdict.low, look.verdict.high) = (finite(value), finite(low), finite(high));
+        look.verdict.failed = latency.filter(|one| one.value.is_infinite()).map(|one| one.failed.fraction());
     }
 
     /// Whether one event breaks the bound, so that no interval can lie on its good side.
     pub fn forbids_any(&self) -> bool {
         match &self.target {
             Target::Properties { .. } => true,
-            Target::Metric { query, kind, limit } => match kind {
+            Target::Metric { percentile: Some(percentile), .. } => percentile.q == 1.0,
+            Target::Metric { query, kind, limit, .. } => match kind {
                 BoundKind::AtMost => *limit == 0.0,
                 BoundKind::Below => *limit <= 1.0 && query.metric.is_whole(),
                 _ => *limit >= 1.0 && query.metric.unit() == Unit::Fraction,
@@ -289,7 +345,9 @@ impl Requirement {
             Reading::Events(events) if self.counts_failures() => Some(1.0 - events.fraction()),
             Reading::Events(events) => Some(events.fraction()),
             Reading::Value(value) | Reading::AtLeast(value) => Some(value),
-            Reading::Absent | Reading::TooFewSamples | Reading::Unknown | Reading::Impossible => None,
+            Reading::Absent | Reading::TooFewSamples | Reading::Unknown | Reading::NotStored | Reading::Impossible => {
+                None
+            }
         }
     }
 
@@ -307,21 +365,9 @@ impl Requirement {
             };
         }
         let unit = self.query().map(|query| query.metric.unit());
-        let estimate = if unit == Some(Unit::Ms) { geometric_mean(values, tail) } else { mean(values, tail) };
+        let estimate = mean(values, tail);
         let most = if unit == Some(Unit::Fraction) { 1.0 } else { f64::INFINITY };
         Estimate { interval: estimate.interval.map(|(low, high)| (low.max(0.0), high.min(most))), ..estimate }
-    }
-
-    /// The number of runs with an event, if the bound limits events and few runs had any.
-    fn rare(&self, readings: &[Reading], values: &[f64]) -> Option<usize> {
-        let harmless = match self.query().map(|query| query.metric.unit()) {
-            Some(Unit::Fraction) if !self.bound.is_upper => 1.0,
-            _ if self.bound.is_upper => 0.0,
-            _ => return None,
-        };
-        let with = values.iter().filter(|value| **value != harmless).count();
-        let has_counts = readings.iter().any(|reading| matches!(reading, Reading::Events(_)));
-        (with < RUNS_WITH_EVENTS_MIN && (has_counts || with < values.len())).then_some(with)
     }
 
     /// Why these runs cannot show that the bound holds, however many follow.
@@ -331,6 +377,7 @@ impl Requirement {
             Reading::Impossible => Some("cannot hold with this configuration".into()),
             Reading::TooFewSamples => Some(format!("too few samples: a run needs {}", wording::count(needed))),
             Reading::AtLeast(_) if self.bound.is_upper => Some("operations that never ended decide it".into()),
+            Reading::NotStored => Some("results of an earlier format lack its latencies; run the sweep again".into()),
             Reading::Unknown => Some("some runs have no value for it".into()),
             _ => None,
         });
@@ -373,34 +420,40 @@ mod tests {
         [false, true].map(|is_last| requirement.look(readings, TAIL, is_last).verdict.fit)
     }
 
-    #[test]
-    fn a_latency_is_judged_by_the_interval_of_its_geometric_mean() {
-        let runs = [18.0, 18.5, 19.0, 18.2, 20.1, 18.4].map(Reading::Value);
-        let verdicts =
-            [20.0, 18.7, 17.0].map(|limit| fit(&required("get.latency.p99", BoundKind::Below, limit), &runs));
-        assert_eq!(verdicts, [[Fit::Meets; 2], [Fit::Undecided; 2], [Fit::Fails; 2]]);
-        let bound = required("get.latency.p99", BoundKind::Below, 20.0);
-        assert_eq!(bound.look(&runs, TAIL, true).verdict.violated_runs, 1);
-        assert_eq!(fit(&required("get.latency.p99", BoundKind::Below, 99.0), &runs[..4]), [Fit::Undecided; 2]);
-        for gap in [Reading::TooFewSamples, Reading::Unknown, Reading::AtLeast(18.0)] {
-            let look = bound.look(&[&runs[..], &[gap]].concat(), TAIL, true);
-            assert!(look.is_stuck && look.verdict.fit == Fit::Undecided, "{gap:?}");
-        }
-        assert_eq!(fit(&bound, &[&runs[..], &[Reading::Absent]].concat()), [Fit::Meets; 2]);
+    fn runs(counts: &[u64]) -> Vec<Reading> {
+        counts.iter().map(|count| Reading::Events(Events { count: *count, operations: 10_000 })).collect()
     }
 
     #[test]
-    fn a_share_with_events_in_few_runs_holds_only_at_the_last_look() {
-        let runs = |with: usize| -> Vec<Reading> {
-            (0..20).map(|run| Reading::Events(Events { count: u64::from(run < with), operations: 10_000 })).collect()
-        };
+    fn a_percentile_is_judged_by_the_share_of_operations_beyond_its_limit() {
+        let bound = required("get.latency.p99", BoundKind::Below, 20.0);
+        let (good, bad) = (runs(&[50, 55, 45, 60, 40, 52]), runs(&[200, 210, 190, 220, 180, 205]));
+        assert_eq!([fit(&bound, &good), fit(&bound, &bad)], [[Fit::Undecided, Fit::Meets], [Fit::Fails; 2]]);
+        let slower = required("get.latency.p99", BoundKind::Above, 20.0);
+        assert_eq!([fit(&slower, &good), fit(&slower, &bad)], [[Fit::Fails; 2], [Fit::Undecided, Fit::Meets]]);
+        assert_eq!(fit(&bound, &good[..4]), [Fit::Undecided; 2]);
+        // One ruined run of 40 makes it 2.5 % of all operations, where any average of percentiles would pass.
+        let look = bound.look(&[runs(&[0; 39]), runs(&[10_000])].concat(), TAIL, true);
+        assert_eq!(
+            (look.verdict.fit, look.verdict.value, look.verdict.violated_runs),
+            (Fit::Undecided, Some(0.025), 1)
+        );
+        for gap in [Reading::NotStored, Reading::Unknown] {
+            let look = bound.look(&[&good[..], &[gap]].concat(), TAIL, true);
+            assert!(look.is_stuck && look.verdict.fit == Fit::Undecided, "{gap:?}");
+        }
+        assert_eq!(fit(&bound, &[&good[..], &[Reading::Absent]].concat())[1], Fit::Meets);
+    }
+
+    #[test]
+    fn a_share_is_met_only_at_the_last_look_however_many_runs_have_events() {
         let bounds =
             [required("stale.fraction", BoundKind::Below, 0.001), required("ops.success", BoundKind::AtLeast, 0.999)];
         for bound in bounds {
-            assert_eq!(fit(&bound, &runs(9)), [Fit::Undecided, Fit::Meets]);
-            assert_eq!(fit(&bound, &runs(10)), [Fit::Meets; 2]);
-            assert_eq!(bound.look(&runs(3), TAIL, true).verdict.note, "seen in 3 of 20 runs");
-            assert!(bound.look(&runs(0), TAIL, true).verdict.note.contains("up to 16.8% of runs"));
+            assert_eq!(fit(&bound, &runs(&[1; 20])), [Fit::Undecided, Fit::Meets]);
+            // 1 − 0.025^(1/20)
+            let note = bound.look(&runs(&[1; 20]), TAIL, true).verdict.note;
+            assert_eq!(note, "up to 16.8% of runs may be worse than any seen");
         }
     }
 

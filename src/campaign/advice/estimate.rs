@@ -3,7 +3,7 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
-use crate::kernel::math::{beta_p_inverse, exp, ln, normal_quantile, sqrt};
+use crate::kernel::math::{beta_p_inverse, normal_quantile, sqrt};
 use crate::measure::share::design_effect;
 
 /// The tail of a 95 % interval.
@@ -69,33 +69,31 @@ pub fn mean(values: &[f64], tail: f64) -> Estimate {
     Estimate { value, interval: reach.map(|reach| (value - reach, value + reach)) }
 }
 
-/// The geometric mean of at least one time, or the arithmetic one if a time is zero.
-pub fn geometric_mean(times: &[f64], tail: f64) -> Estimate {
-    if times.iter().any(|time| *time <= 0.0) || times.iter().all(|time| *time == times[0]) {
-        return mean(times, tail);
-    }
-    let Estimate { value, interval } = mean(&times.iter().map(|time| ln(*time)).collect::<Vec<_>>(), tail);
-    Estimate { value: exp(value), interval: interval.map(|(low, high)| (exp(low), exp(high))) }
-}
-
-/// The share of all operations. Those of one run are correlated, so the spread between runs decides how many independent
-/// ones they are worth.
+/// How many independent operations those of these runs are worth. The operations of one run are correlated, so the spread
+/// between runs decides that. `None` under two runs.
 ///
 /// Source: Korn and Graubard 1998, as in [`crate::measure::share::of_clusters`], here at any level.
-pub fn pooled(runs: &[Events], tail: f64) -> Estimate {
+pub fn independent(runs: &[Events], tail: f64) -> Option<f64> {
     let parts: Vec<[u64; 2]> =
         runs.iter().filter(|run| run.operations > 0).map(|run| [run.count, run.operations]).collect();
-    let all = Events::sum(runs);
-    let interval = (parts.len() > 1).then(|| {
+    (parts.len() > 1).then(|| {
         let widened = -normal_quantile(tail) / student(tail, parts.len() - 1);
-        let operations = all.operations as f64;
-        let independent = (operations / design_effect(&parts).unwrap_or(1.0) * widened * widened).min(operations);
-        let count = all.fraction() * independent;
-        let low = if all.count == 0 { 0.0 } else { beta_p_inverse(count, independent - count + 1.0, tail) };
-        let is_all = all.count >= all.operations;
-        (low, if is_all { 1.0 } else { beta_p_inverse(count + 1.0, independent - count, 1.0 - tail) })
-    });
-    Estimate { value: all.fraction(), interval }
+        let operations = Events::sum(runs).operations as f64;
+        (operations / design_effect(&parts).unwrap_or(1.0) * widened * widened).min(operations)
+    })
+}
+
+/// The interval of a share that was seen in so many independent operations.
+pub fn exact(share: f64, independent: f64, tail: f64) -> (f64, f64) {
+    let count = share * independent;
+    let low = if share <= 0.0 { 0.0 } else { beta_p_inverse(count, independent - count + 1.0, tail) };
+    (low, if share >= 1.0 { 1.0 } else { beta_p_inverse(count + 1.0, independent - count, 1.0 - tail) })
+}
+
+/// The share of all operations.
+pub fn pooled(runs: &[Events], tail: f64) -> Estimate {
+    let value = Events::sum(runs).fraction();
+    Estimate { value, interval: independent(runs, tail).map(|independent| exact(value, independent, tail)) }
 }
 
 #[cfg(test)]
@@ -118,12 +116,13 @@ mod tests {
     }
 
     #[test]
-    fn times_are_averaged_on_a_logarithmic_scale() {
-        // The logarithms are 0, ln 2 and ln 4, with the standard error ln 2 / √3; t is 4.30265.
-        assert_interval(geometric_mean(&[1.0, 2.0, 4.0], TAIL), [2.0, 0.357_46, 11.190]);
-        assert_eq!(geometric_mean(&[0.1; 7], TAIL), Estimate { value: 0.1, interval: Some((0.1, 0.1)) });
-        assert_eq!(geometric_mean(&[1.0, f64::INFINITY], TAIL).value, f64::INFINITY);
-        assert_eq!(geometric_mean(&[0.0, 4.0], TAIL).value, 2.0);
+    fn the_spread_between_runs_decides_what_the_operations_beyond_a_percentile_are_worth() {
+        // The squares about the mean of 5 add up to 1,370, so the design effect is 10/9 · 1,370 / 49.75 = 30.597.
+        let runs = [0, 3, 1, 0, 2, 40, 1, 0, 2, 1].map(|count| Events { count, operations: 1_000 });
+        let worth = independent(&runs, TAIL).expect("there are several runs");
+        assert!((worth - 245.35).abs() < 0.01, "{worth}");
+        let (low, high) = exact(0.01, worth, TAIL);
+        assert!((low - 0.001_626).abs() < 1e-6 && (high - 0.031_981).abs() < 1e-6, "{low} {high}");
     }
 
     #[test]

@@ -1,11 +1,15 @@
 //! The few numbers of each run that harms, the frontier and the answer are made from.
 
+use std::io;
+
 use super::bounds::{Reading, Requirement};
-use super::estimate::Events;
+use super::estimate::{Events, mean_and_error};
 use super::harms::HarmKind;
-use crate::campaign::fold::{Aggregate, Row};
+use super::latency::{self, Latency};
+use super::ranking::RankBy;
+use crate::campaign::fold::{Aggregate, Distributions, Row};
 use crate::campaign::play::{Checks, RunSummary};
-use crate::check::expectation::Query;
+use crate::campaign::pool::Percentile;
 use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, MetricOp, Stat};
 
@@ -15,9 +19,9 @@ pub const ALL: &str = "all";
 pub const BEFORE: &str = "before";
 
 pub(super) const WINDOWS: [&str; 2] = [ALL, BEFORE];
-const OPS: [MetricOp; 3] = [MetricOp::Get, MetricOp::Put, MetricOp::Update];
+pub(crate) const OPS: [MetricOp; 3] = [MetricOp::Get, MetricOp::Put, MetricOp::Update];
 /// In the order of preference.
-const STATS: [Stat; 3] = [Stat::P999, Stat::P99, Stat::P50];
+pub(crate) const STATS: [Stat; 3] = [Stat::P999, Stat::P99, Stat::P50];
 
 /// One run.
 #[derive(Clone, Debug, Default)]
@@ -34,6 +38,8 @@ pub struct Sample {
     pub readings: Vec<Reading>,
     /// The metric that settings are ranked by.
     pub rank: Option<f64>,
+    /// As in [`Row`].
+    pub unrecovered: Option<String>,
     latencies: Percentiles,
 }
 
@@ -55,6 +61,7 @@ impl Sample {
             failed: run.failed.is_some(),
             harms: HarmKind::ALL.map(|kind| events(row, kind).unwrap_or_default()),
             unavailability: row.unavailability,
+            unrecovered: row.unrecovered.clone(),
             latencies: Percentiles(WINDOWS.map(|window| OPS.map(|op| STATS.map(|stat| latency(window, op, stat))))),
             ..Sample::default()
         }
@@ -112,6 +119,11 @@ pub(super) fn events(row: &Row, kind: HarmKind) -> Option<Events> {
 pub struct Evidence {
     /// By the number of the setting, then by seed.
     pub settings: Vec<Vec<Sample>>,
+    /// The pooled percentiles, by setting.
+    pub latencies: Vec<Vec<Latency>>,
+    /// The metric that settings are ranked by, by setting: pooled if it is a percentile that the runs have stored, and
+    /// otherwise the mean.
+    pub ranks: Vec<Option<f64>>,
 }
 
 /// What is read of each run besides its harms and latencies.
@@ -121,31 +133,98 @@ pub struct Questions<'a> {
     pub checks: &'a Checks,
     /// The bounds.
     pub requirements: &'a [Requirement],
-    /// The metric that settings are ranked by.
-    pub rank_by: Option<&'a Query>,
+    /// What orders the settings, instead of their cost.
+    pub rank_by: Option<&'a RankBy>,
+}
+
+impl Questions<'_> {
+    /// The percentiles that have a bound.
+    fn percentiles(&self) -> Vec<Percentile> {
+        let mut all = Vec::new();
+        for percentile in self.requirements.iter().filter_map(Requirement::percentile) {
+            if !all.contains(percentile) {
+                all.push(percentile.clone());
+            }
+        }
+        all
+    }
 }
 
 impl Evidence {
-    /// Reads the runs of so many settings.
-    ///
-    /// # Errors
-    /// A row cannot be read.
-    pub fn of(folded: &Aggregate, settings: usize, questions: Questions<'_>) -> Result<Evidence, String> {
-        let mut evidence = Evidence { settings: vec![Vec::new(); settings] };
-        folded.each(|run, row| evidence.add(run, row, questions))?;
+    /// Of so many settings without runs.
+    pub fn new(settings: usize) -> Evidence {
+        let (latencies, ranks) = (vec![Vec::new(); settings], vec![None; settings]);
+        Evidence { settings: vec![Vec::new(); settings], latencies, ranks }
+    }
+
+    /// Reads the runs that it does not have yet. Returns the settings that had any.
+    pub(super) fn catch_up(&mut self, folded: &Aggregate, questions: Questions<'_>) -> io::Result<Vec<usize>> {
+        let (needs_latencies, none) = (!questions.percentiles().is_empty(), Distributions::default());
+        let mut changed = Vec::new();
+        for setting in 0..self.settings.len() {
+            let known = self.settings[setting].len();
+            for run in folded.runs_of(setting as u32) {
+                if self.settings[setting].binary_search_by_key(&run.seed, |sample| sample.seed).is_err() {
+                    let latencies = needs_latencies.then(|| folded.latencies(run)).transpose()?;
+                    self.add(run, &*folded.row(run)?, latencies.as_deref().unwrap_or(&none), questions);
+                }
+            }
+            if self.settings[setting].len() > known {
+                self.rank(setting, folded.distributions(setting as u32), questions);
+                changed.push(setting);
+            }
+        }
+        Ok(changed)
+    }
+
+    /// Estimates the pooled percentiles of a setting. `tail` is that of a verdict.
+    pub(super) fn pool(
+        &mut self,
+        folded: &Aggregate,
+        setting: usize,
+        questions: Questions<'_>,
+        tail: f64,
+    ) -> io::Result<()> {
+        self.latencies[setting] = latency::of_setting(folded, setting as u32, &questions.percentiles(), tail)?;
+        Ok(())
+    }
+
+    /// Reads all runs of so many settings. `tail` is that of a verdict.
+    pub(crate) fn of(folded: &Aggregate, settings: usize, questions: Questions<'_>, tail: f64) -> io::Result<Evidence> {
+        let mut evidence = Evidence::new(settings);
+        for setting in evidence.catch_up(folded, questions)? {
+            evidence.pool(folded, setting, questions, tail)?;
+        }
         Ok(evidence)
     }
 
-    /// Adds a run after those of its setting, if there is such a setting.
-    pub fn add(&mut self, run: &RunSummary, row: &Row, questions: Questions<'_>) {
+    /// Adds a run, if there is such a setting.
+    pub(crate) fn add(&mut self, run: &RunSummary, row: &Row, latencies: &Distributions, questions: Questions<'_>) {
         let Some(samples) = self.settings.get_mut(run.setting as usize) else { return };
         let Questions { checks, requirements, rank_by } = questions;
-        samples.push(Sample {
-            readings: requirements.iter().map(|requirement| requirement.read(run, row, checks)).collect(),
-            rank: rank_by.and_then(|query| number(row, query.narrow.window.as_deref(), &query.metric)),
+        let sample = Sample {
+            readings: requirements.iter().map(|requirement| requirement.read(run, row, latencies, checks)).collect(),
+            rank: rank_by.and_then(RankBy::query).and_then(|by| number(row, by.narrow.window.as_deref(), &by.metric)),
             ..Sample::of(run, row)
-        });
+        };
+        samples.insert(samples.partition_point(|other| other.seed < run.seed), sample);
     }
+
+    fn rank(&mut self, setting: usize, all: Option<&Distributions>, questions: Questions<'_>) {
+        let percentile = questions.rank_by.and_then(RankBy::query).and_then(Percentile::of);
+        let pooled = percentile.zip(all).and_then(|(percentile, all)| Latency::value_of(&percentile, all));
+        let values: Vec<f64> = self.settings[setting].iter().filter_map(|sample| sample.rank).collect();
+        self.ranks[setting] = pooled.or_else(|| (!values.is_empty()).then(|| mean_and_error(&values).0));
+    }
+}
+
+/// The pooled percentile of all clients in a window, if it was estimated and has enough operations.
+pub(crate) fn pooled_in<'a>(latencies: &'a [Latency], window: &str, metric: &Metric) -> Option<&'a Latency> {
+    latencies.iter().find(|latency| {
+        let Percentile { population, metric: own, .. } = &latency.percentile;
+        let is_there = population.window.as_deref().unwrap_or(ALL) == window && population.client.is_none();
+        own == metric && is_there && latency.has_samples()
+    })
 }
 
 /// The latencies by which runs are compared: of reads and of writes, the highest percentile that all runs have.

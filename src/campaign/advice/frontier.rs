@@ -10,8 +10,8 @@ pub use self::DominatedSetting as Dominated;
 use super::axes::Contender;
 pub use super::dominance::dominators;
 use super::dominance::{Contest, Criterion, Lead, MARGIN};
-use super::estimate::{Events, RUNS_WITH_EVENTS_MIN, SEEDS_MIN};
-use super::evidence::{Evidence, Latencies, Questions, Sample, WINDOWS, percentile};
+use super::estimate::{Events, RUNS_WITH_EVENTS_MIN, SEEDS_MIN, TAIL};
+use super::evidence::{Evidence, Latencies, Questions, Sample, WINDOWS, percentile, pooled_in};
 use super::harms::HarmKind;
 use super::wording::{count, counted, list, share, significant};
 use crate::campaign::fold::{Aggregate, Numbers};
@@ -86,13 +86,14 @@ keyed!(&'static str, WINDOWS, std::convert::identity::<&str>);
 /// A row cannot be read.
 pub fn frontier(loaded: &Loaded, folded: &Aggregate) -> Result<Option<Frontier>, String> {
     let questions = Questions { checks: &Checks::default(), requirements: &[], rank_by: None };
-    let evidence = Evidence::of(folded, loaded.settings.len(), questions)?;
+    let evidence = Evidence::of(folded, loaded.settings.len(), questions, TAIL).map_err(|error| error.to_string())?;
     let seed = folded.seeds().first().copied().unwrap_or(loaded.base.seed.0);
     Ok(Frontier::of(&Contender::all(loaded, seed)?, &evidence))
 }
 
 impl Frontier {
     /// `None` if no two settings compete, if one has no run, or if nothing was measured.
+    #[doc(hidden)]
     pub fn of(contenders: &[Contender], evidence: &Evidence) -> Option<Frontier> {
         let (groups, latencies) = (groups(contenders), Latencies::of(&evidence.settings));
         let measures = Measure::all(&latencies, evidence);
@@ -196,6 +197,8 @@ struct Member<'a> {
     runs_with_loss: usize,
     /// The mean over the runs.
     unavailability: f64,
+    /// The compared latencies of all its runs together.
+    pooled: Vec<Option<f64>>,
 }
 
 impl Member<'_> {
@@ -209,7 +212,11 @@ impl Member<'_> {
         };
         let less_available = (self.unavailability > MARGIN * other.unavailability).then_some(WORSE[2]);
         let more_harm = || (0..WORSE.len()).find(is_worse).map(|kind| WORSE[kind]).or(less_available);
-        self.contender.shortfall(other.contender).or_else(more_harm)
+        // Ratios of typical runs would hide a few ruined ones.
+        let is_slower =
+            |pair: (&Option<f64>, &Option<f64>)| matches!(pair, (Some(own), Some(other)) if *own > MARGIN * other);
+        let slower = self.pooled.iter().zip(&other.pooled).any(is_slower).then_some("is slower over all runs together");
+        self.contender.shortfall(other.contender).or_else(more_harm).or(slower)
     }
 }
 
@@ -248,7 +255,14 @@ impl<'a> Group<'a> {
             let (contender, harms) = (&contenders[*setting], HarmKind::ALL.map(total));
             let runs_with_loss =
                 samples.iter().filter(|run| run.harms[HarmKind::LostWrites as usize].count > 0).count();
-            Member { number: *setting as u32, contender, harms, runs_with_loss, unavailability }
+            let pooled = |measure: &Measure| match measure {
+                Measure::Latency(window, metric) => {
+                    Some(pooled_in(evidence.latencies.get(*setting)?, window, metric)?.value)
+                }
+                _ => None,
+            };
+            let pooled = measures.iter().map(pooled).collect();
+            Member { number: *setting as u32, contender, harms, runs_with_loss, unavailability, pooled }
         };
         let contest = Contest::new(measures.iter().map(criterion).collect(), settings.len());
         Group { members: settings.iter().zip(runs()).map(member).collect(), measures, contest }
@@ -308,7 +322,8 @@ impl<'a> Group<'a> {
         let reason = |lead: Lead| match &self.measures[lead.criterion] {
             Measure::Latency(_, metric) => {
                 let Metric::Latency(op, stat) = metric else { unreachable!("settings are compared by percentiles") };
-                let (name, ratio) = (format!("its {} {}", op.word(), percentile(*stat)), exp(lead.log_ratio));
+                let (name, ratio) =
+                    (format!("in a typical run its {} {}", op.word(), percentile(*stat)), exp(lead.log_ratio));
                 match ratio < 2.0 {
                     true => format!("{name} is {:.0}% higher", 100.0 * (ratio - 1.0)),
                     false => format!("{name} is {} times as high", significant(ratio, 2)),

@@ -35,6 +35,11 @@ impl HarmKind {
         }
     }
 
+    /// `1 lost write`, `25,687 lost writes`.
+    pub(crate) fn counted(self, total: u64) -> String {
+        counted(total as usize, self.words().trim_end_matches('s'))
+    }
+
     /// Its name in sentences.
     pub const fn words(self) -> &'static str {
         match self {
@@ -74,6 +79,7 @@ record! {
 
 impl Harm {
     /// Of the runs of a setting; `None` if none had such operations.
+    #[doc(hidden)]
     pub fn of(setting: usize, kind: HarmKind, samples: &[Sample]) -> Option<Harm> {
         let runs: Vec<Events> = samples.iter().filter_map(|sample| sample.harm(kind)).collect();
         let Events { count: total, operations } = Events::sum(&runs);
@@ -94,14 +100,14 @@ impl Harm {
         (1..RUNS_WITH_EVENTS_MIN).contains(&self.runs_with)
     }
 
-    /// `25,687 in 42 of 100 runs`, or the upper bound of a zero.
+    /// `25,687 lost writes in 42 of 100 runs`, or the upper bound of a zero.
     pub fn text(&self) -> String {
         let runs = counted(self.runs, "run");
         match self.total {
             0 => format!("0 in {runs}; up to {} of runs may have some", share(self.high)),
             total => {
-                let rough = if self.is_rough() { "; rough: few runs had any" } else { "" };
-                format!("{} in {} of {runs}{rough}", count(total), count(self.runs_with as u64))
+                let rough = if self.is_rough() { "; too few runs for a reliable interval" } else { "" };
+                format!("{} in {} of {runs}{rough}", self.kind.counted(total), count(self.runs_with as u64))
             }
         }
     }
@@ -110,6 +116,11 @@ impl Harm {
 /// The upper end of the 95 % interval for the share of runs with something that so many runs did not show.
 pub fn unseen(runs: usize) -> f64 {
     exact(0.0, runs as f64).1
+}
+
+/// What every verdict from so many runs must admit.
+pub fn worse_than_seen(runs: usize) -> String {
+    format!("up to {} of runs may be worse than any seen", share(unseen(runs)))
 }
 
 /// By setting, then by kind.

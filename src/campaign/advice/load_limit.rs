@@ -9,7 +9,7 @@ use crate::encoding::record;
 use crate::kernel::sort;
 use crate::scenario::quantity::AxisUnit;
 use crate::scenario::spec::Axis;
-use crate::scenario::sweep::points_of;
+use crate::scenario::sweep::{points_of, written_name};
 
 record! {
     /// Where one bound breaks as the load grows, with all other axes fixed.
@@ -49,7 +49,7 @@ pub fn load_axis(axes: &[Axis]) -> Option<(usize, AxisUnit)> {
 impl LoadPoint {
     /// Of the setting with these labels, one for each axis, on the [`load_axis`].
     pub fn of(axes: &[Axis], labels: &[String], (at, unit): (usize, AxisUnit)) -> Option<LoadPoint> {
-        let named = |at: usize| format!("{}={}", axes[at].name, labels[at]);
+        let named = |at: usize| format!("{}={}", written_name(&axes[at].name), labels[at]);
         let others = (0..labels.len()).filter(|other| *other != at);
         Some(LoadPoint {
             load: unit.number(labels.get(at)?)?,
@@ -66,18 +66,15 @@ struct Step<'a> {
     fits: &'a [BoundFit],
 }
 
-/// Adds the limits to an answer. If only the load varies, the lowest of them is its statement.
-pub fn add_load_limits(mut answer: Answer, contenders: &[Contender]) -> Answer {
-    answer.load_limits = load_limits(&answer, contenders);
-    let is_alone = |one: &Contender| one.load_point.as_ref().is_some_and(|point| point.line.is_empty());
-    if let Some(lowest) = answer.load_limits.first().filter(|_| contenders.iter().all(is_alone)) {
-        answer.statement.clone_from(&lowest.text);
+impl Contender {
+    /// Whether a numeric axis of load is its only one.
+    pub(super) fn is_only_a_load(&self) -> bool {
+        self.load_point.as_ref().is_some_and(|point| point.line.is_empty())
     }
-    answer
 }
 
 /// The limits of all bounds, the lowest first; with other axes, the lowest for each of their combinations.
-fn load_limits(answer: &Answer, contenders: &[Contender]) -> Vec<LoadLimit> {
+pub(super) fn load_limits(answer: &Answer, contenders: &[Contender]) -> Vec<LoadLimit> {
     let mut lines: BTreeMap<&str, Vec<Step<'_>>> = BTreeMap::new();
     for fit in &answer.settings {
         let Some(point) = &contenders[fit.setting].load_point else { continue };
@@ -105,7 +102,12 @@ fn load_limits(answer: &Answer, contenders: &[Contender]) -> Vec<LoadLimit> {
 fn limit(steps: &[Step<'_>], at: usize, bound: &Bound) -> Option<LoadLimit> {
     // With too few seeds for any verdict, the values alone tell where to look.
     let is_guess = steps.iter().all(|step| step.fits[at].fit == Fit::Undecided);
-    let fit = |step: &Step<'_>| match step.fits[at].value.zip(bound.limit).filter(|_| is_guess) {
+    let fit = |step: &Step<'_>| match step.fits[at]
+        .value
+        .or(step.fits[at].failed.map(|_| f64::INFINITY))
+        .zip(bound.limit)
+        .filter(|_| is_guess)
+    {
         Some((value, limit)) if value != limit && (value > limit) == bound.is_upper => Fit::Fails,
         Some(_) => Fit::Meets,
         None => step.fits[at].fit,
@@ -147,7 +149,15 @@ mod tests {
     /// What is said of a bound of 20 at loads of 1/s, 2/s and so on.
     fn said(verdicts: &[(Fit, f64)]) -> Option<String> {
         let fit = |(fit, value): &(Fit, f64)| {
-            [BoundFit { fit: *fit, value: Some(*value), low: None, high: None, violated_runs: 0, note: String::new() }]
+            [BoundFit {
+                fit: *fit,
+                value: Some(*value),
+                low: None,
+                high: None,
+                violated_runs: 0,
+                note: String::new(),
+                failed: None,
+            }]
         };
         let point = |load: usize| LoadPoint { load: load as f64, label: format!("{load}/s"), line: String::new() };
         let (fits, points): (Vec<_>, Vec<_>) = verdicts.iter().map(fit).zip((1..).map(point)).unzip();

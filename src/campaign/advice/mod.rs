@@ -1,83 +1,103 @@
 //! What a sweep advises: its harms, its frontier, the settings that meet its bounds, and how many seeds that takes.
 
-pub mod answer;
+pub(crate) mod answer;
 pub mod axes;
 pub mod bounds;
 mod dominance;
 pub mod estimate;
 pub mod evidence;
 pub mod frontier;
-pub mod harms;
-pub mod load_limit;
-pub mod precision;
-pub mod promise;
+pub(crate) mod harms;
+pub mod latency;
+pub(crate) mod load_limit;
+pub(crate) mod precision;
+pub(crate) mod promise;
+pub(crate) mod ranking;
 pub mod sampling;
-pub mod wording;
+pub mod trial;
+pub(crate) mod wording;
 
-use answer::{Answer, Trial};
+use super::{Campaign, recovery};
+use answer::Answer;
 use axes::Contender;
 use bounds::Requirement;
 use evidence::{Evidence, Latencies, Questions};
 use harms::{Harm, harms};
-use load_limit::add_load_limits;
+use latency::Latency;
 use precision::{Precision, SettingPrecision};
 use sampling::Sampling;
+use trial::Trial;
+use wording::{count, counted};
 
 /// The advice of a sweep.
 #[derive(Clone, Debug)]
 pub struct Advice {
     /// The settings with their names.
-    pub contenders: Vec<Contender>,
+    pub(crate) contenders: Vec<Contender>,
     /// The latencies that they are compared by.
-    pub latencies: Latencies,
+    pub(crate) latencies: Latencies,
+    /// The percentiles of all runs together, by setting.
+    pub(crate) pooled: Vec<Vec<Latency>>,
     /// By setting, then by kind.
-    pub harms: Vec<Harm>,
-    /// The bounds.
-    pub requirements: Vec<Requirement>,
+    pub(crate) harms: Vec<Harm>,
+    pub(crate) requirements: Vec<Requirement>,
     /// If there are bounds, and several settings with several seeds, or if a setting was to be chosen.
-    pub answer: Option<Answer>,
+    pub(crate) answer: Option<Answer>,
     /// If a precision was asked for.
-    pub precision: Option<Precision>,
-    /// How seeds were added.
-    pub sampling: Sampling,
+    pub(crate) precision: Option<Precision>,
+    pub(crate) sampling: Sampling,
 }
 
 impl Advice {
-    /// From runs that were sampled by a rule, with a budget of so many seeds.
-    pub fn new(
+    /// From runs that were sampled by a rule, and are judged in this trial.
+    pub(crate) fn new(
         contenders: Vec<Contender>,
-        evidence: &Evidence,
+        evidence: Evidence,
         questions: Questions<'_>,
         sampling: Sampling,
-        budget: usize,
+        trial: &Trial<'_>,
     ) -> Advice {
         let (Questions { requirements, rank_by, .. }, settings) = (questions, &evidence.settings);
         let has_bounds = requirements.iter().any(|one| one.query().is_some());
         let is_curve = contenders.iter().any(|contender| contender.load_point.is_some());
         let has_several = settings.len() > 1 && (is_curve || settings.iter().any(|samples| samples.len() > 1));
-        let looks = match sampling {
-            Sampling::Choice => Some(sampling.looks(budget)),
-            _ => (has_bounds && has_several || rank_by.is_some()).then(Vec::new),
-        };
-        let answer = |looks| Trial::new(requirements, settings.len(), looks).answer(&contenders, evidence, rank_by);
+        let has_answer = sampling == Sampling::Choice || has_bounds && has_several || rank_by.is_some();
         let precision = match sampling {
             Sampling::Precision { target, .. } => {
-                let settings = settings.iter().enumerate();
-                let settings = settings.map(|(at, samples)| SettingPrecision::of(at, samples, requirements, target));
-                Some(Precision { target, settings: settings.collect() })
+                let of =
+                    |at: usize| SettingPrecision::of(at, &settings[at], &evidence.latencies[at], requirements, target);
+                Some(Precision { target, settings: (0..settings.len()).map(of).collect() })
             }
             _ => None,
         };
-        let answer = looks.map(answer).map(|answer| add_load_limits(answer, &contenders));
-        let latencies = Latencies::of(settings);
         Advice {
+            answer: has_answer.then(|| answer::answer(trial, &contenders, &evidence, rank_by)),
             contenders,
-            latencies,
-            harms: harms(evidence),
+            latencies: Latencies::of(settings),
+            harms: harms(&evidence),
+            pooled: evidence.latencies,
             requirements: requirements.to_vec(),
-            answer,
             precision,
             sampling,
         }
     }
+}
+
+impl Campaign {
+    /// How its settings are judged: a choice after each round, any other sweep once.
+    pub fn trial(&self) -> Trial<'_> {
+        let looks = if self.sampling == Sampling::Choice { self.sampling.looks(self.budget()) } else { Vec::new() };
+        Trial::new(&self.requirements, self.loaded.settings.len(), looks)
+    }
+}
+
+/// What may make all numbers of a sweep too good.
+pub(super) fn warnings(evidence: &Evidence) -> Vec<String> {
+    let runs = || evidence.settings.iter().flatten();
+    let faults: Vec<&str> = runs().filter_map(|run| run.unrecovered.as_deref()).collect();
+    let some = match faults.len() == runs().count() {
+        true => String::new(),
+        false => format!("in {} of {} ", count(faults.len() as u64), counted(runs().count(), "run")),
+    };
+    faults.first().map(|fault| some + &recovery::notice(fault)).into_iter().collect()
 }

@@ -5,18 +5,25 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
-use super::bounds::{Reading, Requirement};
-use super::estimate::{TAIL, geometric_mean};
-use super::evidence::{ALL, Latencies, Sample};
+use super::bounds::Requirement;
+use super::evidence::{ALL, Latencies, STATS, Sample, pooled_in};
+use super::latency::Latency;
 use crate::encoding::record;
 use crate::measure::Metric;
+use crate::measure::metrics::MetricOp;
+
+/// The seeds of the first look. From 10 seeds, a third of the sweeps with a rare bad run would end before it.
+pub const FIRST_LOOK: usize = 40;
+
+/// The headline is the highest percentile that so many operations of the first look are beyond.
+const BEYOND_MIN: f64 = 100.0;
 
 record! {
     /// The precision that was asked for, and what each setting has reached.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct Precision {
-        /// The greatest ratio of an interval's upper end to its estimate, minus 1.
+        /// How far an interval may reach from its estimate, as a share of it.
         pub target: f64,
         pub settings: Vec<SettingPrecision>,
     }
@@ -29,14 +36,15 @@ record! {
     pub struct SettingPrecision {
         pub setting: usize,
         pub seeds: usize,
-        /// False if the budget ended first, or if there is no latency.
+        /// False if the budget ended first, under 40 seeds, if failures reach a percentile, or if there is no latency.
         pub reached: bool,
         pub latencies: Vec<LatencyEstimate>,
     }
 }
 
 record! {
-    /// The geometric mean of a percentile over the runs, with its 95 % interval, in milliseconds.
+    /// A percentile of the operations of all runs together, with its 95 % interval, in milliseconds. Failures rank last;
+    /// what they reach is infinite.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct LatencyEstimate {
@@ -46,50 +54,62 @@ record! {
         pub value: f64 [Rounded],
         pub low: f64 [Rounded],
         pub high: f64 [Rounded],
+        /// The share of operations that failed or never ended, if they reach the percentile.
+        pub failed: Option<f64> [Sparse, Rounded],
     }
 }
 
 impl LatencyEstimate {
-    /// How far the interval reaches above the estimate, as a share of it.
+    /// How far the interval reaches from the estimate, as a share of it.
     pub fn reach(&self) -> f64 {
-        if self.high == self.value { 0.0 } else { self.high / self.value - 1.0 }
+        match () {
+            () if self.high.is_infinite() => f64::INFINITY,
+            () if self.high == self.low => 0.0,
+            () => (self.high - self.value).max(self.value - self.low) / self.value,
+        }
+    }
+
+    fn of(latency: &Latency) -> Option<LatencyEstimate> {
+        let (low, high) = latency.interval?;
+        Some(LatencyEstimate {
+            metric: latency.percentile.metric.column(),
+            window: latency.percentile.population.window.as_deref().unwrap_or(ALL).into(),
+            value: latency.value,
+            low,
+            high,
+            failed: latency.value.is_infinite().then(|| latency.failed.fraction()),
+        })
     }
 }
 
 impl SettingPrecision {
-    /// Of the latencies that settings are compared by, and of those that have a bound.
-    pub fn of(setting: usize, samples: &[Sample], requirements: &[Requirement], target: f64) -> SettingPrecision {
-        let mut latencies: Vec<LatencyEstimate> = Vec::new();
-        let mut add = |metric: &Metric, window: &str, times: Vec<f64>| {
-            let metric = metric.column();
-            if times.len() > 1 && !latencies.iter().any(|known| known.metric == metric && known.window == window) {
-                let estimate = geometric_mean(&times, TAIL);
-                let (low, high) = estimate.interval.expect("there are several runs");
-                latencies.push(LatencyEstimate { metric, window: window.into(), value: estimate.value, low, high });
-            }
+    /// Of the headline latencies of reads and writes, and of those that have a bound.
+    pub(super) fn of(
+        setting: usize,
+        samples: &[Sample],
+        pooled: &[Latency],
+        bounds: &[Requirement],
+        target: f64,
+    ) -> SettingPrecision {
+        let window = Latencies::of(&[samples]).window;
+        let headline = |op: MetricOp| {
+            let all = || STATS.into_iter().filter_map(|stat| pooled_in(pooled, window, &Metric::Latency(op, stat)));
+            let per_look = |one: &Latency| (one.failed.operations * FIRST_LOOK as u64) as f64 / samples.len() as f64;
+            all().find(|one| per_look(one) * (1.0 - one.percentile.q) >= BEYOND_MIN).or_else(|| all().next_back())
         };
-        let Latencies { window, metrics, .. } = Latencies::of(&[samples]);
-        for metric in &metrics {
-            add(metric, window, samples.iter().filter_map(|sample| sample.latency(window, metric)).collect());
+        let bounded = bounds.iter().filter_map(Requirement::percentile).filter(|one| one.population.client.is_none());
+        let bounded = bounded.filter_map(|percentile| pooled.iter().find(|one| one.percentile == *percentile));
+        let mut latencies: Vec<LatencyEstimate> = Vec::new();
+        for latency in [MetricOp::Get, MetricOp::Put].into_iter().filter_map(headline).chain(bounded) {
+            let estimate = LatencyEstimate::of(latency).filter(|estimate| !latencies.contains(estimate));
+            latencies.extend(estimate);
         }
-        for (bound, query) in requirements.iter().enumerate().filter_map(|(at, one)| Some((at, one.query()?))) {
-            let time = |sample: &Sample| match sample.readings[bound] {
-                Reading::Value(time) => Some(time),
-                _ => None,
-            };
-            let is_latency =
-                matches!(query.metric, Metric::Latency(..) | Metric::LatencyOk(..) | Metric::LatencySent(..));
-            if is_latency && query.narrow.client.is_none() {
-                let window = query.narrow.window.as_deref().unwrap_or(ALL);
-                add(&query.metric, window, samples.iter().filter_map(time).collect());
-            }
-        }
-        let reached = !latencies.is_empty() && latencies.iter().all(|latency| latency.reach() <= target);
-        SettingPrecision { setting, seeds: samples.len(), reached, latencies }
+        let is_narrow = !latencies.is_empty() && latencies.iter().all(|latency| latency.reach() <= target);
+        SettingPrecision { setting, seeds: samples.len(), reached: is_narrow && samples.len() >= FIRST_LOOK, latencies }
     }
 
-    /// Whether more seeds would help.
+    /// Whether more seeds would help. They do not where failures reach the whole interval of a percentile.
     pub fn needs_seeds(&self) -> bool {
-        !self.reached && !self.latencies.is_empty()
+        !self.reached && !self.latencies.is_empty() && self.latencies.iter().all(|latency| latency.low.is_finite())
     }
 }

@@ -3,16 +3,22 @@
 //! Seeds are added in rounds, and a setting is judged only when its round is complete. So the runs of a sweep depend on
 //! neither the number of jobs nor interruptions.
 
-use super::answer::Trial;
+use std::collections::BTreeMap;
+use std::io;
+
+use super::axes::Contender;
+use super::bounds::Fit;
 use super::estimate::SEEDS_MIN;
 use super::evidence::Evidence;
 use super::precision::SettingPrecision;
+use super::ranking::Ranking;
 use crate::campaign::Campaign;
 use crate::campaign::fold::Aggregate;
 use crate::check::expectation::Subject;
+use crate::kernel::sort;
 
 /// Looking after fewer new seeds stops too often on a streak of similar runs.
-pub const PRECISION_STEP: usize = 10;
+const PRECISION_STEP: usize = 10;
 
 /// The rule that ends the runs of a setting. The seeds of a [`Campaign`] are the budget.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
@@ -20,7 +26,7 @@ pub enum Sampling {
     /// All seeds.
     #[default]
     Fixed,
-    /// Until the setting meets all bounds or fails one.
+    /// Until the first setting that has not failed meets all bounds.
     Choice,
     /// Until its headline latencies are known to within a share.
     Precision {
@@ -64,40 +70,83 @@ impl Campaign {
     pub fn budget(&self) -> usize {
         (self.seeds.1 - self.seeds.0) as usize + 1
     }
+}
 
+/// Plans the rounds of a sweep. It remembers what it has read, so that each run is read once.
+#[derive(Debug, Default)]
+pub(crate) struct Rounds {
+    evidence: Evidence,
+    contenders: Vec<Contender>,
+}
+
+impl Rounds {
     /// The place of the setting and the seed of each run that must end before the next decision. Empty when the sweep is over.
-    ///
-    /// # Errors
-    /// A row cannot be read.
-    pub fn next_round(&self, folded: &Aggregate) -> Result<Vec<(usize, u64)>, String> {
-        let wanted = match self.sampling {
-            Sampling::Fixed => vec![self.budget(); self.loaded.settings.len()],
-            _ => self.seeds_wanted(&self.evidence(folded)?),
+    pub fn next(&mut self, campaign: &Campaign, folded: &Aggregate) -> io::Result<Vec<(usize, u64)>> {
+        let (settings, looks) = (campaign.loaded.settings.len(), campaign.sampling.looks(campaign.budget()));
+        // A round that was begun is completed first.
+        let begun = |setting: usize| {
+            let seeds = folded.runs_of(setting as u32).count();
+            (seeds, looks.iter().copied().find(|look| *look >= seeds).unwrap_or(campaign.budget()))
         };
+        let (done, mut wanted): (Vec<usize>, Vec<usize>) = (0..settings).map(begun).unzip();
+        match campaign.sampling {
+            Sampling::Fixed => {}
+            _ if done != wanted => {}
+            Sampling::Choice => self.confirm(campaign, folded, &mut wanted)?,
+            Sampling::Precision { target, .. } => self.narrow(campaign, folded, target, &mut wanted)?,
+        }
         let jobs = wanted.into_iter().enumerate();
-        let jobs = jobs.flat_map(|(setting, seeds)| (0..seeds as u64).map(move |seed| (setting, self.seeds.0 + seed)));
-        Ok(jobs.filter(|(setting, seed)| !folded.has(self.loaded.settings[*setting].number, *seed)).collect())
+        let jobs =
+            jobs.flat_map(|(setting, seeds)| (0..seeds as u64).map(move |seed| (setting, campaign.seeds.0 + seed)));
+        Ok(jobs.filter(|(setting, seed)| !folded.has(*setting as u32, *seed)).collect())
     }
 
-    /// How many seeds each setting should have, given those that it has.
-    pub fn seeds_wanted(&self, evidence: &Evidence) -> Vec<usize> {
-        let (looks, settings) = (self.sampling.looks(self.budget()), &evidence.settings);
-        let Sampling::Precision { target, .. } = self.sampling else {
-            let trial = Trial::new(&self.requirements, settings.len(), looks);
-            return settings.iter().map(|samples| trial.judge(samples).1).collect();
+    fn catch_up(&mut self, campaign: &Campaign, folded: &Aggregate) -> io::Result<Vec<usize>> {
+        if self.evidence.settings.is_empty() {
+            self.evidence = Evidence::new(campaign.loaded.settings.len());
+        }
+        self.evidence.catch_up(folded, campaign.questions())
+    }
+
+    /// For each load, gives its next look to the first setting that can still meet the bounds.
+    fn confirm(&mut self, campaign: &Campaign, folded: &Aggregate, seeds: &mut [usize]) -> io::Result<()> {
+        self.catch_up(campaign, folded)?;
+        if self.contenders.is_empty() {
+            self.contenders = Contender::all(&campaign.loaded, campaign.seeds.0).map_err(io::Error::other)?;
+        }
+        let (trial, ranking) =
+            (campaign.trial(), Ranking::new(&self.contenders, &self.evidence, campaign.rank_by.as_ref()));
+        let mut loads: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+        self.contenders.iter().enumerate().for_each(|(setting, one)| loads.entry(&one.load).or_default().push(setting));
+        for mut rivals in loads.into_values() {
+            sort::by(&mut rivals, |a, b| ranking.compare(*a, *b).then(a.cmp(b)));
+            let mut standings =
+                rivals.into_iter().map(|setting| (setting, trial.judge(&self.evidence.settings[setting])));
+            if let Some((first, standing)) = standings.find(|(_, one)| one.fit == Fit::Meets || one.next_look.is_some())
+            {
+                seeds[first] = standing.next_look.unwrap_or(seeds[first]);
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives their next look to the settings whose latencies are not known well enough.
+    fn narrow(&mut self, campaign: &Campaign, folded: &Aggregate, target: f64, seeds: &mut [usize]) -> io::Result<()> {
+        for setting in self.catch_up(campaign, folded)? {
+            self.evidence.pool(folded, setting, campaign.questions(), campaign.trial().tail)?;
+        }
+        let Evidence { settings, latencies, .. } = &self.evidence;
+        let needs_seeds = |at: usize| {
+            SettingPrecision::of(at, &settings[at], &latencies[at], &campaign.requirements, target).needs_seeds()
         };
         // An expectation that compares settings needs the same seeds of both.
         let compares =
-            self.expectations.iter().any(|one| matches!(one.subject, Subject::Metric { versus: Some(_), .. }));
-        let wanted = settings.chunks(if compares { settings.len() } else { 1 }).flat_map(|together| {
-            let ends = |seeds: &usize| {
-                let precision = |samples| SettingPrecision::of(0, samples, &self.requirements, target);
-                let so_far: Option<Vec<_>> = together.iter().map(|samples| samples.get(..*seeds)).collect();
-                so_far.is_none_or(|all| !all.into_iter().any(|samples| precision(samples).needs_seeds()))
-            };
-            vec![looks.iter().copied().find(ends).unwrap_or(self.budget()); together.len()]
-        });
-        wanted.collect()
+            campaign.expectations.iter().any(|one| matches!(one.subject, Subject::Metric { versus: Some(_), .. }));
+        let all_go_on = compares && (0..seeds.len()).any(needs_seeds);
+        for (_, seeds) in seeds.iter_mut().enumerate().filter(|(at, _)| all_go_on || needs_seeds(*at)) {
+            *seeds = (*seeds + PRECISION_STEP).min(campaign.budget());
+        }
+        Ok(())
     }
 }
 

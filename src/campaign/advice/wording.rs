@@ -61,6 +61,12 @@ fn with_digits(value: f64, unit: Unit, digits: usize) -> String {
     }
 }
 
+/// The ends of an interval around a value. One event in a few runs gives a lower end with a dozen zeros, which says nothing.
+pub fn interval(value: f64, (low, high): (f64, f64), shown: &dyn Fn(f64) -> String) -> String {
+    let low = if low > 0.0 && low < value / 1e3 { format!("≈{}", shown(0.0)) } else { shown(low) };
+    format!("[{low}, {}]", if high.is_finite() { shown(high) } else { "∞".into() })
+}
+
 /// Names separated by commas. A long list is cut.
 pub fn list<'a>(names: impl IntoIterator<Item = &'a str>, shown: usize) -> String {
     let names: Vec<&str> = names.into_iter().collect();

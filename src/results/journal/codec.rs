@@ -9,8 +9,11 @@ use super::format1;
 use super::head::{Format, Schema};
 use super::layout::{Column, Layout, split};
 use crate::campaign::Campaign;
+use crate::campaign::advice::bounds::requirements;
 use crate::campaign::fold::{Cells, Distributions, OUTCOMES, Record, Row, UnknownValues, Values, window_vocabulary};
 use crate::campaign::play::{Checks, RunSummary};
+use crate::campaign::pool::{Pool, Population};
+use crate::check::expectation::Subject;
 use crate::check::{Finding, Property};
 use crate::kernel::time::Span;
 use crate::measure::freshness::{Freshness, Threshold};
@@ -46,7 +49,7 @@ impl StoredRow {
             (name, known)
         };
         let windows = windows.into_iter().map(window).collect();
-        StoredRow { row: Row { columns, windows, unavailability }, unknown, unknown_in_windows }
+        StoredRow { row: Row { columns, windows, unavailability, unrecovered: None }, unknown, unknown_in_windows }
     }
 }
 
@@ -100,9 +103,14 @@ impl Codec {
         Arc::clone(&self.last)
     }
 
-    /// Whether the build that wrote the last journal may have checked a property.
-    pub(in crate::results) fn may_have(&self, property: Property) -> bool {
-        self.last.may_have(property)
+    /// Narrows `"all"` in the expectations to the properties that the build which wrote the last journal may have checked.
+    pub(in crate::results) fn assert_only_what_was_checked(&self, campaign: &mut Campaign) {
+        for expectation in &mut campaign.expectations {
+            if let Subject::Property { properties, is_all: true, .. } = &mut expectation.subject {
+                properties.iter_mut().for_each(|asserted| asserted.retain(|property| self.last.may_have(*property)));
+            }
+        }
+        campaign.requirements = requirements(&campaign.loaded, &campaign.expectations);
     }
 
     /// The properties in the last journal that this build does not know.
@@ -153,6 +161,18 @@ impl Codec {
         put("unavailability", unavailability.map(|share| packed(&|to| to.value(share))).into());
         put("latency", packed(&|to| distributions.latency.iter().for_each(|one| pack_latency(to, one))).into());
         put("fresh", packed(&|to| pack_freshness(to, &distributions.freshness)).into());
+        let pool = |(population, pool): (&Population, &Pool)| {
+            let Population { window, client, op, from_sent } = population;
+            json!([
+                window,
+                client,
+                from_sent,
+                pool.failed,
+                packed(&|to| pack_latency(to, (&(*op as usize, 0), &pool.ok)))
+            ])
+        };
+        put("pools", distributions.pools.iter().map(pool).collect());
+        put("unrecovered", json!(row.unrecovered));
         Json::Object(line).to_string()
     }
 
@@ -168,16 +188,13 @@ impl Codec {
         let seed = json["seed"].as_u64().filter(|seed| (self.seeds.0..=self.seeds.1).contains(seed))?;
         let StoredRow { row, unknown, unknown_in_windows } = row_of(&json, layout)?;
         let text = |field: &str| json[field].as_str().unwrap_or_default();
-        let (answers, broken_step, distributions) = match layout.schema.format {
-            Format::One => (format1::answers(&json)?, format1::broken_step(&json), format1::distributions(&json)?),
-            Format::Five | Format::Six => (
-                unpack_answers(text("answers"))?,
-                json["broken_step"].as_str().map(String::from),
-                Distributions {
-                    latency: unpack_latency(text("latency"))?,
-                    freshness: unpack_freshness(text("fresh"))?,
-                },
-            ),
+        let mut distributions = latencies_of(&json, layout, &row)?;
+        let (answers, broken_step) = match layout.schema.format {
+            Format::One => (format1::answers(&json)?, format1::broken_step(&json)),
+            Format::Five | Format::Six | Format::Seven => {
+                distributions.freshness = unpack_freshness(text("fresh"))?;
+                (unpack_answers(text("answers"))?, json["broken_step"].as_str().map(String::from))
+            }
         };
         let findings = json["findings"].as_array().map_or(&[][..], Vec::as_slice);
         let findings = findings.iter().map(|json| self.finding(json, layout.schema.format)).collect::<Option<_>>()?;
@@ -199,7 +216,7 @@ impl Codec {
     fn finding(&mut self, json: &Json, format: Format) -> Option<Finding> {
         let (is_held, because, violations, example) = match format {
             Format::One => (json == "held", &json["open"], &json["violations"], &json["example"]),
-            Format::Five | Format::Six => (json == 0, json, &json[0], &json[1]),
+            Format::Five | Format::Six | Format::Seven => (json == 0, json, &json[0], &json[1]),
         };
         if is_held {
             return Some(Finding::Held);
@@ -234,7 +251,30 @@ pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
         None => None,
         Some(share) => Some(Unpacker::new(share).value()?.number()?),
     };
-    Some(StoredRow::new(columns?, windows.iter().map(window).collect::<Option<_>>()?, unavailability))
+    let mut stored = StoredRow::new(columns?, windows.iter().map(window).collect::<Option<_>>()?, unavailability);
+    stored.row.unrecovered = json["unrecovered"].as_str().map(String::from);
+    Some(stored)
+}
+
+/// The latencies in a line that has this row.
+pub(super) fn latencies_of(json: &Json, layout: &Layout, row: &Row) -> Option<Distributions> {
+    if layout.schema.format == Format::One {
+        return format1::distributions(json);
+    }
+    let pool = |json: &Json| {
+        let ((kind, _), ok) = unpack_latency(json[4].as_str()?)?.pop_first()?;
+        let [window, client] = [0, 1].map(|at| json[at].as_str().map(String::from));
+        let population = Population { window, client, op: MetricOp::ALL[kind], from_sent: json[2].as_bool()? };
+        Some((population, Pool { ok, failed: json[3].as_u64().filter(|failed| is_count(*failed))? }))
+    };
+    let unfinished =
+        |kind: usize| row.number(&Metric::Unfinished(MetricOp::ALL[kind])).map_or(0, |count| u64::from(count as u32));
+    Some(Distributions {
+        latency: unpack_latency(json["latency"].as_str().unwrap_or_default())?,
+        freshness: Freshness::default(),
+        unfinished: std::array::from_fn(unfinished),
+        pools: json["pools"].as_array().into_iter().flatten().map(pool).collect::<Option<_>>()?,
+    })
 }
 
 fn unpack_answers(text: &str) -> Option<Vec<MetricValue>> {
@@ -377,8 +417,19 @@ mod tests {
         (0..3).for_each(|read| freshness.record(Span(u64::MAX), SimTime::ZERO, read == 1));
         freshness.tried(Threshold::From(Span(1_234_567)), 3);
         freshness.tried(Threshold::Never, 2);
-        let distributions = Distributions { latency: [((1, 0), Cells::of(&spread))].into(), freshness };
-        let record = Record { kept, row: Row { columns, windows, unavailability: Some(0.1) }, distributions };
+        let of_ann =
+            Population { client: Some("ann".into()), from_sent: true, ..Population::of(MetricOp::Put, Some("down")) };
+        let pools = [
+            (of_ann, Pool { ok: Cells::of(&spread), failed: 0 }),
+            (Population::of(MetricOp::Get, Some("down")), Pool { ok: Cells::default(), failed: 3 }),
+        ];
+        let (latency, pools) = ([((1, 0), Cells::of(&spread))].into(), pools.into());
+        let distributions = Distributions { latency, freshness, pools, ..Distributions::default() };
+        let record = Record {
+            kept,
+            row: Row { columns, windows, unavailability: Some(0.1), unrecovered: Some("down".into()) },
+            distributions,
+        };
 
         let plan = Codec::of(wanted, 3, (5, 5));
         let line = plan.text(&record);
@@ -390,6 +441,7 @@ mod tests {
         };
         assert_eq!(bits(&again), bits(&record), "zero keeps its sign, too");
         assert_eq!(again.distributions.latency, record.distributions.latency);
+        assert_eq!(again.distributions.pools, record.distributions.pools);
         assert!(again.distributions.freshness.cells().eq(record.distributions.freshness.cells()));
         assert_eq!(plan.text(&again), line);
         let failed = Record::failed(RunSummary::failed(

@@ -47,7 +47,7 @@ pub(super) fn broken_step(json: &Json) -> Option<String> {
 
 pub(super) fn distributions(json: &Json) -> Option<Distributions> {
     let latency: Option<BTreeMap<_, _>> = json["latency"].as_array()?.iter().map(latency).collect();
-    Some(Distributions { latency: latency?, freshness: freshness(json)? })
+    Some(Distributions { latency: latency?, freshness: freshness(json)?, ..Distributions::default() })
 }
 
 /// A flat list of numbers in groups of `N`. The last of each group is a count, and all counts are of one run.

@@ -22,6 +22,8 @@ pub(super) enum Format {
     Five = 5,
     /// Lines as in format 5. The first line has all names, the build and the data files.
     Six = 6,
+    /// Lines also have the latencies of windows and groups, and a fault that outlasted the load.
+    Seven = 7,
 }
 
 /// The names of the values in the lines of a journal, in the order in which they are stored.
@@ -40,7 +42,7 @@ impl Schema {
     /// What this build writes, with the names of what expectations ask if that is known.
     pub fn current(wanted: Option<&Checks>) -> Schema {
         Schema {
-            format: Format::Six,
+            format: Format::Seven,
             columns: Metric::all().iter().map(Metric::column).collect(),
             window_columns: window_vocabulary().iter().map(Metric::column).collect(),
             answers: wanted.map(|wanted| wanted.queries.iter().map(query_name).collect()),
@@ -63,7 +65,7 @@ impl Schema {
         match self.format {
             Format::One => Some(words(include_str!("released/1-properties.txt"))),
             Format::Five => Some(words(include_str!("released/5-properties.txt"))),
-            Format::Six => None,
+            Format::Six | Format::Seven => None,
         }
     }
 }
@@ -126,12 +128,15 @@ impl Head {
                 }
                 (schema, SECOND_RELEASE)
             }
-            6 => (named(json).ok_or(Cause::NoJournal)?, json["build"].as_str().ok_or(Cause::NoJournal)?),
+            format @ (6 | 7) => {
+                let schema = named(json, if format == 6 { Format::Six } else { Format::Seven });
+                schema.zip(json["build"].as_str()).ok_or(Cause::NoJournal)?
+            }
             format => return Err(Cause::LaterJournal { program, format }),
         };
         let data = DataHashes::decode(&json["data"]).ok();
         let sampling = SamplingRule::sampling(SamplingRule::decode(&json["sampling"]).ok().as_ref());
-        let provenance = Provenance { header, mark: mark.into(), data, partial: None, sampling };
+        let provenance = Provenance { mark: mark.into(), data, sampling, ..header.into() };
         Ok(Head { provenance, schema })
     }
 }
@@ -153,10 +158,10 @@ fn header(json: &Json) -> Option<Header> {
     })
 }
 
-fn named(json: &Json) -> Option<Schema> {
+fn named(json: &Json, format: Format) -> Option<Schema> {
     let names = |field: &str| json[field].as_array()?.iter().map(|name| name.as_str().map(String::from)).collect();
     Some(Schema {
-        format: Format::Six,
+        format,
         columns: names("columns")?,
         window_columns: names("window_columns")?,
         answers: names("answers"),

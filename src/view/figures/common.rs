@@ -3,9 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::settings::{Setting, Settings};
+use crate::campaign::advice::wording::share;
 use crate::measure::number::plain;
 use crate::plot::figure::{Axis, Form, Mark, Point, Scale, Series};
 use crate::results::reader::{Row, RunFiles};
+use crate::results::tables::POOLED;
+use crate::scenario::sweep::written_name;
 use crate::view::numbers::with_point;
 
 /// Kinds of dots that are told apart in one panel: as many as the palette has colours.
@@ -22,7 +25,7 @@ pub const OPERATIONS: [&str; 3] = ["get", "put", "update"];
 /// A value as a label: a number says of what it is.
 pub fn value_label(axis: &str, value: &str) -> String {
     if value.parse::<f64>().is_ok() || ["true", "false", "on", "off"].contains(&value) {
-        shortened(&format!("{axis}={value}"))
+        shortened(&format!("{}={value}", written_name(axis)))
     } else {
         shortened(value)
     }
@@ -51,24 +54,46 @@ pub fn finite(row: &Row<'_>, column: &str) -> Option<f64> {
 /// A value with its interval, if it has one.
 pub type Estimate = (f64, Option<(f64, f64)>);
 
-/// A median and its interval, whose upper end is infinite where some runs never came so far. There is none where both
-/// ends are the median.
+/// A median and its interval, whose upper end is infinite where some runs never came so far. One seed gives none.
 pub fn with_interval(row: &Row<'_>, column: &str) -> Option<Estimate> {
     let value = finite(row, column)?;
     let ends = (finite(row, &format!("{column}.low")), row.number(&format!("{column}.high")));
     let interval = match ends {
-        (Some(low), Some(high)) if low < high => Some((low, high)),
+        (Some(low), Some(high)) if low < high || row.number("seeds") > Some(1.0) => Some((low, high)),
         _ => None,
     };
     Some((value, interval))
 }
 
-/// The column of the highest percentile of an operation's latency that as many settings have as any other.
+/// The column of the highest percentile of an operation's latency that as many settings have as any other: pooled, or
+/// in results before format 5 a median.
 pub fn tail_latency(settings: &Settings, op: &str, window: &str) -> Option<String> {
-    let has = |setting: &Setting, column: &str| setting.medians(window).and_then(|row| finite(row, column)).is_some();
-    let columns = ["p50", "p99", "p999"].map(|quantile| format!("{op}.latency.{quantile}_ms"));
-    let counted = columns.map(|column| (settings.list.iter().filter(|setting| has(setting, &column)).count(), column));
-    counted.into_iter().max_by_key(|(count, _)| *count).filter(|(count, _)| *count > 0).map(|(_, column)| column)
+    let has = |setting: &Setting, column: &str| setting.medians(window).and_then(|row| row.number(column)).is_some();
+    let of = |prefix: &str| {
+        let columns = ["p50", "p99", "p999"].map(|quantile| format!("{prefix}{op}.latency.{quantile}_ms"));
+        let counted =
+            columns.map(|column| (settings.list.iter().filter(|setting| has(setting, &column)).count(), column));
+        counted.into_iter().max_by_key(|(count, _)| *count).filter(|(count, _)| *count > 0).map(|(_, column)| column)
+    };
+    of(POOLED).or_else(|| of(""))
+}
+
+/// The share of operations that failed, if they reach the pooled percentile in this column.
+pub fn failed_share(row: &Row<'_>, column: &str) -> Option<f64> {
+    let op = column.strip_prefix(POOLED)?.split('.').next()?;
+    row.number(column)
+        .filter(|time| time.is_infinite())
+        .and_then(|_| row.number(&format!("{POOLED}{op}.failed.fraction")))
+}
+
+/// Names the settings that have no place in a figure, because failed operations reach their percentile.
+pub fn failing(settings: &Settings, window: &str, column: &str) -> Option<String> {
+    let failing = settings.list.iter().filter_map(|setting| {
+        Some(format!("{} ({})", settings.label(setting), share(failed_share(setting.medians(window)?, column)?)))
+    });
+    let failing: Vec<String> = failing.collect();
+    (!failing.is_empty())
+        .then(|| format!("Not drawn, because failures reach the {}: {}.", metric_words(column), listed(&failing)))
 }
 
 /// A window within a sentence.
@@ -108,7 +133,7 @@ fn metric_form(column: &str) -> Form {
 
 /// A metric in words where there are short ones, with its unit.
 pub fn metric_label(column: &str) -> String {
-    let (name, unit) = split_unit(column);
+    let (name, unit) = split_unit(column.strip_prefix(POOLED).unwrap_or(column));
     let ops = |word: &str| match word {
         "ops" => "all operations".to_string(),
         word if OPERATIONS.contains(&word) => format!("{word}s"),

@@ -1,6 +1,6 @@
 //! The columns of a scorecard: read latency, write latency, staleness, failures, and whatever else has a bound.
 
-use super::common::{capital, metric_words, tail_latency, window_words, with_interval};
+use super::common::{capital, failed_share, metric_words, tail_latency, window_words, with_interval};
 use super::harms::{pooled, share_text};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::{Bound, BoundFit, Fit};
@@ -10,6 +10,7 @@ use crate::check::evaluate::median;
 use crate::measure::Metric;
 use crate::measure::metrics::Unit;
 use crate::plot::scorecard::{Cell, Column, Verdict};
+use crate::results::tables::POOLED;
 use crate::view::numbers::with_point;
 
 /// What settings are compared by, whether or not it has a bound.
@@ -61,6 +62,7 @@ impl Topic {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Source {
     Medians,
+    Pooled,
     Harm(HarmKind),
     /// The place of a bound in the answer.
     Bound(usize),
@@ -119,17 +121,26 @@ fn absent() -> Cell {
     Cell { text: "–".into(), ..Cell::default() }
 }
 
+/// A percentile that failed operations reach: its bar is longer than any.
+fn failing(failed: f64) -> Cell {
+    Cell { value: Some(f64::INFINITY), text: format!("{} fail", share_text(failed)), ..Cell::default() }
+}
+
 fn of_latency(settings: &Settings, drawn: &[&Setting], op: &str, topic: Topic) -> Option<Criterion> {
     let window = settings.latency_window();
     let metric = tail_latency(settings, op, window)?;
     let cell = |setting: &&Setting| {
-        let (value, interval) = with_interval(setting.medians(window)?, &metric)?;
+        let row = setting.medians(window)?;
+        let Some((value, interval)) = with_interval(row, &metric) else {
+            return failed_share(row, &metric).map(failing);
+        };
         Some(Cell { value: Some(value), interval, text: quantity(value, Unit::Ms), ..Cell::default() })
     };
     let cells: Vec<Cell> = drawn.iter().map(|setting| cell(setting).unwrap_or_else(absent)).collect();
     let details = vec![format!("{} {}", statistic(&metric), window_words(window))];
     let column = Column { title: topic.title(), details, bounds: Vec::new(), most: full_bar(&cells, None, Unit::Ms) };
-    Some(Criterion { column, cells, source: Source::Medians, is_latency: true, complaint: String::new() })
+    let source = if metric.starts_with(POOLED) { Source::Pooled } else { Source::Medians };
+    Some(Criterion { column, cells, source, is_latency: true, complaint: String::new() })
 }
 
 /// Lost writes have a column only if there are any.
@@ -177,15 +188,22 @@ impl Display {
             Fit::Meets => Verdict::Passed,
             Fit::Fails => Verdict::Violated,
             // A setting that breaks one bound gets no more seeds to decide the others.
-            Fit::Undecided if has_failed && !fit.value.zip(bound.limit).is_some_and(is_beyond) => Verdict::None,
+            Fit::Undecided
+                if has_failed && fit.failed.is_none() && !fit.value.zip(bound.limit).is_some_and(is_beyond) =>
+            {
+                Verdict::None
+            }
             Fit::Undecided => Verdict::Undecided,
         };
+        if let Some(failed) = fit.failed {
+            return Cell { verdict, ..failing(failed) };
+        }
         let Some(value) = fit.value.map(|value| self.value(value)) else {
             // The configuration rules the property out, so no run checks it.
             let is_ruled_out = self.limit.is_none() && fit.fit == Fit::Fails;
             return Cell { verdict, text: if is_ruled_out { "possible" } else { "–" }.into(), ..Cell::default() };
         };
-        let ends = fit.low.zip(fit.high).map(|(low, high)| (self.value(low), self.value(high)));
+        let ends = fit.low.map(|low| (self.value(low), self.value(fit.high.unwrap_or(f64::INFINITY))));
         let text = match self.limit {
             None if fit.violated_runs > 0 => runs.clone(),
             None => "none".into(),

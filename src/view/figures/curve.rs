@@ -1,15 +1,19 @@
 //! The throughput–latency curve of a sweep over load, with its bounds.
 
+use super::common::listed;
 use super::common::{Estimate, MOST_LINES, OPERATIONS, axis, distinct, metric_axis, metric_label, not_drawn};
-use super::common::{series, tail_latency, window_words, with_interval};
+use super::common::{failing, series, tail_latency, window_words, with_interval};
 use super::metric::scale_of;
 use super::settings::{Setting, Settings};
 use super::units::NumericAxis;
-use crate::campaign::advice::answer::Bound;
-use crate::campaign::advice::wording::limit;
+use crate::campaign::advice::answer::{Bound, Fit};
+use crate::campaign::advice::estimate::SEEDS_MIN;
+use crate::campaign::advice::harms::worse_than_seen;
+use crate::campaign::advice::wording::{limit, share};
 use crate::kernel::sort;
 use crate::measure::metrics::Unit;
 use crate::plot::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale, Series, Shade};
+use crate::results::tables::POOLED;
 use crate::scenario::quantity::AxisUnit;
 
 /// Panels of latencies.
@@ -21,13 +25,20 @@ const BOUND_COLOR: usize = 6;
 struct Lines<'a> {
     load: NumericAxis,
     lines: Vec<(String, Vec<&'a Setting<'a>>)>,
+    /// The intervals of fewer seeds are either meaningless or wider than the figure.
+    has_bands: bool,
 }
 
 impl Lines<'_> {
     fn series(&self, estimate: impl Fn(&Setting) -> Option<Estimate>) -> Vec<Series> {
         let point = |setting: &&Setting| {
             let (y, y_interval) = estimate(setting)?;
-            Some(Point { x: self.load.place(setting)?, y, y_interval, ..setting.point() })
+            Some(Point {
+                x: self.load.place(setting)?,
+                y,
+                y_interval: y_interval.filter(|_| self.has_bands),
+                ..setting.point()
+            })
         };
         let line = |(color, (name, settings)): (usize, &(String, Vec<&Setting>))| {
             let mut points: Vec<Point> = settings.iter().filter_map(point).collect();
@@ -58,21 +69,33 @@ pub fn curve(settings: &Settings) -> Option<Figure> {
         let own = settings.list.iter().zip(&names).filter(|(_, name)| *name == line);
         (line.clone(), own.map(|(setting, _)| setting).collect())
     };
-    let lines = Lines { load, lines: all.iter().take(MOST_LINES).map(members).collect() };
+    let lines = Lines {
+        load,
+        lines: all.iter().take(MOST_LINES).map(members).collect(),
+        has_bands: settings.seeds.0 >= SEEDS_MIN as u64,
+    };
     let bounds = settings.answer.iter().flat_map(|answer| answer.bounds.iter().enumerate());
     let mut panels: Vec<Panel> =
         bounds.filter_map(|(at, bound)| of_bound(&lines, at, bound)).take(MOST_BOUNDS).collect();
-    let about = match panels.is_empty() || settings.seeds.1 < 2 {
-        true => settings.of_medians(),
-        false => "Latencies are geometric means over the seeds, throughput the median; bands are confidence intervals."
-            .into(),
-    };
+    let bounds = settings.answer.iter().flat_map(|answer| answer.bounds.iter().enumerate());
+    let mut failures: Vec<String> = bounds.filter_map(|(at, bound)| failing_bound(settings, at, bound)).collect();
+    let mut are_pooled = !panels.is_empty();
     if panels.is_empty() {
-        let tails = OPERATIONS[..2].iter().filter_map(|op| tail_latency(settings, op, "all"));
-        panels.extend(tails.map(|metric| {
-            panel(metric_label(&metric), lines.series(|setting| with_interval(&setting.summary, &metric)))
-        }));
+        for metric in OPERATIONS[..2].iter().filter_map(|op| tail_latency(settings, op, "all")) {
+            are_pooled = metric.starts_with(POOLED);
+            failures.extend(failing(settings, "all", &metric));
+            panels.push(panel(metric_label(&metric), lines.series(|setting| with_interval(&setting.summary, &metric))));
+        }
     }
+    let values = match are_pooled {
+        true => "Percentiles are of all runs together, throughput is the median",
+        false => "Medians over the seeds",
+    };
+    let about = match (settings.seeds.1, lines.has_bands) {
+        (0 | 1, _) => settings.of_medians(),
+        (_, true) => format!("{values}; bands are confidence intervals, left out where they are unbounded."),
+        (_, false) => format!("{values}; bands need {SEEDS_MIN} seeds."),
+    };
     if panels.is_empty() {
         return None;
     }
@@ -85,6 +108,10 @@ pub fn curve(settings: &Settings) -> Option<Figure> {
         Some(Shade { from: place(first.within)?, to: place(first.beyond)?, label: "breaks here".into() })
     });
     let mut notes: Vec<String> = limits.iter().take(2 * MOST_LINES).map(|one| format!("{}.", one.text)).collect();
+    let caveat = settings.list.iter().filter_map(|one| one.fit.as_ref()).filter(|fit| fit.fit == Fit::Meets);
+    notes.extend(
+        caveat.map(|fit| fit.seeds).min().map(|seeds| format!("Where a bound is met, {}.", worse_than_seen(seeds))),
+    );
     let title = match limits.first().filter(|_| all.len() == 1) {
         Some(first) => {
             notes.remove(0);
@@ -92,7 +119,7 @@ pub fn curve(settings: &Settings) -> Option<Figure> {
         }
         None => "Latency and throughput against load".into(),
     };
-    notes.extend(not_drawn(&all, MOST_LINES));
+    notes.extend(failures.into_iter().chain(not_drawn(&all, MOST_LINES)).chain(settings.warnings()));
     let label = match lines.load.unit {
         AxisUnit::PerSecond => format!("Offered load: {}", lines.load.label()),
         _ => format!("Load: {}", lines.load.label()),
@@ -115,14 +142,20 @@ fn panel(label: String, series: Vec<Series>) -> Panel {
     Panel { title: String::new(), y: Axis { least, ..axis(label, scale, Form::Plain) }, series }
 }
 
+/// Names the settings whose bounded percentile has no place, because failed operations reach it.
+fn failing_bound(settings: &Settings, at: usize, bound: &Bound) -> Option<String> {
+    let failing =
+        |one: &Setting| Some(format!("{} ({})", settings.label(one), share(one.fit.as_ref()?.bounds.get(at)?.failed?)));
+    let failing: Vec<String> = settings.list.iter().filter_map(failing).collect();
+    (!failing.is_empty()).then(|| format!("Not drawn, because failures violate {}: {}.", bound.text, listed(&failing)))
+}
+
 /// A latency that has a bound, in the numbers that the verdicts are about.
 fn of_bound(lines: &Lines, at: usize, bound: &Bound) -> Option<Panel> {
     let (metric, most) = bound.metric.as_ref().filter(|metric| metric.contains(".latency")).zip(bound.limit)?;
     let mut drawn = lines.series(|setting| {
         let fit = setting.fit.as_ref()?.bounds.get(at)?;
-        // With few seeds an interval may span many powers of ten, and would flatten the curve.
-        let value = fit.value?;
-        Some((value, fit.low.zip(fit.high).filter(|(low, high)| *low > value / 10.0 && *high < value * 10.0)))
+        Some((fit.value?, fit.low.zip(fit.high)))
     });
     let places = || drawn.iter().flat_map(|series| &series.points).map(|point| point.x);
     let ends = [places().reduce(f64::min)?, places().reduce(f64::max)?];

@@ -11,6 +11,7 @@ use crate::plot::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale};
 use crate::results::reader::{Row, SweepFiles};
 use crate::scenario::errors::nearest;
 use crate::scenario::sweep::axis_called;
+use crate::scenario::sweep::written_name;
 
 /// Figures of single metrics that are made without being asked for.
 const MOST_OF_EXPECTATIONS: usize = 6;
@@ -109,7 +110,7 @@ impl Horizontal {
         match self {
             Horizontal::Metric(column) => metric_label(column),
             Horizontal::Numbers(axis) => axis.label(),
-            Horizontal::Names(axis, _) => axis.clone(),
+            Horizontal::Names(axis, _) => written_name(axis).into(),
             Horizontal::Positions(axis) => format!("Size of the metadata: nodes × {axis}"),
         }
     }
@@ -195,7 +196,7 @@ fn figure(settings: &Settings, y: &str, x: &Horizontal, by: Option<&str>) -> Fig
             panel.y.most = Some(1.0);
         }
     }
-    let lines = if by.is_empty() { String::new() } else { format!(" Colours: {by}.") };
+    let lines = if by.is_empty() { String::new() } else { format!(" Colours: {}.", written_name(&by)) };
     let place = match x {
         Horizontal::Metric(column) => column.as_str(),
         _ => x.used(),
@@ -204,7 +205,7 @@ fn figure(settings: &Settings, y: &str, x: &Horizontal, by: Option<&str>) -> Fig
     Figure {
         name: file_name(&format!("{y}-against-{place}")),
         title: format!("{} against {}", metric_label(y), lower(&x.label())),
-        about: settings.about(&(settings.of_medians() + &lines)),
+        about: settings.about(&(settings.of_column(y) + &lines)),
         x: x_axis,
         panels,
         shades: Vec::new(),

@@ -4,7 +4,7 @@ use super::common::{distinct, listed};
 use super::criteria::{self, Criterion, Source};
 use super::harms::zero_note;
 use super::settings::{Setting, Settings};
-use crate::campaign::advice::answer::Fit;
+use crate::campaign::advice::answer::{Fit, SettingFit};
 use crate::campaign::advice::harms::HarmKind;
 use crate::campaign::advice::wording::{counted, share};
 use crate::kernel::sort;
@@ -52,6 +52,9 @@ fn row(settings: &Settings, setting: &Setting, criteria: &[Criterion], at: usize
     let (verdict, remark) = match (setting.fit.as_ref().map(|fit| fit.fit), dominator) {
         (Some(Fit::Meets), _) if setting.is_answer => (Verdict::Passed, "take this one".into()),
         (Some(Fit::Meets), _) => (Verdict::Passed, "within bounds".into()),
+        (Some(Fit::Undecided), _) if setting.fit.as_ref().is_some_and(SettingFit::is_unconfirmed) => {
+            (Verdict::Undecided, "not confirmed".into())
+        }
         (Some(Fit::Undecided), _) => (Verdict::Undecided, "undecided".into()),
         (Some(Fit::Fails), _) => (Verdict::Violated, distinct(broken.map(|one| one.complaint.as_str())).join(", ")),
         (None, Some(other)) => (Verdict::Dominated, format!("dominated by {}", settings.label(other))),
@@ -70,9 +73,9 @@ fn row(settings: &Settings, setting: &Setting, criteria: &[Criterion], at: usize
 fn notes(settings: &Settings, drawn: &[&Setting], criteria: &[Criterion]) -> Vec<String> {
     let times = || criteria.iter().filter(|criterion| criterion.is_latency);
     let times = match [true, false].map(|is| times().any(|criterion| (criterion.source == Source::Medians) == is)) {
-        [true, true] => "Times with a bound are geometric means over the seeds, others medians. ",
+        [true, true] => "Times without a bound are medians over the seeds. ",
         [true, false] => "Times are medians over the seeds. ",
-        [false, true] => "Times are geometric means over the seeds. ",
+        [false, true] => "Percentiles are of all runs together, and failures count as slow. ",
         [false, false] => "",
     };
     let has_bounds = criteria.iter().any(|criterion| !criterion.column.bounds.is_empty());
@@ -83,6 +86,7 @@ fn notes(settings: &Settings, drawn: &[&Setting], criteria: &[Criterion]) -> Vec
         0 | 1 => "One run per setting, so no intervals.".into(),
         _ => format!("{times}Shares are pooled. {lines} confidence intervals.{open}"),
     })];
+    notes.extend(settings.warnings());
     if settings.answer.is_none() && drawn.iter().any(|setting| setting.dominated_by.is_some()) {
         notes.push("Pale: another setting Pareto-dominates it and has at least as many copies.".into());
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::common::{MOST_NAMES, MOST_SERIES, axis, distinct, shortened, value_label};
+use super::common::{MOST_NAMES, MOST_SERIES, axis, capital, distinct, shortened, value_label};
 use crate::campaign::advice::answer::{Answer, SettingFit};
 use crate::campaign::advice::axes::CANDIDATES;
 use crate::campaign::advice::frontier::Frontier;
@@ -13,6 +13,8 @@ use crate::plot::apart;
 use crate::plot::figure::{Axis, Form, Point, Scale};
 use crate::results::reader::{Row, SweepFiles, Table};
 use crate::results::summaries::SettingOfSweep;
+use crate::results::tables::POOLED;
+use crate::scenario::sweep::written_name;
 
 /// The axes that are N, R and W.
 const QUORUM_AXES: [&str; 3] = ["n", "r", "w"];
@@ -154,6 +156,11 @@ impl<'a> Settings<'a> {
         }
     }
 
+    /// What may make the answer too good, as sentences.
+    pub fn warnings(&self) -> impl Iterator<Item = String> {
+        self.answer.into_iter().flat_map(|answer| &answer.warnings).map(|text| format!("{}.", capital(text)))
+    }
+
     /// The window in which the frontier compares latency.
     pub fn latency_window(&self) -> &'static str {
         self.frontier.as_ref().map_or("all", |frontier| frontier.window)
@@ -179,7 +186,11 @@ impl<'a> Settings<'a> {
 
     /// What the [`parts`](Settings::parts) of a label are called.
     pub fn keys(&self) -> Vec<String> {
-        if self.are_quorums { QUORUM_AXES.map(str::to_uppercase).to_vec() } else { self.axes.clone() }
+        if self.are_quorums {
+            QUORUM_AXES.map(str::to_uppercase).to_vec()
+        } else {
+            self.axes.iter().map(|axis| written_name(axis).into()).collect()
+        }
     }
 
     /// N, R and W of a setting, or its values on the axes that vary.
@@ -243,6 +254,14 @@ impl<'a> Settings<'a> {
             (_, [one]) => format!("seed {one}"),
             (_, [first, .., last]) if last - first + 1 == seeds.len() as u64 => format!("seeds {first}–{last}"),
             _ => format!("{} seeds", seeds.len()),
+        }
+    }
+
+    /// What points and intervals of this column are.
+    pub fn of_column(&self, column: &str) -> String {
+        match column.starts_with(POOLED) && self.seeds.1 > 1 {
+            true => "Percentiles of all runs together, with 95 % confidence intervals.".into(),
+            false => self.of_medians(),
         }
     }
 

@@ -34,6 +34,9 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
         rows.truncate(shown);
         notes.push(format!("Not drawn: the idle end of the run, up to {} s.", apart(&plain(whole))));
     }
+    if let Some(from) = drain(&rows, end) {
+        (end, _) = (Some(from), rows.pop());
+    }
     for (y, columns) in strips() {
         let mut drawn = Vec::new();
         for (color, (column, name)) in columns.iter().enumerate() {
@@ -81,6 +84,15 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
         shades: shades(run, end),
         notes,
     })
+}
+
+/// Where the last bucket begins, in seconds, if it only holds the last operations' answers: it is shorter than the one
+/// before, and nothing began in it. Its rate of 0 would look like a collapse.
+fn drain(rows: &[Row<'_>], end: Option<f64>) -> Option<f64> {
+    let [.., before, last] = rows else { return None };
+    let [before_at, at] = [finite(before, "at_ms")? / 1e3, finite(last, "at_ms")? / 1e3];
+    let is_idle = |row: &Row<'_>| row.number("ops.rate_per_s").is_none_or(|rate| rate == 0.0);
+    (end? - at < at - before_at && is_idle(last) && !is_idle(before)).then_some(at)
 }
 
 /// How many buckets to draw, if the run ends with many in which no operation runs and nothing changes. A few of those

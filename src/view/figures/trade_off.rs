@@ -3,7 +3,7 @@
 use super::common::{
     Estimate, MOST_SERIES, OPERATIONS, axis, capital, distinct, finite, metric_axis, series, tail_latency,
 };
-use super::common::{lower, value_label, window_words, with_interval};
+use super::common::{failing, lower, value_label, window_words, with_interval};
 use super::harms::{pooled, zero_note};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::harms::HarmKind;
@@ -41,12 +41,14 @@ pub fn trade_off(settings: &Settings, op: &str) -> Option<Figure> {
     }
     let mut against: Vec<&str> = kinds.iter().map(|kind| kind.words()).collect();
     let mut notes = vec![format!("Latency is measured {}.", window_words(window))];
+    notes.extend(failing(settings, window, &latency));
     let harms = || settings.list.iter().flat_map(|setting| &setting.harms);
     if drawn.is_empty() {
         let writes = tail_latency(settings, "put", window).filter(|_| op == "get")?;
         let placed = placed(&|setting| with_interval(setting.medians(window)?, &writes))?;
         drawn.push((metric_axis(&writes, Scale::Log), placed));
         against.push("latency of puts");
+        notes.extend(failing(settings, window, &writes));
         notes.extend(zero_note(harms()).map(|zeros| format!("Lost writes, stale reads and failures are 0. {zeros}")));
     } else {
         notes.push("Shares are pooled over all runs, with 95 % confidence intervals.".into());
@@ -72,7 +74,7 @@ pub fn trade_off(settings: &Settings, op: &str) -> Option<Figure> {
     Some(Figure {
         name: format!("trade-off-{op}"),
         title: format!("Latency of {op}s against {against}"),
-        about: settings.about_labelled(&format!("Latency: {}", lower(&settings.of_medians()))),
+        about: settings.about_labelled(&format!("Latency: {}", lower(&settings.of_column(&latency)))),
         x: metric_axis(&latency, Scale::Log),
         panels,
         shades: Vec::new(),

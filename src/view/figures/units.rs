@@ -2,6 +2,7 @@
 
 use super::settings::{Setting, Settings};
 use crate::scenario::quantity::AxisUnit;
+use crate::scenario::sweep::written_name;
 
 /// An axis whose labels are numbers, rates, durations or sizes.
 pub struct NumericAxis {
@@ -42,8 +43,8 @@ impl NumericAxis {
     /// Its name with the unit.
     pub fn label(&self) -> String {
         match self.shown.0 {
-            "" => self.name.clone(),
-            unit => format!("{} ({unit})", self.name),
+            "" => written_name(&self.name).into(),
+            unit => format!("{} ({unit})", written_name(&self.name)),
         }
     }
 }

@@ -8,6 +8,8 @@ use serde_json::{Value as Json, json};
 use crate::encoding::Encoded;
 use crate::results::error::{Cause, StoredError};
 use crate::results::reader::{Results, Row, RunFiles, SweepFiles, Table};
+use crate::scenario::json::{Node, Value};
+use crate::scenario::sweep::written_name;
 use crate::scenario::{errors::Errors, json};
 
 /// The data of a page.
@@ -27,6 +29,7 @@ fn of_run(run: &RunFiles) -> Json {
         "name": run.values.scenario,
         "title": format!("run of seed {}", run.values.seed),
         "about": about(&run.scenario),
+        "has_step_expectations": run.values.steps.iter().any(|step| step.held.is_some()),
         "summary": run.values.encode(),
         "manifest": run.origin.encode(),
         "scenario": run.scenario,
@@ -40,9 +43,11 @@ fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
         "name": sweep.values.scenario,
         "title": "sweep",
         "about": sweep.values.about,
+        "has_step_expectations": has_step_expectations(&sweep.scenario),
         "summary": sweep.values.encode(),
         "manifest": sweep.origin.encode(),
         "scenario": sweep.scenario,
+        "axis_names": sweep.values.axes.iter().map(|axis| (&axis.name[..], written_name(&axis.name))).collect::<Json>(),
         "runs": sweep.runs.rows().count(),
         "counts": counts(sweep),
         "succeeded": succeeded(sweep),
@@ -96,6 +101,20 @@ fn rows(place: &Path, table: &Table) -> Result<Json, StoredError> {
     }
     let cells = |row: Row<'_>| table.header().iter().map(|column| row.text(column).to_string()).collect::<Vec<_>>();
     Ok(json!({ "header": table.header(), "rows": table.rows().map(cells).collect::<Vec<_>>() }))
+}
+
+/// Whether a step of the script expects anything. The summary of a sweep has no steps.
+fn has_step_expectations(scenario: &str) -> bool {
+    fn has(node: &Node) -> bool {
+        match &node.value {
+            Value::List(items) => items.iter().any(has),
+            Value::Map(entries) => entries
+                .iter()
+                .any(|entry| has(&entry.node) || entry.name == "expect" && matches!(entry.node.value, Value::Map(_))),
+            _ => false,
+        }
+    }
+    json::parse(scenario, true, &mut Errors::new("scenario.json", scenario)).is_some_and(|tree| has(&tree))
 }
 
 /// What the scenario says of itself. A file that a run was made from can be read; if it cannot, nothing is said.

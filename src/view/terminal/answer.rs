@@ -1,63 +1,136 @@
-//! The answer of a sweep: which settings meet its bounds.
+//! The answer of a sweep: the verdict, what it rests on, and the other settings.
 
 use std::fmt::Write;
 
-use super::{BOLD, DIM, GREEN, RED, RESET, YELLOW, columns, paragraph, things};
+use super::{BOLD, DIM, Extent, GREEN, RED, RESET, YELLOW, columns, paragraph, things};
+use crate::campaign::advice::Advice;
 use crate::campaign::advice::answer::{Answer, Fit, SettingFit};
-use crate::campaign::advice::precision::Precision;
-use crate::campaign::advice::wording::{limit, share};
+use crate::campaign::advice::bounds::{BoundFit, Requirement};
+use crate::campaign::advice::evidence::BEFORE;
+use crate::campaign::advice::harms::worse_than_seen;
+use crate::campaign::advice::precision::{FIRST_LOOK, Precision};
+use crate::campaign::advice::sampling::Sampling;
+use crate::campaign::advice::wording::{beside, interval, limit, share};
 use crate::measure::metrics::Unit;
-
-/// The most settings that are listed with one verdict.
-const SHOWN: usize = 20;
 
 /// Stands for a space at which a line is not broken.
 const GLUE: &str = "\u{1}";
 
-/// The statement, then the settings by verdict.
-pub(super) fn answer(out: &mut String, answer: &Answer, width: usize) {
+/// The colour and the sign of a verdict.
+pub(super) fn sign(fit: Fit) -> (&'static str, &'static str) {
+    match fit {
+        Fit::Meets => (GREEN, "✓"),
+        Fit::Undecided => (YELLOW, "?"),
+        Fit::Fails => (RED, "✗"),
+    }
+}
+
+/// The statement with its warnings, the numbers of the setting to take, then the settings by verdict.
+pub(super) fn answer(out: &mut String, advice: &Advice, answer: &Answer, extent: Extent, width: usize) {
     paragraph(out, "  ", 2, &answer.statement, width, BOLD);
-    for limit in answer.load_limits.iter().filter(|limit| limit.text != answer.statement).take(SHOWN) {
+    answer.warnings.iter().for_each(|text| paragraph(out, &format!("  {YELLOW}!{RESET} "), 4, text, width, YELLOW));
+    for limit in answer.load_limits.iter().filter(|limit| !answer.statement.starts_with(&limit.text)).take(extent.of(5))
+    {
         paragraph(out, &format!("  {GREEN}▸{RESET} "), 4, &limit.text, width, "");
     }
-    let bounds: Vec<String> = answer.bounds.iter().map(|bound| bound.text.replace(' ', GLUE)).collect();
-    glued(out, "  ", 2, &bounds.join("; "), width);
+    let is_choice = advice.sampling == Sampling::Choice;
+    match answer.choice().filter(|_| is_choice && answer.best.len() == 1) {
+        Some(choice) => chosen(out, advice, choice, width),
+        None => {
+            let bounds: Vec<String> = answer.bounds.iter().map(|bound| bound.text.replace(' ', GLUE)).collect();
+            glued(out, "  ", 2, &bounds.join("; "), width);
+        }
+    }
     out.push('\n');
+    // A sweep has the verdicts in its table, which cannot say why one is missing.
+    let has_gap =
+        |one: &&SettingFit| one.bounds.iter().any(|bound| bound.fit == Fit::Undecided && !bound.note.is_empty());
+    let listed: Vec<&SettingFit> = match is_choice || extent == Extent::Details {
+        true => answer.settings.iter().collect(),
+        false => answer.with(Fit::Undecided).find(has_gap).into_iter().collect(),
+    };
+    settings(out, &listed, extent, width);
+    if is_choice || extent == Extent::Details {
+        let order = (!answer.order.is_empty()).then(|| format!("ordered by {}", answer.order));
+        let needs_seeds = answer.best.is_empty() && answer.with(Fit::Undecided).any(|one| !has_gap(&one));
+        let more = needs_seeds.then(|| "more seeds may decide, and reuse these runs".to_string());
+        let notes: Vec<String> = order.into_iter().chain(answer.notes.iter().cloned()).chain(more).collect();
+        paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
+    }
+    out.push_str(if listed.is_empty() { "" } else { "\n" });
+}
+
+/// Each bound with the value of the setting to take, and its harms whether they have a bound or not.
+fn chosen(out: &mut String, advice: &Advice, choice: &SettingFit, width: usize) {
+    let room = advice.requirements.iter().map(|one| columns(&one.bound.text)).max().unwrap_or(0).min(width / 2);
+    for (requirement, fit) in advice.requirements.iter().zip(&choice.bounds) {
+        let text = requirement.bound.text.replace(' ', GLUE)
+            + &GLUE.repeat(room.saturating_sub(columns(&requirement.bound.text)));
+        glued(out, "    ", 6, &format!("{text}{GLUE} {}", measured(requirement, fit)), width);
+    }
+    let harms = advice.harms.iter().filter(|harm| harm.setting == choice.setting);
+    let harms: Vec<String> = harms
+        .map(|harm| match harm.total {
+            0 => format!("no {}", harm.kind.words()),
+            total => format!("{} ({})", harm.kind.counted(total), share(harm.fraction)),
+        })
+        .collect();
+    if !harms.is_empty() {
+        paragraph(
+            out,
+            "    ",
+            6,
+            &format!("in its {}: {}", things(choice.seeds as u64, "run"), harms.join(", ")),
+            width,
+            "",
+        );
+    }
+}
+
+/// The value of a bound that is met, with its interval.
+fn measured(requirement: &Requirement, fit: &BoundFit) -> String {
+    let Some((query, limit)) = requirement.query().zip(requirement.bound.limit) else { return "never violated".into() };
+    let shown = |value: f64| beside(value, limit, query.metric.unit());
+    match (fit.value, fit.low.zip(fit.high)) {
+        (Some(value), Some(ends)) if ends.0 < ends.1 => format!("{} {}", shown(value), interval(value, ends, &shown)),
+        (value, _) => shown(value.unwrap_or(f64::INFINITY)),
+    }
+}
+
+/// A line for each setting; on a screen the first few of each verdict, with the first of their reasons.
+fn settings(out: &mut String, all: &[&SettingFit], extent: Extent, width: usize) {
+    let shown = |fit: Fit| {
+        let own = all.iter().filter(move |setting| setting.fit == fit);
+        own.take(extent.of(if fit == Fit::Fails { 6 } else { 4 }))
+    };
     let number = |setting: &SettingFit| format!("#{}", setting.setting);
-    let numbers = answer.settings.iter().map(|setting| number(setting).len()).max().unwrap_or(0);
-    let names = answer.settings.iter().map(|setting| columns(&setting.name)).max().unwrap_or(0);
-    for (fit, color, sign) in [(Fit::Meets, GREEN, "✓"), (Fit::Undecided, YELLOW, "?"), (Fit::Fails, RED, "✗")] {
-        for setting in answer.with(fit).take(SHOWN) {
+    let widest =
+        |of: &dyn Fn(&SettingFit) -> usize| Fit::ALL.into_iter().flat_map(shown).map(|one| of(one)).max().unwrap_or(0);
+    let (numbers, names) = (widest(&|one| number(one).len()), widest(&|one| columns(&one.name)));
+    for fit in Fit::ALL {
+        let (color, sign) = sign(fit);
+        for setting in shown(fit) {
             let begins =
                 format!("  {color}{sign}{RESET} {DIM}{:numbers$}{RESET} {:names$}  ", number(setting), setting.name);
+            let text = match setting.text.split_once("; ").filter(|_| extent == Extent::Answer) {
+                Some((first, _)) => format!("{first}; …"),
+                None => setting.text.clone(),
+            };
             let indent = columns(&begins);
-            if setting.text.is_empty() || indent > width / 2 {
+            if text.is_empty() || indent > width / 2 {
                 let _ = writeln!(out, "{}", begins.trim_end());
             }
             match indent > width / 2 {
-                _ if setting.text.is_empty() => {}
-                true => glued(out, &" ".repeat(6), 6, &setting.text, width),
-                false => glued(out, &begins, indent, &setting.text, width),
+                _ if text.is_empty() => {}
+                true => glued(out, &" ".repeat(6), 6, &text, width),
+                false => glued(out, &begins, indent, &text, width),
             }
         }
-        let more = answer.with(fit).count().saturating_sub(SHOWN);
+        let more = all.iter().filter(|setting| setting.fit == fit).count() - shown(fit).count();
         if more > 0 {
-            let _ = writeln!(
-                out,
-                "  {color}{sign}{RESET} {DIM}{} in summary.json{RESET}",
-                things(more as u64, "more setting")
-            );
+            let _ = writeln!(out, "  {color}{sign}{RESET} {DIM}{}{RESET}", things(more as u64, "more setting"));
         }
     }
-    let order = (!answer.order.is_empty()).then(|| format!("ordered by {}", answer.order));
-    // A verdict with a note is open for a reason that more seeds do not remove.
-    let needs_seeds = answer
-        .with(Fit::Undecided)
-        .any(|setting| setting.bounds.iter().all(|bound| bound.fit != Fit::Undecided || bound.note.is_empty()));
-    let more = needs_seeds.then(|| "more seeds may decide the rest, and reuse these runs".to_string());
-    let notes: Vec<String> = order.into_iter().chain(answer.notes.iter().cloned()).chain(more).collect();
-    paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
-    out.push('\n');
 }
 
 /// A paragraph in which units stay with their numbers.
@@ -71,21 +144,28 @@ fn glued(out: &mut String, begins: &str, indent: usize, text: &str, width: usize
 pub(super) fn precision(out: &mut String, precision: &Precision, width: usize) {
     let (target, all) = (limit(precision.target, Unit::Fraction), precision.settings.len());
     let short: Vec<_> = precision.settings.iter().filter(|setting| !setting.reached).collect();
-    let latencies = short.iter().flat_map(|setting| &setting.latencies);
+    let latencies = || short.iter().flat_map(|setting| &setting.latencies);
     let which = if all == 1 { String::new() } else { format!(" in {} of {all} settings", short.len()) };
-    let (begins, text) = match latencies.map(|latency| latency.reach()).reduce(f64::max) {
+    let seeds = precision.settings.iter().map(|setting| setting.seeds).min().unwrap_or(0);
+    let failed = latencies().find_map(|latency| Some((latency.failed?, latency.metric.trim_end_matches("_ms"))));
+    const MORE: &str = "a larger --budget continues from here";
+    let text = match (failed, latencies().map(|latency| latency.reach()).reduce(f64::max)) {
         _ if short.is_empty() => {
-            (format!("  {GREEN}✓{RESET} "), format!("the headline latencies are known to within {target}"))
+            let mut all = precision.settings.iter().flat_map(|setting| &setting.latencies);
+            let place = if all.all(|one| one.window == BEFORE) { " before the first fault" } else { "" };
+            format!("the headline latencies{place} are known to within {target}; {}", worse_than_seen(seeds))
         }
-        None => (format!("  {YELLOW}?{RESET} "), format!("no precision{which}: too few operations to measure latency")),
-        Some(worst) => (
-            format!("  {YELLOW}?{RESET} "),
-            format!(
-                "the budget ended before a precision of {target}{which}: the worst is ±{}; a larger --budget continues from here",
-                share(worst)
-            ),
-        ),
+        (Some((failed, metric)), _) => {
+            format!("no precision{which}: {} of the operations failed, so {metric} is no time", share(failed))
+        }
+        (None, None) => format!("no precision{which}: too few operations to measure latency"),
+        _ if seeds < FIRST_LOOK => format!("no precision from {seeds} seeds: it takes {FIRST_LOOK}"),
+        (None, Some(f64::INFINITY)) => format!("no precision{which}: failed operations may reach a percentile; {MORE}"),
+        (None, Some(worst)) => {
+            format!("the budget ended before a precision of {target}{which}: the worst is ±{}; {MORE}", share(worst))
+        }
     };
-    paragraph(out, &begins, 4, &text, width, "");
+    let (color, sign) = sign(if short.is_empty() { Fit::Meets } else { Fit::Undecided });
+    paragraph(out, &format!("  {color}{sign}{RESET} "), 4, &text, width, "");
     out.push('\n');
 }

@@ -4,6 +4,7 @@ use std::fmt::Write;
 
 use super::{RED, RESET, YELLOW, brief, count, duration, paragraph, percent, things};
 use crate::campaign::play::{RunResult, step_name};
+use crate::campaign::recovery::is_cut_short;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::outcome::FaultResult;
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp, Stat};
@@ -63,6 +64,7 @@ fn losses(facts: &mut Vec<(String, String)>, measured: &Measured) {
 pub(super) fn facts(out: &mut String, config: &RunConfig, run: &RunResult, measured: &Measured, columns: usize) {
     let mut facts: Vec<(String, String)> = Vec::new();
     losses(&mut facts, measured);
+    resends(&mut facts, measured);
     facts.extend(siblings(measured).map(|text| ("siblings".into(), text)));
     facts.extend(hints(run, measured).map(|text| ("hints".into(), text)));
     if let Some(repairs) = value(measured, Metric::ReadRepairWrites).filter(|repairs| *repairs > 0.0) {
@@ -85,6 +87,26 @@ pub(super) fn facts(out: &mut String, config: &RunConfig, run: &RunResult, measu
     }
     for (name, text) in facts {
         paragraph(out, &format!("  {name:<width$}  "), width + 4, &text, columns, "");
+    }
+}
+
+/// The requests that clients and coordinators sent in addition, and those that replicas shed.
+fn resends(facts: &mut Vec<(String, String)>, measured: &Measured) {
+    let (sent, stats) = (&measured.tally(0, None).resends, measured.stats(&Scope::default()));
+    let retries = sent.further[MetricOp::Ops as usize] - sent.hedges;
+    let rows = [
+        ("retries", [(retries, "sent"), (sent.denied, "denied by the budget")]),
+        ("hedges", [(sent.hedges, "sent by clients"), (sent.hedges_won, "answered first")]),
+        ("hedged reads", [(stats.hedged_reads, "asked one more replica"), (0, "")]),
+        ("shed", [(stats.queue_refused, "refused by a full queue"), (stats.queue_expired, "expired in a queue")]),
+    ];
+    for (name, parts) in rows {
+        let parts: Vec<String> = parts
+            .iter()
+            .filter(|(number, _)| *number > 0)
+            .map(|(number, what)| format!("{} {what}", count(*number)))
+            .collect();
+        facts.extend((!parts.is_empty()).then(|| (name.into(), parts.join(", "))));
     }
 }
 
@@ -172,6 +194,9 @@ fn faults(facts: &mut Vec<(String, String)>, config: &RunConfig, run: &RunResult
             None => String::new(),
             Some(MetricValue::Number(0.0)) => ", no copies missing when it ended".into(),
             Some(MetricValue::Number(ms)) => format!(", recovered after {}", duration(ms)),
+            Some(_) if is_cut_short(config, measured, fault) => {
+                format!(", {YELLOW}not yet recovered when the run ended{RESET} (raise `settle` to see whether it does)")
+            }
             Some(_) => format!(", {RED}did not recover{RESET}"),
         };
         let effect = match (&config.steps[fault.step as usize].action, fault.hits) {

@@ -2,11 +2,15 @@
 //!
 //! A column has the window and the kind of average of the sentences around the table, so that their numbers agree.
 
-use super::{DIM, align, brief, paragraph, table, things};
+use std::io;
+
+use super::{DIM, Extent, align, answer, brief, paragraph, table, things};
 use crate::campaign::Results;
+use crate::campaign::advice::answer::BoundFit;
 use crate::campaign::advice::estimate::mean_and_error;
-use crate::campaign::advice::evidence::ALL;
+use crate::campaign::advice::evidence::{ALL, pooled_in};
 use crate::campaign::advice::harms::HarmKind;
+use crate::campaign::advice::latency::Latency;
 use crate::campaign::advice::precision::LatencyEstimate;
 use crate::campaign::advice::wording::{beside, share, significant};
 use crate::check::Runs;
@@ -16,6 +20,9 @@ use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, Stat, Unit};
 use crate::results::tables::{axes, of_setting};
 use crate::scenario::Loaded;
+use crate::scenario::sweep::written_name;
+
+const SETTINGS_ON_A_SCREEN: usize = 20;
 
 /// How the runs of a setting become one number.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,7 +33,7 @@ enum Average {
     Verdict,
     /// With the reach of its interval.
     Precise,
-    /// A harm.
+    /// A harm, or a percentile of all runs together.
     Pooled,
 }
 
@@ -43,17 +50,28 @@ struct Columns<'a> {
     shown: Vec<Query>,
 }
 
-/// Writes the table with as many columns as fit. `asked` are metrics of whole runs to show besides the usual ones.
+/// Writes the table with as many columns as fit. `ranked` is the metric that orders the settings.
 pub(super) fn settings(
     out: &mut String,
     loaded: &Loaded,
     results: &Results,
-    asked: &[Metric],
+    ranked: Option<&Query>,
+    extent: Extent,
     width: usize,
-) -> Result<(), String> {
-    let header = [vec!["#".to_string()], axes(loaded)].concat();
+) -> io::Result<()> {
+    let header: Vec<String> =
+        ["#"].into_iter().chain(axes(loaded).iter().map(|axis| written_name(axis))).map(String::from).collect();
     let named = header.len();
     let mut rows: Vec<Vec<String>> = std::iter::once(header).chain(loaded.settings.iter().map(of_setting)).collect();
+    let mut order: Vec<usize> = (0..loaded.settings.len()).collect();
+    if let Some(found) = &results.advice.answer {
+        order = found.settings.iter().map(|one| one.setting).collect();
+        rows[0][0].insert_str(0, "  ");
+        found
+            .settings
+            .iter()
+            .for_each(|one| rows[one.setting + 1][0].insert_str(0, &format!("{} ", answer::sign(one.fit).1)));
+    }
     let seeds: Vec<usize> = loaded.settings.iter().map(|setting| results.kept.of(setting.number).len()).collect();
     if seeds.iter().any(|count| *count != seeds[0]) {
         let cells = std::iter::once("seeds".to_string()).chain(seeds.iter().map(usize::to_string));
@@ -65,7 +83,7 @@ pub(super) fn settings(
     };
     let mut used = 1 + (0..rows[0].len()).map(|place| wide(&mut rows.iter().map(|row| &row[place]))).sum::<usize>();
     let (mut hidden, mut averages) = (0, std::collections::BTreeSet::new());
-    for Column { heading, cells, average } in Columns::of(results, asked)? {
+    for Column { heading, cells, average } in Columns::of(results, ranked)? {
         let cells = cells.into_iter().map(|cell| cell.unwrap_or_else(|| "–".into()));
         let cells: Vec<String> = std::iter::once(heading).chain(cells).collect();
         let own = wide(&mut cells.iter());
@@ -78,17 +96,21 @@ pub(super) fn settings(
         rows.iter_mut().zip(cells).for_each(|(row, cell)| row.push(cell));
     }
     let mut table = table(&rows[0]);
-    table.add_rows(&rows[1..]);
+    // A screen has the first of the answer.
+    let left_out = order.split_off(order.len().min(extent.of(SETTINGS_ON_A_SCREEN))).len();
+    order.sort_unstable();
+    table.add_rows(order.iter().map(|setting| &rows[setting + 1]));
     out.push_str(&align(&mut table, named));
     let averages = averages.into_iter().filter(|_| seeds.iter().any(|count| *count > 1)).map(|average| match average {
         Average::Median => "medians over the seeds",
         Average::Mean => "means of counts and shares",
         Average::Verdict => "* as in the verdicts",
-        Average::Precise => "± geometric means with their 95 % intervals",
-        Average::Pooled => "harms as shares of all runs together",
+        Average::Precise => "± of all runs together, with the reach of the 95 % interval",
+        Average::Pooled => "† of all runs together",
     });
     let hidden = (hidden > 0).then(|| format!("{} in summary.csv and windows.csv", things(hidden, "more column")));
-    let notes: Vec<String> = averages.map(String::from).chain(hidden).collect();
+    let left_out = (left_out > 0).then(|| format!("{} with --details", things(left_out as u64, "more setting")));
+    let notes: Vec<String> = averages.map(String::from).chain(hidden).chain(left_out).collect();
     if !notes.is_empty() {
         paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
     }
@@ -97,12 +119,14 @@ pub(super) fn settings(
 
 impl Columns<'_> {
     /// The most important first.
-    fn of(results: &Results, asked: &[Metric]) -> Result<Vec<Column>, String> {
+    fn of(results: &Results, ranked: Option<&Query>) -> io::Result<Vec<Column>> {
         let mut all = Columns { results, columns: Vec::new(), shown: Vec::new() };
         let latencies = &results.advice.latencies;
         all.precise();
         all.bounded();
-        all.of_rows(asked, ALL)?;
+        if let Some(Query { metric, narrow }) = ranked {
+            all.of_rows(std::slice::from_ref(metric), narrow.window.as_deref().unwrap_or(ALL))?;
+        }
         for query in results.kept.queries() {
             let value = |setting: u32, seed| results.kept.value(setting, seed, query).number();
             let settings = 0..results.advice.contenders.len() as u32;
@@ -136,9 +160,18 @@ impl Columns<'_> {
             );
         let is_covered = is_harm && (average != Average::Verdict || query.metric.unit() == Unit::Count);
         if !is_covered && !self.shown.contains(&query) && cells.iter().any(Option::is_some) {
-            let mark = if average == Average::Verdict { " *" } else { "" };
+            let mark = if average == Average::Verdict { " *" } else { self.mark(average) };
             self.columns.push(Column { heading: heading(&query, mark), cells, average });
             self.shown.push(query);
+        }
+    }
+
+    /// What tells a pooled column from one of medians, where there are several runs to pool.
+    fn mark(&self, average: Average) -> &'static str {
+        if average == Average::Pooled && self.results.kept.runs().len() > self.results.advice.contenders.len() {
+            " †"
+        } else {
+            ""
         }
     }
 
@@ -151,8 +184,11 @@ impl Columns<'_> {
             }
         }
         for (column, window) in keys {
-            let cell =
-                |one: &LatencyEstimate| format!("{} ±{}%", brief(one.value), significant(100.0 * one.reach(), 2));
+            let cell = |one: &LatencyEstimate| match (one.failed, one.reach()) {
+                (Some(failed), _) => failing(failed),
+                (None, f64::INFINITY) => format!("{} ±∞", brief(one.value)),
+                (None, reach) => format!("{} ±{}%", brief(one.value), significant(100.0 * reach, 2)),
+            };
             let is_it = |one: &&LatencyEstimate| one.metric == column && one.window == window;
             let cells = precision.settings.iter().map(|setting| setting.latencies.iter().find(is_it).map(cell));
             if let Some(metric) = column.strip_suffix(Unit::Ms.suffix()).and_then(Metric::from_path) {
@@ -171,7 +207,8 @@ impl Columns<'_> {
             for setting in &answer.settings {
                 // The heading has the unit.
                 let shown = if unit == Unit::Fraction { unit } else { Unit::Ratio };
-                cells[setting.setting] = setting.bounds[at].value.map(|value| beside(value, limit, shown));
+                let BoundFit { value, failed, .. } = setting.bounds[at];
+                cells[setting.setting] = value.map(|value| beside(value, limit, shown)).or(failed.map(failing));
             }
             self.add(query.clone(), Average::Verdict, cells);
         }
@@ -185,14 +222,27 @@ impl Columns<'_> {
             if harms().any(|harm| harm.total > 0) && !self.has(&metric) {
                 let mut cells = vec![None; advice.contenders.len()];
                 harms().for_each(|harm| cells[harm.setting] = Some(share(harm.fraction)));
-                self.columns.push(Column { heading: kind.words().replace(' ', "\n"), cells, average: Average::Pooled });
+                let heading = kind.words().replace(' ', "\n") + self.mark(Average::Pooled);
+                self.columns.push(Column { heading, cells, average: Average::Pooled });
             }
         }
     }
 
-    fn of_rows(&mut self, metrics: &[Metric], window: &str) -> Result<(), String> {
-        let columns = self.results.folded.some_columns(metrics, |row, metric| row.number_about(window, metric))?;
-        metrics.iter().zip(columns).for_each(|(metric, numbers)| self.averaged(in_window(metric, window), numbers));
+    /// Pooled where the runs have stored enough latencies.
+    fn of_rows(&mut self, metrics: &[Metric], window: &str) -> io::Result<()> {
+        let cell =
+            |one: &Latency| if one.value.is_finite() { brief(one.value) } else { failing(one.failed.fraction()) };
+        for metric in metrics {
+            let pooled =
+                self.results.advice.pooled.iter().map(|latencies| pooled_in(latencies, window, metric).map(cell));
+            let cells: Vec<Option<String>> = pooled.collect();
+            if cells.iter().any(Option::is_some) {
+                self.add(in_window(metric, window), Average::Pooled, cells);
+                continue;
+            }
+            let columns = self.results.folded.some_columns(&[metric], |row, metric| row.number_about(window, metric));
+            self.averaged(in_window(metric, window), columns.map_err(io::Error::other)?.remove(0));
+        }
         Ok(())
     }
 
@@ -209,6 +259,11 @@ impl Columns<'_> {
         cells.resize(self.results.advice.contenders.len(), None);
         self.add(query, average, cells);
     }
+}
+
+/// What stands for a percentile that failed operations reach.
+fn failing(failed: f64) -> String {
+    format!("{} fail", share(failed))
 }
 
 fn in_window(metric: &Metric, window: &str) -> Query {

@@ -2,22 +2,32 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
+use std::io;
 
-use super::{DIM, GREEN, RED, RESET, Title, answer, called, harms, head, notices, paragraph, settings, sign, things};
+use super::{
+    DIM, Extent, GREEN, NOTHING_TESTED, RED, RESET, Title, answer, called, harms, head, notices, paragraph, settings,
+    sign, things,
+};
 use crate::campaign::Results;
 use crate::campaign::advice::Advice;
 use crate::campaign::advice::answer::Fit;
 use crate::campaign::advice::frontier::Frontier;
 use crate::campaign::advice::sampling::Sampling;
+use crate::check::expectation::Query;
 use crate::check::{Judgement, Verdict};
-use crate::measure::Metric;
 use crate::scenario::Loaded;
 
-/// A sweep. `asked` are metrics of whole runs to show besides the usual ones and those of the expectations.
+/// A sweep. `ranked` is the metric that orders its settings.
 ///
 /// # Errors
 /// The numbers of the runs cannot be read.
-pub fn sweep(title: &Title<'_>, loaded: &Loaded, results: &Results, asked: &[Metric]) -> Result<String, String> {
+pub fn sweep(
+    title: &Title<'_>,
+    loaded: &Loaded,
+    results: &Results,
+    ranked: Option<&Query>,
+    extent: Extent,
+) -> io::Result<String> {
     let Results { folded, kept, judgements, frontier, advice, .. } = results;
     let (mut out, width) = (String::new(), title.width);
     head(&mut out, title);
@@ -27,53 +37,71 @@ pub fn sweep(title: &Title<'_>, loaded: &Loaded, results: &Results, asked: &[Met
     let about = format!("{}, {up_to}{} each, {}", things(all, "setting"), things(seeds, "seed"), things(runs, "run"));
     paragraph(&mut out, "", 0, &about, width, DIM);
     out.push('\n');
-    advice.answer.iter().for_each(|found| answer::answer(&mut out, found, width));
+    advice.answer.iter().for_each(|found| answer::answer(&mut out, advice, found, extent, width));
     advice.precision.iter().for_each(|reached| answer::precision(&mut out, reached, width));
-    settings::settings(&mut out, loaded, results, asked, width)?;
-    harms::harms(&mut out, advice, folded, width)?;
-    for run in kept.runs() {
-        if let Some(step) = &run.broken_step {
-            let (setting, seed) = (run.setting, run.seed);
-            let text = format!("{} of setting {setting}, seed {seed} did not come out as expected", called(step));
-            paragraph(&mut out, &format!("  {RED}✗{RESET} "), 4, &text, width, "");
-        }
+    let is_choice = advice.sampling == Sampling::Choice;
+    if !is_choice || extent == Extent::Details {
+        settings::settings(&mut out, loaded, results, ranked, extent, width)?;
+        harms::harms(&mut out, advice, folded, extent, width)?;
     }
-    // A choice has its own verdicts, and too few seeds of the settings that fail to compare them.
-    if advice.sampling != Sampling::Choice {
-        out.push_str(if judgements.is_empty() { "" } else { "\n" });
-        judgements
-            .chunk_by(|a, b| a.expectation == b.expectation)
-            .for_each(|all| expectation(&mut out, all, advice, width));
-        frontier.iter().for_each(|frontier| compared(&mut out, frontier, width));
+    let broken: Vec<_> = kept.runs().iter().filter_map(|run| Some((run, run.broken_step.as_ref()?))).collect();
+    for (run, step) in broken.iter().take(extent.of(3)) {
+        let text =
+            format!("{} of setting {}, seed {} did not come out as expected", called(step), run.setting, run.seed);
+        paragraph(&mut out, &format!("  {RED}✗{RESET} "), 4, &text, width, "");
     }
-    notices(&mut out, "\n", title.notices.iter().chain(&results.notices), width);
+    if broken.len() > extent.of(3) {
+        let _ =
+            writeln!(out, "  {RED}✗{RESET} and steps of {}", things((broken.len() - extent.of(3)) as u64, "more run"));
+    }
+    // A choice has its own verdicts, and too few seeds of the other settings to compare them.
+    if !is_choice {
+        let has_steps = loaded.settings.iter().flat_map(|one| &one.spec.script).any(|step| step.expect.is_some());
+        let _ = match (judgements.is_empty(), &advice.answer) {
+            (true, _) if has_steps => Ok(()),
+            (true, _) => writeln!(out, "\n  {DIM}{NOTHING_TESTED}{RESET}"),
+            (false, Some(_)) => writeln!(out, "\n  {DIM}The exit status goes by the values of single runs:{RESET}"),
+            (false, None) => writeln!(out),
+        };
+        let expectations = judgements.chunk_by(|a, b| a.expectation == b.expectation);
+        expectations.for_each(|all| expectation(&mut out, all, advice, extent, width));
+        frontier.iter().for_each(|frontier| compared(&mut out, frontier, extent, width));
+    }
+    let is_said = |notice: &&String| advice.answer.iter().any(|answer| answer.warnings.contains(notice));
+    let mut out = format!("{}\n", out.trim_end_matches('\n'));
+    notices(&mut out, "\n", title.notices.iter().chain(&results.notices).filter(|notice| !is_said(notice)), width);
+    if extent == Extent::Answer && (is_choice || frontier.as_ref().is_some_and(|frontier| frontier.conclusive)) {
+        let _ = writeln!(out, "\n  {DIM}--details prints all settings, tables and reasons{RESET}");
+    }
     Ok(out)
 }
 
-/// The frontier, and why the first few settings are or are not on it.
-fn compared(out: &mut String, frontier: &Frontier, width: usize) {
-    const SHOWN: usize = 4;
+/// The frontier, and in detail why settings are or are not on it.
+fn compared(out: &mut String, frontier: &Frontier, extent: Extent, width: usize) {
     out.push('\n');
     let (color, style) = if frontier.conclusive { (GREEN, "") } else { (DIM, DIM) };
-    for statement in &frontier.statements {
+    for statement in frontier.statements.iter().take(extent.of(3)) {
         paragraph(out, &format!("  {color}▸{RESET} "), 4, statement, width, style);
     }
-    let dominated: Vec<&String> = frontier.dominated.iter().map(|one| &one.text).collect();
-    let trade_offs: Vec<&String> = frontier.trade_offs.iter().map(|one| &one.text).collect();
-    for (texts, noun) in [(dominated, "more dominated setting"), (trade_offs, "more trade-off")] {
-        texts.iter().take(SHOWN).for_each(|text| paragraph(out, &format!("  {DIM}·{RESET} "), 4, text, width, ""));
-        if texts.len() > SHOWN {
-            let _ = writeln!(out, "  {DIM}· {} in summary.json{RESET}", things((texts.len() - SHOWN) as u64, noun));
+    if extent == Extent::Answer {
+        if frontier.statements.len() > 3 {
+            let _ = writeln!(
+                out,
+                "  {color}▸{RESET} {DIM}{}{RESET}",
+                things(frontier.statements.len() as u64 - 3, "more frontier")
+            );
         }
+        return;
     }
+    let texts = frontier.dominated.iter().map(|one| &one.text).chain(frontier.trade_offs.iter().map(|one| &one.text));
+    texts.for_each(|text| paragraph(out, &format!("  {DIM}·{RESET} "), 4, text, width, ""));
     if !frontier.notes.is_empty() {
         paragraph(out, "    ", 4, &frontier.notes.join("; "), width, DIM);
     }
 }
 
 /// One expectation with its verdicts in all settings, then the settings in which it did not pass.
-fn expectation(out: &mut String, all: &[Judgement], advice: &Advice, width: usize) {
-    const SHOWN: usize = 10;
+fn expectation(out: &mut String, all: &[Judgement], advice: &Advice, extent: Extent, width: usize) {
     let (first, name) = (&all[0], |judgement: &Judgement| &advice.contenders[judgement.setting as usize].name);
     let worst = all.iter().map(|judgement| judgement.verdict).max().unwrap_or(Verdict::Held);
     let same_text = all.iter().all(|judgement| judgement.text == first.text);
@@ -92,24 +120,24 @@ fn expectation(out: &mut String, all: &[Judgement], advice: &Advice, width: usiz
         return paragraph(out, &" ".repeat(6), 6, &first.because, width, DIM);
     }
     let detail = |judgement: &Judgement| match (judgement.verdict, fits.get(&(judgement.setting as usize))) {
-        (Verdict::Broken, Some((Fit::Meets, violated, runs))) => {
-            Some(format!("meets it on average; violated in {violated} of {runs} runs"))
+        (Verdict::Broken, Some((Fit::Meets, violated @ 1.., runs))) => {
+            Some(format!("met by all runs together, but violated in {violated} of {runs} runs"))
         }
-        (Verdict::Held, Some((Fit::Fails, ..))) => Some("passes as `over` asks, but breaks it on average".into()),
+        (Verdict::Held, Some((Fit::Fails, ..))) => Some("passes, but all runs together violate it".into()),
         // The answer has said why.
         (Verdict::Held, _) | (Verdict::Broken, Some((Fit::Fails, ..))) => None,
         _ if same_text => Some(judgement.because.clone()),
         _ => Some(format!("{}: {}", judgement.text, judgement.because)),
     };
     let details: Vec<(&Judgement, String)> = all.iter().filter_map(|one| Some((one, detail(one)?))).collect();
-    for (judgement, detail) in details.iter().take(SHOWN) {
+    for (judgement, detail) in details.iter().take(extent.of(3)) {
         let (color, mark) = sign(judgement.verdict);
         let text = format!("#{} {}: {detail}", judgement.setting, name(judgement));
         paragraph(out, &format!("      {color}{mark}{RESET} "), 8, &text, width, "");
     }
-    if details.len() > SHOWN {
-        let more = things((details.len() - SHOWN) as u64, "more setting");
-        let _ = writeln!(out, "      {DIM}and {more}, in summary.json{RESET}");
+    if details.len() > extent.of(3) {
+        let more = things((details.len() - extent.of(3)) as u64, "more setting");
+        let _ = writeln!(out, "      {DIM}and {more}{RESET}");
     }
 }
 

@@ -1,0 +1,108 @@
+//! The order of settings with the same verdict: by cost, by a metric, or along an axis.
+
+use std::cmp::Ordering;
+
+use super::axes::Contender;
+use super::bounds::subject;
+use super::evidence::Evidence;
+use crate::check::expectation::Query;
+use crate::measure::Metric;
+use crate::scenario::Loaded;
+use crate::scenario::quantity::AxisUnit;
+use crate::scenario::sweep::{points_of, written_name};
+
+/// What orders settings, before their cost does.
+#[derive(Clone, PartialEq, Debug)]
+pub enum RankBy {
+    /// Its better values come first.
+    Metric(Query),
+    /// Lower values come first, or else those that are listed first.
+    Axis {
+        /// As the scenario calls it.
+        name: String,
+        /// Whether its values are numbers, rates, durations or sizes.
+        is_numeric: bool,
+        /// The value of each setting, or its place in the list.
+        places: Vec<f64>,
+    },
+}
+
+impl RankBy {
+    /// Along the axis with this number.
+    pub(crate) fn axis(loaded: &Loaded, at: usize) -> RankBy {
+        let axis = &loaded.base.sweep.axes[at];
+        let labels: Vec<String> = points_of(axis).iter().map(|point| point.label()).collect();
+        let unit = AxisUnit::of(&labels);
+        let place = |label: String| match unit {
+            Some(unit) => unit.number(&label),
+            None => labels.iter().position(|known| *known == label).map(|place| place as f64),
+        };
+        let places = loaded.settings.iter().map(|one| place(one.values[at].value.label()).unwrap_or(f64::INFINITY));
+        RankBy::Axis { name: written_name(&axis.name).into(), is_numeric: unit.is_some(), places: places.collect() }
+    }
+
+    pub(crate) fn query(&self) -> Option<&Query> {
+        match self {
+            RankBy::Metric(query) => Some(query),
+            RankBy::Axis { .. } => None,
+        }
+    }
+}
+
+/// An order of the settings.
+pub(super) struct Ranking<'a> {
+    /// `None` also if no run has the metric.
+    pub by: Option<&'a RankBy>,
+    /// By setting; smaller comes first.
+    keys: Vec<(f64, (u32, u32))>,
+}
+
+impl<'a> Ranking<'a> {
+    pub fn new(contenders: &[Contender], evidence: &Evidence, by: Option<&'a RankBy>) -> Ranking<'a> {
+        let by = by.filter(|by| by.query().is_none() || evidence.ranks.iter().any(Option::is_some));
+        let key = |setting: usize| match (by, evidence.ranks[setting]) {
+            (None, _) => 0.0,
+            (Some(RankBy::Axis { places, .. }), _) => places[setting],
+            (Some(RankBy::Metric(query)), Some(value)) if is_more_better(&query.metric) => -value,
+            (Some(RankBy::Metric(_)), value) => value.unwrap_or(f64::INFINITY),
+        };
+        Ranking { by, keys: contenders.iter().enumerate().map(|(setting, one)| (key(setting), one.cost())).collect() }
+    }
+
+    pub fn compare(&self, a: usize, b: usize) -> Ordering {
+        self.keys[a].0.total_cmp(&self.keys[b].0).then(self.keys[a].1.cmp(&self.keys[b].1))
+    }
+
+    /// In words; empty if all settings are alike.
+    pub fn order(&self) -> String {
+        match self.by {
+            Some(RankBy::Metric(query)) if is_more_better(&query.metric) => format!("highest {}", subject(query)),
+            Some(RankBy::Metric(query)) => format!("lowest {}", subject(query)),
+            Some(RankBy::Axis { name, is_numeric: true, .. }) => format!("lowest value of {name}"),
+            Some(RankBy::Axis { name, .. }) => format!("earliest value of {name}"),
+            None if self.keys.windows(2).all(|pair| pair[0] == pair[1]) => String::new(),
+            None => "fewest copies, then fewest answers waited for".into(),
+        }
+    }
+}
+
+fn is_more_better(metric: &Metric) -> bool {
+    matches!(
+        metric,
+        Metric::Count(_)
+            | Metric::Rate(_)
+            | Metric::Goodput(_)
+            | Metric::Success(_)
+            | Metric::SuccessWorst(_)
+            | Metric::FreshAt(_)
+            | Metric::WithinVersions(_)
+            | Metric::WithinVersionsAt(..)
+            | Metric::CopiesAtAck(_)
+            | Metric::CopiesMin
+            | Metric::CopiesEndMin
+            | Metric::Efficiency(_)
+            | Metric::LoadJain(_)
+            | Metric::GossipAgreementMin
+            | Metric::GossipAgreementEnd
+    )
+}

@@ -1,0 +1,40 @@
+//! Keeps the results of another build when the same scenario runs into their directory.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use super::manifest::ManifestFile;
+use super::run_dir::MANIFEST;
+
+/// The folder beside the directory. It has no manifest, so `plot` and `report` of the parent do not mix old and new.
+const EARLIER: &str = "earlier";
+
+/// Gives the results in a directory a second place, whole or not at all, and returns it. The first stays as it is until
+/// new results replace it.
+pub(super) fn keep(path: &Path, manifest: &ManifestFile) -> io::Result<PathBuf> {
+    let path = if path.file_name().is_some() { path.to_path_buf() } else { path.canonicalize()? };
+    let mark: String = manifest.build().mark.chars().filter(char::is_ascii_alphanumeric).take(40).collect();
+    let name = format!("{}-{mark}", path.file_name().unwrap_or_default().to_string_lossy());
+    let (earlier, text) = (path.with_file_name(EARLIER), fs::read(path.join(MANIFEST))?);
+    let mut place = earlier.join(&name);
+    for number in 2.. {
+        match fs::read(place.join(MANIFEST)) {
+            // A run that was stopped has kept them already.
+            Ok(other) if other == text => return Ok(place),
+            _ if place.exists() => place = earlier.join(format!("{name}-{number}")),
+            _ => break,
+        }
+    }
+    let partial = earlier.join(format!("{name}.partial"));
+    if partial.exists() {
+        fs::remove_dir_all(&partial)?;
+    }
+    fs::create_dir_all(&partial)?;
+    let names = manifest.files.names().filter(|name| !name.contains(['/', '\\']) && path.join(name).is_file());
+    for name in names.chain([MANIFEST]) {
+        // New files take the place of old ones by renaming, so a link keeps its content.
+        let (from, to) = (path.join(name), partial.join(name));
+        fs::hard_link(&from, &to).or_else(|_| fs::copy(&from, &to).map(drop))?;
+    }
+    fs::rename(&partial, &place).map(|()| place)
+}

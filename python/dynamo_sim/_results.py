@@ -202,7 +202,10 @@ class Sweep(Result):
 
     @cached_property
     def settings(self) -> Table:
-        """A row for each setting: medians over its seeds, with intervals (`.low`, `.high`, and their `.level`)."""
+        """A row for each setting: medians over its seeds, with intervals (`.low`, `.high`, and their `.level`).
+
+        Columns such as `pooled.get.latency.p99_ms` are percentiles of all runs together, with failures ranked last.
+        """
         return self._table("summary.csv")
 
     @cached_property

@@ -250,7 +250,7 @@ fn the_chooser_offers_levels_and_says_where_their_quorums_overlap() {
 #[test]
 #[ignore = "needs Chromium"]
 fn overlapping_quorums_promise_nothing_where_timestamps_decide() {
-    let skewed = include_str!("../field/skewed-clock.json").replacen('{', r#"{ "name": "choice","#, 1);
+    let skewed = include_str!("../field/sure/skewed-clock.json").replacen('{', r#"{ "name": "choice","#, 1);
     // Without the skew no read is stale, which is no guarantee either.
     for scenario in [skewed.clone(), skewed.replace("500ms", "0ms")] {
         let seen =
@@ -273,13 +273,16 @@ fn the_chooser_shows_the_numbers_of_the_files() {
     let rows = read_table(of.join("summary.csv"));
     assert_eq!(seen["all"].as_array().map(Vec::len), Some(rows.len()));
     assert_eq!(rows.len(), 6);
+    fn pooled_or_median<'a>(row: &'a BTreeMap<String, String>, metric: &str) -> &'a str {
+        row.get(&format!("pooled.{metric}")).filter(|cell| !cell.is_empty()).map_or(cell(row, metric), String::as_str)
+    }
     let mut differences = 0;
     for (row, shown) in rows.iter().zip(seen["all"].as_array().expect("a list")) {
         assert_eq!((number(cell(row, "setting")), &shown["setting"]), (value(&shown["chosen"]), &shown["chosen"]));
         let pooled = number(cell(row, "harms.stale_reads.fraction"));
         assert_eq!(value(&shown["rows"]["stale.fraction"]["now"]), pooled);
         for metric in ["get.latency.p50_ms", "update.latency.p99_ms", "put.latency.p50_ms"] {
-            assert_eq!(value(&shown["rows"][metric]["now"]), number(cell(row, metric)), "{metric}");
+            assert_eq!(value(&shown["rows"][metric]["now"]), number(pooled_or_median(row, metric)), "{metric}");
         }
         let setting = cell(row, "setting");
         let fresh = read_table(of.join("staleness.csv"));
@@ -357,21 +360,29 @@ fn a_page_says_one_thing_of_one_number() {
     };
     let succeeded = [("op", "get"), ("outcome", "ok"), ("quantile", "0.5")];
     let expected = [
-        ("before", find("windows.csv", "get.latency.p50_ms", &[("window", "before")]), "before the first fault"),
-        ("all", find("summary.csv", "get.latency.p50_ms", &[]), "all operations"),
+        ("before", find("windows.csv", "pooled.get.latency.p50_ms", &[("window", "before")]), "before the first fault"),
+        ("all", find("summary.csv", "pooled.get.latency.p50_ms", &[]), "all operations"),
         ("ok", find("latency.csv", "latency_ms", &succeeded), "successful operations"),
     ];
     assert_eq!(seen["latency"], json!(expected.map(|(kind, value, said)| json!([kind, value, value, said]))));
-    let runs = read_table(of.join("runs.csv"));
-    let sum = |is_summed: &dyn Fn(&str) -> bool| -> f64 {
-        let cells = runs.iter().flatten().filter(|(name, _)| is_summed(name));
-        cells.filter_map(|(_, value)| value.parse::<f64>().ok()).sum()
-    };
     assert_eq!(seen["first"], json!(["lost.writes", "failed"]), "what went wrong comes first");
-    assert_eq!(seen["lost"].as_f64(), Some(sum(&|name| name == "lost.writes")));
-    let failed = sum(&|name| name.starts_with("ops.failures."));
-    assert!(failed > 0.0, "a node is down");
-    assert_eq!(seen["failed"].as_f64(), Some(failed));
+    // Of the setting to take, and not of those that the answer rejects.
+    assert_eq!(seen["lost"].as_f64(), Some(find("summary.csv", "harms.lost_writes.total", &[])));
+    assert_eq!(seen["failed"].as_f64(), Some(find("summary.csv", "harms.failed_operations.total", &[])));
+}
+
+#[test]
+#[ignore = "needs Chromium"]
+fn a_run_without_expectations_has_not_passed_and_shows_its_phases() {
+    let folder = results(
+        r#"{ "version": 1, "name": "choice", "duration": "3s", "cluster": { "nodes": 5 },
+  "clients": [ { "name": "users", "arrival": { "open": { "rate": "1200/s" } }, "mix": { "get": 1 } } ],
+  "script": [ { "at": "1s", "for": "1s", "crash": { "nodes": "n2" } } ] }"#,
+    );
+    let script = r#"return [".status", '.tile[data-metric="get.latency.p99_ms"] dt', '#key-numbers thead']
+      .map((place) => document.querySelector(place).textContent);"#;
+    let says = ["the scenario has no expectations, so nothing was tested", "get P99", "faultsbeforeduringafter"];
+    assert_eq!(seen(&page(folder.path()).1, script, &[]), json!(says));
 }
 
 /// The sentences of a page that speak of settings, the badge, and the table that they must agree with.

@@ -12,6 +12,9 @@ const POOLED = { "lost.fraction": "lost_writes", "stale.fraction": "stale_reads"
 const HARMS = { lost_writes: "Lost acknowledged writes", stale_reads: "Stale reads", failed_operations: "Failed operations" };
 const GUARANTEED = "guaranteed by this configuration under the faults of this scenario";
 
+/** The name of an axis as its scenario has it. */
+const axisName = (name) => DATA.axis_names[name] ?? name;
+
 /** Looks up the rows of a setting. */
 function bySetting(rows) {
   const groups = new Map(rows.map((row) => [Number(row.setting), []]));
@@ -43,12 +46,15 @@ class Sweep {
     const first = window === "all" || !hasLatency(window) ? "all" : window === "before" ? window : `in ${window}`;
     this.latencies = [...new Set([first, ...Object.keys(LATENCIES).filter((one) => one !== "before" || hasLatency(one))])];
     [this.latency] = this.latencies;
-    this.metrics = tables.settings.header.filter((name, _, all) => all.includes(`${name}.low`));
+    this.metrics = tables.settings.header.filter((name, _, all) => all.includes(`${name}.low`) && !name.startsWith("pooled."));
+    this.isPooled = tables.settings.header.some((name) => name.startsWith("pooled."));
   }
 
   /** What numbers and their intervals are. */
   inBrackets(where) {
-    return DATA.summary.seeds.length < 2 ? "One seed, so there are no intervals" : `Medians over the seeds; ${where}: ${this.spread}`;
+    return DATA.summary.seeds.length < 2 ? "One seed, so there are no intervals" : this.isPooled
+      ? `Percentiles of latency are of all runs together, with failures ranked last and 95 % confidence intervals; other numbers are medians over the seeds, with the ${this.spread}`
+      : `Medians over the seeds; ${where}: ${this.spread}`;
   }
 
   get(number) {
@@ -59,7 +65,7 @@ class Sweep {
     const quorums = this.axes.length > 0 && this.axes.every(({ name }) => ["n", "r", "w"].includes(name));
     if (this.fits.has(setting.setting)) return this.fits.get(setting.setting).name;
     if (quorums) return ["n", "r", "w"].map((name) => `${name.toUpperCase()}=${setting.values[name] ?? written(setting, name)}`).join(" ");
-    const values = this.axes.map(({ name }) => `${name}=${setting.values[name]}`);
+    const values = this.axes.map(({ name }) => `${axisName(name)}=${setting.values[name]}`);
     return values.length ? values.join(" ") : "the only setting";
   }
 
@@ -67,8 +73,13 @@ class Sweep {
   metric(setting, metric) {
     if (metric in POOLED && this.harm(setting, POOLED[metric])) return this.share(setting, POOLED[metric]);
     if (SWITCHED.test(metric) && this.latency === "ok") return { value: (DATA.succeeded[setting.setting] || {})[metric] ?? null };
-    if (SWITCHED.test(metric) && this.latency !== "all") return ranged(this.windowsOf(setting).find((row) => row.window === this.latency.replace(/^in /, "")) || {}, metric);
-    return ranged(setting.row, metric);
+    if (!SWITCHED.test(metric)) return ranged(setting.row, metric);
+    const row = this.latency === "all" ? setting.row : this.windowsOf(setting).find((one) => one.window === this.latency.replace(/^in /, "")) || {};
+    const pooled = ranged(row, `pooled.${metric}`);
+    if (pooled.value === Infinity) return { value: Infinity, note: `${percent(toNumber(row[`pooled.${metric.split(".")[0]}.failed.fraction`]))} fail` };
+    if (pooled.value !== null) return pooled;
+    const median = ranged(row, metric);
+    return this.isPooled && median.value !== null ? { ...median, note: "median of runs" } : median;
   }
 
   harm(setting, kind) {
@@ -80,7 +91,7 @@ class Sweep {
     const harm = this.harm(setting, kind);
     if (!harm) return { value: null };
     const isGuaranteed = kind === "stale_reads" && harm.total === 0 && standing(setting, "regular")?.guaranteed;
-    return { value: harm.total, note: isGuaranteed ? GUARANTEED : harm.text.replace(/^\S+ /, "") };
+    return { value: harm.total, note: isGuaranteed ? GUARANTEED : harm.text.slice(harm.text.indexOf("in ")) };
   }
 
   /** The share of a harm, pooled over the runs. */
@@ -153,7 +164,7 @@ function guarantee(setting) {
 /** What is chosen by: N, R and W where they tell settings apart, and the axes that say something else. */
 function dimensions(sweep) {
   const { settings, axes } = sweep;
-  const ofAxis = ({ name, values }) => ({ name, label: name, values: values.map(String), of: (one) => String(one.values[name]), isQuorum: false });
+  const ofAxis = ({ name, values }) => ({ name, label: axisName(name), values: values.map(String), of: (one) => String(one.values[name]), isQuorum: false });
   const hasQuorums = settings.every(({ n, r, w }) => isNumber(n) && isNumber(r) && isNumber(w));
   const triple = (one) => ["n", "r", "w"].map((name) => written(one, name)).join(" ");
   if (!hasQuorums || new Set(settings.map(triple)).size < 2) return axes.map(ofAxis);
@@ -313,7 +324,7 @@ class Chooser {
     const fit = sweep.fits.get(chosen.setting);
     if (fit) {
       const [name, said] = { meets: ["meets-all", "Meets the bounds"], undecided: ["undecided", "Undecided"], fails: ["fails", "Violates a bound"] }[fit.fit];
-      parts.splice(1, 0, el("p", { id: "fit", class: `fit ${name}` }, el("strong", {}, said), fit.text ? `: ${fit.text}.` : "."));
+      parts.splice(1, 0, el("p", { id: "fit", class: `fit ${name}` }, el("strong", {}, said), fit.text ? `: ${fit.text}.` : ".", fit.fit === "meets" && ` After ${plain(fit.seeds)} runs, ${fit.bounds[0].note}.`));
     }
     if (sweep.frontier && sweep.frontier.conclusive !== false) {
       const { best, dominated, trade_offs = [] } = sweep.frontier;
@@ -362,8 +373,10 @@ class Chooser {
   difference(row, versus) {
     if (!versus || versus === this.chosen) return null;
     const paired = row.metric && this.sweep.paired(this.chosen, versus, row.metric);
-    if (paired && paired.value !== null) return paired;
     const [now, then] = [row.of(this.chosen).value, row.of(versus).value];
+    // Typical runs may differ in another way than all runs together do.
+    const agrees = paired && !(this.sweep.isPooled && SWITCHED.test(row.metric) && !(paired.low <= now - then && now - then <= paired.high));
+    if (agrees && paired.value !== null) return paired;
     return !isNumber(now) || !isNumber(then) ? null : { value: now - then, isPaired: false };
   }
 
@@ -430,6 +443,6 @@ class Chooser {
       el("thead", {}, el("tr", {}, el("th", { scope: "col" }, "What clients see"), el("th", { scope: "col" }, "● chosen"),
         versus && el("th", { scope: "col" }, this.pinned ? "◇ pinned" : "◇ previous"), versus && el("th", { scope: "col" }, "difference"), el("th", { scope: "col", class: "strip-cell" }, "among all settings"))),
       el("tbody", {}, body))),
-    el("p", { class: "small-print" }, `${sweep.inBrackets("in brackets")}. The share of stale reads and P(fresh) are pooled over all seeds${DATA.tables.staleness.header.includes("independent") ? ", with 95 % confidence intervals" : ""}. The latency of successful operations is pooled too; the others include timeouts. `, hasUnpaired ? "* Not paired by seed: the difference of the two numbers." : ""));
+    el("p", { class: "small-print" }, `${sweep.inBrackets("in brackets")}. The share of stale reads and P(fresh) are pooled over all seeds${DATA.tables.staleness.header.includes("independent") ? ", with 95 % confidence intervals" : ""}. The latency of successful operations is pooled too; the others include failures. `, hasUnpaired ? "* Not paired by seed: the difference of the two numbers." : ""));
   }
 }

@@ -35,7 +35,9 @@ function shown(value, form) {
 
 function interval(low, high, form) {
   if (!isNumber(low) || (!isNumber(high) && high !== Infinity)) return null;
-  return el("span", { class: "interval", title: `${low} to ${high}` }, ` [${FORMS[form](low).replace(/ ms$|%$/, "")}, ${FORMS[form](high)}]`);
+  // One event in a few runs gives a lower end with a dozen zeros.
+  const least = low > 0 && low < high / 1e4 && high !== Infinity ? "≈0" : FORMS[form](low).replace(/ ms$|%$/, "");
+  return el("span", { class: "interval", title: `${low} to ${high}` }, ` [${least}, ${FORMS[form](high)}]`);
 }
 
 /** What a count is made of, the greatest part first: `3 disk loss, 1 timeout`. */

@@ -4,6 +4,8 @@ const { summary, manifest } = DATA;
 const isSweep = DATA.kind === "sweep";
 const WORDS = { held: ["✓", "passed", "all expectations passed"], broken: ["✗", "violated", "an expectation was violated"], inconclusive: ["?", "inconclusive", "an expectation was inconclusive"] };
 
+const NOTHING_TESTED = "the scenario has no expectations, so nothing was tested";
+
 function mark(held) {
   const [sign, word] = held === true ? ["✓", "passed"] : held === false ? ["✗", "violated"] : ["?", "inconclusive"];
   return el("span", { class: `mark-${word}`, role: "img", "aria-label": word, title: word }, sign);
@@ -21,12 +23,13 @@ function ranges(numbers) {
 }
 
 function header(sweep) {
-  const [sign, word, meaning] = WORDS[summary.status] || ["?", String(summary.status), ""];
+  const isUntested = summary.status === "held" && !summary.expect.length && !DATA.has_step_expectations;
+  const [sign, word, meaning] = isUntested ? ["–", "untested", NOTHING_TESTED] : WORDS[summary.status] || ["?", String(summary.status), ""];
   const facts = [];
   const fact = (name, value) => value !== undefined && value !== null && value !== "" && facts.push(el("div", {}, el("dt", {}, name), el("dd", {}, value)));
   if (isSweep) {
     fact("settings (configurations)", plain(sweep.settings.length));
-    if (sweep.axes.length) fact("axes", sweep.axes.map(({ name, values }) => `${name}: ${values.length > MOST_BUTTONS ? `${values[0]} to ${values[values.length - 1]} (${plain(values.length)} values)` : values.join(", ")}`).join("; "));
+    if (sweep.axes.length) fact("axes", sweep.axes.map(({ name, values }) => `${axisName(name)}: ${values.length > MOST_BUTTONS ? `${values[0]} to ${values[values.length - 1]} (${plain(values.length)} values)` : values.join(", ")}`).join("; "));
     fact("seeds", ranges(summary.seeds));
     fact("runs", manifest.partial ? `${plain(DATA.runs)} of ${plain(manifest.partial.of)} (partial)` : plain(DATA.runs));
   } else {
@@ -38,7 +41,7 @@ function header(sweep) {
   }
   fact("program", DATA.build);
   fill(document.getElementById("head"), {}, [
-    el("p", { class: "kind" }, isSweep ? "Sweep" : "Run", el("span", { class: `status ${word}`, title: meaning }, `${sign} ${word}${sweep && sweep.answer && word === "violated" ? " in some settings" : ""}`)),
+    el("p", { class: "kind" }, isSweep ? "Sweep" : "Run", el("span", { class: `status ${word}`, title: meaning }, isUntested ? meaning : `${sign} ${word}${sweep && sweep.answer && word === "violated" && manifest.sampling?.rule !== "choice" ? " in single runs" : ""}`)),
     el("h1", {}, DATA.name),
     DATA.about && el("p", { class: "lead" }, DATA.about),
     el("dl", { class: "facts" }, facts),
@@ -50,16 +53,17 @@ function tileOf(label, value, form, note, metric) {
   return isNumber(value) && el("div", { class: "tile", "data-metric": metric }, el("dt", {}, label), el("dd", {}, shown(value, form), note && el("span", { class: "note" }, note)));
 }
 
-/** Of a sweep, what went wrong in all runs, and where most of it did. */
+/** Of a sweep, what went wrong in the setting to take, or else in the worst one: a sum over settings is nobody's number. */
 function wrongTiles(sweep) {
+  const choice = sweep.answer && sweep.answer.best.length === 1 && sweep.get(sweep.answer.best[0]);
   const tile = (kind, metric) => {
-    const all = sweep.settings.map((setting) => ({ ...sweep.harm(setting, kind), setting })).filter((one) => one.kind);
+    const all = (choice ? [choice] : sweep.settings).map((setting) => ({ ...sweep.harm(setting, kind), setting })).filter((one) => one.kind);
     if (!all.length) return null;
     const bad = all.filter((one) => one.total > 0).sort((a, b) => b.fraction - a.fraction);
-    const fewest = all.reduce((least, one) => (one.runs < least.runs ? one : least));
-    const note = bad.length ? `in ${plain(bad.length)} of ${plain(all.length)} settings; worst: ${sweep.name(bad[0].setting)}, with ${plain(bad[0].total)} in ${plain(bad[0].runs_with)} of ${plain(bad[0].runs)} runs`
-      : `in ${plain(DATA.runs)} runs; of a setting with ${plain(fewest.runs)}, up to ${percent(Number(fewest.high.toPrecision(3)))} of runs may still have some`;
-    return tileOf(HARMS[kind].toLowerCase(), all.reduce((sum, one) => sum + one.total, 0), "plain", note, metric);
+    const one = bad[0] || all.reduce((least, other) => (other.runs < least.runs ? other : least));
+    const whose = sweep.settings.length < 2 ? "" : choice ? `with ${sweep.name(choice)}, ` : bad.length ? `with ${sweep.name(one.setting)}, the worst of ${plain(bad.length)} of ${plain(all.length)} settings that had any, ` : "with every setting, ";
+    const runs = bad.length ? `${percent(Number(one.fraction.toPrecision(3)))}, in ${plain(one.runs_with)} of ${plain(one.runs)} runs` : `in ${plain(one.runs)} runs; up to ${percent(Number(one.high.toPrecision(3)))} of runs may still have some`;
+    return tileOf(HARMS[kind].toLowerCase(), one.total, "plain", whose + runs, metric);
   };
   return el("dl", { class: "tiles wide" }, tile("lost_writes", "lost.writes"), tile("failed_operations", "failed"), tile("stale_reads", "stale.reads"));
 }
@@ -104,7 +108,8 @@ function takeAway(sweep, chooser) {
     if (figure && DATA.about) figure.querySelector(".about").textContent = figure.querySelector(".about").textContent.replace(DATA.about, "");
     const isSaid = sweep.answer && figure && figure.querySelector("h3").textContent === sweep.answer.statement;
     if (!figure && !sweep.answer && !sweep.frontier && !(summary.harms || []).length) return null;
-    return section("summary", sweep.answer ? "Answer" : "Summary", sweep.answer && !isSaid && el("p", { class: "statement" }, sweep.answer.statement), figure,
+    return section("summary", sweep.answer ? "Answer" : "Summary", sweep.answer && !isSaid && el("p", { class: "statement" }, sweep.answer.statement),
+      sweep.answer && sweep.answer.warnings.map((text) => el("p", { class: "warning" }, `Warning: ${text}.`)), figure,
       wrongTiles(sweep), sweep.answer && answerDetails(sweep, chip), sweep.frontier && frontierDetails(sweep, chip));
   }
   const { metrics } = summary;
@@ -127,13 +132,23 @@ function keyNumbers() {
   for (const operation of OPERATIONS.filter((name) => metrics[`${name}.count`] > 0 && !(name === "put" && metrics["put.count"] === metrics["update.count"]))) {
     tile(`${operation} success rate`, `${operation}.success`, `of ${plain(metrics[`${operation}.count`])}`);
     tile(`${operation} P50`, `${operation}.latency.p50_ms`);
+    tile(`${operation} P99`, `${operation}.latency.p99_ms`);
     tile(`${operation} P99.9`, `${operation}.latency.p999_ms`);
   }
   tile("hints delivered", "hints.delivered");
   tile("read repairs", "read_repair.writes");
   tile("siblings per read", "siblings.mean");
   tile("recovery time", "recovery.time_ms");
-  return tiles.some(Boolean) && section("key-numbers", "Key numbers", el("dl", { class: "tiles" }, tiles));
+  return tiles.some(Boolean) && section("key-numbers", "Key numbers", el("dl", { class: "tiles" }, tiles), phases());
+}
+
+/** The key numbers before, during and after the faults. */
+function phases() {
+  const names = ["before", "during", "after"].filter((name) => summary.windows[name]?.["ops.count"] > 0);
+  const metrics = [...OPERATIONS.flatMap((name) => [["success", "success rate"], ...QUANTILES.map(([suffix, label]) => [`latency.${suffix}`, label])].map(([suffix, label]) => [`${name}.${suffix}`, `${name} ${label}`])), ["stale.fraction", "stale reads"]];
+  const rows = metrics.filter(([metric]) => names.some((name) => isNumber(summary.windows[name][metric]))).map(([metric, label]) =>
+    el("tr", { "data-phases": metric }, el("th", { scope: "row" }, label), names.map((name) => el("td", { class: "number" }, shown(summary.windows[name][metric], formOf(metric))))));
+  return names.length > 1 && simpleTable("Before, during and after the faults", ["faults", ...names], rows);
 }
 
 function simpleTable(label, head, rows) {
@@ -143,7 +158,7 @@ function simpleTable(label, head, rows) {
 function expectations(sweep) {
   const groups = new Map();
   for (const one of summary.expect) (groups.get(one.text) || groups.set(one.text, []).get(one.text)).push(one);
-  if (!groups.size) return el("p", {}, "The scenario has no expectations.");
+  if (!groups.size) return el("p", {}, DATA.has_step_expectations ? "Only steps of the script have expectations." : "The scenario has no expectations, so nothing was tested.");
   const setting = (one) => {
     const its = sweep && isNumber(one.setting) && sweep.get(one.setting);
     return its ? sweep.name(its) : "";
@@ -187,7 +202,7 @@ function verdicts(sweep) {
     block("Faults", ["step", "kind", "from", "to", "effects", "failed operations", "recovered after"], faults.map((one) =>
       el("tr", {}, el("th", { scope: "row" }, one.step), el("td", {}, one.kind), el("td", { class: "number" }, seconds(one.from_ms)), el("td", { class: "number" }, isNumber(one.to_ms) ? seconds(one.to_ms) : "the end"),
         el("td", { class: "number" }, shown(one.hits, "plain"), one.hits === 0 ? " (no effect)" : ""), el("td", { class: "number" }, shown(one.failures, "plain")),
-        el("td", { class: "number" }, one.recovery_ms === null ? "did not recover" : shown(one.recovery_ms, "ms"))))),
+        el("td", { class: "number" }, one.cut_short ? "not yet when the run ended" : one.recovery_ms === null ? "did not recover" : shown(one.recovery_ms, "ms"))))),
     block("Scripted operations", ["", ...columns.map((name) => (name === "broken" ? "violated" : name))], steps.map((step) =>
       el("tr", {}, el("td", {}, step.held === undefined ? "" : mark(step.held)), columns.map((name) => el("td", {}, text(step[name])))))),
     told.length > 0 && [el("h3", {}, "Notices"), el("ul", { class: "notices" }, told.map((notice) => el("li", {}, notice)))],
@@ -254,7 +269,7 @@ function settingsTable(sweep, chooser) {
   const best = new Set(sweep.frontier && sweep.frontier.conclusive !== false ? sweep.frontier.best : []);
   const columns = [
     { label: "setting", value: (one) => one.setting, cell: (one) => el("td", { class: "number" }, el("button", { type: "button", class: "link", title: "Choose it above", onclick: () => chooser.choose(one.setting) }, String(one.setting)), best.has(one.setting) ? el("span", { class: "star", title: "Pareto-optimal", role: "img", "aria-label": "Pareto-optimal" }, " ★") : "") },
-    ...sweep.axes.map(({ name, values }) => ({ label: name, value: (one) => { const at = values.map(String).indexOf(String(one.values[name])); return at < 0 ? null : at; }, cell: (one) => el("td", {}, String(one.values[name])) })),
+    ...sweep.axes.map(({ name, values }) => ({ label: axisName(name), value: (one) => { const at = values.map(String).indexOf(String(one.values[name])); return at < 0 ? null : at; }, cell: (one) => el("td", {}, String(one.values[name])) })),
     ...(sweep.answer ? [{ label: "bounds", value: (one) => ["meets", "undecided", "fails"].indexOf(sweep.fits.get(one.setting).fit), cell: (one) => el("td", { title: sweep.fits.get(one.setting).text }, mark({ meets: true, fails: false }[sweep.fits.get(one.setting).fit])) }] : []),
     ...harms.map(harmColumn),
     ...first.map(metricColumn),

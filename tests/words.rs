@@ -173,7 +173,7 @@ fn the_output_of_examples_is_plain() {
 
 #[test]
 fn the_manual_is_plain() {
-    let mut pages = [entries(root().join("docs")), entries(root().join("docs/reference"))].concat();
+    let mut pages = ["docs", "docs/methods", "docs/reference"].map(|folder| entries(root().join(folder))).concat();
     pages.retain(|page| page.extension().is_some_and(|extension| extension == "md"));
     pages.extend(["README.md", "python/README.md"].map(|page| root().join(page)));
     assert!(pages.len() > 30, "{pages:?}");

@@ -167,11 +167,11 @@ def choose(
     out: str | os.PathLike[str] | None = None,
     force: bool = False,
 ) -> Sweep:
-    """Finds the settings that meet all bounds, and adds seeds only where a verdict is open. The result has an `answer`.
+    """Finds the first setting that meets all bounds, and gives seeds only to those that may. The result has an `answer`.
 
     `require` are bounds like "get.latency.p999<20ms"; they replace the scenario's expectations. A scenario without axes is
-    tried with the usual N, R and W. Settings are ordered by cost, or by the metric `by`. A setting gets at most `budget`
-    seeds, by default 80. The other arguments and the errors are those of `sweep`.
+    tried with the usual N, R and W. Settings are ordered by cost, or by the metric or axis `by`. To meet the bounds
+    takes `budget` seeds, by default 80. The other arguments and the errors are those of `sweep`.
     """
     what = _what(scenario, overrides, _seeds(seeds), max_memory)
     return _swept(what, (True, _bounds(require), by, None, budget), jobs, client, progress, out, force)

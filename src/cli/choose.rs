@@ -14,7 +14,7 @@ pub(super) struct ChooseArguments {
     file: String,
     #[command(flatten)]
     bounds: Bounds,
-    /// Most seeds for a setting; the default is 80
+    /// Seeds that a setting needs to meet the bounds; the default is 80
     #[arg(long, value_name = "SEEDS")]
     budget: Option<u64>,
     /// The seeds that a setting may get, instead of a budget: a count, or `first..last`
@@ -38,7 +38,7 @@ pub(super) struct ChooseArguments {
     resume: bool,
 }
 
-/// Runs the settings of a scenario until each meets its bounds or fails one.
+/// Runs the settings of a scenario, cheapest first, until one meets its bounds.
 pub(super) fn choose(arguments: ChooseArguments) -> Result<u8, Stop> {
     let ChooseArguments { file, bounds, budget, seeds, jobs, results, format, details, dry_run, resume } = arguments;
     let common = Common { seed: None, seeds, jobs, results, format, details };

@@ -1,4 +1,4 @@
-//! Our own history files: one JSON object a line, an event each. `docs/histories.md` describes them.
+//! Our own history files: one JSON object a line, an event each. `docs/reference/histories.md` describes them.
 //!
 //! A write is an operation of its own for every version that coordinators made for it (an operation that was tried
 //! again may have several). The one that its client heard of returned; of the others nobody knows.

@@ -1,5 +1,5 @@
-//! An observer that writes down what clients asked and got, as `docs/histories.md` describes: the history of a run, to
-//! be judged later or by others.
+//! An observer that writes down what clients asked and got, as `docs/reference/histories.md` describes: the history of
+//! a run, to be judged later or by others.
 //!
 //! Versions and operations get numbers in the order in which they are first heard of, so that a file is easy to read by
 //! eye and equal for equal runs. What it keeps in memory grows with the run: the numbers of its versions.

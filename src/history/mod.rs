@@ -1,6 +1,6 @@
 //! Histories of operations as files hold them, ours and others': text in, operations out. Nothing here opens a file.
 //!
-//! `docs/histories.md` describes the formats and what each says of operations that failed.
+//! `docs/reference/histories.md` describes the formats and what each says of operations that failed.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 

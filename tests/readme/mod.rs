@@ -29,7 +29,7 @@ fn pages() -> Vec<String> {
         let names = entries.map(|entry| format!("{folder}{}", entry.expect("an entry").file_name().display()));
         names.filter(|name| name.ends_with(".md")).collect::<Vec<String>>()
     };
-    let mut pages = [listed(""), listed("docs/"), listed("docs/reference/")].concat();
+    let mut pages = [listed(""), listed("docs/"), listed("docs/methods/"), listed("docs/reference/")].concat();
     pages.sort();
     assert!(pages.len() > 10, "{pages:?}");
     pages

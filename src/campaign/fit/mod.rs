@@ -1,7 +1,7 @@
 //! Adjusts free delays of a scenario until its latencies match measured ones, and compares the two.
 //!
-//! `docs/fit.md` describes the method. The comparison uses other random draws than the search, so it also shows the
-//! error that comes from fitting noise.
+//! `docs/methods/fit.md` describes the method. The comparison uses other random draws than the search, so it also shows
+//! the error that comes from fitting noise.
 
 mod delay;
 mod matrix;

@@ -1,4 +1,4 @@
-//! Durability and availability by importance sampling (`docs/nines.md`).
+//! Durability and availability by importance sampling (`docs/methods/nines.md`).
 //!
 //! Only episodes are simulated: from a first failure until all copies are restored, with further failures forced and
 //! weighted. `forcing` draws them, `model` lets the protocol repair them, `episode` counts the harm, and `series`

@@ -8,6 +8,7 @@ use crate::protocol::plugin;
 use crate::results::error::StoredError;
 use crate::results::files::OutputError;
 use crate::scenario::errors::Errors;
+use crate::scenario::input_error::InputError;
 use crate::scenario::json::Origin;
 
 /// Why something could not be done. A violated expectation is no error, but a [`Status`](crate::Status).
@@ -157,5 +158,11 @@ impl From<StoredError> for Error {
 impl From<OutputError> for Error {
     fn from(error: OutputError) -> Error {
         Error::Output(error)
+    }
+}
+
+impl From<InputError> for Error {
+    fn from(error: InputError) -> Error {
+        Error::input(error)
     }
 }

@@ -1,13 +1,14 @@
 //! Fits delays of a scenario to measured latencies, and compares the two.
 
-use std::cell::{Cell, RefCell};
+use std::cell::Cell;
 use std::path::{Path, PathBuf};
 
 use super::plan::may_write;
 use super::{
     ComparedSeries, Error, Figure, FitWarning, FittedDelay, Host, InputFile, Layout, Progress, Scenario, write_file,
 };
-use crate::campaign::fit::{Batch, Delay, Driver, Fitted, Latencies, Problem};
+use crate::campaign::abort::Abort;
+use crate::campaign::fit::{Batch, Delay, Driver, FitError, Fitted, Latencies, Problem};
 use crate::kernel::math::exp_m1;
 use crate::scenario::Loaded;
 use crate::scenario::files::latencies::{self, Label, Series};
@@ -30,10 +31,11 @@ impl Measurements {
     /// Adds a file. The label says what the file does not, as in `--measured LABEL=FILE`: `get`, `put,client:east`, or
     /// nothing.
     pub fn with(mut self, label: &str, file: &InputFile) -> Result<Measurements, Error> {
-        let label = Label::parse(label).map_err(super::input::about(&file.name))?;
-        let (series, notes) = latencies::read(&file.name, &file.text, &label).map_err(Error::input)?;
-        self.series.extend(series);
-        self.notes.extend(notes);
+        let label = Label::parse(label).map_err(|error| error.in_file(&file.name))?;
+        let read =
+            latencies::read(&file.name, &file.text, &label).map_err(|wrong| Error::input(wrong.text(&file.name)))?;
+        self.series.extend(read.value);
+        self.notes.extend(read.notices);
         Ok(self)
     }
 }
@@ -104,22 +106,18 @@ impl Scenario {
         }
         let steady = self.steady(seeds.map(|(first, _)| first));
         let (loaded, _) = steady.loaded()?;
-        let scenario = (&loaded.settings[0].spec, &loaded.files);
-        let problem = Problem::new(scenario, &measured.series, &options.free, options.samples as usize);
-        let mut problem = problem.map_err(|reason| self.error(reason))?;
+        let (spec, files) = (&loaded.settings[0].spec, &loaded.files);
+        let problem = Problem::new(spec, files, &measured.series, &options.free, options.samples as usize);
+        let mut problem = problem.map_err(|error| self.error(error.into()))?;
         // A level that the scenario cannot run at needs no warning.
         let levels =
             ["one", "quorum", "all"].into_iter().filter_map(|level| Some((level, steady.at_level(&loaded, level)?)));
         problem.levels = levels.map(|(level, mut loaded)| (level, loaded.settings.remove(0).spec)).collect();
-        let driver = HostDriver {
-            host: &*self.host,
-            rounds: Cell::new(0),
-            runs: Cell::new(0),
-            error: Cell::new(None),
-            abort: RefCell::new(None),
-        };
-        let mut fitted =
-            problem.solve(&driver).map_err(|reason| driver.abort.take().unwrap_or_else(|| self.error(reason)))?;
+        let driver = HostDriver { host: &*self.host, rounds: Cell::new(0), runs: Cell::new(0), error: Cell::new(None) };
+        let mut fitted = problem.solve(&driver).map_err(|error| match error {
+            FitError::Input(error) => self.error(error.into()),
+            FitError::Aborted(abort) => abort.into(),
+        })?;
         let base = &whole.base;
         if !base.script.is_empty() || base.chaos.is_some() || !base.sweep.axes.is_empty() {
             fitted.notes.push("the scenario was simulated without its script, chaos and axes".into());
@@ -189,24 +187,19 @@ struct HostDriver<'a> {
     rounds: Cell<u32>,
     runs: Cell<u64>,
     error: Cell<Option<f64>>,
-    /// Why the work has ended, if not because of the scenario.
-    abort: RefCell<Option<Error>>,
 }
 
 impl Driver for HostDriver<'_> {
-    fn simulate(&self, batches: &[Batch<'_>]) -> Result<Vec<Latencies>, String> {
+    fn simulate(&self, batches: &[Batch<'_>]) -> Result<Vec<Latencies>, FitError> {
         let host = self.host;
         let results = host.map(batches, |batch| host.guarded(|| batch.run(&|| host.is_stopped())));
         self.runs.set(self.runs.get() + batches.len() as u64);
         host.progress(Progress::Fitting { rounds: self.rounds.get(), runs: self.runs.get(), error: self.error.get() });
-        let results: Result<Vec<_>, Error> = results.into_iter().map(|result| result.map_err(Error::from)).collect();
-        match results.and_then(|results| if host.is_stopped() { Err(Error::interrupted()) } else { Ok(results) }) {
-            Ok(results) => results.into_iter().collect(),
-            Err(abort) => {
-                self.abort.replace(Some(abort));
-                Err(String::new())
-            }
+        let results = results.into_iter().collect::<Result<Vec<_>, _>>().map_err(FitError::Aborted)?;
+        if host.is_stopped() {
+            return Err(FitError::Aborted(Abort::Stopped));
         }
+        Ok(results.into_iter().collect::<Result<_, _>>()?)
     }
 
     fn report(&self, error: f64) {

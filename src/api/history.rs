@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::input::unreadable;
 use super::{Error, HistoryFormat, Status};
 use crate::check::linear::HistoryVerdict;
 use crate::history::export::{to_edn, to_jsonl};
@@ -43,7 +44,7 @@ impl History {
     /// Reads a file; without a format it is detected.
     pub fn load(path: impl AsRef<Path>, format: Option<HistoryFormat>) -> Result<History, Error> {
         let (path, name) = (path.as_ref(), path.as_ref().to_string_lossy());
-        History::from_bytes(&name, read_file(path, history::MAX_BYTES).map_err(Error::about(&name))?, format)
+        History::from_bytes(&name, read_file(path, history::MAX_BYTES).map_err(unreadable(&name))?, format)
     }
 
     /// The same from a stream, with the name that messages use.
@@ -52,12 +53,12 @@ impl History {
         reader: impl std::io::Read,
         format: Option<HistoryFormat>,
     ) -> Result<History, Error> {
-        History::from_bytes(name, read_stream(reader, history::MAX_BYTES).map_err(Error::about(name))?, format)
+        History::from_bytes(name, read_stream(reader, history::MAX_BYTES).map_err(unreadable(name))?, format)
     }
 
     /// The same from its content.
     pub fn from_bytes(name: &str, bytes: Vec<u8>, format: Option<HistoryFormat>) -> Result<History, Error> {
-        let file = decode(bytes, history::MAX_BYTES).map_err(Error::about(name))?;
+        let file = decode(bytes, history::MAX_BYTES).map_err(unreadable(name))?;
         let mut history = history::parse(&file.text, format).map_err(|problems| Error::input(problems.text(name)))?;
         history.notices.extend(file.notice);
         Ok(History { name: name.into(), history })

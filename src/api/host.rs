@@ -7,6 +7,7 @@ use std::sync::mpsc::channel;
 use std::thread;
 use std::time::Duration;
 
+pub(super) use crate::campaign::abort::Abort;
 use crate::campaign::play::play_while;
 use crate::campaign::{Checks, RunResult};
 use crate::cluster::config::RunConfig;
@@ -79,12 +80,6 @@ pub enum Progress<'a> {
     Fitting { rounds: u32, runs: u64, error: Option<f64> },
     /// A line that the user should read now.
     Message(&'a str),
-}
-
-/// Why some work has no result.
-pub(super) enum Abort {
-    Stopped,
-    Panic(String),
 }
 
 /// How long results gather before they are taken. Waking the receiver for each short run would cost two system calls.

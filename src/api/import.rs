@@ -27,8 +27,8 @@ impl Import {
             return Err(Error::input(format!("no file is given; import reads {FORMATS}")));
         }
         let mut contents = Contents::default();
-        files.iter().try_for_each(|file| contents.add(&file.name, &file.text)).map_err(Error::input)?;
-        import(&contents, options).map(Import).map_err(Error::input)
+        files.iter().try_for_each(|file| contents.add(&file.name, &file.text))?;
+        Ok(Import(import(&contents, options)?))
     }
 
     /// The scenario, which is valid and called `cluster`.

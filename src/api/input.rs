@@ -4,6 +4,7 @@ use std::fmt;
 use std::path::Path;
 
 use super::Error;
+use crate::scenario::input_error::InputError;
 use crate::scenario::json::MAX_BYTES;
 use crate::scenario::text::{decode, read_file, read_stream};
 
@@ -20,13 +21,13 @@ impl InputFile {
     /// Reads a file in any encoding that a data file may have. It may be compressed with gzip.
     pub fn load(path: impl AsRef<Path>) -> Result<InputFile, Error> {
         let name = path.as_ref().to_string_lossy();
-        InputFile::from_bytes(&name, read_file(path.as_ref(), MAX_BYTES).map_err(about(&name))?)
+        InputFile::from_bytes(&name, read_file(path.as_ref(), MAX_BYTES).map_err(|error| error.in_file(&name))?)
     }
 
     /// The same from a stream, which messages call `<stdin>`.
     pub fn from_reader(reader: impl std::io::Read) -> Result<InputFile, Error> {
         let name = InputFile::STANDARD_INPUT;
-        InputFile::from_bytes(name, read_stream(reader, MAX_BYTES).map_err(about(name))?)
+        InputFile::from_bytes(name, read_stream(reader, MAX_BYTES).map_err(|error| error.in_file(name))?)
     }
 
     /// A text that is in memory, such as pasted output.
@@ -35,14 +36,14 @@ impl InputFile {
     }
 
     fn from_bytes(name: &str, bytes: Vec<u8>) -> Result<InputFile, Error> {
-        let text = decode(bytes, MAX_BYTES).map_err(about(name))?.text;
+        let text = decode(bytes, MAX_BYTES).map_err(|error| error.in_file(name))?.text;
         Ok(InputFile { name: name.into(), text })
     }
 }
 
-/// The name is part of the reason, since several files are read together.
-pub(super) fn about(name: &str) -> impl Fn(String) -> Error {
-    move |reason| Error::input(format!("{name}: {reason}"))
+/// The error about the one file that a command reads. Where several are read together, the name is part of the reason.
+pub(super) fn unreadable(name: &str) -> impl Fn(InputError) -> Error {
+    move |error| Error::about(name)(error.into())
 }
 
 /// Only the name, since the text may hold passwords.

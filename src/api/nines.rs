@@ -9,6 +9,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::{Error, Figure, Host, Progress, Scenario, Status};
+use crate::campaign::abort::Abort;
 pub use crate::campaign::nines::Risk;
 use crate::campaign::nines::{BUDGET_MAX, Episode, Experiment, Goal, Harm, Row, Runner};
 use crate::plot::Drawing;
@@ -67,15 +68,15 @@ impl Scenario {
         goal: Goal,
         prepare: impl FnOnce(&Loaded, &Goal) -> Result<(), Error>,
     ) -> Result<Nines, Error> {
-        let experiment = |setting| Experiment::new(setting, &loaded.files, goal).map_err(|reason| self.error(reason));
+        let experiment =
+            |setting| Experiment::new(setting, &loaded.files, goal).map_err(|error| self.error(error.into()));
         loaded.settings.iter().try_for_each(|setting| experiment(setting).map(drop))?;
         prepare(&loaded, &goal)?;
         let mut rows = Vec::new();
         for setting in &loaded.settings {
             let (host, settings) = (&*self.host, loaded.settings.len());
             let runner = Parallel { host, setting: rows.len(), settings, done: AtomicU64::new(0) };
-            let row = experiment(setting)?.run(&runner);
-            rows.push(row.map_err(|why| if host.is_stopped() { Error::interrupted() } else { Error::Bug(why) })?);
+            rows.push(experiment(setting)?.run(&runner)?);
         }
         Ok(Nines { loaded, goal, rows })
     }
@@ -90,16 +91,16 @@ struct Parallel<'a> {
 }
 
 impl Runner for Parallel<'_> {
-    fn run(&self, numbers: Range<u64>, episode: &(dyn Fn(u64) -> Episode + Sync)) -> Result<Vec<Episode>, String> {
+    fn run(&self, numbers: Range<u64>, episode: &(dyn Fn(u64) -> Episode + Sync)) -> Result<Vec<Episode>, Abort> {
         let Parallel { host, setting, settings, .. } = *self;
         let episodes = host.map(&numbers.collect::<Vec<_>>(), |&number| {
-            let episode = host.guarded(|| episode(number)).map_err(|abort| Error::from(abort).reason())?;
+            let episode = host.guarded(|| episode(number))?;
             let done = self.done.fetch_add(1, Ordering::Relaxed) + 1;
             host.progress(Progress::Episodes { setting, settings, done });
             Ok(episode)
         });
         // An episode that was cut by the stop must not count.
-        if host.is_stopped() { Err(String::new()) } else { episodes.into_iter().collect() }
+        if host.is_stopped() { Err(Abort::Stopped) } else { episodes.into_iter().collect() }
     }
 
     fn is_stopped(&self) -> bool {

@@ -9,6 +9,7 @@ use super::{Error, Policies, Results, Scenario};
 use crate::campaign::Campaign;
 use crate::kernel::time::SimTime;
 use crate::results::summaries::Summary;
+use crate::scenario::input_error::InputError;
 use crate::view::playback::{self, Opening, Runs, SeedRuns, Visibility, played, recorded, together};
 
 /// Settings that a page may have, if none was chosen.
@@ -66,9 +67,9 @@ impl Scenario {
             host.say(&format!("{}: simulating {runs} runs to count their stale reads", self.source.name()));
         }
         let runs = host.map(&seeds, |seed| played(campaign, settings, *seed, &opening)).into_iter();
-        let runs: Vec<SeedRuns> = runs.collect::<Result<_, _>>().map_err(|reason| self.error(reason))?;
+        let runs: Vec<SeedRuns> = runs.collect::<Result<_, _>>().map_err(|error| self.error(error.into()))?;
         let counts = host.map(counted, |at| visibility(campaign, *at)).into_iter();
-        let counts: Vec<Json> = counts.collect::<Result<_, _>>().map_err(|reason| self.error(reason))?;
+        let counts: Vec<Json> = counts.collect::<Result<_, _>>().map_err(|error| self.error(error.into()))?;
         // The setting that the file has without its sweep.
         let usual =
             settings.iter().position(|at| loaded.settings[*at].spec.cluster == loaded.base.cluster).unwrap_or(0);
@@ -118,7 +119,7 @@ impl Results {
             .seed(seed)
             .max_memory(max_memory);
         let selection = scenario.select(1)?;
-        let run = recorded(&selection.config, &Opening::default()).map_err(|why| scenario.error(why))?;
+        let run = recorded(&selection.config, &Opening::default()).map_err(|error| scenario.error(error.into()))?;
         if summary.digest != format!("{:032x}", run.digest) {
             let why = "the scenario stored with these results gives a different run: they come from another build, or from `--chaos` (for that, use `trace --chaos --seed N --format html`)";
             return Err(Error::about(&path.to_string_lossy())(why.into()));
@@ -137,13 +138,14 @@ impl Results {
 }
 
 /// How soon the write of a script is seen in a setting.
-fn visibility(campaign: &Campaign, setting: usize) -> Result<Json, String> {
+fn visibility(campaign: &Campaign, setting: usize) -> Result<Json, InputError> {
     let first = campaign.seeds.0;
-    let config = |seed: u64| campaign.config(setting, seed).map(|(config, _)| config);
+    let config = |seed: u64| campaign.config(setting, seed).map(|(config, _)| config).map_err(InputError::new);
     let of_first = config(first)?;
-    let asked = Visibility::of(&of_first).ok_or(
-        "only some of these settings measure when a write becomes visible; select them with --where or --setting",
-    )?;
+    let asked = Visibility::of(&of_first).ok_or_else(|| {
+        InputError::new("only some of these settings measure when a write becomes visible")
+            .hint("select them with --where or --setting")
+    })?;
     let counts = asked.count(first..first.saturating_add(COUNTED), config)?;
     Ok(asked.data(&of_first, COUNTED, &counts))
 }

@@ -61,7 +61,7 @@ impl Scenario {
 
     /// Reads a scenario from a stream, which messages call `<stdin>` and commands `-`.
     pub fn from_reader(reader: impl std::io::Read) -> Result<Scenario, Error> {
-        let bytes = read_stream(reader, MAX_BYTES).map_err(Error::about(STANDARD_INPUT))?;
+        let bytes = read_stream(reader, MAX_BYTES).map_err(super::input::unreadable(STANDARD_INPUT))?;
         Scenario::from_bytes(STANDARD_INPUT, bytes, Path::new("."))
     }
 

@@ -5,7 +5,7 @@ use crate::campaign::Campaign;
 use crate::cluster::config::RunConfig;
 use crate::results::command::choices;
 use crate::scenario::Setting;
-use crate::scenario::errors::suggestion;
+use crate::scenario::input_error::InputError;
 use crate::scenario::sweep::{AxisValue, axis_called};
 
 /// The runs of one seed in the chosen settings.
@@ -31,7 +31,7 @@ impl Scenario {
     /// Finds the runs of the first seed in at most so many settings.
     pub(super) fn select(&self, most: usize) -> Result<Selection, Error> {
         let (loaded, seeds) = self.loaded()?;
-        let settings = self.chosen_settings(&loaded.settings).map_err(|reason| self.error(reason))?;
+        let settings = self.chosen_settings(&loaded.settings).map_err(|error| self.error(error.into()))?;
         if settings.len() > most {
             return Err(self.ambiguous(&loaded.settings, &settings));
         }
@@ -47,18 +47,23 @@ impl Scenario {
         Error::SeveralSettings { file: self.source.name().into(), count: left.len(), reason: choices(all, left) }
     }
 
-    fn chosen_settings(&self, settings: &[Setting]) -> Result<Vec<usize>, String> {
+    fn chosen_settings(&self, settings: &[Setting]) -> Result<Vec<usize>, InputError> {
         let fits = |at: &usize| self.points.iter().all(|(axis, value)| is_at(&settings[*at], axis, value));
         if let Some(number) = self.setting {
             let at = settings.iter().position(|setting| setting.number == number);
             let last = settings.last().map_or(0, |setting| setting.number);
-            let at = at.ok_or_else(|| format!("no setting {number} (allowed 0 to {last})"))?;
-            return if fits(&at) { Ok(vec![at]) } else { Err(format!("setting {number} does not match --where")) };
+            let at =
+                at.ok_or_else(|| InputError::new(format!("no setting {number}")).allowed(format!("0 to {last}")))?;
+            return if fits(&at) {
+                Ok(vec![at])
+            } else {
+                Err(InputError::new(format!("setting {number} does not match --where")))
+            };
         }
         for (axis, value) in &self.points {
             let axes = settings[0].values.iter().map(|value| value.axis.as_str());
             if axis_called(axis, axes.clone()).is_none() {
-                return Err(format!("unknown axis {axis:?}{}", suggestion(axis, axes)));
+                return Err(InputError::unknown("axis", axis, axes));
             }
             if !settings.iter().any(|setting| is_at(setting, axis, value)) {
                 let mut labels: Vec<String> = Vec::new();
@@ -67,12 +72,12 @@ impl Scenario {
                         labels.push(label);
                     }
                 }
-                let hint = suggestion(value, labels.iter().map(String::as_str));
-                return Err(format!("no point {value:?} on axis {axis}{hint}"));
+                let error = InputError::new(format!("no point {value:?} on axis {axis}"));
+                return Err(error.suggest(value, labels.iter().map(String::as_str)));
             }
         }
         let left: Vec<usize> = (0..settings.len()).filter(fits).collect();
-        if left.is_empty() { Err("no setting matches --where".into()) } else { Ok(left) }
+        if left.is_empty() { Err(InputError::new("no setting matches --where")) } else { Ok(left) }
     }
 }
 

@@ -12,6 +12,7 @@ use crate::cluster::Simulation;
 use crate::cluster::observation::Observer;
 use crate::history::with_faults::edn;
 use crate::kernel::time::SimTime;
+use crate::scenario::input_error::InputError;
 use crate::trace::diagram::Diagram;
 use crate::trace::exports::{operations, perfetto};
 use crate::trace::recording::{FindKind, Recording, record};
@@ -132,7 +133,7 @@ impl Trace {
         let looks = FindFilter { kinds, slowest: finds.slowest, most: if finds.first_only { 1 } else { usize::MAX } };
         let Selection { scenario, config, .. } = &self.selection;
         let recording = self.recording.get_or_init(|| record(config).0);
-        self.filter.look_for(&looks, recording, config).map_err(|reason| scenario.error(reason))
+        self.filter.look_for(&looks, recording, config).map_err(|error| scenario.error(error.into()))
     }
 
     /// A line of text for each event.
@@ -168,22 +169,23 @@ impl Trace {
             })?;
             return Ok(text);
         }
-        self.export_recording(format, layout).map_err(|reason| self.selection.scenario.error(reason))
+        self.export_recording(format, layout).map_err(|error| self.selection.scenario.error(error.into()))
     }
 
-    fn export_recording(&self, format: TraceFormat, layout: &Layout) -> Result<Vec<u8>, String> {
+    fn export_recording(&self, format: TraceFormat, layout: &Layout) -> Result<Vec<u8>, InputError> {
         let (Selection { campaign, config, .. }, filter) = (&self.selection, &self.filter);
         let recording = self.recording.get_or_init(|| record(config).0);
         let chosen = || filter.operations(recording, config);
         let diagram = || Diagram::of(recording, config, filter, self.expected_properties());
+        let sheet = |diagram: &Diagram| layout.sheet(diagram.width()).map_err(InputError::new);
         let title = &campaign.loaded.name;
         match format {
-            TraceFormat::Svg => diagram().and_then(|diagram| diagram.svg(title, &layout.sheet(diagram.width())?)),
+            TraceFormat::Svg => diagram().and_then(|diagram| diagram.svg(title, &sheet(&diagram)?)),
             #[cfg(not(target_family = "wasm"))]
-            TraceFormat::Png => diagram().and_then(|diagram| diagram.png(title, &layout.sheet(diagram.width())?)),
+            TraceFormat::Png => diagram().and_then(|diagram| diagram.png(title, &sheet(&diagram)?)),
             TraceFormat::Mermaid => Ok(diagram()?.mermaid().into_bytes()),
             TraceFormat::Perfetto => {
-                Ok(perfetto(recording, config, (&filter.messages(recording, config)?, &chosen()?)).into_bytes())
+                Ok(perfetto(recording, config, &filter.messages(recording, config)?, &chosen()?).into_bytes())
             }
             TraceFormat::Edn => Ok(edn(recording, config, &chosen()?)?.into_bytes()),
             TraceFormat::Csv => Ok(operations(recording, config, &chosen()?)),

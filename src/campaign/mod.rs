@@ -25,6 +25,7 @@
 //! # Ok::<(), String>(())
 //! ```
 
+pub(crate) mod abort;
 pub mod advice;
 pub mod expect;
 pub mod fit;

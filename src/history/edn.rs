@@ -1,6 +1,8 @@
 //! As much of EDN as histories are written in: nil, booleans, integers, texts, keywords, lists, vectors and maps. Tags are
 //! skipped, and the value behind them counts; `#_` discards a value.
 
+use std::fmt;
+
 use super::Problems;
 
 /// Deeper than any history nests.
@@ -61,10 +63,37 @@ pub fn read<'a>(text: &'a str, problems: &mut Problems) -> Vec<Node<'a>> {
             Ok(None) => return all,
             Ok(Some(Node { value: Edn::List(nodes), .. })) => all.extend(nodes),
             Ok(Some(node)) => all.push(node),
-            Err(message) => {
-                problems.add(reader.line, "", message);
+            Err(error) => {
+                problems.add(reader.line, "", error.to_string());
                 return all;
             }
+        }
+    }
+}
+
+/// Why a text is not EDN.
+#[derive(Debug)]
+pub enum Malformed {
+    TooDeep,
+    TooManyValues,
+    EndsInValue,
+    EndsInText,
+    KeyWithoutValue,
+    StrayBracket(char),
+    /// With what follows the backslash.
+    UnknownEscape(String),
+}
+
+impl fmt::Display for Malformed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Malformed::TooDeep => write!(f, "nested deeper than {DEEPEST}"),
+            Malformed::TooManyValues => write!(f, "more than the limit of {MAX_VALUES} values"),
+            Malformed::EndsInValue => f.write_str("the file ends inside a value: its last line is cut off"),
+            Malformed::EndsInText => f.write_str("the file ends inside a text: its last line is cut off"),
+            Malformed::KeyWithoutValue => f.write_str("a map has a key without a value"),
+            Malformed::StrayBracket(bracket) => write!(f, "`{bracket}` closes nothing"),
+            Malformed::UnknownEscape(escape) => write!(f, "`\\{escape}` is no escape"),
         }
     }
 }
@@ -91,7 +120,7 @@ impl<'a> Reader<'a> {
     }
 
     /// `None` at the end of the text.
-    pub fn next_value(&mut self) -> Result<Option<Node<'a>>, String> {
+    pub fn next_value(&mut self) -> Result<Option<Node<'a>>, Malformed> {
         self.skip_ignored(0, !self.is_row)?;
         if self.rest.is_empty() { Ok(None) } else { self.value(0).map(Some) }
     }
@@ -104,9 +133,9 @@ impl<'a> Reader<'a> {
     }
 
     /// Skips spaces, commas, comments and discarded values. Between events, lines may be commented out as in other languages.
-    fn skip_ignored(&mut self, depth: u32, is_between_events: bool) -> Result<(), String> {
+    fn skip_ignored(&mut self, depth: u32, is_between_events: bool) -> Result<(), Malformed> {
         if depth > DEEPEST {
-            return Err(format!("nested deeper than {DEEPEST}"));
+            return Err(Malformed::TooDeep);
         }
         loop {
             let space = self.rest.len() - self.rest.trim_start_matches(|c: char| c.is_whitespace() || c == ',').len();
@@ -127,19 +156,19 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn value(&mut self, depth: u32) -> Result<Node<'a>, String> {
+    fn value(&mut self, depth: u32) -> Result<Node<'a>, Malformed> {
         self.skip_ignored(depth, false)?;
         self.value_count += 1;
         if self.value_count > MAX_VALUES {
-            return Err(format!("more than the limit of {MAX_VALUES} values"));
+            return Err(Malformed::TooManyValues);
         }
         let line = self.line;
-        let first = self.rest.chars().next().ok_or("the file ends inside a value: its last line is cut off")?;
+        let first = self.rest.chars().next().ok_or(Malformed::EndsInValue)?;
         let value = match first {
             '{' => {
                 let nodes = self.until('}', 1, depth)?;
                 if nodes.len() % 2 == 1 {
-                    return Err("a map has a key without a value".into());
+                    return Err(Malformed::KeyWithoutValue);
                 }
                 let (mut entries, mut nodes) = (Vec::with_capacity(nodes.len() / 2), nodes.into_iter());
                 entries.extend(std::iter::from_fn(|| Some((nodes.next()?, nodes.next()?))));
@@ -160,7 +189,7 @@ impl<'a> Reader<'a> {
                 self.word();
                 return self.value(depth + 1);
             }
-            '}' | ']' | ')' => return Err(format!("`{first}` closes nothing")),
+            '}' | ']' | ')' => return Err(Malformed::StrayBracket(first)),
             _ => match self.word() {
                 "nil" => Edn::Nil,
                 "true" => Edn::Bool(true),
@@ -175,7 +204,7 @@ impl<'a> Reader<'a> {
         Ok(Node { line, value })
     }
 
-    fn until(&mut self, end: char, opening: usize, depth: u32) -> Result<Vec<Node<'a>>, String> {
+    fn until(&mut self, end: char, opening: usize, depth: u32) -> Result<Vec<Node<'a>>, Malformed> {
         self.take(opening);
         let mut nodes = Vec::new();
         loop {
@@ -196,7 +225,7 @@ impl<'a> Reader<'a> {
         self.take(first + more)
     }
 
-    fn text(&mut self) -> Result<String, String> {
+    fn text(&mut self) -> Result<String, Malformed> {
         self.take(1);
         let mut text = String::new();
         let mut characters = self.rest.char_indices();
@@ -215,17 +244,17 @@ impl<'a> Reader<'a> {
                     Some(c @ ('"' | '\\')) => text.push(c),
                     Some('u') => {
                         let digits: String = characters.by_ref().take(4).map(|(_, digit)| digit).collect();
-                        let code =
-                            u32::from_str_radix(&digits, 16).map_err(|_| format!("`\\u{digits}` is no escape"))?;
+                        let code = u32::from_str_radix(&digits, 16)
+                            .map_err(|_| Malformed::UnknownEscape(format!("u{digits}")))?;
                         // Half of a surrogate pair is no character, but must keep texts apart.
                         text.push_str(&char::from_u32(code).map_or(format!("\\u{code:x}"), String::from));
                     }
-                    other => return Err(format!("`\\{}` is no escape", other.unwrap_or(' '))),
+                    other => return Err(Malformed::UnknownEscape(other.unwrap_or(' ').into())),
                 },
                 c => text.push(c),
             }
         }
-        Err("the file ends inside a text: its last line is cut off".into())
+        Err(Malformed::EndsInText)
     }
 }
 

@@ -11,6 +11,7 @@ use super::export::header;
 use super::{Call, Effect, Failure, History, Object, OperationRecord, Problems, Wrong, is_remark};
 use crate::check::linear::Operation;
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
+use crate::scenario::input_error::InputError;
 
 /// What the first line says, but for the object.
 pub const FORMAT: &str = "dynamo-sim history";
@@ -85,8 +86,8 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
                     reader.event(number, &event).unwrap_or_else(|(field, wrong)| problems.add(number, field, wrong));
                     length
                 }
-                Err(wrong) => {
-                    problems.add(number, "", wrong);
+                Err(error) => {
+                    problems.add(number, "", error.to_string());
                     line_length()
                 }
             },
@@ -104,7 +105,7 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
 }
 
 /// The object with which a text begins, and its length.
-fn first_event(text: &str) -> Result<(Map<String, Json>, usize), String> {
+fn first_event(text: &str) -> Result<(Map<String, Json>, usize), InputError> {
     let bytes = &text.as_bytes()[..text.len().min(MAX_EVENT_BYTES)];
     let mut objects = serde_json::Deserializer::from_slice(bytes).into_iter::<Map<String, Json>>();
     match objects.next() {
@@ -114,11 +115,13 @@ fn first_event(text: &str) -> Result<(Map<String, Json>, usize), String> {
             event.values_mut().for_each(make_whole);
             Ok((event, objects.byte_offset()))
         }
-        Some(Err(error)) if error.line() == 1 && !error.is_eof() => Err(format!("is not JSON: {error}")),
-        Some(Err(error)) if error.is_eof() && bytes.len() < text.len() => {
-            Err(format!("an event is larger than the limit of {} MiB", MAX_EVENT_BYTES >> 20))
+        Some(Err(error)) if error.line() == 1 && !error.is_eof() => {
+            Err(InputError::new(format!("is not JSON: {error}")))
         }
-        _ => Err("the line is cut off, or the event that begins in it is not JSON".into()),
+        Some(Err(error)) if error.is_eof() && bytes.len() < text.len() => {
+            Err(InputError::new(format!("an event is larger than the limit of {} MiB", MAX_EVENT_BYTES >> 20)))
+        }
+        _ => Err(InputError::new("the line is cut off, or the event that begins in it is not JSON")),
     }
 }
 

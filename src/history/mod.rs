@@ -229,7 +229,7 @@ pub fn parse(text: &str, format: Option<Format>) -> Result<History, Problems> {
     let mut problems = Problems::default();
     let text = &*plain(text);
     if let Err(reason) = check_line_count(text, MAX_LINES) {
-        problems.add(MAX_LINES as u32 + 1, "", reason);
+        problems.add(MAX_LINES as u32 + 1, "", reason.to_string());
         return Err(problems);
     }
     let history = match format.or_else(|| detect(text)) {

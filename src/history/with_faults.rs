@@ -8,6 +8,7 @@ use crate::history::export::{Nemesis, to_edn_with};
 use crate::history::log::HistoryLog;
 use crate::history::{Format, parse};
 use crate::kernel::sort;
+use crate::scenario::input_error::InputError;
 use crate::trace::names::Names;
 use crate::trace::recording::{Recording, What};
 
@@ -15,16 +16,17 @@ use crate::trace::recording::{Recording, What};
 ///
 /// # Errors
 /// If the history of the run is none that the program reads.
-pub(crate) fn edn(recording: &Recording, config: &RunConfig, chosen: &BTreeSet<u32>) -> Result<String, String> {
+pub(crate) fn edn(recording: &Recording, config: &RunConfig, chosen: &BTreeSet<u32>) -> Result<String, InputError> {
     let names = Names { config };
     let mut log = HistoryLog::new(config, Vec::new());
     {
         let mut observers: [&mut dyn Observer; 1] = [&mut log];
         crate::cluster::run(config, &mut observers);
     }
-    let bytes = log.finish().map_err(|error| error.to_string())?;
-    let text = String::from_utf8(bytes).map_err(|error| error.to_string())?;
-    let mut history = parse(&text, Some(Format::Jsonl)).map_err(|problems| problems.text("history"))?;
+    let bytes = log.finish()?;
+    let text = String::from_utf8(bytes).map_err(|error| InputError::new(error.to_string()))?;
+    let mut history =
+        parse(&text, Some(Format::Jsonl)).map_err(|problems| InputError::new(problems.text("history")))?;
     let keys: BTreeSet<String> =
         chosen.iter().map(|index| names.plain_key(recording.operations[*index as usize].key)).collect();
     history.operations.retain(|recorded| keys.contains(&recorded.key));

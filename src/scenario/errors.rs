@@ -272,16 +272,16 @@ fn nearest_of<'a>(name: &str, known: &mut dyn Iterator<Item = &'a str>) -> Optio
 
 /// `; did you mean X?` when a known name is near, otherwise the list of what is known.
 pub fn suggestion<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> String {
-    suggestion_of(name, &mut known.into_iter())
+    format!("; {}", nearest_or_all(name, &mut known.into_iter()))
 }
 
-fn suggestion_of(name: &str, known: &mut dyn Iterator<Item = &str>) -> String {
+pub(super) fn nearest_or_all(name: &str, known: &mut dyn Iterator<Item = &str>) -> String {
     let all: Vec<&str> = known.collect();
     match (nearest(name, all.iter().copied()), all.len()) {
-        (Some(near), _) => format!("; did you mean `{near}`?"),
-        (None, 0) => "; none are known".to_string(),
-        (None, 1..=24) => format!("; known: {}", all.join(", ")),
-        (None, many) => format!("; known: {} … {} ({many})", all[..3].join(", "), all[many - 1]),
+        (Some(near), _) => format!("did you mean `{near}`?"),
+        (None, 0) => "none are known".to_string(),
+        (None, 1..=24) => format!("known: {}", all.join(", ")),
+        (None, many) => format!("known: {} … {} ({many})", all[..3].join(", "), all[many - 1]),
     }
 }
 

@@ -3,8 +3,9 @@
 //! The vocabulary itself is [`crate::measure::metrics`].
 
 use super::errors::{nearest, suggestion};
+use super::input_error::InputError;
 use super::numbers::parse_number;
-use super::scalars::{duration_text, parse_duration, parse_rate, parse_size};
+use super::scalars::{self, duration_text};
 use super::spec::{Expectation, OneOrMany, Scalar};
 use crate::kernel::time::Span;
 use crate::measure::metrics::{Metric, Unit};
@@ -36,14 +37,14 @@ pub fn parse(path: &str) -> Result<Metric, String> {
 pub fn in_unit(unit: Unit, bound: &Scalar) -> Result<f64, String> {
     let other = || format!("not in the metric's unit (got {}, allowed {})", shown(bound), unit.allowed());
     // Where a text has two readings, the message of its parser names them.
-    let explained = |message: String| if message.contains(" is ambiguous; ") { message } else { other() };
+    let explained = |error: InputError| if error.is_ambiguous() { error.to_string() } else { other() };
     match (unit, bound) {
         (Unit::Ms, Scalar::Text(text)) => {
             let (sign, text) = text.strip_prefix('-').map_or((1.0, text.as_str()), |rest| (-1.0, rest));
-            parse_duration(text).map(|span| sign * span.as_ms()).map_err(explained)
+            scalars::duration(text).map(|span| sign * span.as_ms()).map_err(explained)
         }
-        (Unit::Bytes, Scalar::Text(text)) => parse_size(text).map(|size| size.0 as f64).map_err(explained),
-        (Unit::PerSecond, Scalar::Text(text)) => parse_rate(text).map(|rate| rate.per_second()).map_err(explained),
+        (Unit::Bytes, Scalar::Text(text)) => scalars::size(text).map(|size| size.0 as f64).map_err(explained),
+        (Unit::PerSecond, Scalar::Text(text)) => scalars::rate(text).map(|rate| rate.per_second()).map_err(explained),
         (Unit::Ms | Unit::Bytes | Unit::PerSecond, _) => Err(other()),
         (Unit::Fraction | Unit::Ratio, Scalar::Text(text)) if text.contains('%') => {
             parse_number(text).map_err(explained)

@@ -4,24 +4,25 @@ use serde_json::{Value as Json, json};
 
 use super::decode::{Decode, Definitions, wrong};
 use super::errors::Errors;
+use super::input_error::InputError;
 use super::json::{Node, Value};
 use super::quantity::{self, Context, Refusal};
 
 const PERCENTAGE: &str = "^[0-9]+(\\.[0-9]+)? ?%$";
 
 /// A number ≥ 0 in any spelling, or a percentage.
-pub(crate) fn parse_number(text: &str) -> Result<f64, String> {
+pub(crate) fn parse_number(text: &str) -> Result<f64, InputError> {
     let number = quantity::number(text, Context::default());
-    number.map(|number| number.to_f64()).map_err(|refusal| refusal.message(text, "number", "a number ≥ 0"))
+    number.map(|number| number.to_f64()).map_err(|refusal| refusal.error(text, "number", "a number ≥ 0"))
 }
 
 /// A whole number in any spelling: `1000000`, `1e6`, `1_000_000`, `20.0`.
-pub(crate) fn parse_count(text: &str) -> Result<u64, String> {
+pub(crate) fn parse_count(text: &str) -> Result<u64, InputError> {
     let count = quantity::number(text, Context::default()).and_then(|number| {
         let whole = number.times(1).ok().filter(|_| !text.contains('%'));
         whole.and_then(|whole| u64::try_from(whole).ok()).ok_or(Refusal::NotANumber)
     });
-    count.map_err(|refusal| refusal.message(text, "count", "a whole number 0 … 2^64−1"))
+    count.map_err(|refusal| refusal.error(text, "count", "a whole number 0 … 2^64−1"))
 }
 
 /// Complains of a value that should be a JSON number.
@@ -151,7 +152,7 @@ pub fn parse_seed(text: &str) -> Result<u64, String> {
     let value = match text.trim().strip_prefix("0x").or_else(|| text.trim().strip_prefix("0X")) {
         Some(digits) => u64::from_str_radix(digits, 16).ok().filter(|_| !digits.starts_with('+')),
         None => match quantity::number(text, Context::default()) {
-            Err(refusal @ Refusal::Ambiguous(_)) => return Err(refusal.message(text, "seed", "")),
+            Err(refusal @ Refusal::Ambiguous(_)) => return Err(refusal.error(text, "seed", "").into()),
             _ => parse_count(text).ok(),
         },
     };

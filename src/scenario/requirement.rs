@@ -2,6 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
+use super::input_error::InputError;
 use super::metrics;
 use super::names::parse_name;
 use super::spec::Scalar;
@@ -27,17 +28,20 @@ const SIGNS: [(&str, BoundKind); 8] = [
 ///
 /// # Errors
 /// What is wrong with the text.
-pub fn parse(text: &str) -> Result<Json, String> {
+pub fn parse(text: &str) -> Result<Json, InputError> {
     let text = text.trim();
     if Property::from_name(text).is_some() {
         return Ok(json!({ "property": text }));
     }
-    let at = text.find(['<', '>', '=', '≤', '≥']).ok_or_else(|| format!("{FORM}, in quotes in a shell"))?;
+    let at =
+        text.find(['<', '>', '=', '≤', '≥']).ok_or_else(|| InputError::new(format!("{FORM}, in quotes in a shell")))?;
     let (subject, rest) = text.split_at(at);
-    let (kind, value) =
-        SIGNS.iter().find_map(|(sign, kind)| Some((*kind, rest.strip_prefix(sign)?.trim()))).ok_or(FORM)?;
+    let (kind, value) = SIGNS
+        .iter()
+        .find_map(|(sign, kind)| Some((*kind, rest.strip_prefix(sign)?.trim())))
+        .ok_or_else(|| InputError::new(FORM))?;
     if value.is_empty() || value.contains(['<', '>', '=']) {
-        return Err(FORM.into());
+        return Err(InputError::new(FORM));
     }
     let Query { metric, narrow } = parse_query(subject)?;
     let scalar = match metric.unit() {
@@ -47,12 +51,12 @@ pub fn parse(text: &str) -> Result<Json, String> {
             _ => Scalar::Text(value.into()),
         },
     };
-    let limit = metrics::in_unit(metric.unit(), &scalar)?;
+    let limit = metrics::in_unit(metric.unit(), &scalar).map_err(InputError::new)?;
     if kind == BoundKind::Equals && limit != 0.0 && (limit, metric.unit()) != (1.0, Unit::Fraction) {
-        return Err("`=` goes only with 0 or 100%; other values need <, <=, > or >=".into());
+        return Err(InputError::new("`=` goes only with 0 or 100%").hint("other values need <, <=, > or >="));
     }
     if kind == BoundKind::Below && limit == 0.0 {
-        return Err("nothing is below 0; `=0` asks for none".into());
+        return Err(InputError::new("nothing is below 0").hint("`=0` asks for none"));
     }
     let mut expectation = json!({ "metric": metric.to_string() });
     expectation[kind.word()] = if let Scalar::Text(text) = scalar { json!(text) } else { json!(limit) };
@@ -66,26 +70,27 @@ pub fn parse(text: &str) -> Result<Json, String> {
 ///
 /// # Errors
 /// The metric is unknown, or the text has another form.
-pub fn parse_query(text: &str) -> Result<Query, String> {
+pub fn parse_query(text: &str) -> Result<Query, InputError> {
     let (metric, window) = match text.split_whitespace().collect::<Vec<_>>()[..] {
         [metric] => (metric, None),
-        [metric, "in", window] => (metric, Some(parse_name(window)?.0)),
-        _ => return Err("needs a metric, or `METRIC in WINDOW`".into()),
+        [metric, "in", window] => (metric, Some(parse_name(window).map_err(InputError::new)?.0)),
+        _ => return Err(InputError::new("needs a metric, or `METRIC in WINDOW`")),
     };
-    Ok(Query { metric: metrics::parse(metric)?, narrow: Narrow { window, ..Narrow::default() } })
+    let metric = metrics::parse(metric).map_err(InputError::new)?;
+    Ok(Query { metric, narrow: Narrow { window, ..Narrow::default() } })
 }
 
 /// A share from 0 to 1, such as `0.02` or `2%`.
 ///
 /// # Errors
 /// It is none.
-pub fn parse_share(text: &str) -> Result<f64, String> {
+pub fn parse_share(text: &str) -> Result<f64, InputError> {
     match crate::scenario::numbers::parse_number(text).ok() {
         Some(share) if (0.0..=1.0).contains(&share) => Ok(share),
         Some(share) if (1.0..=100.0).contains(&share) && !text.contains('%') => {
-            Err(format!("a share is at most 1; did you mean {share}%?"))
+            Err(InputError::new("a share is at most 1").hint(format!("did you mean {share}%?")))
         }
-        _ => Err(format!("not a share (got {text:?}, allowed 0 to 1, or 0% to 100%)")),
+        _ => Err(InputError::new("not a share").got(format!("{text:?}")).allowed("0 to 1, or 0% to 100%")),
     }
 }
 
@@ -121,7 +126,7 @@ mod tests {
             ("lost.writes<0", "`=0`"),
             ("stale.fraction during down<1%", "METRIC in WINDOW"),
         ] {
-            let error = parse(text).expect_err(text);
+            let error = parse(text).expect_err(text).to_string();
             assert!(error.contains(hint), "{text}: {error}");
         }
     }

@@ -8,6 +8,7 @@ use super::containers::OrUnlimited;
 use super::decimal::{Decimal, Inexact};
 use super::decode::{Decode, Definitions, from_text, wrong};
 use super::errors::Errors;
+use super::input_error::InputError;
 use super::json::{Node, Value};
 use super::quantity::{self, Context, DURATION, Dimension, RATE, SIZE, THROUGHPUT, TIME_UNITS};
 use super::text::excerpt;
@@ -20,11 +21,17 @@ const SIZE_NAMES: &str = "B|kB|MB|GB|KiB|MiB|GiB|KB|TB|TiB";
 
 /// The duration that a text spells, in whole nanoseconds, or why it spells none.
 pub fn parse_duration(text: &str) -> Result<Span, String> {
+    Ok(duration(text)?)
+}
+
+pub(super) fn duration(text: &str) -> Result<Span, InputError> {
     let read = Dimension::Time.read(text, Context::default());
-    match read.map_err(|refusal| Dimension::Time.message(&refusal, text))?.times(1) {
+    match read.map_err(|refusal| Dimension::Time.error(&refusal, text))?.times(1) {
         Ok(ns) if ns <= u128::from(Span::MAX.0) => Ok(Span(ns as u64)),
-        Ok(_) | Err(Inexact::TooMany) => Err(format!("too long (got {}, allowed at most 292 years)", excerpt(text))),
-        Err(Inexact::Fraction) => Err(format!("not a whole number of nanoseconds (got {})", excerpt(text))),
+        Ok(_) | Err(Inexact::TooMany) => {
+            Err(InputError::new("too long").got(excerpt(text)).allowed("at most 292 years"))
+        }
+        Err(Inexact::Fraction) => Err(InputError::new("not a whole number of nanoseconds").got(excerpt(text))),
     }
 }
 
@@ -54,11 +61,11 @@ fn size_text(bytes: u64) -> String {
     }
 }
 
-fn whole_bytes(bytes: Decimal, text: &str) -> Result<u64, String> {
+fn whole_bytes(bytes: Decimal, text: &str) -> Result<u64, InputError> {
     match bytes.times(1).map(u64::try_from) {
         Ok(Ok(bytes)) => Ok(bytes),
-        Err(Inexact::Fraction) => Err(format!("not a whole number of bytes (got {})", excerpt(text))),
-        _ => Err(format!("too large (got {}, allowed below 2^64 B)", excerpt(text))),
+        Err(Inexact::Fraction) => Err(InputError::new("not a whole number of bytes").got(excerpt(text))),
+        _ => Err(InputError::new("too large").got(excerpt(text)).allowed("below 2^64 B")),
     }
 }
 
@@ -119,9 +126,13 @@ impl Rate {
 
 /// The rate that a text spells, or why it spells none.
 pub fn parse_rate(text: &str) -> Result<Rate, String> {
-    let (events, per) = quantity::rate(text).map_err(|refusal| refusal.message(text, "rate", RATE))?;
+    Ok(rate(text)?)
+}
+
+pub(super) fn rate(text: &str) -> Result<Rate, InputError> {
+    let (events, per) = quantity::rate(text).map_err(|refusal| refusal.error(text, "rate", RATE))?;
     if events.digits == u128::MAX {
-        return Err(format!("too large (got {})", excerpt(text)));
+        return Err(InputError::new("too large").got(excerpt(text)));
     }
     Ok(Rate { events: events.to_f64(), per: Span(per as u64) })
 }
@@ -145,8 +156,12 @@ pub struct Size(pub u64);
 
 /// The size that a text spells, or why it spells none.
 pub fn parse_size(text: &str) -> Result<Size, String> {
+    Ok(size(text)?)
+}
+
+pub(super) fn size(text: &str) -> Result<Size, InputError> {
     let bytes = Dimension::Size.read(text, Context::default());
-    whole_bytes(bytes.map_err(|refusal| Dimension::Size.message(&refusal, text))?, text).map(Size)
+    whole_bytes(bytes.map_err(|refusal| Dimension::Size.error(&refusal, text))?, text).map(Size)
 }
 
 impl Decode for Size {
@@ -166,17 +181,17 @@ impl Decode for Size {
 pub struct Throughput(pub u64);
 
 /// It is rounded to whole bytes per second.
-pub(super) fn parse_throughput(text: &str) -> Result<Throughput, String> {
-    let (bytes, per) = quantity::throughput(text).map_err(|refusal| refusal.message(text, "throughput", THROUGHPUT))?;
+pub(super) fn parse_throughput(text: &str) -> Result<Throughput, InputError> {
+    let (bytes, per) = quantity::throughput(text).map_err(|refusal| refusal.error(text, "throughput", THROUGHPUT))?;
     match whole_bytes(Decimal::whole(bytes.shifted(9).floor().saturating_add(per / 2) / per), text)? {
-        0 => Err(format!("must be at least 1B/s (got {})", excerpt(text))),
+        0 => Err(InputError::new("must be at least 1B/s").got(excerpt(text))),
         bytes => Ok(Throughput(bytes)),
     }
 }
 
 impl Decode for Throughput {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        from_text(node, cx, "not a throughput", THROUGHPUT, parse_throughput)
+        from_text(node, cx, "not a throughput", THROUGHPUT, |text| Ok(parse_throughput(text)?))
     }
     fn encode(&self) -> Json {
         json!(format!("{}/s", size_text(self.0)))

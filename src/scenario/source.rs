@@ -142,7 +142,7 @@ impl Disk {
     /// # Errors
     /// `path: reason`, in the words of the operating system.
     pub fn open(path: &str) -> Result<Disk, String> {
-        let bytes = read_file(Path::new(path), MAX_BYTES).map_err(|reason| format!("{path}: {reason}"))?;
+        let bytes = read_file(Path::new(path), MAX_BYTES).map_err(|error| error.in_file(path))?;
         Disk::of(path, bytes, Path::new(path).parent().unwrap_or(Path::new(".")))
     }
 
@@ -151,7 +151,7 @@ impl Disk {
     /// # Errors
     /// The bytes are not text, or too many.
     pub fn of(name: &str, bytes: Vec<u8>, directory: &Path) -> Result<Disk, String> {
-        let text = decode(bytes, MAX_BYTES).map_err(|reason| format!("{name}: {reason}"))?;
+        let text = decode(bytes, MAX_BYTES).map_err(|error| error.in_file(name))?;
         Ok(Disk { name: name.to_string(), text, directory: directory.to_path_buf() })
     }
 }
@@ -167,6 +167,6 @@ impl Source for Disk {
         self.text.notice.as_deref()
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
-        read_file(&self.directory.join(name), MAX_BYTES)
+        Ok(read_file(&self.directory.join(name), MAX_BYTES)?)
     }
 }

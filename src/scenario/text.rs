@@ -8,6 +8,8 @@ use std::path::Path;
 
 use flate2::read::MultiGzDecoder;
 
+use super::input_error::InputError;
+
 /// The longest line of any input, in bytes.
 const LINE_BYTES: usize = 64 << 20;
 
@@ -42,26 +44,30 @@ pub(crate) struct Text {
 ///
 /// Only regular files are opened, because a named pipe without a writer would block forever. The pipes that a shell makes
 /// for `<(…)` are below `/dev`.
-pub(crate) fn read_file(path: &Path, limit: usize) -> Result<Vec<u8>, String> {
-    let meta = std::fs::metadata(path).map_err(|error| error.to_string())?;
+pub(crate) fn read_file(path: &Path, limit: usize) -> Result<Vec<u8>, InputError> {
+    let meta = std::fs::metadata(path)?;
     if meta.is_dir() {
-        return Err("is a directory".into());
+        return Err(InputError::new("is a directory"));
     }
     if !meta.is_file() && !path.starts_with("/dev") {
-        return Err("is not a regular file; `-` reads standard input".into());
+        return Err(InputError::new("is not a regular file").hint("`-` reads standard input"));
     }
     if meta.len() > limit as u64 {
-        return Err(format!("the file is {} MB, the limit is {} MiB", meta.len() / 1_000_000, limit >> 20));
+        return Err(InputError::new(format!(
+            "the file is {} MB, the limit is {} MiB",
+            meta.len() / 1_000_000,
+            limit >> 20
+        )));
     }
-    read_stream(std::fs::File::open(path).map_err(|error| error.to_string())?, limit)
+    read_stream(std::fs::File::open(path)?, limit)
 }
 
 /// The bytes of a stream. Reading stops as soon as the stream or one of its lines is too long.
-pub(crate) fn read_stream(mut reader: impl Read, limit: usize) -> Result<Vec<u8>, String> {
+pub(crate) fn read_stream(mut reader: impl Read, limit: usize) -> Result<Vec<u8>, InputError> {
     const CHUNK: u64 = 1 << 20;
     let (mut bytes, mut line_bytes) = (Vec::new(), 0);
     loop {
-        let count = reader.by_ref().take(CHUNK).read_to_end(&mut bytes).map_err(|error| error.to_string())?;
+        let count = reader.by_ref().take(CHUNK).read_to_end(&mut bytes)?;
         if count == 0 {
             return Ok(bytes);
         }
@@ -71,26 +77,26 @@ pub(crate) fn read_stream(mut reader: impl Read, limit: usize) -> Result<Vec<u8>
         let chunk = &bytes[bytes.len() - count..];
         line_bytes = if chunk.contains(&b'\n') || chunk.contains(&b'\r') { 0 } else { line_bytes + count };
         if line_bytes > LINE_BYTES {
-            return Err(format!("a line is longer than the limit of {} MiB", LINE_BYTES >> 20));
+            return Err(InputError::new(format!("a line is longer than the limit of {} MiB", LINE_BYTES >> 20)));
         }
     }
 }
 
-fn too_large(limit: usize) -> String {
-    format!("larger than the limit of {} MiB", limit >> 20)
+fn too_large(limit: usize) -> InputError {
+    InputError::new(format!("larger than the limit of {} MiB", limit >> 20))
 }
 
 /// Unpacks and decodes a file of at most `limit` bytes.
-pub(crate) fn decode(mut bytes: Vec<u8>, limit: usize) -> Result<Text, String> {
+pub(crate) fn decode(mut bytes: Vec<u8>, limit: usize) -> Result<Text, InputError> {
     if bytes.len() > limit {
         return Err(too_large(limit));
     }
     if bytes.starts_with(&[0x1f, 0x8b]) {
         let unpacked = read_stream(MultiGzDecoder::new(&bytes[..]), limit);
-        bytes = unpacked.map_err(|reason| format!("cannot unpack the gzip file: {reason}"))?;
+        bytes = unpacked.map_err(|reason| InputError::new(format!("cannot unpack the gzip file: {reason}")))?;
     }
     if let Some((_, format)) = BINARY_FORMATS.iter().find(|(start, _)| bytes.starts_with(start)) {
-        return Err(format!("this file is {format}"));
+        return Err(InputError::new(format!("this file is {format}")));
     }
     // Without a byte-order mark, the zero bytes of the first two characters give UTF-16 away.
     let text = match bytes[..] {
@@ -108,27 +114,28 @@ pub(crate) fn decode(mut bytes: Vec<u8>, limit: usize) -> Result<Text, String> {
     Ok(Text { text: text?, notice: None })
 }
 
-fn utf_16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, String> {
+fn utf_16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, InputError> {
     let (units, rest) = bytes.as_chunks();
     let text: Result<String, _> = char::decode_utf16(units.iter().copied().map(unit)).collect();
-    text.ok().filter(|_| rest.is_empty()).ok_or_else(|| "the UTF-16 text is damaged or cut off".into())
+    text.ok().filter(|_| rest.is_empty()).ok_or_else(|| InputError::new("the UTF-16 text is damaged or cut off"))
 }
 
-fn utf_32(bytes: &[u8], unit: fn([u8; 4]) -> u32) -> Result<String, String> {
+fn utf_32(bytes: &[u8], unit: fn([u8; 4]) -> u32) -> Result<String, InputError> {
     let (units, rest) = bytes.as_chunks();
     let text: Option<String> = units.iter().map(|bytes| char::from_u32(unit(*bytes))).collect();
-    text.filter(|_| rest.is_empty()).ok_or_else(|| "the UTF-32 text is damaged or cut off".into())
+    text.filter(|_| rest.is_empty()).ok_or_else(|| InputError::new("the UTF-32 text is damaged or cut off"))
 }
 
 /// What Excel and Windows PowerShell write by default in western locales. A file that is partly UTF-8 is refused, because
 /// one name could be spelled in two ways in it.
-fn windows_1252(bytes: &[u8], first_wrong: usize) -> Result<Text, String> {
+fn windows_1252(bytes: &[u8], first_wrong: usize) -> Result<Text, InputError> {
     if bytes.contains(&0) {
-        return Err("this is not a text file".into());
+        return Err(InputError::new("this is not a text file"));
     }
     let line = 1 + bytes[..first_wrong].iter().filter(|byte| **byte == b'\n').count();
     if bytes.utf8_chunks().any(|chunk| !chunk.valid().is_ascii()) {
-        return Err(format!("line {line} is not UTF-8, though other parts are; save the file as UTF-8"));
+        let reason = format!("line {line} is not UTF-8, though other parts are");
+        return Err(InputError::new(reason).hint("save the file as UTF-8"));
     }
     let character = |byte: &u8| match byte {
         0x80..0xa0 => WINDOWS_1252[usize::from(byte - 0x80)],
@@ -154,9 +161,9 @@ pub(crate) fn with_line_feeds(text: &str) -> Cow<'_, str> {
 }
 
 /// Refuses a text of more than `limit` lines.
-pub(crate) fn check_line_count(text: &str, limit: usize) -> Result<(), String> {
+pub(crate) fn check_line_count(text: &str, limit: usize) -> Result<(), InputError> {
     if text.len() > limit && text.lines().nth(limit).is_some() {
-        return Err(format!("more than the limit of {limit} lines"));
+        return Err(InputError::over_limit(limit, "lines"));
     }
     Ok(())
 }
@@ -185,7 +192,7 @@ mod tests {
 
     use super::*;
 
-    fn decoded(bytes: impl IntoIterator<Item = u8>) -> Result<String, String> {
+    fn decoded(bytes: impl IntoIterator<Item = u8>) -> Result<String, InputError> {
         decode(bytes.into_iter().collect(), 1 << 20).map(|text| text.text)
     }
 
@@ -212,7 +219,7 @@ mod tests {
 
     #[test]
     fn what_is_not_text_is_named() {
-        let reason = |bytes: &[u8]| decoded(bytes.to_vec()).expect_err("it is refused");
+        let reason = |bytes: &[u8]| decoded(bytes.to_vec()).expect_err("it is refused").to_string();
         assert!(reason(b"PK\x03\x04\x14\0").contains("save the sheet as CSV"));
         assert!(reason(b"\xc3\xa4\n\xe4\n").starts_with("line 2 is not UTF-8, though other parts are"));
         assert!(reason(b"\xff\xfea\0b").contains("UTF-16 text is damaged"));
@@ -224,7 +231,7 @@ mod tests {
     #[test]
     fn an_endless_line_is_not_read_to_its_end() {
         let read = read_stream(std::io::repeat(b'x'), 1 << 30);
-        assert_eq!(read, Err("a line is longer than the limit of 64 MiB".into()));
+        assert_eq!(read.expect_err("it has no end").to_string(), "a line is longer than the limit of 64 MiB");
     }
 
     #[test]

@@ -12,6 +12,7 @@ use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::SimTime;
 use crate::scenario::errors::suggestion;
+use crate::scenario::input_error::InputError;
 
 /// What a line is about, in one word.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -138,7 +139,7 @@ impl About {
 }
 
 impl Filter {
-    pub fn new(asked: &TraceFilter, config: &RunConfig) -> Result<Filter, String> {
+    pub fn new(asked: &TraceFilter, config: &RunConfig) -> Result<Filter, InputError> {
         let names = Names { config };
         Ok(Filter {
             keys: asked.keys.iter().map(|name| names.key_named(name)).collect::<Result<_, _>>()?,

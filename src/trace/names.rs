@@ -2,7 +2,7 @@
 
 use crate::cluster::config::{Action, RunConfig};
 use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SessionId};
-use crate::scenario::errors::suggestion;
+use crate::scenario::input_error::InputError;
 use crate::workload::config::Routing;
 
 /// Names of one run.
@@ -109,7 +109,7 @@ impl Names<'_> {
         ]
     }
 
-    pub fn key_named(&self, name: &str) -> Result<KeyId, String> {
+    pub fn key_named(&self, name: &str) -> Result<KeyId, InputError> {
         let keys = &self.config.keys;
         if let Some(key) = keys.id(name) {
             return Ok(key);
@@ -120,21 +120,23 @@ impl Names<'_> {
             _ => {
                 // Of a million keys the first ones are enough to compare with.
                 let known: Vec<String> = keys.names().take(10_000).collect();
-                Err(unknown("key", name, known.iter().map(String::as_str)))
+                Err(InputError::unknown("key", name, known.iter().map(String::as_str)))
             }
         }
     }
 
-    pub fn node_named(&self, name: &str) -> Result<NodeId, String> {
+    pub fn node_named(&self, name: &str) -> Result<NodeId, InputError> {
         let names = &self.config.node_names;
         let at = names.iter().position(|node| node == name);
-        at.map(|at| NodeId(at as u32)).ok_or_else(|| unknown("node", name, names.iter().map(String::as_str)))
+        at.map(|at| NodeId(at as u32))
+            .ok_or_else(|| InputError::unknown("node", name, names.iter().map(String::as_str)))
     }
 
     /// A step's name, or a client, its session and a number.
-    pub fn op_named(&self, name: &str) -> Result<OpOf, String> {
+    pub fn op_named(&self, name: &str) -> Result<OpOf, InputError> {
         let config = self.config;
-        let no_operation = || format!("not an operation (got {name:?}, allowed like \"users/2#17\")");
+        let no_operation =
+            || InputError::new("not an operation").got(format!("{name:?}")).allowed("like \"users/2#17\"");
         if let Some((client, number)) = name.split_once('#') {
             let number = number.parse::<u32>().ok().filter(|number| *number < 1 << 31).ok_or_else(no_operation)?;
             let (client, session) = match client.split_once('/') {
@@ -142,16 +144,16 @@ impl Names<'_> {
                 None => (client, Some(1)),
             };
             if let Some(group) = config.groups.iter().find(|group| group.name == client) {
-                let session = session
-                    .filter(|session| (1..=group.sessions).contains(session))
-                    .ok_or_else(|| format!("no such session in {name:?}: {client} has 1 to {}", group.sessions))?;
+                let reason = || format!("no such session in {name:?}: {client} has 1 to {}", group.sessions);
+                let session = session.filter(|session| (1..=group.sessions).contains(session));
+                let session = session.ok_or_else(|| InputError::new(reason()))?;
                 return Ok(OpOf::Op(OpId::of_session(SessionId(group.first_session.0 + session - 1), 2 * number)));
             }
             if let Some(at) = config.scripted.iter().position(|scripted| scripted == client) {
                 return Ok(OpOf::Op(OpId::scripted(SessionId(self.first_scripted() + at as u32), 2 * number)));
             }
             let clients = config.groups.iter().map(|group| &group.name).chain(&config.scripted).map(String::as_str);
-            return Err(unknown("client", client, clients));
+            return Err(InputError::unknown("client", client, clients));
         }
         let is_operation = |step: &u32| matches!(config.steps[*step as usize].action, Action::Operation(_));
         let steps = (0..config.steps.len() as u32).filter(is_operation);
@@ -159,13 +161,9 @@ impl Names<'_> {
         match steps.iter().find(|(_, known)| known == name) {
             Some((step, _)) => Ok(OpOf::Step(*step)),
             None if steps.is_empty() => Err(no_operation()),
-            None => Err(unknown("operation", name, steps.iter().map(|(_, known)| known.as_str()))),
+            None => Err(InputError::unknown("operation", name, steps.iter().map(|(_, known)| known.as_str()))),
         }
     }
-}
-
-fn unknown<'n>(what: &str, name: &str, known: impl Iterator<Item = &'n str> + Clone) -> String {
-    format!("unknown {what} {name:?}{}", suggestion(name, known))
 }
 
 fn digits(number: u32) -> usize {

@@ -11,6 +11,7 @@ use super::words::{listed, things};
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::OpId;
 use crate::kernel::time::SimTime;
+use crate::scenario::input_error::InputError;
 use crate::trace::recording::{Find, FindKind, Message, Operation, Recording};
 
 impl TraceFilter {
@@ -19,7 +20,7 @@ impl TraceFilter {
     ///
     /// # Errors
     /// If somebody asks for a key, node or operation that the run does not have.
-    pub(crate) fn messages(&self, recording: &Recording, config: &RunConfig) -> Result<Vec<u32>, String> {
+    pub(crate) fn messages(&self, recording: &Recording, config: &RunConfig) -> Result<Vec<u32>, InputError> {
         let filter = Filter::new(self, config)?;
         let mut recent = Recent::default();
         let mut begun = recording.operations.iter().peekable();
@@ -41,7 +42,7 @@ impl TraceFilter {
     ///
     /// # Errors
     /// If somebody asks for a key, node or operation that the run does not have.
-    pub(crate) fn operations(&self, recording: &Recording, config: &RunConfig) -> Result<BTreeSet<u32>, String> {
+    pub(crate) fn operations(&self, recording: &Recording, config: &RunConfig) -> Result<BTreeSet<u32>, InputError> {
         let filter = Filter::new(self, config)?;
         let is_wanted = |operation: &Operation| {
             let mut recent = Recent::default();
@@ -64,7 +65,7 @@ impl TraceFilter {
         looks: &FindFilter,
         recording: &Recording,
         config: &RunConfig,
-    ) -> Result<Option<String>, String> {
+    ) -> Result<Option<String>, InputError> {
         let filter = Filter::new(self, config)?;
         let (from, to) = (self.from.take().unwrap_or_default(), self.to.take().unwrap_or(SimTime::MAX));
         let is_asked = |key, at| filter.has_key(key) && (from..=to).contains(&at);

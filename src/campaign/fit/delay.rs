@@ -11,7 +11,7 @@ use crate::kernel::dist::Dist;
 use crate::kernel::math::{exp, ln, normal_quantile};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
-use crate::scenario::errors::suggestion;
+use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{DistSpec, Fraction, QuantilePoint, Quantiles, Spec};
 
 /// A delay of a scenario.
@@ -50,13 +50,13 @@ impl Delay {
     ///
     /// # Errors
     /// The scenario has no such delay.
-    pub fn named(name: &str, spec: &Spec) -> Result<Vec<Delay>, String> {
+    pub fn named(name: &str, spec: &Spec) -> Result<Vec<Delay>, InputError> {
         let network = &spec.network;
         let links = (0..network.links.len()).filter(|number| network.links[*number].delay.is_some()).map(Delay::Link);
         let all: Vec<Delay> = PATHS.iter().map(|(_, delay)| *delay).chain(links).collect();
         match all.iter().find(|delay| delay.to_string() == name) {
             Some(Delay::BetweenRegions) if network.round_trips.is_some() => {
-                Err(format!("{name} cannot be free, since network.round_trips gives these delays"))
+                Err(InputError::new(format!("{name} cannot be free, since network.round_trips gives these delays")))
             }
             Some(delay) => Ok(vec![*delay]),
             None if name == "storage" => Ok(vec![Delay::Read, Delay::Write]),
@@ -66,8 +66,8 @@ impl Delay {
             }
             None => {
                 let paths: Vec<String> = all.iter().map(Delay::to_string).collect();
-                let hint = suggestion(name, GROUPS.into_iter().chain(paths.iter().map(String::as_str)));
-                Err(format!("{name:?} is no delay that can be free{hint}"))
+                let known = GROUPS.into_iter().chain(paths.iter().map(String::as_str));
+                Err(InputError::new(format!("{name:?} is no delay that can be free")).suggest(name, known))
             }
         }
     }

@@ -17,14 +17,15 @@ use sample::Selection;
 use search::{BATCHES, BATCHES_MAX, Runs, Search};
 use warnings::Uncertainty;
 
+use crate::campaign::abort::Abort;
 use crate::kernel::math::pow;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::measure::number::plain;
 use crate::scenario::build::typical;
-use crate::scenario::errors::suggestion;
 use crate::scenario::files::Files;
 use crate::scenario::files::latencies::{Series, Vantage, word};
+use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{Arrival, DistSpec, Spec};
 use crate::workload::OpKind;
 
@@ -34,13 +35,27 @@ pub const FREE_MAX: usize = 8;
 /// The limit of measured series.
 pub const SERIES_MAX: usize = 24;
 
+/// Why a fit has no result.
+#[derive(Debug)]
+pub(crate) enum FitError {
+    /// The scenario does not go with the measurements.
+    Input(InputError),
+    Aborted(Abort),
+}
+
+impl From<InputError> for FitError {
+    fn from(error: InputError) -> FitError {
+        FitError::Input(error)
+    }
+}
+
 /// Runs the batches of a fit and hears of its progress.
 pub trait Driver {
     /// The result of each batch, in order.
     ///
     /// # Errors
     /// A batch failed, or the work was stopped.
-    fn simulate(&self, batches: &[Batch<'_>]) -> Result<Vec<Latencies>, String>;
+    fn simulate(&self, batches: &[Batch<'_>]) -> Result<Vec<Latencies>, FitError>;
 
     /// A round of the search has ended with this largest error, as the logarithm of a ratio.
     fn report(&self, error: f64);
@@ -135,13 +150,14 @@ impl<'a> Problem<'a> {
     /// # Errors
     /// The scenario has no such requests or delays, or there are too many.
     pub fn new(
-        (spec, files): (&'a Spec, &'a Files),
+        spec: &'a Spec,
+        files: &'a Files,
         measured: &'a [Series],
         names: &[String],
         samples: usize,
-    ) -> Result<Problem<'a>, String> {
+    ) -> Result<Problem<'a>, InputError> {
         if spec.clients.is_empty() {
-            return Err("the scenario has no `clients`, whose latencies could be compared".into());
+            return Err(InputError::new("the scenario has no `clients`, whose latencies could be compared"));
         }
         let mut free = Vec::new();
         for name in names {
@@ -149,10 +165,12 @@ impl<'a> Problem<'a> {
             free.extend(named.into_iter().filter(|delay| !free.contains(delay)).collect::<Vec<_>>());
         }
         if free.len() > FREE_MAX {
-            return Err(format!("{} delays are free (allowed at most {FREE_MAX})", free.len()));
+            let error = InputError::new(format!("{} delays are free", free.len()));
+            return Err(error.allowed(format!("at most {FREE_MAX}")));
         }
         if !(1..=SERIES_MAX).contains(&measured.len()) {
-            return Err(format!("{} series are measured (allowed 1 to {SERIES_MAX})", measured.len()));
+            let error = InputError::new(format!("{} series are measured", measured.len()));
+            return Err(error.allowed(format!("1 to {SERIES_MAX}")));
         }
         let selections = measured.iter().map(|series| selection(series, spec)).collect::<Result<_, _>>()?;
         Ok(Problem { spec, files, measured, selections, free, levels: Vec::new(), samples })
@@ -162,7 +180,7 @@ impl<'a> Problem<'a> {
     ///
     /// # Errors
     /// The scenario makes too few of the measured requests, or the driver fails.
-    pub fn solve(&self, driver: &dyn Driver) -> Result<Fitted, String> {
+    pub fn solve(&self, driver: &dyn Driver) -> Result<Fitted, FitError> {
         let mut search = Search::new(self, driver)?;
         self.require_samples(&search.simulate(&search.parameters, &Runs::Short(0..1))?)?;
         let derivatives = if self.free.is_empty() { None } else { Some(search.run()?) };
@@ -187,16 +205,12 @@ impl<'a> Problem<'a> {
         Ok(Fitted { delays, series, warnings, notes: self.notes() })
     }
 
-    fn require_samples(&self, batch: &Latencies) -> Result<(), String> {
+    fn require_samples(&self, batch: &Latencies) -> Result<(), InputError> {
         let needed = self.samples / BATCHES as usize / 10;
-        match (0..self.measured.len()).find(|series| batch.count(*series) < needed) {
-            Some(series) => Err(format!(
-                "the scenario makes too few requests to compare with the {} of {}; check `mix`, `arrival` and `warmup`",
-                self.name(series),
-                self.measured[series].source
-            )),
-            None => Ok(()),
-        }
+        let Some(series) = (0..self.measured.len()).find(|series| batch.count(*series) < needed) else { return Ok(()) };
+        let (name, source) = (self.name(series), &self.measured[series].source);
+        let reason = format!("the scenario makes too few requests to compare with the {name} of {source}");
+        Err(InputError::new(reason).hint("check `mix`, `arrival` and `warmup`"))
     }
 
     fn name(&self, series: usize) -> String {
@@ -258,12 +272,12 @@ impl<'a> Problem<'a> {
 }
 
 /// The simulated requests that correspond to a measured series.
-fn selection(series: &Series, spec: &Spec) -> Result<Selection, String> {
+fn selection(series: &Series, spec: &Spec) -> Result<Selection, InputError> {
     let source = &series.source;
     let names = || spec.clients.iter().map(|group| group.name.0.as_str());
     let group = series.client.as_deref().map(|client| {
-        let unknown =
-            || format!("{source}: the scenario has no group of clients {client:?}{}", suggestion(client, names()));
+        let reason = || format!("the scenario has no group of clients {client:?}");
+        let unknown = || InputError::new(reason()).in_file(source).suggest(client, names());
         names().position(|name| name == client).ok_or_else(unknown)
     });
     let group = group.transpose()?;
@@ -291,13 +305,15 @@ fn selection(series: &Series, spec: &Spec) -> Result<Selection, String> {
                 OpKind::Put
             }
         }
-        None => return Err(format!("{source}: are these reads or writes? Name the file as get=FILE or put=FILE")),
+        None => {
+            return Err(
+                InputError::new("are these reads or writes? Name the file as get=FILE or put=FILE").in_file(source)
+            );
+        }
     };
     if !makes(kind) {
-        return Err(format!(
-            "{source} has {0}s, and the scenario makes none; add `{0}` to the clients' `mix`",
-            word(kind)
-        ));
+        let error = InputError::new(format!("{source} has {}s, and the scenario makes none", word(kind)));
+        return Err(error.hint(format!("add `{}` to the clients' `mix`", word(kind))));
     }
     Ok(Selection { kind, group, vantage: series.vantage })
 }

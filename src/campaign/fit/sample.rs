@@ -14,9 +14,10 @@ use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::Leg;
 use crate::protocol::operation::Outcome;
-use crate::scenario::build::run_config;
+use crate::scenario::build::config_or_error;
 use crate::scenario::files::Files;
 use crate::scenario::files::latencies::Vantage;
+use crate::scenario::input_error::InputError;
 use crate::scenario::spec::Spec;
 use crate::workload::OpKind;
 
@@ -62,12 +63,12 @@ impl Batch<'_> {
     ///
     /// # Errors
     /// The scenario makes no run.
-    pub fn run(&self, is_stopped: &dyn Fn() -> bool) -> Result<Latencies, String> {
+    pub fn run(&self, is_stopped: &dyn Fn() -> bool) -> Result<Latencies, InputError> {
         let mut latencies = Latencies { series: vec![Vec::new(); self.selections.len()], ..Latencies::default() };
         let is_full = Cell::new(false);
         for run in 0..(self.numbers.end - self.numbers.start) * RUNS_MAX {
             let seed = derive(self.spec.seed.0, self.numbers.start * RUNS_MAX + run);
-            let config = run_config(&self.spec, seed, self.files).map_err(|wrong| wrong.join("\n"))?.config;
+            let config = config_or_error(&self.spec, seed, self.files)?;
             let before = latencies.requests;
             let mut timer = Timer {
                 batch: self,

@@ -9,7 +9,7 @@ use std::ops::Range;
 use super::delay::{self, PARAMETERS, PAUSES, SLOPES};
 use super::matrix::{Matrix, Normal, dot};
 use super::sample::{Batch, Latencies};
-use super::{Driver, Problem};
+use super::{Driver, FitError, Problem};
 use crate::kernel::math::{ln, normal_density, normal_quantile, sqrt};
 use crate::kernel::time::Span;
 use crate::scenario::build::typical;
@@ -110,7 +110,7 @@ pub(super) struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
-    pub fn new(problem: &'a Problem<'a>, driver: &'a dyn Driver) -> Result<Search<'a>, String> {
+    pub fn new(problem: &'a Problem<'a>, driver: &'a dyn Driver) -> Result<Search<'a>, FitError> {
         let mut targets = Vec::new();
         for (series, measured) in problem.measured.iter().enumerate() {
             targets.extend(measured.points.iter().enumerate().map(|(at, &(fraction, value))| Target {
@@ -154,7 +154,7 @@ impl<'a> Search<'a> {
     }
 
     /// Simulates the scenario with some parameters.
-    pub fn simulate(&self, parameters: &[f64], runs: &Runs) -> Result<Latencies, String> {
+    pub fn simulate(&self, parameters: &[f64], runs: &Runs) -> Result<Latencies, FitError> {
         let batch = |numbers: Range<u64>| self.batch(self.problem.spec, parameters, numbers);
         let batches = match runs.clone() {
             Runs::Short(numbers) => numbers.map(|number| batch(number..number + 1)).collect(),
@@ -164,7 +164,7 @@ impl<'a> Search<'a> {
     }
 
     /// How the logarithms of some quantiles of a scenario change with the parameters, of which only `varied` are tried.
-    pub fn derivatives(&self, base: &Spec, points: &[Point], varied: &[usize], batch: u64) -> Result<Matrix, String> {
+    pub fn derivatives(&self, base: &Spec, points: &[Point], varied: &[usize], batch: u64) -> Result<Matrix, FitError> {
         let step = |parameter: usize| if parameter.is_multiple_of(PARAMETERS) { 0.1 } else { 0.15 };
         let mut batches = vec![self.batch(base, &self.parameters, batch..batch + 1)];
         for &parameter in varied {
@@ -186,7 +186,7 @@ impl<'a> Search<'a> {
     }
 
     /// Finds the parameters. Returns the derivatives of the measured quantiles there.
-    pub fn run(&mut self) -> Result<Matrix, String> {
+    pub fn run(&mut self) -> Result<Matrix, FitError> {
         let medians: Vec<usize> = (0..self.parameters.len()).step_by(PARAMETERS).collect();
         // Shapes would otherwise bend to make up for medians that are still far off. Squares would inflate the
         // medians to reach a knee.
@@ -212,7 +212,7 @@ impl<'a> Search<'a> {
 
     /// Of each derivative, what other random draws confirm. Its noise would otherwise count as knowledge of a
     /// parameter that no measured quantile depends on.
-    fn confirmed(&self, mut derivatives: Matrix) -> Result<Matrix, String> {
+    fn confirmed(&self, mut derivatives: Matrix) -> Result<Matrix, FitError> {
         let others = self.derivatives(self.problem.spec, &self.points(), &self.in_use(), 1)?;
         for (one, other) in derivatives.iter_mut().flatten().zip(others.iter().flatten()) {
             *one = one.clamp(other.min(0.0), other.max(0.0));
@@ -247,7 +247,7 @@ impl<'a> Search<'a> {
     }
 
     /// Descends from the present parameters, and goes back to an earlier attempt if that was better.
-    fn improve(&mut self, earlier: Attempt, loss: Loss) -> Result<Attempt, String> {
+    fn improve(&mut self, earlier: Attempt, loss: Loss) -> Result<Attempt, FitError> {
         let later = self.descend(&self.in_use(), loss, ROUNDS[1], &Runs::Short(0..BATCHES))?;
         let is_better = self.cost(loss, &later.residuals) < self.cost(loss, &earlier.residuals);
         let best = if is_better { later } else { earlier };
@@ -255,7 +255,7 @@ impl<'a> Search<'a> {
         Ok(best)
     }
 
-    fn descend(&mut self, varied: &[usize], loss: Loss, rounds: usize, runs: &Runs) -> Result<Attempt, String> {
+    fn descend(&mut self, varied: &[usize], loss: Loss, rounds: usize, runs: &Runs) -> Result<Attempt, FitError> {
         /// A smaller gain in the cost is within the noise.
         const GAIN_MIN: f64 = 1.0;
         /// The longest step of a parameter, which is a logarithm.
@@ -316,7 +316,7 @@ impl<'a> Search<'a> {
     }
 
     /// The errors of the measured quantiles, then the deviations from the prior, each over its standard deviation.
-    fn residuals(&self, parameters: &[f64], runs: &Runs) -> Result<Vec<f64>, String> {
+    fn residuals(&self, parameters: &[f64], runs: &Runs) -> Result<Vec<f64>, FitError> {
         let latencies = self.simulate(parameters, runs)?;
         let errors = self.targets.iter().map(|Target { point, log, tolerance, .. }| {
             (latencies.log_quantile(point.series, point.fraction) - log) / tolerance

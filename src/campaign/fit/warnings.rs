@@ -6,7 +6,7 @@
 use super::delay::{Delay, PARAMETERS};
 use super::matrix::{Matrix, Normal};
 use super::search::{Point, Search};
-use super::{ComparedSeries, Problem, percentile};
+use super::{ComparedSeries, FitError, Problem, percentile};
 use crate::kernel::math::{exp, sqrt};
 
 /// What a warning is about.
@@ -168,7 +168,7 @@ impl<'a> Uncertainty<'a> {
     }
 
     /// Simulates how the quantiles at other consistency levels depend on what is uncertain.
-    pub fn of_forecasts(&self, search: &Search<'_>, series: &[ComparedSeries]) -> Result<Vec<Warning>, String> {
+    pub fn of_forecasts(&self, search: &Search<'_>, series: &[ComparedSeries]) -> Result<Vec<Warning>, FitError> {
         let of_series = |series: usize| [0.5, 0.95, 0.99].map(|fraction| Point { series, fraction });
         let points: Vec<Point> = (0..series.len()).flat_map(of_series).collect();
         let all = search.in_use();

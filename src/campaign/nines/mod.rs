@@ -17,6 +17,7 @@ mod tests;
 
 use std::ops::Range;
 
+use crate::campaign::abort::Abort;
 use crate::kernel::dist::Dist;
 use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::time::Span;
@@ -25,6 +26,7 @@ use crate::scenario::Setting;
 use crate::scenario::build::failures::{Failure, FailureClass, FailureKind};
 use crate::scenario::decode::defaults;
 use crate::scenario::files::Files;
+use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{Failures, Storage};
 pub use episode::{Episode, Harm};
 use forcing::{Aim, Draw, Forcing, REPAIRS_MAX, START};
@@ -60,7 +62,7 @@ pub trait Runner: Sync {
     ///
     /// # Errors
     /// The work was given up.
-    fn run(&self, numbers: Range<u64>, episode: &(dyn Fn(u64) -> Episode + Sync)) -> Result<Vec<Episode>, String>;
+    fn run(&self, numbers: Range<u64>, episode: &(dyn Fn(u64) -> Episode + Sync)) -> Result<Vec<Episode>, Abort>;
 
     /// Whether to cut the episodes in progress, since the work is given up.
     fn is_stopped(&self) -> bool;
@@ -75,22 +77,28 @@ pub struct Experiment<'a> {
     goal: Goal,
 }
 
+/// How much faster than real time episodes go.
+struct TimeScale {
+    factor: f64,
+    /// The mean time of copying in this scale.
+    copy_time: f64,
+}
+
 impl<'a> Experiment<'a> {
     /// Checks a setting.
     ///
     /// # Errors
     /// It has no failure rates, or something that cannot be judged.
-    pub fn new(setting: &'a Setting, files: &'a Files, goal: Goal) -> Result<Experiment<'a>, String> {
+    pub fn new(setting: &'a Setting, files: &'a Files, goal: Goal) -> Result<Experiment<'a>, InputError> {
         let Some(failures) = &setting.spec.failures else {
-            return Err(
-                r#"`nines` needs failure rates, such as "failures": {"disk": {"afr": 0.02, "replaced_after": "4h"}}"#
-                    .into(),
-            );
+            let example = r#""failures": {"disk": {"afr": 0.02, "replaced_after": "4h"}}"#;
+            return Err(InputError::new(format!("`nines` needs failure rates, such as {example}")));
         };
         let classes = FailureClass::all(failures, files)?;
         if let Some(class) = classes.iter().find(|class| !class.down_for.mean().is_finite()) {
             let field = if class.kind == FailureKind::Disk { "disk.replaced_after" } else { "machine.back_after" };
-            return Err(format!("failures.{field}: `nines` needs a distribution with a finite mean"));
+            let error = InputError::new("`nines` needs a distribution with a finite mean");
+            return Err(error.field(format!("failures.{field}")));
         }
         Ok(Experiment { setting, model: Model::new(&setting.spec, goal.seed, files)?, classes, goal })
     }
@@ -99,9 +107,9 @@ impl<'a> Experiment<'a> {
     ///
     /// # Errors
     /// Those of the runner.
-    pub fn run(&self, runner: &dyn Runner) -> Result<Row, String> {
+    pub fn run(&self, runner: &dyn Runner) -> Result<Row, Abort> {
         let mut row = self.empty_row();
-        let Some((factor, copy_time)) = self.calibrate(runner)? else {
+        let Some(TimeScale { factor, copy_time }) = self.calibrate(runner)? else {
             (row.findings, row.effective) = ([Finding::Inconclusive; 4], 0.0);
             row.doubts.push(self.why_never_restored());
             return Ok(row);
@@ -144,10 +152,10 @@ impl<'a> Experiment<'a> {
         Stream::new(self.goal.seed, Purpose::Chaos, STREAMS | series << 40 | episode)
     }
 
-    /// Finds the time scale, and the mean time of copying in it. `None` if the copies of a single disk are not restored.
-    fn calibrate(&self, runner: &dyn Runner) -> Result<Option<(f64, f64)>, String> {
+    /// Finds the time scale. `None` if the copies of a single disk are not restored.
+    fn calibrate(&self, runner: &dyn Runner) -> Result<Option<TimeScale>, Abort> {
         let Some(disk) = self.classes.iter().find(|class| class.kind == FailureKind::Disk) else {
-            return Ok(Some((1.0, 0.0)));
+            return Ok(Some(TimeScale { factor: 1.0, copy_time: 0.0 }));
         };
         let factor_for =
             |copy: f64| ((disk.down_for.mean() + copy) * self.goal.precision / SCALED_REPAIR).round().max(1.0);
@@ -168,7 +176,7 @@ impl<'a> Experiment<'a> {
             // Many sources copy faster than the guess, which leaves the scaled repair too short.
             let better = factor_for(copy_time * factor);
             if better * 1.25 >= factor {
-                return Ok(Some((factor, copy_time)));
+                return Ok(Some(TimeScale { factor, copy_time }));
             }
             factor = better;
         }

@@ -20,9 +20,10 @@ use crate::kernel::time::{SimTime, Span};
 use crate::protocol::disk::DiskFate;
 use crate::protocol::note::Note;
 use crate::scenario::build::failures::{FailureKind, with_steps};
-use crate::scenario::build::run_config;
+use crate::scenario::build::{config_or_error, run_config};
 use crate::scenario::decode::defaults;
 use crate::scenario::files::Files;
+use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{
     Cluster, Detector, Failures, Link, Map, Mechanism, OrNever, OrUnlimited, Ring, Select, Spec,
 };
@@ -49,15 +50,16 @@ pub struct Model<'a> {
 impl<'a> Model<'a> {
     /// # Errors
     /// The setting makes no run, or has a ring that cannot be judged.
-    pub fn new(spec: &Spec, seed: u64, files: &'a Files) -> Result<Model<'a>, String> {
+    pub fn new(spec: &Spec, seed: u64, files: &'a Files) -> Result<Model<'a>, InputError> {
         if spec.cluster.ring == Ring::Modulo {
-            return Err("cluster.ring: `nines` judges key ranges, and \"modulo\" has none".into());
+            return Err(InputError::new("`nines` judges key ranges, and \"modulo\" has none").field("cluster.ring"));
         }
         let spec = idle(spec, seed);
-        let mut config = run_config(&spec, seed, files).map_err(|wrong| wrong.join("\n"))?.config;
+        let mut config = config_or_error(&spec, seed, files)?;
         let layout = config.layout();
         if layout.segments() > RANGES_MAX {
-            return Err(format!("cluster.ring: {} ranges (`nines` allows at most {RANGES_MAX})", layout.segments()));
+            let reason = format!("{} ranges (`nines` allows at most {RANGES_MAX})", layout.segments());
+            return Err(InputError::new(reason).field("cluster.ring"));
         }
         let ranges = Ranges::new(&layout, data(&spec) > 0.0);
         let (keys, texts) = ranges.keys();

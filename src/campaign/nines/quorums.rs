@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::ranges::Ranges;
 use crate::cluster::config::RunConfig;
 use crate::protocol::level::{Quota, Scope};
+use crate::scenario::input_error::InputError;
 
 /// What reads and writes at the cluster's levels need.
 #[derive(Clone, Debug)]
@@ -21,7 +22,7 @@ pub struct Quorums {
 impl Quorums {
     /// # Errors
     /// A level is not met even while all nodes run.
-    pub fn new(config: &RunConfig, ranges: &Ranges) -> Result<Quorums, String> {
+    pub fn new(config: &RunConfig, ranges: &Ranges) -> Result<Quorums, InputError> {
         let regions: Vec<u32> = config.ring.nodes.iter().map(|node| node.region).collect();
         let owning = regions.iter().zip(&ranges.owned).filter(|(_, owned)| !owned.is_empty());
         let coordinators: BTreeSet<u32> = owning.map(|(region, _)| *region).collect();
@@ -37,11 +38,9 @@ impl Quorums {
         let mut quorums = Quorums { regions, quotas, depth: 1 };
         for range in &ranges.all {
             if let Some(side) = quorums.lacking(&range.owners, &[]).iter().position(|share| *share > 0.0) {
-                return Err(format!(
-                    "cluster.replication.{}: some keys have too few owners for this level even while all nodes run, so \
-                     `nines` cannot estimate its availability",
-                    ["r", "w"][side]
-                ));
+                let reason = "some keys have too few owners for this level even while all nodes run, so `nines` cannot \
+                              estimate its availability";
+                return Err(InputError::new(reason).field(["cluster.replication.r", "cluster.replication.w"][side]));
             }
             let to_break = |quota: &Quota| quorums.answers(quota, &range.owners, &[]) + 1 - quota.count as usize;
             let depths = quorums.quotas.iter().flatten().filter_map(|quotas| quotas.iter().map(to_break).min());

@@ -8,6 +8,7 @@ use crate::kernel::dist::Dist;
 use crate::kernel::time::Span;
 use crate::network::{Delay, Leg};
 use crate::scenario::files::{Files, Tables};
+use crate::scenario::input_error::InputError;
 use crate::scenario::scalars::Size;
 use crate::scenario::spec::{DistSpec, Fit, Quantity};
 
@@ -32,9 +33,10 @@ impl InFiles for Size {
 }
 
 /// The distribution of a leg, or of what has no legs.
-pub(super) fn dist<T: InFiles>(spec: &DistSpec<T>, leg: Option<Leg>, files: &Files) -> Result<Dist, String> {
+fn dist<T: InFiles>(spec: &DistSpec<T>, leg: Option<Leg>, files: &Files) -> Result<Dist, InputError> {
     let float = |value: T| value.amount() as f64;
     let constant = |value: T| Dist::Constant(value.amount());
+    let unread = |file: &str| InputError::new("the file was not read").in_file(file);
     // What has no width is a constant: samplers ask for widths above 0.
     Ok(match spec {
         DistSpec::Constant(value) => constant(*value),
@@ -43,7 +45,7 @@ pub(super) fn dist<T: InFiles>(spec: &DistSpec<T>, leg: Option<Leg>, files: &Fil
             (Some(mean), _) if mean.amount() == 0 => Dist::Constant(0),
             (Some(mean), _) => Dist::Exponential { mean: float(*mean) },
             (None, Some(rate)) => Dist::Exponential { mean: rate.per.0 as f64 / rate.events },
-            (None, None) => return Err("`mean` or `rate` is missing".into()),
+            (None, None) => return Err(InputError::new("`mean` or `rate` is missing")),
         },
         DistSpec::Normal(normal) if normal.sd.amount() == 0 => constant(normal.mean),
         DistSpec::Normal(normal) => Dist::Normal { mean: float(normal.mean), sd: float(normal.sd) },
@@ -52,7 +54,7 @@ pub(super) fn dist<T: InFiles>(spec: &DistSpec<T>, leg: Option<Leg>, files: &Fil
             (Some(sigma), _) => Dist::Lognormal { median: float(lognormal.median), sigma },
             (None, Some(p99)) if p99 == lognormal.median => constant(lognormal.median),
             (None, Some(p99)) => Dist::lognormal_by_p99(float(lognormal.median), float(p99)),
-            (None, None) => return Err("`sigma` or `p99` is missing".into()),
+            (None, None) => return Err(InputError::new("`sigma` or `p99` is missing")),
         },
         DistSpec::Pareto(pareto) => Dist::Pareto { scale: float(pareto.scale), shape: pareto.shape },
         DistSpec::Weibull(weibull) => Dist::Weibull { scale: float(weibull.scale), shape: weibull.shape },
@@ -63,22 +65,20 @@ pub(super) fn dist<T: InFiles>(spec: &DistSpec<T>, leg: Option<Leg>, files: &Fil
         DistSpec::Gamma(gamma) => Dist::Gamma { shape: gamma.shape, mean: float(gamma.mean) },
         DistSpec::Mixture(parts) => {
             let part = |part: &crate::scenario::spec::Part<T>| Ok((part.weight, dist(&part.of, leg, files)?));
-            Dist::Mixture(parts.iter().map(part).collect::<Result<_, String>>()?)
+            Dist::Mixture(parts.iter().map(part).collect::<Result<_, InputError>>()?)
         }
         DistSpec::Quantiles(quantiles) => {
             let points = match (&quantiles.points, &quantiles.file) {
                 (Some(points), _) => points.as_slice(),
-                (None, Some(file)) => {
-                    T::tables(files).quantiles.get(file).ok_or_else(|| format!("{file}: the file was not read"))?
-                }
-                (None, None) => return Err("`points` or `file` is missing".into()),
+                (None, Some(file)) => T::tables(files).quantiles.get(file).ok_or_else(|| unread(file))?,
+                (None, None) => return Err(InputError::new("`points` or `file` is missing")),
             };
             Dist::Quantiles(points.iter().map(|point| (point.at.0, float(point.value))).collect())
         }
         DistSpec::Samples(samples) => {
             let file = &samples.file;
-            let read = T::tables(files).samples.get(file).ok_or_else(|| format!("{file}: the file was not read"))?;
-            Dist::Samples(read.of(samples.tag.as_deref()).map_err(|reason| format!("{file}: {reason}"))?.expanded())
+            let read = T::tables(files).samples.get(file).ok_or_else(|| unread(file))?;
+            Dist::Samples(read.of(samples.tag.as_deref()).map_err(|error| error.in_file(file))?.expanded())
         }
         DistSpec::Shifted(shifted) => {
             Dist::Shifted { by: shifted.by.amount(), of: Box::new(dist(&shifted.of, leg, files)?) }
@@ -86,12 +86,13 @@ pub(super) fn dist<T: InFiles>(spec: &DistSpec<T>, leg: Option<Leg>, files: &Fil
         DistSpec::Scaled(scaled) => Dist::Scaled { by: scaled.by, of: Box::new(dist(&scaled.of, leg, files)?) },
         DistSpec::Published(published) => match leg {
             Some(leg) => fit(published.fit, leg),
-            None => return Err("`published` is for delays only".into()),
+            None => return Err(InputError::new("`published` is for delays only")),
         },
         DistSpec::ByLeg(legs) => {
-            let Some(leg) = leg else { return Err("`by_leg` is for delays only".into()) };
+            let Some(leg) = leg else { return Err(InputError::new("`by_leg` is for delays only")) };
             let of_leg = legs.get(leg.name()).or_else(|| legs.get("other"));
-            let of_leg = of_leg.ok_or_else(|| format!("no delay for the leg {} – give it or `other`", leg.name()))?;
+            let of_leg = of_leg
+                .ok_or_else(|| InputError::new(format!("no delay for the leg {} – give it or `other`", leg.name())))?;
             dist(of_leg, Some(leg), files)?
         }
     })
@@ -110,26 +111,38 @@ fn fit(fit: Fit, leg: Leg) -> Dist {
 }
 
 /// The distribution of a duration; for a delay with legs, that of a read request.
-pub(crate) fn typical(spec: &DistSpec<Span>, files: &Files) -> Result<Dist, String> {
+pub(crate) fn typical(spec: &DistSpec<Span>, files: &Files) -> Result<Dist, InputError> {
     dist(spec, Some(Leg::ReadRequest), files)
+}
+
+/// A distribution that can be drawn from. The path of its field stands before any file that the error names.
+pub(super) fn checked<T: InFiles>(
+    path: &str,
+    spec: &DistSpec<T>,
+    leg: Option<Leg>,
+    files: &Files,
+) -> Result<Dist, InputError> {
+    let dist = dist(spec, leg, files).map_err(|error| InputError::new(error).field(path))?;
+    dist.check().map_err(|reason| InputError::new(reason).field(path))?;
+    Ok(dist)
 }
 
 impl Builder<'_> {
     /// A distribution without legs, or an error and a constant.
     pub(super) fn dist<T: InFiles>(&mut self, path: &str, spec: &DistSpec<T>) -> Dist {
-        self.checked(path, dist(spec, None, self.files))
+        self.or_constant(checked(path, spec, None, self.files))
     }
 
     /// A delay, leg by leg.
     pub(super) fn delay(&mut self, path: &str, spec: &DistSpec<Span>) -> Delay {
-        Delay { legs: Leg::ALL.map(|leg| self.checked(path, dist(spec, Some(leg), self.files))) }
+        Delay { legs: Leg::ALL.map(|leg| self.or_constant(checked(path, spec, Some(leg), self.files))) }
     }
 
-    fn checked(&mut self, path: &str, dist: Result<Dist, String>) -> Dist {
-        match dist.and_then(|dist| dist.check().map(|()| dist)) {
+    fn or_constant(&mut self, dist: Result<Dist, InputError>) -> Dist {
+        match dist {
             Ok(dist) => dist,
-            Err(reason) => {
-                let reason = format!("{path}: {reason}");
+            Err(error) => {
+                let reason = error.to_string();
                 // The legs of a delay share most of what is wrong with it.
                 if !self.wrong.contains(&reason) {
                     self.wrong.push(reason);
@@ -146,7 +159,7 @@ mod tests {
     use crate::scenario::decode::Decode;
     use crate::scenario::errors::Errors;
 
-    fn delay(text: &str, leg: Leg) -> Result<Dist, String> {
+    fn delay(text: &str, leg: Leg) -> Result<Dist, InputError> {
         let mut cx = Errors::new("test", text);
         let node = crate::scenario::json::parse(text, false, &mut cx).expect("the text is JSON");
         let spec = DistSpec::<Span>::decode(&node, &mut cx).unwrap_or_else(|| panic!("{cx}"));

@@ -1,6 +1,6 @@
 //! The section `failures`: failures of single nodes, drawn from the seed and written as steps of the script.
 
-use super::distributions::dist;
+use super::distributions::checked;
 use crate::kernel::dist::{Dist, VALUE_MAX};
 use crate::kernel::math;
 use crate::kernel::rng::{Purpose, Stream};
@@ -8,6 +8,7 @@ use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::files::Files;
+use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{Action, Crash, DistSpec, Failures, Fraction, Name, Replace, Select, Selector, Spec, Step};
 use crate::scenario::world::{NodeInfo, World};
 
@@ -66,11 +67,10 @@ impl FailureClass {
     ///
     /// # Errors
     /// The path of a distribution that is invalid, and the reason.
-    pub fn all(failures: &Failures, files: &Files) -> Result<Vec<FailureClass>, String> {
+    pub fn all(failures: &Failures, files: &Files) -> Result<Vec<FailureClass>, InputError> {
         let class = |kind, path: &str, mtbf: Option<Span>, afr: Option<Fraction>, down_for: &DistSpec<Span>| {
             let rate = mtbf.map_or(afr.map_or(0.0, |afr| afr.0) / YEAR.0 as f64, |mtbf| 1.0 / mtbf.0 as f64);
-            let down_for = dist(down_for, None, files).and_then(|dist| dist.check().map(|()| dist));
-            Ok(FailureClass { kind, rate, down_for: down_for.map_err(|why| format!("failures.{path}: {why}"))? })
+            Ok(FailureClass { kind, rate, down_for: checked(&format!("failures.{path}"), down_for, None, files)? })
         };
         let disk = failures.disk.iter();
         let disk = disk.map(|of| class(FailureKind::Disk, "disk.replaced_after", of.mtbf, of.afr, &of.replaced_after));
@@ -90,13 +90,14 @@ impl FailureClass {
 ///
 /// # Errors
 /// A distribution is invalid, or there are too many failures.
-pub fn without_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Spec, String> {
+pub fn without_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Spec, InputError> {
     let (Some(section), Some(end)) = (&spec.failures, spec.duration) else {
         return Ok(Spec { failures: None, ..spec.clone() });
     };
     let (classes, world) = (FailureClass::all(section, files)?, World::of(spec));
     let too_many = |most: usize, what: &str| {
-        format!("failures: more than {most} {what} in this run; shorten `duration`, or use `nines`")
+        let error = InputError::new(format!("more than {most} {what} in this run")).field("failures");
+        error.hint("shorten `duration`, or use `nines`")
     };
     let mut failures = Vec::new();
     for node in (0..world.nodes.len()).filter(|&node| world.nodes[node].member) {

@@ -35,6 +35,7 @@ use crate::node::request::LIVES_MAX;
 use crate::protocol::config::Profile;
 use crate::protocol::disk::DiskFate;
 use crate::ring::{Layout, Ring};
+use crate::scenario::input_error::InputError;
 
 /// One run of one setting, ready to be played.
 #[derive(Clone, Debug)]
@@ -96,9 +97,14 @@ pub fn run_config(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<St
     Ok(Built { config, world: builder.world, script_steps, notices: builder.notices })
 }
 
+/// The configuration alone, or one error with a line for each thing that is wrong.
+pub(crate) fn config_or_error(spec: &Spec, seed: u64, files: &Files) -> Result<RunConfig, InputError> {
+    run_config(spec, seed, files).map(|built| built.config).map_err(|wrong| InputError::new(wrong.join("\n")))
+}
+
 /// The run of a setting with failure rates. Its steps get their names last, since a step with a name is also a window.
 fn with_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
-    let scripted = failures::without_failures(spec, seed, files).map_err(|reason| vec![reason])?;
+    let scripted = failures::without_failures(spec, seed, files).map_err(|error| vec![error.to_string()])?;
     let mut built = run_config(&scripted, seed, files)?;
     let mut counts = BTreeMap::new();
     for step in &mut built.config.steps[spec.script.len()..scripted.script.len()] {

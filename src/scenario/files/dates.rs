@@ -2,6 +2,7 @@
 
 use chrono::{FixedOffset, NaiveDate, NaiveTime};
 
+use crate::scenario::input_error::InputError;
 use crate::scenario::text::excerpt;
 
 const DATES: [&str; 7] = ["%Y-%m-%d", "%Y/%m/%d", "%d.%m.%Y", "%d/%b/%Y", "%d-%b-%Y", "%d %B %Y", "%B %d, %Y"];
@@ -42,13 +43,11 @@ fn split_date<'a>(text: &'a str, format: &str) -> Option<(NaiveDate, &'a str)> {
 }
 
 /// Nanoseconds since 1970; `None` if the text does not begin with a date. A time without an offset is in UTC.
-pub(super) fn instant(text: &str, order: DateOrder) -> Option<Result<u64, String>> {
+pub(super) fn instant(text: &str, order: DateOrder) -> Option<Result<u64, InputError>> {
     let (date, rest) = match order.split(text) {
         Some(_) if order == DateOrder::Unknown => {
-            let text = excerpt(text);
-            return Some(Err(format!(
-                "{text} is ambiguous: the day or the month may come first; write dates as 2026-05-31"
-            )));
+            let reason = format!("{} is ambiguous: the day or the month may come first", excerpt(text));
+            return Some(Err(InputError::new(reason).hint("write dates as 2026-05-31")));
         }
         Some(split) => split,
         None => DATES.iter().find_map(|format| split_date(text, format))?,
@@ -56,7 +55,8 @@ pub(super) fn instant(text: &str, order: DateOrder) -> Option<Result<u64, String
     let time = rest.trim_start_matches(['T', 't', ' ', ':', ',', '_']).replace(',', ".");
     let ns = time_and_offset(&time)
         .and_then(|(time, offset)| date.and_time(time).and_local_timezone(offset).single()?.timestamp_nanos_opt());
-    let wrong = || format!("not a time since 1970 (got {}, allowed like 2026-05-31T10:00:00.250+02:00)", excerpt(text));
+    let wrong =
+        || InputError::new("not a time since 1970").got(excerpt(text)).allowed("like 2026-05-31T10:00:00.250+02:00");
     Some(ns.and_then(|ns| u64::try_from(ns).ok()).ok_or_else(wrong))
 }
 

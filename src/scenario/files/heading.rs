@@ -1,6 +1,7 @@
 //! The name of a column and its unit: `latency_ms`, `Latency (ms)`, `latencyMs`, `latency in milliseconds`.
 
 use crate::scenario::decimal::Decimal;
+use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::{Dimension, SmallB, Unit, ascii, of_size, of_time};
 use crate::scenario::text::excerpt;
 
@@ -79,7 +80,7 @@ impl Heading {
     }
 
     /// The nanoseconds or bytes that bare numbers count. A guess adds a notice.
-    pub fn factor(&self, dimension: Dimension, notices: &mut Vec<String>) -> Result<Option<Decimal>, String> {
+    pub fn factor(&self, dimension: Dimension, notices: &mut Vec<String>) -> Result<Option<Decimal>, InputError> {
         let column = excerpt(&self.text);
         match self.unit_of(dimension) {
             Unit::Known(factor) => {
@@ -89,8 +90,8 @@ impl Heading {
                 }
                 Ok(Some(factor))
             }
-            Unit::Ambiguous([one, other]) => {
-                Err(format!("the unit of {column} is ambiguous; write {one:?} or {other:?}"))
+            Unit::Ambiguous(units) => {
+                Err(InputError::ambiguous(format!("the unit of {column}"), units.map(String::from)))
             }
             Unit::Unknown => Ok(None),
         }

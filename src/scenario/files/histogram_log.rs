@@ -11,6 +11,7 @@ use flate2::read::ZlibDecoder;
 use super::Wrong;
 use super::samples::{Samples, Values};
 use crate::kernel::time::Span;
+use crate::scenario::input_error::InputError;
 
 /// A histogram of more values is represented by so many.
 const REPRESENTED: u64 = 1 << 16;
@@ -21,8 +22,6 @@ const MAX_BUCKETS: usize = 1 << 22;
 /// Bytes of one histogram and of all, unpacked.
 const MAX_HISTOGRAM_BYTES: usize = 16 << 20;
 const MAX_LOG_BYTES: usize = 256 << 20;
-
-const DAMAGED: &str = "the histogram is damaged or cut off";
 
 /// The cookies of the encodings V0, V1 and V2, plain and compressed, without the bits that give the size of a count.
 const PLAIN: [u64; 3] = [0x1c84_9308, 0x1c84_9301, 0x1c84_9303];
@@ -43,7 +42,7 @@ pub(super) fn read(text: &str) -> Result<Samples, Wrong> {
     let mut log = Log::default();
     for (number, line) in (1..).zip(text.lines()) {
         if !line.trim().is_empty() && !is_comment(line) && !is_legend(line) {
-            log.add(line).map_err(|reason| Wrong::of_line(number, reason))?;
+            log.add(line).map_err(|error| error.on_line(number))?;
         }
     }
     log.histograms.retain(|_, histogram| histogram.count > 0);
@@ -52,6 +51,10 @@ pub(super) fn read(text: &str) -> Result<Samples, Wrong> {
     }
     let tagged = log.histograms.into_iter().map(|(tag, histogram)| (tag.to_string(), histogram.representatives()));
     Ok(Samples { tagged: tagged.collect(), is_log: true, is_of_ycsb: text.starts_with("#[Logging for: ") })
+}
+
+fn damaged() -> InputError {
+    InputError::new("the histogram is damaged or cut off")
 }
 
 fn is_comment(line: &str) -> bool {
@@ -75,32 +78,36 @@ struct Log<'a> {
 }
 
 impl<'a> Log<'a> {
-    fn add(&mut self, line: &'a str) -> Result<(), String> {
+    fn add(&mut self, line: &'a str) -> Result<(), InputError> {
         let tag = line.trim_start_matches([' ', '"']).strip_prefix("Tag=");
         let tag = tag.map_or("", |rest| rest.split([',', '"']).next().unwrap_or(rest));
         let encoded = fields(line).next_back().unwrap_or("");
         if encoded.starts_with("DHIST") {
-            return Err("histograms of floating-point values (DoubleHistogram) are not read".into());
+            return Err(InputError::new("histograms of floating-point values (DoubleHistogram) are not read"));
         }
         let bytes = from_base64(encoded).filter(|_| encoded.starts_with("HIST"));
-        let bytes = unpacked(bytes.ok_or("not an entry of an HdrHistogram log")?)?;
+        let bytes = unpacked(bytes.ok_or_else(|| InputError::new("not an entry of an HdrHistogram log"))?)?;
         self.byte_count += bytes.len();
         if self.byte_count > MAX_LOG_BYTES {
-            return Err(format!("the histograms unpack to more than the limit of {} MiB", MAX_LOG_BYTES >> 20));
+            let reason = format!("the histograms unpack to more than the limit of {} MiB", MAX_LOG_BYTES >> 20);
+            return Err(InputError::new(reason));
         }
         if self.histograms.len() == MAX_TAGS && !self.histograms.contains_key(tag) {
-            return Err(format!("more than the limit of {MAX_TAGS} tags"));
+            return Err(InputError::over_limit(MAX_TAGS, "tags"));
         }
-        let mut encoded = Encoded::new(&bytes).ok_or(DAMAGED)?;
+        let mut encoded = Encoded::new(&bytes).ok_or_else(damaged)?;
         let new = || Histogram { buckets: encoded.buckets, counts: BTreeMap::new(), count: 0 };
         let histogram = self.histograms.entry(tag).or_insert_with(new);
         while let Some((value, count)) = encoded.next_bucket()? {
-            histogram.count = histogram.count.checked_add(count).ok_or("the counts add up to more than 2^64")?;
+            histogram.count = histogram
+                .count
+                .checked_add(count)
+                .ok_or_else(|| InputError::new("the counts add up to more than 2^64"))?;
             let known = histogram.counts.entry(histogram.buckets.middle(value)).or_insert(0);
             self.bucket_count += usize::from(*known == 0);
             *known += count;
             if self.bucket_count > MAX_BUCKETS {
-                return Err(format!("more than the limit of {MAX_BUCKETS} different values"));
+                return Err(InputError::over_limit(MAX_BUCKETS, "different values"));
             }
         }
         Ok(())
@@ -190,20 +197,20 @@ impl<'a> Encoded<'a> {
     }
 
     /// The least value and the count of the next bucket that has values.
-    fn next_bucket(&mut self) -> Result<Option<(u64, u64)>, &'static str> {
+    fn next_bucket(&mut self) -> Result<Option<(u64, u64)>, InputError> {
         while !self.rest.is_empty() {
             let (count, covered) = match self.word_size {
-                Some(size) => (take(&mut self.rest, size).ok_or(DAMAGED)?, 1),
+                Some(size) => (take(&mut self.rest, size).ok_or_else(damaged)?, 1),
                 // The sign is the lowest bit, and a negative number is a run of empty buckets.
-                None => match take_varint(&mut self.rest).ok_or(DAMAGED)? {
+                None => match take_varint(&mut self.rest).ok_or_else(damaged)? {
                     zigzag if zigzag % 2 == 0 => (zigzag / 2, 1),
                     zigzag => (0, zigzag / 2 + 1),
                 },
             };
             let index = self.index;
-            self.index = index.checked_add(covered).ok_or(DAMAGED)?;
+            self.index = index.checked_add(covered).ok_or_else(damaged)?;
             if count > 0 {
-                return Ok(Some((self.buckets.least(index).ok_or(DAMAGED)?, count)));
+                return Ok(Some((self.buckets.least(index).ok_or_else(damaged)?, count)));
             }
         }
         Ok(None)
@@ -228,16 +235,17 @@ fn take_varint(bytes: &mut &[u8]) -> Option<u64> {
     Some(number | u64::from(*bytes.split_off_first()?) << 56)
 }
 
-fn unpacked(bytes: Vec<u8>) -> Result<Vec<u8>, String> {
+fn unpacked(bytes: Vec<u8>) -> Result<Vec<u8>, InputError> {
     let mut rest = &bytes[..];
-    if !COMPRESSED.contains(&(take(&mut rest, 4).ok_or(DAMAGED)? & !WORD_SIZE_BITS)) {
+    if !COMPRESSED.contains(&(take(&mut rest, 4).ok_or_else(damaged)? & !WORD_SIZE_BITS)) {
         return Ok(bytes);
     }
     let mut plain = Vec::new();
-    let decoder = ZlibDecoder::new(rest.get(4..).ok_or(DAMAGED)?);
-    decoder.take(MAX_HISTOGRAM_BYTES as u64 + 1).read_to_end(&mut plain).map_err(|_| DAMAGED)?;
+    let decoder = ZlibDecoder::new(rest.get(4..).ok_or_else(damaged)?);
+    decoder.take(MAX_HISTOGRAM_BYTES as u64 + 1).read_to_end(&mut plain).map_err(|_| damaged())?;
     if plain.len() > MAX_HISTOGRAM_BYTES {
-        return Err(format!("the histogram unpacks to more than the limit of {} MiB", MAX_HISTOGRAM_BYTES >> 20));
+        let reason = format!("the histogram unpacks to more than the limit of {} MiB", MAX_HISTOGRAM_BYTES >> 20);
+        return Err(InputError::new(reason));
     }
     Ok(plain)
 }
@@ -320,7 +328,7 @@ mod tests {
         let entry = log_of([(Some("put"), &histogram)]);
         let log = |tags: usize| (0..tags).map(|tag| entry.replace("put", &tag.to_string())).collect::<String>();
         assert_eq!(read(&log(200)).expect("a log").of(Some("199")).map(Values::expanded), Ok(vec![7]));
-        assert_eq!(read(&log(1_025)).expect_err("too many").reasons, [":1025: more than the limit of 1024 tags"]);
+        assert_eq!(read(&log(1_025)).expect_err("too many").text("a"), "a:1025: more than the limit of 1024 tags");
     }
 
     #[test]

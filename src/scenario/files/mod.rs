@@ -17,12 +17,12 @@ mod table;
 mod trace;
 
 use std::collections::BTreeMap;
-use std::fmt::Display;
 
 use round_trips::RoundTrips;
 use trace::Trace;
 
 use super::errors::{Errors, SHOWN_AT_MOST};
+use super::input_error::InputError;
 use super::json::{MAX_BYTES, Node};
 use super::policies::Policies;
 use super::quantity::Dimension;
@@ -64,38 +64,51 @@ impl<T> Default for Tables<T> {
 
 /// What a file says, and what was guessed or skipped in reading it.
 #[derive(Debug)]
-struct Parsed<T> {
-    value: T,
-    notices: Vec<String>,
+pub(crate) struct Parsed<T> {
+    pub value: T,
+    pub notices: Vec<String>,
 }
 
-/// What is wrong with a file: the first reasons, each as it follows the file's name, and how many more there are.
+/// What is wrong with a file: the first errors, and how many more there are.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Wrong {
-    reasons: Vec<String>,
+pub(crate) struct Wrong {
+    errors: Vec<InputError>,
     more: usize,
 }
 
 impl Wrong {
-    fn of_file(reason: impl Display) -> Wrong {
-        Wrong { reasons: vec![format!(": {reason}")], more: 0 }
+    fn of_file(reason: impl Into<String>) -> Wrong {
+        InputError::new(reason).into()
     }
 
-    fn of_line(line: u32, reason: impl Display) -> Wrong {
-        Wrong { reasons: vec![format!(":{line}: {reason}")], more: 0 }
+    fn of_line(line: u32, reason: impl Into<String>) -> Wrong {
+        InputError::new(reason).on_line(line).into()
     }
 
-    fn add(&mut self, line: u32, reason: impl Display) {
-        if self.reasons.len() == SHOWN_AT_MOST {
+    fn add(&mut self, line: u32, error: InputError) {
+        if self.errors.len() == SHOWN_AT_MOST {
             self.more += 1;
         } else {
-            self.reasons.push(format!(":{line}: {reason}"));
+            self.errors.push(error.on_line(line));
         }
     }
 
     /// What was read, unless anything is wrong.
     fn or<T>(self, read: T) -> Result<T, Wrong> {
-        if self.reasons.is_empty() { Ok(read) } else { Err(self) }
+        if self.errors.is_empty() { Ok(read) } else { Err(self) }
+    }
+
+    /// A line for each error, which begins with the name of the file.
+    pub fn text(self, file: &str) -> String {
+        let more = (self.more > 0).then(|| InputError::new(format!("and {} more", self.more)));
+        let lines = self.errors.into_iter().chain(more).map(|error| error.in_file(file).to_string());
+        lines.collect::<Vec<_>>().join("\n")
+    }
+}
+
+impl From<InputError> for Wrong {
+    fn from(error: InputError) -> Wrong {
+        Wrong { errors: vec![error], more: 0 }
     }
 }
 
@@ -154,7 +167,7 @@ impl Reader<'_> {
                         self.notice(path, file, samples.doubt_unit(values));
                     }
                     Ok(_) => {}
-                    Err(reason) => self.complain(path, file, Wrong::of_file(reason)),
+                    Err(error) => self.complain(path, file, error.into()),
                 }
             }
             _ => {}
@@ -172,8 +185,8 @@ impl Reader<'_> {
         if known.contains_key(file) {
             return;
         }
-        let decoded = self.source.file(file).and_then(|bytes| text::decode(bytes, MAX_BYTES)).map_err(Wrong::of_file);
-        let parsed = decoded.and_then(|decoded| {
+        let parsed = self.source.file(file).map_err(Wrong::of_file).and_then(|bytes| {
+            let decoded = text::decode(bytes, MAX_BYTES)?;
             self.hashes.insert(file.to_string(), identity::of_data(&decoded.text));
             self.notice(path, file, decoded.notice);
             parse(&text::plain(&decoded.text))
@@ -193,8 +206,8 @@ impl Reader<'_> {
 
     fn complain(&mut self, path: &str, file: &str, wrong: Wrong) {
         let path = format!("{path}.file");
-        for reason in wrong.reasons {
-            self.cx.error_in(self.tree, &path, format!("{file}{reason}"));
+        for error in wrong.errors {
+            self.cx.error_in(self.tree, &path, error.in_file(file));
         }
         self.cx.count_more(wrong.more);
     }

@@ -5,6 +5,7 @@ use super::sheet::{Sheet, is_summary, no_rows};
 use super::table::Row;
 use super::{Parsed, Wrong};
 use crate::scenario::decimal::Decimal;
+use crate::scenario::input_error::InputError;
 use crate::scenario::numbers::Fraction;
 use crate::scenario::quantity::{self, Context, Dimension, Refusal};
 use crate::scenario::spec::{QuantilePoint, Quantity, check_points};
@@ -32,10 +33,11 @@ pub(super) fn read<T: Quantity>(text: &str, dimension: Dimension) -> Result<Pars
     let in_percent = has_percent_sign || last.is_some_and(|last: Decimal| last.times(1) == Ok(100));
     let point = |row: &Row<'_>| {
         sheet.check_width(row, width, width)?;
-        let at =
-            fraction(row.cell(of_fractions), context, in_percent).map_err(|reason| format!("fraction: {reason}"))?;
-        let value = values.amount(row).and_then(|amount| amount.ok_or("is missing".into()));
-        Ok::<_, String>(QuantilePoint { at, value: T::of(value.map_err(|reason| format!("value: {reason}"))?) })
+        let at = fraction(row.cell(of_fractions), context, in_percent).map_err(|error| error.field("fraction"))?;
+        values
+            .required(row)
+            .map(|value| QuantilePoint { at, value: T::of(value) })
+            .map_err(|error| error.field("value"))
     };
     let (mut points, mut wrong) = (Vec::new(), Wrong::default());
     for row in sheet.rows().filter(is_point) {
@@ -76,7 +78,7 @@ fn columns(sheet: &mut Sheet<'_>, first: &Row<'_>, dimension: Dimension) -> Resu
 }
 
 /// `0.99`, `99%`, `p99` or `max`.
-pub(super) fn fraction(cell: &str, context: Context, in_percent: bool) -> Result<Fraction, String> {
+pub(super) fn fraction(cell: &str, context: Context, in_percent: bool) -> Result<Fraction, InputError> {
     let number = named(cell).map_or_else(
         || {
             quantity::number(cell, context)
@@ -85,7 +87,7 @@ pub(super) fn fraction(cell: &str, context: Context, in_percent: bool) -> Result
         Ok,
     );
     let at = number.map(Decimal::to_f64).and_then(|at| if at <= 1.0 { Ok(at) } else { Err(Refusal::NotANumber) });
-    at.map(Fraction).map_err(|refusal| refusal.message(cell, "fraction", "0 to 1, or 0% to 100%"))
+    at.map(Fraction).map_err(|refusal| refusal.error(cell, "fraction", "0 to 1, or 0% to 100%"))
 }
 
 pub(super) fn named(cell: &str) -> Option<Decimal> {
@@ -108,7 +110,7 @@ mod tests {
     use crate::kernel::time::Span;
 
     fn points(text: &str) -> Result<Vec<(f64, u64)>, String> {
-        let read = read::<Span>(text, Dimension::Time).map_err(|wrong| wrong.reasons.join("\n"))?;
+        let read = read::<Span>(text, Dimension::Time).map_err(|wrong| wrong.text(""))?;
         Ok(read.value.iter().map(|point| (point.at.0, point.value.0 / 1_000)).collect())
     }
 

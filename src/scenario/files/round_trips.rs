@@ -9,7 +9,8 @@ use super::table::Row;
 use super::{Parsed, Wrong};
 use crate::kernel::time::Span;
 use crate::scenario::decimal::Decimal;
-use crate::scenario::errors::suggestion;
+use crate::scenario::errors::nearest_or_all;
+use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::{Dimension, Mark, Unit};
 use crate::scenario::text::{excerpt, printable};
 
@@ -34,7 +35,8 @@ pub(in crate::scenario) struct RoundTrips {
 #[derive(Clone, Debug, PartialEq)]
 struct Entry {
     line: u32,
-    /// Half of the round trip. A wrong cell matters only if the scenario has both its regions.
+    /// Half of the round trip. A wrong cell matters only if the scenario has both its regions, and a table may have
+    /// a million, so only their messages are kept.
     one_way: Result<Option<Span>, Box<str>>,
 }
 
@@ -50,7 +52,7 @@ pub(in crate::scenario) struct Ways {
 }
 
 impl Regions {
-    fn add(&mut self, name: &str) -> Result<usize, String> {
+    fn add(&mut self, name: &str) -> Result<usize, InputError> {
         if let Some(number) = self.0.get(name) {
             return Ok(*number);
         }
@@ -70,8 +72,8 @@ impl Regions {
     }
 }
 
-fn too_many() -> String {
-    format!("more than the limit of {MAX_REGIONS} regions")
+fn too_many() -> InputError {
+    InputError::over_limit(MAX_REGIONS, "regions")
 }
 
 fn is_alike(one: &str, other: &str) -> bool {
@@ -105,14 +107,13 @@ impl RoundTrips {
         let column = self.column(sheet, number, mark)?;
         let (mut wrong, width) = (Wrong::default(), sheet.headings.len());
         for row in sheet.rows() {
-            let [from, to] =
-                ends.map(|end| self.regions.add(row.cell(end)).map_err(|reason| Wrong::of_line(row.line, reason)));
+            let [from, to] = ends.map(|end| self.regions.add(row.cell(end)).map_err(|error| error.on_line(row.line)));
             let (from, to) = (from?, to?);
             if let Err(reason) = sheet.check_width(&row, width, width) {
                 wrong.add(row.line, reason);
             } else if self.put(from, to, Entry::new(&row, &column)).is_some() {
                 let [from, to] = ends.map(|end| excerpt(row.cell(end)));
-                wrong.add(row.line, format!("a second row from {from} to {to}"));
+                wrong.add(row.line, InputError::new(format!("a second row from {from} to {to}")));
             }
         }
         wrong.or(())
@@ -121,7 +122,7 @@ impl RoundTrips {
     fn read_matrix(&mut self, sheet: &mut Sheet<'_>) -> Result<(), Wrong> {
         let rows: Vec<Row<'_>> = sheet.rows().take(MAX_REGIONS + 1).collect();
         if rows.len() > MAX_REGIONS || sheet.headings.len() > MAX_REGIONS + 2 {
-            return Err(Wrong::of_file(too_many()));
+            return Err(too_many().into());
         }
         let labels = label_column(sheet, &rows);
         let numbers: Vec<usize> =
@@ -135,17 +136,17 @@ impl RoundTrips {
             self.lacks_unit &= unit.is_none();
             let mut column = Column { number, ..common };
             column.context.unit = unit.or(common.context.unit);
-            if columns.insert(self.regions.add(name).map_err(Wrong::of_file)?, column).is_some() {
-                wrong.add(sheet.line, format!("a second column of {}", excerpt(name)));
+            if columns.insert(self.regions.add(name)?, column).is_some() {
+                wrong.add(sheet.line, InputError::new(format!("a second column of {}", excerpt(name))));
             }
         }
         let width = sheet.headings.len().max(labels + 1);
         for row in rows.iter().filter(|row| !row.cells.iter().all(|cell| is_missing(cell))) {
-            let from = self.regions.add(row.cell(labels)).map_err(Wrong::of_file)?;
+            let from = self.regions.add(row.cell(labels))?;
             if let Err(reason) = sheet.check_width(row, if sheet.is_aligned() { width } else { 0 }, width) {
                 wrong.add(row.line, reason);
             } else if self.entries.get(from).is_some_and(|entries| !entries.is_empty()) {
-                wrong.add(row.line, format!("a second row of {}", excerpt(row.cell(labels))));
+                wrong.add(row.line, InputError::new(format!("a second row of {}", excerpt(row.cell(labels)))));
             } else {
                 columns.iter().for_each(|(to, column)| _ = self.put(from, *to, Entry::new(row, column)));
             }
@@ -184,8 +185,9 @@ impl RoundTrips {
         let numbers: Vec<Vec<usize>> = regions.iter().map(|name| self.regions.spellings(name, regions)).collect();
         let mut wrong = Wrong::default();
         for (name, _) in regions.iter().zip(&numbers).filter(|(_, numbers)| numbers.is_empty() && regions.len() > 1) {
-            let hint = suggestion(name, self.regions.0.keys().map(String::as_str));
-            wrong.add(self.first_line, format!("no row or column for the region {name:?}{}", printable(&hint)));
+            let hint = nearest_or_all(name, &mut self.regions.0.keys().map(String::as_str));
+            let error = InputError::new(format!("no row or column for the region {name:?}"));
+            wrong.add(self.first_line, error.hint(printable(&hint)));
         }
         wrong.clone().or(())?;
         let entry = |from: usize, to: usize| {
@@ -200,7 +202,7 @@ impl RoundTrips {
             let [forth, back] =
                 [entry(from, to), entry(to, from)].map(|entry| entry.map_or(&Ok(None), |entry| &entry.one_way));
             match (forth, back) {
-                (Err(reason), _) => wrong.add(line, format!("{}: {reason}", regions[to])),
+                (Err(reason), _) => wrong.add(line, InputError::new(&**reason).field(&regions[to])),
                 // Half of a table is often left empty, or filled with zeros.
                 (Ok(None), Ok(Some(back))) | (Ok(Some(Span::ZERO)), Ok(Some(back @ Span(1..)))) => {
                     mirrored.push([&regions[from], &regions[to]]);
@@ -208,10 +210,8 @@ impl RoundTrips {
                 }
                 (Ok(Some(forth)), _) => all.push((from as u32, to as u32, *forth)),
                 (Ok(None), Ok(None)) if from < to => {
-                    wrong.add(
-                        line,
-                        format!("the round trip between {:?} and {:?} is missing", regions[from], regions[to]),
-                    );
+                    let reason = format!("the round trip between {:?} and {:?} is missing", regions[from], regions[to]);
+                    wrong.add(line, InputError::new(reason));
                 }
                 (Ok(None), _) => {}
             }
@@ -237,7 +237,7 @@ impl Entry {
             Ok(ms) if ms <= 86_400_000.0 => Ok(Some(Span((ms * 500_000.0).round() as u64))),
             Ok(_) => Err(format!("a round trip takes at most a day (got {})", excerpt(cell)).into()),
             Err(_) if is_missing(cell) => Ok(None),
-            Err(refusal) => Err(column.message(&refusal, cell).into()),
+            Err(refusal) => Err(column.error(&refusal, cell).to_string().into()),
         };
         Entry { line: row.line, one_way }
     }
@@ -281,7 +281,7 @@ mod tests {
     /// Microseconds from east to west and back, and the notices.
     fn read(text: &str) -> Result<(Vec<u64>, String), String> {
         let ways = RoundTrips::read(text).and_then(|read| read.value.ways(&["east_us".into(), "west".into()]));
-        let ways = ways.map_err(|wrong| wrong.reasons.join("\n"))?;
+        let ways = ways.map_err(|wrong| wrong.text(""))?;
         Ok((ways.all.iter().map(|(.., span)| span.0 / 1_000).collect(), ways.notices.join("\n")))
     }
 

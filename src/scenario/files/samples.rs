@@ -8,6 +8,7 @@ pub(crate) use super::histogram_log::from_base64;
 use super::sheet::{Column, Sheet, is_missing, is_numeric, no_rows};
 use super::table::Row;
 use super::{Parsed, Wrong, histogram_log};
+use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::{Context, Dimension, Refusal, Unit};
 use crate::scenario::text::excerpt;
 
@@ -72,7 +73,7 @@ impl Samples {
     }
 
     /// The samples of a tag, or the only ones.
-    pub fn of(&self, tag: Option<&str>) -> Result<&Values, String> {
+    pub fn of(&self, tag: Option<&str>) -> Result<&Values, InputError> {
         const SHOWN: usize = 20;
         let only = || self.tagged.values().next().filter(|_| self.tagged.len() == 1);
         // A table with one column has always had the empty tag.
@@ -81,7 +82,7 @@ impl Samples {
                 let tags: Vec<String> = self.tagged.keys().take(SHOWN).map(|tag| excerpt(tag)).collect();
                 let more = if self.tagged.len() > SHOWN { ", …" } else { "" };
                 let kind = if self.is_log { "tags" } else { "columns" };
-                format!("`tag` must be one of its {kind}: {}{more}", tags.join(", "))
+                InputError::new(format!("`tag` must be one of its {kind}: {}{more}", tags.join(", ")))
             },
         )
     }
@@ -115,7 +116,7 @@ fn read_columns(sheet: &mut Sheet<'_>, columns: &[Column], width: usize) -> Resu
             match column.amount(&row) {
                 Ok(Some(amount)) => values.amounts.push(amount),
                 Ok(None) => missing += 1,
-                Err(reason) => wrong.add(row.line, format!("{}: {reason}", if width > 1 { name } else { "value" })),
+                Err(error) => wrong.add(row.line, error.field(if width > 1 { name.as_str() } else { "value" })),
             }
         }
     }
@@ -193,7 +194,7 @@ mod tests {
     use super::*;
 
     fn read(text: &str) -> Result<(Vec<u64>, Vec<String>), String> {
-        let read = Samples::read(text, Dimension::Time).map_err(|wrong| wrong.reasons.join("\n"))?;
+        let read = Samples::read(text, Dimension::Time).map_err(|wrong| wrong.text(""))?;
         Ok((read.value.of(None)?.expanded(), read.notices))
     }
 

@@ -5,6 +5,7 @@ use super::Wrong;
 use super::heading::{Heading, is_unit};
 use super::table::{Row, Separator, Table};
 use crate::kernel::time::Span;
+use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::{Context, Dimension, Mark, Numeral, Refusal, Unit, ascii};
 use crate::scenario::text::excerpt;
 
@@ -57,7 +58,7 @@ impl<'a> Sheet<'a> {
     /// A table whose header has certain names. `score` counts those that a row has; the first of the best rows is taken.
     pub fn with_names(text: &'a str, score: impl Fn(&[Heading]) -> usize) -> Result<Sheet<'a>, Wrong> {
         let mut best: Option<((usize, bool), Row<'a>)> = None;
-        let tables = Table::candidates(text).map_err(Wrong::of_file)?;
+        let tables = Table::candidates(text)?;
         for (table, row) in
             tables.iter().flat_map(|table| table.rows().take(SEARCHED_ROWS).map(move |row| (table, row)))
         {
@@ -77,7 +78,7 @@ impl<'a> Sheet<'a> {
 
     /// A table of numbers with at least so many columns. Its header, if any, is the fullest row of words above them.
     pub fn of_numbers(text: &'a str, least_columns: usize) -> Result<Sheet<'a>, Wrong> {
-        let tables = Table::candidates(text).map_err(Wrong::of_file)?;
+        let tables = Table::candidates(text)?;
         let layouts = || tables.iter().filter_map(|table| Layout::find(*table));
         let is_wide = |layout: &Layout<'_>| layout.first.cells.len() >= least_columns;
         let layout = layouts().find(|layout| is_wide(layout) && layout.fits(least_columns));
@@ -146,7 +147,7 @@ impl<'a> Sheet<'a> {
     }
 
     /// Refuses a row that is damaged, or whose cells may be in the wrong columns.
-    pub fn check_width(&self, row: &Row<'_>, least: usize, most: usize) -> Result<(), String> {
+    pub fn check_width(&self, row: &Row<'_>, least: usize, most: usize) -> Result<(), InputError> {
         if let Some(flaw) = &row.flaw {
             return Err(flaw.clone());
         }
@@ -154,10 +155,10 @@ impl<'a> Sheet<'a> {
             return Ok(());
         }
         let has_commas = row.width() > most && self.body.separator == Separator::Character(',');
-        let hint = if has_commas { "; a cell with a comma needs quotes" } else { "" };
         let count = if row.width() > most { row.width() } else { row.cells.len() };
         let cells = if count == 1 { "cell" } else { "cells" };
-        Err(format!("{count} {cells}, but line {} has {most}{hint}", self.line))
+        let error = InputError::new(format!("{count} {cells}, but line {} has {most}", self.line));
+        Err(if has_commas { error.hint("a cell with a comma needs quotes") } else { error })
     }
 
     /// The decimal mark of the numbers in these columns.
@@ -194,7 +195,7 @@ impl<'a> Sheet<'a> {
     /// A column whose bare numbers have the unit of its heading.
     pub fn column(&mut self, number: usize, dimension: Dimension, mark: Mark) -> Result<Column, Wrong> {
         let unit = self.headings.get(number).map(|heading| heading.factor(dimension, &mut self.notices));
-        let unit = unit.transpose().map_err(|reason| Wrong::of_line(self.line, reason))?.flatten();
+        let unit = unit.transpose().map_err(|error| error.on_line(self.line))?.flatten();
         Ok(Column { number, dimension, context: Context { mark, unit, is_measured: true } })
     }
 
@@ -215,27 +216,30 @@ impl<'a> Sheet<'a> {
 
 impl Column {
     /// Whole nanoseconds or bytes, rounded down; `None` if the value is missing.
-    pub fn amount(&self, row: &Row<'_>) -> Result<Option<u64>, String> {
+    pub fn amount(&self, row: &Row<'_>) -> Result<Option<u64>, InputError> {
         let cell = row.cell(self.number);
         match self.dimension.read(cell, self.context).map(|amount| u64::try_from(amount.floor())) {
             Ok(Ok(amount)) if amount <= Span::MAX.0 => Ok(Some(amount)),
-            Ok(_) => Err(format!("too large (got {})", excerpt(cell))),
+            Ok(_) => Err(InputError::new("too large").got(excerpt(cell))),
             Err(_) if is_missing(cell) => Ok(None),
-            Err(refusal) => Err(self.message(&refusal, cell)),
+            Err(refusal) => Err(self.error(&refusal, cell)),
         }
     }
 
+    /// The same where a value is needed.
+    pub fn required(&self, row: &Row<'_>) -> Result<u64, InputError> {
+        self.amount(row)?.ok_or_else(|| InputError::new("is missing"))
+    }
+
     /// Why a cell is refused.
-    pub fn message(&self, refusal: &Refusal, cell: &str) -> String {
+    pub fn error(&self, refusal: &Refusal, cell: &str) -> InputError {
         let unit = if self.dimension == Dimension::Time { "ms" } else { "bytes" };
         match refusal {
-            Refusal::NoUnit => format!(
-                "{} has no unit; give it one, or end the name of its column in one, such as `_{unit}`",
-                excerpt(cell)
-            ),
-            Refusal::NotANumber => format!("not a number (got {})", excerpt(cell)),
-            Refusal::Negative => format!("must not be negative (got {})", excerpt(cell)),
-            _ => self.dimension.message(refusal, cell),
+            Refusal::NoUnit => InputError::new(format!("{} has no unit", excerpt(cell)))
+                .hint(format!("give it one, or end the name of its column in one, such as `_{unit}`")),
+            Refusal::NotANumber => InputError::new("not a number").got(excerpt(cell)),
+            Refusal::Negative => InputError::new("must not be negative").got(excerpt(cell)),
+            _ => self.dimension.error(refusal, cell),
         }
     }
 }

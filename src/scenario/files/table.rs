@@ -5,6 +5,7 @@
 
 use std::borrow::Cow;
 
+use crate::scenario::input_error::InputError;
 use crate::scenario::text::check_line_count;
 
 /// The most lines of a table.
@@ -38,7 +39,7 @@ pub(super) struct Row<'a> {
     /// Without quotes and surrounding spaces.
     pub cells: Vec<Cow<'a, str>>,
     /// Why the cells cannot be trusted.
-    pub flaw: Option<String>,
+    pub flaw: Option<InputError>,
     text: &'a str,
     /// The table from this row on.
     pub onward: Table<'a>,
@@ -46,7 +47,7 @@ pub(super) struct Row<'a> {
 
 impl<'a> Table<'a> {
     /// The ways in which a text may be split, the least likely to fit by accident first.
-    pub fn candidates(text: &'a str) -> Result<Vec<Table<'a>>, String> {
+    pub fn candidates(text: &'a str) -> Result<Vec<Table<'a>>, InputError> {
         check_line_count(text, MAX_LINES)?;
         let (first, rest) = text.split_once('\n').unwrap_or((text, ""));
         let declared = first.trim_start_matches('"').strip_prefix("sep=").and_then(|rest| rest.chars().next());
@@ -107,7 +108,7 @@ impl<'a> Row<'a> {
         });
         while let Some(text) = rest {
             if row.cells.len() == MAX_COLUMNS {
-                row.flaw = Some(format!("more than the limit of {MAX_COLUMNS} columns"));
+                row.flaw = Some(InputError::over_limit(MAX_COLUMNS, "columns"));
                 break;
             }
             rest = row.push_cell(text);
@@ -122,7 +123,7 @@ impl<'a> Row<'a> {
         let (quoted, text) = match text.strip_prefix('"') {
             Some(inner) => {
                 let end = closing_quote(inner).unwrap_or_else(|| {
-                    self.flaw = Some("a quote is not closed, or there is a line break in quotes".into());
+                    self.flaw = Some(InputError::new("a quote is not closed, or there is a line break in quotes"));
                     inner.len()
                 });
                 (Some(&inner[..end]), inner.get(end + 1..).unwrap_or(""))

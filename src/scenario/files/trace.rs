@@ -11,7 +11,8 @@ use super::table::Row;
 use super::{Parsed, Wrong};
 use crate::kernel::time::Span;
 use crate::scenario::decimal::Decimal;
-use crate::scenario::errors::suggestion;
+use crate::scenario::errors::nearest_or_all;
+use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::{self, Dimension, Unit, ascii};
 use crate::scenario::text::{excerpt, printable};
 use crate::version::VALUE_BYTES_MAX;
@@ -80,9 +81,8 @@ impl Trace {
             match sheet.check_width(&row, width, width).and_then(|()| reader.row(&row)) {
                 Ok(read) => {
                     if rows.last().is_some_and(|last| last.at > read.at) {
-                        let got = excerpt(row.cell(reader.at.number));
-                        wrong
-                            .add(row.line, format!("at: the rows are not in the order of time (got {got}); sort them"));
+                        let error = InputError::new("the rows are not in the order of time").field("at");
+                        wrong.add(row.line, error.got(excerpt(row.cell(reader.at.number))).hint("sort them"));
                     }
                     marked = marked.or(row.is_comment().then_some(row.line));
                     rows.push(read);
@@ -121,22 +121,24 @@ fn find(headings: &[Heading], kind: usize) -> Vec<usize> {
 }
 
 /// The place of each of [`COLUMNS`]. What is guessed or ignored gets a notice.
-fn places(sheet: &mut Sheet<'_>) -> Result<[Option<usize>; 5], String> {
+fn places(sheet: &mut Sheet<'_>) -> Result<[Option<usize>; 5], InputError> {
     let found: [Vec<usize>; 5] = std::array::from_fn(|kind| find(&sheet.headings, kind));
     if found.iter().all(Vec::is_empty) {
-        return Err(format!("the first row must name the columns ({})", COLUMNS.map(|names| names[0]).join(",")));
+        let names = COLUMNS.map(|names| names[0]).join(",");
+        return Err(InputError::new(format!("the first row must name the columns ({names})")));
     }
     for (kind, columns) in found.iter().enumerate() {
         let name = COLUMNS[kind][0];
         match columns[..] {
             [] if kind < 3 => {
-                let hint = suggestion(name, sheet.headings.iter().map(|heading| heading.text.as_str()));
-                return Err(format!("no column {name:?}{}", printable(&hint.replace("known:", "there are"))));
+                let hint = nearest_or_all(name, &mut sheet.headings.iter().map(|heading| heading.text.as_str()));
+                let error = InputError::new(format!("no column {name:?}"));
+                return Err(error.hint(printable(&hint.replace("known:", "there are"))));
             }
             [at] if sheet.headings[at].name != name => {
                 sheet.notices.push(format!("the column {} is read as {name:?}", excerpt(&sheet.headings[at].text)));
             }
-            [_, _, ..] => return Err(format!("a second column {name:?}")),
+            [_, _, ..] => return Err(InputError::new(format!("a second column {name:?}"))),
             _ => {}
         }
     }
@@ -154,7 +156,7 @@ fn places(sheet: &mut Sheet<'_>) -> Result<[Option<usize>; 5], String> {
 
 impl Reader {
     fn new(sheet: &mut Sheet<'_>) -> Result<Reader, Wrong> {
-        let places = places(sheet).map_err(|reason| Wrong::of_line(sheet.line, reason))?;
+        let places = places(sheet).map_err(|error| error.on_line(sheet.line))?;
         let [Some(at), Some(op), Some(key), size, client] = places else {
             unreachable!("the first three are required")
         };
@@ -188,26 +190,25 @@ impl Reader {
         Ok(Reader { at, date_order, op, key, size, client, keys: BTreeMap::new(), clients: BTreeMap::new() })
     }
 
-    fn time(&self, row: &Row<'_>) -> Result<u64, String> {
+    fn time(&self, row: &Row<'_>) -> Result<u64, InputError> {
         let cell = row.cell(self.at.number);
         let is_date = |cell: &str| cell.len() >= 8 && !cell.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
         let date = is_date(cell).then(|| dates::instant(&ascii(cell), self.date_order)).flatten();
-        date.unwrap_or_else(|| self.at.amount(row)?.ok_or("is missing".into()))
+        date.unwrap_or_else(|| self.at.required(row))
     }
 
-    fn row(&mut self, row: &Row<'_>) -> Result<TraceRow, String> {
-        let at = Span(self.time(row).map_err(|reason| format!("at: {reason}"))?);
+    fn row(&mut self, row: &Row<'_>) -> Result<TraceRow, InputError> {
+        let at = Span(self.time(row).map_err(|error| error.field("at"))?);
         let word = ascii(row.cell(self.op));
         let Some((_, operation)) = OPERATIONS.into_iter().find(|(known, _)| word.eq_ignore_ascii_case(known)) else {
-            let hint =
-                if is_missing(&word) { String::new() } else { suggestion(&word, OPERATIONS.map(|(word, _)| word)) };
-            return Err(format!("op: unknown operation {}{hint}", excerpt(&word)));
+            let error = InputError::new(format!("unknown operation {}", excerpt(&word))).field("op");
+            return Err(if is_missing(&word) { error } else { error.suggest(&word, OPERATIONS.map(|(word, _)| word)) });
         };
-        let size = self.size.map(|size| size.amount(row)).transpose().map_err(|reason| format!("size: {reason}"))?;
+        let size = self.size.map(|size| size.amount(row)).transpose().map_err(|error| error.field("size"))?;
         let size = size.flatten().map(|size| size.min(VALUE_BYTES_MAX) as u32);
         for (name, column) in [("key", Some(self.key)), ("client", self.client)] {
             if column.is_some_and(|column| row.cell(column).is_empty()) {
-                return Err(format!("{name}: is empty"));
+                return Err(InputError::new("is empty").field(name));
             }
         }
         let key = number(&mut self.keys, &key_of(row.cell(self.key)));
@@ -282,7 +283,7 @@ mod tests {
 
     #[test]
     fn what_is_wrong_with_a_trace_names_line_and_column() {
-        let wrong = |text: &str| Trace::read(text).expect_err(text).reasons.join("\n");
+        let wrong = |text: &str| Trace::read(text).expect_err(text).text("");
         assert_eq!(wrong("at,opp,key,size\n"), ":1: no column \"op\"; did you mean `opp`?");
         assert_eq!(wrong("0s,get,a,\n"), ":1: the first row must name the columns (at,op,key,size,client)");
         assert_eq!(wrong("at,op,key,at_ms\n"), ":1: a second column \"at\"");

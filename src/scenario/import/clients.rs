@@ -9,6 +9,7 @@ use super::keyspace::Copies;
 use super::topology::Topology;
 use super::writer::{Writer, encoded, shown};
 use crate::kernel::time::Span;
+use crate::scenario::input_error::InputError;
 
 const RATE: &str = "1000/s";
 const READS: f64 = 0.5;
@@ -19,7 +20,7 @@ pub(super) fn write(
     copies: &Copies,
     options: &ImportOptions,
     writer: &mut Writer,
-) -> Result<(), String> {
+) -> Result<(), InputError> {
     // Under SimpleStrategy a data centre may have too few copies of a key for a local level.
     let usual = if matches!(copies, Copies::InAll(_)) { "quorum" } else { "local_quorum" };
     let read = options.level.as_deref().unwrap_or(usual);
@@ -44,7 +45,7 @@ pub(super) fn write(
     writer.choose(options.rate.is_some(), "load", format!("{rate} in all"), "--rate");
     let reads = options.reads.unwrap_or(READS);
     if !(0.0..=1.0).contains(&reads) {
-        return Err(format!("--reads: not a fraction (got {reads}, allowed 0 to 1)"));
+        return Err(InputError::new("not a fraction").field("--reads").got(reads.to_string()).allowed("0 to 1"));
     }
     writer.set(
         "clients.0.mix",
@@ -67,32 +68,49 @@ pub(super) fn write(
     Ok(())
 }
 
+/// A round trip that an option may give.
+struct RoundTrip {
+    subject: &'static str,
+    /// Below `network`.
+    field: &'static str,
+    option: &'static str,
+    usual: Duration,
+    sigma: f64,
+}
+
+const LOCAL: RoundTrip = RoundTrip {
+    subject: "round trip",
+    field: "within_region",
+    option: "--round-trip",
+    usual: Duration::from_micros(500),
+    sigma: 0.4,
+};
+
+const REMOTE: RoundTrip = RoundTrip {
+    subject: "remote round trip",
+    field: "between_regions",
+    option: "--remote-round-trip",
+    usual: Duration::from_millis(60),
+    sigma: 0.05,
+};
+
 /// Writes the delays. Returns whether all were given.
 pub(super) fn write_network(
     topology: &Topology<'_>,
     options: &ImportOptions,
     writer: &mut Writer,
-) -> Result<bool, String> {
-    const LOCAL: Duration = Duration::from_micros(500);
-    const REMOTE: Duration = Duration::from_millis(60);
-    let mut trips = vec![("round trip", "within_region", options.round_trip, LOCAL, 0.4, "--round-trip")];
+) -> Result<bool, InputError> {
+    let mut trips = vec![(LOCAL, options.round_trip)];
     if topology.regions.len() > 1 {
-        trips.push((
-            "remote round trip",
-            "between_regions",
-            options.remote_round_trip,
-            REMOTE,
-            0.05,
-            "--remote-round-trip",
-        ));
+        trips.push((REMOTE, options.remote_round_trip));
     } else if options.remote_round_trip.is_some() {
-        return Err("--remote-round-trip: the files show only one data centre".into());
+        return Err(InputError::new("the files show only one data centre").field(REMOTE.option));
     }
-    for &(subject, field, given, usual, sigma, option) in &trips {
+    for &(RoundTrip { subject, field, option, usual, sigma }, given) in &trips {
         let trip = Span(u64::try_from(given.unwrap_or(usual).as_nanos()).unwrap_or(u64::MAX).min(Span::MAX.0));
         let delay = json!({ "lognormal": { "median": encoded(&Span(trip.0 / 2)), "sigma": sigma } });
         writer.change(&format!("network.{field}"), if trip.0 < 2 { json!("0s") } else { delay });
         writer.choose(given.is_some(), subject, shown(&encoded(&trip)), option);
     }
-    Ok(trips.iter().all(|trip| trip.2.is_some()))
+    Ok(trips.iter().all(|(_, given)| given.is_some()))
 }

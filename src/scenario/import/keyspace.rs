@@ -8,7 +8,8 @@ use super::ImportOptions;
 use super::topology::Topology;
 use super::writer::{Writer, listed, time};
 use crate::kernel::time::Span;
-use crate::scenario::errors::suggestion;
+use crate::scenario::errors::nearest_or_all;
+use crate::scenario::input_error::InputError;
 use crate::scenario::operator::from_percent;
 use crate::scenario::operator::histograms::Subject;
 use crate::scenario::operator::schema::{Object, OptionValue, Statement};
@@ -37,6 +38,13 @@ pub(super) struct Schema<'a> {
     counter: Option<&'a Place>,
 }
 
+/// A place that names a keyspace, or one of its tables.
+struct Mention<'a> {
+    keyspace: &'a str,
+    table: Option<&'a str>,
+    place: &'a Place,
+}
+
 /// Keyspaces that the store or its vendor's tools create.
 fn is_internal(keyspace: &str) -> bool {
     keyspace == "system" || ["system_", "dse_"].iter().any(|prefix| keyspace.starts_with(prefix))
@@ -44,29 +52,33 @@ fn is_internal(keyspace: &str) -> bool {
 
 impl<'a> Schema<'a> {
     /// Prefers the table that has latencies.
-    pub fn choose(contents: &'a Contents, options: &ImportOptions, writer: &mut Writer) -> Result<Schema<'a>, String> {
-        let mut all: Vec<(&str, Option<&str>, &Place)> = Vec::new();
+    pub fn choose(
+        contents: &'a Contents,
+        options: &ImportOptions,
+        writer: &mut Writer,
+    ) -> Result<Schema<'a>, InputError> {
+        let mut all: Vec<Mention<'_>> = Vec::new();
         for table in contents.histograms.iter().filter(|table| table.read.is_some() || table.write.is_some()) {
             if let Subject::Storage(Some((keyspace, name))) = &table.subject {
-                all.push((keyspace, Some(name), &table.place));
+                all.push(Mention { keyspace, table: Some(name), place: &table.place });
             }
         }
-        let declared: Vec<(&str, Option<&str>, &Place)> =
+        let declared: Vec<Mention<'_>> =
             Vec::from_iter(contents.statements.iter().map(|statement| match &statement.object {
-                Object::Keyspace(name) => (name.as_str(), None, &statement.place),
-                Object::Table { keyspace, name } => (keyspace.as_str(), Some(name.as_str()), &statement.place),
+                Object::Keyspace(name) => Mention { keyspace: name, table: None, place: &statement.place },
+                Object::Table { keyspace, name } => Mention { keyspace, table: Some(name), place: &statement.place },
             }));
         // Latencies of a table that the schema does not have must not hide the schema.
-        let known: BTreeSet<_> = declared.iter().map(|own| (own.0, own.1)).collect();
-        all.retain(|own| known.is_empty() || known.contains(&(own.0, own.1)));
+        let known: BTreeSet<_> = declared.iter().map(|own| (own.keyspace, own.table)).collect();
+        all.retain(|own| known.is_empty() || known.contains(&(own.keyspace, own.table)));
         all.extend(declared);
         let (wanted_keyspace, wanted_table) = match options.table.as_deref().and_then(|table| table.split_once('.')) {
             Some((keyspace, table)) => (Some(keyspace), Some(table)),
             None => (options.keyspace.as_deref(), options.table.as_deref()),
         };
         let having: BTreeSet<&str> =
-            all.iter().filter(|own| own.1.is_some() && own.1 == wanted_table).map(|own| own.0).collect();
-        let mut keyspaces: Vec<(&str, &Place)> = all.iter().map(|own| (own.0, own.2)).collect();
+            all.iter().filter(|own| own.table.is_some() && own.table == wanted_table).map(|own| own.keyspace).collect();
+        let mut keyspaces: Vec<(&str, &Place)> = all.iter().map(|own| (own.keyspace, own.place)).collect();
         keyspaces.retain(|(name, _)| !name.is_empty() && (wanted_keyspace.is_some() || !is_internal(name)));
         if wanted_keyspace.is_none() && keyspaces.iter().any(|(name, _)| having.contains(name)) {
             keyspaces.retain(|(name, _)| having.contains(name));
@@ -74,7 +86,7 @@ impl<'a> Schema<'a> {
         let keyspace = pick("keyspace", &keyspaces, wanted_keyspace, writer)?;
         let is_inside = |own: &str| own.is_empty() || Some(own) == keyspace;
         let tables: Vec<(&str, &Place)> =
-            all.iter().filter(|own| is_inside(own.0)).filter_map(|own| Some((own.1?, own.2))).collect();
+            all.iter().filter(|own| is_inside(own.keyspace)).filter_map(|own| Some((own.table?, own.place))).collect();
         let table = pick("table", &tables, wanted_table, writer)?;
         let mut schema =
             Schema { keyspace, table, of_keyspace: Options::new(), of_table: Options::new(), counter: None };
@@ -98,11 +110,11 @@ impl<'a> Schema<'a> {
         topology: &Topology<'_>,
         options: &ImportOptions,
         writer: &mut Writer,
-    ) -> Result<Copies, String> {
+    ) -> Result<Copies, InputError> {
         let declared = match self.of_keyspace.get("replication") {
             Some((place, value)) => Some((
                 replication(value, topology, place, writer)
-                    .map_err(|reason| format!("{place}: replication: {reason}"))?,
+                    .map_err(|error| place.locate(error.field("replication")))?,
                 place,
             )),
             None => None,
@@ -132,9 +144,9 @@ impl<'a> Schema<'a> {
     }
 
     /// Writes the options of the table.
-    pub fn write_table(&self, writer: &mut Writer) -> Result<(), String> {
+    pub fn write_table(&self, writer: &mut Writer) -> Result<(), InputError> {
         for (name, (place, value)) in self.of_keyspace.iter().chain(&self.of_table) {
-            let wrong = |allowed: &str| format!("{place}: {name}: wrong value (allowed {allowed})");
+            let wrong = |allowed: &str| place.error("wrong value").field(*name).allowed(allowed);
             let text = match value {
                 OptionValue::Plain(text) => text.to_lowercase(),
                 OptionValue::Map(entries) => entries.iter().map(|(key, value)| format!("{key}={value};")).collect(),
@@ -198,7 +210,7 @@ fn pick<'a>(
     all: &[(&'a str, &Place)],
     wanted: Option<&str>,
     writer: &mut Writer,
-) -> Result<Option<&'a str>, String> {
+) -> Result<Option<&'a str>, InputError> {
     let option = format!("--{kind}");
     let mut seen = BTreeSet::new();
     let names: Vec<&str> = all.iter().map(|(name, _)| *name).filter(|name| seen.insert(*name)).collect();
@@ -209,7 +221,8 @@ fn pick<'a>(
                 .find(|name| **name == wanted)
                 .or(names.iter().find(|name| name.eq_ignore_ascii_case(wanted)));
             let unknown = || {
-                format!("{option}: the files have no {kind} {wanted:?}{}", suggestion(wanted, names.iter().copied()))
+                let reason = format!("the files have no {kind} {wanted:?}");
+                InputError::new(reason).field(&option).suggest(wanted, names.iter().copied())
             };
             writer.take(kind, found.ok_or_else(unknown)?, &option);
             return Ok(found.copied());
@@ -226,17 +239,19 @@ fn replication(
     topology: &Topology<'_>,
     place: &Place,
     writer: &mut Writer,
-) -> Result<Copies, String> {
-    let OptionValue::Map(entries) = value else { return Err("needs a map with 'class'".into()) };
+) -> Result<Copies, InputError> {
+    let OptionValue::Map(entries) = value else { return Err(InputError::new("needs a map with 'class'")) };
     if entries.len() > 256 {
-        return Err("more than 255 data centres".into());
+        return Err(InputError::new("more than 255 data centres"));
     }
     let class = entries.iter().find(|(key, _)| key == "class").and_then(|(_, class)| class.rsplit('.').next());
     let (mut named, mut others) = (Vec::new(), None);
     for (key, text) in entries.iter().filter(|(key, _)| key != "class") {
         let (all, transient) = text.split_once('/').unwrap_or((text, "0"));
-        let count =
-            all.trim().parse::<u8>().map_err(|_| format!("{key}: not a replication factor (allowed 0 to 255)"))?;
+        let count = all
+            .trim()
+            .parse::<u8>()
+            .map_err(|_| InputError::new("not a replication factor").field(key).allowed("0 to 255"))?;
         if transient.trim() != "0" {
             writer.leave_out("transient replicas", format!("all {count} replicas of {key} are full ones here"), place);
         }
@@ -260,15 +275,19 @@ fn replication(
                 return Ok(Copies::InEach(*count));
             }
             match named.iter().find(|(name, _)| !known.is_empty() && !known.contains(&name.as_str())) {
-                Some((name, _)) => Err(format!(
-                    "nodetool shows no data centre {name:?}{}. Are the files of one cluster, and is the output whole?",
-                    suggestion(name, known)
-                )),
-                None if named.is_empty() => Err("no data centre has a copy".into()),
+                Some((name, _)) => {
+                    Err(InputError::new(format!("nodetool shows no data centre {name:?}")).hint(format!(
+                        "{}. Are the files of one cluster, and is the output whole?",
+                        nearest_or_all(name, &mut known.into_iter())
+                    )))
+                }
+                None if named.is_empty() => Err(InputError::new("no data centre has a copy")),
                 None => Ok(Copies::Named(named)),
             }
         }
-        _ => Err("needs SimpleStrategy with replication_factor, or NetworkTopologyStrategy with a factor".into()),
+        _ => Err(InputError::new(
+            "needs SimpleStrategy with replication_factor, or NetworkTopologyStrategy with a factor",
+        )),
     }
 }
 

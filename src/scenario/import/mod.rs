@@ -11,7 +11,8 @@ use core::time::Duration;
 
 use serde_json::json;
 
-use super::errors::{Errors, suggestion};
+use super::errors::Errors;
+use super::input_error::InputError;
 use super::operator::Contents;
 use super::operator::histograms::Subject;
 use super::rewrite::rewritten;
@@ -94,7 +95,7 @@ const STORES: [(&str, Store); 2] = [("cassandra", Store::Cassandra41), ("scyllad
 ///
 /// # Errors
 /// The files contradict each other or the options, or describe no cluster that can be simulated.
-pub fn import(contents: &Contents, options: &ImportOptions) -> Result<Imported, String> {
+pub fn import(contents: &Contents, options: &ImportOptions) -> Result<Imported, InputError> {
     let mut findings = Findings::default();
     let mut writer = Writer::new(store(contents, options, &mut findings)?, findings);
     let schema = Schema::choose(contents, options, &mut writer)?;
@@ -110,7 +111,8 @@ pub fn import(contents: &Contents, options: &ImportOptions) -> Result<Imported, 
 
     let reasons = |errors: Errors| {
         let lines = errors.problems().iter().map(|problem| format!("\n  {}: {}", problem.path, problem.message));
-        format!("these files and options make no valid scenario:{}", lines.take(10).collect::<String>())
+        let lines: String = lines.take(10).collect();
+        InputError::new(format!("these files and options make no valid scenario:{lines}"))
     };
     let source = Memory::new("cluster.json", &layout::text(&writer.scenario()));
     let text = rewritten(&source, &options.set, None).map_err(reasons)?;
@@ -135,7 +137,7 @@ pub fn import(contents: &Contents, options: &ImportOptions) -> Result<Imported, 
     })
 }
 
-fn store(contents: &Contents, options: &ImportOptions, findings: &mut Findings) -> Result<Store, String> {
+fn store(contents: &Contents, options: &ImportOptions, findings: &mut Findings) -> Result<Store, InputError> {
     let options_of_tables = contents.statements.iter().flat_map(|statement| &statement.options);
     let mut in_schema = options_of_tables.filter(|(name, _)| ["tablets", "tombstone_gc"].contains(&name.as_str()));
     let in_settings = contents.settings.iter().find_map(|settings| settings.scylladb.as_ref());
@@ -146,8 +148,7 @@ fn store(contents: &Contents, options: &ImportOptions, findings: &mut Findings) 
         (Some(name), ..) => {
             let lower = name.to_lowercase();
             let known = STORES.iter().find(|(word, store)| *word == lower || writer::encoded(store) == json!(lower));
-            let unknown =
-                || format!("--store: unknown store {name:?}{}", suggestion(name, STORES.map(|(word, _)| word)));
+            let unknown = || InputError::unknown("store", name, STORES.map(|(word, _)| word)).field("--store");
             (known.ok_or_else(unknown)?.1, "--store".into(), &mut findings.taken)
         }
         (None, Some(place), _) => (Store::ScyllaDb6, place.to_string(), &mut findings.taken),

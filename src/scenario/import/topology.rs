@@ -13,7 +13,8 @@ use super::writer::{Writer, listed};
 use crate::check::wording::counted;
 use crate::ring::{Layout, shares_any};
 use crate::scenario::Loaded;
-use crate::scenario::build::run_config;
+use crate::scenario::build::config_or_error;
+use crate::scenario::input_error::InputError;
 use crate::scenario::operator::nodes::{NodeRow, NodeTable, State};
 use crate::scenario::operator::settings::{Setting, SettingValue};
 use crate::scenario::operator::{Contents, Place};
@@ -38,7 +39,7 @@ pub(super) struct Topology<'a> {
 }
 
 impl<'a> Topology<'a> {
-    pub fn of(contents: &'a Contents, writer: &mut Writer) -> Result<Topology<'a>, String> {
+    pub fn of(contents: &'a Contents, writer: &mut Writer) -> Result<Topology<'a>, InputError> {
         let (of_ring, of_status) = (nodes(&contents.ring, true, writer)?, nodes(&contents.status, false, writer)?);
         let token_counts: Vec<u32> = of_status.iter().filter_map(|node| node.row.token_count).collect();
         let tokens = |nodes: &[Node<'_>]| nodes.iter().map(|node| node.tokens.len()).sum::<usize>();
@@ -103,7 +104,12 @@ impl<'a> Topology<'a> {
     }
 
     /// Names the regions, and assumes nodes if the files show none.
-    pub fn complete(&mut self, copies: &Copies, options: &ImportOptions, writer: &mut Writer) -> Result<(), String> {
+    pub fn complete(
+        &mut self,
+        copies: &Copies,
+        options: &ImportOptions,
+        writer: &mut Writer,
+    ) -> Result<(), InputError> {
         let names = match copies {
             Copies::Named(named) if self.nodes.is_empty() => named.iter().map(|(name, _)| name.as_str()).collect(),
             _ => self.data_centres(),
@@ -114,7 +120,9 @@ impl<'a> Topology<'a> {
             writer.set("cluster.regions", self.regions.iter().map(|(_, region)| region.as_str()).collect());
         }
         match (self.nodes.first(), options.nodes) {
-            (Some(node), Some(_)) => return Err(format!("--nodes: {} already gives the nodes", node.table.place)),
+            (Some(node), Some(_)) => {
+                return Err(InputError::new(format!("{} already gives the nodes", node.table.place)).field("--nodes"));
+            }
             (Some(_), None) => self.write_nodes(writer),
             (None, given) => {
                 let each = given.unwrap_or(copies.most().max(3));
@@ -197,7 +205,7 @@ impl<'a> Topology<'a> {
     }
 
     /// Writes the copies and the tokens.
-    pub fn write(&self, copies: &Copies, contents: &Contents, writer: &mut Writer) -> Result<(), String> {
+    pub fn write(&self, copies: &Copies, contents: &Contents, writer: &mut Writer) -> Result<(), InputError> {
         let n = match copies {
             Copies::InAll(count) => json!(count),
             Copies::Named(named)
@@ -214,9 +222,8 @@ impl<'a> Topology<'a> {
         let mut is_random = self.nodes.iter().flat_map(|node| &node.tokens).any(|token| *token > i128::from(i64::MAX));
         match setting(contents, "partitioner").map(|setting| (&setting.value, &setting.place)) {
             Some((SettingValue::Word(name), place)) if name == "Murmur3Partitioner" && is_random => {
-                return Err(format!(
-                    "{place}: partitioner: the tokens of the ring are too large for it; are the files of one cluster?"
-                ));
+                let error = place.error("the tokens of the ring are too large for it").field("partitioner");
+                return Err(error.hint("are the files of one cluster?"));
             }
             Some((SettingValue::Word(name), place)) if name == "Murmur3Partitioner" || name == "RandomPartitioner" => {
                 is_random = name == "RandomPartitioner";
@@ -292,8 +299,8 @@ impl<'a> Topology<'a> {
     }
 
     /// Checks that the scenario makes a run, and compares its shares of the ring with those that `nodetool` printed.
-    pub fn compare_shares(&self, loaded: &Loaded, writer: &mut Writer) -> Result<(), String> {
-        let config = run_config(&loaded.settings[0].spec, 1, &loaded.files).map_err(|wrong| wrong.join("\n"))?.config;
+    pub fn compare_shares(&self, loaded: &Loaded, writer: &mut Writer) -> Result<(), InputError> {
+        let config = config_or_error(&loaded.settings[0].spec, 1, &loaded.files)?;
         let printed: Option<Vec<f64>> = self.members().map(|node| node.row.owns).collect();
         let Some(printed) =
             printed.filter(|printed| self.has_tokens && printed.len() == config.ring.initial_members.len())
@@ -331,7 +338,7 @@ fn node_name(number: usize) -> String {
 }
 
 /// The nodes of some tables. If a data centre is shown again, the first table counts.
-fn nodes<'a>(tables: &'a [NodeTable], is_ring: bool, writer: &mut Writer) -> Result<Vec<Node<'a>>, String> {
+fn nodes<'a>(tables: &'a [NodeTable], is_ring: bool, writer: &mut Writer) -> Result<Vec<Node<'a>>, InputError> {
     let mut nodes: Vec<Node<'a>> = Vec::new();
     let (mut first_tables, mut by_address, mut owners) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
     for (number, table) in tables.iter().enumerate() {
@@ -349,7 +356,7 @@ fn nodes<'a>(tables: &'a [NodeTable], is_ring: bool, writer: &mut Writer) -> Res
             let known = *by_address.entry((&row.data_centre, &row.address)).or_insert(nodes.len());
             let index = if is_ring { known } else { nodes.len() };
             if index == NODES_MAX || first_tables.len() > REGIONS_MAX {
-                return Err(format!("{}: more than {NODES_MAX} nodes or {REGIONS_MAX} data centres", table.place));
+                return Err(table.place.error(format!("more than {NODES_MAX} nodes or {REGIONS_MAX} data centres")));
             }
             if index == nodes.len() {
                 nodes.push(Node { row, table, tokens: Vec::new() });
@@ -359,7 +366,8 @@ fn nodes<'a>(tables: &'a [NodeTable], is_ring: bool, writer: &mut Writer) -> Res
                 None => nodes[index].tokens.push(token),
                 Some(owner) if owner == index => {}
                 Some(_) => {
-                    return Err(format!("{}:{}: Token: another node has this token too", table.place.file, row.line));
+                    let place = Place { line: row.line, ..table.place.clone() };
+                    return Err(place.error("another node has this token too").field("Token"));
                 }
             }
         }

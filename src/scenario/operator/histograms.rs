@@ -6,6 +6,7 @@ use super::paste::{Paste, Role};
 use super::{Place, from_percent, number};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
+use crate::scenario::input_error::InputError;
 
 /// What the latencies of a table are of.
 #[derive(Clone, Debug, PartialEq)]
@@ -49,13 +50,13 @@ struct Row {
     cells: Vec<f64>,
 }
 
-pub(super) fn read(paste: &mut Paste<'_>) -> Result<Vec<Histograms>, String> {
+pub(super) fn read(paste: &mut Paste<'_>) -> Result<Vec<Histograms>, InputError> {
     let mut found = Vec::new();
     for index in 0..paste.lines.len() {
         let Some(columns) = columns(&paste.lines[index].text) else { continue };
         let place = paste.place(index);
         let subject = subject(paste, index, &columns).ok_or_else(|| {
-            format!("{place}: is this proxyhistograms or tablehistograms? Paste all columns, or the title above them")
+            place.error("is this proxyhistograms or tablehistograms? Paste all columns, or the title above them")
         })?;
         let rows = rows(paste, index, columns.len())?;
         let of = |name: &str| match columns.iter().position(|column| column == name) {
@@ -110,18 +111,18 @@ fn subject(paste: &mut Paste<'_>, header: usize, columns: &[String]) -> Option<S
     is_proxy.then_some(Subject::Requests)
 }
 
-fn rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<Row>, String> {
+fn rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<Row>, InputError> {
     const ROWS_MAX: usize = 100;
     let mut rows: Vec<Row> = Vec::new();
     paste.lines[header].role = Role::Used;
     for index in header + 1..paste.lines.len() {
         let words: Vec<&str> = paste.lines[index].text.split_whitespace().collect();
-        let wrong = |reason: String| Err(format!("{}: {reason}", paste.place(index)));
+        let wrong = |reason: &str| paste.place(index).error(reason);
         let fraction = match words.first().copied() {
             None | Some("..." | "…") => None,
             Some(unit) if unit.starts_with('(') && rows.is_empty() => {
                 if words.iter().any(|unit| !["(micros)", "(bytes)"].contains(unit)) {
-                    return wrong("an unknown unit (allowed (micros) and (bytes))".into());
+                    return Err(wrong("an unknown unit").allowed("(micros) and (bytes)"));
                 }
                 None
             }
@@ -137,43 +138,41 @@ fn rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<Row>, 
         if let Some(fraction) = fraction {
             let cells: Option<Vec<f64>> = words[1..].iter().map(|cell| number(cell)).collect();
             let Some(cells) = cells.filter(|cells| cells.len() == width) else {
-                return wrong(format!(
-                    "the row {} needs {width} numbers, as the header has columns; is it cut?",
-                    words[0]
-                ));
+                let reason = format!("the row {} needs {width} numbers, as the header has columns", words[0]);
+                return Err(wrong(&reason).hint("is it cut?"));
             };
             if rows.iter().any(|row| row.fraction == fraction) {
-                return wrong(format!("a second row {}; paste each table with its header", words[0]));
+                return Err(wrong(&format!("a second row {}", words[0])).hint("paste each table with its header"));
             }
             if rows.len() == ROWS_MAX {
-                return wrong(format!("more than {ROWS_MAX} rows of percentiles"));
+                return Err(wrong(&format!("more than {ROWS_MAX} rows of percentiles")));
             }
             rows.push(Row { fraction, index, cells });
         }
         paste.lines[index].role = Role::Used;
     }
     if rows.is_empty() {
-        return Err(format!("{}: no rows of percentiles follow this header", paste.place(header)));
+        return Err(paste.place(header).error("no rows of percentiles follow this header"));
     }
     sort::by(&mut rows, |one, other| one.fraction.total_cmp(&other.fraction));
     Ok(rows)
 }
 
-fn percentiles(paste: &Paste<'_>, rows: &[Row], column: usize, name: &str) -> Result<Option<Percentiles>, String> {
+fn percentiles(paste: &Paste<'_>, rows: &[Row], column: usize, name: &str) -> Result<Option<Percentiles>, InputError> {
     const HOUR_US: f64 = 3.6e9;
     let mut found = Percentiles { points: Vec::new(), min: None, max: None };
     // A column without data has zeros or NaN.
     for row in rows.iter().filter(|row| row.cells[column] != 0.0 && !row.cells[column].is_nan()) {
-        let wrong = |reason: &str| Err(format!("{}: {name}: {reason}", paste.place(row.index)));
+        let wrong = |reason: &str| paste.place(row.index).error(reason).field(name);
         if !(0.001..=HOUR_US).contains(&row.cells[column]) {
-            return wrong("not a latency (allowed microseconds, at most an hour)");
+            return Err(wrong("not a latency").allowed("microseconds, at most an hour"));
         }
         let value = Span((row.cells[column] * 1e3).round() as u64);
         match row.fraction {
             0.0 => found.min = Some(value),
             1.0 => found.max = Some(value),
             _ if found.points.last().is_some_and(|(_, before)| *before > value) => {
-                return wrong("less than the percentile before it");
+                return Err(wrong("less than the percentile before it"));
             }
             fraction => found.points.push((fraction, value)),
         }

@@ -12,10 +12,12 @@ pub mod settings;
 use std::fmt;
 
 use histograms::Histograms;
-use nodes::NodeTable;
+use nodes::{NodeTable, NodeTables};
 use paste::Paste;
 use schema::Statement;
 use settings::Settings;
+
+use super::input_error::InputError;
 
 /// The kinds of content that [`Contents::add`] recognises.
 pub const FORMATS: &str = "cassandra.yaml or scylla.yaml; CQL that creates keyspaces and tables; the output of nodetool \
@@ -30,6 +32,17 @@ pub struct Place {
     pub file: String,
     /// The line, from 1.
     pub line: usize,
+}
+
+impl Place {
+    /// Says that an error is here.
+    pub fn locate(&self, error: InputError) -> InputError {
+        error.in_file(&self.file).on_line(self.line as u32)
+    }
+
+    pub fn error(&self, reason: impl Into<String>) -> InputError {
+        self.locate(InputError::new(reason))
+    }
 }
 
 impl fmt::Display for Place {
@@ -57,11 +70,13 @@ impl Contents {
     /// Adds the contents of a file.
     ///
     /// # Errors
-    /// The file has nothing that is recognised, or something in it is damaged. The message begins with file and line.
-    pub fn add(&mut self, file: &str, text: &str) -> Result<(), String> {
+    /// The file has nothing that is recognised, or something in it is damaged.
+    pub fn add(&mut self, file: &str, text: &str) -> Result<(), InputError> {
         let found = read(file, text)?;
         if found.is_empty() {
-            return Err(format!("{file}: nothing in it is recognised; import reads {FORMATS}"));
+            return Err(InputError::new("nothing in it is recognised")
+                .in_file(file)
+                .hint(format!("import reads {FORMATS}")));
         }
         self.settings.extend(found.settings);
         self.statements.extend(found.statements);
@@ -69,9 +84,8 @@ impl Contents {
         self.ring.extend(found.ring);
         self.histograms.extend(found.histograms);
         if self.settings.len() > CONFIGURATIONS_MAX {
-            return Err(format!(
-                "{file}: more than {CONFIGURATIONS_MAX} configuration files; that of one node is enough"
-            ));
+            let reason = format!("more than {CONFIGURATIONS_MAX} configuration files");
+            return Err(InputError::new(reason).in_file(file).hint("that of one node is enough"));
         }
         Ok(())
     }
@@ -83,10 +97,10 @@ impl Contents {
 }
 
 /// Each reader marks the lines that it has used. YAML comes last, since it is what lies between them.
-fn read(file: &str, text: &str) -> Result<Contents, String> {
+fn read(file: &str, text: &str) -> Result<Contents, InputError> {
     let mut paste = Paste::new(file, text)?;
     let histograms = histograms::read(&mut paste)?;
-    let (status, ring) = nodes::read(&mut paste)?;
+    let NodeTables { status, ring } = nodes::read(&mut paste)?;
     let statements = schema::read(&mut paste)?;
     let settings = settings::read(&paste)?;
     Ok(Contents { settings, statements, status, ring, histograms })
@@ -103,7 +117,7 @@ pub(super) fn from_percent(percent: f64) -> f64 {
 }
 
 /// Only the tables of percentiles in a text.
-pub(super) fn read_histograms(file: &str, text: &str) -> Result<Vec<Histograms>, String> {
+pub(super) fn read_histograms(file: &str, text: &str) -> Result<Vec<Histograms>, InputError> {
     // A table of samples may have more lines than a paste.
     if text.contains("Percentile") { histograms::read(&mut Paste::new(file, text)?) } else { Ok(Vec::new()) }
 }

@@ -7,10 +7,10 @@ use std::collections::VecDeque;
 
 use super::paste::{Paste, Role};
 use super::{Place, number};
+use crate::scenario::input_error::InputError;
 
 /// The state of a node in the ring.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[expect(missing_docs, reason = "the names are those of nodetool")]
 pub enum State {
     #[default]
     Normal,
@@ -77,8 +77,13 @@ enum Column {
     Unknown,
 }
 
-/// Returns the tables of `status` and those of `ring`.
-pub(super) fn read(paste: &mut Paste<'_>) -> Result<(Vec<NodeTable>, Vec<NodeTable>), String> {
+/// The tables of a text, by the command that printed them.
+pub(super) struct NodeTables {
+    pub status: Vec<NodeTable>,
+    pub ring: Vec<NodeTable>,
+}
+
+pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
     let mut tables: Vec<(Vec<Column>, NodeTable)> = Vec::new();
     let (mut data_centre, mut is_open) = (String::new(), false);
     for index in 0..paste.lines.len() {
@@ -103,15 +108,15 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<(Vec<NodeTable>, Vec<NodeTab
                 _ if is_row(&words, columns) => {
                     let row = NodeRow { line: index + 1, data_centre: data_centre.clone(), ..NodeRow::default() };
                     let row = parse(row, &words, columns);
-                    table.rows.push(row.map_err(|reason| format!("{}: {reason}", paste.place(index)))?);
+                    table.rows.push(row.map_err(|error| paste.place(index).locate(error))?);
                 }
                 _ => continue,
             }
         } else if words.len() > 4 && letters(words[0]).is_some() {
-            return Err(format!(
-                "{}: a row of nodetool status without its header; paste all of it",
-                paste.place(index)
-            ));
+            return Err(paste
+                .place(index)
+                .error("a row of nodetool status without its header")
+                .hint("paste all of it"));
         } else {
             continue;
         }
@@ -120,11 +125,11 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<(Vec<NodeTable>, Vec<NodeTab
     let (mut status, mut ring) = (Vec::new(), Vec::new());
     for (columns, table) in tables {
         if table.rows.is_empty() {
-            return Err(format!("{}: no rows of nodes follow this header", table.place));
+            return Err(table.place.error("no rows of nodes follow this header"));
         }
         if columns.contains(&Column::Letters) { status.push(table) } else { ring.push(table) }
     }
-    Ok((status, ring))
+    Ok(NodeTables { status, ring })
 }
 
 /// The words of a line. `ring` prints no space between a long rack name and the status.
@@ -184,7 +189,7 @@ fn is_row(words: &[&str], columns: &[Column]) -> bool {
 }
 
 /// A rack may have no word or several, so the columns before it are read from the left and those after it from the right.
-fn parse(mut row: NodeRow, words: &[&str], columns: &[Column]) -> Result<NodeRow, String> {
+fn parse(mut row: NodeRow, words: &[&str], columns: &[Column]) -> Result<NodeRow, InputError> {
     let mut words: VecDeque<&str> = words.iter().copied().filter(|word| *word != "%").collect();
     let rack = columns.iter().position(|column| *column == Column::Rack).unwrap_or(columns.len());
     let from_left = columns[..rack].iter().map(|column| (*column, true));
@@ -198,7 +203,8 @@ fn parse(mut row: NodeRow, words: &[&str], columns: &[Column]) -> Result<NodeRow
                 Column::Load => "a size or ?",
                 _ => "one word",
             };
-            format!("the column {column:?} is missing or wrong (allowed {allowed}); is the row cut or wrapped?")
+            let reason = format!("the column {column:?} is missing or wrong");
+            InputError::new(reason).allowed(allowed).hint("is the row cut or wrapped?")
         })?;
     }
     if rack < columns.len() {

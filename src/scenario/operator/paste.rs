@@ -1,6 +1,7 @@
 //! The lines of a text that may have passed through a terminal, a mail or a chat.
 
 use super::Place;
+use crate::scenario::input_error::InputError;
 use crate::scenario::text::check_line_count;
 
 /// A ring of as many tokens as a scenario may have fits twice.
@@ -27,8 +28,8 @@ pub(super) struct Paste<'a> {
 }
 
 impl<'a> Paste<'a> {
-    pub fn new(file: &'a str, text: &str) -> Result<Paste<'a>, String> {
-        check_line_count(text, LINES_MAX).map_err(|reason| format!("{file}: {reason}"))?;
+    pub fn new(file: &'a str, text: &str) -> Result<Paste<'a>, InputError> {
+        check_line_count(text, LINES_MAX).map_err(|error| error.in_file(file))?;
         // A recorded terminal session ends its lines with two carriage returns.
         let ended = text.split('\n').flat_map(|line| line.trim_end_matches('\r').split('\r'));
         Ok(Paste { file, lines: ended.map(line).collect() })

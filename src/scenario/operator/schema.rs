@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use super::Place;
 use super::paste::{Paste, Role};
+use crate::scenario::input_error::InputError;
 
 /// What a statement is about.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,7 +14,6 @@ pub enum Object {
     /// A keyspace.
     Keyspace(String),
     /// A table; its keyspace is empty if neither the statement nor a `USE` names it.
-    #[expect(missing_docs, reason = "the names say it")]
     Table { keyspace: String, name: String },
 }
 
@@ -53,7 +53,7 @@ type NamedOption = (String, (Place, OptionValue));
 /// The tokens of one statement, each with the index of its line.
 type Tokens = Vec<(Token, usize)>;
 
-pub(super) fn read(paste: &mut Paste<'_>) -> Result<Vec<Statement>, String> {
+pub(super) fn read(paste: &mut Paste<'_>) -> Result<Vec<Statement>, InputError> {
     let (mut statements, mut current_keyspace, mut index) = (Vec::new(), String::new(), 0);
     while index < paste.lines.len() {
         let line = &paste.lines[index];
@@ -82,7 +82,7 @@ fn begins_statement(line: &str) -> bool {
 }
 
 /// Splits lines into tokens, up to a line that ends a statement. Returns them with the index of the next line.
-fn tokens(paste: &Paste<'_>, first: usize) -> Result<(Tokens, usize), String> {
+fn tokens(paste: &Paste<'_>, first: usize) -> Result<(Tokens, usize), InputError> {
     let mut lexer = Lexer::default();
     let mut index = first;
     while let Some(line) = paste.lines.get(index) {
@@ -97,7 +97,9 @@ fn tokens(paste: &Paste<'_>, first: usize) -> Result<(Tokens, usize), String> {
         index += 1;
     }
     match lexer.closer {
-        Some(closer) => Err(format!("{}: a text or comment is not closed with {closer}", paste.place(lexer.opened_at))),
+        Some(closer) => {
+            Err(paste.place(lexer.opened_at).error(format!("a text or comment is not closed with {closer}")))
+        }
         None => Ok((lexer.tokens, index)),
     }
 }
@@ -151,7 +153,7 @@ struct Parser<'a> {
 }
 
 impl Parser<'_> {
-    fn statement(mut self, current_keyspace: &mut String) -> Result<Option<Statement>, String> {
+    fn statement(mut self, current_keyspace: &mut String) -> Result<Option<Statement>, InputError> {
         let Some((_, first)) = self.tokens.first() else { return Ok(None) };
         let place = self.paste.place(*first);
         if self.skip("use") {
@@ -169,14 +171,14 @@ impl Parser<'_> {
             self.skip("not");
             self.skip("exists");
         }
-        let mut name = || self.value().ok_or_else(|| format!("{place}: a name is missing"));
+        let mut name = || self.value().ok_or_else(|| place.error("a name is missing"));
         let first_name = name()?;
         let object = match () {
             () if is_keyspace => Object::Keyspace(first_name),
             () if self.skip_sign('.') => Object::Table { keyspace: first_name, name: self.value().unwrap_or_default() },
             () => Object::Table { keyspace: current_keyspace.clone(), name: first_name },
         };
-        let has_counter = self.columns().ok_or_else(|| format!("{place}: the list of columns is not closed"))?;
+        let has_counter = self.columns().ok_or_else(|| place.error("the list of columns is not closed"))?;
         let mut options = BTreeMap::new();
         let mut goes_on = self.skip("with");
         while goes_on {
@@ -203,10 +205,10 @@ impl Parser<'_> {
     }
 
     /// `None` for what has no value, such as `CLUSTERING ORDER BY (…)`.
-    fn option(&mut self, statement: &Place) -> Result<Option<NamedOption>, String> {
+    fn option(&mut self, statement: &Place) -> Result<Option<NamedOption>, InputError> {
         let [(Token::Word(name), index), (Token::Sign('='), _), rest @ ..] = self.tokens else {
             if self.tokens.is_empty() {
-                return Err(format!("{statement}: the statement ends after WITH or AND; is it cut?"));
+                return Err(statement.error("the statement ends after WITH or AND").hint("is it cut?"));
             }
             let end = self.tokens.iter().position(|(token, _)| matches!(token, Token::Word(word) if word == "and"));
             self.tokens = &self.tokens[end.unwrap_or(self.tokens.len())..];
@@ -218,9 +220,7 @@ impl Parser<'_> {
             if self.skip_sign('{') { self.map().map(OptionValue::Map) } else { self.value().map(OptionValue::Plain) };
         match value {
             Some(value) => Ok(Some((name.clone(), (place, value)))),
-            None => {
-                Err(format!("{place}: {name}: the value is cut or wrong (allowed a value, or {{'key': value, …}})"))
-            }
+            None => Err(place.error("the value is cut or wrong").field(name).allowed("a value, or {'key': value, …}")),
         }
     }
 

@@ -9,6 +9,7 @@ use saphyr_parser::{Event, Parser, ScalarStyle};
 use super::Place;
 use super::paste::{Line, Paste, Role};
 use crate::kernel::time::Span;
+use crate::scenario::input_error::InputError;
 
 /// The value of a setting.
 #[derive(Clone, Debug, PartialEq)]
@@ -123,17 +124,21 @@ const OF_SCYLLADB: [&str; 8] = [
 /// A file with all of these is no excerpt.
 const OF_WHOLE_FILES: [&str; 3] = ["seed_provider", "partitioner", "commitlog_sync"];
 
-/// A key of the top level, the line of its value counted from 0, and the value if it is a scalar other than null.
-type Entry = (String, usize, Option<String>);
+/// A key of the top level.
+struct Entry {
+    key: String,
+    /// Counted from 0.
+    line: usize,
+    /// `None` for null.
+    value: Option<String>,
+}
 
-pub(super) fn read(paste: &Paste<'_>) -> Result<Vec<Settings>, String> {
+pub(super) fn read(paste: &Paste<'_>) -> Result<Vec<Settings>, InputError> {
     let (mut found, mut first) = (Vec::new(), 0);
     for block in paste.lines.split(|line| line.role != Role::Unused) {
         if let Some((skipped, text)) = document(block) {
             let place = |line: usize| paste.place(first + skipped + line);
-            let entries =
-                entries(&text).map_err(|(line, reason)| format!("{}: not valid YAML: {reason}", place(line)))?;
-            found.push(settings(&entries, &place)?);
+            found.push(settings(&entries(&text, &place)?, &place)?);
         }
         first += block.len() + 1;
     }
@@ -176,12 +181,13 @@ fn document(block: &[Line]) -> Option<(usize, String)> {
 }
 
 /// The entries of the top level. Aliases of collections are never expanded, so a small text stays small.
-fn entries(text: &str) -> Result<Vec<Entry>, (usize, String)> {
+fn entries(text: &str, place: &dyn Fn(usize) -> Place) -> Result<Vec<Entry>, InputError> {
     let (mut entries, mut anchors) = (Vec::new(), BTreeMap::new());
     let (mut depth, mut key) = (0, None::<(String, usize)>);
     for event in Parser::new_from_str(text) {
-        let (event, span) =
-            event.map_err(|error| (error.marker().line().saturating_sub(1), error.info().to_string()))?;
+        let (event, span) = event.map_err(|error| {
+            place(error.marker().line().saturating_sub(1)).error(format!("not valid YAML: {}", error.info()))
+        })?;
         let level = depth;
         let scalar = match event {
             Event::Scalar(text, style, anchor, _) => {
@@ -203,7 +209,7 @@ fn entries(text: &str) -> Result<Vec<Entry>, (usize, String)> {
         };
         if level == 1 {
             match key.take() {
-                Some((key, line)) => entries.push((key, line, scalar)),
+                Some((key, line)) => entries.push(Entry { key, line, value: scalar }),
                 None => key = Some((scalar.unwrap_or_default(), span.start.line().saturating_sub(1))),
             }
         }
@@ -211,24 +217,22 @@ fn entries(text: &str) -> Result<Vec<Entry>, (usize, String)> {
     Ok(entries)
 }
 
-fn settings(entries: &[Entry], place: &dyn Fn(usize) -> Place) -> Result<Settings, String> {
+fn settings(entries: &[Entry], place: &dyn Fn(usize) -> Place) -> Result<Settings, InputError> {
     let mut values: BTreeMap<&'static str, Setting> = BTreeMap::new();
-    for (key, line, text) in entries {
+    for Entry { key, line, value: text } in entries {
         let (Some((name, kind)), Some(text)) = (known(key), text) else { continue };
         let place = place(*line);
         let value =
-            value(kind, text.trim()).map_err(|allowed| format!("{place}: {key}: wrong value (allowed {allowed})"))?;
+            value(kind, text.trim()).map_err(|allowed| place.error("wrong value").field(key).allowed(allowed))?;
         // Of a key that is repeated the last counts, as in Cassandra.
         if let Some(other) = values.insert(name, Setting { key: key.clone(), place: place.clone(), value })
             && other.key != *key
         {
-            return Err(format!(
-                "{place}: {key} and {} in line {} are one setting; keep one",
-                other.key, other.place.line
-            ));
+            let reason = format!("{key} and {} in line {} are one setting", other.key, other.place.line);
+            return Err(place.error(reason).hint("keep one"));
         }
     }
-    let line_of = |wanted: &str| entries.iter().find(|(key, ..)| key == wanted).map(|(_, line, _)| *line);
+    let line_of = |wanted: &str| entries.iter().find(|entry| entry.key == wanted).map(|entry| entry.line);
     Ok(Settings {
         place: place(0),
         values,

@@ -14,6 +14,7 @@ pub(crate) use numeral::{Mark, Numeral};
 pub(crate) use units::{SmallB, TIME_UNITS, Unit, of_size, of_time};
 
 use super::decimal::Decimal;
+use super::input_error::InputError;
 use super::text::excerpt;
 
 pub(super) const DURATION: &str = "a decimal and a unit ns us ms s min h d, like \"5ms\"";
@@ -38,18 +39,16 @@ pub(crate) enum Refusal {
 }
 
 impl Refusal {
-    /// The message about a text that should be a `kind`, such as a duration.
-    pub fn message(&self, text: &str, kind: &str, allowed: &str) -> String {
+    /// The error for a text that should be a `kind`, such as a duration.
+    pub fn error(&self, text: &str, kind: &str, allowed: &str) -> InputError {
         let what = match self {
-            Refusal::Ambiguous([one, other]) => {
-                return format!("{} is ambiguous; write {one:?} or {other:?}", excerpt(text));
-            }
+            Refusal::Ambiguous(readings) => return InputError::ambiguous(excerpt(text), readings.clone()),
             Refusal::NoUnit => format!("a {kind} needs a unit"),
             Refusal::UnknownUnit => "unknown unit".into(),
             Refusal::Negative => format!("a {kind} has no sign"),
             Refusal::NotANumber => format!("not a {kind}"),
         };
-        format!("{what} (got {}, allowed {allowed})", excerpt(text))
+        InputError::new(what).got(excerpt(text)).allowed(allowed)
     }
 }
 
@@ -80,11 +79,11 @@ impl Dimension {
         }
     }
 
-    /// The message about a text that [`Dimension::read`] has refused.
-    pub fn message(self, refusal: &Refusal, text: &str) -> String {
+    /// The error for a text that [`Dimension::read`] has refused.
+    pub fn error(self, refusal: &Refusal, text: &str) -> InputError {
         match self {
-            Dimension::Time => refusal.message(text, "duration", DURATION),
-            Dimension::Size => refusal.message(text, "size", SIZE),
+            Dimension::Time => refusal.error(text, "duration", DURATION),
+            Dimension::Size => refusal.error(text, "size", SIZE),
         }
     }
 }

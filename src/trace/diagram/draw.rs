@@ -3,6 +3,7 @@
 use super::{Arrow, Diagram, Fate, Row, Why};
 use crate::kernel::time::SimTime;
 use crate::plot::{self, Align, At, BLACK, Canvas, GRAY, GRID, PAPER, SMALL, Sheet, TITLE, WHOLE};
+use crate::scenario::input_error::InputError;
 use crate::trace::words::length;
 
 const MARGIN: f64 = 6.0;
@@ -43,7 +44,7 @@ impl Diagram {
     ///
     /// # Errors
     /// If the sheet is too narrow for its columns.
-    pub fn svg(&self, title: &str, sheet: &Sheet) -> Result<Vec<u8>, String> {
+    pub fn svg(&self, title: &str, sheet: &Sheet) -> Result<Vec<u8>, InputError> {
         let layout = Layout::of(self, title, sheet)?;
         Ok(plot::svg_of(title, (layout.width, layout.height), sheet, |canvas| layout.draw(canvas)))
     }
@@ -53,7 +54,7 @@ impl Diagram {
     ///
     /// # Errors
     /// If the sheet is too narrow for its columns.
-    pub fn png(&self, title: &str, sheet: &Sheet) -> Result<Vec<u8>, String> {
+    pub fn png(&self, title: &str, sheet: &Sheet) -> Result<Vec<u8>, InputError> {
         let layout = Layout::of(self, title, sheet)?;
         Ok(plot::png_of((layout.width, layout.height), &mut |canvas| layout.draw(canvas)))
     }
@@ -79,18 +80,15 @@ impl Row {
 }
 
 impl<'a> Layout<'a> {
-    fn of(diagram: &'a Diagram, title: &'a str, sheet: &Sheet) -> Result<Layout<'a>, String> {
+    fn of(diagram: &'a Diagram, title: &'a str, sheet: &Sheet) -> Result<Layout<'a>, InputError> {
         let width = (sheet.width / sheet.scale()).round();
         let left = MARGIN;
         let right = width - MARGIN - BRACKET * diagram.brackets.len() as f64;
         let apart = (right - left) / diagram.participants.len() as f64;
         if apart < COLUMN {
             let least = (COLUMN * diagram.participants.len() as f64 + width - (right - left)) * sheet.scale();
-            return Err(format!(
-                "--width: {} columns need {}mm with this size of text",
-                diagram.participants.len(),
-                (least * 25.4 / 96.0).ceil()
-            ));
+            let (count, mm) = (diagram.participants.len(), (least * 25.4 / 96.0).ceil());
+            return Err(InputError::new(format!("{count} columns need {mm}mm with this size of text")).field("--width"));
         }
         let columns = (0..diagram.participants.len()).map(|number| left + apart * (number as f64 + 0.5)).collect();
         let title = sheet.has_title.then_some(title).filter(|title| !title.is_empty());

@@ -19,6 +19,7 @@ use crate::kernel::ids::{Endpoint, KeyId, NodeId};
 use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::Leg;
+use crate::scenario::input_error::InputError;
 use crate::trace::TraceFilter;
 use crate::trace::names::Names;
 use crate::trace::recording::{Made, Message, Recording};
@@ -173,7 +174,7 @@ impl Diagram {
         config: &RunConfig,
         asked: &TraceFilter,
         properties: BTreeSet<Property>,
-    ) -> Result<Diagram, String> {
+    ) -> Result<Diagram, InputError> {
         let run = play(config, 0, &Checks { properties, ..Checks::default() }, false);
         let scope = Scope::of(recording, config, asked, &run)?;
         let shown = scope.messages.iter().map(|index| &recording.messages[*index as usize]);

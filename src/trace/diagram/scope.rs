@@ -10,6 +10,7 @@ use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::sort;
 use crate::kernel::time::SimTime;
 use crate::network::Leg;
+use crate::scenario::input_error::InputError;
 use crate::trace::names::Names;
 use crate::trace::recording::{Made, Message, Recording};
 use crate::trace::{Kind, TraceFilter};
@@ -40,6 +41,13 @@ pub(super) struct Scope {
     pub violations: Vec<Violation>,
 }
 
+/// A background message about a key of the diagram.
+struct Candidate<'a> {
+    index: u32,
+    message: &'a Message,
+    key: KeyId,
+}
+
 impl Scope {
     /// # Errors
     /// If the filters name something that the run does not have, or select nothing or too much.
@@ -48,7 +56,7 @@ impl Scope {
         config: &RunConfig,
         asked: &TraceFilter,
         run: &RunResult,
-    ) -> Result<Scope, String> {
+    ) -> Result<Scope, InputError> {
         let names = Names { config };
         let message = |index: &u32| &recording.messages[*index as usize];
         let selected = asked.messages(recording, config)?.into_iter();
@@ -87,7 +95,7 @@ impl Scope {
         }
         scope.select_nodes(recording, names, asked)?;
         if scope.messages.is_empty() && (scope.violations.is_empty() || scope.nodes.is_empty()) {
-            return Err("there is no message to draw".into());
+            return Err(InputError::new("there is no message to draw"));
         }
         Ok(scope)
     }
@@ -121,14 +129,19 @@ impl Scope {
 
     /// Adds transfers, anti-entropy, hints, and the read repair of other operations. Messages that carry a version come
     /// first, then those nearest to the violation.
-    fn add_background(&mut self, recording: &Recording, config: &RunConfig, asked: &TraceFilter) -> Result<(), String> {
+    fn add_background(
+        &mut self,
+        recording: &Recording,
+        config: &RunConfig,
+        asked: &TraceFilter,
+    ) -> Result<(), InputError> {
         let kinds = vec![Kind::Background, Kind::Hints, Kind::Repair];
         let background = TraceFilter { kinds, ops: Vec::new(), ..asked.clone() };
         let key_of = |message: &Message| message.keys().find(|key| self.keys.contains(key));
         let carries_own_write = |message: &Message| {
             self.versions(recording).any(|made| message.versions_of(made.key).any(|one| one.same(&made.version)))
         };
-        let mut candidates: Vec<(u32, &Message, KeyId)> = Vec::new();
+        let mut candidates: Vec<Candidate<'_>> = Vec::new();
         for index in background.messages(recording, config)? {
             let message = &recording.messages[index as usize];
             let is_repair = message.leg == Leg::ReadRepair && !is_answer(recording, message);
@@ -138,31 +151,31 @@ impl Scope {
                 && let Some(key) = key_of(message)
                 && (self.covers(message.sent) || carries_own_write(message))
             {
-                candidates.push((index, message, key));
+                candidates.push(Candidate { index, message, key });
             }
         }
         let losses = self.versions(recording).filter_map(|made| made.lost);
         let focus = self.violations.iter().map(|violation| violation.at).chain(losses).min().unwrap_or(self.from);
         let is_empty = |message: &Message, key| message.versions_of(key).next().is_none();
-        sort::by_key(&mut candidates, |(_, message, key)| {
+        sort::by_key(&mut candidates, |Candidate { message, key, .. }| {
             (is_empty(message, *key), message.end.is_lost(), message.sent.0.abs_diff(focus.0))
         });
         let count = candidates.len();
         // Each round of anti-entropy lists a key again, and each retry is lost again: one of each says enough.
         let mut seen = BTreeSet::new();
-        candidates.retain(|(_, message, key)| {
+        candidates.retain(|Candidate { message, key, .. }| {
             let (is_empty, is_lost) = (is_empty(message, *key), message.end.is_lost());
             let purpose = message.listing.as_ref().map(|listing| listing.purpose);
             !(is_empty || is_lost) || seen.insert((message.from.0, message.to.0, message.leg, *key, purpose, is_lost))
         });
         candidates.truncate(BACKGROUND_MAX);
         self.omitted_count = count - candidates.len();
-        self.messages.extend(candidates.iter().map(|(index, ..)| *index));
+        self.messages.extend(candidates.iter().map(|candidate| candidate.index));
         Ok(())
     }
 
     /// The ends of the messages, the nodes that a violation names, and those that own or hold the keys.
-    fn select_nodes(&mut self, recording: &Recording, names: Names<'_>, asked: &TraceFilter) -> Result<(), String> {
+    fn select_nodes(&mut self, recording: &Recording, names: Names<'_>, asked: &TraceFilter) -> Result<(), InputError> {
         let messages = self.messages.iter().map(|index| &recording.messages[*index as usize]);
         self.nodes = messages.flat_map(|message| [message.from, message.to]).filter_map(|end| end.as_node()).collect();
         for name in &asked.nodes {
@@ -185,11 +198,11 @@ impl Scope {
 }
 
 /// What to ask for instead.
-fn too_many(recording: &Recording, names: Names<'_>, count: usize, operations: &BTreeSet<u32>) -> String {
+fn too_many(recording: &Recording, names: Names<'_>, count: usize, operations: &BTreeSet<u32>) -> InputError {
     let wholes = operations.iter().map(|at| &recording.operations[*at as usize]);
     let first = wholes.map(|operation| names.op(operation.id, operation.step)).next();
     let example = first.map_or(String::new(), |name| format!(", like --op {name}"));
-    format!(
+    InputError::new(format!(
         "{count} messages, but a diagram has room for {MESSAGES_MAX}: narrow it with --op, --key, --node, --kind, --from and --to{example}"
-    )
+    ))
 }

@@ -89,7 +89,8 @@ struct Writer<'a> {
 pub(crate) fn perfetto(
     recording: &Recording,
     config: &RunConfig,
-    (messages, operations): (&[u32], &BTreeSet<u32>),
+    messages: &[u32],
+    operations: &BTreeSet<u32>,
 ) -> String {
     let mut writer = Writer {
         recording,

@@ -18,6 +18,7 @@ use serde_json::{Value as Json, json};
 use super::html::Page;
 use crate::cluster::config::RunConfig;
 use crate::kernel::time::SimTime;
+use crate::scenario::input_error::InputError;
 use crate::scenario::sweep::AxisValue;
 use crate::trace::recording::Recording;
 use columns::packed;
@@ -61,18 +62,18 @@ pub(crate) struct Opening<'a> {
 ///
 /// # Errors
 /// If the run does not have the key, or ends before the stretch begins.
-pub(crate) fn data(config: &RunConfig, recording: &Recording, opening: &Opening<'_>) -> Result<Json, String> {
+pub(crate) fn data(config: &RunConfig, recording: &Recording, opening: &Opening<'_>) -> Result<Json, InputError> {
     if let Some((from, _)) = opening.stretch
         && from > recording.end
     {
-        return Err(format!("--from {from} is after the end of the run at {}", recording.end));
+        return Err(InputError::new(format!("--from {from} is after the end of the run at {}", recording.end)));
     }
     let stretch = opening.stretch.unwrap_or((SimTime::ZERO, SimTime::MAX));
     let kept = thin::kept(recording, stretch, Limits::of(recording));
     let numbers = Numbers::new(config, recording);
     let number_of = |name: &str| {
         let key = numbers.names.key_named(name)?;
-        numbers.key(key).ok_or_else(|| format!("nothing happens with the key {name}"))
+        numbers.key(key).ok_or_else(|| InputError::new(format!("nothing happens with the key {name}")))
     };
     let key = opening.key.map(number_of).transpose()?;
     let mut data = numbers.data(&kept);

@@ -7,6 +7,7 @@ use super::{Opening, Runs, data, together};
 use crate::campaign::Campaign;
 use crate::cluster::config::{Action, RunConfig};
 use crate::results::command::choices;
+use crate::scenario::input_error::InputError;
 use crate::trace::recording::record;
 
 /// Messages of the runs of a seed, on a page with several settings.
@@ -45,13 +46,15 @@ impl SeedRuns {
     }
 }
 
-pub(crate) fn recorded(config: &RunConfig, opening: &Opening<'_>) -> Result<RecordedRun, String> {
+pub(crate) fn recorded(config: &RunConfig, opening: &Opening<'_>) -> Result<RecordedRun, InputError> {
     if is_still(config) {
-        return Err("there is nothing to play back: the scenario has no clients, and its script only inspects".into());
+        let reason = "there is nothing to play back: the scenario has no clients, and its script only inspects";
+        return Err(InputError::new(reason));
     }
     let nodes = config.node_names.len();
     if nodes > NODES {
-        return Err(format!("{nodes} nodes are too many for a page (at most {NODES}); trace prints them as text"));
+        let reason = format!("{nodes} nodes are too many for a page (at most {NODES})");
+        return Err(InputError::new(reason).hint("trace prints them as text"));
     }
     let (recording, end) = record(config);
     Ok(RecordedRun {
@@ -68,18 +71,18 @@ pub(crate) fn played(
     settings: &[usize],
     seed: u64,
     opening: &Opening<'_>,
-) -> Result<SeedRuns, String> {
+) -> Result<SeedRuns, InputError> {
     let mut messages = 0;
     let one = |at: &usize| {
-        let run = recorded(&campaign.config(*at, seed)?.0, opening)?;
+        let run = recorded(&campaign.config(*at, seed).map_err(InputError::new)?.0, opening)?;
         messages += run.message_count;
         if messages > MESSAGES && settings.len() > 1 {
             let choices = choices(&campaign.loaded.settings, settings);
-            return Err(format!("more than {MESSAGES} messages in {choices}"));
+            return Err(InputError::new(format!("more than {MESSAGES} messages in {choices}")));
         }
         Ok(run)
     };
-    let runs: Vec<RecordedRun> = settings.iter().map(one).collect::<Result<_, String>>()?;
+    let runs: Vec<RecordedRun> = settings.iter().map(one).collect::<Result<_, InputError>>()?;
     let anomaly_counts = runs.iter().map(|run| run.anomaly_count).collect();
     Ok(SeedRuns { data: together(runs.into_iter().map(|run| run.data).collect()), anomaly_counts })
 }

@@ -14,6 +14,7 @@ use crate::measure::scene::{Question, trial_setup};
 use crate::measure::wars::play;
 use crate::protocol::config::WriteCoordinator;
 use crate::protocol::operation::Outcome;
+use crate::scenario::input_error::InputError;
 
 /// Trials of the model for each setting: their standard error is below 0.2 %.
 const TRIALS: usize = 100_000;
@@ -65,8 +66,8 @@ impl Visibility {
     pub fn count(
         &self,
         seeds: impl Iterator<Item = u64>,
-        config: impl Fn(u64) -> Result<RunConfig, String>,
-    ) -> Result<Counts, String> {
+        config: impl Fn(u64) -> Result<RunConfig, InputError>,
+    ) -> Result<Counts, InputError> {
         let mut counts = Counts { written: 0, reads: vec![[0; 2]; self.reads.len()] };
         for seed in seeds {
             self.add(&crate::cluster::run(&config(seed)?, &mut []), &mut counts);

@@ -10,6 +10,7 @@ use crate::scenario::files::samples::likely_columns;
 use crate::scenario::files::sheet::{Column, Sheet, is_numeric, is_summary};
 use crate::scenario::files::table::Row;
 use crate::scenario::files::{Parsed, Wrong};
+use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::{self, Context, Dimension};
 use crate::scenario::text::excerpt;
 use crate::workload::OpKind;
@@ -20,9 +21,14 @@ pub(super) struct Cells {
     pub kind: Option<OpKind>,
     pub client: Option<String>,
     pub samples: Vec<Span>,
-    /// Fraction, value and line.
-    pub quantiles: Vec<(f64, Span, u32)>,
+    pub quantiles: Vec<QuantileRow>,
     pub count: Option<u64>,
+}
+
+pub(super) struct QuantileRow {
+    pub fraction: f64,
+    pub value: Span,
+    pub line: u32,
 }
 
 /// Which column is which.
@@ -117,9 +123,9 @@ impl Columns {
         &self,
         row: &Row<'_>,
         all: &mut BTreeMap<(Option<String>, Option<&'static str>), Cells>,
-    ) -> Result<(), String> {
+    ) -> Result<(), InputError> {
         for (column, own) in &self.values {
-            let Some(value) = column.amount(row).map_err(|reason| format!("latency: {reason}"))? else { continue };
+            let Some(value) = column.amount(row).map_err(|error| error.field("latency"))? else { continue };
             let (kind, client) = (own.or(cell(row, self.op).and_then(kind)), cell(row, self.client).map(String::from));
             let cells = all.entry((client.clone(), kind.map(word))).or_insert_with(|| Cells {
                 kind,
@@ -131,7 +137,8 @@ impl Columns {
                 continue;
             };
             let at = fraction(row.cell(quantile), Context { unit: None, ..column.context }, self.is_percent);
-            cells.quantiles.push((at.map_err(|reason| format!("quantile: {reason}"))?.0, Span(value), row.line));
+            let fraction = at.map_err(|error| error.field("quantile"))?.0;
+            cells.quantiles.push(QuantileRow { fraction, value: Span(value), line: row.line });
             cells.count = cell(row, self.count).and_then(|count| count.parse().ok());
         }
         Ok(())

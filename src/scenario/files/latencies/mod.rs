@@ -2,12 +2,12 @@
 
 mod columns;
 
-use columns::Cells;
+use columns::{Cells, QuantileRow};
 
-use super::{Wrong, histogram_log};
+use super::{Parsed, Wrong, histogram_log};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
-use crate::scenario::errors::suggestion;
+use crate::scenario::input_error::InputError;
 use crate::scenario::operator::histograms::{Percentiles, Subject};
 use crate::scenario::operator::read_histograms;
 use crate::scenario::scalars::parse_duration;
@@ -60,11 +60,13 @@ impl Label {
     ///
     /// # Errors
     /// A word is unknown.
-    pub fn parse(text: &str) -> Result<Label, String> {
+    pub fn parse(text: &str) -> Result<Label, InputError> {
         let mut label = Label::default();
         for part in text.split(',').map(str::trim).filter(|part| !part.is_empty()) {
-            let wrong =
-                || format!("{part:?} is no label (allowed get, put, update, delete, client:NAME, tag:TAG, unit:us)");
+            let wrong = || {
+                InputError::new(format!("{part:?} is no label"))
+                    .allowed("get, put, update, delete, client:NAME, tag:TAG, unit:us")
+            };
             match part.split_once(':') {
                 Some(("client", name)) => label.client = Some(name.into()),
                 Some(("tag", tag)) => label.tag = Some(tag.into()),
@@ -106,39 +108,37 @@ const FRACTIONS: [f64; 9] = [0.1, 0.25, 0.5, 0.75, 0.9, 0.95, 0.98, 0.99, 0.999]
 /// Reads the series of a file, and says which of its parts were skipped.
 ///
 /// # Errors
-/// The file is none of the [`FORMATS`], or is damaged. The message begins with its name.
-pub fn read(file: &str, text: &str, label: &Label) -> Result<(Vec<Series>, Vec<String>), String> {
+/// The file is none of the [`FORMATS`], or is damaged.
+pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<Series>>, Wrong> {
     let text = &*plain(text);
     let tables = read_histograms(file, text)?;
     let mut found = Found { file, label, series: Vec::new(), notes: Vec::new() };
     let is_log = histogram_log::is_log(text);
     if label.tag.is_some() && !is_log || label.unit.is_some() && !tables.is_empty() {
-        return Err(format!("{file}: the label does not fit: only a log has tags, and nodetool prints its own unit"));
+        return Err(Wrong::of_file("the label does not fit: only a log has tags, and nodetool prints its own unit"));
     }
     if let Some(first) = tables.first() {
         if tables.iter().all(|table| table.subject != Subject::Requests) {
             let hint = "`dynamo-sim import` takes it, and fit takes `nodetool proxyhistograms`";
-            return Err(format!(
-                "{}: tablehistograms times one replica's storage, not whole requests; {hint}",
-                first.place
-            ));
+            let error = first.place.error("tablehistograms times one replica's storage, not whole requests");
+            return Err(error.hint(hint).into());
         }
         for table in tables.iter().filter(|table| table.subject == Subject::Requests) {
             found.percentiles(OpKind::Get, table.read.as_ref());
             found.percentiles(OpKind::Put, table.write.as_ref());
         }
-    } else if let Err(wrong) = if is_log { found.log(text) } else { found.table(text) } {
-        let lines = wrong.reasons.iter().map(|reason| format!("{file}{reason}"));
-        let more = (wrong.more > 0).then(|| format!("{file}: and {} more", wrong.more));
-        return Err(lines.chain(more).collect::<Vec<_>>().join("\n"));
+    } else if is_log {
+        found.log(text)?;
+    } else {
+        found.table(text)?;
     }
     let Found { mut series, notes, .. } = found;
     series.retain(|series| label.kind.is_none_or(|kind| series.kind == Some(kind)));
     if series.is_empty() {
         let notes: String = notes.iter().take(3).map(|note| format!("; {note}")).collect();
-        return Err(format!("{file}: it has no latencies of {}s{notes}", label.kind.map_or("request", word)));
+        return Err(Wrong::of_file(format!("it has no latencies of {}s{notes}", label.kind.map_or("request", word))));
     }
-    Ok((series, notes.iter().map(|note| format!("{file}: {note}")).collect()))
+    Ok(Parsed { value: series, notices: notes.iter().map(|note| format!("{file}: {note}")).collect() })
 }
 
 struct Found<'a> {
@@ -181,10 +181,8 @@ impl Found<'_> {
         let label = self.label;
         let log = histogram_log::read(text)?;
         if let Some(tag) = label.tag.as_ref().filter(|tag| !log.tagged.contains_key(*tag)) {
-            return Err(Wrong::of_file(format!(
-                "no tag {tag:?}{}",
-                suggestion(tag, log.tagged.keys().map(String::as_str))
-            )));
+            let error = InputError::new(format!("no tag {tag:?}"));
+            return Err(error.suggest(tag, log.tagged.keys().map(String::as_str)).into());
         }
         let is_alone = log.tagged.len() == 1 || label.tag.is_some();
         for (tag, values) in log.tagged.iter().filter(|(tag, _)| label.tag.as_ref().is_none_or(|own| own == *tag)) {
@@ -218,16 +216,21 @@ impl Found<'_> {
         Ok(())
     }
 
-    fn quantiles(&mut self, kind: Option<OpKind>, mut rows: Vec<(f64, Span, u32)>) -> Result<&mut Series, Wrong> {
-        sort::by(&mut rows, |one, other| one.0.total_cmp(&other.0));
-        if let Some(pair) = rows.windows(2).find(|pair| pair[0].0 == pair[1].0 || pair[0].1 > pair[1].1) {
-            let wrong =
-                if pair[0].0 == pair[1].0 { "repeats the quantile" } else { "is faster than the lower quantile" };
-            return Err(Wrong::of_line(pair[1].2, format!("this {wrong} in line {}", pair[0].2)));
+    fn quantiles(&mut self, kind: Option<OpKind>, mut rows: Vec<QuantileRow>) -> Result<&mut Series, Wrong> {
+        sort::by(&mut rows, |one, other| one.fraction.total_cmp(&other.fraction));
+        if let Some(pair) =
+            rows.windows(2).find(|pair| pair[0].fraction == pair[1].fraction || pair[0].value > pair[1].value)
+        {
+            let wrong = if pair[0].fraction == pair[1].fraction {
+                "repeats the quantile"
+            } else {
+                "is faster than the lower quantile"
+            };
+            return Err(Wrong::of_line(pair[1].line, format!("this {wrong} in line {}", pair[0].line)));
         }
-        let max = rows.last().filter(|row| row.0 == 1.0).map(|row| row.1);
-        rows.retain(|row| (0.01..=0.999).contains(&row.0) && row.1.0 > 0);
-        let mut points: Vec<(f64, Span)> = rows.iter().map(|row| (row.0, row.1)).collect();
+        let max = rows.last().filter(|row| row.fraction == 1.0).map(|row| row.value);
+        rows.retain(|row| (0.01..=0.999).contains(&row.fraction) && row.value.0 > 0);
+        let mut points: Vec<(f64, Span)> = rows.iter().map(|row| (row.fraction, row.value)).collect();
         if points.len() > FRACTIONS.len() {
             let next = |fraction: f64| points[points.partition_point(|point| point.0 < fraction).min(points.len() - 1)];
             points = FRACTIONS.map(next).into();

@@ -1,0 +1,160 @@
+//! One thing that is wrong with a file, an option or a request, in the parts that its message is made of.
+//!
+//! Whoever finds it gives the reason, and each caller adds the part of the place that it knows. The errors of a scenario's
+//! own text are collected in [`errors`](super::errors).
+
+use std::fmt;
+
+use super::errors::nearest_or_all;
+
+/// Reads as `file:line: field: reason (got …, allowed …); hint`, without the parts that it lacks.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct InputError(Box<Parts>);
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Parts {
+    file: Option<String>,
+    line: Option<u32>,
+    /// Fields, columns or options, the innermost first.
+    fields: Vec<String>,
+    reason: Reason,
+    got: Option<String>,
+    allowed: Option<String>,
+    hint: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Reason {
+    Ambiguous { what: String, readings: [String; 2] },
+    OverLimit { limit: usize, unit: &'static str },
+    Unknown { kind: &'static str, name: String },
+    Other(String),
+}
+
+impl InputError {
+    pub fn new(reason: impl Into<String>) -> InputError {
+        InputError::of(Reason::Other(reason.into()))
+    }
+
+    /// Something has two meanings, which these spellings keep apart.
+    pub fn ambiguous(what: String, readings: [String; 2]) -> InputError {
+        InputError::of(Reason::Ambiguous { what, readings })
+    }
+
+    pub fn over_limit(limit: usize, unit: &'static str) -> InputError {
+        InputError::of(Reason::OverLimit { limit, unit })
+    }
+
+    /// Nothing of this kind has the name.
+    pub fn unknown<'a>(kind: &'static str, name: &str, known: impl IntoIterator<Item = &'a str>) -> InputError {
+        InputError::of(Reason::Unknown { kind, name: name.into() }).suggest(name, known)
+    }
+
+    fn of(reason: Reason) -> InputError {
+        let fields = Vec::new();
+        InputError(Box::new(Parts { file: None, line: None, fields, reason, got: None, allowed: None, hint: None }))
+    }
+
+    pub fn in_file(mut self, file: &str) -> InputError {
+        self.0.file = Some(file.into());
+        self
+    }
+
+    /// The line counts from 1, and is shown only with a file.
+    pub fn on_line(mut self, line: u32) -> InputError {
+        self.0.line = Some(line);
+        self
+    }
+
+    /// Names the field, column or option; it holds those that were named before.
+    pub fn field(mut self, field: impl Into<String>) -> InputError {
+        self.0.fields.push(field.into());
+        self
+    }
+
+    pub fn got(mut self, got: impl Into<String>) -> InputError {
+        self.0.got = Some(got.into());
+        self
+    }
+
+    pub fn allowed(mut self, allowed: impl Into<String>) -> InputError {
+        self.0.allowed = Some(allowed.into());
+        self
+    }
+
+    pub fn hint(mut self, hint: impl Into<String>) -> InputError {
+        self.0.hint = Some(hint.into());
+        self
+    }
+
+    /// Hints at the known name that is near, or else at all of them.
+    pub fn suggest<'a>(self, name: &str, known: impl IntoIterator<Item = &'a str>) -> InputError {
+        self.hint(nearest_or_all(name, &mut known.into_iter()))
+    }
+
+    pub fn is_ambiguous(&self) -> bool {
+        matches!(self.0.reason, Reason::Ambiguous { .. })
+    }
+}
+
+impl fmt::Display for InputError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Parts { file, line, fields, reason, got, allowed, hint } = &*self.0;
+        match (file, line) {
+            (Some(file), Some(line)) => write!(f, "{file}:{line}: ")?,
+            (Some(file), None) => write!(f, "{file}: ")?,
+            (None, _) => {}
+        }
+        for field in fields.iter().rev() {
+            write!(f, "{field}: ")?;
+        }
+        match reason {
+            Reason::Ambiguous { what, readings: [one, other] } => {
+                write!(f, "{what} is ambiguous; write {one:?} or {other:?}")?
+            }
+            Reason::OverLimit { limit, unit } => write!(f, "more than the limit of {limit} {unit}")?,
+            Reason::Unknown { kind, name } => write!(f, "unknown {kind} {name:?}")?,
+            Reason::Other(text) => f.write_str(text)?,
+        }
+        match (got, allowed) {
+            (Some(got), Some(allowed)) => write!(f, " (got {got}, allowed {allowed})")?,
+            (Some(got), None) => write!(f, " (got {got})")?,
+            (None, Some(allowed)) => write!(f, " (allowed {allowed})")?,
+            (None, None) => {}
+        }
+        hint.iter().try_for_each(|hint| write!(f, "; {hint}"))
+    }
+}
+
+impl From<std::io::Error> for InputError {
+    fn from(error: std::io::Error) -> InputError {
+        InputError::new(error.to_string())
+    }
+}
+
+/// For the functions whose released signatures have a text as their error.
+impl From<InputError> for String {
+    fn from(error: InputError) -> String {
+        error.to_string()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_parts_stand_in_one_order_whoever_adds_them() {
+        let error = InputError::new("not a count").hint("is the row cut?").allowed("0 to 255").got("-1");
+        assert_eq!(
+            error.field("east").on_line(7).field("replication").in_file("a.cql").to_string(),
+            "a.cql:7: replication: east: not a count (got -1, allowed 0 to 255); is the row cut?"
+        );
+    }
+
+    #[test]
+    fn parts_that_are_missing_leave_no_trace() {
+        assert_eq!(InputError::over_limit(9, "lines").in_file("a").to_string(), "a: more than the limit of 9 lines");
+        assert_eq!(InputError::unknown("node", "n9", ["n1"]).to_string(), "unknown node \"n9\"; did you mean `n1`?");
+    }
+}

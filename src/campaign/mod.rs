@@ -28,11 +28,11 @@
 pub(crate) mod abort;
 pub mod advice;
 pub mod expect;
-pub mod fit;
+pub(crate) mod fit;
 pub mod fold;
 pub(crate) mod guarantees;
 pub mod ladder;
-pub mod nines;
+pub(crate) mod nines;
 mod outlook;
 pub mod play;
 pub mod pool;

@@ -111,7 +111,7 @@ impl Provenance {
 
     /// Of runs in this build with the data files of a campaign.
     pub(super) fn with_data(header: Header, campaign: &Campaign) -> Provenance {
-        let data = campaign.loaded.identity().data.into_iter().map(|(name, hash)| (name, format!("{hash:032x}")));
+        let data = campaign.loaded.files.hashes.iter().map(|(name, hash)| (name.clone(), format!("{hash:032x}")));
         let aliases = campaign.loaded.earlier_hashes().map(|hash| format!("{hash:032x}")).collect();
         Provenance { data: Some(data.collect()), aliases, sampling: campaign.sampling, ..Provenance::from(header) }
     }

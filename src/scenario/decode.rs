@@ -641,7 +641,7 @@ pub fn decode_word<T: Copy>(node: &Node, words: &[(&str, T)], cx: &mut Errors) -
 }
 
 /// The same where the error must name something `other` that is allowed too.
-pub fn decode_word_or<T: Copy>(node: &Node, words: &[(&str, T)], other: &str, cx: &mut Errors) -> Option<T> {
+pub(crate) fn decode_word_or<T: Copy>(node: &Node, words: &[(&str, T)], other: &str, cx: &mut Errors) -> Option<T> {
     which_word(node, words.len(), &|at| words[at].0, Some(other), cx).map(|at| words[at].1)
 }
 

@@ -2,30 +2,7 @@
 //!
 //! Line ends make no difference, so that a checkout on Windows has the identity of one on Linux.
 
-use std::collections::BTreeMap;
-
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
-
-/// The input of a scenario's runs. With equal identities and seeds, one build produces equal runs.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Identity {
-    /// The hash of the text and the overrides.
-    pub scenario: u128,
-    /// The hash of each data file's text, by the name that the scenario gives it.
-    pub data: BTreeMap<String, u128>,
-}
-
-impl Identity {
-    /// One hash of everything, for the key of a cache.
-    pub fn hash(&self) -> u128 {
-        let mut bytes = self.scenario.to_le_bytes().to_vec();
-        for (name, hash) in &self.data {
-            push_text(&mut bytes, name);
-            bytes.extend(hash.to_le_bytes());
-        }
-        xxh3_128(&bytes)
-    }
-}
 
 /// The hash of a data file's text.
 pub(super) fn of_data(text: &str) -> u128 {
@@ -87,17 +64,16 @@ mod tests {
 
     #[test]
     fn another_data_file_is_another_identity() {
-        let [fast, slow] = ["1ms\n2ms\n", "10ms\n20ms\n"].map(|delays| loaded(SCENARIO, delays).identity());
-        assert_eq!(fast.scenario, slow.scenario);
-        assert_ne!(fast.data["delays.csv"], slow.data["delays.csv"]);
-        assert_ne!(fast.hash(), slow.hash());
+        let [fast, slow] = ["1ms\n2ms\n", "10ms\n20ms\n"].map(|delays| loaded(SCENARIO, delays));
+        assert_eq!(fast.hash, slow.hash);
+        assert_ne!(fast.files.hashes["delays.csv"], slow.files.hashes["delays.csv"]);
     }
 
     #[test]
     fn line_ends_make_no_other_identity() {
         let crlf = SCENARIO.replace('\n', "\r\n");
         let (unix, windows) = (loaded(SCENARIO, "1ms\n2ms\n"), loaded(&crlf, "1ms\r\n2ms\r\n"));
-        assert_eq!(unix.identity(), windows.identity());
+        assert_eq!((unix.hash, &unix.files.hashes), (windows.hash, &windows.files.hashes));
         for stored in [SCENARIO, &crlf].map(|text| xxh3_128(text.as_bytes())) {
             assert!(unix.has_hash(stored) && windows.has_hash(stored));
         }

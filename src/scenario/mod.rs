@@ -53,7 +53,6 @@ use serde_json::{Value as Json, json};
 use decode::{Decode, Definitions};
 use errors::{Errors, Problem};
 use files::Files;
-pub use identity::Identity;
 
 #[doc(hidden)]
 pub use crate::campaign::swarm;
@@ -75,7 +74,7 @@ pub struct Loaded {
     pub name: String,
     /// One line about it.
     pub about: String,
-    /// xxh3 of the text, with LF line ends, and of the overrides. [`Loaded::identity`] covers data files too.
+    /// xxh3 of the text, with LF line ends, and of the overrides. [`Files::hashes`] has those of data files.
     pub hash: u128,
     /// The scenario without any axis.
     pub base: Spec,
@@ -96,11 +95,6 @@ impl Loaded {
     /// Whether anything was set beside the text.
     pub(crate) fn is_overridden(&self) -> bool {
         self.overrides != Overrides::default()
-    }
-
-    /// What its runs are made from: the text, the overrides and the data files.
-    pub fn identity(&self) -> Identity {
-        Identity { scenario: self.hash, data: self.files.hashes.clone() }
     }
 
     /// Whether a hash that any version has stored is that of this text and these overrides.
@@ -187,12 +181,12 @@ impl<'a> Draft<'a> {
     }
 
     /// The store that the scenario names.
-    pub fn store(&self) -> Option<stores::Store> {
+    pub(crate) fn store(&self) -> Option<stores::Store> {
         stores::Store::of(&self.tree)
     }
 
     /// The scenario as JSON, with what was set, and with the defaults of its store in the place of the name.
-    pub fn expanded(&self) -> String {
+    pub(crate) fn expanded(&self) -> String {
         layout::text(&stores::expanded(&self.tree).as_ref().unwrap_or(&self.tree).to_json())
     }
 
@@ -227,7 +221,7 @@ impl<'a> Draft<'a> {
     }
 
     /// The scenario without its axes applied and its files read; `None` if it has errors.
-    pub fn base(&self) -> Option<Spec> {
+    pub(crate) fn base(&self) -> Option<Spec> {
         let mut cx = Errors::new(self.source.name(), self.source.text());
         Spec::decode(&self.tree, &mut cx).filter(|_| cx.is_empty())
     }

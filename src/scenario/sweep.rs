@@ -49,7 +49,7 @@ pub(crate) fn written_name(axis: &str) -> &str {
 }
 
 /// The axis among those of results that a user means by `name`, which may be its name in the scenario file.
-pub fn axis_called<'a>(name: &str, axes: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+pub(crate) fn axis_called<'a>(name: &str, axes: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let is_meant = |axis: &&str| *axis == name || axis.trim_end_matches("_axis") == name && is_column(name);
     // A renamed axis has more suffixes than one that the user called so.
     axes.into_iter().filter(is_meant).max_by_key(|axis| (*axis == name, axis.len()))

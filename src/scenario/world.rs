@@ -172,7 +172,7 @@ impl World {
     }
 
     /// Two nodes, if they differ in rack or region.
-    pub fn in_different_racks(&self, one: &str, other: &str) -> Option<[&NodeInfo; 2]> {
+    pub(crate) fn in_different_racks(&self, one: &str, other: &str) -> Option<[&NodeInfo; 2]> {
         let [one, other] = [&self.nodes[self.node(one)?], &self.nodes[self.node(other)?]];
         ((&one.rack, &one.region) != (&other.rack, &other.region)).then_some([one, other])
     }

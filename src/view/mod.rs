@@ -1,12 +1,12 @@
 //! Results as people and CI systems read them: figures, pages and text. Nothing here prints.
 
 pub mod figures;
-pub mod fit;
+pub(crate) mod fit;
 mod html;
 #[cfg(feature = "cli")]
-pub mod import;
+pub(crate) mod import;
 pub mod junit;
-pub mod nines;
+pub(crate) mod nines;
 mod numbers;
 pub mod page;
 pub mod playback;

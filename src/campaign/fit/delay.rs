@@ -16,7 +16,6 @@ use crate::scenario::spec::{DistSpec, Fraction, QuantilePoint, Quantiles, Spec};
 
 /// A delay of a scenario.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[expect(missing_docs, reason = "the names are those of the fields")]
 pub enum Delay {
     WithinRegion,
     WithinRack,

@@ -10,7 +10,7 @@ mod cluster;
 mod cuts;
 mod distributions;
 mod expect;
-pub mod failures;
+pub(crate) mod failures;
 mod keys;
 mod network;
 mod operations;

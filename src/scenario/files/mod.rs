@@ -7,7 +7,7 @@ pub(crate) mod cells;
 mod dates;
 mod heading;
 mod histogram_log;
-pub mod latencies;
+pub(crate) mod latencies;
 mod quantiles;
 mod replay;
 mod round_trips;

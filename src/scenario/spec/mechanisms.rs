@@ -45,12 +45,12 @@ object! {
 
 impl Coordination {
     /// The timeout of writes; `timeout` is that of reads.
-    pub fn timeout_of_puts(&self) -> Option<Span> {
+    pub(crate) fn timeout_of_puts(&self) -> Option<Span> {
         self.put_timeout.unwrap_or(self.timeout).0
     }
 
     /// The longer of the two timeouts; `None` if one is never.
-    pub fn longest_timeout(&self) -> Option<Span> {
+    pub(crate) fn longest_timeout(&self) -> Option<Span> {
         Some(self.timeout.0?.max(self.timeout_of_puts()?))
     }
 }

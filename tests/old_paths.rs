@@ -233,3 +233,25 @@ resolve! {
 resolve! {
     kernel::mutant: plant;
 }
+
+/// `cargo test` builds the programs in `examples/`. While they have the text of c970450, that build shows that programs
+/// against its API still compile.
+#[test]
+fn the_examples_of_c970450_are_built_unchanged() {
+    let released: [(&str, u64); 5] = [
+        ("examples/c3.rs", 0x289e_cf8f_6b5e_74fd),
+        ("examples/counterexample.rs", 0x30ce_fa32_8367_0583),
+        ("examples/history.rs", 0x30c1_8d49_52d3_9691),
+        ("examples/policy/main.rs", 0xf121_9de5_ede1_0d74),
+        ("examples/trade_off.rs", 0xa633_1beb_c87b_fe3f),
+    ];
+    for (path, hash) in released {
+        let text = crate::common::read(path).replace("\r\n", "\n");
+        assert!(
+            xxhash_rust::xxh3::xxh3_64(text.as_bytes()) == hash,
+            "{path} is not as c970450 has it. If it no longer compiled, restore it and mend the API. To change the example, \
+             first copy the released text (`git show c970450:{path}`) to tests/released/, give the copy an [[example]] in \
+             Cargo.toml, and put its path in this list with the same hash."
+        );
+    }
+}

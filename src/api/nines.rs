@@ -116,7 +116,7 @@ impl Nines {
 
     /// `Inconclusive` if some estimate cannot be trusted, otherwise `Passed`.
     pub fn status(&self) -> Status {
-        if self.rows.iter().all(|row| row.doubts.is_empty()) { Status::Passed } else { Status::Inconclusive }
+        Row::worst_status(&self.rows)
     }
 
     /// The nines of each setting.

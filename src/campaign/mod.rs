@@ -35,7 +35,7 @@ pub mod ladder;
 pub(crate) mod nines;
 mod outlook;
 pub mod play;
-pub mod pool;
+pub(crate) mod pool;
 pub mod predict;
 pub(crate) mod recovery;
 pub mod seeds;

@@ -98,7 +98,7 @@ impl Loaded {
     }
 
     /// Whether a hash that any version has stored is that of this text and these overrides.
-    pub fn has_hash(&self, stored: u128) -> bool {
+    pub(crate) fn has_hash(&self, stored: u128) -> bool {
         stored == self.hash || self.earlier_hashes().any(|hash| hash == stored)
     }
 

@@ -10,10 +10,6 @@ fn rounded(value: f64) -> f64 {
     format!("{value:.5e}").parse().expect("a number is read as it is written")
 }
 
-fn status(is_known: bool) -> &'static str {
-    if is_known { "held" } else { "inconclusive" }
-}
-
 /// The name of the file with the likeliest loss of a setting.
 pub fn story_file(row: &Row) -> String {
     format!("loss-{}.json", row.setting)
@@ -32,7 +28,7 @@ fn plain_numbers(row: &Row) -> [(&'static str, Option<f64>); 3] {
 pub fn json(name: &str, hash: &str, goal: &Goal, rows: &[Row], notices: &[String]) -> Json {
     let setting = |row: &Row| {
         let values: Json = row.values.iter().cloned().collect();
-        let mut setting = json!({ "setting": row.setting, "values": values, "status": status(row.doubts.is_empty()) });
+        let mut setting = json!({ "setting": row.setting, "values": values, "status": row.status().key() });
         for harm in Harm::ALL {
             setting[harm.metric()] = row.risk(harm).map_or(Json::Null, |risk| {
                 let [value, low, high, nines] = [risk.value, risk.low, risk.high, risk.nines()].map(rounded);
@@ -54,7 +50,7 @@ pub fn json(name: &str, hash: &str, goal: &Goal, rows: &[Row], notices: &[String
     json!({
         "format": 1, "scenario": name, "scenario_hash": hash, "program": crate::results::provenance::program(),
         "seed": goal.seed, "precision": goal.precision, "budget": goal.budget,
-        "status": status(rows.iter().all(|row| row.doubts.is_empty())),
+        "status": Row::worst_status(rows).key(),
         "settings": rows.iter().map(setting).collect::<Vec<_>>(), "notices": notices,
     })
 }

@@ -4,6 +4,7 @@ use super::Goal;
 use super::episode::Harm;
 use super::forcing::{FAILURES_MAX, REPAIRS_MAX};
 use super::series::{EFFECTIVE_MIN, Series};
+use crate::campaign::Status;
 use crate::kernel::math;
 use crate::kernel::time::Span;
 use crate::scenario::build::failures::YEAR;
@@ -113,6 +114,15 @@ impl Default for Row {
 }
 
 impl Row {
+    /// Inconclusive if some estimate cannot be trusted.
+    pub fn status(&self) -> Status {
+        if self.doubts.is_empty() { Status::Passed } else { Status::Inconclusive }
+    }
+
+    pub fn worst_status(rows: &[Row]) -> Status {
+        rows.iter().map(Row::status).fold(Status::Passed, Status::max)
+    }
+
     /// The estimate of a harm, if there is one that can be trusted.
     pub fn risk(&self, harm: Harm) -> Option<Risk> {
         match self.findings[harm as usize] {

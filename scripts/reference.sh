@@ -21,7 +21,7 @@ keep() {
 
 # The figure of the README.
 figure() {
-  cargo run --release --quiet -- choose nrw-tradeoff --budget 20 --force \
+  cargo run --release --quiet -- choose nrw-tradeoff --force \
     --require 'get.latency.p999 in before<15ms' --require 'put.latency.p999 in before<25ms' \
     --require 'stale.fraction<0.01%' --require 'ops.success in down>=99.9%'
   cargo run --release --quiet -- plot results/nrw-tradeoff/choose --figure scorecard --format svg --out "$work/figures" >/dev/null

@@ -1,0 +1,39 @@
+"""Result files against their schema, by a validator that is not ours."""
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+import jsonschema
+import pytest
+
+import dynamo_sim as ds
+
+RELEASED = Path(__file__).parents[2] / "tests/released"
+SCENARIO = RELEASED / "c970450/stored.json"
+
+
+@pytest.fixture(scope="module")
+def validator():
+    printed = subprocess.run([sys.executable, "-m", "dynamo_sim", "schema", "--results"], capture_output=True, check=True)
+    schema = json.loads(printed.stdout)
+    kind = jsonschema.validators.validator_for(schema)
+    kind.check_schema(schema)
+    return kind(schema)
+
+
+def test_what_is_written_fits_the_schema(validator, tmp_path):
+    ds.choose(SCENARIO, require="get.latency.p50<1s", budget=5, out=tmp_path / "choose")
+    ds.sweep(SCENARIO, precision="50%", budget=40, out=tmp_path / "sweep")
+    ds.run(SCENARIO, overrides={"sweep": None}).save(tmp_path / "run")
+    files = [*tmp_path.glob("*/summary.json"), *tmp_path.glob("*/manifest.json")]
+    assert len(files) == 6
+    for file in files:
+        validator.validate(json.loads(file.read_text()))
+
+
+def test_a_summary_with_an_unknown_status_does_not_fit(validator):
+    summary = json.loads((RELEASED / "c970450/sweep/summary.json").read_text())
+    assert validator.is_valid(summary)
+    assert not validator.is_valid({**summary, "status": "fine"})

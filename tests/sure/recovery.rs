@@ -41,8 +41,8 @@ fn a_run_that_is_only_too_short_is_not_said_to_never_recover() {
         0,
         &["not yet recovered when the run ended (raise `settle`"],
     );
-    place.exits(&format!("{run} --set settle=5m {repair}"), 0, &["recovered after"]);
-    place.exits(&format!("{run} --set settle=5m --set cluster.anti_entropy=off"), 0, &["did not recover"]);
+    place.exits(&format!("{run} --set settle=5min {repair}"), 0, &["recovered after"]);
+    place.exits(&format!("{run} --set settle=5min --set cluster.anti_entropy=off"), 0, &["did not recover"]);
 }
 
 #[test]

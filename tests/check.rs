@@ -5,9 +5,9 @@
 
 use std::process::Output;
 
-use dynamo_sim::campaign::swarm::{self, Additions, Swarm};
 use dynamo_sim::protocol::marks::Mark;
 use dynamo_sim::scenario::source::Memory;
+use dynamo_sim::scenario::swarm::{self, Additions, Swarm};
 use serde_json::Value as Json;
 
 use crate::common::{folder, read, run, status, text};

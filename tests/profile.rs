@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim::campaign::swarm::{Additions, Swarm, built_in};
 use dynamo_sim::scenario::schema;
+use dynamo_sim::scenario::swarm::{Additions, Swarm, built_in};
 use serde_json::Value as Json;
 
 const SEEDS: u64 = 3_000;
@@ -154,7 +154,10 @@ fn every_field_is_drawn_or_listed_with_a_reason() {
     let missing: Vec<&String> =
         format.paths.iter().filter(|path| !drawn.contains(*path) && !format.defaults.contains(*path)).collect();
     let unlisted: Vec<_> = missing.iter().filter(|path| !listed().any(|above| is_below(path, above))).collect();
-    assert!(unlisted.is_empty(), "draw these in src/scenario/variety.rs, or list them with a reason: {unlisted:?}");
+    assert!(
+        unlisted.is_empty(),
+        "draw these in src/scenario/swarm/variety.rs, or list them with a reason: {unlisted:?}"
+    );
     let needless: Vec<_> = listed().filter(|above| !missing.iter().any(|path| is_below(path, above))).collect();
     assert!(needless.is_empty(), "these are drawn, or no longer in the format: {needless:?}");
 }

@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 use super::host::Abort;
 use super::{Error, Listing, Progress, Scenario, Status};
 use crate::campaign::seeds::{self, Outcome, SEEDS, SeedResult};
-use crate::campaign::swarm::{Additions, Swarm};
 use crate::check::Expectation;
 use crate::results::command;
 use crate::results::files::pretty;
 use crate::scenario::json::Node;
+use crate::scenario::swarm::{Additions, Swarm};
 use crate::view::junit::{junit, junit_of_error};
 use crate::view::seeds as report;
 

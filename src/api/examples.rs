@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 
 use super::plan::may_write;
 use super::{Error, Policies, Scenario, Source};
-use crate::campaign::swarm::BUILT_IN;
 use crate::results::files::{sorted_entries, write_new};
 use crate::scenario::errors::{nearest, suggestion};
 use crate::scenario::examples::{find, names};
 use crate::scenario::source::Memory;
+use crate::scenario::swarm::BUILT_IN;
 
 /// A name with one line about it.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -9,13 +9,13 @@ use serde_json::{Value as Json, json};
 
 use super::choose::Goal;
 use super::{Error, Host, Policies, Seeds, Source, Threads};
-use crate::campaign::{Campaign, swarm};
+use crate::campaign::Campaign;
 use crate::results::command::{assignments, quoted};
 use crate::scenario::errors::Problem;
 use crate::scenario::json::MAX_BYTES;
 use crate::scenario::source::{Disk, WithPolicies};
 use crate::scenario::text::read_stream;
-use crate::scenario::{self, Draft, Loaded, needs};
+use crate::scenario::{self, Draft, Loaded, needs, swarm};
 
 /// The name of a scenario from standard input.
 const STANDARD_INPUT: &str = "<stdin>";

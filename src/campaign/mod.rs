@@ -43,7 +43,6 @@ pub mod shrink;
 mod shrunk;
 pub mod statistics;
 mod status;
-pub mod swarm;
 mod sweep_notices;
 
 use std::collections::BTreeSet;
@@ -58,6 +57,8 @@ use crate::protocol::config::{Profile, Quorum};
 use crate::protocol::level::Level;
 use crate::scenario::source::Source;
 use crate::scenario::spec::Spec;
+#[doc(hidden)]
+pub use crate::scenario::swarm;
 use crate::scenario::{Loaded, build, levels, load};
 use advice::Advice;
 use advice::axes::Contender;

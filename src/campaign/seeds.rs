@@ -10,7 +10,6 @@ use std::sync::Arc;
 pub use self::{SeedResult as Seen, Violation as Broken};
 use super::Campaign;
 use super::play::{Checks, RunResult, RunSummaries, RunSummary, step_name};
-use super::swarm::Swarm;
 use crate::check::expectation::{Expectation, Over, Query, Subject};
 use crate::check::{Finding, Judgement, Property, Runs, Verdict, evaluate};
 use crate::cluster::config::{Action, Fault, RunConfig};
@@ -22,6 +21,7 @@ use crate::measure::MetricValue;
 use crate::protocol::marks::{Mark, Marks};
 use crate::protocol::plugin;
 use crate::scenario::json::Node;
+use crate::scenario::swarm::Swarm;
 use crate::scenario::sweep::describe;
 use crate::scenario::{Loaded, Setting};
 

@@ -1,7 +1,7 @@
 //! Commands that repeat a run, as a shell takes them.
 
-use crate::campaign::swarm::{Additions, BUILT_IN};
 use crate::scenario::Setting;
+use crate::scenario::swarm::{Additions, BUILT_IN};
 use crate::scenario::sweep::describe;
 
 /// The command that shows again what `check` found with a seed.

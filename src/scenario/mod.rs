@@ -8,7 +8,6 @@ pub mod build;
 pub mod containers;
 pub mod decimal;
 pub mod decode;
-pub(crate) mod draws;
 pub mod edit;
 pub mod errors;
 pub mod examples;
@@ -39,9 +38,9 @@ pub mod source;
 pub mod spec;
 mod spelling;
 pub(crate) mod stores;
+pub mod swarm;
 pub mod sweep;
 pub(crate) mod text;
-pub(crate) mod variety;
 pub mod visit;
 pub mod world;
 
@@ -54,8 +53,6 @@ use decode::{Decode, Definitions};
 use errors::{Errors, Problem};
 use files::Files;
 
-#[doc(hidden)]
-pub use crate::campaign::swarm;
 use identity::Overrides;
 use json::{Node, Origin};
 use needs::Needs;

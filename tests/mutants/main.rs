@@ -15,11 +15,11 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use rayon::prelude::*;
 
-use dynamo_sim::campaign::swarm::{Additions, Swarm, built_in};
 use dynamo_sim::campaign::{Wanted, play};
 use dynamo_sim::check::{Finding, Property};
 use dynamo_sim::cluster::config::RunConfig;
 use dynamo_sim::kernel::mutant::{self, CaughtBy, Mutant};
+use dynamo_sim::scenario::swarm::{Additions, Swarm, built_in};
 
 use crate::common::{Folder, config_of, folder, load_text, text};
 use checks::checks_of;

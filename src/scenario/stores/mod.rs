@@ -3,8 +3,6 @@
 //! Each is a fragment of a scenario. It is pinned: a change would alter the runs of existing files, so new defaults get a
 //! new name. Nothing below this layer knows the name of a store.
 
-pub(crate) mod variety;
-
 use super::decode::{Decode, words};
 use super::errors::Errors;
 use super::json::{Entry, Node, Value};

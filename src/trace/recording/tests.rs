@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::*;
-use crate::campaign::swarm;
 use crate::check::judge::{Judge, Wants};
 use crate::cluster::Simulation;
 use crate::scenario::build::run_config;
 use crate::scenario::load;
 use crate::scenario::source::Disk;
+use crate::scenario::swarm;
 
 /// What all nodes hold at one time: versions by key, hints by owner and key, suspects.
 #[derive(PartialEq, Debug, Default)]

@@ -3,15 +3,15 @@
 
 use serde_json::{Value as Json, json};
 
+use super::draws::Draws;
 use crate::protocol::config::{Detector, Quorum};
-use crate::scenario::draws::Draws;
 use crate::scenario::json::{Node, Origin};
 use crate::scenario::spec::{Map, Mechanism, Store};
 
 /// The share of seeds that draw any of them.
 const SHARE: f64 = 0.4;
 
-pub(crate) fn put(draws: &mut Draws, path: &str, value: Json) {
+pub(super) fn put(draws: &mut Draws, path: &str, value: Json) {
     draws.put(path, &Node::from_json(&value, &Origin::Nowhere));
 }
 
@@ -25,7 +25,7 @@ fn pick(draws: &mut Draws, path: &str, choices: Json) -> Json {
     value
 }
 
-pub(crate) fn is_on(draws: &Draws, path: &str) -> bool {
+pub(super) fn is_on(draws: &Draws, path: &str) -> bool {
     draws.get::<Mechanism<Map<Node>>>(path).is_some_and(|mechanism| mechanism != Mechanism::Off)
 }
 
@@ -35,12 +35,12 @@ fn knows_reach(draws: &Draws) -> bool {
 }
 
 /// Whether this seed draws any of them.
-pub(crate) fn are_drawn(draws: &Draws) -> bool {
+pub(super) fn are_drawn(draws: &Draws) -> bool {
     draws.stream("stores").chance(SHARE)
 }
 
 /// A register keeps what its guarantees need.
-pub(crate) fn draw(draws: &mut Draws, is_register: bool) {
+pub(super) fn draw(draws: &mut Draws, is_register: bool) {
     if !are_drawn(draws) {
         return;
     }
@@ -65,7 +65,7 @@ pub(crate) fn draw(draws: &mut Draws, is_register: bool) {
 }
 
 /// With a store, its defaults take the place of the draws, but for regions, levels and the kinds of faults.
-pub(crate) fn draw_for(draws: &mut Draws, store: Store) {
+pub(super) fn draw_for(draws: &mut Draws, store: Store) {
     let defaults = store.defaults();
     let is_the_stores = |path: &str| match path.split('.').collect::<Vec<_>>()[..] {
         // Service times are no default, and without anti-entropy replicas need not converge.

@@ -5,17 +5,19 @@
 //! Chen, Regehr, "Swarm Testing", 2012). What is drawn is a function of the scenario and the seed. Each field has a
 //! stream of its own: one field more leaves the draws of the others as they were. What a file says is never overruled.
 
+mod draws;
 mod profile;
+mod stores;
+mod variety;
 
 use crate::kernel::time::Span;
 use crate::scenario::decode::{Decode, defaults};
-use crate::scenario::draws::Draws;
 use crate::scenario::errors::Errors;
 use crate::scenario::json::Node;
 use crate::scenario::source::{Memory, Source};
 use crate::scenario::spec::{Chaos, Expectation, Fraction, Mechanism, ShapeWeights, Spec};
-use crate::scenario::stores::variety as stores;
-use crate::scenario::{Draft, Loaded, variety};
+use crate::scenario::{Draft, Loaded};
+use draws::Draws;
 
 /// How the built-in profile is named where a file is asked for.
 pub const BUILT_IN: &str = "@check";

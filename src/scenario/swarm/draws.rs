@@ -8,7 +8,7 @@ use crate::scenario::errors::Errors;
 use crate::scenario::json::Node;
 use crate::scenario::spec::{DistSpec, Exponential};
 
-pub(crate) struct Draws {
+pub(super) struct Draws {
     seed: u64,
     /// Path and value, as `--set` would set them, in this order.
     pub drawn: Vec<(String, Node)>,
@@ -17,7 +17,7 @@ pub(crate) struct Draws {
 }
 
 /// An exponential distribution.
-pub(crate) fn exponential(mean: Span) -> DistSpec<Span> {
+pub(super) fn exponential(mean: Span) -> DistSpec<Span> {
     DistSpec::Exponential(Exponential { mean: Some(mean), rate: None })
 }
 

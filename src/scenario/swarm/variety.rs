@@ -5,10 +5,10 @@
 
 use serde_json::{Value as Json, json};
 
+use super::draws::Draws;
+use super::stores::{is_on, put};
 use crate::kernel::time::Span;
-use crate::scenario::draws::Draws;
 use crate::scenario::json::Node;
-use crate::scenario::stores::variety::{is_on, put};
 
 /// Sets a path in so many of 100 seeds, to one of some values. Returns whether it did.
 fn vary(draws: &mut Draws, percent: u64, path: &str, values: Json) -> bool {
@@ -27,7 +27,7 @@ fn is_available(draws: &Draws) -> bool {
 }
 
 /// A register keeps what its guarantees need. `is_free`: no other draws depend on replication or regions.
-pub(crate) fn draw(draws: &mut Draws, is_register: bool, is_free: bool) {
+pub(super) fn draw(draws: &mut Draws, is_register: bool, is_free: bool) {
     draw_times(draws);
     draw_repair(draws);
     draw_storage(draws);
@@ -260,7 +260,7 @@ fn draw_replication(draws: &mut Draws) {
 }
 
 /// What depends on the length of the run: arrivals, windows, and a script.
-pub(crate) fn draw_course(draws: &mut Draws, is_register: bool) {
+pub(super) fn draw_course(draws: &mut Draws, is_register: bool) {
     let run = draws.chaos_for;
     let part = |share: f64| json!(format!("{}us", (run.0 as f64 * share / 1e3) as u64));
     vary(draws, 10, "windows", json!([{ "middle": { "from": part(0.25), "to": part(0.6) } }]));

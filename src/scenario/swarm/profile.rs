@@ -1,5 +1,6 @@
 //! What each seed of the built-in profile draws: its cluster, its clients, their pace, and the classes of faults.
 
+use super::draws::{Draws, exponential};
 use crate::kernel::math::pow;
 use crate::kernel::time::Span;
 use crate::protocol::config::{
@@ -7,7 +8,6 @@ use crate::protocol::config::{
     WriteCoordinator,
 };
 use crate::scenario::decode::defaults;
-use crate::scenario::draws::{Draws, exponential};
 use crate::scenario::json::Node;
 use crate::scenario::spec::*;
 use crate::version::{MergeRule, NextCounter};

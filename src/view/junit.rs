@@ -40,7 +40,7 @@ pub fn junit(
 }
 
 /// The report of a check that could not be carried out.
-pub fn junit_of_error(scenario: &str, why: &str) -> String {
+pub(crate) fn junit_of_error(scenario: &str, why: &str) -> String {
     xml(scenario, &BTreeMap::from([("check".into(), Case { broken: Vec::new(), open: Some(why.into()) })]))
 }
 

@@ -1,0 +1,184 @@
+//! The totals of the seeds of a check, and the verdict on all of them.
+
+use std::collections::BTreeMap;
+
+use super::result::{SeedResult, Violation, is_over_seeds};
+use crate::check::expectation::{Expectation, Query};
+use crate::check::{Finding, Judgement, Property, Runs, Verdict, evaluate};
+use crate::measure::MetricValue;
+use crate::protocol::marks::Mark;
+
+/// What became of a property over the seeds, in runs.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Row {
+    /// Where it was asserted.
+    pub asserted: u64,
+    /// Asserted, and held.
+    pub held: u64,
+    /// Asserted, and violated.
+    pub violated: u64,
+    /// Asserted, and not judged.
+    pub unjudged: u64,
+    /// Violated where nothing guarantees it.
+    pub measured: u64,
+}
+
+/// A failing run.
+#[derive(Clone, Debug)]
+pub(crate) struct Failure {
+    pub seed: u64,
+    pub setting: String,
+    pub digest: u128,
+    pub broken: Vec<Violation>,
+}
+
+/// All seeds so far.
+#[derive(Clone, Default)]
+pub struct Seeds {
+    pub(crate) rows: BTreeMap<Property, Row>,
+    pub(crate) failures: Vec<Failure>,
+    pub(crate) failing_seeds: u64,
+    /// Runs in which the program failed.
+    failed_runs: u64,
+    pub(crate) seeds: u64,
+    pub(crate) first_seed: Option<u64>,
+    pub(crate) last_seed: u64,
+    runs: u64,
+    events: u64,
+    /// In milliseconds.
+    lasted_ms: f64,
+    /// What was not judged: how often, and why at first.
+    pub(crate) unjudged: BTreeMap<String, (u64, String)>,
+    /// Runs that reached a mark, and how often it was reached.
+    pub(crate) marks: BTreeMap<Mark, (u64, u64)>,
+    hasher: xxhash_rust::xxh3::Xxh3Default,
+    one_digest: u128,
+    /// By setting, then by seed: what expectations over several seeds ask.
+    kept: BTreeMap<u32, Vec<Kept>>,
+}
+
+/// What expectations over several seeds ask of one run.
+type Kept = (BTreeMap<Query, MetricValue>, BTreeMap<Property, Finding>);
+
+/// What all of them came to.
+#[derive(Debug)]
+pub struct Outcome {
+    /// Exit status: 0 nothing was broken, 1 something was, 3 something could not be judged, 70 the program failed.
+    pub status: u8,
+    /// Expectations over several seeds.
+    pub(crate) judgements: Vec<Judgement>,
+    /// Marks that no run reached.
+    pub(crate) missing: Vec<Mark>,
+    /// Whether each mark has to be reached.
+    marks_needed: bool,
+}
+
+impl Seeds {
+    /// Adds the runs of the next seed. Returns whether one of them is broken.
+    pub fn add(&mut self, runs: Vec<SeedResult>) -> bool {
+        let Some(seed) = runs.first().map(|run| run.seed) else { return false };
+        self.seeds += 1;
+        self.first_seed.get_or_insert(seed);
+        self.last_seed = seed;
+        let mut is_broken = false;
+        for run in runs {
+            self.runs += 1;
+            self.failed_runs += u64::from(run.has_failed);
+            self.events += run.events;
+            self.lasted_ms += run.lasted.as_ms();
+            self.one_digest = run.digest;
+            self.hasher.update(&run.digest.to_le_bytes());
+            for (property, is_asserted, finding) in &run.properties {
+                let row = self.rows.entry(*property).or_default();
+                row.asserted += u64::from(*is_asserted);
+                let column = match (is_asserted, finding) {
+                    (true, Finding::Held) => &mut row.held,
+                    (true, Finding::Violated { .. }) => &mut row.violated,
+                    (true, Finding::NotJudged(_)) => &mut row.unjudged,
+                    (false, Finding::Violated { .. }) => &mut row.measured,
+                    (false, Finding::Held | Finding::NotJudged(_)) => continue,
+                };
+                *column += 1;
+            }
+            for (what, because) in run.unjudged {
+                self.unjudged.entry(what).or_insert((0, because)).0 += 1;
+            }
+            if let Some(marks) = &run.marks {
+                for &mark in Mark::ALL {
+                    let (runs, times) = self.marks.entry(mark).or_default();
+                    *runs += u64::from(marks.count(mark) > 0);
+                    *times += marks.count(mark);
+                }
+            }
+            self.kept.entry(run.number).or_default().push((run.answers, run.findings));
+            if !run.broken.is_empty() {
+                is_broken = true;
+                let SeedResult { seed, setting, digest, broken, .. } = run;
+                self.failures.push(Failure { seed, setting, digest, broken });
+            }
+        }
+        self.failing_seeds += u64::from(is_broken);
+        is_broken
+    }
+
+    /// How many seeds broke something.
+    pub fn failing(&self) -> u64 {
+        self.failing_seeds
+    }
+
+    /// How many seeds there are.
+    pub fn count(&self) -> u64 {
+        self.seeds
+    }
+
+    /// Events of all runs, and their simulated time in milliseconds.
+    pub fn work(&self) -> (u64, f64) {
+        (self.events, self.lasted_ms)
+    }
+
+    /// The name of all runs together; of one run, its own.
+    pub(crate) fn digest(&self) -> String {
+        format!("{:032x}", if self.runs == 1 { self.one_digest } else { self.hasher.digest128() })
+    }
+
+    /// Judges what is about several seeds. `marks_needed`: that a mark is never reached breaks the whole.
+    pub(super) fn finish(&self, expectations: &[Expectation], marks_needed: bool) -> Outcome {
+        let over_seeds: Vec<Expectation> = expectations.iter().filter(|one| is_over_seeds(one)).cloned().collect();
+        let judgements = evaluate(&over_seeds, self);
+        let missing: Vec<Mark> = self.marks.iter().filter(|(_, (runs, _))| *runs == 0).map(|(mark, _)| *mark).collect();
+        let verdict = |wanted: Verdict| judgements.iter().any(|judgement| judgement.verdict == wanted);
+        let status = if self.failed_runs > 0 {
+            70
+        } else if self.failing_seeds > 0 || verdict(Verdict::Broken) || (marks_needed && !missing.is_empty()) {
+            1
+        } else if !self.unjudged.is_empty() || verdict(Verdict::NotJudged) {
+            3
+        } else {
+            0
+        };
+        Outcome { status, judgements, missing, marks_needed }
+    }
+}
+
+impl Outcome {
+    /// Marks that had to be reached and were not.
+    pub fn marks_broken(&self) -> &[Mark] {
+        if self.marks_needed { &self.missing } else { &[] }
+    }
+}
+
+impl Runs for Seeds {
+    fn seeds(&self, setting: u32) -> u32 {
+        self.kept.get(&setting).map_or(0, |runs| runs.len() as u32)
+    }
+
+    fn value(&self, setting: u32, seed: u32, query: &Query) -> MetricValue {
+        let run = self.kept.get(&setting).and_then(|runs| runs.get(seed as usize));
+        run.and_then(|(answers, _)| answers.get(query)).copied().unwrap_or(MetricValue::NothingToMeasure)
+    }
+
+    fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
+        let run = self.kept.get(&setting).and_then(|runs| runs.get(seed as usize));
+        run.and_then(|(_, findings)| findings.get(&property)).cloned().unwrap_or(Finding::NotJudged("no run"))
+    }
+}

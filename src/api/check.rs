@@ -110,7 +110,7 @@ impl Scenario {
 impl Check {
     /// The overall verdict.
     pub fn status(&self) -> Status {
-        Status::from_exit_code(self.outcome.status)
+        self.outcome.verdict
     }
 
     /// The number of seeds that were checked.

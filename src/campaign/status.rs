@@ -57,10 +57,6 @@ impl Status {
             Status::Failed => "failed",
         }
     }
-
-    pub(crate) fn from_exit_code(code: u8) -> Status {
-        Status::ALL.into_iter().find(|status| status.exit_code() == code).expect("a verdict has one of these codes")
-    }
 }
 
 impl fmt::Display for Status {

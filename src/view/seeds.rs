@@ -127,16 +127,10 @@ pub fn json(
     );
     let unjudged =
         seeds.unjudged.iter().map(|(what, (runs, because))| json!({ "what": what, "runs": runs, "because": because }));
-    let status = match outcome.status {
-        0 => "held",
-        1 => "broken",
-        70 => "failed",
-        _ => "inconclusive",
-    };
     json!({
         "format": 1,
         "scenario": scenario,
-        "status": status,
+        "status": outcome.verdict.key(),
         "seeds": { "first": seeds.first_seed, "last": seeds.last_seed, "count": seeds.seeds, "failing": seeds.failing_seeds },
         "digest": seeds.digest(),
         "failing": failing.collect::<Vec<_>>(),

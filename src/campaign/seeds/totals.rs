@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::result::{SeedResult, Violation, is_over_seeds};
+use crate::campaign::Status;
 use crate::check::expectation::{Expectation, Query};
 use crate::check::{Finding, Judgement, Property, Runs, Verdict, evaluate};
 use crate::measure::MetricValue;
@@ -63,8 +64,9 @@ type Kept = (BTreeMap<Query, MetricValue>, BTreeMap<Property, Finding>);
 /// What all of them came to.
 #[derive(Debug)]
 pub struct Outcome {
-    /// Exit status: 0 nothing was broken, 1 something was, 3 something could not be judged, 70 the program failed.
+    /// The exit code of the verdict, as released versions offer it.
     pub status: u8,
+    pub(crate) verdict: Status,
     /// Expectations over several seeds.
     pub(crate) judgements: Vec<Judgement>,
     /// Marks that no run reached.
@@ -148,15 +150,15 @@ impl Seeds {
         let missing: Vec<Mark> = self.marks.iter().filter(|(_, (runs, _))| *runs == 0).map(|(mark, _)| *mark).collect();
         let verdict = |wanted: Verdict| judgements.iter().any(|judgement| judgement.verdict == wanted);
         let status = if self.failed_runs > 0 {
-            70
+            Status::Failed
         } else if self.failing_seeds > 0 || verdict(Verdict::Broken) || (marks_needed && !missing.is_empty()) {
-            1
+            Status::Violated
         } else if !self.unjudged.is_empty() || verdict(Verdict::NotJudged) {
-            3
+            Status::Inconclusive
         } else {
-            0
+            Status::Passed
         };
-        Outcome { status, judgements, missing, marks_needed }
+        Outcome { status: status.exit_code(), verdict: status, judgements, missing, marks_needed }
     }
 }
 

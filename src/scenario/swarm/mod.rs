@@ -15,7 +15,7 @@ use crate::scenario::decode::{Decode, defaults};
 use crate::scenario::errors::Errors;
 use crate::scenario::json::Node;
 use crate::scenario::source::{Memory, Source};
-use crate::scenario::spec::{Chaos, Expectation, Fraction, Mechanism, ShapeWeights, Spec};
+use crate::scenario::spec::{Chaos, DiskWeights, Expectation, Fraction, Mechanism, ShapeWeights, Spec};
 use crate::scenario::{Draft, Loaded};
 use draws::Draws;
 
@@ -25,6 +25,10 @@ pub const BUILT_IN: &str = "@check";
 /// How long a file's cluster has to come right unless it says so itself: with the defaults of hints and anti-entropy,
 /// ten rounds of the slower of them.
 const SETTLE: Span = Span::from_secs(600);
+
+/// Half of the crashes are power failures. A process that dies loses no write that the operating system has, so such
+/// crashes alone would pass a store that never flushes.
+const CRASHES: DiskWeights = DiskWeights { kept: 1.0, tail_lost: 1.0, lost: 0.0 };
 
 /// The built-in profile.
 pub fn built_in() -> Memory {
@@ -53,6 +57,8 @@ pub struct Swarm<'a> {
     /// The time in which faults may begin.
     chaos_for: Span,
     chaos_added: bool,
+    /// Whether an axis sets weights of `chaos.crash.disk`. Drawn ones beside them would change their meaning.
+    sweeps_disks: bool,
     own_seed: u64,
 }
 
@@ -81,13 +87,22 @@ impl<'a> Swarm<'a> {
         if base.expect.iter().all(|expectation| expectation.property.is_none()) {
             draft.append("expect", &Expectation::of_property("all", None));
         }
-        let chaos_added = additions == Additions::Chaos && wants_chaos(&base);
+        let chaos_added = additions == Additions::Chaos && base.chaos.is_none() && is_faultless(&base);
         if chaos_added {
             draft.set("chaos", &defaults::<Chaos>().encode_node(), "added")?;
-            if base.settle == Span::ZERO {
-                draft.set("settle", &SETTLE.encode_node(), "added")?;
-            }
         }
+        // Who asks for one more class of faults on the command line still needs the time to recover from them.
+        let is_chaos_asked_for = additions == Additions::Chaos
+            && base.chaos.is_some()
+            && is_faultless(&base)
+            && !Draft::read(source, &[])?.says("chaos");
+        if (chaos_added || is_chaos_asked_for) && base.settle == Span::ZERO {
+            draft.set("settle", &SETTLE.encode_node(), "added")?;
+        }
+        let sweeps_disks = base.sweep.axes.iter().any(|axis| {
+            let of_points = axis.points.iter().flatten().flat_map(|point| point.set.iter().map(|(path, _)| path));
+            of_points.chain(axis.path.as_deref()).any(|path| path.starts_with("chaos.crash.disk."))
+        });
         let chaos = base.chaos.or_else(|| chaos_added.then(defaults));
         let from = chaos.as_ref().and_then(|chaos| chaos.from).unwrap_or(base.warmup);
         let to = chaos.as_ref().and_then(|chaos| chaos.to).or(base.duration).unwrap_or(from);
@@ -99,6 +114,7 @@ impl<'a> Swarm<'a> {
             chaos,
             chaos_for: Span(to.0.saturating_sub(from.0)),
             chaos_added,
+            sweeps_disks,
             own_seed: base.seed.0,
         })
     }
@@ -211,6 +227,7 @@ impl<'a> Swarm<'a> {
                 self.leave_or_put(draws, &format!("{class}.for"), &draws.around(&format!("{class}.for"), lasts));
             }
             match class {
+                "crash" if self.draws_disks() => draws.put("chaos.crash.disk", &CRASHES),
                 "slow" => {
                     for field in ["slow.storage", "slow.network"] {
                         self.leave_or_put(draws, field, &draws.between(field, 2, 30));
@@ -227,6 +244,16 @@ impl<'a> Swarm<'a> {
             }
         }
         self.leave_or_put(draws, "down_at_once", &draws.between("down_at_once", 1, 2));
+    }
+
+    /// Whether it is left to `check` what the crashes of a file do to disks.
+    fn draws_disks(&self) -> bool {
+        let path = "chaos.crash.disk";
+        self.additions == Additions::Chaos
+            && !self.is_built_in
+            && !self.is_set(path)
+            && !self.draft.says(path)
+            && !self.sweeps_disks
     }
 
     /// Sets a field of `chaos`, unless it was drawn already or somebody has said it.
@@ -266,10 +293,10 @@ fn shapes(draws: &Draws) -> ShapeWeights {
 /// Paths whose values have to fit the pace of a run: what the command line sets of them leaves the profile's own pace.
 const PACE: [&str; 7] = ["duration", "warmup", "script", "windows", "clients.users.arrival", "chaos.from", "chaos.to"];
 
-/// Whether a file has somebody to suffer and nothing that goes wrong.
-fn wants_chaos(base: &Spec) -> bool {
+/// Whether a file has somebody to suffer, and no faults but those of `chaos`.
+fn is_faultless(base: &Spec) -> bool {
     let goes_wrong = base.failures.is_some() || base.script.iter().any(|step| step.action.is_fault());
-    !base.clients.is_empty() && base.chaos.is_none() && !goes_wrong
+    !base.clients.is_empty() && !goes_wrong
 }
 
 #[cfg(test)]

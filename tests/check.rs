@@ -33,8 +33,8 @@ fn json(output: &Output) -> Json {
 #[test]
 fn twenty_seeds_of_the_default_profile_hold_whatever_the_number_of_jobs() {
     let directory = folder(&[]);
-    let one = run(&["check", "--seeds", "1..20", "-j", "1"], directory.path());
-    let two = run(&["check", "--seeds", "1..20", "-j", "2"], directory.path());
+    let one = run(&["check", "--seeds", "1..20", "--details", "-j", "1"], directory.path());
+    let two = run(&["check", "--seeds", "1..20", "--details", "-j", "2"], directory.path());
     assert!(matches!(status(&one), 0 | 3), "{}{}", text(&one.stdout), text(&one.stderr));
     assert_eq!((status(&one), text(&one.stdout)), (status(&two), text(&two.stdout)));
     let printed = text(&one.stdout);
@@ -104,7 +104,7 @@ fn a_broken_expectation_is_told_with_the_command_that_shows_it() {
     let step = run(&["check", "step.json", "--seeds", "1..2", "--fail-fast", "1"], path);
     let printed = text(&step.stdout);
     assert_eq!(status(&step), 1, "{printed}");
-    assert!(printed.starts_with("seed 1: step r: ") && printed.contains("1 seed, 1 failing"), "{printed}");
+    assert!(printed.contains("\nseed 1: step r: ") && printed.contains("1 seed, 1 failing"), "{printed}");
 }
 
 #[test]

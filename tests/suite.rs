@@ -7,6 +7,7 @@ mod advice_figures;
 mod bad_input;
 mod chance;
 mod check;
+mod check_harms;
 mod choose;
 mod claims;
 mod command_line;

@@ -298,13 +298,20 @@ class Check:
         return self.summary["failing"]
 
     @property
+    def harms(self) -> list[dict[str, Any]]:
+        """What went wrong for clients, asserted or not: kind, runs, cause, first seed, and the expectation that asserts it."""
+        return self.summary.get("harms", [])
+
+    @property
     def properties(self) -> list[dict[str, Any]]:
         """In how many runs each property was asserted, passed, violated and inconclusive."""
         return self.summary["properties"]
 
     def __repr__(self) -> str:
         seeds = self.summary["seeds"]
-        return f"<Check of {self.summary['scenario']}: {seeds['count']} seeds, {seeds['failing']} failing, {self.status}>"
+        kinds = ", ".join(dict.fromkeys(harm["kind"] for harm in self.harms))
+        harms = f"; harms: {kinds}" if kinds else ""
+        return f"<Check of {self.summary['scenario']}: {seeds['count']} seeds, {seeds['failing']} failing, {self.status}{harms}>"
 
 
 class Prediction:

@@ -37,6 +37,7 @@ def test_check(cart, printed_by):
     found = ds.check(cart, seeds="1..70", jobs=2)
     assert found.summary == json.loads(printed_by("check", cart, "--seeds", "1..70", "--format", "json"))
     assert not found.ok and found.failing[0]["broken"]
+    assert found.harms[0]["kind"] == "lost_writes" and found.harms[0]["runs_with"] == len(found.failing)
     built_in = json.loads(printed_by("check", "--seeds", "1..20", "--format", "json"))
     assert ds.check(seeds="1..20").summary == built_in
 

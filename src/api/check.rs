@@ -6,13 +6,14 @@ use std::collections::BTreeMap;
 
 use super::host::Abort;
 use super::{Error, Listing, Progress, Scenario, Status};
-use crate::campaign::seeds::{self, Outcome, SEEDS, SeedResult};
+use crate::campaign::seeds::{self, CheckHarm, Outcome, SEEDS, SeedResult, UntriedFault};
 use crate::check::Expectation;
 use crate::results::command;
 use crate::results::files::pretty;
 use crate::scenario::json::Node;
 use crate::scenario::swarm::{Additions, Swarm};
-use crate::view::junit::{junit, junit_of_error};
+use crate::view::check::Report;
+use crate::view::junit::{junit_of_error, junit_with_harms};
 use crate::view::seeds as report;
 
 /// Options of [`Scenario::check_with`].
@@ -34,6 +35,9 @@ pub struct Check {
     expectations: Vec<Expectation>,
     seeds: seeds::Seeds,
     outcome: Outcome,
+    is_built_in: bool,
+    harms: Vec<CheckHarm>,
+    untried: Vec<UntriedFault>,
     /// What each failing seed has drawn.
     drawn: BTreeMap<u64, Vec<(String, Node)>>,
 }
@@ -65,12 +69,14 @@ impl Scenario {
         let swarm = Swarm::read(self.source(), &self.set, additions)?;
         let (first, last) = self.seed_bounds(swarm.own_seed())?.unwrap_or(SEEDS);
         let loaded = self.affordable(swarm.loaded(first)?)?;
+        // Each seed of the built-in profile has another cluster, so its harms would be those of none.
+        let is_built_in = swarm.is_built_in();
         let check = seeds::Check::new(swarm, loaded, (first, last)).map_err(|reason| self.error(reason))?;
         let host = &*self.host;
         check.notices.iter().for_each(|notice| host.say(&format!("{}: note: {notice}", self.argument())));
         let why = |abort| if let Abort::Panic(why) = abort { why } else { "stopped".into() };
         let seeds = check.play(
-            &|config, setting, wanted| host.simulate(config, setting, wanted, false, None).map_err(why),
+            &|config, setting, wanted| host.simulate(config, setting, wanted, !is_built_in, None).map_err(why),
             &|batch, one| {
                 // A panic before or after the run is the result of the seed too.
                 let failed = |seed, abort| Ok(vec![SeedResult::failed(seed, 0, String::new(), why(abort))]);
@@ -90,7 +96,12 @@ impl Scenario {
             return Err(Error::interrupted());
         }
         let seeds = seeds.map_err(|reason| self.error(reason))?;
+        let command =
+            |seed| self.source.policies().command(&command::check_of_seed(self.argument(), additions, &self.set, seed));
         Ok(Check {
+            is_built_in,
+            harms: seeds.survey.as_ref().map_or_else(Vec::new, |survey| survey.harms(&command)),
+            untried: check.untried(&seeds),
             outcome: check.finish(&seeds),
             drawn: seeds.failures.iter().map(|failure| (failure.seed, check.drawn(failure.seed))).collect(),
             scenario: self.clone(),
@@ -129,6 +140,12 @@ impl Check {
         failing.collect()
     }
 
+    /// What went wrong for clients, by kind and then by setting, whether it is asserted or not. A harm changes the
+    /// [`status`](Check::status) only if it is. The built-in profile has none: each of its seeds draws another cluster.
+    pub fn harms(&self) -> &[CheckHarm] {
+        &self.harms
+    }
+
     /// The coverage points that the built-in profile must reach in this many seeds, and did not.
     pub fn missed_coverage_points(&self) -> Vec<Listing> {
         let marks = self.outcome.marks_broken().iter();
@@ -145,25 +162,44 @@ impl Check {
         self.seeds.work().1
     }
 
-    /// The table of properties that the command line prints.
+    /// The screen that the command line prints: the verdict, the harms, and the faults that were tried.
     pub fn text(&self) -> String {
-        report::text(&self.seeds, &self.outcome)
+        self.shown(|report| report.text())
+    }
+
+    /// The same with the table of properties, as `--details` prints it.
+    pub fn details(&self) -> String {
+        self.shown(|report| report.details())
     }
 
     /// Everything as JSON, with what each failing seed has drawn.
     pub fn json(&self) -> String {
         let about = |seed| (self.scenario.repeat(self.additions, seed), self.drawn[&seed].clone());
-        pretty(&report::json(&self.seeds, &self.name, &self.outcome, &self.notices, about))
+        let mut json = report::json(&self.seeds, &self.name, &self.outcome, &self.notices, about);
+        self.shown(|report| report.add_survey(&mut json));
+        pretty(&json)
     }
 
     /// JUnit XML for CI systems, with a test case for each property and expectation.
     pub fn junit(&self) -> String {
-        let repeat = |seed| self.scenario.repeat(self.additions, seed);
-        junit(&self.seeds, &self.name, &self.expectations, &self.outcome, repeat)
+        self.shown(junit_with_harms)
     }
 
     /// JUnit XML for a check that could not be carried out. A CI system would ignore an empty report.
     pub fn junit_of_error(scenario: &str, reason: &str) -> String {
         junit_of_error(scenario, reason)
+    }
+
+    fn shown<T>(&self, show: impl FnOnce(&Report<'_>) -> T) -> T {
+        show(&Report {
+            name: &self.name,
+            is_built_in: self.is_built_in,
+            seeds: &self.seeds,
+            outcome: &self.outcome,
+            expectations: &self.expectations,
+            harms: &self.harms,
+            untried: &self.untried,
+            replay: &|seed| self.scenario.repeat(self.additions, seed),
+        })
     }
 }

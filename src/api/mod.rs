@@ -41,6 +41,7 @@ pub use crate::campaign::fit::{
     ComparedQuantile, ComparedSeries, FittedDelay, Warning as FitWarning, WarningKind as FitWarningKind,
 };
 pub use crate::campaign::guarantees::PropertyGuarantee;
+pub use crate::campaign::seeds::{CheckHarm, CheckHarmKind};
 pub use crate::check::Property;
 pub use crate::history::Format as HistoryFormat;
 pub use crate::kernel::ids::NodeId;

@@ -20,12 +20,15 @@ pub(super) fn check(arguments: &CheckArguments) -> Result<u8, Stop> {
 fn check_file(file: &str, arguments: &CheckArguments) -> Result<u8, Stop> {
     let scenario = load::open(file, &arguments.set, arguments.seeds)?;
     let options = CheckOptions { as_is: arguments.as_is, fail_fast: arguments.fail_fast.map(u64::from) };
-    let display = if arguments.format == CheckFormat::Text { Display::FailingSeeds } else { Display::Progress };
+    // The screen of a file begins with its harms, which are known only at the end.
+    let is_streamed = arguments.format == CheckFormat::Text && file == Scenario::PROFILE;
+    let display = if is_streamed { Display::FailingSeeds } else { Display::Progress };
     #[expect(clippy::disallowed_types, reason = "people want to know how fast it is")]
     let start = std::time::Instant::now();
     let check =
         Terminal::new(arguments.jobs.count, display).with(scenario, |scenario| scenario.check_with(&options))?;
     let text = match arguments.format {
+        CheckFormat::Text if arguments.details => check.details(),
         CheckFormat::Text => check.text(),
         CheckFormat::Json => check.json(),
         CheckFormat::Junit => check.junit(),
@@ -33,13 +36,16 @@ fn check_file(file: &str, arguments: &CheckArguments) -> Result<u8, Stop> {
     let status = print_data(text.as_bytes()).map_or_else(Stop::say, |_| check.status().exit_code());
     let (seconds, count, events) = (start.elapsed().as_secs_f64(), check.seed_count(), check.event_count());
     let speed = count as f64 / seconds.max(1e-9);
+    let digits = if speed < 10.0 { 2 } else { 0 };
     let simulated = match check.simulated_ms() / 1e3 {
         seconds if seconds < 600.0 => format!("{seconds:.1} s"),
         seconds if seconds < 36_000.0 => format!("{:.0} min", seconds / 60.0),
         seconds => format!("{:.0} h", seconds / 3_600.0),
     };
     let seeds = if count == 1 { "seed" } else { "seeds" };
-    say(&format!("{count} {seeds} in {seconds:.1} s, {speed:.0} per second: {events} events, {simulated} simulated"));
+    say(&format!(
+        "{count} {seeds} in {seconds:.1} s, {speed:.digits$} per second: {events} events, {simulated} simulated"
+    ));
     for Listing { name, about } in check.missed_coverage_points() {
         say(&format!("coverage point {name} was not reached: {about}"));
     }

@@ -191,6 +191,9 @@ struct CheckArguments {
     /// Format of standard output
     #[arg(long, value_enum, default_value_t = CheckFormat::Text)]
     format: CheckFormat,
+    /// Also print every setting and failing seed, the table of properties and the coverage points
+    #[arg(long)]
+    details: bool,
     /// Stop after this number of failing seeds
     #[arg(long, value_name = "N", value_parser = count::<u32>(1..=u32::MAX.into()))]
     fail_fast: Option<u32>,

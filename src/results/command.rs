@@ -6,12 +6,20 @@ use crate::scenario::sweep::describe;
 
 /// The command that shows again what `check` found with a seed.
 pub fn of_seed(file: &str, additions: Additions, set: &[(String, String)], seed: u64) -> String {
-    let file = if file == BUILT_IN { String::new() } else { format!(" {}", quoted(file)) };
-    let command = match additions {
-        Additions::Expectation => format!("dynamo-sim check{file} --as-is --seeds {seed}..{seed}"),
-        Additions::Chaos => format!("dynamo-sim run{file} --chaos --seed {seed}"),
-    };
-    command + &assignments(set)
+    match additions {
+        Additions::Expectation => check_of_seed(file, additions, set, seed),
+        Additions::Chaos => format!("dynamo-sim run{} --chaos --seed {seed}{}", argument(file), assignments(set)),
+    }
+}
+
+/// The check of one seed. Unlike `run` it shows every harm, and no earlier results can be in its way.
+pub(crate) fn check_of_seed(file: &str, additions: Additions, set: &[(String, String)], seed: u64) -> String {
+    let as_is = if additions == Additions::Expectation { " --as-is" } else { "" };
+    format!("dynamo-sim check{}{as_is} --seeds {seed}..{seed}{}", argument(file), assignments(set))
+}
+
+fn argument(file: &str) -> String {
+    if file == BUILT_IN { String::new() } else { format!(" {}", quoted(file)) }
 }
 
 /// The `--set` options of the command line.

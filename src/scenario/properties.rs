@@ -1,5 +1,6 @@
 //! What threatens properties in a configuration. What each property assumes is in `check::assumptions`.
 
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use super::levels::{Demand, Demands, Replicas};
@@ -423,6 +424,21 @@ impl Spec {
     /// Whether a property holds, may hold, or cannot hold under this configuration.
     pub fn standing(&self, property: Property) -> Guarantee {
         Facts::of(self).standing(property)
+    }
+
+    /// All threats to these properties that the configuration has, each once, in the order of their tables.
+    pub(crate) fn threats_to(&self, properties: &[Property]) -> Vec<Threat> {
+        let (facts, found) = (Facts::of(self), RefCell::new(Vec::new()));
+        for property in properties {
+            // A table is asked for its next threat as long as none is there.
+            property.standing_under(|threat| {
+                if facts.has(threat) && !found.borrow().contains(&threat) {
+                    found.borrow_mut().push(threat);
+                }
+                false
+            });
+        }
+        found.into_inner()
     }
 }
 

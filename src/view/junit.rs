@@ -9,7 +9,8 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use crate::campaign::seeds::{Outcome, Seeds, is_over_seeds};
+use super::check::Report;
+use crate::campaign::seeds::{CheckHarm, Outcome, Seeds, is_over_seeds};
 use crate::check::Verdict;
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::wording::counted;
@@ -36,21 +37,36 @@ pub fn junit(
     outcome: &Outcome,
     replay: impl Fn(u64) -> String,
 ) -> String {
-    xml(scenario, &cases(seeds, expectations, outcome, replay))
+    xml(scenario, &cases(seeds, expectations, outcome, replay), &[], "")
+}
+
+/// The same with the harms of a user's file. They are no test cases, since they would have to be green or red.
+pub(crate) fn junit_with_harms(report: &Report<'_>) -> String {
+    let cases = cases(report.seeds, report.expectations, report.outcome, report.replay);
+    xml(report.name, &cases, report.harms, &report.survey_text())
 }
 
 /// The report of a check that could not be carried out.
 pub(crate) fn junit_of_error(scenario: &str, why: &str) -> String {
-    xml(scenario, &BTreeMap::from([("check".into(), Case { broken: Vec::new(), open: Some(why.into()) })]))
+    xml(scenario, &BTreeMap::from([("check".into(), Case { broken: Vec::new(), open: Some(why.into()) })]), &[], "")
 }
 
-fn xml(scenario: &str, cases: &BTreeMap<String, Case>) -> String {
+fn xml(scenario: &str, cases: &BTreeMap<String, Case>, harms: &[CheckHarm], output: &str) -> String {
     let count = |is: fn(&Case) -> bool| cases.values().filter(|case| is(case)).count();
     let (failures, errors) = (count(|case| !case.broken.is_empty()), count(Case::is_error));
     let (suite, all) = (escaped(scenario), cases.len());
     let totals = format!("tests=\"{all}\" failures=\"{failures}\" errors=\"{errors}\" skipped=\"0\"");
     let mut out = format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites {totals}>\n");
     let _ = writeln!(out, "  <testsuite name=\"{suite}\" {totals}>");
+    if !harms.is_empty() {
+        out.push_str("    <properties>\n");
+        for CheckHarm { kind, setting, runs_with, runs, .. } in harms {
+            let setting = if setting.is_empty() { String::new() } else { format!(" ({})", escaped(setting)) };
+            let (key, runs) = (kind.key(), counted(*runs, "run"));
+            let _ = writeln!(out, "      <property name=\"{key}{setting}\" value=\"in {runs_with} of {runs}\"/>");
+        }
+        out.push_str("    </properties>\n");
+    }
     for (name, case) in cases {
         let _ = write!(out, "    <testcase classname=\"{suite}\" name=\"{}\"", escaped(name));
         if let Some(first) = case.broken.first() {
@@ -67,6 +83,9 @@ fn xml(scenario: &str, cases: &BTreeMap<String, Case>) -> String {
         } else {
             out.push_str("/>\n");
         }
+    }
+    if !output.is_empty() {
+        let _ = writeln!(out, "    <system-out>{}</system-out>", escaped(output));
     }
     out + "  </testsuite>\n</testsuites>\n"
 }

@@ -1,5 +1,6 @@
 //! Results as people and CI systems read them: figures, pages and text. Nothing here prints.
 
+pub(crate) mod check;
 pub mod figures;
 pub(crate) mod fit;
 mod html;

@@ -4,91 +4,98 @@ use std::fmt::Write;
 
 use serde_json::{Value as Json, json};
 
-use crate::campaign::seeds::{Outcome, Row, Seeds};
-use crate::check::{Property, Verdict};
+use crate::campaign::seeds::{Failure, Outcome, Row, Seeds, Violation};
+use crate::check::wording::{counted, times};
+use crate::check::{Judgement, Property, Verdict};
 use crate::results::summary::held;
 use crate::scenario::json::Node;
 
 /// The line of each run that this seed has just added and that is broken; `replay` is the command that shows it.
 pub fn lines_of_last(seeds: &Seeds, replay: &str) -> String {
-    let mut out = String::new();
-    for failure in seeds.failures.iter().rev().take_while(|failure| failure.seed == seeds.last_seed) {
-        let setting = if failure.setting.is_empty() { String::new() } else { format!(" ({})", failure.setting) };
-        let first = &failure.broken[0];
-        let times = first.violations.map_or(String::new(), |times| match times {
-            1 => " violated once".into(),
-            times => format!(" violated {times} times"),
-        });
+    let first = seeds.failures.partition_point(|failure| failure.seed != seeds.last_seed);
+    let line = |failure: &Failure| {
         let more = match failure.broken.len() {
             1 => String::new(),
             many => format!(" (and {} more)", many - 1),
         };
-        let example = short(&first.example);
-        let line = format!("seed {}{setting}: {}{times}: {example}{more}; {replay}\n", failure.seed, first.what);
-        out.insert_str(0, &line);
-    }
-    out
+        line_of(failure, &failure.broken[0], &more, replay) + "\n"
+    };
+    seeds.failures[first..].iter().map(line).collect()
+}
+
+/// One violation of a run, with `more` behind it.
+pub(super) fn line_of(failure: &Failure, violation: &Violation, more: &str, replay: &str) -> String {
+    let setting = if failure.setting.is_empty() { String::new() } else { format!(" ({})", failure.setting) };
+    let times = violation.violations.map_or(String::new(), |count| format!(" violated {}", times(count)));
+    let (seed, what, example) = (failure.seed, &violation.what, short(&violation.example));
+    format!("seed {seed}{setting}: {what}{times}: {example}{more}; {replay}")
 }
 
 /// The table of properties, and what else there is to say.
 pub fn text(seeds: &Seeds, outcome: &Outcome) -> String {
-    let mut out = String::new();
-    let asserted: Vec<(&Property, &Row)> = seeds.rows.iter().filter(|(_, row)| **row != Row::default()).collect();
-    if !asserted.is_empty() {
-        let header = ["property", "asserted", "passed", "violated", "inconclusive", "violated where not guaranteed"];
-        let mut table: Vec<[String; 6]> = vec![header.map(String::from)];
-        table.extend(asserted.iter().map(|(property, row)| {
-            let numbers = [row.asserted, row.held, row.violated, row.unjudged, row.measured];
-            let [a, b, c, d, e] = numbers.map(|number| number.to_string());
-            [property.name().to_string(), a, b, c, d, e]
-        }));
-        let widths: [usize; 6] =
-            std::array::from_fn(|column| table.iter().map(|row| row[column].len()).max().unwrap_or(0));
-        out.push('\n');
-        for row in &table {
-            let _ = write!(out, "{:1$}", row[0], widths[0]);
-            for (cell, width) in row.iter().zip(widths).skip(1) {
-                let _ = write!(out, "  {cell:>width$}");
-            }
-            out.push('\n');
-        }
+    let paragraphs = [
+        table(seeds, &|_| true),
+        outcome.judgements.iter().map(judgement_line).collect(),
+        Vec::from_iter(inconclusive(seeds)),
+        Vec::from_iter(coverage(seeds, outcome)),
+    ];
+    let paragraphs = paragraphs.iter().filter(|lines| !lines.is_empty());
+    paragraphs.map(|lines| format!("\n{}\n", lines.join("\n"))).collect::<String>() + &last_line(seeds) + "\n"
+}
+
+/// The runs of each property that is to be shown, and was asserted or violated.
+pub(super) fn table(seeds: &Seeds, is_shown: &dyn Fn(&Property) -> bool) -> Vec<String> {
+    let header = ["property", "asserted", "passed", "violated", "inconclusive", "violated where not guaranteed"];
+    let mut table: Vec<[String; 6]> = vec![header.map(String::from)];
+    for (property, row) in seeds.rows.iter().filter(|(property, row)| **row != Row::default() && is_shown(property)) {
+        let numbers = [row.asserted, row.held, row.violated, row.unjudged, row.measured];
+        let [a, b, c, d, e] = numbers.map(|number| number.to_string());
+        table.push([property.name().to_string(), a, b, c, d, e]);
     }
-    for judgement in &outcome.judgements {
-        let verdict = match judgement.verdict {
-            Verdict::Held => "passed",
-            Verdict::Broken => "violated",
-            Verdict::NotJudged => "inconclusive",
-        };
-        let because = if judgement.because.is_empty() { "" } else { ": " };
-        let _ = write!(out, "\n{}: {verdict}{because}{}", judgement.text, judgement.because);
+    let widths: [usize; 6] = std::array::from_fn(|column| table.iter().map(|row| row[column].len()).max().unwrap_or(0));
+    let line = |row: &[String; 6]| {
+        let mut line = format!("{:1$}", row[0], widths[0]);
+        row.iter().zip(widths).skip(1).for_each(|(cell, width)| _ = write!(line, "  {cell:>width$}"));
+        line
+    };
+    if table.len() > 1 { table.iter().map(line).collect() } else { Vec::new() }
+}
+
+/// The verdict on an expectation over several seeds.
+pub(super) fn judgement_line(judgement: &Judgement) -> String {
+    let verdict = match judgement.verdict {
+        Verdict::Held => "passed",
+        Verdict::Broken => "violated",
+        Verdict::NotJudged => "inconclusive",
+    };
+    let colon = if judgement.because.is_empty() { "" } else { ": " };
+    format!("{}: {verdict}{colon}{}", judgement.text, judgement.because)
+}
+
+pub(super) fn inconclusive(seeds: &Seeds) -> Option<String> {
+    let (what, (_, because)) = seeds.unjudged.first_key_value()?;
+    Some(match seeds.unjudged.len() {
+        1 => format!("inconclusive: {what}: {because}"),
+        many => format!("inconclusive: {many} expectations, including {what}: {because}"),
+    })
+}
+
+pub(super) fn coverage(seeds: &Seeds, outcome: &Outcome) -> Option<String> {
+    const SHOWN: usize = 8;
+    let (all, missing) = (seeds.marks.len(), &outcome.missing);
+    let mut line = format!("{} of {all} coverage points reached", all - missing.len());
+    if !missing.is_empty() {
+        let names: Vec<&str> = missing.iter().take(SHOWN).map(|mark| mark.name()).collect();
+        let _ = write!(line, "; not reached: {}", names.join(", "));
     }
-    if !outcome.judgements.is_empty() {
-        out.push('\n');
+    if missing.len() > SHOWN {
+        let _ = write!(line, " and {} more, in `--format json`", missing.len() - SHOWN);
     }
-    if !seeds.unjudged.is_empty() {
-        let (what, (_, because)) = seeds.unjudged.iter().next().expect("it is not empty");
-        let _ = match seeds.unjudged.len() {
-            1 => writeln!(out, "\ninconclusive: {what}: {because}"),
-            many => writeln!(out, "\ninconclusive: {many} expectations, including {what}: {because}"),
-        };
-    }
-    if !seeds.marks.is_empty() {
-        let reached = seeds.marks.len() - outcome.missing.len();
-        let _ = write!(out, "\n{reached} of {} coverage points reached", seeds.marks.len());
-        if !outcome.missing.is_empty() {
-            const SHOWN: usize = 8;
-            let names: Vec<&str> = outcome.missing.iter().take(SHOWN).map(|mark| mark.name()).collect();
-            let _ = write!(out, "; not reached: {}", names.join(", "));
-            if outcome.missing.len() > SHOWN {
-                let _ = write!(out, " and {} more, in `--format json`", outcome.missing.len() - SHOWN);
-            }
-        }
-        out.push('\n');
-    }
-    let word = if seeds.seeds == 1 { "seed" } else { "seeds" };
-    let (count, failing, digest) = (seeds.seeds, seeds.failing_seeds, seeds.digest());
-    let _ = writeln!(out, "{count} {word}, {failing} failing; digest {digest}");
-    out
+    (all > 0).then_some(line)
+}
+
+pub(super) fn last_line(seeds: &Seeds) -> String {
+    format!("{}, {} failing; digest {}", counted(seeds.seeds, "seed"), seeds.failing_seeds, seeds.digest())
 }
 
 /// The same as JSON. `about` gives for a seed the command that plays it again, and what it drew.

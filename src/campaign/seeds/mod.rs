@@ -3,7 +3,11 @@
 //! A seed is judged by itself and only what is needed of it is kept, so that memory does not grow with the runs. Seeds
 //! are added in their order: the result does not depend on how many were played at a time.
 
+mod causes;
+mod faults;
+mod harms;
 mod result;
+mod survey;
 mod totals;
 
 use std::sync::Arc;
@@ -15,10 +19,14 @@ use crate::cluster::config::RunConfig;
 use crate::scenario::Loaded;
 use crate::scenario::json::Node;
 use crate::scenario::swarm::Swarm;
+pub(crate) use faults::UntriedFault;
+pub use harms::{CheckHarm, CheckHarmKind};
 use result::judge_seed;
 #[doc(hidden)]
 pub use result::{SeedResult as Seen, Violation as Broken};
-pub(crate) use result::{SeedResult, is_over_seeds};
+pub(crate) use result::{SeedResult, Violation, is_over_seeds};
+pub(crate) use survey::Survey;
+pub(crate) use totals::Failure;
 pub use totals::{Outcome, Row, Seeds};
 
 /// The seeds that are checked unless others are asked for.
@@ -94,17 +102,26 @@ impl<'a> Check<'a> {
         campaign.wanted.properties.extend(Property::ALL);
         campaign.wanted.marks = true;
         let mut runs = Vec::with_capacity(campaign.loaded.settings.len());
+        let mut surveys = Vec::new();
         for (place, setting) in campaign.loaded.settings.iter().enumerate() {
             let (config, _) = campaign.config(place, seed).map_err(of_seed)?;
-            let played = play(&config, setting.number, &campaign.wanted);
+            let mut played = play(&config, setting.number, &campaign.wanted);
+            // All numbers of all settings would not fit into memory.
+            surveys.push(played.as_mut().ok().and_then(|run| Survey::take(setting, &config, run)));
             runs.push((config, played));
         }
-        Ok(judge_seed(&campaign, seed, runs))
+        let results = judge_seed(&campaign, seed, runs).into_iter().zip(surveys);
+        Ok(results.map(|(result, survey)| SeedResult { survey, ..result }).collect())
     }
 
     /// What this seed draws, by path.
     pub fn drawn(&self, seed: u64) -> Vec<(String, Node)> {
         self.swarm.drawn(seed)
+    }
+
+    /// The faults that none of these seeds had.
+    pub(crate) fn untried(&self, seeds: &Seeds) -> Vec<UntriedFault> {
+        seeds.survey.as_ref().map_or_else(Vec::new, |survey| survey.faults.untried(&self.swarm))
     }
 
     /// Judges what is about all seeds together. All marks must be reached if the whole built-in profile was played often

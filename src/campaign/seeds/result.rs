@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::survey::Survey;
 use crate::campaign::Campaign;
 use crate::campaign::play::{RunResult, RunSummaries, RunSummary, step_name};
 use crate::check::expectation::{Expectation, Over, Query, Subject};
@@ -55,6 +56,7 @@ pub struct SeedResult {
     /// What expectations over several seeds ask.
     pub(super) answers: BTreeMap<Query, MetricValue>,
     pub(super) findings: BTreeMap<Property, Finding>,
+    pub(super) survey: Option<Survey>,
 }
 
 /// Whether an expectation is judged over several seeds together.
@@ -103,6 +105,7 @@ pub(super) fn judge_seed(
             marks: run.marks.clone(),
             answers: BTreeMap::new(),
             findings: BTreeMap::new(),
+            survey: None,
         };
         seen.judge_properties(config, run, expectations);
         for judgement in judgements.iter().filter(|judgement| judgement.setting == run.setting) {
@@ -149,6 +152,7 @@ impl SeedResult {
             marks: None,
             answers: BTreeMap::new(),
             findings: BTreeMap::new(),
+            survey: None,
         }
     }
 
@@ -214,7 +218,7 @@ impl SeedResult {
 }
 
 /// Properties that say what comes about in the end.
-fn is_liveness(property: Property) -> bool {
+pub(super) fn is_liveness(property: Property) -> bool {
     matches!(
         property,
         Property::Convergence | Property::ViewsConverge | Property::NothingLeaks | Property::DetectorIsSound
@@ -227,7 +231,7 @@ fn has_a_subject(property: Property, config: &RunConfig) -> bool {
 }
 
 /// Whether at the end enough nodes run for a read and a write.
-fn has_healed_core(config: &RunConfig, end: &RunEnd) -> bool {
+pub(super) fn has_healed_core(config: &RunConfig, end: &RunEnd) -> bool {
     let mut stopped: Vec<NodeId> = Vec::new();
     for fault in end.faults.iter().filter(|fault| fault.to.is_none()) {
         if let Action::Fault(Fault::Crash { nodes, .. } | Fault::Pause { nodes }) =

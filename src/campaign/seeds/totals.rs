@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::result::{SeedResult, Violation, is_over_seeds};
+use super::survey::Survey;
 use crate::campaign::Status;
 use crate::check::expectation::{Expectation, Query};
 use crate::check::{Finding, Judgement, Property, Runs, Verdict, evaluate};
@@ -44,7 +45,7 @@ pub struct Seeds {
     pub(crate) seeds: u64,
     pub(crate) first_seed: Option<u64>,
     pub(crate) last_seed: u64,
-    runs: u64,
+    pub(crate) runs: u64,
     events: u64,
     /// In milliseconds.
     lasted_ms: f64,
@@ -56,6 +57,8 @@ pub struct Seeds {
     one_digest: u128,
     /// By setting, then by seed: what expectations over several seeds ask.
     kept: BTreeMap<u32, Vec<Kept>>,
+    /// Only of runs whose numbers were all kept.
+    pub(crate) survey: Option<Survey>,
 }
 
 /// What expectations over several seeds ask of one run.
@@ -111,6 +114,9 @@ impl Seeds {
                     *runs += u64::from(marks.count(mark) > 0);
                     *times += marks.count(mark);
                 }
+            }
+            if let Some(survey) = &run.survey {
+                self.survey.get_or_insert_default().add(survey);
             }
             self.kept.entry(run.number).or_default().push((run.answers, run.findings));
             if !run.broken.is_empty() {

@@ -6,6 +6,7 @@
 //! stream of its own: one field more leaves the draws of the others as they were. What a file says is never overruled.
 
 mod draws;
+mod faults;
 mod profile;
 mod stores;
 mod variety;
@@ -18,13 +19,14 @@ use crate::scenario::source::{Memory, Source};
 use crate::scenario::spec::{Chaos, DiskWeights, Expectation, Fraction, Mechanism, ShapeWeights, Spec};
 use crate::scenario::{Draft, Loaded};
 use draws::Draws;
+pub(crate) use faults::{FaultKind, Remedy};
 
 /// How the built-in profile is named where a file is asked for.
 pub const BUILT_IN: &str = "@check";
 
 /// How long a file's cluster has to come right unless it says so itself: with the defaults of hints and anti-entropy,
 /// ten rounds of the slower of them.
-const SETTLE: Span = Span::from_secs(600);
+pub(crate) const SETTLE: Span = Span::from_secs(600);
 
 /// Half of the crashes are power failures. A process that dies loses no write that the operating system has, so such
 /// crashes alone would pass a store that never flushes.
@@ -56,6 +58,10 @@ pub struct Swarm<'a> {
     chaos: Option<Chaos>,
     /// The time in which faults may begin.
     chaos_for: Span,
+    chaos_from: Span,
+    has_clients: bool,
+    /// Whether it has clients, and no faults but those of `chaos`.
+    is_faultless: bool,
     chaos_added: bool,
     /// Whether an axis sets weights of `chaos.crash.disk`. Drawn ones beside them would change their meaning.
     sweeps_disks: bool,
@@ -87,14 +93,15 @@ impl<'a> Swarm<'a> {
         if base.expect.iter().all(|expectation| expectation.property.is_none()) {
             draft.append("expect", &Expectation::of_property("all", None));
         }
-        let chaos_added = additions == Additions::Chaos && base.chaos.is_none() && is_faultless(&base);
+        let is_faultless = is_faultless(&base);
+        let chaos_added = additions == Additions::Chaos && base.chaos.is_none() && is_faultless;
         if chaos_added {
             draft.set("chaos", &defaults::<Chaos>().encode_node(), "added")?;
         }
         // Who asks for one more class of faults on the command line still needs the time to recover from them.
         let is_chaos_asked_for = additions == Additions::Chaos
             && base.chaos.is_some()
-            && is_faultless(&base)
+            && is_faultless
             && !Draft::read(source, &[])?.says("chaos");
         if (chaos_added || is_chaos_asked_for) && base.settle == Span::ZERO {
             draft.set("settle", &SETTLE.encode_node(), "added")?;
@@ -113,6 +120,9 @@ impl<'a> Swarm<'a> {
             set: overrides.iter().map(|(path, _)| path.clone()).collect(),
             chaos,
             chaos_for: Span(to.0.saturating_sub(from.0)),
+            chaos_from: from,
+            has_clients: !base.clients.is_empty(),
+            is_faultless,
             chaos_added,
             sweeps_disks,
             own_seed: base.seed.0,

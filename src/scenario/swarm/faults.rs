@@ -1,0 +1,147 @@
+//! The kinds of faults as an operator tells them apart, and what would add one to a check.
+
+use super::{CRASHES, Swarm};
+use crate::cluster::config::Fault;
+use crate::kernel::time::Span;
+use crate::protocol::disk::DiskFate;
+use crate::scenario::decode::Decode;
+
+/// A kind of fault that a check may try.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum FaultKind {
+    Crash,
+    PowerFailure,
+    Pause,
+    Slow,
+    Cut,
+    Link,
+    LostDisk,
+    Skew,
+    MembershipChange,
+    DiskError,
+}
+
+use FaultKind::*;
+
+impl FaultKind {
+    pub const ALL: [FaultKind; 10] =
+        [Crash, PowerFailure, Pause, Slow, Cut, Link, LostDisk, Skew, MembershipChange, DiskError];
+
+    pub fn of(fault: &Fault) -> FaultKind {
+        match fault {
+            Fault::Crash { disk: DiskFate::Lost, .. } | Fault::Wipe { .. } => LostDisk,
+            Fault::Crash { disk: DiskFate::TailLost, announced: false, .. } => PowerFailure,
+            Fault::Crash { .. } => Crash,
+            Fault::Pause { .. } => Pause,
+            Fault::Slow { .. } => Slow,
+            Fault::DiskError { .. } => DiskError,
+            Fault::Skew { .. } => Skew,
+            Fault::Cut(_) => Cut,
+            Fault::Link { .. } => Link,
+        }
+    }
+
+    /// Its name in JSON.
+    pub const fn key(self) -> &'static str {
+        match self {
+            Crash => "crash",
+            PowerFailure => "power_failure",
+            Pause => "pause",
+            Slow => "slow",
+            Cut => "cut",
+            Link => "link",
+            LostDisk => "lost_disk",
+            Skew => "skew",
+            MembershipChange => "membership_change",
+            DiskError => "disk_error",
+        }
+    }
+
+    /// Its name in sentences.
+    pub const fn words(self) -> &'static str {
+        match self {
+            Crash => "crashes",
+            PowerFailure => "power failures",
+            Pause => "pauses",
+            Slow => "slow nodes",
+            Cut => "partitions",
+            Link => "bad links",
+            LostDisk => "lost disks",
+            Skew => "clock skew",
+            MembershipChange => "joins and leaves",
+            DiskError => "disk errors",
+        }
+    }
+}
+
+/// What would make a check try a fault.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Remedy {
+    /// The scenario draws it, but did not with these seeds.
+    MoreSeeds,
+    WithoutAsIs,
+    /// Options of the command line.
+    Options(&'static str),
+    /// A step for the script.
+    Step(String),
+    /// Nothing is drawn where there are no clients.
+    OwnSteps,
+}
+
+impl Swarm<'_> {
+    /// What would add a kind of fault that no run had.
+    pub(crate) fn remedy(&self, kind: FaultKind) -> Remedy {
+        let is_default = matches!(kind, Crash | PowerFailure | Pause | Slow | Cut | Link);
+        match kind {
+            _ if self.may_draw(kind) => Remedy::MoreSeeds,
+            _ if self.chaos.is_none() && (!self.has_clients || self.chaos_for == Span::ZERO) => Remedy::OwnSteps,
+            _ if is_default && self.chaos.is_none() && self.is_faultless => Remedy::WithoutAsIs,
+            PowerFailure if !self.draws_disks() => Remedy::Options(r#"--set 'chaos.crash={"disk":{"tail_lost":1}}'"#),
+            _ if is_default && self.chaos.as_ref().is_none_or(|chaos| chaos.present.0 == 0.0) => {
+                Remedy::Options("--set chaos.present=0.5")
+            }
+            PowerFailure => Remedy::Options(r#"--set 'chaos.crash={"disk":{"tail_lost":1}}'"#),
+            Crash => Remedy::Options("--set chaos.crash=on"),
+            Pause => Remedy::Options("--set chaos.pause=on"),
+            Slow => Remedy::Options("--set chaos.slow=on"),
+            Cut => Remedy::Options("--set chaos.cut=on"),
+            Link => Remedy::Options("--set chaos.link=on"),
+            LostDisk => Remedy::Options("--set chaos.wipe=on"),
+            Skew => Remedy::Options("--set chaos.skew=on"),
+            MembershipChange => Remedy::Options("--set cluster.spares=1 --set chaos.join=on --set chaos.leave=on"),
+            DiskError => self.step(r#""disk_error": { "nodes": "all", "on": "both", "chance": 0.1 }"#),
+        }
+    }
+
+    /// What would take all nodes down together. Random faults overlap only by chance.
+    pub(crate) fn remedy_for_outage(&self) -> Remedy {
+        self.step(r#""crash": { "nodes": "all", "disk": "tail_lost" }"#)
+    }
+
+    /// A step that begins in the middle of the time for faults, and lasts for a tenth of it.
+    fn step(&self, action: &str) -> Remedy {
+        if !self.has_clients || self.chaos_for == Span::ZERO {
+            return Remedy::OwnSteps;
+        }
+        let [at, lasts] = [self.chaos_from + Span(self.chaos_for.0 / 2), Span(self.chaos_for.0 / 10)]
+            .map(|span| span.encode_node().to_json());
+        Remedy::Step(format!(r#"{{ "at": {at}, "for": {lasts}, {action} }}"#))
+    }
+
+    fn may_draw(&self, kind: FaultKind) -> bool {
+        let Some(chaos) = self.chaos.as_ref().filter(|chaos| chaos.present.0 > 0.0) else { return false };
+        let disk = chaos.crash.as_on().map(|crash| if self.draws_disks() { &CRASHES } else { &crash.disk });
+        match kind {
+            Crash => disk.is_some_and(|disk| disk.kept > 0.0),
+            PowerFailure => disk.is_some_and(|disk| disk.tail_lost > 0.0),
+            Pause => chaos.pause.as_on().is_some(),
+            Slow => chaos.slow.as_on().is_some(),
+            Cut => chaos.cut.as_on().is_some(),
+            Link => chaos.link.as_on().is_some(),
+            LostDisk => chaos.wipe.as_on().is_some() || disk.is_some_and(|disk| disk.lost > 0.0),
+            Skew => chaos.skew.as_on().is_some(),
+            MembershipChange => chaos.join.as_on().is_some() || chaos.leave.as_on().is_some(),
+            DiskError => false,
+        }
+    }
+}

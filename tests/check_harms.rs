@@ -1,0 +1,163 @@
+//! `check` of a user's file: it tries power failures, and its screen begins with what went wrong for clients.
+
+use serde_json::{Value as Json, json};
+
+use crate::common::{Folder, folder, status, text};
+
+/// Each key has one copy, which is not flushed before the clients stop.
+const ONE_COPY: &str = r#"{ "version": 1, "duration": "2s", "settle": "5s",
+  "cluster": { "nodes": 3, "versioning": "dotted", "anti_entropy": "off",
+    "replication": { "n": 1, "r": 1, "w": 1, "quorum": "strict" }, "storage": { "flush": "1h" } },
+  "clients": [ { "name": "app", "count": 3, "arrival": { "closed": { "think": "50ms" } },
+    "keys": { "uniform": { "count": 10 } }, "mix": { "get": 0.5, "update": 0.5 } } ],
+  "expect": [ { "property": "no_lost_acknowledged_writes" } ] }"#;
+
+/// A replica that misses a write never gets it.
+const NO_REPAIR: &str = r#"{ "version": 1, "duration": "2s", "settle": "5s",
+  "cluster": { "nodes": 4, "replication": { "r": 1, "w": 1, "quorum": "strict" }, "versioning": "last_write_wins",
+    "hints": "off", "read_repair": "off", "anti_entropy": "off" },
+  "clients": [ { "name": "app", "count": 5, "arrival": { "closed": { "think": "20ms" } },
+    "keys": { "uniform": { "count": 20 } }, "mix": { "get": 0.5, "update": 0.5 } } ] }"#;
+
+/// B misses the second put, and is then asked alone. At the end both nodes are down for one get.
+const STORY: &str = r#"{ "version": 1, "settle": "5s",
+  "cluster": { "nodes": ["A", "B"], "replication": { "n": 2, "r": 1, "w": 1, "quorum": "strict" }, "versioning": "dotted",
+    "coordination": { "write_coordinator": "contacted" }, "hints": "off", "read_repair": "off", "anti_entropy": "off" },
+  "script": [
+    { "at": "0s", "client": "z", "put": { "key": "K", "value": "v1", "via": "A" } },
+    { "at": "1s", "client": "z", "put": { "key": "K", "value": "v2", "via": "A", "reaches": ["A"] } },
+    { "at": "2s", "client": "z", "get": { "key": "K", "via": "B", "reaches": ["B"] } },
+    { "at": "3s", "client": "y", "get": { "key": "K", "via": "B", "reaches": ["B"] } },
+    { "at": "5s", "for": "10s", "crash": { "nodes": "all" } },
+    { "at": "6s", "client": "y", "get": { "key": "K", "via": "A" } } ] }"#;
+
+/// Runs a command as the screen prints it.
+fn printed_json(directory: &Folder, command: &str) -> Json {
+    let arguments = command.trim_start_matches("dynamo-sim ").replace('\'', "");
+    let output = directory.run(&format!("{arguments} -j 1 --format json"));
+    serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{command}: {}", text(&output.stderr)))
+}
+
+fn harm<'a>(check: &'a Json, kind: &str) -> &'a Json {
+    let mut harms = check["harms"].as_array().expect("it has harms").iter();
+    harms.find(|harm| harm["kind"] == kind).unwrap_or(&Json::Null)
+}
+
+#[test]
+fn power_failures_take_the_writes_of_a_store_that_never_flushes() {
+    let directory = folder(&[("one.json", ONE_COPY)]);
+    let says = ["Lost writes in", "went down before they had flushed", "power failures", "--set chaos.wipe=on"];
+    directory.exits("check one.json --seeds 1..12 -j 1", 1, &says);
+    // A file that has its own `chaos` leaves the disks open too.
+    directory.write("chaos.json", ONE_COPY.replace(r#""expect""#, r#""chaos": {}, "expect""#));
+    directory.exits("check chaos.json --seeds 1..12 -j 1", 1, &says);
+    let safe = ["Not seen: lost writes", "power failures"];
+    directory.exits("check one.json --seeds 1..12 -j 1 --set cluster.storage.flush=before_ack", 0, &safe);
+    let untried = ["Not seen: lost writes", r#"power failures --set 'chaos.crash={"disk":{"tail_lost":1}}'"#];
+    directory.exits("check one.json --seeds 1..12 -j 1 --set chaos.crash.disk.kept=1", 0, &untried);
+    // What a power failure breaks is not guaranteed, so `all` raises no alarm.
+    directory.exits("check one.json --seeds 1..12 -j 1 --set expect=[]", 0, &["Lost writes in"]);
+}
+
+#[test]
+fn a_session_misses_the_writes_that_vector_clocks_drop() {
+    let cart =
+        NO_REPAIR.replace("last_write_wins", "vector_clock").replace(r#""r": 1, "w": 1, "quorum": "strict""#, "");
+    let directory = folder(&[("cart.json", &cart.replace(r#""count": 20"#, r#""count": 1"#))]);
+    let check = printed_json(&directory, "check cart.json --seeds 1..1");
+    for kind in ["lost_writes", "own_writes_missed"] {
+        assert!(harm(&check, kind)["cause"].as_str().is_some_and(|cause| cause.contains("vector clock")), "{check}");
+    }
+}
+
+#[test]
+fn each_way_to_add_a_fault_adds_it() {
+    let directory = folder(&[("own.json", &NO_REPAIR.replace(r#""2s", "settle": "5s""#, r#""500ms""#))]);
+    let check = "check own.json --seeds 1..2 --set clients.app.count=1";
+    let first = printed_json(&directory, &format!("{check} --set chaos.present=0"));
+    let untried = first["faults"]["not_tried"].as_object().expect("it lists them");
+    assert_eq!(untried.len(), 11, "{untried:?}");
+    for (fault, how) in untried {
+        let how = how.as_str().expect("it is a text");
+        let options = match how.strip_prefix("in \"script\": ") {
+            Some(step) => format!("--set script=[{}]", step.replace(' ', "")),
+            None => format!("{how} --set chaos.present=1"),
+        };
+        let options = options + " --set duration=30s --set clients.app.arrival.closed.think=1s";
+        let again = printed_json(&directory, &format!("{check} {options}"));
+        assert!(again["faults"]["not_tried"].get(fault).is_none(), "{fault}, {options}: {}", again["faults"]);
+        if how.starts_with("--set") {
+            assert_eq!(again["unsettled_runs"], 0, "{options} keeps the time to recover");
+        }
+    }
+}
+
+#[test]
+fn the_harms_of_a_story_are_counted_one_by_one() {
+    let directory = folder(&[("story.json", STORY)]);
+    let check = printed_json(&directory, "check story.json --seeds 1..3");
+    let row = |harm: &Json| json!([harm["kind"], harm["runs_with"], harm["total"], harm["operations"]]);
+    let rows: Vec<Json> = check["harms"].as_array().expect("it has harms").iter().map(row).collect();
+    // In each of three runs: two gets are answered, one of them to the writer, and the last of five operations fails.
+    let expected = json!([
+        ["stale_reads", 3, 6, 6],
+        ["own_writes_missed", 3, 3, 3],
+        ["divergence", 3, 3, null],
+        ["failed_operations", 3, 3, 15]
+    ]);
+    assert_eq!(json!(rows), expected);
+    assert_eq!(harm(&check, "stale_reads")["cause"], "likely: R + W is not greater than N");
+    assert_eq!(check["harms_not_tested"], json!(["returning_deletes"]));
+    assert_eq!((&check["faults"]["tried"], &check["faults"]["down_at_once"]), (&json!({ "crash": 3 }), &json!(2)));
+    // The nodes are down for 10 s of a run that ends 5 s later, at 20 s.
+    assert_eq!(check["faults"]["share_of_time"], 0.5);
+    // Without time to recover, replicas that differ are no finding, and are not hidden either.
+    let said = directory.exits("check story.json --seeds 1 --set settle=0s", 0, &["Too early to tell: 1 run"]);
+    assert!(!said.contains("eplicas that stay different"), "{said}");
+}
+
+#[test]
+fn the_screen_begins_with_the_harms_and_its_lines_work() {
+    let directory = folder(&[("weak.json", NO_REPAIR)]);
+    let command = "check weak.json --seeds 1..6 -j 1";
+    let screen = directory.ok(command);
+    assert!(screen.starts_with("weak: 5 kinds of harm in 6 runs;") && screen.lines().count() <= 40, "{screen}");
+    assert!(screen.lines().nth(3).is_some_and(|line| line.starts_with("Lost writes in ")), "{screen}");
+    assert!(!screen.contains("periods_are_kept") && screen.contains("the simulator's own checks: "), "{screen}");
+    let details = directory.ok(&format!("{command} --details"));
+    assert!(details.contains("periods_are_kept") && !details.contains("dots_unique"), "{details}");
+    let junit = directory.ok(&format!("{command} --format junit"));
+    assert!(junit.contains(r#"failures="0""#) && junit.contains(r#"<property name="lost_writes" value="in "#));
+
+    let check = printed_json(&directory, "check weak.json --seeds 1..6");
+    for seen in check["harms"].as_array().expect("it has harms") {
+        let [kind, repeat, assertion] = ["kind", "command", "assertion"].map(|key| seen[key].as_str().expect(key));
+        assert!(screen.contains(repeat) && screen.contains(assertion), "{seen}");
+        assert_eq!(harm(&printed_json(&directory, repeat), kind)["runs_with"], 1, "{repeat}");
+        let pasted = NO_REPAIR.replace(r#""clients""#, &format!(r#""expect": [ {assertion} ], "clients""#));
+        directory.write("pasted.json", pasted);
+        let asserted = printed_json(&directory, "check pasted.json --seeds 1..6");
+        assert_eq!(
+            (&asserted["seeds"]["failing"], &asserted["failing"][0]["seed"]),
+            (&seen["runs_with"], &seen["seed"])
+        );
+    }
+}
+
+#[test]
+fn settings_are_not_added_up_and_many_failing_seeds_fit_the_screen() {
+    let sweep = r#""sweep": { "axes": [ { "name": "r", "path": "script.2.get.r", "values": [1, 2] } ] },
+      "expect": [ { "metric": "ops.success", "equals": 1 } ], "script""#;
+    let directory = folder(&[("story.json", &STORY.replace(r#""script""#, sweep))]);
+    let output = directory.run("check story.json --seeds 1..50 -j 1");
+    let screen = text(&output.stdout);
+    assert!(status(&output) == 1 && screen.lines().count() <= 40, "{screen}");
+    // With r=2 the writer's get fails, since it reaches one node.
+    for part in [
+        "Own writes missed with r=1 in 50 of 50 runs",
+        "also in 1 other setting",
+        "operations with r=2 in 50 of 50 runs: 100 of 250",
+    ] {
+        assert!(screen.contains(part), "{part}: {screen}");
+    }
+}

@@ -1,5 +1,7 @@
 //! What threatens properties in a configuration. What each property assumes is in `check::assumptions`.
 
+mod timestamps;
+
 use std::collections::BTreeSet;
 
 use super::levels::{Demand, Demands, Replicas};
@@ -339,7 +341,12 @@ impl<'a> Facts<'a> {
             CoordinatedTwice => self.coordinates_twice(),
             BlindWrites => contexts(self.spec).contains(&ContextRule::None),
             OwnWritesUnseen => contexts(self.spec).contains(&ContextRule::LastRead),
-            TimestampsDiscard | TimestampsDecide | TimestampsTrackNothing | TimestampsHaveNoDots => last_write_wins,
+            TimestampsDiscard => last_write_wins && self.has_updates(),
+            TimestampsSkewed => self.has_skewed_timestamps(),
+            TimestampsTie => self.has_tied_timestamps(),
+            TimestampsCount => self.has_lamport_clocks(),
+            TimestampsRenewed => self.renews_timestamps(),
+            TimestampsDecide | TimestampsTrackNothing | TimestampsHaveNoDots => last_write_wins,
             NoTimestamps => !last_write_wins,
             ServerIds | FalseSiblings => vector_clock,
             ServerIdsOfSeveralWriters => vector_clock && self.has_several_writers(),
@@ -474,7 +481,7 @@ mod tests {
         assert_eq!(kept("dotted"), Guaranteed);
         let of_clocks = kept("vector_clock");
         assert!(matches!(of_clocks, NotGuaranteed(why) if why.contains("with several writers")));
-        assert!(matches!(kept("last_write_wins"), CannotHold(_)));
+        assert!(matches!(kept("last_write_wins"), NotGuaranteed(why) if why.contains("updates")));
     }
 
     /// The standing where nodes, settle and script are these.

@@ -54,7 +54,7 @@ threats! {
     CoordinatedTwice = "two nodes may coordinate one write",
     BlindWrites = "writes may carry no context",
     OwnWritesUnseen = "a write's context omits the session's own earlier writes",
-    TimestampsDiscard = "last_write_wins discards one of two concurrent writes",
+    TimestampsDiscard = "last_write_wins discards one of two updates that have read the same version",
     TimestampsDecide = "timestamps decide which write is the newest",
     TimestampsTrackNothing = "timestamps do not track causality",
     TimestampsHaveNoDots = "last_write_wins has no dots",
@@ -109,6 +109,10 @@ threats! {
     FewNodes = "there are fewer nodes than N",
     ReplacedElsewhere = "a replacement is in another rack or region",
     JoinersDisplace = "a node joins a ring whose racks, regions or capacities differ",
+    TimestampsSkewed = "timestamps come from skewed clocks",
+    TimestampsTie = "a write may get the timestamp of one that has ended, since a client's message may take less than a `tick`",
+    TimestampsCount = "a Lamport clock may give a later write the smaller timestamp",
+    TimestampsRenewed = "a write that is sent or coordinated again gets a later timestamp",
 }
 
 use Threat::*;
@@ -118,6 +122,8 @@ const LOSS: &[Threat] = &[DisksLoseData, CrashesLoseAcked, Cleanups];
 /// With clocks of server ids a write may appear to descend from a concurrent one if both have the same coordinator.
 const ALIKE: &[Threat] =
     &[ServerIdsOfSeveralWriters, ServerIdsOfLateWrites, ServerIdsOfOwnWrites, ServerIdsOfStaleReads];
+/// Under last write wins a version may have the greater timestamp without standing for the other.
+const MISORDERED: &[Threat] = &[TimestampsDiscard, TimestampsSkewed, TimestampsTie, TimestampsCount, TimestampsRenewed];
 /// Threats that keep replicas from converging.
 const UNREPAIRED: &[Threat] = &[FaultsStay, NoAntiEntropy, FewRepairRounds, LossStays, ChangesUntold, FewGossipRounds];
 /// Threats that leave a write at a node that never hands it to the owners.
@@ -144,7 +150,6 @@ impl Property {
     /// The threats under which the property cannot hold.
     fn ruled_out_by(self) -> &'static [Threat] {
         match self {
-            Property::NoLostAcknowledgedWrites => &[TimestampsDiscard],
             Property::NewestWriteWins => &[NoTimestamps],
             Property::Regular | Property::Linearizable => &[PartialQuorums, LevelsMiss],
             Property::CausalityTracked => &[TimestampsTrackNothing],
@@ -161,7 +166,7 @@ impl Property {
         match self {
             // The copies of a node that never comes back are gone.
             NoLostAcknowledgedWrites => {
-                &[ALIKE, LOSS, &[HintsLimited, NoHints, TombstonesExpire, FaultsStay, AcksWithoutCopy]]
+                &[ALIKE, MISORDERED, LOSS, &[HintsLimited, NoHints, TombstonesExpire, FaultsStay, AcksWithoutCopy]]
             }
             NewestWriteWins => &[LOSS, UNREPAIRED, &[TombstonesExpire, NoHints, StrandedCopies], STRAYS],
             Regular => &[

@@ -259,6 +259,7 @@ impl<'a> At<'a> {
                 self.judged(|judged| option(judged.lost_initial_values.map(|lost| lost as f64)))
             }
             Metric::UnreachableWrites => self.judged(|judged| when(judged.acked > 0, count(judged.unreachable))),
+            Metric::OverwrittenWrites => self.judged(|judged| when(judged.acked > 0, count(judged.overwritten))),
             Metric::ResurrectedItems => self.judged(|judged| count(judged.resurrected)),
             Metric::RecoveryTime => self.judged(|judged| {
                 let all = judged.recoveries.iter().filter(|one| scope.step.is_none_or(|step| step == one.step));

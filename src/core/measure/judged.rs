@@ -51,6 +51,8 @@ pub struct Judged {
     pub acked: u64,
     /// Lost writes among them, by cause.
     pub lost: [u64; LossCause::ALL.len()],
+    /// Acknowledged writes that are not lost only because an overwrite that had not seen them stands for them.
+    pub overwritten: u64,
     /// Acknowledged writes that only crashed or paused nodes hold in the end.
     pub unreachable: u64,
     /// Initial values that no node holds in the end, and that no write has replaced; nothing if no key had one.

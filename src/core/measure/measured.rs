@@ -19,6 +19,7 @@ use crate::kernel::ids::{GroupId, NodeId};
 use crate::protocol::config::{Hedge, Queue};
 use crate::protocol::marks::Marks;
 use crate::protocol::stats::Stats;
+use crate::version::Scheme;
 
 /// The value of a metric.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -81,6 +82,7 @@ pub struct Measured {
     has_retries: bool,
     has_hedges: bool,
     has_budget: bool,
+    has_overwrites: bool,
     pub(super) has_hints: bool,
     pub(super) has_read_repair: bool,
     has_anti_entropy: bool,
@@ -122,6 +124,7 @@ impl Measured {
             has_retries: config.groups.iter().any(|group| group.retries > 0),
             has_hedges: config.groups.iter().any(|group| group.driver.hedge != Hedge::Never),
             has_budget: config.groups.iter().any(|group| group.driver.retry.budget.is_some()),
+            has_overwrites: config.node.versioning.scheme == Scheme::LastWriteWins,
             has_hints: config.node.hints.is_some(),
             has_read_repair: config.node.read_repair.is_some(),
             has_anti_entropy: config.node.anti_entropy.is_some(),
@@ -213,6 +216,7 @@ impl Measured {
             Metric::Tries(_) => return false,
             Metric::HedgesSent | Metric::HedgesWon => return self.has_hedges,
             Metric::RetriesDenied => return self.has_budget,
+            Metric::OverwrittenWrites => return self.has_overwrites,
             Metric::QueueRefused => return self.queue.limit.is_some(),
             Metric::QueueExpired => return self.queue.expire_after.is_some(),
             Metric::ReadRepairWrites => return self.has_read_repair,

@@ -114,6 +114,11 @@ pub(crate) fn typical(spec: &DistSpec<Span>, files: &Files) -> Result<Dist, Stri
     dist(spec, Some(Leg::ReadRequest), files)
 }
 
+/// The distribution of a delay on a leg, unless it is in a file.
+pub(crate) fn of_leg(spec: &DistSpec<Span>, leg: Leg) -> Option<Dist> {
+    dist(spec, Some(leg), &Files::default()).ok().filter(|dist| dist.check().is_ok())
+}
+
 impl Builder<'_> {
     /// A distribution without legs, or an error and a constant.
     pub(super) fn dist<T: InFiles>(&mut self, path: &str, spec: &DistSpec<T>) -> Dist {

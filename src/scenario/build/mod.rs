@@ -21,7 +21,7 @@ mod windows;
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) use distributions::typical;
+pub(crate) use distributions::{of_leg, typical};
 pub(crate) use operations::TIMEOUT;
 
 use super::files::Files;

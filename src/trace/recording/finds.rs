@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use smallvec::SmallVec;
-
+use super::overwrites::Overwrites;
 use super::{Find, FindKind, Operation, Recording};
 use crate::cluster::config::RunConfig;
 use crate::kernel::map::Map;
@@ -11,7 +10,7 @@ use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::operation::Outcome;
 use crate::staleness::{MISSED_SHOWN, ReadVerdict};
-use crate::version::Siblings;
+use crate::version::{Scheme, Siblings};
 use crate::workload::OpKind;
 
 /// How many of the slowest operations are among the finds.
@@ -53,16 +52,16 @@ impl Recording {
         operations
     }
 
-    /// Fills in what was missed and lost, and the finds. `follows`: what versions replace besides what their clients
-    /// had seen.
+    /// Fills in what was missed and lost, and the finds.
     pub(super) fn look_back(
         &mut self,
         config: &RunConfig,
         stale: &[(u32, ReadVerdict)],
-        follows: &BTreeMap<u32, SmallVec<[u32; 1]>>,
+        overwrites: &Overwrites,
     ) {
         self.find_missed(stale);
-        self.find_lost(config.node.deletes.are_forgotten(), follows);
+        let overwrites = (config.node.versioning.scheme == Scheme::LastWriteWins).then_some(overwrites);
+        self.find_lost(config.node.deletes.are_forgotten(), overwrites);
         let stale = stale.iter().map(|(operation, _)| (FindKind::StaleRead, *operation));
         let failed =
             (0..).zip(&self.operations).filter(|(_, of)| !of.part && of.outcome.is_some_and(|of| of != Outcome::Ok));
@@ -124,9 +123,9 @@ impl Recording {
         until
     }
 
-    /// An acknowledged write is lost if neither it nor a version that had seen it is left anywhere. Clocks are not asked,
+    /// An acknowledged write is lost if neither it nor a version that stands for it is left anywhere. Clocks are not asked,
     /// as they may claim too much.
-    fn find_lost(&mut self, tombstones_go: bool, follows: &BTreeMap<u32, SmallVec<[u32; 1]>>) {
+    fn find_lost(&mut self, tombstones_go: bool, overwrites: Option<&Overwrites>) {
         let mut until = self.held_until();
         // Versions of one put stand for each other: the first of them speaks for all.
         let first_of = |recording: &Recording, index: u32| {
@@ -138,15 +137,16 @@ impl Recording {
             let made = &self.versions[index as usize];
             let first = first_of(self, index) as usize;
             // Nothing is left of a delete when its tombstone has gone.
-            let is_done = tombstones_go && made.version.is_tombstone() && made.acked.is_some();
+            let is_done = tombstones_go && made.version.is_tombstone() && made.acked.is_some() && overwrites.is_none();
             let last = if is_done { SimTime::MAX } else { until[index as usize].max(until[first]) };
             until[first] = last;
             let seen = made.parents.iter().filter_map(|write| self.index_of_write(*write));
-            for before in seen.chain(follows.get(&index).into_iter().flatten().copied()) {
+            for before in seen {
                 let before = first_of(self, before) as usize;
                 until[before] = until[before].max(last);
             }
         }
+        overwrites.into_iter().for_each(|overwrites| overwrites.prolong(self, &mut until));
         for index in 0..self.versions.len() as u32 {
             let last = until[first_of(self, index) as usize];
             let made = &mut self.versions[index as usize];

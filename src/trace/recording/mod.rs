@@ -7,6 +7,7 @@
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 mod finds;
+mod overwrites;
 mod recorder;
 #[cfg(test)]
 mod tests;

@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use smallvec::SmallVec;
 
+use super::overwrites::Overwrites;
 use super::{
     Batch, Hint, HintEnd, Listing, Made, Message, MessageEnd, Operation, PreferenceList, Purpose, Recording, Role,
     Stored, Stretch, What,
@@ -25,14 +26,11 @@ use crate::staleness::ReadVerdict;
 use crate::store::HintKey;
 use crate::trace::messages::keys_of;
 use crate::trace::names::whole;
-use crate::version::{Scheme, Siblings, Version};
+use crate::version::{Siblings, Version};
 use crate::workload::OpKind;
 
 /// When something happens, and at which node.
 type At = (SimTime, NodeId);
-
-/// Writes of a key that no later write has followed.
-type Frontier = SmallVec<[u32; 1]>;
 
 /// Records a run.
 #[derive(Debug)]
@@ -61,18 +59,7 @@ pub(crate) struct Recorder<'a> {
     asked: Map<(OpId, NodeId, NodeId), u32>,
     /// Stale reads and what they missed.
     stale: Vec<(u32, ReadVerdict)>,
-    follows: Follows,
-}
-
-/// Under last write wins a put replaces what was acknowledged when it began, whether its client had read it or not.
-#[derive(Debug, Default)]
-pub(super) struct Follows {
-    /// Acknowledged writes of each key that no other acknowledged one follows.
-    acked: Map<KeyId, Frontier>,
-    /// What the open puts replace.
-    open: Map<OpId, Frontier>,
-    /// By version: what it follows besides the versions that its client had seen.
-    pub by: BTreeMap<u32, Frontier>,
+    overwrites: Overwrites,
 }
 
 impl<'a> Recorder<'a> {
@@ -93,7 +80,7 @@ impl<'a> Recorder<'a> {
             hints_of: None,
             asked: Map::default(),
             stale: Vec::new(),
-            follows: Follows::default(),
+            overwrites: Overwrites::default(),
         }
     }
 
@@ -104,7 +91,7 @@ impl<'a> Recorder<'a> {
             span.has_ended = span.to != SimTime::MAX;
             span.to = span.to.min(end);
         }
-        self.recording.look_back(self.config, &self.stale, &self.follows.by);
+        self.recording.look_back(self.config, &self.stale, &self.overwrites);
         self.recording
     }
 
@@ -144,13 +131,6 @@ impl<'a> Recorder<'a> {
             missed_versions: SmallVec::new(),
             missed_for: Span::ZERO,
         });
-        if self.config.node.versioning.scheme == Scheme::LastWriteWins
-            && !part
-            && matches!(kind, OpKind::Put | OpKind::Delete)
-            && let Some(acked) = self.follows.acked.get(&key)
-        {
-            self.follows.open.insert(op, acked.clone());
-        }
     }
 
     fn on_finished(&mut self, now: SimTime, finished: &Finished<'_>) {
@@ -168,23 +148,15 @@ impl<'a> Recorder<'a> {
             self.stale.push((at, *verdict));
         }
         if !is_update && let Some(written) = finished.written {
-            self.on_acked(now, finished.key, written);
+            self.on_acked(now, written);
         }
+        finished.read.iter().for_each(|version| self.overwrites.settle(&self.recording, version));
     }
 
-    fn on_acked(&mut self, now: SimTime, key: KeyId, version: &Version) {
+    fn on_acked(&mut self, now: SimTime, version: &Version) {
         let Some(index) = self.recording.index_of(version) else { return };
         self.recording.versions[index as usize].acked = Some(now);
-        if self.config.node.versioning.scheme == Scheme::LastWriteWins {
-            let parents = &self.recording.versions[index as usize].parents;
-            let follows = self.follows.by.get(&index);
-            let acked = self.follows.acked.entry(key).or_default();
-            acked.retain(|older| {
-                let write = self.recording.versions[*older as usize].version.write();
-                !parents.contains(&write) && !follows.is_some_and(|follows| follows.contains(older))
-            });
-            acked.push(index);
-        }
+        self.overwrites.settle(&self.recording, version);
     }
 
     fn on_made(&mut self, now: SimTime, (op, key): (OpId, KeyId), version: &Version, context: &[Version]) {
@@ -192,9 +164,6 @@ impl<'a> Recorder<'a> {
         let operation = self.operations.get(&(op, false)).copied();
         if let Some(operation) = operation {
             self.recording.operations[operation as usize].made.push(index);
-        }
-        if let Some(follows) = self.follows.open.get(&op) {
-            self.follows.by.insert(index, follows.clone());
         }
         let parents = context.iter().map(Version::write).collect();
         self.recording.add_version(Made {
@@ -356,8 +325,18 @@ impl<'a> Recorder<'a> {
 
     fn on_note(&mut self, at: At, note: &Note, nodes: Inspector<'_>) {
         match note {
-            Note::Applied { key, by, .. } => self.look(at, *key, Some(*by), nodes),
-            Note::Removed { key } | Note::CleanedUp { key } | Note::Reaped { key } => self.look(at, *key, None, nodes),
+            Note::Applied { key, by, version } => {
+                if nodes.get(at.1).is_some_and(|node| node.versions(*key).is_empty()) {
+                    self.overwrites.discard(&self.recording, version);
+                }
+                self.look(at, *key, Some(*by), nodes);
+            }
+            Note::Reaped { key } => {
+                let before = self.held.get(&(at.1, *key)).map(|last| &self.recording.stored[*last as usize].versions);
+                before.iter().flat_map(|held| held.iter()).for_each(|old| self.overwrites.discard(&self.recording, old));
+                self.look(at, *key, None, nodes);
+            }
+            Note::Removed { key } | Note::CleanedUp { key } => self.look(at, *key, None, nodes),
             Note::HintStored { key, .. } => self.look_for_hints(at, Some(*key), HintEnd::Replaced, nodes),
             Note::HintDelivered { key, .. } => self.look_for_hints(at, Some(*key), HintEnd::Delivered, nodes),
             Note::HintDropped { key, expired: true, .. } => {

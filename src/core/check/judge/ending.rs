@@ -17,8 +17,8 @@ use crate::measure::metrics::LossCause;
 use crate::protocol::stats::Stats;
 use crate::ring::Placement;
 use crate::store::merkle::entry_hash;
-use crate::version::Version;
 use crate::version::siblings::{same_versions, versions_hash};
+use crate::version::{Scheme, Version};
 
 /// A suspicion that has lasted this long without a fault counts as permanent.
 const STUBBORN: Span = Span::from_secs(10);
@@ -241,22 +241,32 @@ impl Judge<'_> {
         format!("key {}: {one}, {other}{hints}", self.key_name(key))
     }
 
-    /// Acknowledged writes that no node has, directly or in a version that descends from them. What is on the disk of a
+    /// Acknowledged writes that no node has, directly or in a version that stands for them. What is on the disk of a
     /// crashed or paused node is out of reach, and not lost.
     fn look_for_lost_writes(&mut self, up: &[bool]) {
         let mut lost = BTreeMap::new();
         for (key, ghost) in self.ghost.all_touched() {
-            let there = ghost.puts_in(self.replicas.anywhere(key, |_| true));
-            let is_kept = |write: &&Write| !(self.tombstones_go && ghost.is_deleted(write.put));
+            let there = ghost.effects_of(self.replicas.anywhere(key, |_| true), self.tombstones_go);
+            // A tombstone may be discarded on arrival, unseen. Under last write wins that is assumed if nothing befell it.
+            let is_kept = |write: &&Write| {
+                !(self.tombstones_go && ghost.is_deleted(write.put))
+                    || self.scheme == Scheme::LastWriteWins && write.cause() != LossCause::Unexplained
+            };
             if up.contains(&false) {
-                let in_reach = ghost.puts_in(self.replicas.anywhere(key, |node| up[node.index()]));
-                let away = ghost.acked_without(&in_reach).filter(is_kept).filter(|write| there.has(write.put));
+                let held = self.replicas.anywhere(key, |node| up[node.index()]);
+                let in_reach = ghost.effects_of(held, self.tombstones_go);
+                let is_away = |write: &&Write| there.has(write.put) && !in_reach.has(write.put);
+                let away = ghost.acked_without(&in_reach.seen).filter(is_kept).filter(is_away);
                 self.numbers.unreachable += away.map(|write| u64::from(write.acked)).sum::<u64>();
             }
             if let Some(lost) = &mut self.numbers.lost_initial_values {
-                *lost += u64::from(ghost.lost_initial_value(&there, self.tombstones_go));
+                *lost += u64::from(ghost.lost_initial_value(&there.seen, self.tombstones_go));
             }
-            for put in ghost.acked_without(&there).filter(is_kept) {
+            for put in ghost.acked_without(&there.seen).filter(is_kept) {
+                if there.has(put.put) {
+                    self.numbers.overwritten += u64::from(put.acked);
+                    continue;
+                }
                 let (count, _) = lost.entry((key, put.cause() as usize, put.recreates)).or_insert((0, put));
                 *count += put.acked;
             }

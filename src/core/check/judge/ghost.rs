@@ -10,6 +10,7 @@
 
 mod forgetting;
 mod log;
+mod overwrites;
 #[cfg(test)]
 mod tests;
 mod write;
@@ -29,6 +30,8 @@ use crate::protocol::operation::operation_of;
 use crate::version::{Dot, Order, Scheme, Siblings, Value, Version, WeakVersion, order};
 pub(super) use forgetting::Spent;
 use log::{Log, index_of};
+use overwrites::{Effects, UNSETTLED};
+use write::OVERWRITTEN;
 pub(super) use write::{Fate, Write};
 
 /// Deletes of a key that are remembered one by one.
@@ -50,6 +53,8 @@ struct Deletes {
     /// What they had seen, and they themselves.
     all: Past,
     last: Vec<Delete>,
+    /// Under last write wins: what the tombstones stand for that were discarded, acknowledged or not.
+    discarded: Effects,
 }
 
 /// The writes of one key.
@@ -220,7 +225,9 @@ impl KeyGhost {
     pub fn befalls(&mut self, cause: LossCause, whom: impl Fn(&WeakVersion) -> bool) {
         for at in 0..self.log.writes.len() {
             if self.log.writes[at].version.as_ref().is_some_and(&whom) {
-                self.log.mark(at, |_, mishaps| mishaps | 1 << cause as u16);
+                let befall = |_, mishaps| mishaps | 1 << cause as u16;
+                self.log.mark(at, befall);
+                self.log.mark_between(0..self.log.writes[at].overwrites(), befall);
             }
         }
     }
@@ -231,12 +238,20 @@ impl KeyGhost {
         if by.includes(self.log.writes[at].put) {
             return;
         }
-        let included = self.puts_in([newer].into_iter());
-        self.log.mark(at, |put, mishaps| if included.has(put) { mishaps } else { mishaps | 1 << cause as u16 });
+        let (included, overwrites) = (self.puts_in([newer].into_iter()), by.overwrites());
+        let befall = |put, mishaps| match () {
+            () if included.has(put) => mishaps,
+            () if put < overwrites => mishaps | OVERWRITTEN,
+            () => mishaps | 1 << cause as u16,
+        };
+        self.log.mark(at, befall);
+        // What the older one had overwritten shares its fate.
+        let beyond = overwrites..self.log.writes[at].overwrites();
+        self.log.mark_between(beyond, |put, mishaps| if mishaps & OVERWRITTEN == 0 { mishaps } else { befall(put, mishaps) });
         self.standing.retain(|standing| !standing.same(older));
     }
 
-    /// Under last write wins a version is greater than all before it: acknowledged writes that it had not seen are lost.
+    /// Under last write wins a version is greater than all before it: it hides the acknowledged writes that it had not seen.
     pub fn overtakes(&mut self, newest: &Version, scheme: Scheme) {
         let older: SmallVec<[Version; 1]> =
             self.standing.iter().filter(|held| !held.same(newest) && covers(newest, held, scheme)).cloned().collect();
@@ -266,7 +281,8 @@ impl KeyGhost {
         self.make_room(spent);
         let request = self.log.begin(op);
         if is_blind {
-            request.timing.get_or_insert_default().replaces = self.done.clone();
+            let timing = request.timing.get_or_insert_default();
+            (timing.replaces, timing.overwrites) = (self.done.clone(), UNSETTLED);
         }
     }
 
@@ -364,6 +380,8 @@ pub(super) struct Made<'a> {
     pub version: &'a Version,
     pub context: &'a Siblings,
     pub fate: Fate,
+    /// Whether its client has given up, and nobody has read it.
+    pub is_unsettled: bool,
     pub began: SimTime,
     /// The windows that were open then, and the group of the client.
     pub place: (u64, GroupId),
@@ -452,8 +470,10 @@ impl KeyGhost {
                 request.timing.as_ref().map(|timing| &timing.replaces).filter(|replaces| !replaces.is_empty());
             let (context, acked_at) = (replaces.map(|_| past.clone()), request.acked_at());
             replaces.into_iter().for_each(|replaces| past.merge(replaces));
+            let overwrites = self.overwrites_of(made, request);
             let timing = self.log.writes[at].timing.get_or_insert_default();
             (timing.context, timing.began, timing.acked_at) = (context, made.began, acked_at);
+            timing.overwrites = overwrites;
         }
         if made.last.and_then(|last| self.find(last)).is_none_or(|last| !past.has(last.event)) {
             self.chains += 1;

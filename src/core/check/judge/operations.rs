@@ -103,6 +103,12 @@ impl Sessions {
         is_new.then_some(place)
     }
 
+    /// Whether the client of a write has given up, and the write has not appeared.
+    fn is_unsettled(&self, op: OpId) -> bool {
+        self.given_up.iter().any(|ended| ended.get(&op).is_some())
+            && self.phantoms.iter().all(|counted| counted.get(&op).is_none())
+    }
+
     fn give_up(&mut self, op: OpId, open: Open) {
         if self.given_up[0].len() >= GIVEN_UP {
             self.given_up.swap(0, 1);
@@ -182,6 +188,7 @@ impl Judge<'_> {
         let began = open.map_or(SimTime::ZERO, |open| open.began);
         let place = open.as_ref().or_else(|| self.sessions.given_up.iter().find_map(|ended| ended.get(&op)));
         let place = place.map_or((0, GroupId(0)), |open| open.place);
+        let is_unsettled = open.is_none() && self.sessions.is_unsettled(op);
         let known = self.sessions.known.of(session, key);
 
         // A write does not follow what its session did while it was under way, or after its client gave up.
@@ -198,7 +205,7 @@ impl Judge<'_> {
                 self.numbers.each_open(open.place, |tally| tally.guarantees[guarantee as usize][0] += 1);
             }
         }
-        let made = Made { op, version, context, fate, began, place, last: known.last.as_ref(), before };
+        let made = Made { op, version, context, fate, is_unsettled, began, place, last: known.last.as_ref(), before };
         let ghost = self.ghost.key_mut(key);
         let flaws = ghost.made(&made, self.replicas.of(key).held(), self.scheme);
         known.last = Some(ghost.lasting_handle(version, self.scheme));
@@ -401,7 +408,10 @@ impl Judge<'_> {
         self.numbers.acked += 1;
         self.conditions.last_change = self.now;
         self.ghost.key_mut(key).acked(version, self.now);
-        self.look_whether_hidden(key, version);
+        if matches!(self.scheme, Scheme::LastWriteWins) {
+            self.ghost.key_mut(key).settle(version);
+            self.look_whether_hidden(key, version);
+        }
         self.sessions.items.acked(self.now, key, removed);
         let known = self.sessions.known.of(ended.op.session(), key);
         known.acked = Some(self.ghost.key_mut(key).lasting_handle(version, self.scheme));
@@ -475,6 +485,7 @@ impl Judge<'_> {
                 if let Some(place) = self.sessions.count_phantom(write) {
                     self.numbers.each_open(place, |tally| tally.phantoms += 1);
                 }
+                self.ghost.key_mut(key).settle(version);
             }
             if let Some((property, what)) = wrong {
                 let (name, key) = (self.session_name(ended.op.session()), self.key_name(key));

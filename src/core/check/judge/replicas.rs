@@ -270,6 +270,10 @@ impl Judge<'_> {
         ghost.had(node, tombstone, self.scheme);
         if tombstone.is_tombstone() {
             ghost.tombstone_dropped(tombstone);
+            // Otherwise a newer version has replaced it in the same step.
+            if !is_covered(self.replicas.held_by(key, node), tombstone, self.scheme, false) {
+                ghost.discard(tombstone);
+            }
         }
     }
 
@@ -341,7 +345,7 @@ impl Judge<'_> {
         }
     }
 
-    /// Under last write wins a version is lost to a newer one that had not seen it.
+    /// Under last write wins a version is hidden by a newer one that had not seen it.
     pub(super) fn look_whether_hidden(&mut self, key: KeyId, version: &Version) {
         if let Some(Some(newest)) = self.conditions.newest.get(key.index())
             && !covers(version, newest, self.scheme)

@@ -159,7 +159,7 @@ metrics! {
     SessionViolations(guarantee: SessionGuarantee) = "session.{}.violations", Count, Client, Judge;
     /// Violations per million opportunities.
     SessionPerMillion(guarantee: SessionGuarantee) = "session.{}.per_million", Count, Client, Judge;
-    /// Acknowledged writes that no node holds at the end, and that no later write has seen.
+    /// Acknowledged writes that no node holds at the end, nor a version that stands for them.
     LostWrites = "lost.writes", Count, Run, Judge;
     /// Share of acknowledged writes that are lost.
     LostFraction = "lost.fraction", Fraction, Run, Judge;
@@ -347,6 +347,8 @@ metrics! {
     QueueRefused = "queue.refused", Count, Node;
     /// Requests that expired in a storage queue.
     QueueExpired = "queue.expired", Count, Node;
+    /// Acknowledged writes that an overlapping put or delete has overwritten in the end. They are not lost.
+    OverwrittenWrites = "overwritten.writes", Count, Run, Judge;
 }
 
 impl Metric {

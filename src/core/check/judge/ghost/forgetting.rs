@@ -4,6 +4,7 @@ use smallvec::{SmallVec, smallvec};
 
 use super::KeyGhost;
 use super::log::{Log, index_of};
+use super::overwrites::UNSETTLED;
 use crate::check::judge::past::{Event, Past};
 use crate::kernel::map::Map;
 use crate::kernel::prefetch::prefetch_entry;
@@ -71,6 +72,7 @@ impl KeyGhost {
         let renumber = |event: &mut Event| *event = kept_before[*event as usize];
         self.deletes.iter_mut().flat_map(|deletes| &mut deletes.last).for_each(|delete| renumber(&mut delete.put));
         self.each_set(|past| past.renumber(&kept_before));
+        self.each_bound(renumber);
         self.log.befallen = Past::default();
         for (at, write) in self.log.writes.iter_mut().enumerate() {
             let own = 2 * at as Event;
@@ -124,10 +126,18 @@ impl KeyGhost {
         }
         if let Some(deletes) = &mut self.deletes {
             visit(&mut deletes.all);
+            visit(&mut deletes.discarded.seen);
             deletes.last.iter_mut().for_each(|delete| visit(&mut delete.past));
         }
         visit(&mut self.replaced);
         visit(&mut self.done);
+    }
+
+    /// Visits the events below which a version stands for all puts.
+    fn each_bound(&mut self, visit: impl FnMut(&mut Event)) {
+        let of_writes = self.log.writes.iter_mut().filter_map(|write| Some(&mut write.timing.as_mut()?.overwrites));
+        let of_discarded = self.deletes.iter_mut().map(|deletes| &mut deletes.discarded.overwrites);
+        of_writes.chain(of_discarded).filter(|bound| **bound != UNSETTLED).for_each(visit);
     }
 
     /// For each put a number that says in which sets it is: the sum of fair bits of each.
@@ -143,6 +153,10 @@ impl KeyGhost {
                 changes[first] = changes[first].wrapping_add(bits);
                 changes[behind] = changes[behind].wrapping_sub(bits);
             });
+        });
+        self.each_bound(|bound| {
+            number += 1;
+            changes[index_of(*bound)] = changes[index_of(*bound)].wrapping_add(derive(0, number));
         });
         let mut sum = 0u64;
         for change in changes {

@@ -1,6 +1,8 @@
 //! The records of a key's writes, in the order in which they began. Record i has two events: 2i is its put, 2i + 1 its
 //! version.
 
+use std::ops::Range;
+
 use super::Write;
 use crate::check::judge::past::{Event, Past};
 use crate::kernel::ids::OpId;
@@ -48,6 +50,11 @@ impl Log {
         self.position(version).and_then(|at| self.writes.get_mut(at))
     }
 
+    /// The event of the put that begins next.
+    pub fn next_event(&self) -> Event {
+        2 * self.writes.len() as Event
+    }
+
     /// Adds a record without a version, and returns its index.
     #[inline]
     pub fn push(&mut self, op: OpId) -> usize {
@@ -91,7 +98,13 @@ impl Log {
     pub fn mark(&mut self, at: usize, change: impl Fn(Event, u16) -> u16) {
         let mut puts = self.writes[at].past.clone();
         puts.add(self.writes[at].put);
-        for put in puts.runs().flat_map(|(first, last)| (first.next_multiple_of(2)..=last).step_by(2)) {
+        puts.runs().for_each(|(first, last)| self.mark_between(first..last + 1, &change));
+    }
+
+    /// Changes the mishaps of the puts among some events.
+    pub fn mark_between(&mut self, events: Range<Event>, change: impl Fn(Event, u16) -> u16) {
+        let end = events.end.min(self.next_event());
+        for put in (events.start.min(end).next_multiple_of(2)..end).step_by(2) {
             let mishaps = &mut self.writes[index_of(put)].mishaps;
             if std::mem::replace(mishaps, change(put, *mishaps)) == 0 && *mishaps != 0 {
                 self.befallen.add(put);

@@ -56,6 +56,7 @@ impl Story {
             version: &version,
             context: &seen,
             fate: Fate::Open,
+            is_unsettled: false,
             began: SimTime::ZERO,
             place: (0, GroupId(0)),
             last: None,

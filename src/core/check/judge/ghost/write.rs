@@ -12,6 +12,9 @@ use crate::version::{Dot, Version, WeakVersion};
 /// An empty place in a list of nodes.
 const NOBODY: NodeId = NodeId(u32::MAX);
 
+/// Among the mishaps: an overlapping overwrite has taken its place. That is no cause of a loss.
+pub(super) const OVERWRITTEN: u16 = 1 << 15;
+
 /// What its client has heard of a write.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Fate {
@@ -104,6 +107,10 @@ pub(super) struct Timing {
     pub replaces: Past,
     /// What the client of such a put had seen.
     pub context: Option<Past>,
+    /// It stands for all puts below this event, seen or not.
+    pub overwrites: Event,
+    /// It is a tombstone that a replica has discarded.
+    pub is_discarded: bool,
 }
 
 impl Write {
@@ -168,6 +175,12 @@ impl Write {
         set.add(self.event);
     }
 
+    /// The event below which it stands for all puts.
+    #[inline]
+    pub(super) fn overwrites(&self) -> Event {
+        self.timing.as_ref().map_or(0, |timing| timing.overwrites)
+    }
+
     pub(super) fn acked_at(&self) -> SimTime {
         self.timing.as_ref().map_or(SimTime::ZERO, |timing| timing.acked_at)
     }
@@ -226,12 +239,15 @@ impl Write {
             LossCause::NeverStored,
         ];
         let befell = |cause: &LossCause| self.mishaps & 1 << *cause as u16 != 0;
-        CAUSES.into_iter().find(befell).unwrap_or(LossCause::Unexplained)
+        // Replicas may have rejected it for an older version than the one that was seen to overwrite it.
+        let otherwise = if self.mishaps == OVERWRITTEN { LossCause::LastWriteWins } else { LossCause::Unexplained };
+        CAUSES.into_iter().find(befell).unwrap_or(otherwise)
     }
 
     /// Whether a newer version by the clock, which had not seen it, has replaced it.
     pub fn is_hidden(&self) -> bool {
         use LossCause::{ClockCollision, LastWriteWins, Tombstone, Truncation};
-        self.mishaps != 0 && matches!(self.cause(), LastWriteWins | Tombstone | Truncation | ClockCollision)
+        let is_by_clock = || matches!(self.cause(), LastWriteWins | Tombstone | Truncation | ClockCollision);
+        self.mishaps != 0 && (self.mishaps & OVERWRITTEN != 0 || is_by_clock())
     }
 }

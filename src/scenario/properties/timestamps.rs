@@ -1,0 +1,101 @@
+//! Under last write wins: what can give a version the greater timestamp although it does not stand for the other.
+
+use super::{Facts, writes};
+use crate::network::Leg;
+use crate::protocol::config::{StampClock, WriteCoordinator};
+use crate::protocol::operation::Outcome;
+use crate::scenario::build::of_leg;
+use crate::scenario::spec::*;
+use crate::scenario::world::any_action;
+
+/// The chance of a message that is faster than assumed. A tie takes two of them in a row.
+const FASTER: f64 = 1e-4;
+/// The chance of a message that is slower than assumed.
+const SLOWER: f64 = 1e-9;
+/// Measured delays are taken to be at least so many nanoseconds.
+const MEASURED_MIN: f64 = 1e3;
+
+impl Facts<'_> {
+    fn timestamps(&self) -> Option<&LastWriteWins> {
+        match &self.spec.cluster.versioning {
+            Versioning::LastWriteWins(timestamps) => Some(timestamps),
+            Versioning::VectorClock(_) | Versioning::Dotted(_) => None,
+        }
+    }
+
+    pub(super) fn has_updates(&self) -> bool {
+        let updates = |group: &ClientGroup| {
+            group.mix.update > 0.0 || group.mix.remove > 0.0 || matches!(group.arrival, Arrival::Trace(_))
+        };
+        self.spec.clients.iter().any(updates) || any_action(self.spec, |action| matches!(action, Action::Update(_)))
+    }
+
+    pub(super) fn has_lamport_clocks(&self) -> bool {
+        self.timestamps().is_some_and(|timestamps| timestamps.clock == StampClock::Lamport)
+    }
+
+    /// Whether a clock that gives timestamps is skewed. Chaos skews nodes only.
+    pub(super) fn has_skewed_timestamps(&self) -> bool {
+        let skews = |of: &dyn Fn(&Skew) -> bool| {
+            self.spec.script.iter().any(|step| matches!(&step.action, Action::Skew(skew) if skew.by.0 != 0 && of(skew)))
+        };
+        match self.timestamps().map(|timestamps| timestamps.clock) {
+            None | Some(StampClock::Lamport) => false,
+            Some(StampClock::Client) => skews(&|skew| !self.world.clients_of(&skew.nodes).is_empty()),
+            Some(StampClock::Node | StampClock::Wall) => {
+                skews(&|skew| self.world.nodes_of(&skew.nodes).is_none_or(|nodes| !nodes.is_empty()))
+                    || self.spec.chaos.as_ref().is_some_and(|chaos| chaos.skew != Mechanism::Off)
+            }
+        }
+    }
+
+    /// Between the timestamps of a write and of one that began after it had ended lie two messages of clients.
+    pub(super) fn has_tied_timestamps(&self) -> bool {
+        let Some(timestamps) = self.timestamps().filter(|_| !self.has_lamport_clocks()) else { return false };
+        let network = &self.spec.network;
+        let general = network.client.as_ref().map_or([Some(&network.within_region), network.within_rack.as_ref()], |own| [Some(own), None]);
+        let delays = general.into_iter().flatten().chain(network.links.iter().filter_map(|link| link.delay.as_ref()));
+        let legs = [Leg::ClientRequest, Leg::ClientResponse];
+        let mut least = delays.flat_map(|delay| legs.map(|leg| of_leg(delay, leg).map_or(MEASURED_MIN, |dist| dist.quantile(FASTER))));
+        let is_scripted = |step: &Step| {
+            let fates = step.action.operation().and_then(|operation| operation.legs.as_ref());
+            fates.is_some_and(|fates| legs.iter().any(|leg| fates.get(leg.name()).is_some()))
+        };
+        least.any(|least| least < timestamps.tick.0 as f64) || self.spec.script.iter().any(is_scripted)
+    }
+
+    /// Whether a write may get another timestamp after it has been acknowledged or read.
+    pub(super) fn renews_timestamps(&self) -> bool {
+        let Some(timestamps) = self.timestamps() else { return false };
+        let retries = |group: &ClientGroup| group.retries > 0 && group.retry_rule.on.contains(&Outcome::Timeout);
+        self.spec.clients.iter().any(|group| writes(group) && retries(group))
+            || timestamps.clock != StampClock::Client && (self.duplicates_messages() || self.forwards_again())
+    }
+
+    fn duplicates_messages(&self) -> bool {
+        let network = &self.spec.network;
+        let of_links = network.links.iter().filter_map(|link| link.duplicate);
+        let scripted = |action: &Action| matches!(action, Action::Link(link) if link.duplicate.is_some());
+        of_links.chain([network.duplicate]).any(|chance| chance.0 > 0.0)
+            || self.does(scripted, |chaos| chaos.link != Mechanism::Off)
+    }
+
+    /// Whether a node may forward a write to a second coordinator while the first is only slow.
+    fn forwards_again(&self) -> bool {
+        let (coordination, network) = (&self.spec.cluster.coordination, &self.spec.network);
+        let forwards = coordination.write_coordinator != WriteCoordinator::Contacted;
+        let Some(timeout) = coordination.peer_timeout.0.filter(|_| forwards) else { return false };
+        let general = [Some(&network.within_region), network.within_rack.as_ref(), network.between_regions.as_ref()];
+        let mut delays = general.into_iter().flatten().chain(network.links.iter().filter_map(|link| link.delay.as_ref()));
+        let is_slow = |delay: &Delay| {
+            of_leg(delay, Leg::Forward).is_none_or(|dist| 2.0 * dist.upper_quantile(SLOWER) >= timeout.0 as f64)
+        };
+        let is_directed = |step: &Step| step.action.operation().is_some_and(|operation| operation.legs.is_some());
+        self.has_faults()
+            || self.loses_messages()
+            || network.round_trips.is_some()
+            || network.bandwidth.0.is_some()
+            || delays.any(is_slow)
+            || self.spec.script.iter().any(is_directed)
+    }
+}

@@ -92,6 +92,7 @@ fn is_more_better(metric: &Metric) -> bool {
         Metric::Count(_)
             | Metric::Rate(_)
             | Metric::Goodput(_)
+            | Metric::Throughput(_)
             | Metric::Success(_)
             | Metric::SuccessWorst(_)
             | Metric::FreshAt(_)

@@ -75,9 +75,10 @@ impl<'a> At<'a> {
                 count(kinds.map(|(kind, all)| all.failed[reason as usize] - inside(kind)).sum())
             }
             Metric::Goodput(op) => {
-                let stale = if matches!(op, MetricOp::Get | MetricOp::Ops) { tally.stale } else { 0 };
-                ratio(tally.started_and_ok(op as usize)[1].saturating_sub(stale) as f64, seconds)
+                let stale = if matches!(op, MetricOp::Get | MetricOp::Ops) { tally.stale_completed() } else { 0 };
+                ratio(tally.completed(op as usize).saturating_sub(stale) as f64, seconds)
             }
+            Metric::Throughput(op) => ratio(tally.completed(op as usize) as f64, seconds),
             Metric::Latency(op, stat) => {
                 of_latencies(&self.latency(op, LatencyKind::FromIntended), tally.unfinished(op as usize), stat, needed)
             }

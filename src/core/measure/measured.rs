@@ -206,7 +206,7 @@ impl Measured {
         let kind = match metric {
             Metric::Count(op) | Metric::Rate(op) | Metric::Success(op) | Metric::SuccessWorst(op) => *op,
             Metric::Failures(op, _) | Metric::Goodput(op) | Metric::Latency(op, _) | Metric::LatencySent(op, _) => *op,
-            Metric::Unfinished(op) | Metric::LatencyOk(op, _) => *op,
+            Metric::Unfinished(op) | Metric::LatencyOk(op, _) | Metric::Throughput(op) => *op,
             metric if metric.needs_node() => return scope.nodes.is_some(),
             // Expectations may use metrics of a mechanism that is off; files omit them.
             Metric::Hints(_) | Metric::HintsReplaced | Metric::HintsHeldMax | Metric::HintsBytesMax => {

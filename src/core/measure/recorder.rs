@@ -41,6 +41,8 @@ pub struct Recorder {
     /// overlap.
     untallied: Vec<(u64, usize, EndedOperation)>,
     pub(super) windows: Vec<WindowTotals>,
+    /// A bit for each window that is open.
+    open: u64,
     /// How long storage tasks waited that had to, by window, then by node.
     pub(super) waits: Vec<Spread<9>>,
     pub(super) timeline: Timeline,
@@ -69,6 +71,7 @@ impl Recorder {
             tallies: vec![Tally::default(); windows * groups],
             untallied: Vec::new(),
             windows: vec![WindowTotals::default(); windows],
+            open: 0,
             waits: vec![Spread::default(); windows * nodes as usize],
             timeline: Timeline::default(),
             detection: Detection::new(nodes),
@@ -155,6 +158,9 @@ impl Recorder {
             }
             return;
         }
+        if finished.windows != self.open {
+            self.on_crossed(finished);
+        }
         match finished.kind {
             OpKind::Get => {
                 let verdict = finished.verdict.expect("a read that succeeded has been judged");
@@ -171,6 +177,15 @@ impl Recorder {
             // Its get and its put are counted separately.
             OpKind::Update => {}
         }
+    }
+
+    /// A success ends in other windows than it began in. Throughput counts it where it ends: else a backlog that is worked
+    /// off after the run would hide saturation.
+    #[cold]
+    fn on_crossed(&mut self, finished: &Finished<'_>) {
+        let (began, ended, group) = (finished.windows, self.open, finished.group.index());
+        self.each_open(ended & !began, group, |tally| tally.crossings.record(finished, 1));
+        self.each_open(began & !ended, group, |tally| tally.crossings.record(finished, -1));
     }
 
     /// An update whose get has failed never comes to its put, nor a `write_then_read` to its read if the write has failed.
@@ -344,10 +359,12 @@ impl Observer for Recorder {
             | Observation::Arrived { .. } => {}
             Observation::WindowOpens { window, totals } => {
                 self.sees(totals);
+                self.open |= 1 << window;
                 self.windows[*window as usize].opens(now, totals);
             }
             Observation::WindowCloses { window, totals } => {
                 self.sees(totals);
+                self.open &= !(1 << window);
                 self.windows[*window as usize].closes(now, totals.nodes, &self.last_traffic, totals.links);
             }
             Observation::Bucket { totals } => {

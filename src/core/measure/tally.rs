@@ -220,6 +220,29 @@ impl Resends {
     }
 }
 
+/// Successes that began outside a window and ended in it, less those that began in it and ended outside.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Crossings {
+    /// By kind; the last is `ops`.
+    ok: [i64; KINDS + 1],
+    stale: i64,
+}
+
+impl Crossings {
+    /// A success has crossed into the window (1) or out of it (-1).
+    pub fn record(&mut self, finished: &Finished<'_>, way: i64) {
+        self.ok[finished.kind as usize] += way;
+        self.ok[KINDS] += way * i64::from(!finished.part);
+        let is_stale = finished.kind == OpKind::Get && finished.verdict.is_some_and(ReadVerdict::is_stale);
+        self.stale += way * i64::from(is_stale);
+    }
+
+    fn add(&mut self, other: &Crossings) {
+        self.ok.iter_mut().zip(other.ok).for_each(|(mine, theirs)| *mine += theirs);
+        self.stale += other.stale;
+    }
+}
+
 type SessionCounts = [[u32; 2]; KINDS + 1];
 
 /// The statistics of a group in a window.
@@ -253,6 +276,7 @@ pub struct Tally {
     /// How reads become fresh.
     pub freshness: Freshness,
     pub resends: Resends,
+    pub(super) crossings: Crossings,
 }
 
 impl Tally {
@@ -375,6 +399,7 @@ impl Tally {
         self.clock_entries.add(&other.clock_entries);
         self.freshness.add(&other.freshness);
         self.resends.add(&other.resends);
+        self.crossings.add(&other.crossings);
     }
 
     /// Latencies of one kind, or of `ops` for [`KINDS`]: all kinds without the parts of updates, which
@@ -411,6 +436,16 @@ impl Tally {
             let [all, all_ok] = self.ended_and_ok(kind);
             [ended + all - inside, ok + all_ok - self.parts[kind][1]]
         })
+    }
+
+    /// Operations of one kind that were answered `ok` in the window, whenever they began; of `ops` for [`KINDS`].
+    pub(super) fn completed(&self, kind: usize) -> u64 {
+        self.ended_and_ok(kind)[1].saturating_add_signed(self.crossings.ok[kind])
+    }
+
+    /// The stale reads among those.
+    pub(super) fn stale_completed(&self) -> u64 {
+        self.stale.saturating_add_signed(self.crossings.stale)
     }
 
     /// Operations of one kind that never ended; of `ops` for [`KINDS`].

@@ -71,6 +71,9 @@ struct Column {
     outcomes: BTreeMap<Outcome, u64>,
     unfinished: u64,
     stale: u64,
+    /// Successes that ended in the window, and the stale reads among them.
+    completed: u64,
+    completed_stale: u64,
     from_intended: Series,
     from_sent: Series,
     of_successes: Series,
@@ -122,7 +125,8 @@ impl Ledger {
             entries.push((Metric::Success(op), of(Outcome::Ok) / count, 0.0));
             entries.extend(REASONS.map(|(outcome, reason)| (Metric::Failures(op, reason), of(outcome), 0.0)));
             if seconds > 0.0 {
-                let fresh = (of(Outcome::Ok) - column.stale as f64).max(0.0);
+                let fresh = column.completed.saturating_sub(column.completed_stale) as f64;
+                entries.push((Metric::Throughput(op), column.completed as f64 / seconds, 0.0));
                 entries.extend([(Metric::Rate(op), count / seconds, 0.0), (Metric::Goodput(op), fresh / seconds, 0.0)]);
             }
             if op == MetricOp::Get && of(Outcome::Ok) > 0.0 {
@@ -203,6 +207,13 @@ impl Account {
         let never_tried = finished.never_tried.map(|kind| Operation { kind, ..operation });
         let (outcome, latency) = (finished.outcome, at.now.since(operation.intended_at).0);
         for ledger in &mut self.ledgers {
+            if outcome == Outcome::Ok && self.windows[ledger.scope.window as usize].0.is_some() {
+                let here = Operation { windows: u64::MAX, ..operation };
+                ledger.columns_of(&here).for_each(|column| column.completed += 1);
+                let whole = Operation { is_part: false, ..here };
+                let is_stale = is_stale && operation.kind == OpKind::Get;
+                ledger.columns_of(&whole).for_each(|column| column.completed_stale += u64::from(is_stale));
+            }
             for operation in [Some(operation), never_tried].iter().flatten() {
                 let mut is_counted = false;
                 for column in ledger.columns_of(operation) {

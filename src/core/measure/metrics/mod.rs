@@ -125,7 +125,7 @@ metrics! {
     SuccessWorst(op: MetricOp) = "{}.success_worst", Fraction, Client;
     /// Operations that failed for this reason.
     Failures(op: MetricOp, reason: FailureReason) = "{}.failures.{}", Count, Client;
-    /// Operations per second that succeeded and, for reads, were not stale.
+    /// Operations that succeeded in the window, per second, without stale reads.
     Goodput(op: MetricOp) = "{}.goodput", PerSecond, Client;
     /// From the intended start to the answer; a timeout counts as its length.
     Latency(op: MetricOp, stat: Stat) = "{}.latency.{}", Ms, Client;
@@ -349,6 +349,8 @@ metrics! {
     QueueExpired = "queue.expired", Count, Node;
     /// Acknowledged writes that an overlapping put or delete has overwritten in the end. They are not lost.
     OverwrittenWrites = "overwritten.writes", Count, Run, Judge;
+    /// Operations that succeeded in the window, per second, whenever they began.
+    Throughput(op: MetricOp) = "{}.throughput", PerSecond, Client;
 }
 
 impl Metric {

@@ -1,6 +1,6 @@
 //! Read-only access of observers to the nodes of a run. There is no other access.
 
-use crate::kernel::ids::{KeyId, NodeId, SegmentId};
+use crate::kernel::ids::{KeyId, NodeId, OpId, SegmentId};
 use crate::node::outputs::Timer;
 use crate::node::{Hardware, Node};
 use crate::protocol::operation::RequestId;
@@ -126,6 +126,11 @@ impl<'a> Inspected<'a> {
     /// The number of anti-entropy exchanges in progress.
     pub fn exchanges_open(self) -> usize {
         self.0.exchanges_open()
+    }
+
+    /// Whether it has the last turn of an exchange with a peer.
+    pub(crate) fn sends_last(self, peer: NodeId, op: OpId) -> bool {
+        self.0.sends_last(peer, op)
     }
 
     /// The number of requests that it coordinates now.

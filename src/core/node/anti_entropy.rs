@@ -96,6 +96,11 @@ impl Exchanges {
         self.conversations.iter().find(|(_, c)| c.peer == peer && c.op == op).map(|(&number, _)| number)
     }
 
+    /// Whether this side has the last turn of a conversation, after which the peer sends nothing back.
+    pub fn sends_last(&self, peer: NodeId, op: OpId) -> bool {
+        self.find(peer, op).is_some_and(|at| matches!(self.conversations[&at].turn, Turn::Send { last: Last::Done }))
+    }
+
     fn get_mut(&mut self, number: u32) -> Option<&mut Conversation> {
         self.conversations.get_mut(&number)
     }

@@ -192,6 +192,11 @@ impl Node {
         self.machines.exchanges.open()
     }
 
+    /// Whether it has the last turn of an exchange with a peer.
+    pub(crate) fn sends_last(&self, peer: NodeId, op: OpId) -> bool {
+        self.machines.exchanges.sends_last(peer, op)
+    }
+
     /// Requests that it coordinates.
     pub fn requests_open(&self) -> usize {
         self.machines.requests.open.len()

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use super::Judge;
+use super::ghost::is_covered;
 use crate::check::properties::Property;
 use crate::cluster::inspector::Inspector;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
@@ -54,13 +55,18 @@ impl Judge<'_> {
         }
         // Two concurrent exchanges may send the same key.
         let before = before.as_ref().filter(|before| before.over_at.is_some_and(|over_at| over_at <= begun_at));
+        let is_last_turn = nodes.of(node).sends_last(to, op);
         let mut again = None;
         for &key in keys {
             let held = [node, to].map(|node| versions_hash(nodes.of(node).versions(key)));
             if before.is_some_and(|before| before.keys.get(&key) == Some(&held)) {
                 again = Some(key);
             }
-            last.keys.insert(key, held);
+            // What the receiver has got since the comparison is left to the next exchange, if it has no turn left.
+            let is_news = |version| !is_covered(nodes.of(node).versions(key), version, self.scheme, false);
+            if !(is_last_turn && nodes.of(to).versions(key).iter().any(is_news)) {
+                last.keys.insert(key, held);
+            }
         }
         if let Some(key) = again {
             let (node, to, key) = (self.node_name(node), self.node_name(to), self.key_name(key));

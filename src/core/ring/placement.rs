@@ -7,6 +7,7 @@
 //! earlier change does not count for it, and a completed change stays in force when its nodes learn of an earlier one.
 //! Only the first pending change is in progress, since the ranges that move depend on the changes before it. If it gives
 //! ranges to a node whose removal is pending too, both are one step: that node may be dead, and would never be ready.
+//! Pending joins become part of such a step if it would leave fewer than N members without them.
 //!
 //! A ring is computed on demand, once for all nodes, from the preceding ring.
 
@@ -262,7 +263,7 @@ impl Rings {
         candidates.map(|numbers| self.step(sources, force, numbers)).find(|step| sources.is_complete(step))
     }
 
-    /// Extends a step by the pending removals of the nodes that it gives ranges to.
+    /// Extends a step by the pending removals of the nodes that it gives ranges to, and by the joins that those rely on.
     fn with_removals(&mut self, sources: Sources<'_>, force: &Force, pending: &[u32], mut step: Rc<Step>) -> Rc<Step> {
         let changes = sources.changes;
         while !sources.is_complete(&step) {
@@ -277,7 +278,21 @@ impl Rings {
             };
             let Some(removal) = others().find(removes_a_receiver) else { break };
             let mut numbers = step.changes.clone();
-            numbers.insert(numbers.partition_point(|&number| number < removal), removal);
+            numbers.push(removal);
+            after.add(changes, removal);
+            // A removal must not overtake the joins that keep N copies.
+            for join in others().take_while(|&other| other < removal) {
+                let kind = changes.get(join).kind;
+                if after.holders < sources.layout.config().replicas.min(force.holders)
+                    && matches!(kind, ChangeKind::Join(_))
+                    && after.is_possible(kind)
+                    && !waits_for_any(changes, join, others().take_while(|&other| other < join))
+                {
+                    numbers.push(join);
+                    after.add(changes, join);
+                }
+            }
+            numbers.sort_unstable();
             step = self.step(sources, force, &numbers);
         }
         step

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Judge;
+use super::forks::Forks;
 use crate::check::properties::Property;
 use crate::check::wording::counted;
 use crate::cluster::config::{Action, Fates, Fault, RunConfig};
@@ -15,6 +16,7 @@ use crate::network::config::{Delay, EndSet, Site};
 use crate::network::{CutSpec, MessageFate};
 use crate::protocol::config::ProfileId;
 use crate::protocol::operation::Outcome;
+use crate::ring::Placement;
 use crate::version::Version;
 use crate::workload::config::GroupConfig;
 
@@ -37,6 +39,10 @@ pub(super) struct Conditions {
     last_fault: Option<SimTime>,
     /// Restarted nodes that do not answer reads until they have their hints: as good as down.
     waiting: BTreeSet<NodeId>,
+    /// A fork of the rings counts as a fault.
+    forks: Forks,
+    /// When the last one ended.
+    last_fork: Option<SimTime>,
     /// Whether only a fault can make an operation time out.
     is_prompt: bool,
     /// Whether messages are lost only by faults.
@@ -76,7 +82,8 @@ impl Conditions {
         self.lossless
             && self.faults.is_empty()
             && self.waiting.is_empty()
-            && self.last_fault.is_none_or(|last| last + GRACE <= began)
+            && !self.forks.is_open
+            && self.last_fault.max(self.last_fork).is_none_or(|last| last + GRACE <= began)
     }
 
     /// Whether only a fault can explain this outcome. A timeout may also come from load.
@@ -155,6 +162,15 @@ impl Judge<'_> {
             self.recovers_from(step);
         }
         self.conditions.last_fault = Some(self.now);
+    }
+
+    /// A node has learnt of a membership change.
+    pub(super) fn look_for_forks(&mut self, placement: &Placement, nodes: Inspector<'_>) {
+        let Conditions { forks, down_since, last_fork, .. } = &mut self.conditions;
+        forks.on_placed(placement);
+        if forks.closes(placement, nodes, |node| down_since[node.index()].is_none()) {
+            *last_fork = Some(self.now);
+        }
     }
 
     pub(super) fn on_process(&mut self, node: NodeId, (up, crashed): (bool, bool), nodes: Inspector<'_>) {

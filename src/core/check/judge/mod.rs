@@ -13,6 +13,7 @@ mod causes;
 mod conditions;
 mod ending;
 mod exchanges;
+mod forks;
 mod ghost;
 mod holdings;
 mod items;
@@ -292,6 +293,7 @@ impl<'a> Judge<'a> {
             Observation::Placed { placement, nodes } => {
                 self.on_placed(placement, nodes);
                 self.on_step(placement, nodes);
+                self.look_for_forks(placement, nodes);
             }
             Observation::FaultBegins { step } => self.on_fault(step, true),
             Observation::FaultEnds { step } => self.on_fault(step, false),

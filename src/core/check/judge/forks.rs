@@ -1,0 +1,42 @@
+//! Rings that have forked. Nobody orders changes of the membership, so overlapping ones may come into force in one order
+//! for some nodes and in another for the rest. Until gossip has settled that, a node may refuse a range that its
+//! coordinator has nobody else to ask for.
+
+use std::collections::VecDeque;
+
+use crate::cluster::inspector::Inspector;
+use crate::kernel::ids::NodeId;
+use crate::ring::Placement;
+
+/// Sets of changes that are remembered.
+const SETS_MAX: usize = 16;
+
+#[derive(Default)]
+pub(super) struct Forks {
+    /// The latest sets of changes that were in force for some node.
+    in_force: VecDeque<Vec<u32>>,
+    /// Whether two of them have each had a change that the other lacks, and views have differed ever since.
+    pub is_open: bool,
+}
+
+impl Forks {
+    /// A node goes by this placement from now on.
+    pub fn on_placed(&mut self, placement: &Placement) {
+        let own = &placement.in_force;
+        let exceeds = |one: &[u32], other: &[u32]| one.iter().any(|change| other.binary_search(change).is_err());
+        self.is_open |= self.in_force.iter().any(|other| exceeds(own, other) && exceeds(other, own));
+        if !self.in_force.contains(own) {
+            self.in_force.truncate(SETS_MAX - 1);
+            self.in_force.push_front(own.clone());
+        }
+    }
+
+    /// Returns whether a fork has ended: the members that run have one view.
+    pub fn closes(&mut self, placement: &Placement, nodes: Inspector<'_>, is_up: impl Fn(NodeId) -> bool) -> bool {
+        let members = placement.ring.members().iter().filter(|member| is_up(**member));
+        let mut views = members.map(|member| nodes.of(*member).view().hash());
+        let closes = self.is_open && views.next().is_some_and(|first| views.all(|view| view == first));
+        self.is_open &= !closes;
+        closes
+    }
+}

@@ -10,7 +10,7 @@ use crate::kernel::map::Map;
 use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::outputs::Input;
-use crate::protocol::admin::Admin;
+use crate::protocol::admin::{Admin, Task};
 use crate::version::Siblings;
 
 use super::config::{Action, RunConfig, Step, When, WindowSpan};
@@ -154,12 +154,56 @@ impl Script {
         }
     }
 
+    /// Says why a step has not done all that it says.
+    pub fn notice(&mut self, config: &RunConfig, number: u32, why: &str) {
+        self.notices.push(format!("{}: {why}", step_name(config, number)));
+    }
+
+    /// Whether a node can receive the command of a step.
+    fn reaches(&mut self, env: &Environment<'_>, number: u32, node: NodeId) -> bool {
+        let is_up = env.processes.is_up(node);
+        if !is_up {
+            let name = &env.config.node_names[node.index()];
+            self.notice(env.config, number, &format!("{name} is down and did not receive the command"));
+        }
+        is_up
+    }
+
+    /// Has nodes delete the keys that they do not own.
+    pub fn clean_up(&mut self, env: &mut Environment<'_>, number: u32, nodes: &[NodeId]) {
+        for &node in nodes {
+            if self.reaches(env, number, node) {
+                env.give(self, node, Input::Cleanup);
+            }
+        }
+    }
+
+    /// Has a node run one round of a background task.
+    pub fn run_task(&mut self, env: &mut Environment<'_>, number: u32, node: NodeId, task: Task, with: Option<NodeId>) {
+        if !self.reaches(env, number, node) {
+            return;
+        }
+        let rounds = |env: &Environment<'_>| {
+            let stats = &env.nodes[node.index()].stats;
+            stats.exchanges + stats.gossip_rounds
+        };
+        let before = rounds(env);
+        env.give(self, node, Input::Run { task, with });
+        let why = match (task, with) {
+            _ if rounds(env) > before => return,
+            (Task::Hints, _) => return,
+            (Task::Gossip, _) => "knows no peer to gossip with",
+            (Task::AntiEntropy, None) => "finds no peer to compare a range with",
+            (Task::AntiEntropy, Some(_)) => "shares no range with that peer which is not being compared already",
+        };
+        self.notice(env.config, number, &format!("{} {why}", env.config.node_names[node.index()]));
+    }
+
     /// Gives a command of an administrator to a node.
     pub fn administer(&mut self, env: &mut Environment<'_>, number: u32, command: Admin, via: NodeId) {
         let step = step_name(env.config, number);
         let node = &env.config.node_names[via.index()];
-        if !env.processes.is_up(via) {
-            self.notices.push(format!("{step}: {node} is down and did not receive the command"));
+        if !self.reaches(env, number, via) {
             self.step_over(env, number);
             return;
         }

@@ -213,19 +213,14 @@ impl<'a> Simulation<'a> {
                 return;
             }
             Action::Inspect(what) => script.results.push(inspect(env, number, *what)),
-            Action::Restart(nodes) => faults.restart(env, script, nodes),
-            Action::Cleanup(nodes) => {
-                for &node in nodes {
-                    if env.processes.is_up(node) {
-                        env.give(script, node, Input::Cleanup);
-                    }
+            Action::Restart(nodes) => {
+                if !nodes.iter().any(|node| env.processes.is_down(*node)) {
+                    script.notice(env.config, number, "none of its nodes has crashed, so none restarts");
                 }
+                faults.restart(env, script, nodes);
             }
-            Action::Run { task, node, with } => {
-                if env.processes.is_up(*node) {
-                    env.give(script, *node, Input::Run { task: *task, with: *with });
-                }
-            }
+            Action::Cleanup(nodes) => script.clean_up(env, number, nodes),
+            Action::Run { task, node, with } => script.run_task(env, number, *node, *task, *with),
         }
         script.step_over(env, number);
     }

@@ -79,7 +79,7 @@ impl Builder<'_> {
             },
             hints: cluster.hints.as_on().copied(),
             read_repair: cluster.read_repair.as_on().copied(),
-            anti_entropy: cluster.anti_entropy.as_on().copied(),
+            anti_entropy: cluster.anti_entropy.as_on().copied().or_else(|| self.scripted_anti_entropy()),
             membership: self.membership(),
             detector: period.map_or(cluster.detector, |every| to::Detector::Policy { every }),
             detection,

@@ -6,7 +6,9 @@ use crate::kernel::dist::Dist;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
 use crate::network::Degrade;
-use crate::protocol::admin::Admin;
+use crate::protocol::admin::{Admin, Task};
+use crate::protocol::config::AntiEntropy;
+use crate::scenario::decode::defaults;
 use crate::scenario::names::Name;
 use crate::scenario::spec as from;
 
@@ -37,6 +39,12 @@ impl Builder<'_> {
             action,
             expect,
         }
+    }
+
+    /// `"off"` means no rounds. A step still runs an exchange, as an operator runs a repair.
+    pub(super) fn scripted_anti_entropy(&self) -> Option<AntiEntropy> {
+        let runs = |step: &from::Step| matches!(&step.action, from::Action::Run(run) if run.task == Task::AntiEntropy);
+        self.spec.script.iter().any(runs).then(|| AntiEntropy { every: None, ..defaults() })
     }
 
     /// The number of a step that another refers to.

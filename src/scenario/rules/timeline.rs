@@ -1,5 +1,7 @@
 //! Rules about time: what happens when, and to whom it can happen then.
 
+mod voided;
+
 use super::Rules;
 use crate::check::wording::counted;
 use crate::kernel::sort;
@@ -10,6 +12,7 @@ pub(super) fn check(rules: &mut Rules<'_>) {
     durations(rules);
     steps(rules);
     lives(rules);
+    voided::check(rules);
 }
 
 fn durations(rules: &mut Rules<'_>) {

@@ -1,0 +1,71 @@
+//! Steps that do less than they seem to say, as far as that is known before the run. The run itself reports faults without
+//! any effect, and commands that no node carries out.
+
+use crate::kernel::time::Span;
+use crate::protocol::admin::Task;
+use crate::protocol::config::{Deliver, Flush};
+use crate::protocol::disk::DiskFate;
+use crate::scenario::rules::Rules;
+use crate::scenario::spec::*;
+
+pub(super) fn check(rules: &mut Rules<'_>) {
+    let spec = rules.spec;
+    for (number, step) in spec.script.iter().enumerate() {
+        for (field, why) in voided(&spec.cluster, &step.action) {
+            rules.notice(&format!("{}.{field}", rules.steps[number]), why);
+        }
+        let mut parts = selectors(&step.action).into_iter().flat_map(|selector| &selector.0);
+        if step.repeat.as_ref().is_some_and(|repeat| repeat.times > 1)
+            && let Some(drawn) = parts.find(|part| matches!(part, Select::Some(..)))
+        {
+            let why = format!(
+                "`{drawn}` is drawn once in a run, so every repetition hits the same nodes; for others write a step each, or use `chaos`"
+            );
+            rules.notice(&format!("{}.repeat", rules.steps[number]), why);
+        }
+    }
+}
+
+/// The fields of a step that the cluster voids, and why.
+fn voided(cluster: &Cluster, action: &Action) -> Vec<(&'static str, &'static str)> {
+    let (storage, hints) = (&cluster.storage, cluster.hints.as_on());
+    let rows = match action {
+        Action::Run(run) if run.task == Task::Hints => vec![
+            (hints.is_none(), "run.task", "has no effect, since `cluster.hints` is off and no node holds any"),
+            (run.with.is_some(), "run.with", "has no effect: a scan hands hints over to all their owners"),
+            (
+                hints.is_some_and(|hints| hints.deliver == Deliver::SecondScan),
+                "run.task",
+                "delivers only the hints that an earlier scan has found, since `cluster.hints.deliver` is \"second_scan\"",
+            ),
+        ],
+        Action::Run(run) => vec![(run.with.as_ref() == Some(&run.node), "run.with", "is the node itself, so nothing is exchanged")],
+        Action::Crash(crash) if crash.disk == DiskFate::TailLost => vec![(
+            storage.flush == Flush::BeforeAck,
+            "crash.disk",
+            "loses no more than \"kept\", since `cluster.storage.flush` is \"before_ack\"",
+        )],
+        Action::Slow(slow) => {
+            let is_instant = [&storage.read, &storage.write].iter().all(|time| **time == DistSpec::Constant(Span::ZERO));
+            vec![(slow.storage != 1.0 && is_instant, "slow.storage", "has no effect while storage takes no time")]
+        }
+        _ => Vec::new(),
+    };
+    rows.into_iter().filter(|(applies, ..)| *applies).map(|(_, field, why)| (field, why)).collect()
+}
+
+/// The selectors of a fault.
+fn selectors(action: &Action) -> Vec<&Selector> {
+    match action {
+        Action::Crash(Crash { nodes, .. })
+        | Action::Wipe(Wipe { nodes, .. })
+        | Action::Pause(NodesOnly { nodes })
+        | Action::Slow(Slow { nodes, .. })
+        | Action::DiskError(DiskError { nodes, .. })
+        | Action::Skew(Skew { nodes, .. }) => vec![nodes],
+        Action::Cut(Cut { between, from, to }) | Action::Link(LinkFault { between, from, to, .. }) => {
+            between.iter().flatten().chain(from).chain(to).collect()
+        }
+        _ => Vec::new(),
+    }
+}

@@ -53,7 +53,10 @@ impl Transport {
         let ends: Vec<Option<Endpoint>> =
             (0..config.network.regions).map(|region| Some(Endpoint::node(NodeId(first(region)? as u32)))).collect();
         let between = |from: &Option<Endpoint>, to: &Option<Endpoint>| {
-            from.zip(*to).map_or(0, |(from, to)| self.network.mean_delay(from, to, Leg::ReadRequest) as u64)
+            from.zip(*to).map_or(0, |(from, to)| {
+                let there = self.network.mean_delay(from, to, Leg::ReadRequest);
+                (there + self.network.mean_delay(to, from, Leg::ReadResponse)) as u64
+            })
         };
         ends.iter().map(|from| ends.iter().map(|to| between(from, to)).collect()).collect()
     }

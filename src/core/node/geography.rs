@@ -28,7 +28,7 @@ pub(crate) struct Geography {
     pub regions: Rc<[u32]>,
     /// Of the nodes, then of the coordinators within clients.
     locations: Vec<Location>,
-    /// The mean delay from region to region, if reads go by it.
+    /// The mean round trip of a read from region to region, if reads go by it.
     distances: Vec<Vec<u64>>,
 }
 
@@ -59,7 +59,7 @@ impl Geography {
         }
     }
 
-    /// Sorts a coordinator itself first, then its rack, its region, and other regions by their delay.
+    /// Sorts a coordinator itself first, then its rack, its region, and other regions by their round trip.
     pub fn remoteness(&self, coordinator: NodeId, op: OpId, replica: NodeId) -> (u8, u64) {
         let (here, there) = (self.region_of(coordinator, op), self.regions[replica.index()]);
         if replica == coordinator {

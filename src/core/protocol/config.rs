@@ -114,7 +114,7 @@ pub enum Fanout {
 pub enum ReadOrder {
     /// That of the preference list.
     List,
-    /// The coordinator itself, its rack, its region, then other regions by their delay.
+    /// The coordinator itself, its rack, its region, then other regions by their round trip.
     Nearest,
     Random,
     /// As `Nearest`, unless measured latencies speak against it: Cassandra's dynamic snitch.

@@ -82,7 +82,7 @@ choice! {
     spells ReadOrder {
         /// That of the preference list.
         list => List {},
-        /// The coordinator itself, its rack, its region, then other regions by their delay.
+        /// The coordinator itself, its rack, its region, then other regions by their round trip.
         nearest => Nearest {},
         /// Random, for each read.
         random => Random {},

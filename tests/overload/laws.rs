@@ -16,12 +16,11 @@ fn a_hedge_at_the_95th_percentile_cuts_the_tail_for_5_percent_more_requests() {
     runs.share("hedges.won").is(0.025);
 }
 
-/// The delay is the upper edge of a bucket, which is up to a fifth later than the percentile: S(1.2 × 2.303) = 6.3 %.
 #[test]
 fn a_hedge_can_follow_a_percentile_of_the_gets() {
     let hedge = r#"{ "percentile": 0.9, "every": "500ms" }"#;
     let share = Runs::of(&scenario(3, json!("unlimited"), 400), &[("clients.users.hedge", hedge)]).share("hedges.sent");
-    assert!((0.063..=0.1).contains(&share.mean), "{share:?}");
+    assert!((0.09..=0.11).contains(&share.mean), "{share:?}");
 }
 
 /// P(T ≤ t) = F(t)² + 2 F(t) S(t) F(t − d).

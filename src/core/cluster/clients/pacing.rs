@@ -1,7 +1,7 @@
 //! When clients send a request again: the backoff of retries, their budget, and the delay of hedges. Pure decisions.
 
 use crate::kernel::time::{SimTime, Span};
-use crate::node::request::hedge::HedgeDelay;
+use crate::node::request::hedge::{Buckets, HedgeDelay};
 use crate::protocol::config::Hedge;
 use crate::workload::config::{Backoff, Budget, GroupConfig, Jitter};
 use crate::workload::session::scale;
@@ -30,7 +30,7 @@ impl Pacing {
     pub fn new(group: &GroupConfig) -> Pacing {
         let (budget, hedge) = (group.driver.retry.budget, group.driver.hedge);
         let measured = match hedge {
-            Hedge::Percentile(rules) => Some(Box::new(HedgeDelay::new(rules, group.timeout, group.start))),
+            Hedge::Percentile(rules) => Some(Box::new(HedgeDelay::new(rules, Buckets::Fine, group.timeout, group.start))),
             Hedge::Never | Hedge::Always | Hedge::After(_) => None,
         };
         Pacing { budget, balance: budget.map_or(0, capacity), hedge, measured }

@@ -1,5 +1,7 @@
-//! The delay of a speculative retry that follows a percentile of one coordinator's reads, as Cassandra computes it: the
-//! upper edge of a bucket in a histogram whose counts decay.
+//! The delay of a hedge that follows a percentile of earlier reads: the upper edge of a bucket in a histogram whose counts
+//! decay.
+
+use std::collections::BTreeMap;
 
 use crate::kernel::math::pow;
 use crate::kernel::time::{SimTime, Span};
@@ -21,10 +23,31 @@ const EDGES: [u64; BUCKETS] = {
     edges
 };
 
+/// The width of the buckets.
+#[derive(Clone, Copy, Debug)]
+pub enum Buckets {
+    /// A fifth, as at Cassandra's coordinators.
+    Coarse,
+    /// A thousandth at most, as in the HDR histograms of drivers. Where latencies differ little, a coarse bucket holds
+    /// them all, and no read would be hedged.
+    Fine,
+}
+
+impl Buckets {
+    fn upper_edge(self, latency: Span) -> Span {
+        match self {
+            Buckets::Coarse => Span::from_us(EDGES[EDGES.partition_point(|&edge| edge < latency.0 / 1_000).min(BUCKETS - 1)]),
+            Buckets::Fine => Span((latency.0 | latency.0.checked_ilog2().map_or(0, |top| (1 << top.saturating_sub(10)) - 1)).saturating_add(1)),
+        }
+    }
+}
+
 #[derive(Debug)]
 pub struct HedgeDelay {
     rules: HedgePercentile,
-    weights: [f64; BUCKETS],
+    buckets: Buckets,
+    /// By upper edge.
+    weights: BTreeMap<Span, f64>,
     /// Before its limits apply; `None` while there is neither a sample nor a timeout.
     delay: Option<Span>,
     renews_at: SimTime,
@@ -32,15 +55,15 @@ pub struct HedgeDelay {
 
 impl HedgeDelay {
     /// Until there are samples, the delay is half of the timeout of reads.
-    pub fn new(rules: HedgePercentile, timeout: Option<Span>, now: SimTime) -> HedgeDelay {
+    pub fn new(rules: HedgePercentile, buckets: Buckets, timeout: Option<Span>, now: SimTime) -> HedgeDelay {
         let delay = timeout.map(|timeout| Span(timeout.0 / 2));
-        HedgeDelay { rules, weights: [0.0; BUCKETS], delay, renews_at: next_multiple(now, rules.every) }
+        HedgeDelay { rules, buckets, weights: BTreeMap::new(), delay, renews_at: next_multiple(now, rules.every) }
     }
 
     /// A read has ended, whatever its outcome.
     pub fn record(&mut self, now: SimTime, latency: Span) {
         self.advance(now);
-        self.weights[EDGES.partition_point(|&edge| edge < latency.0 / 1_000).min(BUCKETS - 1)] += 1.0;
+        *self.weights.entry(self.buckets.upper_edge(latency)).or_default() += 1.0;
     }
 
     /// The delay for a read that begins now.
@@ -54,18 +77,18 @@ impl HedgeDelay {
         if now < self.renews_at {
             return;
         }
-        let all: f64 = self.weights.iter().sum();
+        let all: f64 = self.weights.values().sum();
         let mut below = 0.0;
-        let reaches = |&weight: &f64| {
+        let reaches = |&(_, &weight): &(&Span, &f64)| {
             below += weight;
             weight > 0.0 && below >= self.rules.percentile * all
         };
-        if let Some(bucket) = self.weights.iter().position(reaches) {
-            self.delay = Some(Span::from_us(EDGES[bucket]));
+        if let Some((edge, _)) = self.weights.iter().find(reaches) {
+            self.delay = Some(*edge);
         }
         let next = next_multiple(now, self.rules.every);
         let factor = pow(0.5, next.since(self.renews_at).0 as f64 / self.rules.half_life.0 as f64);
-        self.weights.iter_mut().for_each(|weight| *weight *= factor);
+        self.weights.values_mut().for_each(|weight| *weight *= factor);
         self.renews_at = next;
     }
 }
@@ -87,7 +110,7 @@ mod tests {
     }
 
     fn after_reads(rules: HedgePercentile) -> HedgeDelay {
-        let mut delay = HedgeDelay::new(rules, Some(Span::from_secs(5)), at(0));
+        let mut delay = HedgeDelay::new(rules, Buckets::Coarse, Some(Span::from_secs(5)), at(0));
         (0..995).for_each(|_| delay.record(at(1), Span::from_ms(1)));
         (0..5).for_each(|_| delay.record(at(1), Span::from_ms(100)));
         delay

@@ -15,7 +15,7 @@ use crate::node::Context;
 use crate::node::message::{Message, ReadPart};
 use crate::node::outputs::{Asked, Wake};
 use crate::node::request::get::{draws_repair, without_data};
-use crate::node::request::hedge::HedgeDelay;
+use crate::node::request::hedge::{Buckets, HedgeDelay};
 use crate::node::request::plan::{Plan, plan};
 use crate::node::request::quorum::{self, Access};
 use crate::node::request::selector::Question;
@@ -109,7 +109,7 @@ fn delay_of_hedge(requests: &mut Requests, cx: &Context, timeout: Option<Span>) 
         Hedge::Never | Hedge::Always => None,
         Hedge::After(delay) => Some(delay),
         Hedge::Percentile(rules) => {
-            requests.hedge_delay.get_or_insert_with(|| Box::new(HedgeDelay::new(rules, timeout, cx.now))).at(cx.now)
+            requests.hedge_delay.get_or_insert_with(|| Box::new(HedgeDelay::new(rules, Buckets::Coarse, timeout, cx.now))).at(cx.now)
         }
     }
 }

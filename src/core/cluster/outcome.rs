@@ -48,7 +48,7 @@ pub struct MoveResult {
     pub had_to_move: u64,
     /// All copies (keys times N).
     pub copies: u64,
-    /// Nodes that sent or received data.
+    /// Nodes that received or gave up a range, and had not in a change that was complete before.
     pub nodes_affected: u64,
 }
 

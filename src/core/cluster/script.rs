@@ -47,6 +47,8 @@ pub(super) struct Script {
     coordinators: Map<OpId, NodeId>,
     pub results: Vec<StepResult>,
     pub moves: Vec<MoveResult>,
+    /// The nodes that they have affected.
+    affected: BTreeSet<NodeId>,
     /// Membership changes in progress: number, index in `moves`.
     pub changes: BTreeMap<u32, usize>,
     /// The commands that have announced membership changes, by number, and whether each is in force at any node.
@@ -77,6 +79,7 @@ impl Script {
             coordinators: Map::default(),
             results: Vec::new(),
             moves: Vec::new(),
+            affected: BTreeSet::new(),
             changes: BTreeMap::new(),
             commands: BTreeMap::new(),
             notices: Vec::new(),
@@ -293,7 +296,7 @@ impl Listener for Script {
         let moved = &mut self.moves[place];
         if let Some(size) = env.commons.rings.size_of(change) {
             moved.had_to_move = size.copies;
-            moved.nodes_affected = u64::from(size.nodes_affected);
+            moved.nodes_affected = size.nodes_affected.iter().filter(|node| self.affected.insert(**node)).count() as u64;
         }
         let step = moved.step;
         let Action::Admin { command, .. } = env.config.steps[step as usize].action else {

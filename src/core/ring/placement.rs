@@ -62,13 +62,8 @@ pub struct Step {
 }
 
 impl Step {
-    /// The number of nodes that receive or give up a range.
-    pub fn nodes_affected(&self) -> usize {
-        self.gainers.len() + self.losers.iter().filter(|node| self.gainers.binary_search(node).is_err()).count()
-    }
-
     fn size(&self) -> StepSize {
-        StepSize { copies: self.copies, nodes_affected: self.nodes_affected() as u32 }
+        StepSize { copies: self.copies, nodes_affected: [&self.gainers[..], &self.losers].concat() }
     }
 
     pub fn move_of(&self, segment: SegmentId) -> Option<&Move> {
@@ -125,12 +120,12 @@ pub struct Rings {
 }
 
 /// The size of a change.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct StepSize {
     /// See [`Step::copies`].
     pub copies: u64,
-    /// See [`Step::nodes_affected`].
-    pub nodes_affected: u32,
+    /// The nodes that receive a range, then those that give one up.
+    pub nodes_affected: Vec<NodeId>,
 }
 
 /// What a placement is computed from.
@@ -164,8 +159,8 @@ impl Rings {
 
     /// The size of a change, from the step that completed it, else from the first that was in progress. Of changes that come
     /// into force together the first has the size of all.
-    pub fn size_of(&self, change: u32) -> Option<StepSize> {
-        self.by_change.get(&change).copied()
+    pub fn size_of(&self, change: u32) -> Option<&StepSize> {
+        self.by_change.get(&change)
     }
 
     fn resolve(&mut self, layout: &Layout, changes: &ChangeLog, keys: &Directory, view: &View) -> Placement {

@@ -249,7 +249,7 @@ metrics! {
     MovementScanned = "movement.scanned", Count, Run;
     /// Keys sent that the receiver already had.
     MovementDuplicates = "movement.duplicates", Count, Run;
-    /// Nodes that sent or received.
+    /// Nodes that received or gave up a range, each once.
     MovementNodesAffected = "movement.nodes_affected", Count, Run;
     /// Share of all replicas that moved.
     MovementShare = "movement.share", Fraction, Run;

@@ -12,7 +12,7 @@ use crate::node::transfer::TransferMessage;
 use crate::protocol::admin::{Admin, Task};
 use crate::protocol::config::{GossipMode, StampClock};
 use crate::protocol::disk::{DiskFate, FailingAccess};
-use crate::protocol::operation::Outcome;
+use crate::protocol::operation::{Outcome, operation_of};
 use crate::version::{Scheme, Value, Version};
 
 /// Things of one kind that are named one by one; of more, the rest is counted.
@@ -115,6 +115,10 @@ impl Names<'_> {
             Scheme::Dotted => format!("{}:{}", self.actor(dot.actor), dot.counter),
             Scheme::LastWriteWins => match self.config.node.versioning.stamp {
                 StampClock::Lamport => format!("stamped {} by {}", version.stamp(), self.actor(dot.actor)),
+                StampClock::Client if !version.is_initial() => {
+                    let client = self.session(operation_of(version.write()).session());
+                    format!("stamped {} by {client}", instant(SimTime(version.stamp())))
+                }
                 StampClock::Node | StampClock::Wall | StampClock::Client => {
                     format!("stamped {} by {}", instant(SimTime(version.stamp())), self.actor(dot.actor))
                 }

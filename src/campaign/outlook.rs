@@ -1,37 +1,57 @@
 //! What can be told of a run before and after it: overload, and what its numbers hide.
 
-use crate::cluster::config::RunConfig;
+mod phases;
+
+use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::kernel::ids::{GroupId, NodeId};
-use crate::kernel::time::Span;
+use crate::kernel::time::{SimTime, Span};
 use crate::measure::metrics::MetricOp;
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::config::{Fanout, Quorum};
 use crate::workload::config::{Arrival, GroupConfig, OperationKind};
+use phases::{Phase, phases};
 
 /// From this share of their time on, disks and links make requests wait long.
 pub(super) const STRAINED: f64 = 0.8;
+
+/// Queues absorb an overload that is over sooner.
+const BRIEF: Span = Span::from_secs(1);
 
 /// A latency of so many usual cycles of a closed session is a stall.
 const STALL_CYCLES: f64 = 10.0;
 
 /// What was asked for too much, and what closed clients hide.
 pub(super) fn after(config: &RunConfig, measured: &Measured) -> Vec<String> {
-    let all = Scope::default();
-    let disk = measured.busiest_storage(&all);
-    let disk = disk.map(|(node, share)| (format!("the disk of {}", config.node_names[node.index()]), share));
-    let link = measured.value(&Metric::NetworkUtilization, &all).number();
-    let link = link.map(|share| ("the busiest link".to_string(), share));
-    let strained = disk.into_iter().chain(link).filter(|(_, share)| *share >= STRAINED);
-    let say = |(what, share): (String, f64)| {
-        format!("{what} was in use {} of the time: latencies are those of its queue", percent(share))
-    };
+    let disk = strained(config, measured, |scope| {
+        let (node, share) = measured.busiest_storage(scope)?;
+        Some((format!("the disk of {}", config.node_names[node.index()]), share))
+    });
+    let link = strained(config, measured, |scope| {
+        Some(("the busiest link".into(), measured.value(&Metric::NetworkUtilization, scope).number()?))
+    });
     let stalls = config.groups.iter().zip(0..).filter_map(|(group, id)| hidden_stall(group, GroupId(id), measured));
-    strained
-        .map(say)
+    disk.into_iter()
+        .chain(link)
         .chain(stand_in_load(config, measured))
         .chain(stalls)
         .chain(idle_groups(config, measured))
         .collect()
+}
+
+/// What was in use for too much of the run, or else of its worst window.
+fn strained(
+    config: &RunConfig,
+    measured: &Measured,
+    busiest: impl Fn(&Scope) -> Option<(String, f64)>,
+) -> Option<String> {
+    let of = |window| busiest(&Scope { window, ..Scope::default() }).filter(|(_, share)| *share >= STRAINED);
+    let ((what, share), place) = of(0).map(|found| (found, String::new())).or_else(|| {
+        let windows = config.windows.iter().zip(0..).filter(|(window, _)| window.span != WindowSpan::Settle);
+        let lasting = windows.filter(|(_, number)| measured.length_of(*number) >= BRIEF);
+        let found = lasting.filter_map(|(window, number)| Some((of(number)?, format!(" in window {}", window.name))));
+        found.max_by(|one, other| one.0.1.total_cmp(&other.0.1))
+    })?;
+    Some(format!("{what} was in use {} of the time{place}: latencies are those of its queue", percent(share)))
 }
 
 /// Properties hold for a group that did nothing, which must not pass in silence.
@@ -82,46 +102,65 @@ pub(super) fn percent(share: f64) -> String {
     format!("{:.0}%", 100.0 * share)
 }
 
-/// Open clients that ask for more disk time than there is.
+/// Open clients that ask for more disk time than there is, in the worst phase of the run.
 pub(super) fn overload(config: &RunConfig) -> Option<String> {
     let storage = &config.node.storage;
     // What is answered from memory takes no disk, and nobody knows yet how much that is.
     let workers = storage.workers.filter(|_| storage.cache.is_none() && storage.buffer.is_none())?;
     let capacity = |node: &NodeId| config.node.capacity.get(node.index()).copied().unwrap_or(1.0);
-    let nodes: f64 = config.ring.initial_members.iter().map(capacity).sum();
-    let open = config.groups.iter().filter_map(|group| match group.arrival {
-        Arrival::Open { rate, .. } => Some((rate * 1e9, disk_time(config, group))),
-        Arrival::Closed { .. } | Arrival::Trace(_) => None,
-    });
-    let (offered, needed) =
-        open.fold((0.0, 0.0), |(offered, needed), (rate, each)| (offered + rate, needed + rate * each));
-    let share = needed / (nodes * f64::from(workers));
-    (share >= STRAINED && share.is_finite()).then(|| {
-        let each = Span::from_us((needed / offered * 1e6) as u64);
-        let calls_stand_ins = config.node.coordination.peer_timeout.is_some()
-            && config.node.profiles.iter().any(|profile| profile.quorum == Quorum::Sloppy)
-            && config.ring.initial_members.len() > usize::from(config.node.n);
-        let more = "; stand-ins for replicas that miss `cluster.coordination.peer_timeout` come on top";
-        format!(
-            "clients offer {offered:.0} operations a second, {} of what the disks can do ({:.0}): each takes {each} of \
-             disk time, and there are {nodes} nodes with `cluster.storage.workers` {workers}{}",
-            percent(share),
-            offered / share,
-            if calls_stand_ins { more } else { "" }
-        )
-    })
+    let nodes = |phase: &Phase| phase.up.iter().map(capacity).sum::<f64>();
+    let needed = |phase: &Phase| -> f64 {
+        let open = config.groups.iter().zip(&phase.rates).filter(|(_, rate)| **rate > 0.0);
+        open.map(|(group, rate)| rate * disk_time(config, group, phase)).sum()
+    };
+    let phases = phases(config);
+    let longest = phases.iter().map(|phase| phase.lasts).max()?;
+    let lasting = phases.iter().filter(|phase| phase.lasts >= BRIEF.min(Span(longest.0 / 10)));
+    let shares = lasting.map(|phase| (needed(phase) / (nodes(phase) * f64::from(workers)), phase));
+    let strained = shares.filter(|(share, _)| *share >= STRAINED && share.is_finite());
+    let (share, phase) = strained.reduce(|worst, next| if next.0 > worst.0 { next } else { worst })?;
+    let offered: f64 = phase.rates.iter().sum();
+    let each = Span::from_us((needed(phase) / offered * 1e6).round() as u64);
+    let calls_stand_ins = config.node.coordination.peer_timeout.is_some()
+        && config.node.profiles.iter().any(|profile| profile.quorum == Quorum::Sloppy)
+        && phase.up.len() > usize::from(config.node.n);
+    let more = "; stand-ins for replicas that miss `cluster.coordination.peer_timeout` come on top";
+    Some(format!(
+        "{}clients offer {offered:.0} operations a second, {} of what the disks can do ({:.0}): each takes {each} of \
+         disk time, and there are {} nodes with `cluster.storage.workers` {workers}{}",
+        when(config, phase),
+        percent(share),
+        offered / share,
+        nodes(phase),
+        if calls_stand_ins { more } else { "" }
+    ))
 }
 
-/// The mean disk time of an operation at all its replicas, in seconds.
-fn disk_time(config: &RunConfig, group: &GroupConfig) -> f64 {
+/// The words that tell a phase from the beginning of a healthy run.
+fn when(config: &RunConfig, phase: &Phase) -> String {
+    let from = if phase.from == SimTime::ZERO { String::new() } else { format!("from {}, ", Span(phase.from.0)) };
+    match phase.down[..] {
+        [] => from,
+        [node] => format!("{from}while {} is down, ", config.node_names[node.index()]),
+        ref down => format!("{from}while {} nodes are down, ", down.len()),
+    }
+}
+
+/// The mean disk time of an operation at all its replicas that run, in seconds.
+fn disk_time(config: &RunConfig, group: &GroupConfig, phase: &Phase) -> f64 {
     let [read, write] = [&config.node.storage.read, &config.node.storage.write].map(|time| time.mean() / 1e9);
     let profile = config.node.profiles[usize::from(group.profile.0)];
+    let (n, up) = (f64::from(profile.n), phase.up.len() as f64);
+    let reached = match profile.quorum {
+        Quorum::Sloppy => n.min(up),
+        Quorum::Strict => (n * up / (up + phase.down.len() as f64)).min(up),
+    };
     let asked = match config.node.reads.ask {
         Fanout::All => profile.n,
         Fanout::Needed => profile.r,
-        Fanout::AtLeast(count) => count.max(profile.r).min(profile.n),
+        Fanout::AtLeast(count) => count.max(profile.r),
     };
-    let (read, write) = (read * f64::from(asked), write * f64::from(profile.n));
+    let (read, write) = (read * reached.min(asked.into()), write * reached);
     let of_one = |kind| match kind {
         OperationKind::Get => read,
         OperationKind::Put | OperationKind::Delete => write,

@@ -16,6 +16,7 @@ use super::window::WindowTotals;
 use crate::cluster::config::RunConfig;
 use crate::cluster::outcome::{FaultResult, RunEnd};
 use crate::kernel::ids::{GroupId, NodeId};
+use crate::kernel::time::Span;
 use crate::protocol::config::{Hedge, Queue};
 use crate::protocol::marks::Marks;
 use crate::protocol::stats::Stats;
@@ -188,6 +189,11 @@ impl Measured {
     /// Whether a window ever opened.
     pub fn was_open(&self, window: u32) -> bool {
         self.recorder.windows.get(window as usize).is_some_and(|window| window.was_open)
+    }
+
+    /// How long a window was open.
+    pub fn length_of(&self, window: u32) -> Span {
+        self.recorder.windows.get(window as usize).map_or(Span::ZERO, |window| window.length)
     }
 
     /// The wanted metrics with a value that files contain, in the order of the vocabulary.

@@ -258,6 +258,18 @@ pub fn expected(config: &GroupConfig, until: SimTime) -> Option<f64> {
     Some(all.min(limit))
 }
 
+/// The operations per nanosecond that an open group offers at a time, and until when; 0 for other groups.
+pub fn rate_at(config: &GroupConfig, at: SimTime) -> (f64, SimTime) {
+    match &config.arrival {
+        Arrival::Open { .. } if at < config.start => (0.0, config.start),
+        Arrival::Open { rate, phases, .. } if at < config.stop => {
+            let rate = Rate::new(*rate, phases.clone(), at);
+            (rate.now, rate.to.min(config.stop))
+        }
+        Arrival::Open { .. } | Arrival::Closed { .. } | Arrival::Trace(_) => (0.0, SimTime::MAX),
+    }
+}
+
 /// A piecewise constant rate and its integral.
 #[derive(Clone, Debug)]
 struct Rate {

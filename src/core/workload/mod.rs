@@ -7,6 +7,8 @@ pub(crate) mod session;
 pub(crate) mod values;
 pub(crate) mod zipf;
 
+pub use arrivals::rate_at;
+
 /// The kind of an operation in counts, in the order of results. The get and the put of an update are counted as well.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[expect(missing_docs, reason = "a variant whose name says it has no comment")]

@@ -118,7 +118,8 @@ impl Results {
             .seed(seed)
             .max_memory(max_memory);
         let selection = scenario.select(1)?;
-        let run = recorded(&selection.config, &Opening::default()).map_err(|why| scenario.error(why))?;
+        let expected = selection.campaign.expected_properties(selection.setting().number);
+        let run = recorded(&selection.config, expected, &Opening::default()).map_err(|why| scenario.error(why))?;
         if summary.digest != format!("{:032x}", run.digest) {
             let why = "the scenario stored with these results gives a different run: they come from another build, or from `--chaos` (for that, use `trace --chaos --seed N --format html`)";
             return Err(Error::about(&path.to_string_lossy())(why.into()));

@@ -2,12 +2,10 @@
 
 use core::time::Duration;
 use std::cell::OnceCell;
-use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use super::selection::Selection;
 use super::{Error, EventKind, Layout, Scenario};
-use crate::check::expectation::Subject;
 use crate::cluster::Simulation;
 use crate::cluster::observation::Observer;
 use crate::history::with_faults::edn;
@@ -175,7 +173,7 @@ impl Trace {
         let (Selection { campaign, config, .. }, filter) = (&self.selection, &self.filter);
         let recording = self.recording.get_or_init(|| record(config).0);
         let chosen = || filter.operations(recording, config);
-        let diagram = || Diagram::of(recording, config, filter, self.expected_properties());
+        let diagram = || Diagram::of(recording, config, filter, campaign.expected_properties(self.selection.setting().number));
         let title = &campaign.loaded.name;
         match format {
             TraceFormat::Svg => diagram().and_then(|diagram| diagram.svg(title, &layout.sheet(diagram.width())?)),
@@ -189,20 +187,6 @@ impl Trace {
             TraceFormat::Csv => Ok(operations(recording, config, &chosen()?)),
             TraceFormat::Text | TraceFormat::Json => unreachable!("these are written while the run goes on"),
         }
-    }
-
-    /// The properties that the scenario has expectations about in this setting; a diagram marks their violations.
-    fn expected_properties(&self) -> BTreeSet<super::Property> {
-        let number = self.selection.setting().number;
-        let mut named = BTreeSet::new();
-        for expectation in &self.selection.campaign.expectations {
-            if let Subject::Property { properties, .. } = &expectation.subject
-                && let Some(place) = expectation.settings.iter().position(|setting| *setting == number)
-            {
-                named.extend(&properties[place]);
-            }
-        }
-        named
     }
 
     /// The number of the setting, and the seed.

@@ -49,7 +49,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::check::{Expectation, Judgement};
+use crate::check::expectation::Subject;
+use crate::check::{Expectation, Judgement, Property};
 use crate::cluster::config::RunConfig;
 use crate::cluster::precomputed::Precomputed;
 use crate::kernel::mutant;
@@ -162,6 +163,19 @@ impl Campaign {
     pub fn with_unasserted(mut self) -> Campaign {
         self.wanted = self.wanted.with_unasserted(&self.expectations);
         self
+    }
+
+    /// The properties that the scenario has expectations about in the setting of this number.
+    pub(crate) fn expected_properties(&self, number: u32) -> BTreeSet<Property> {
+        let mut named = BTreeSet::new();
+        for expectation in &self.expectations {
+            if let Subject::Property { properties, .. } = &expectation.subject
+                && let Some(place) = expectation.settings.iter().position(|setting| *setting == number)
+            {
+                named.extend(&properties[place]);
+            }
+        }
+        named
     }
 
     /// Configures one run. Returns with it what is worth saying of it.

@@ -8,7 +8,7 @@ mod faults;
 mod labels;
 mod mermaid;
 mod scope;
-mod violations;
+pub(crate) mod violations;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -11,7 +11,7 @@ use crate::trace::names::Names;
 use crate::trace::recording::{Operation, Recording};
 
 #[derive(Clone, Debug)]
-pub(super) struct Violation {
+pub(crate) struct Violation {
     /// The end of the run if it was found in the final state.
     pub at: SimTime,
     pub keys: BTreeSet<KeyId>,
@@ -33,7 +33,7 @@ impl Violation {
 }
 
 /// The first violation of each property that was judged, and every step that did not go as expected.
-pub(super) fn violations(recording: &Recording, config: &RunConfig, run: &RunResult) -> Vec<Violation> {
+pub(crate) fn violations(recording: &Recording, config: &RunConfig, run: &RunResult) -> Vec<Violation> {
     let names = Names { config };
     let mut all = Vec::new();
     for (property, finding) in &run.findings {

@@ -19,6 +19,7 @@ use super::html::Page;
 use crate::cluster::config::RunConfig;
 use crate::kernel::time::SimTime;
 use crate::scenario::sweep::AxisValue;
+use crate::trace::diagram::violations::Violation;
 use crate::trace::recording::Recording;
 use columns::packed;
 use data::Numbers;
@@ -61,7 +62,7 @@ pub(crate) struct Opening<'a> {
 ///
 /// # Errors
 /// If the run does not have the key, or ends before the stretch begins.
-pub(crate) fn data(config: &RunConfig, recording: &Recording, opening: &Opening<'_>) -> Result<Json, String> {
+pub(crate) fn data(config: &RunConfig, recording: &Recording, violation: Option<&Violation>, opening: &Opening<'_>) -> Result<Json, String> {
     if let Some((from, _)) = opening.stretch
         && from > recording.end
     {
@@ -74,12 +75,15 @@ pub(crate) fn data(config: &RunConfig, recording: &Recording, opening: &Opening<
         let key = numbers.names.key_named(name)?;
         numbers.key(key).ok_or_else(|| format!("nothing happens with the key {name}"))
     };
-    let key = opening.key.map(number_of).transpose()?;
+    let find = violation.map_or_else(|| opening::first_find(recording), |found| opening::find_of(recording, found));
+    // A page opens at a find with its key, unless it is given a key or a stretch.
+    let violated = violation.filter(|_| find.is_none() || opening.stretch.is_some());
+    let key = opening.key.map(number_of).transpose()?.or_else(|| numbers.key(*violated?.keys.first()?));
     let mut data = numbers.data(&kept);
     data["opens"] = json!({
         "stretch": opening.stretch.map(|(from, to)| [numbers.at(from), numbers.at(to.min(recording.end))]),
         "key": key,
-        "find": opening::first_find(recording),
+        "find": find,
     });
     Ok(data)
 }

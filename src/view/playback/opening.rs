@@ -1,7 +1,8 @@
-//! The moment at which a page opens: the anomaly that the run is about.
+//! The moment at which a page opens: the violation or the anomaly that the run is about.
 
 use crate::kernel::time::SimTime;
-use crate::trace::recording::{FindKind, Recording, What};
+use crate::trace::diagram::violations::Violation;
+use crate::trace::recording::{Find, FindKind, Recording, What};
 
 /// The anomalies, the gravest first.
 const ANOMALIES: [FindKind; 4] = [FindKind::LostWrite, FindKind::Conflict, FindKind::StaleRead, FindKind::Failure];
@@ -11,7 +12,19 @@ pub(super) fn anomaly_count(recording: &Recording) -> usize {
     ANOMALIES.iter().filter(|kind| recording.finds.iter().any(|find| find.kind == **kind)).count()
 }
 
-/// The index of the find to open at. A kind of anomaly that begins with a fault comes before one that occurs anyway,
+/// The index of the anomaly that shows a violation: of its key, at its time or else the gravest.
+pub(super) fn find_of(recording: &Recording, violation: &Violation) -> Option<usize> {
+    let first = |is_it: &dyn Fn(&Find) -> bool| {
+        let of = |kind| {
+            recording.finds.iter().position(|find| find.kind == kind && violation.keys.contains(&find.key) && is_it(find))
+        };
+        ANOMALIES.into_iter().find_map(of)
+    };
+    // The judge names a time to the microsecond.
+    first(&|find| find.at.0 / 1_000 == violation.at.0 / 1_000).or_else(|| first(&|_| true))
+}
+
+/// The index of the find to open at if nothing is violated. A kind of anomaly that begins with a fault comes before one that occurs anyway,
 /// such as conflicts on a hot key. A run without anomalies opens at its slowest operation.
 pub(super) fn first_find(recording: &Recording) -> Option<usize> {
     let faults = recording.spans.iter().filter(|span| !matches!(span.what, What::Suspects(..)));

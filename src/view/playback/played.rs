@@ -1,13 +1,18 @@
 //! Simulates and records the runs of a page.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value as Json;
 
 use super::opening::anomaly_count;
 use super::{Opening, Runs, data, together};
 use crate::campaign::Campaign;
+use crate::campaign::play::{Checks, play_watched};
+use crate::check::Property;
 use crate::cluster::config::{Action, RunConfig};
 use crate::results::command::choices;
-use crate::trace::recording::record;
+use crate::trace::diagram::violations::violations;
+use crate::trace::recording::Recorder;
 
 /// Messages of the runs of a seed, on a page with several settings.
 const MESSAGES: usize = 100_000;
@@ -45,7 +50,8 @@ impl SeedRuns {
     }
 }
 
-pub(crate) fn recorded(config: &RunConfig, opening: &Opening<'_>) -> Result<RecordedRun, String> {
+/// Records a run, of which these properties are expected.
+pub(crate) fn recorded(config: &RunConfig, properties: BTreeSet<Property>, opening: &Opening<'_>) -> Result<RecordedRun, String> {
     if is_still(config) {
         return Err("there is nothing to play back: the scenario has no clients, and its script only inspects".into());
     }
@@ -53,10 +59,13 @@ pub(crate) fn recorded(config: &RunConfig, opening: &Opening<'_>) -> Result<Reco
     if nodes > NODES {
         return Err(format!("{nodes} nodes are too many for a page (at most {NODES}); trace prints them as text"));
     }
-    let (recording, end) = record(config);
+    let mut recorder = Recorder::new(config);
+    let run = play_watched(config, 0, &Checks { properties, ..Checks::default() }, false, vec![&mut recorder]);
+    let recording = recorder.finish(run.end.ended_at);
+    let violation = violations(&recording, config, &run).into_iter().find(|violation| !violation.keys.is_empty());
     Ok(RecordedRun {
-        data: data(config, &recording, opening)?,
-        digest: end.digest,
+        data: data(config, &recording, violation.as_ref(), opening)?,
+        digest: run.end.digest,
         message_count: recording.messages.len(),
         anomaly_count: anomaly_count(&recording),
     })
@@ -71,7 +80,8 @@ pub(crate) fn played(
 ) -> Result<SeedRuns, String> {
     let mut messages = 0;
     let one = |at: &usize| {
-        let run = recorded(&campaign.config(*at, seed)?.0, opening)?;
+        let expected = campaign.expected_properties(campaign.loaded.settings[*at].number);
+        let run = recorded(&campaign.config(*at, seed)?.0, expected, opening)?;
         messages += run.message_count;
         if messages > MESSAGES && settings.len() > 1 {
             let choices = choices(&campaign.loaded.settings, settings);

@@ -423,8 +423,8 @@ fn a_property_that_cannot_hold_is_refused() {
         "x.json:5:15: expect.0.property: `linearizable` cannot hold: R + W is not greater than N – remove it, or set `must` to \"break\"",
     );
     says(
-        expect(r#""nodes": 5, "versioning": "last_write_wins""#, r#"{ "property": "no_lost_acknowledged_writes" }"#),
-        "x.json:5:15: expect.0.property: `no_lost_acknowledged_writes` cannot hold: last_write_wins discards one of two concurrent writes – remove it, or set `must` to \"break\"",
+        expect(r#""nodes": 5, "versioning": "last_write_wins""#, r#"{ "property": "causality_tracked" }"#),
+        "x.json:5:15: expect.0.property: `causality_tracked` cannot hold: timestamps do not track causality – remove it, or set `must` to \"break\"",
     );
     says(
         expect(

@@ -6,11 +6,13 @@ use dynamo_sim::check::Property;
 use dynamo_sim::check::judge::{Judge, Wants};
 use dynamo_sim::cluster;
 use dynamo_sim::cluster::config::RunConfig;
+use dynamo_sim::cluster::inspector::Inspector;
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
-use dynamo_sim::kernel::ids::{KeyId, OpId};
+use dynamo_sim::kernel::ids::{KeyId, NodeId, OpId};
 use dynamo_sim::kernel::time::SimTime;
 use dynamo_sim::measure::Recorder;
 use dynamo_sim::protocol::note::Note;
+use dynamo_sim::protocol::operation::operation_of;
 use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
@@ -76,7 +78,17 @@ struct Historian {
     acked: BTreeMap<KeyId, BTreeSet<OpId>>,
     /// The same and what those writes had seen.
     done: BTreeMap<KeyId, BTreeSet<OpId>>,
+    /// All writes, in the order in which they began.
+    begun: Vec<OpId>,
+    /// How many had begun when a write was acknowledged or first read, and when its tombstone was last discarded.
+    settled: BTreeMap<OpId, usize>,
+    discarded: BTreeMap<(KeyId, OpId), usize>,
+    /// The write whose version an update had read.
+    read_by: BTreeMap<OpId, OpId>,
+    /// The tombstones that nodes hold.
+    tombstones: BTreeMap<(NodeId, KeyId), OpId>,
     lost: u64,
+    overwritten: u64,
 }
 
 impl Historian {
@@ -97,6 +109,33 @@ impl Historian {
         }
         seen
     }
+
+    /// Under last write wins: the writes that a version of a write stands for. `unsettled` counts for one that was neither
+    /// acknowledged nor read.
+    fn stands_for(&self, op: OpId, unsettled: usize) -> BTreeSet<OpId> {
+        if self.blind.contains_key(&op) {
+            return self.begun[..self.settled.get(&op).copied().unwrap_or(unsettled)].iter().copied().collect();
+        }
+        let read = self.read_by.get(&op).map(|read| self.stands_for(*read, 0));
+        read.into_iter().flatten().chain([op]).collect()
+    }
+
+    fn count_losses(&mut self, nodes: Inspector<'_>) {
+        for (key, acked) in &self.acked {
+            let left = || nodes.iter().flat_map(|node| node.versions(*key).iter().chain(node.hints().of_key(*key)));
+            let mut there = self.seen_by(left());
+            if self.last_write_wins {
+                let held = left().map(|version| (operation_of(version.write()), self.begun.len()));
+                let discarded = self.discarded.iter().filter(|((of, _), _)| of == key).map(|((_, op), at)| (*op, *at));
+                let tombstones = self.versions.iter().filter(|(_, _, op, _)| self.discarded.contains_key(&(*key, *op)));
+                let mut seen = std::mem::take(&mut there);
+                seen.extend(self.seen_by(tombstones.map(|(_, version, ..)| version)));
+                there.extend(held.chain(discarded).flat_map(|(op, unsettled)| self.stands_for(op, unsettled)));
+                self.overwritten += acked.intersection(&there).filter(|op| !seen.contains(op)).count() as u64;
+            }
+            self.lost += acked.difference(&there).count() as u64;
+        }
+    }
 }
 
 impl Observer for Historian {
@@ -106,17 +145,35 @@ impl Observer for Historian {
 
     fn observe(&mut self, _: SimTime, observation: &Observation<'_>) {
         match observation {
-            Observation::Started { op, kind, key, part, .. }
-                if self.last_write_wins && *kind != OpKind::Get && !part =>
-            {
-                self.blind.insert(*op, self.done.get(key).cloned().unwrap_or_default());
+            Observation::Started { op, kind: OpKind::Put | OpKind::Delete, key, part, .. } if self.last_write_wins => {
+                self.begun.push(*op);
+                if !part {
+                    self.blind.insert(*op, self.done.get(key).cloned().unwrap_or_default());
+                }
+            }
+            Observation::Node { node, note: Note::Applied { key, version, .. }, nodes } => {
+                let op = operation_of(version.write());
+                self.tombstones.remove(&(*node, *key));
+                if nodes.get(*node).is_some_and(|node| node.versions(*key).is_empty()) {
+                    self.discarded.insert((*key, op), self.begun.len());
+                } else if version.is_tombstone() {
+                    self.tombstones.insert((*node, *key), op);
+                }
+            }
+            Observation::Node { node, note: Note::Reaped { key }, .. } => {
+                let op = self.tombstones.remove(&(*node, *key));
+                self.discarded.extend(op.map(|op| ((*key, op), self.begun.len())));
             }
             Observation::Node { note: Note::Coordinated { op, key, version, context }, .. } => {
                 let mut past = self.seen_by(context.iter());
                 past.extend(self.blind.get(op).into_iter().flatten());
+                self.read_by.extend(context.first().map(|read| (*op, operation_of(read.write()))));
                 self.versions.push((*key, version.clone(), *op, past));
             }
             Observation::Finished(finished) if finished.kind != OpKind::Update => {
+                for version in finished.read.iter().chain(finished.written) {
+                    self.settled.entry(operation_of(version.write())).or_insert(self.begun.len());
+                }
                 if let Some(version) = finished.written {
                     if self.last_write_wins {
                         let seen = self.seen_by([version].into_iter());
@@ -125,13 +182,7 @@ impl Observer for Historian {
                     self.acked.entry(finished.key).or_default().insert(finished.op);
                 }
             }
-            Observation::Over(ending) => {
-                for (key, acked) in &self.acked {
-                    let live = ending.nodes.iter().filter(|node| ending.up[node.id().index()]);
-                    let left = live.flat_map(|node| node.versions(*key).iter().chain(node.hints().of_key(*key)));
-                    self.lost += acked.difference(&self.seen_by(left)).count() as u64;
-                }
-            }
+            Observation::Over(ending) => self.count_losses(ending.nodes),
             _ => {}
         }
     }
@@ -145,12 +196,13 @@ const SHARED_KEYS: &str = r#"{ "version": 1, "duration": "60s", "settle": "40s",
     "mix": { "get": 0.4, "update": 0.3, "put": 0.3 } } ],
   "chaos": {} }"#;
 
-/// Judges runs alone, and without batches beside somebody who keeps every version. Returns how many writes were lost.
-fn judged_beside_a_historian(set: &[(&str, &str)], seeds: std::ops::RangeInclusive<u64>) -> u64 {
+/// Judges runs alone, and without batches beside somebody who keeps every version. Returns how many writes were lost, and
+/// how many overwritten.
+pub fn judged_beside_a_historian(set: &[(&str, &str)], seeds: std::ops::RangeInclusive<u64>) -> (u64, u64) {
     let changes: Vec<(String, String)> =
         set.iter().map(|(path, value)| (path.to_string(), value.to_string())).collect();
     let loaded = load(&Memory::new("x.json", SHARED_KEYS), &changes).unwrap_or_else(|errors| panic!("{errors}"));
-    let mut lost = 0;
+    let (mut lost, mut overwritten) = (0, 0);
     for seed in seeds {
         let config = run_config(&loaded.settings[0].spec, seed, &loaded.files).expect("it makes a run").config;
         let judge = || Judge::new(&config, Wants::default());
@@ -161,9 +213,12 @@ fn judged_beside_a_historian(set: &[(&str, &str)], seeds: std::ops::RangeInclusi
         assert_eq!(found, found_too, "{set:?}, seed {seed}");
         assert_eq!(format!("{numbers:?}"), format!("{numbers_too:?}"), "{set:?}, seed {seed}");
         assert_eq!(numbers.lost.iter().sum::<u64>(), historian.lost, "{set:?}, seed {seed}: {:?}", numbers.lost);
+        assert_eq!(numbers.overwritten, historian.overwritten, "{set:?}, seed {seed}");
+        assert_eq!(found.of(Property::LossesAreExplained), None, "{set:?}, seed {seed}");
         lost += historian.lost;
+        overwritten += historian.overwritten;
     }
-    lost
+    (lost, overwritten)
 }
 
 const DISKS: [&str; 2] = [r#"{}"#, r#"{ "disk": { "kept": 1, "lost": 1 } }"#];
@@ -173,7 +228,7 @@ fn what_it_says_does_not_depend_on_who_keeps_versions() {
     for versioning in [r#""vector_clock""#, r#""dotted""#, r#""last_write_wins""#] {
         for crash in DISKS {
             let set = [("cluster.versioning", versioning), ("chaos.crash", crash)];
-            let lost = judged_beside_a_historian(&set, 1..=40);
+            let (lost, _) = judged_beside_a_historian(&set, 1..=40);
             assert!(lost > 0 || versioning == r#""dotted""#, "{set:?}: nothing was lost");
         }
     }
@@ -194,6 +249,6 @@ fn what_it_says_does_not_depend_on_batches() {
 #[test]
 #[ignore = "takes five minutes; see scripts/campaign.sh"]
 fn the_last_write_wins_over_as_many_writes_as_a_whole_history_says() {
-    let lost = judged_beside_a_historian(&[("cluster.versioning", r#""last_write_wins""#)], 1..=5_000);
+    let (lost, _) = judged_beside_a_historian(&[("cluster.versioning", r#""last_write_wins""#)], 1..=5_000);
     assert!(lost > 5_000, "{lost}");
 }

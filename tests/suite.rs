@@ -4,6 +4,7 @@
 
 mod advice;
 mod advice_figures;
+mod answers;
 mod bad_input;
 mod chance;
 mod check;

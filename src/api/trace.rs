@@ -173,7 +173,8 @@ impl Trace {
         let (Selection { campaign, config, .. }, filter) = (&self.selection, &self.filter);
         let recording = self.recording.get_or_init(|| record(config).0);
         let chosen = || filter.operations(recording, config);
-        let diagram = || Diagram::of(recording, config, filter, campaign.expected_properties(self.selection.setting().number));
+        let diagram =
+            || Diagram::of(recording, config, filter, campaign.expected_properties(self.selection.setting().number));
         let title = &campaign.loaded.name;
         match format {
             TraceFormat::Svg => diagram().and_then(|diagram| diagram.svg(title, &layout.sheet(diagram.width())?)),

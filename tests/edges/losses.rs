@@ -37,8 +37,8 @@ fn a_write_that_a_failed_delete_has_removed_is_not_lost() {
 }
 
 #[test]
-fn a_winner_that_only_a_loser_had_seen_is_lost_to_last_write_wins() {
+fn a_winner_that_only_a_loser_had_seen_is_overwritten_by_a_slow_put() {
     let lost = run("winner-that-a-loser-had-seen", &[]);
     lost.must_exit(0);
-    assert_eq!((lost.metric("lost.writes"), lost.metric("lost.last_write_wins")), (2.0, 2.0));
+    assert_eq!((lost.metric("lost.writes"), lost.metric("overwritten.writes")), (0.0, 2.0));
 }

@@ -296,7 +296,8 @@ impl Listener for Script {
         let moved = &mut self.moves[place];
         if let Some(size) = env.commons.rings.size_of(change) {
             moved.had_to_move = size.copies;
-            moved.nodes_affected = size.nodes_affected.iter().filter(|node| self.affected.insert(**node)).count() as u64;
+            moved.nodes_affected =
+                size.nodes_affected.iter().filter(|node| self.affected.insert(**node)).count() as u64;
         }
         let step = moved.step;
         let Action::Admin { command, .. } = env.config.steps[step as usize].action else {

@@ -53,10 +53,14 @@ impl Facts<'_> {
     pub(super) fn has_tied_timestamps(&self) -> bool {
         let Some(timestamps) = self.timestamps().filter(|_| !self.has_lamport_clocks()) else { return false };
         let network = &self.spec.network;
-        let general = network.client.as_ref().map_or([Some(&network.within_region), network.within_rack.as_ref()], |own| [Some(own), None]);
+        let general = network
+            .client
+            .as_ref()
+            .map_or([Some(&network.within_region), network.within_rack.as_ref()], |own| [Some(own), None]);
         let delays = general.into_iter().flatten().chain(network.links.iter().filter_map(|link| link.delay.as_ref()));
         let legs = [Leg::ClientRequest, Leg::ClientResponse];
-        let mut least = delays.flat_map(|delay| legs.map(|leg| of_leg(delay, leg).map_or(MEASURED_MIN, |dist| dist.quantile(FASTER))));
+        let mut least = delays
+            .flat_map(|delay| legs.map(|leg| of_leg(delay, leg).map_or(MEASURED_MIN, |dist| dist.quantile(FASTER))));
         let is_scripted = |step: &Step| {
             let fates = step.action.operation().and_then(|operation| operation.legs.as_ref());
             fates.is_some_and(|fates| legs.iter().any(|leg| fates.get(leg.name()).is_some()))
@@ -86,7 +90,8 @@ impl Facts<'_> {
         let forwards = coordination.write_coordinator != WriteCoordinator::Contacted;
         let Some(timeout) = coordination.peer_timeout.0.filter(|_| forwards) else { return false };
         let general = [Some(&network.within_region), network.within_rack.as_ref(), network.between_regions.as_ref()];
-        let mut delays = general.into_iter().flatten().chain(network.links.iter().filter_map(|link| link.delay.as_ref()));
+        let mut delays =
+            general.into_iter().flatten().chain(network.links.iter().filter_map(|link| link.delay.as_ref()));
         let is_slow = |delay: &Delay| {
             of_leg(delay, Leg::Forward).is_none_or(|dist| 2.0 * dist.upper_quantile(SLOWER) >= timeout.0 as f64)
         };

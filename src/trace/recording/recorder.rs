@@ -333,7 +333,10 @@ impl<'a> Recorder<'a> {
             }
             Note::Reaped { key } => {
                 let before = self.held.get(&(at.1, *key)).map(|last| &self.recording.stored[*last as usize].versions);
-                before.iter().flat_map(|held| held.iter()).for_each(|old| self.overwrites.discard(&self.recording, old));
+                before
+                    .iter()
+                    .flat_map(|held| held.iter())
+                    .for_each(|old| self.overwrites.discard(&self.recording, old));
                 self.look(at, *key, None, nodes);
             }
             Note::Removed { key } | Note::CleanedUp { key } => self.look(at, *key, None, nodes),

@@ -62,7 +62,12 @@ pub(crate) struct Opening<'a> {
 ///
 /// # Errors
 /// If the run does not have the key, or ends before the stretch begins.
-pub(crate) fn data(config: &RunConfig, recording: &Recording, violation: Option<&Violation>, opening: &Opening<'_>) -> Result<Json, String> {
+pub(crate) fn data(
+    config: &RunConfig,
+    recording: &Recording,
+    violation: Option<&Violation>,
+    opening: &Opening<'_>,
+) -> Result<Json, String> {
     if let Some((from, _)) = opening.stretch
         && from > recording.end
     {

@@ -16,7 +16,10 @@ pub(super) fn anomaly_count(recording: &Recording) -> usize {
 pub(super) fn find_of(recording: &Recording, violation: &Violation) -> Option<usize> {
     let first = |is_it: &dyn Fn(&Find) -> bool| {
         let of = |kind| {
-            recording.finds.iter().position(|find| find.kind == kind && violation.keys.contains(&find.key) && is_it(find))
+            recording
+                .finds
+                .iter()
+                .position(|find| find.kind == kind && violation.keys.contains(&find.key) && is_it(find))
         };
         ANOMALIES.into_iter().find_map(of)
     };

@@ -51,7 +51,11 @@ impl SeedRuns {
 }
 
 /// Records a run, of which these properties are expected.
-pub(crate) fn recorded(config: &RunConfig, properties: BTreeSet<Property>, opening: &Opening<'_>) -> Result<RecordedRun, String> {
+pub(crate) fn recorded(
+    config: &RunConfig,
+    properties: BTreeSet<Property>,
+    opening: &Opening<'_>,
+) -> Result<RecordedRun, String> {
     if is_still(config) {
         return Err("there is nothing to play back: the scenario has no clients, and its script only inspects".into());
     }

@@ -247,7 +247,10 @@ impl KeyGhost {
         self.log.mark(at, befall);
         // What the older one had overwritten shares its fate.
         let beyond = overwrites..self.log.writes[at].overwrites();
-        self.log.mark_between(beyond, |put, mishaps| if mishaps & OVERWRITTEN == 0 { mishaps } else { befall(put, mishaps) });
+        self.log.mark_between(
+            beyond,
+            |put, mishaps| if mishaps & OVERWRITTEN == 0 { mishaps } else { befall(put, mishaps) },
+        );
         self.standing.retain(|standing| !standing.same(older));
     }
 

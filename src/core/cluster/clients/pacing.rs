@@ -30,7 +30,9 @@ impl Pacing {
     pub fn new(group: &GroupConfig) -> Pacing {
         let (budget, hedge) = (group.driver.retry.budget, group.driver.hedge);
         let measured = match hedge {
-            Hedge::Percentile(rules) => Some(Box::new(HedgeDelay::new(rules, Buckets::Fine, group.timeout, group.start))),
+            Hedge::Percentile(rules) => {
+                Some(Box::new(HedgeDelay::new(rules, Buckets::Fine, group.timeout, group.start)))
+            }
             Hedge::Never | Hedge::Always | Hedge::After(_) => None,
         };
         Pacing { budget, balance: budget.map_or(0, capacity), hedge, measured }

@@ -36,8 +36,13 @@ pub enum Buckets {
 impl Buckets {
     fn upper_edge(self, latency: Span) -> Span {
         match self {
-            Buckets::Coarse => Span::from_us(EDGES[EDGES.partition_point(|&edge| edge < latency.0 / 1_000).min(BUCKETS - 1)]),
-            Buckets::Fine => Span((latency.0 | latency.0.checked_ilog2().map_or(0, |top| (1 << top.saturating_sub(10)) - 1)).saturating_add(1)),
+            Buckets::Coarse => {
+                Span::from_us(EDGES[EDGES.partition_point(|&edge| edge < latency.0 / 1_000).min(BUCKETS - 1)])
+            }
+            Buckets::Fine => Span(
+                (latency.0 | latency.0.checked_ilog2().map_or(0, |top| (1 << top.saturating_sub(10)) - 1))
+                    .saturating_add(1),
+            ),
         }
     }
 }

@@ -108,9 +108,10 @@ fn delay_of_hedge(requests: &mut Requests, cx: &Context, timeout: Option<Span>) 
     match cx.commons.config.reads.hedge {
         Hedge::Never | Hedge::Always => None,
         Hedge::After(delay) => Some(delay),
-        Hedge::Percentile(rules) => {
-            requests.hedge_delay.get_or_insert_with(|| Box::new(HedgeDelay::new(rules, Buckets::Coarse, timeout, cx.now))).at(cx.now)
-        }
+        Hedge::Percentile(rules) => requests
+            .hedge_delay
+            .get_or_insert_with(|| Box::new(HedgeDelay::new(rules, Buckets::Coarse, timeout, cx.now)))
+            .at(cx.now),
     }
 }
 

@@ -39,14 +39,17 @@ fn voided(cluster: &Cluster, action: &Action) -> Vec<(&'static str, &'static str
                 "delivers only the hints that an earlier scan has found, since `cluster.hints.deliver` is \"second_scan\"",
             ),
         ],
-        Action::Run(run) => vec![(run.with.as_ref() == Some(&run.node), "run.with", "is the node itself, so nothing is exchanged")],
+        Action::Run(run) => {
+            vec![(run.with.as_ref() == Some(&run.node), "run.with", "is the node itself, so nothing is exchanged")]
+        }
         Action::Crash(crash) if crash.disk == DiskFate::TailLost => vec![(
             storage.flush == Flush::BeforeAck,
             "crash.disk",
             "loses no more than \"kept\", since `cluster.storage.flush` is \"before_ack\"",
         )],
         Action::Slow(slow) => {
-            let is_instant = [&storage.read, &storage.write].iter().all(|time| **time == DistSpec::Constant(Span::ZERO));
+            let is_instant =
+                [&storage.read, &storage.write].iter().all(|time| **time == DistSpec::Constant(Span::ZERO));
             vec![(slow.storage != 1.0 && is_instant, "slow.storage", "has no effect while storage takes no time")]
         }
         _ => Vec::new(),

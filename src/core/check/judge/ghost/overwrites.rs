@@ -44,7 +44,8 @@ impl KeyGhost {
 
     /// A version is acknowledged or read: writes that begin from now on come after its put.
     pub fn settle(&mut self, version: &Version) {
-        let Some(put) = self.find(version).filter(|write| write.overwrites() == UNSETTLED).map(|write| write.put) else {
+        let Some(put) = self.find(version).filter(|write| write.overwrites() == UNSETTLED).map(|write| write.put)
+        else {
             return;
         };
         let now = self.log.next_event();
@@ -69,7 +70,8 @@ impl KeyGhost {
     /// The bound of a version that has just been made of a request.
     pub(super) fn overwrites_of(&self, made: &Made<'_>, request: &Write) -> Event {
         let read = made.context.iter().filter_map(|version| self.find(version)).map(Write::overwrites);
-        let own = if request.remembered_until > self.log.ended { request.overwrites() } else { self.of_forgotten(made) };
+        let own =
+            if request.remembered_until > self.log.ended { request.overwrites() } else { self.of_forgotten(made) };
         read.max().unwrap_or(0).min(self.log.next_event()).max(own)
     }
 

@@ -10,7 +10,7 @@ use crate::kernel::map::Map;
 use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::outputs::Input;
-use crate::protocol::admin::Admin;
+use crate::protocol::admin::{Admin, Task};
 use crate::version::Siblings;
 
 use super::config::{Action, RunConfig, Step, When, WindowSpan};
@@ -47,6 +47,8 @@ pub(super) struct Script {
     coordinators: Map<OpId, NodeId>,
     pub results: Vec<StepResult>,
     pub moves: Vec<MoveResult>,
+    /// The nodes that they have affected.
+    affected: BTreeSet<NodeId>,
     /// Membership changes in progress: number, index in `moves`.
     pub changes: BTreeMap<u32, usize>,
     /// The commands that have announced membership changes, by number, and whether each is in force at any node.
@@ -77,6 +79,7 @@ impl Script {
             coordinators: Map::default(),
             results: Vec::new(),
             moves: Vec::new(),
+            affected: BTreeSet::new(),
             changes: BTreeMap::new(),
             commands: BTreeMap::new(),
             notices: Vec::new(),
@@ -154,12 +157,56 @@ impl Script {
         }
     }
 
+    /// Says why a step has not done all that it says.
+    pub fn notice(&mut self, config: &RunConfig, number: u32, why: &str) {
+        self.notices.push(format!("{}: {why}", step_name(config, number)));
+    }
+
+    /// Whether a node can receive the command of a step.
+    fn reaches(&mut self, env: &Environment<'_>, number: u32, node: NodeId) -> bool {
+        let is_up = env.processes.is_up(node);
+        if !is_up {
+            let name = &env.config.node_names[node.index()];
+            self.notice(env.config, number, &format!("{name} is down and did not receive the command"));
+        }
+        is_up
+    }
+
+    /// Has nodes delete the keys that they do not own.
+    pub fn clean_up(&mut self, env: &mut Environment<'_>, number: u32, nodes: &[NodeId]) {
+        for &node in nodes {
+            if self.reaches(env, number, node) {
+                env.give(self, node, Input::Cleanup);
+            }
+        }
+    }
+
+    /// Has a node run one round of a background task.
+    pub fn run_task(&mut self, env: &mut Environment<'_>, number: u32, node: NodeId, task: Task, with: Option<NodeId>) {
+        if !self.reaches(env, number, node) {
+            return;
+        }
+        let rounds = |env: &Environment<'_>| {
+            let stats = &env.nodes[node.index()].stats;
+            stats.exchanges + stats.gossip_rounds
+        };
+        let before = rounds(env);
+        env.give(self, node, Input::Run { task, with });
+        let why = match (task, with) {
+            _ if rounds(env) > before => return,
+            (Task::Hints, _) => return,
+            (Task::Gossip, _) => "knows no peer to gossip with",
+            (Task::AntiEntropy, None) => "finds no peer to compare a range with",
+            (Task::AntiEntropy, Some(_)) => "shares no range with that peer which is not being compared already",
+        };
+        self.notice(env.config, number, &format!("{} {why}", env.config.node_names[node.index()]));
+    }
+
     /// Gives a command of an administrator to a node.
     pub fn administer(&mut self, env: &mut Environment<'_>, number: u32, command: Admin, via: NodeId) {
         let step = step_name(env.config, number);
         let node = &env.config.node_names[via.index()];
-        if !env.processes.is_up(via) {
-            self.notices.push(format!("{step}: {node} is down and did not receive the command"));
+        if !self.reaches(env, number, via) {
             self.step_over(env, number);
             return;
         }
@@ -249,7 +296,8 @@ impl Listener for Script {
         let moved = &mut self.moves[place];
         if let Some(size) = env.commons.rings.size_of(change) {
             moved.had_to_move = size.copies;
-            moved.nodes_affected = u64::from(size.nodes_affected);
+            moved.nodes_affected =
+                size.nodes_affected.iter().filter(|node| self.affected.insert(**node)).count() as u64;
         }
         let step = moved.step;
         let Action::Admin { command, .. } = env.config.steps[step as usize].action else {

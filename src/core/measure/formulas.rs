@@ -75,9 +75,10 @@ impl<'a> At<'a> {
                 count(kinds.map(|(kind, all)| all.failed[reason as usize] - inside(kind)).sum())
             }
             Metric::Goodput(op) => {
-                let stale = if matches!(op, MetricOp::Get | MetricOp::Ops) { tally.stale } else { 0 };
-                ratio(tally.started_and_ok(op as usize)[1].saturating_sub(stale) as f64, seconds)
+                let stale = if matches!(op, MetricOp::Get | MetricOp::Ops) { tally.stale_completed() } else { 0 };
+                ratio(tally.completed(op as usize).saturating_sub(stale) as f64, seconds)
             }
+            Metric::Throughput(op) => ratio(tally.completed(op as usize) as f64, seconds),
             Metric::Latency(op, stat) => {
                 of_latencies(&self.latency(op, LatencyKind::FromIntended), tally.unfinished(op as usize), stat, needed)
             }
@@ -259,6 +260,7 @@ impl<'a> At<'a> {
                 self.judged(|judged| option(judged.lost_initial_values.map(|lost| lost as f64)))
             }
             Metric::UnreachableWrites => self.judged(|judged| when(judged.acked > 0, count(judged.unreachable))),
+            Metric::OverwrittenWrites => self.judged(|judged| when(judged.acked > 0, count(judged.overwritten))),
             Metric::ResurrectedItems => self.judged(|judged| count(judged.resurrected)),
             Metric::RecoveryTime => self.judged(|judged| {
                 let all = judged.recoveries.iter().filter(|one| scope.step.is_none_or(|step| step == one.step));

@@ -16,9 +16,11 @@ use super::window::WindowTotals;
 use crate::cluster::config::RunConfig;
 use crate::cluster::outcome::{FaultResult, RunEnd};
 use crate::kernel::ids::{GroupId, NodeId};
+use crate::kernel::time::Span;
 use crate::protocol::config::{Hedge, Queue};
 use crate::protocol::marks::Marks;
 use crate::protocol::stats::Stats;
+use crate::version::Scheme;
 
 /// The value of a metric.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -81,6 +83,7 @@ pub struct Measured {
     has_retries: bool,
     has_hedges: bool,
     has_budget: bool,
+    has_overwrites: bool,
     pub(super) has_hints: bool,
     pub(super) has_read_repair: bool,
     has_anti_entropy: bool,
@@ -122,6 +125,7 @@ impl Measured {
             has_retries: config.groups.iter().any(|group| group.retries > 0),
             has_hedges: config.groups.iter().any(|group| group.driver.hedge != Hedge::Never),
             has_budget: config.groups.iter().any(|group| group.driver.retry.budget.is_some()),
+            has_overwrites: config.node.versioning.scheme == Scheme::LastWriteWins,
             has_hints: config.node.hints.is_some(),
             has_read_repair: config.node.read_repair.is_some(),
             has_anti_entropy: config.node.anti_entropy.is_some(),
@@ -187,6 +191,11 @@ impl Measured {
         self.recorder.windows.get(window as usize).is_some_and(|window| window.was_open)
     }
 
+    /// How long a window was open.
+    pub fn length_of(&self, window: u32) -> Span {
+        self.recorder.windows.get(window as usize).map_or(Span::ZERO, |window| window.length)
+    }
+
     /// The wanted metrics with a value that files contain, in the order of the vocabulary.
     pub fn values(&self, scope: &Scope, wanted: impl Fn(&Metric) -> bool) -> Vec<(Metric, MetricValue)> {
         let all = Metric::all().into_iter().filter(|metric| wanted(metric) && self.is_in_files(metric, scope));
@@ -203,7 +212,7 @@ impl Measured {
         let kind = match metric {
             Metric::Count(op) | Metric::Rate(op) | Metric::Success(op) | Metric::SuccessWorst(op) => *op,
             Metric::Failures(op, _) | Metric::Goodput(op) | Metric::Latency(op, _) | Metric::LatencySent(op, _) => *op,
-            Metric::Unfinished(op) | Metric::LatencyOk(op, _) => *op,
+            Metric::Unfinished(op) | Metric::LatencyOk(op, _) | Metric::Throughput(op) => *op,
             metric if metric.needs_node() => return scope.nodes.is_some(),
             // Expectations may use metrics of a mechanism that is off; files omit them.
             Metric::Hints(_) | Metric::HintsReplaced | Metric::HintsHeldMax | Metric::HintsBytesMax => {
@@ -213,6 +222,7 @@ impl Measured {
             Metric::Tries(_) => return false,
             Metric::HedgesSent | Metric::HedgesWon => return self.has_hedges,
             Metric::RetriesDenied => return self.has_budget,
+            Metric::OverwrittenWrites => return self.has_overwrites,
             Metric::QueueRefused => return self.queue.limit.is_some(),
             Metric::QueueExpired => return self.queue.expire_after.is_some(),
             Metric::ReadRepairWrites => return self.has_read_repair,

@@ -7,6 +7,7 @@
 //! earlier change does not count for it, and a completed change stays in force when its nodes learn of an earlier one.
 //! Only the first pending change is in progress, since the ranges that move depend on the changes before it. If it gives
 //! ranges to a node whose removal is pending too, both are one step: that node may be dead, and would never be ready.
+//! Pending joins become part of such a step if it would leave fewer than N members without them.
 //!
 //! A ring is computed on demand, once for all nodes, from the preceding ring.
 
@@ -61,13 +62,8 @@ pub struct Step {
 }
 
 impl Step {
-    /// The number of nodes that receive or give up a range.
-    pub fn nodes_affected(&self) -> usize {
-        self.gainers.len() + self.losers.iter().filter(|node| self.gainers.binary_search(node).is_err()).count()
-    }
-
     fn size(&self) -> StepSize {
-        StepSize { copies: self.copies, nodes_affected: self.nodes_affected() as u32 }
+        StepSize { copies: self.copies, nodes_affected: [&self.gainers[..], &self.losers].concat() }
     }
 
     pub fn move_of(&self, segment: SegmentId) -> Option<&Move> {
@@ -124,12 +120,12 @@ pub struct Rings {
 }
 
 /// The size of a change.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct StepSize {
     /// See [`Step::copies`].
     pub copies: u64,
-    /// See [`Step::nodes_affected`].
-    pub nodes_affected: u32,
+    /// The nodes that receive a range, then those that give one up.
+    pub nodes_affected: Vec<NodeId>,
 }
 
 /// What a placement is computed from.
@@ -163,8 +159,8 @@ impl Rings {
 
     /// The size of a change, from the step that completed it, else from the first that was in progress. Of changes that come
     /// into force together the first has the size of all.
-    pub fn size_of(&self, change: u32) -> Option<StepSize> {
-        self.by_change.get(&change).copied()
+    pub fn size_of(&self, change: u32) -> Option<&StepSize> {
+        self.by_change.get(&change)
     }
 
     fn resolve(&mut self, layout: &Layout, changes: &ChangeLog, keys: &Directory, view: &View) -> Placement {
@@ -262,7 +258,7 @@ impl Rings {
         candidates.map(|numbers| self.step(sources, force, numbers)).find(|step| sources.is_complete(step))
     }
 
-    /// Extends a step by the pending removals of the nodes that it gives ranges to.
+    /// Extends a step by the pending removals of the nodes that it gives ranges to, and by the joins that those rely on.
     fn with_removals(&mut self, sources: Sources<'_>, force: &Force, pending: &[u32], mut step: Rc<Step>) -> Rc<Step> {
         let changes = sources.changes;
         while !sources.is_complete(&step) {
@@ -277,7 +273,21 @@ impl Rings {
             };
             let Some(removal) = others().find(removes_a_receiver) else { break };
             let mut numbers = step.changes.clone();
-            numbers.insert(numbers.partition_point(|&number| number < removal), removal);
+            numbers.push(removal);
+            after.add(changes, removal);
+            // A removal must not overtake the joins that keep N copies.
+            for join in others().take_while(|&other| other < removal) {
+                let kind = changes.get(join).kind;
+                if after.holders < sources.layout.config().replicas.min(force.holders)
+                    && matches!(kind, ChangeKind::Join(_))
+                    && after.is_possible(kind)
+                    && !waits_for_any(changes, join, others().take_while(|&other| other < join))
+                {
+                    numbers.push(join);
+                    after.add(changes, join);
+                }
+            }
+            numbers.sort_unstable();
             step = self.step(sources, force, &numbers);
         }
         step

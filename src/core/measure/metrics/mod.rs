@@ -125,7 +125,7 @@ metrics! {
     SuccessWorst(op: MetricOp) = "{}.success_worst", Fraction, Client;
     /// Operations that failed for this reason.
     Failures(op: MetricOp, reason: FailureReason) = "{}.failures.{}", Count, Client;
-    /// Operations per second that succeeded and, for reads, were not stale.
+    /// Operations that succeeded in the window, per second, without stale reads.
     Goodput(op: MetricOp) = "{}.goodput", PerSecond, Client;
     /// From the intended start to the answer; a timeout counts as its length.
     Latency(op: MetricOp, stat: Stat) = "{}.latency.{}", Ms, Client;
@@ -159,7 +159,7 @@ metrics! {
     SessionViolations(guarantee: SessionGuarantee) = "session.{}.violations", Count, Client, Judge;
     /// Violations per million opportunities.
     SessionPerMillion(guarantee: SessionGuarantee) = "session.{}.per_million", Count, Client, Judge;
-    /// Acknowledged writes that no node holds at the end, and that no later write has seen.
+    /// Acknowledged writes that no node holds at the end, nor a version that stands for them.
     LostWrites = "lost.writes", Count, Run, Judge;
     /// Share of acknowledged writes that are lost.
     LostFraction = "lost.fraction", Fraction, Run, Judge;
@@ -249,7 +249,7 @@ metrics! {
     MovementScanned = "movement.scanned", Count, Run;
     /// Keys sent that the receiver already had.
     MovementDuplicates = "movement.duplicates", Count, Run;
-    /// Nodes that sent or received.
+    /// Nodes that received or gave up a range, each once.
     MovementNodesAffected = "movement.nodes_affected", Count, Run;
     /// Share of all replicas that moved.
     MovementShare = "movement.share", Fraction, Run;
@@ -347,6 +347,10 @@ metrics! {
     QueueRefused = "queue.refused", Count, Node;
     /// Requests that expired in a storage queue.
     QueueExpired = "queue.expired", Count, Node;
+    /// Acknowledged writes that an overlapping put or delete has overwritten in the end. They are not lost.
+    OverwrittenWrites = "overwritten.writes", Count, Run, Judge;
+    /// Operations that succeeded in the window, per second, whenever they began.
+    Throughput(op: MetricOp) = "{}.throughput", PerSecond, Client;
 }
 
 impl Metric {

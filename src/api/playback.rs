@@ -120,7 +120,8 @@ impl Results {
             .max_memory(max_memory);
         let selection = scenario.select(1)?;
         let expected = selection.campaign.expected_properties(selection.setting().number);
-        let run = recorded(&selection.config, expected, &Opening::default()).map_err(|error| scenario.error(error.into()))?;
+        let run =
+            recorded(&selection.config, expected, &Opening::default()).map_err(|error| scenario.error(error.into()))?;
         if summary.digest != format!("{:032x}", run.digest) {
             let why = "the scenario stored with these results gives a different run: they come from another build, or from `--chaos` (for that, use `trace --chaos --seed N --format html`)";
             return Err(Error::about(&path.to_string_lossy())(why.into()));

@@ -8,7 +8,7 @@ use super::plan::may_write;
 use super::{Error, Layout, Progress, Property, Scenario, TraceFormat, write_file};
 use crate::campaign::shrink::search::{Verdict, judge_by};
 use crate::campaign::shrink::{self, Case, ShrinkResult, Size, script};
-use crate::check::wording::counted;
+use crate::measure::wording::counted;
 use crate::scenario::scalars::duration_text;
 use crate::scenario::spec::Spec;
 

@@ -8,7 +8,7 @@ use super::judge::KeyReport;
 use super::{Call, History};
 use crate::check::linear::HistoryVerdict;
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
-use crate::check::wording::counted;
+use crate::measure::wording::counted;
 use crate::scenario::text::printable;
 
 /// Keys that are told one by one even if all is well with them.

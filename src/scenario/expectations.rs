@@ -12,8 +12,8 @@ use super::sweep::{AxisValue, describe, points_of};
 use crate::check::Property;
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{BoundKind, Comparison, Over, Within};
-use crate::check::wording::counted;
 use crate::measure::metrics::{Metric, Narrowing, Unit};
+use crate::measure::wording::counted;
 
 /// Bounds with their values: one, or one for each point along the axis (`None` skips).
 #[derive(Clone, Debug, PartialEq)]

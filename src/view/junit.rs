@@ -13,7 +13,7 @@ use super::check::Report;
 use crate::campaign::seeds::{CheckHarm, Outcome, Seeds, is_over_seeds};
 use crate::check::Verdict;
 use crate::check::expectation::{Expectation, Subject};
-use crate::check::wording::counted;
+use crate::measure::wording::counted;
 use crate::plot::escaped;
 use crate::protocol::marks::Mark;
 

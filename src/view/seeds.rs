@@ -5,8 +5,8 @@ use std::fmt::Write;
 use serde_json::{Value as Json, json};
 
 use crate::campaign::seeds::{Failure, Outcome, Row, Seeds, Violation};
-use crate::check::wording::{counted, times};
 use crate::check::{Judgement, Property, Verdict};
+use crate::measure::wording::{counted, times};
 use crate::results::summary::held;
 use crate::scenario::json::Node;
 

@@ -6,11 +6,11 @@
 
 use super::expectation::{Bound, BoundKind, Comparison, Expectation, Over, Query, Subject, Within, shown};
 use super::properties::{Finding, Property};
-use crate::check::wording::times;
 use crate::kernel::math::sqrt;
 use crate::measure::MetricValue;
 use crate::measure::metrics::Unit;
 use crate::measure::share;
+use crate::measure::wording::times;
 
 /// The verdict on an expectation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -10,7 +10,6 @@ pub mod judge;
 pub mod linear;
 pub(crate) mod marks;
 pub mod properties;
-pub mod wording;
 
 pub use evaluate::{Judgement, Runs, Verdict, evaluate, exit_status};
 pub use expectation::Expectation;

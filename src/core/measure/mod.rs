@@ -21,6 +21,7 @@ pub(crate) mod timeline;
 pub(crate) mod trials;
 pub mod wars;
 pub(crate) mod window;
+pub mod wording;
 
 pub use measured::MetricValue;
 pub use measured::{Measured, Scope};

@@ -10,7 +10,7 @@ use super::ImportOptions;
 use super::keyspace::Copies;
 use super::mechanisms::setting;
 use super::writer::{Writer, listed};
-use crate::check::wording::counted;
+use crate::measure::wording::counted;
 use crate::ring::{Layout, shares_any};
 use crate::scenario::Loaded;
 use crate::scenario::build::config_or_error;

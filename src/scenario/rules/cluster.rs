@@ -1,9 +1,9 @@
 //! Rules about nodes, ring, quorums, network and distributions.
 
 use super::Rules;
-use crate::check::wording::counted;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
+use crate::measure::wording::counted;
 use crate::network::Leg;
 use crate::protocol::config::{Counting, Flush, HintHolder};
 use crate::scenario::errors::suggestion;

@@ -1,7 +1,7 @@
 //! Rules about copies for each region, consistency levels, and the fields that go with them.
 
 use super::Rules;
-use crate::check::wording::counted;
+use crate::measure::wording::counted;
 use crate::protocol::config::{HintHolder, KeptFrom, Quorum, WriteCoordinator};
 use crate::protocol::level::{Count, Scope};
 use crate::scenario::errors::suggestion;

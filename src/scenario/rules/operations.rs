@@ -2,8 +2,8 @@
 
 use super::Rules;
 use super::cluster::{finite, quorum};
-use crate::check::wording::counted;
 use crate::kernel::time::Span;
+use crate::measure::wording::counted;
 use crate::scenario::levels::{Own, Replicas};
 use crate::scenario::spec::*;
 

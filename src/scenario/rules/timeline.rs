@@ -3,9 +3,9 @@
 mod voided;
 
 use super::Rules;
-use crate::check::wording::counted;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
+use crate::measure::wording::counted;
 use crate::scenario::spec::*;
 
 pub(super) fn check(rules: &mut Rules<'_>) {

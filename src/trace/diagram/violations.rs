@@ -96,7 +96,7 @@ pub(super) fn mentions(text: &str, name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::wording::instant;
+    use crate::measure::wording::instant;
 
     #[test]
     fn the_time_of_a_violation_is_read_as_the_judge_writes_it() {

@@ -6,9 +6,9 @@ use smallvec::SmallVec;
 
 use super::detector::Suspicions;
 use super::moment::{Moment, Witness};
-use crate::check::wording::instant;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::SimTime;
+use crate::measure::wording::instant;
 use crate::node::message::Message;
 use crate::node::outputs::{Input, Timer};
 use crate::protocol::config::{Detector, Profile, Quorum, Unavailable, WriteCoordinator};

@@ -8,12 +8,12 @@ use smallvec::SmallVec;
 
 use crate::check::judge::{Names, Violations, covers};
 use crate::check::properties::Property;
-use crate::check::wording::instant;
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::cluster::observation::NodeStep;
 use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::time::SimTime;
+use crate::measure::wording::instant;
 use crate::node::geography::Geography;
 use crate::node::message::Message;
 use crate::node::outputs::{Input, LocalMessage, Output, Wake};

@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 use smallvec::{SmallVec, smallvec};
 
 use super::moment::Witness;
-use crate::check::wording::length;
 use crate::cluster::observation::{Finished, Observation, Reception, Resend};
 use crate::kernel::ids::{Endpoint, GroupId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
+use crate::measure::wording::length;
 use crate::network::Leg;
 use crate::node::message::Message;
 use crate::node::outputs::Input;

@@ -1,8 +1,8 @@
 //! Periodic tasks: the first run of an incarnation comes within one period, and each later one exactly a period after it.
 
 use super::moment::{Moment, Witness};
-use crate::check::wording::{instant, length};
 use crate::kernel::time::{SimTime, Span};
+use crate::measure::wording::{instant, length};
 use crate::node::outputs::{Input, Wake};
 use crate::node::storage::admission::LOOK_EVERY;
 use crate::protocol::config::{Background, Config, Detector, Flush, Rounds};

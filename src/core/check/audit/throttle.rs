@@ -1,8 +1,8 @@
 //! A limit of bytes per second.
 
 use super::moment::Witness;
-use crate::check::wording::length;
 use crate::kernel::time::{SimTime, Span};
+use crate::measure::wording::length;
 
 /// Rates are real numbers, and times are rounded.
 const ROUNDING: Span = Span::from_us(1);

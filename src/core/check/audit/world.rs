@@ -3,11 +3,11 @@
 use super::moment::Witness;
 use crate::check::judge::lies_between;
 use crate::check::properties::Property;
-use crate::check::wording::instant;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::observation::{Ending, Header, Reception};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
+use crate::measure::wording::instant;
 use crate::network::{DropReason, MessageFate};
 use crate::node::message::Message;
 

@@ -7,8 +7,8 @@ use smallvec::SmallVec;
 
 use super::{Judge, entry_of};
 use crate::check::properties::Property;
-use crate::check::wording::counted;
 use crate::kernel::ids::{NodeId, OpId};
+use crate::measure::wording::counted;
 use crate::protocol::operation::RequestId;
 
 /// A request: the operation, the attempt of the client, and the coordinator's number.

@@ -31,13 +31,13 @@ mod vulnerable;
 mod widening;
 
 use crate::check::properties::Property;
-use crate::check::wording::instant;
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Ending, Finished, Interest, Observation, Observer};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
 use crate::measure::judged::Judged;
+use crate::measure::wording::instant;
 use crate::protocol::note::Note;
 use crate::protocol::operation::Outcome;
 use crate::version::Scheme;

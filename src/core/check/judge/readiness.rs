@@ -10,9 +10,9 @@ use smallvec::SmallVec;
 use super::Judge;
 use super::ghost::is_covered;
 use crate::check::properties::Property;
-use crate::check::wording::counted;
 use crate::cluster::inspector::Inspector;
 use crate::kernel::ids::{KeyId, NodeId};
+use crate::measure::wording::counted;
 use crate::ring::Placement;
 use crate::version::Version;
 

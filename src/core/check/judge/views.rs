@@ -4,11 +4,11 @@
 
 use super::Judge;
 use crate::check::properties::Property;
-use crate::check::wording::counted;
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::NodeId;
 use crate::kernel::map::Map;
+use crate::measure::wording::counted;
 use crate::ring::View;
 
 /// The last state that each node was in.

@@ -2,9 +2,9 @@
 
 use super::{Question, Replica, answers};
 use crate::check::audit::moment::{Mail, Moment};
-use crate::check::wording::length;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::Span;
+use crate::measure::wording::length;
 use crate::node::message::Message;
 use crate::protocol::note::Note;
 use crate::protocol::operation::RequestId;

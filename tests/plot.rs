@@ -488,6 +488,7 @@ fn edit(path: &Path, from: &str, to: &str) {
 #[test]
 fn bad_results_are_refused_with_their_place() {
     type Change = fn(&Path);
+    let no_summary: Change = |at| finish(&at.join("r"), &[("summary.json", r#"{ "format": "one" }"#)], &[7]);
     let cases: [(&str, Change, &[&str], i32, &str); 18] = [
         ("nothing", |_| {}, &["empty"], 2, "empty: "),
         (
@@ -512,13 +513,7 @@ fn bad_results_are_refused_with_their_place() {
             "staleness.csv:3: fresh is not a number (got \"x1\")",
         ),
         ("no JSON", |at| write(&at.join("r"), &[("summary.json", "{")]), &["r"], 2, "summary.json: "),
-        (
-            "no summary",
-            |at| finish(&at.join("r"), &[("summary.json", r#"{ "format": "one" }"#)], &[7]),
-            &["r"],
-            2,
-            "summary.json: `format` must be a whole number",
-        ),
+        ("no summary", no_summary, &["r"], 2, "summary.json: `format` must be a whole number"),
         ("missing", |at| fs::remove_file(at.join("r/latency.csv")).unwrap(), &["r"], 2, "latency.csv: "),
         (
             "edited",

@@ -381,6 +381,24 @@ mod tests {
     use crate::kernel::time::SimTime;
     use crate::measure::tally::Spread;
 
+    fn extreme_distributions() -> Distributions {
+        let mut spread = Spread::<11>::default();
+        [1, 2_000, 2_000, 5_000_000_000, u64::MAX].into_iter().for_each(|ns| spread.record(ns));
+        let mut freshness = Freshness::default();
+        freshness.record(Span(70), SimTime::ZERO, true);
+        (0..3).for_each(|read| freshness.record(Span(u64::MAX), SimTime::ZERO, read == 1));
+        freshness.tried(Threshold::From(Span(1_234_567)), 3);
+        freshness.tried(Threshold::Never, 2);
+        let of_ann =
+            Population { client: Some("ann".into()), from_sent: true, ..Population::of(MetricOp::Put, Some("down")) };
+        let pools = [
+            (of_ann, Pool { ok: Cells::of(&spread), failed: 0 }),
+            (Population::of(MetricOp::Get, Some("down")), Pool { ok: Cells::default(), failed: 3 }),
+        ];
+        let (latency, pools) = ([((1, 0), Cells::of(&spread))].into(), pools.into());
+        Distributions { latency, freshness, pools, ..Distributions::default() }
+    }
+
     #[test]
     fn a_run_reads_back_to_the_last_bit() {
         let metric = |path: &str| Metric::from_path(path).expect("a metric");
@@ -410,25 +428,10 @@ mod tests {
             failed: None,
         };
         let windows = vec![("down".to_string(), vec![(metric("ops.success"), MetricValue::Number(0.1))])];
-        let mut spread = Spread::<11>::default();
-        [1, 2_000, 2_000, 5_000_000_000, u64::MAX].into_iter().for_each(|ns| spread.record(ns));
-        let mut freshness = Freshness::default();
-        freshness.record(Span(70), SimTime::ZERO, true);
-        (0..3).for_each(|read| freshness.record(Span(u64::MAX), SimTime::ZERO, read == 1));
-        freshness.tried(Threshold::From(Span(1_234_567)), 3);
-        freshness.tried(Threshold::Never, 2);
-        let of_ann =
-            Population { client: Some("ann".into()), from_sent: true, ..Population::of(MetricOp::Put, Some("down")) };
-        let pools = [
-            (of_ann, Pool { ok: Cells::of(&spread), failed: 0 }),
-            (Population::of(MetricOp::Get, Some("down")), Pool { ok: Cells::default(), failed: 3 }),
-        ];
-        let (latency, pools) = ([((1, 0), Cells::of(&spread))].into(), pools.into());
-        let distributions = Distributions { latency, freshness, pools, ..Distributions::default() };
         let record = Record {
             kept,
             row: Row { columns, windows, unavailability: Some(0.1), unrecovered: Some("down".into()) },
-            distributions,
+            distributions: extreme_distributions(),
         };
 
         let plan = Codec::of(wanted, 3, (5, 5));

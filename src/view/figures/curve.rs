@@ -9,9 +9,9 @@ use super::units::NumericAxis;
 use crate::campaign::advice::answer::{Bound, Fit};
 use crate::campaign::advice::estimate::SEEDS_MIN;
 use crate::campaign::advice::harms::worse_than_seen;
-use crate::campaign::advice::wording::{limit, share};
 use crate::kernel::sort;
 use crate::measure::metrics::Unit;
+use crate::measure::wording::{limit, share};
 use crate::plot::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale, Series, Shade};
 use crate::results::tables::POOLED;
 use crate::scenario::quantity::AxisUnit;
@@ -74,19 +74,7 @@ pub fn curve(settings: &Settings) -> Option<Figure> {
         lines: all.iter().take(MOST_LINES).map(members).collect(),
         has_bands: settings.seeds.0 >= SEEDS_MIN as u64,
     };
-    let bounds = settings.answer.iter().flat_map(|answer| answer.bounds.iter().enumerate());
-    let mut panels: Vec<Panel> =
-        bounds.filter_map(|(at, bound)| of_bound(&lines, at, bound)).take(MOST_BOUNDS).collect();
-    let bounds = settings.answer.iter().flat_map(|answer| answer.bounds.iter().enumerate());
-    let mut failures: Vec<String> = bounds.filter_map(|(at, bound)| failing_bound(settings, at, bound)).collect();
-    let mut are_pooled = !panels.is_empty();
-    if panels.is_empty() {
-        for metric in OPERATIONS[..2].iter().filter_map(|op| tail_latency(settings, op, "all")) {
-            are_pooled = metric.starts_with(POOLED);
-            failures.extend(failing(settings, "all", &metric));
-            panels.push(panel(metric_label(&metric), lines.series(|setting| with_interval(&setting.summary, &metric))));
-        }
-    }
+    let Latencies { mut panels, failures, are_pooled } = latencies(settings, &lines);
     let values = match are_pooled {
         true => "Percentiles are of all runs together, throughput is the median",
         false => "Medians over the seeds",
@@ -140,6 +128,30 @@ fn panel(label: String, series: Vec<Series>) -> Panel {
     let scale = scale_of(series.iter().flat_map(|series| &series.points).map(|point| point.y));
     let least = (scale == Scale::Linear).then_some(0.0);
     Panel { title: String::new(), y: Axis { least, ..axis(label, scale, Form::Plain) }, series }
+}
+
+struct Latencies {
+    panels: Vec<Panel>,
+    /// Notes on percentiles that failed operations reach.
+    failures: Vec<String>,
+    are_pooled: bool,
+}
+
+/// The latencies that have a bound, or else the tails of gets and puts.
+fn latencies(settings: &Settings, lines: &Lines<'_>) -> Latencies {
+    let bounds = || settings.answer.iter().flat_map(|answer| answer.bounds.iter().enumerate());
+    let mut panels: Vec<Panel> =
+        bounds().filter_map(|(at, bound)| of_bound(lines, at, bound)).take(MOST_BOUNDS).collect();
+    let mut failures: Vec<String> = bounds().filter_map(|(at, bound)| failing_bound(settings, at, bound)).collect();
+    let mut are_pooled = !panels.is_empty();
+    if panels.is_empty() {
+        for metric in OPERATIONS[..2].iter().filter_map(|op| tail_latency(settings, op, "all")) {
+            are_pooled = metric.starts_with(POOLED);
+            failures.extend(failing(settings, "all", &metric));
+            panels.push(panel(metric_label(&metric), lines.series(|setting| with_interval(&setting.summary, &metric))));
+        }
+    }
+    Latencies { panels, failures, are_pooled }
 }
 
 /// Names the settings whose bounded percentile has no place, because failed operations reach it.

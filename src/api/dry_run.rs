@@ -11,7 +11,7 @@ use crate::campaign::fold::Aggregate;
 use crate::campaign::play::rehearse;
 use crate::cluster::config::RunConfig;
 use crate::kernel::time::SimTime;
-use crate::measure::wording::counted;
+use crate::measure::wording::{self, counted};
 use crate::protocol::config::Quorum;
 use crate::results::earlier::EarlierRuns;
 use crate::results::files::pretty;
@@ -118,18 +118,18 @@ impl DryRun<'_> {
             }
         };
         let stored = if self.stored > 0 { format!("; {} more are done", self.stored) } else { String::new() };
-        let settings = counted(plan.setting_count() as u64, "setting");
+        let settings = counted(plan.setting_count(), "setting");
         let _ = writeln!(text, "\n  runs        {runs} ({settings}, {seeds}{rule}{part}){stored}");
         let operations = match cost.operations {
-            Some(operations) => format!("{about} {}", terminal::brief(operations)),
+            Some(operations) => format!("{about} {}", wording::brief(operations)),
             None => "unknown, since the rate of closed clients depends on latency".into(),
         };
         let _ = writeln!(text, "  operations  {operations}");
-        let [cpu, seen, wall] = [cost.cpu_s * 1e3, cost.seen.as_ms(), self.seconds() * 1e3].map(terminal::duration);
+        let [cpu, seen, wall] = [cost.cpu_s * 1e3, cost.seen.as_ms(), self.seconds() * 1e3].map(wording::duration);
         let took = cost.took_s;
         let _ =
             writeln!(text, "  CPU time    {about} {cpu}: an estimate, from the first {seen} of run 1 ({took:.1} s)");
-        let least = terminal::duration(self.least_seconds() * 1e3);
+        let least = wording::duration(self.least_seconds() * 1e3);
         let wall = if self.least < self.runs { format!("{least} to {wall}") } else { wall };
         format!("{text}  wall time   about {wall} with {threads} at a time\n  results     {}\n", out.display())
     }

@@ -3,6 +3,7 @@
 use super::host::{Display, Terminal};
 use super::out::{Stop, print_data, say};
 use super::{CheckArguments, CheckFormat, load};
+use crate::measure::wording::{counted, duration};
 use crate::{Check, CheckOptions, Listing, Scenario};
 
 /// Checks a scenario, or the built-in profile.
@@ -37,15 +38,9 @@ fn check_file(file: &str, arguments: &CheckArguments) -> Result<u8, Stop> {
     let (seconds, count, events) = (start.elapsed().as_secs_f64(), check.seed_count(), check.event_count());
     let speed = count as f64 / seconds.max(1e-9);
     let digits = if speed < 10.0 { 2 } else { 0 };
-    let simulated = match check.simulated_ms() / 1e3 {
-        seconds if seconds < 600.0 => format!("{seconds:.1} s"),
-        seconds if seconds < 36_000.0 => format!("{:.0} min", seconds / 60.0),
-        seconds => format!("{:.0} h", seconds / 3_600.0),
-    };
-    let seeds = if count == 1 { "seed" } else { "seeds" };
-    say(&format!(
-        "{count} {seeds} in {seconds:.1} s, {speed:.digits$} per second: {events} events, {simulated} simulated"
-    ));
+    let simulated = duration(check.simulated_ms());
+    let seeds = counted(count, "seed");
+    say(&format!("{seeds} in {seconds:.1} s, {speed:.digits$} per second: {events} events, {simulated} simulated"));
     for Listing { name, about } in check.missed_coverage_points() {
         say(&format!("coverage point {name} was not reached: {about}"));
     }

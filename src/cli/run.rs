@@ -4,6 +4,7 @@ use super::host::{Display, Terminal};
 use super::out::{Stop, print_data, print_file, print_results, say, terminal_width};
 use super::sweep::{self, How};
 use super::{Format, HELD, RunArguments, load};
+use crate::measure::wording::counted;
 
 /// Checks a scenario without simulating it.
 pub(super) fn validate(file: &str, set: &[(String, String)], expand: bool) -> Result<u8, Stop> {
@@ -13,8 +14,11 @@ pub(super) fn validate(file: &str, set: &[(String, String)], expand: bool) -> Re
         print_data(scenario.expanded()?.as_bytes())?;
     }
     plan.notices().iter().for_each(|notice| say(&format!("{file}: note: {notice}")));
-    let count = |count: usize, what: &str| format!("{count} {what}{}", if count == 1 { "" } else { "s" });
-    say(&format!("{file}: valid, {}, {}", count(plan.setting_count(), "setting"), count(plan.seeds().count(), "seed")));
+    say(&format!(
+        "{file}: valid, {}, {}",
+        counted(plan.setting_count(), "setting"),
+        counted(plan.seeds().count(), "seed")
+    ));
     Ok(HELD)
 }
 

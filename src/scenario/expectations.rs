@@ -321,8 +321,8 @@ fn check_along(checker: &mut Checker<'_>, base: &Spec, expectation: &Expectation
                     field,
                     format!(
                         "{} for {} of axis \"{}\"",
-                        counted(values.len() as u64, "bound"),
-                        counted(points as u64, "point"),
+                        counted(values.len(), "bound"),
+                        counted(points, "point"),
                         axis.name
                     ),
                 );

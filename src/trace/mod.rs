@@ -32,6 +32,7 @@ use crate::cluster::outcome::RunEnd;
 use crate::kernel::ids::{KeyId, NodeId, OpId, SessionId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
+use crate::measure::wording::counted;
 use crate::protocol::admin::Admin;
 use crate::protocol::operation::Outcome;
 use crate::ring::View;
@@ -43,7 +44,7 @@ use line::{Columns, Line};
 use messages::Waiting;
 use names::Names;
 use recent::Recent;
-use words::{length, outcome, things};
+use words::{length, outcome};
 
 /// Says what happens in a run.
 #[derive(Debug)]
@@ -170,7 +171,7 @@ impl<'a> Trace<'a> {
         }
         let about = About::new(Kind::Faults, "end").frame();
         let digest = format!("{:032x}", end.digest);
-        let text = format!("ends after {}, digest {digest}", things(end.events as usize, "event"));
+        let text = format!("ends after {}, digest {digest}", counted(end.events, "event"));
         let fields = vec![("events", json!(end.events)), ("digest", json!(digest))];
         self.say_as(end.ended_at, &about, "run".into(), None, (text, fields));
     }
@@ -316,7 +317,7 @@ impl<'a> Trace<'a> {
             fields.push(("missed", json!(verdict.missed)));
             if verdict.is_stale() {
                 let acked = length(verdict.age(finished.sent_at));
-                let writes = things(verdict.missed as usize, "acknowledged write");
+                let writes = counted(verdict.missed, "acknowledged write");
                 let oldest = if verdict.missed == 1 { "" } else { "the oldest " };
                 text.push_str(&format!("  STALE: misses {writes}, {oldest}{acked} old"));
             }

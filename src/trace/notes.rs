@@ -4,11 +4,12 @@ use serde_json::{Value as Json, json};
 
 use super::filter::{About, Kind};
 use super::line::Line;
-use super::words::{length, listed, outcome, things};
+use super::words::{length, listed, outcome};
 use super::{At, Gathered, Trace};
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::Span;
+use crate::measure::wording::counted;
 use crate::protocol::note::{AppliedBy, Note};
 use crate::protocol::operation::operation_of;
 use crate::version::Version;
@@ -80,8 +81,8 @@ impl Trace<'_> {
                 self.say_of(at, About::new(Kind::Membership, "range_arrived").detail(true), |_| {
                     let text = format!(
                         "has received a range: {}, {}",
-                        things(*keys as usize, "key"),
-                        things(*bytes as usize, "byte")
+                        counted(*keys as usize, "key"),
+                        counted(*bytes as usize, "byte")
                     );
                     (text, vec![("keys_moved", json!(keys)), ("bytes", json!(bytes))])
                 });
@@ -170,7 +171,7 @@ impl Trace<'_> {
             let (name, is, owner) = (names.key(key), names.version(version), names.node(owner));
             let older = match replaced {
                 0 => String::new(),
-                replaced => format!(", replacing {}", things(replaced as usize, "older one")),
+                replaced => format!(", replacing {}", counted(replaced, "older one")),
             };
             let fields = vec![
                 ("owner", json!(owner)),
@@ -293,7 +294,7 @@ impl Trace<'_> {
             news.push(self.changes[&number].clone());
         }
         if members > 0 {
-            news.insert(0, things(members, "member"));
+            news.insert(0, counted(members, "member"));
         }
         self.say_of(at, About::new(Kind::Membership, "view_changed"), |_| {
             let word = if announces { "announces" } else { "learns" };

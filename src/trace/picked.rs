@@ -7,10 +7,11 @@ use super::messages::kind_of;
 use super::names::Names;
 use super::notes::op_of;
 use super::recent::Recent;
-use super::words::{listed, things};
+use super::words::listed;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::OpId;
 use crate::kernel::time::SimTime;
+use crate::measure::wording::counted;
 use crate::scenario::input_error::InputError;
 use crate::trace::recording::{Find, FindKind, Message, Operation, Recording};
 
@@ -101,7 +102,7 @@ fn said(finds: &[Find], recording: &Recording, names: Names<'_>) -> String {
         let of_kind: Vec<&Find> = finds.iter().filter(|find| find.kind == *kind).collect();
         let operations = of_kind.iter().map(|find| &recording.operations[find.operation as usize]);
         let operations = operations.map(|operation| names.op(operation.id, operation.step));
-        (!of_kind.is_empty()).then(|| format!("{}: {}", things(of_kind.len(), what), listed(operations, ", ")))
+        (!of_kind.is_empty()).then(|| format!("{}: {}", counted(of_kind.len(), what), listed(operations, ", ")))
     });
     each.collect::<Vec<_>>().join("; ")
 }

@@ -3,11 +3,11 @@
 use serde_json::json;
 
 use super::filter::{About, Kind};
-use super::words::things;
 use super::{At, Trace};
 use crate::cluster::config::{Action, Fault};
 use crate::cluster::inspector::Inspector;
 use crate::kernel::time::SimTime;
+use crate::measure::wording::counted;
 
 impl Trace<'_> {
     pub(super) fn on_step(&mut self, now: SimTime, step: u32) {
@@ -67,7 +67,7 @@ impl Trace<'_> {
         self.views[at.1.index()] = state.view().clone();
         self.say_of(at, About::new(Kind::Faults, "data_lost").frame(), |_| {
             let (keys, hints) = (state.table().len(), state.hints().len());
-            let text = format!("has {} and {} left", things(keys as usize, "key"), things(hints as usize, "hint"));
+            let text = format!("has {} and {} left", counted(keys, "key"), counted(hints, "hint"));
             (text, vec![("keys_left", json!(keys)), ("hints_left", json!(hints))])
         });
     }

@@ -4,6 +4,7 @@ use super::names::{Names, clean};
 use crate::cluster::config::{Action, Fault, WipeWhat};
 use crate::kernel::ids::{ActorId, KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
+use crate::measure::wording::counted;
 use crate::network::{CutSpec, DropReason, EndSet};
 use crate::node::anti_entropy::ExchangeMessage;
 use crate::node::members::gossip::GossipMessage;
@@ -30,11 +31,6 @@ pub(crate) fn length(span: Span) -> String {
         return format!("{} ms", span.0 / 1_000_000);
     }
     format!("{}.{:03} ms", span.0 / 1_000_000, ns / 1_000)
-}
-
-/// So many things, in the right number.
-pub(crate) fn things(number: usize, thing: &str) -> String {
-    format!("{number} {thing}{}", if number == 1 { "" } else { "s" })
 }
 
 pub(crate) fn listed(items: impl ExactSizeIterator<Item = String>, separator: &str) -> String {
@@ -232,9 +228,9 @@ impl Names<'_> {
             Message::Hints { hints, .. } | Message::HintsOffer { hints, .. } => {
                 let verb = if matches!(message, Message::Hints { .. }) { "delivers" } else { "offers" };
                 let each = hints.iter().map(|(key, version)| self.is_version(*key, version));
-                format!("{verb} {}: {}", things(hints.len(), "hint"), listed(each, ", "))
+                format!("{verb} {}: {}", counted(hints.len(), "hint"), listed(each, ", "))
             }
-            Message::HintsWanted { wanted, .. } => format!("requests {}", things(wanted.len(), "hint")),
+            Message::HintsWanted { wanted, .. } => format!("requests {}", counted(wanted.len(), "hint")),
             Message::HintsAck { .. } => "hints ack".into(),
             Message::HintsCall { .. } => "has restarted, asks for its hints".into(),
             Message::NoHints { .. } => "has no hints for it".into(),
@@ -265,16 +261,16 @@ impl Names<'_> {
 
     fn exchange(&self, exchange: &ExchangeMessage) -> String {
         match exchange {
-            ExchangeMessage::Roots(roots) => format!("roots of {}", things(roots.len(), "range")),
+            ExchangeMessage::Roots(roots) => format!("roots of {}", counted(roots.len(), "range")),
             ExchangeMessage::Children { level, branches, .. } => {
                 let nodes: usize = branches.iter().map(|branch| branch.nodes.len()).sum();
-                format!("differences in {} at level {level}", things(nodes, "tree node"))
+                format!("differences in {} at level {level}", counted(nodes, "tree node"))
             }
-            ExchangeMessage::Leaves { leaves, .. } => format!("differences in {}", things(leaves.len(), "leaf range")),
+            ExchangeMessage::Leaves { leaves, .. } => format!("differences in {}", counted(leaves.len(), "leaf range")),
             ExchangeMessage::Keys { items, .. } => {
                 let each =
                     items.iter().map(|(key, versions)| format!("{} = {}", self.key(*key), self.versions(versions)));
-                format!("sends {}: {}", things(items.len(), "key"), listed(each, ", "))
+                format!("sends {}: {}", counted(items.len(), "key"), listed(each, ", "))
             }
             ExchangeMessage::Taken { .. } => "ack".into(),
             ExchangeMessage::Want(keys) if keys.is_empty() => "requests the remaining keys".into(),
@@ -285,18 +281,18 @@ impl Names<'_> {
 
     fn transfer(&self, transfer: &TransferMessage) -> String {
         match transfer {
-            TransferMessage::Offer { segments, .. } => format!("offers {}", things(segments.len(), "range")),
-            TransferMessage::Confirm { segments, .. } => format!("requests {}", things(segments.len(), "range")),
+            TransferMessage::Offer { segments, .. } => format!("offers {}", counted(segments.len(), "range")),
+            TransferMessage::Confirm { segments, .. } => format!("requests {}", counted(segments.len(), "range")),
             TransferMessage::OnTheWay { segments, .. } => {
-                format!("{} in progress", things(segments.len(), "range"))
+                format!("{} in progress", counted(segments.len(), "range"))
             }
             TransferMessage::Batch { keys, done, .. } => {
                 let whole = if done.is_empty() {
                     String::new()
                 } else {
-                    format!(", completing {}", things(done.len(), "range"))
+                    format!(", completing {}", counted(done.len(), "range"))
                 };
-                format!("sends {}{whole}", things(keys.len(), "key"))
+                format!("sends {}{whole}", counted(keys.len(), "key"))
             }
             TransferMessage::Ack { .. } => "ack".into(),
             TransferMessage::Leftover(_) => "handover of leftover keys".into(),
@@ -309,7 +305,7 @@ impl Names<'_> {
             GossipMessage::Tell { mode: GossipMode::Push, .. } => "sends its view (push)".into(),
             GossipMessage::Tell { mode: GossipMode::Pull, .. } => "requests the peer's view (pull)".into(),
             GossipMessage::Answer { .. } => "replies with its view".into(),
-            GossipMessage::Rumours { rumours, .. } => format!("sends {}", things(rumours.len(), "liveness update")),
+            GossipMessage::Rumours { rumours, .. } => format!("sends {}", counted(rumours.len(), "liveness update")),
         }
     }
 

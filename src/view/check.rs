@@ -6,12 +6,12 @@ use serde_json::{Value as Json, json};
 
 use super::seeds::{coverage, inconclusive, judgement_line, last_line, line_of, table};
 use crate::campaign::Status;
-use crate::campaign::advice::wording::{count, counted, list, share};
 use crate::campaign::seeds::{
     CheckHarm, CheckHarmKind, Failure, Outcome, Seeds, Survey, UntriedFault, Violation, is_over_seeds,
 };
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::{Property, Verdict};
+use crate::measure::wording::{count, counted, list, share};
 use crate::scenario::swarm::Remedy;
 
 /// The size of a screen.
@@ -123,7 +123,7 @@ impl Report<'_> {
     }
 
     fn headline(&self) -> Vec<String> {
-        let runs = counted(self.seeds.runs as usize, "run");
+        let runs = counted(self.seeds.runs, "run");
         let verdict = match self.outcome.verdict {
             Status::Passed => "nothing that is asserted was violated",
             Status::Inconclusive => "an assertion is inconclusive",
@@ -172,14 +172,13 @@ impl Report<'_> {
             [&mut unseen, &mut untested]
                 .into_iter()
                 .for_each(|kinds| kinds.retain(|kind| *kind != CheckHarmKind::Divergence));
-            let runs = counted(unsettled as usize, "run");
+            let runs = counted(unsettled, "run");
             lines.push(format!("Too early to tell: {runs} ended before replicas could agree; add --set settle=10min"));
         }
         let further = FURTHER_GUARANTEES.iter().filter(|property| survey.relevant.contains(property));
         let further = further.filter_map(|property| Some((property.name(), self.seeds.rows.get(property)?.measured)));
-        let further = further
-            .filter(|(_, runs)| *runs > 0)
-            .map(|(name, runs)| format!("{name} in {}", counted(runs as usize, "run")));
+        let further =
+            further.filter(|(_, runs)| *runs > 0).map(|(name, runs)| format!("{name} in {}", counted(runs, "run")));
         lines.extend(listed("Violated, but not asserted:", further.collect()));
         let words = |kinds: Vec<CheckHarmKind>| kinds.into_iter().map(|kind| kind.words().to_string()).collect();
         lines.extend(listed("Not seen:", words(unseen)));
@@ -205,7 +204,7 @@ impl Report<'_> {
         }
         let mut violated: Vec<Vec<String>> = Vec::new();
         for (what, runs) in &by_what {
-            let among = counted(self.seeds.runs as usize, "run");
+            let among = counted(self.seeds.runs, "run");
             let mut lines = vec![format!("✗ {what}: violated in {} of {among}", count(runs.len() as u64))];
             // The failing seeds of the built-in profile are printed as they come.
             let seeds = if self.is_built_in {
@@ -316,12 +315,12 @@ fn harm_lines(harm: &CheckHarm) -> Vec<String> {
     let amount = match harm.operations {
         Some(all) => {
             let which = if harm.kind == CheckHarmKind::OwnWritesMissed { " after an own write" } else { "" };
-            let among = counted(all as usize, among);
+            let among = counted(all, among);
             format!("{} of {among}{which} ({})", count(harm.total), share(harm.total as f64 / all as f64))
         }
-        None => format!("{} in all", counted(harm.total as usize, among)),
+        None => format!("{} in all", counted(harm.total, among)),
     };
-    let runs = format!("{} of {}", count(harm.runs_with), counted(harm.runs as usize, "run"));
+    let runs = format!("{} of {}", count(harm.runs_with), counted(harm.runs, "run"));
     vec![
         format!("{}{rest}{setting} in {runs}: {amount}", first.to_uppercase()),
         format!("  cause   {}", harm.cause),

@@ -13,6 +13,7 @@ use crate::measure::metrics::{After, MetricOp, Stat, Unit, VisibilityQuantile};
 use crate::measure::number::{decimal, plain};
 use crate::measure::scene::Question;
 use crate::measure::wars::Estimate;
+use crate::measure::wording;
 use crate::results::summary::number;
 use crate::results::tables::{self, texts};
 use crate::scenario::sweep::renamed;
@@ -100,11 +101,8 @@ fn difference(from: Option<Estimate>, to: Option<Estimate>, unit: Unit) -> Strin
 pub fn text(title: &Title<'_>, rows: &[Row], wish: &PredictionOptions) -> String {
     let mut out = String::new();
     terminal::head(&mut out, title);
-    let about = format!(
-        "WARS model, {}, seed {}; ± is one standard error",
-        terminal::things(wish.trials as u64, "trial"),
-        wish.seed
-    );
+    let about =
+        format!("WARS model, {}, seed {}; ± is one standard error", wording::counted(wish.trials, "trial"), wish.seed);
     paragraph(&mut out, "", 0, &about, title.width, DIM);
     for (number, row) in rows.iter().enumerate() {
         let _ = writeln!(out, "\n{}{}{RESET}", terminal::BOLD, name(row));

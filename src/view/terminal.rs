@@ -22,8 +22,7 @@ use crate::check::{Judgement, Verdict};
 use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::outcome::StepResult;
 use crate::measure::metrics::Unit;
-use crate::measure::number::plain;
-use crate::plot::apart;
+use crate::measure::wording::{brief, counted, duration};
 pub use nines::nines;
 use numbers::facts;
 use operations::operations;
@@ -65,40 +64,6 @@ pub struct Title<'a> {
     pub notices: &'a [String],
     /// Columns of the terminal.
     pub width: usize,
-}
-
-/// A number for the eye: three digits that say something, and thousands apart.
-pub fn brief(value: f64) -> String {
-    let size = value.abs();
-    let rounded = match size {
-        _ if size >= 100.0 || size == 0.0 => value.round(),
-        _ if size >= 10.0 => (value * 10.0).round() / 10.0,
-        _ if size >= 1.0 => (value * 100.0).round() / 100.0,
-        _ => (value * 10_000.0).round() / 10_000.0,
-    };
-    if rounded == 0.0 && value != 0.0 {
-        return plain(value);
-    }
-    apart(&plain(rounded))
-}
-
-fn count(number: u64) -> String {
-    apart(&number.to_string())
-}
-
-/// So many things, in the right number: `1 node`, `1,200 nodes`.
-pub(super) fn things(number: u64, thing: &str) -> String {
-    format!("{} {thing}{}", count(number), if number == 1 { "" } else { "s" })
-}
-
-/// A percentage that says 100 only if it is, and 0 only if it is.
-fn percent(share: f64) -> String {
-    let rounded = (share * 1e4).round() / 1e2;
-    match rounded {
-        _ if share > 0.0 && rounded == 0.0 => "<0.01%".into(),
-        _ if share < 1.0 && rounded == 100.0 => ">99.99%".into(),
-        _ => format!("{}%", plain(rounded)),
-    }
 }
 
 /// The columns that a text takes; styles take none.
@@ -158,7 +123,7 @@ pub fn plan(header: &[String], rows: &[Vec<String>]) -> String {
     let mut shown = table(header);
     shown.add_rows(rows.iter().take(SHOWN));
     let more = rows.len().saturating_sub(SHOWN);
-    let more = if more > 0 { format!("  and {} more\n", things(more as u64, "setting")) } else { String::new() };
+    let more = if more > 0 { format!("  and {} more\n", counted(more, "setting")) } else { String::new() };
     align(&mut shown, header.len()) + &more
 }
 
@@ -194,10 +159,10 @@ pub fn run(
     let sessions: u64 =
         config.groups.iter().map(|group| u64::from(group.sessions)).sum::<u64>() + config.scripted.len() as u64;
     let about = [
-        things(config.node_names.len() as u64, "node"),
-        things(sessions, "session"),
+        counted(config.node_names.len(), "node"),
+        counted(sessions, "session"),
         format!("{} of virtual time", duration(run.end.ended_at.as_ms())),
-        things(run.end.events, "event"),
+        counted(run.end.events, "event"),
         format!("seed {}", run.seed),
     ];
     paragraph(&mut out, "", 0, &about.join(", "), title.width, DIM);
@@ -213,17 +178,6 @@ pub fn run(
     notices(&mut out, "\n", title.notices.iter().chain(&run.end.notices), title.width);
     let _ = writeln!(out, "\n{DIM}digest {:032x}{RESET}", run.end.digest);
     out
-}
-
-/// A time in the unit that suits it.
-pub fn duration(ms: f64) -> String {
-    match ms {
-        _ if ms == 0.0 => "0 s".into(),
-        _ if ms < 1e3 => format!("{} ms", brief(ms)),
-        _ if ms < 600e3 => format!("{} s", brief(ms / 1e3)),
-        _ if ms < 36_000e3 => format!("{} min", brief(ms / 60e3)),
-        _ => format!("{} h", brief(ms / 3_600e3)),
-    }
 }
 
 /// `step p`; one without a name is called `step-3` already.

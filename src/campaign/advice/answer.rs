@@ -14,10 +14,10 @@ use super::harms::worse_than_seen;
 use super::load_limit::{LoadLimit, load_limits};
 use super::ranking::{RankBy, Ranking};
 use super::trial::{NOT_CONFIRMED, Trial};
-use super::wording::{count, counted, list};
 use crate::campaign::Status;
 use crate::encoding::record;
 use crate::kernel::sort;
+use crate::measure::wording::{count, counted, list};
 
 record! {
     /// The settings of a sweep, judged by its bounds.

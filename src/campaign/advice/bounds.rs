@@ -10,7 +10,6 @@ use super::estimate::{Estimate, Events, SEEDS_MIN, mean, pooled};
 use super::evidence::{events, number, successes};
 use super::harms::{HarmKind, worse_than_seen};
 use super::latency::Latency;
-use super::wording;
 use crate::campaign::fold::{Distributions, Row};
 use crate::campaign::play::{Checks, RunSummary};
 use crate::campaign::pool::Percentile;
@@ -18,6 +17,7 @@ use crate::check::expectation::{BoundKind, Expectation, Over, Query, Subject};
 use crate::check::{Finding, Property};
 use crate::encoding::{keyed, record};
 use crate::measure::metrics::{MetricOp, Unit};
+use crate::measure::wording;
 use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
 

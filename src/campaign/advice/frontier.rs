@@ -13,13 +13,13 @@ use super::dominance::{Contest, Criterion, Lead, MARGIN};
 use super::estimate::{Events, RUNS_WITH_EVENTS_MIN, SEEDS_MIN, TAIL};
 use super::evidence::{Evidence, Latencies, Questions, Sample, WINDOWS, percentile, pooled_in};
 use super::harms::HarmKind;
-use super::wording::{count, counted, list, share, significant};
 use crate::campaign::fold::{Aggregate, Numbers};
 use crate::campaign::play::Checks;
 use crate::encoding::{keyed, record};
 use crate::kernel::math::exp;
 use crate::kernel::sort;
 use crate::measure::Metric;
+use crate::measure::wording::{count, counted, list, share, significant};
 use crate::scenario::Loaded;
 
 /// The most settings that are named as dominating one. All of them would be quadratic in a large sweep.

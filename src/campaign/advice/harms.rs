@@ -5,9 +5,9 @@
 
 use super::estimate::{Events, RUNS_WITH_EVENTS_MIN, TAIL, pooled};
 use super::evidence::{Evidence, Sample};
-use super::wording::{count, counted, share};
 use crate::encoding::{keyed, record};
 use crate::measure::share::exact;
+use crate::measure::wording::{count, counted, share};
 
 /// What can go wrong for an operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -37,7 +37,7 @@ impl HarmKind {
 
     /// `1 lost write`, `25,687 lost writes`.
     pub(crate) fn counted(self, total: u64) -> String {
-        counted(total as usize, self.words().trim_end_matches('s'))
+        counted(total, self.words().trim_end_matches('s'))
     }
 
     /// Its name in sentences.

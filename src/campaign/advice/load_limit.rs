@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use super::answer::{Answer, Bound, BoundFit, Fit};
 use super::axes::{Contender, Role};
-use super::wording::list;
 use crate::encoding::record;
 use crate::kernel::sort;
+use crate::measure::wording::list;
 use crate::scenario::quantity::AxisUnit;
 use crate::scenario::spec::Axis;
 use crate::scenario::sweep::{points_of, written_name};

@@ -15,9 +15,9 @@ pub(crate) mod promise;
 pub(crate) mod ranking;
 pub mod sampling;
 pub mod trial;
-pub(crate) mod wording;
 
 use super::{Campaign, recovery};
+use crate::measure::wording::{count, counted};
 use answer::Answer;
 use axes::Contender;
 use bounds::Requirement;
@@ -27,7 +27,6 @@ use latency::Latency;
 use precision::{Precision, SettingPrecision};
 use sampling::Sampling;
 use trial::Trial;
-use wording::{count, counted};
 
 /// The advice of a sweep.
 #[derive(Clone, Debug)]

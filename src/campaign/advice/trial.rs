@@ -4,8 +4,8 @@ use super::bounds::{BoundFit, Fit, Look, Reading, Requirement, subject};
 use super::estimate::{SEEDS_MIN, TAIL};
 use super::evidence::Sample;
 use super::latency::Latency;
-use super::wording::{beside, count, counted, interval, limit, share};
 use crate::measure::metrics::{MetricOp, Unit};
+use crate::measure::wording::{beside, count, counted, interval, limit, share};
 
 pub(super) const NOT_CONFIRMED: &str = "not confirmed";
 

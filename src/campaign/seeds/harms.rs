@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::causes::{Cause, Causes, Circumstances};
 use super::faults::{TriedFaults, fault_of};
-use crate::campaign::advice::wording::share;
 use crate::campaign::play::RunResult;
 use crate::check::assumptions::Threat;
 use crate::check::{Finding, Property};
@@ -15,6 +14,7 @@ use crate::cluster::config::RunConfig;
 use crate::kernel::time::Span;
 use crate::measure::judged::Judged;
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp, SessionGuarantee};
+use crate::measure::wording::share;
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::marks::Mark;
 use crate::scenario::spec::{Action, Spec};

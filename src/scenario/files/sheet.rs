@@ -5,6 +5,7 @@ use super::Wrong;
 use super::heading::{Heading, is_unit};
 use super::table::{Row, Separator, Table};
 use crate::kernel::time::Span;
+use crate::measure::wording::counted;
 use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::{Context, Dimension, Mark, Numeral, Refusal, Unit, ascii};
 use crate::scenario::text::excerpt;
@@ -156,8 +157,8 @@ impl<'a> Sheet<'a> {
         }
         let has_commas = row.width() > most && self.body.separator == Separator::Character(',');
         let count = if row.width() > most { row.width() } else { row.cells.len() };
-        let cells = if count == 1 { "cell" } else { "cells" };
-        let error = InputError::new(format!("{count} {cells}, but line {} has {most}", self.line));
+        let cells = counted(count, "cell");
+        let error = InputError::new(format!("{cells}, but line {} has {most}", self.line));
         Err(if has_commas { error.hint("a cell with a comma needs quotes") } else { error })
     }
 

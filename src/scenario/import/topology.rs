@@ -185,7 +185,7 @@ impl<'a> Topology<'a> {
             let own: Vec<usize> =
                 (0..self.nodes.len()).filter(|number| self.nodes[*number].row.data_centre == *data_centre).collect();
             let racks = listed(names.iter().filter(|((own, _), _)| own == data_centre).map(|(_, name)| name));
-            let nodes = counted(own.len() as u64, "node");
+            let nodes = counted(own.len(), "node");
             let text = format!("{nodes} from {} on, in the order of the rows; racks {racks}", node_name(own[0]));
             writer.take(&format!("region {region}"), text, &self.nodes[own[0]].table.place);
         }

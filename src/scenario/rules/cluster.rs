@@ -42,7 +42,7 @@ fn nodes(rules: &mut Rules<'_>) {
             format!(
                 "{} and {} (allowed at most {MAX_NODES})",
                 counted(count, "node"),
-                counted(spec.cluster.spares.into(), "spare")
+                counted(spec.cluster.spares, "spare")
             ),
         );
     } else if !any_member {
@@ -75,8 +75,8 @@ fn nodes(rules: &mut Rules<'_>) {
             "cluster.racks",
             format!(
                 "{} for {} (allowed at least one for each)",
-                counted(racks.into(), "rack"),
-                counted(regions.len() as u64, "region")
+                counted(racks, "rack"),
+                counted(regions.len(), "region")
             ),
         );
     }
@@ -153,7 +153,7 @@ fn replication(rules: &mut Rules<'_>) {
     let holders = rules.world.holders();
     if n as usize > holders && !is_regional {
         let members = rules.world.nodes.iter().filter(|node| node.member).count();
-        let what = counted(holders as u64, if members == holders { "member" } else { "data-holding member" });
+        let what = counted(holders, if members == holders { "member" } else { "data-holding member" });
         rules.fail("cluster.replication.n", format!("{n} is more than the {what}"));
     }
     if Replicas::of(spec, &rules.world.regions).answers(Own::default()).iter().any(|answers| answers.level.is_some()) {

@@ -87,10 +87,7 @@ fn levels(rules: &mut Rules<'_>, path: &str, own: Own) {
                 }
                 (_, Count::Number(0)) => rules.positive(&path, 0u32),
                 (_, Count::Number(count)) if u32::from(count) > room => {
-                    rules.fail(
-                        &path,
-                        format!("{count} exceeds the {} that can answer", counted(room.into(), "replica")),
-                    );
+                    rules.fail(&path, format!("{count} exceeds the {} that can answer", counted(room, "replica")));
                 }
                 _ => {}
             }

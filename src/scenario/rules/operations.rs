@@ -84,7 +84,7 @@ fn longest_list(rules: &mut Rules<'_>, path: &str, n: Option<u32>) -> u32 {
     let (usual, holders) = (rules.spec.cluster.replication.n, rules.world.holders());
     let longest = n.unwrap_or(usual);
     if longest > usual && longest as usize > holders {
-        rules.fail(format!("{path}.n"), format!("{longest} is more than the {}", counted(holders as u64, "member")));
+        rules.fail(format!("{path}.n"), format!("{longest} is more than the {}", counted(holders, "member")));
     }
     longest
 }

@@ -228,7 +228,6 @@ fn enough_left(rules: &mut Rules<'_>, path: &str, leaves: &[usize], lives: &[Lif
     }
     let names: Vec<&str> = leaves.iter().map(|number| rules.step_name(*number)).collect();
     let steps = if names.len() == 1 { format!("step {}", names[0]) } else { format!("steps {}", names.join(", ")) };
-    let message =
-        format!("{steps} would leave {}, fewer than cluster.replication.n {n}", counted(left as u64, "member"));
+    let message = format!("{steps} would leave {}, fewer than cluster.replication.n {n}", counted(left, "member"));
     rules.fail(path, message);
 }

@@ -9,10 +9,11 @@ use crate::cluster::outcome::MoveResult;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::sort;
 use crate::kernel::time::SimTime;
+use crate::measure::wording::counted;
 use crate::protocol::disk::DiskFate;
 use crate::trace::names::Names;
 use crate::trace::recording::{HintEnd, Recording, Stretch, What};
-use crate::trace::words::{length, listed, things};
+use crate::trace::words::{length, listed};
 use crate::version::Version;
 
 /// A fault may repeat thousands of times. Beyond this number only the first and the last incidents are drawn.
@@ -76,7 +77,7 @@ pub(super) fn incidents(
     sort::by_key(&mut incidents, |incident| incident.at);
     if incidents.len() > INCIDENTS_MAX {
         let middle = INCIDENTS_MAX / 2..incidents.len() - INCIDENTS_MAX / 2;
-        let text = format!("not shown: {}", things(middle.len(), "fault event"));
+        let text = format!("not shown: {}", counted(middle.len(), "fault event"));
         let gap = Incident { at: incidents[middle.start].at, node: None, text, kind: IncidentKind::Other };
         incidents.splice(middle, [gap]);
     }

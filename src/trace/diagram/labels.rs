@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 
 use crate::cluster::observation::Reception;
 use crate::kernel::ids::KeyId;
+use crate::measure::wording::counted;
 use crate::network::Leg;
 use crate::plot::{SMALL, fitting};
 use crate::protocol::operation::Outcome;
 use crate::trace::names::Names;
 use crate::trace::recording::{Message, MessageEnd, Operation, Purpose, Recording};
 use crate::trace::verb;
-use crate::trace::words::{cause_in_words, listed, outcome, things};
+use crate::trace::words::{cause_in_words, listed, outcome};
 use crate::version::{Scheme, Version};
 use crate::workload::OpKind;
 
@@ -88,7 +89,7 @@ fn batch(names: Names<'_>, message: &Message, keys: &BTreeSet<KeyId>) -> String 
     };
     let more = match all.len() - shown.len() {
         0 => String::new(),
-        count => format!(" and {}", things(count, "more key")),
+        count => format!(" and {}", counted(count, "more key")),
     };
     format!("{}: {verb}{}{more}", message.leg.name().replace('_', "-"), listed(each, ", "))
 }
@@ -145,7 +146,7 @@ pub fn verdict(recording: &Recording, names: Names<'_>, operation: &Operation) -
         let missed = operation.missed_versions.iter().map(|index| &recording.versions[*index as usize].version);
         let missed: Vec<Version> = missed.cloned().collect();
         let missed = match missed.as_slice() {
-            [] => things(operation.missed as usize, "acknowledged write"),
+            [] => counted(operation.missed, "acknowledged write"),
             [one] => version(names, one),
             several => listed(several.iter().map(|one| names.identity(one)), ", "),
         };

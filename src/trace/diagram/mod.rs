@@ -18,12 +18,12 @@ use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{Endpoint, KeyId, NodeId};
 use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
+use crate::measure::wording::counted;
 use crate::network::Leg;
 use crate::scenario::input_error::InputError;
 use crate::trace::TraceFilter;
 use crate::trace::names::Names;
 use crate::trace::recording::{Made, Message, Recording};
-use crate::trace::words::things;
 use crate::version::{Scheme, Version};
 use faults::{Incident, IncidentKind};
 use scope::Scope;
@@ -414,7 +414,7 @@ impl<'a> Draft<'a> {
         if self.scope.omitted_count > 0 {
             diagram
                 .rows
-                .push(Row::Rule(format!("not shown: {}", things(self.scope.omitted_count, "background message"))));
+                .push(Row::Rule(format!("not shown: {}", counted(self.scope.omitted_count, "background message"))));
         }
         diagram
     }

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::settings::{Setting, Settings};
-use crate::campaign::advice::wording::share;
 use crate::measure::number::plain;
+use crate::measure::wording::share;
 use crate::plot::figure::{Axis, Form, Mark, Point, Scale, Series};
 use crate::results::reader::{Row, RunFiles};
 use crate::results::tables::POOLED;

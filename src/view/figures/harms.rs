@@ -3,8 +3,8 @@
 use super::common::{Estimate, MOST_NAMES, capital, listed};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::harms::{Harm, HarmKind};
-use crate::campaign::advice::wording::{count, counted, share, significant};
 use crate::kernel::sort;
+use crate::measure::wording::{count, counted, share, significant};
 use crate::plot::scorecard::{Cell, Column, Row, Scorecard};
 
 /// What the share of a harm is a share of.

@@ -6,8 +6,8 @@ use super::harms::zero_note;
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::{Fit, SettingFit};
 use crate::campaign::advice::harms::HarmKind;
-use crate::campaign::advice::wording::{counted, share};
 use crate::kernel::sort;
+use crate::measure::wording::{counted, share};
 use crate::plot::scorecard::{Row, Scorecard, Verdict};
 
 /// More rows are not read at a glance.

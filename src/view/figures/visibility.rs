@@ -3,9 +3,9 @@
 use super::common::{MOST_PANELS, about_run, axis, finite, listed, series};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::harms::HarmKind;
-use crate::campaign::advice::wording::count;
 use crate::kernel::sort;
 use crate::measure::share::percent;
+use crate::measure::wording::count;
 use crate::plot::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale};
 use crate::results::reader::{Row, RunFiles};
 

@@ -1,7 +1,8 @@
 //! The result of a fit on a terminal.
 
 use crate::campaign::fit::{Fitted, percentile};
-use crate::view::terminal::{BOLD, RESET, align, brief, notices, paragraph, table};
+use crate::measure::wording::brief;
+use crate::view::terminal::{BOLD, RESET, align, notices, paragraph, table};
 
 /// The comparison, the fitted delays, the warnings and the notes.
 pub fn text(name: &str, fitted: &Fitted, width: usize) -> String {

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use super::{BOLD, DIM, Extent, GREEN, RED, RESET, YELLOW, columns, paragraph, things};
+use super::{BOLD, DIM, Extent, GREEN, RED, RESET, YELLOW, columns, paragraph};
 use crate::campaign::advice::Advice;
 use crate::campaign::advice::answer::{Answer, Fit, SettingFit};
 use crate::campaign::advice::bounds::{BoundFit, Requirement};
@@ -10,8 +10,8 @@ use crate::campaign::advice::evidence::BEFORE;
 use crate::campaign::advice::harms::worse_than_seen;
 use crate::campaign::advice::precision::{FIRST_LOOK, Precision};
 use crate::campaign::advice::sampling::Sampling;
-use crate::campaign::advice::wording::{beside, interval, limit, share};
 use crate::measure::metrics::Unit;
+use crate::measure::wording::{beside, counted, interval, limit, share};
 
 /// Stands for a space at which a line is not broken.
 const GLUE: &str = "\u{1}";
@@ -76,14 +76,7 @@ fn chosen(out: &mut String, advice: &Advice, choice: &SettingFit, width: usize) 
         })
         .collect();
     if !harms.is_empty() {
-        paragraph(
-            out,
-            "    ",
-            6,
-            &format!("in its {}: {}", things(choice.seeds as u64, "run"), harms.join(", ")),
-            width,
-            "",
-        );
+        paragraph(out, "    ", 6, &format!("in its {}: {}", counted(choice.seeds, "run"), harms.join(", ")), width, "");
     }
 }
 
@@ -128,7 +121,7 @@ fn settings(out: &mut String, all: &[&SettingFit], extent: Extent, width: usize)
         }
         let more = all.iter().filter(|setting| setting.fit == fit).count() - shown(fit).count();
         if more > 0 {
-            let _ = writeln!(out, "  {color}{sign}{RESET} {DIM}{}{RESET}", things(more as u64, "more setting"));
+            let _ = writeln!(out, "  {color}{sign}{RESET} {DIM}{}{RESET}", counted(more, "more setting"));
         }
     }
 }

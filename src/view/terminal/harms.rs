@@ -3,13 +3,13 @@
 use std::io;
 
 use super::numbers::by_reason;
-use super::{DIM, Extent, align, brief, count, paragraph, table, things};
+use super::{DIM, Extent, align, paragraph, table};
 use crate::campaign::advice::Advice;
 use crate::campaign::advice::harms::{Harm, HarmKind};
-use crate::campaign::advice::wording::{interval, share};
 use crate::campaign::fold::{Aggregate, Numbers};
 use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp};
+use crate::measure::wording::{brief, count, counted, interval, share};
 
 /// Writes the harms, then their causes. On a screen each kind has a line.
 pub(super) fn harms(
@@ -61,12 +61,12 @@ pub(super) fn harms(
 /// How many settings had a harm, and the one with the greatest share.
 fn worst(harms: &[&Harm], advice: &Advice) -> String {
     let harm = harms.iter().max_by(|a, b| a.fraction.total_cmp(&b.fraction)).expect("some setting has it");
-    let (total, runs) = (harm.kind.counted(harm.total), things(harm.runs as u64, "run"));
+    let (total, runs) = (harm.kind.counted(harm.total), counted(harm.runs, "run"));
     let own = format!("{total} ({}) in {} of {runs}", share(harm.fraction), count(harm.runs_with as u64));
     match (advice.contenders.len(), &advice.contenders[harm.setting].name) {
         (1, _) => own,
         (all, name) => {
-            let (some, all) = (count(harms.len() as u64), things(all as u64, "setting"));
+            let (some, all) = (count(harms.len() as u64), counted(all, "setting"));
             format!("{} in {some} of {all}; worst is {name} with {own}", harm.kind.words())
         }
     }

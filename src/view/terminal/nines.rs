@@ -2,8 +2,9 @@
 
 use std::fmt::Write;
 
-use super::{BOLD, DIM, RESET, Title, YELLOW, align, brief, count, duration, head, notices, paragraph, table};
+use super::{BOLD, DIM, RESET, Title, YELLOW, align, head, notices, paragraph, table};
 use crate::campaign::nines::{Finding, Goal, Harm, Row};
+use crate::measure::wording::{brief, count, duration};
 
 /// All settings.
 pub fn nines(title: &Title<'_>, goal: &Goal, rows: &[Row]) -> String {

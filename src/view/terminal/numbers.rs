@@ -2,12 +2,13 @@
 
 use std::fmt::Write;
 
-use super::{RED, RESET, YELLOW, brief, count, duration, paragraph, percent, things};
+use super::{RED, RESET, YELLOW, paragraph};
 use crate::campaign::play::{RunResult, step_name};
 use crate::campaign::recovery::is_cut_short;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::outcome::FaultResult;
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp, Stat};
+use crate::measure::wording::{brief, count, counted, duration, percent};
 use crate::measure::{Measured, Metric, MetricValue, Scope};
 
 fn value(measured: &Measured, metric: Metric) -> Option<f64> {
@@ -29,7 +30,7 @@ fn losses(facts: &mut Vec<(String, String)>, measured: &Measured) {
         let reasons = FailureReason::ALL.iter();
         let reasons = reasons.map(|reason| (reason.word(), of(Metric::Failures(MetricOp::Ops, *reason))));
         let applied = of(Metric::PhantomWrites).filter(|writes| *writes > 0.0);
-        let applied = applied.map(|writes| format!("; {} took effect", things(writes as u64, "failed write")));
+        let applied = applied.map(|writes| format!("; {} took effect", counted(writes, "failed write")));
         facts.push(("failed".into(), by_reason(reasons) + &applied.unwrap_or_default()));
     }
     let harm = |metric: Metric| {
@@ -164,14 +165,14 @@ fn movement(run: &RunResult, measured: &Measured) -> Option<String> {
         0 => {
             value(measured, Metric::MovementTime).filter(|_| copies > 0).map(|ms| format!("{text} in {}", duration(ms)))
         }
-        open => Some(format!("{text}; {RED}{} not complete{RESET}, see the note", things(open as u64, "change"))),
+        open => Some(format!("{text}; {RED}{} not complete{RESET}, see the note", counted(open, "change"))),
     }
 }
 
 /// The operations that failed during a fault, and why other numbers may not have them.
 fn failures_during(config: &RunConfig, measured: &Measured, fault: &FaultResult) -> String {
     let (failed, earlier) = (measured.failures_during(fault), measured.failures_begun_before(fault));
-    let operations = things(failed, "operation");
+    let operations = counted(failed, "operation");
     let warm_up = if fault.from < config.warmup { ", warm-up included" } else { "" };
     match earlier {
         _ if failed == 0 => String::new(),
@@ -201,12 +202,12 @@ fn faults(facts: &mut Vec<(String, String)>, config: &RunConfig, run: &RunResult
         };
         let effect = match (&config.steps[fault.step as usize].action, fault.hits) {
             (_, 0) => format!("{YELLOW}had no effect{RESET}"),
-            (Action::Fault(Fault::Cut(_)), hits) => format!("dropped {}", things(hits, "message")),
-            (Action::Fault(Fault::Link { .. }), hits) => format!("affected {}", things(hits, "message")),
-            (Action::Fault(Fault::Wipe { .. }), hits) => format!("deleted {}", things(hits, "key")),
-            (Action::Fault(Fault::Skew { .. }), hits) => format!("changed {}", things(hits, "timestamp")),
-            (Action::Fault(Fault::DiskError { .. }), hits) => format!("caused {}", things(hits, "disk error")),
-            (_, hits) => format!("affected {}", things(hits, "request")),
+            (Action::Fault(Fault::Cut(_)), hits) => format!("dropped {}", counted(hits, "message")),
+            (Action::Fault(Fault::Link { .. }), hits) => format!("affected {}", counted(hits, "message")),
+            (Action::Fault(Fault::Wipe { .. }), hits) => format!("deleted {}", counted(hits, "key")),
+            (Action::Fault(Fault::Skew { .. }), hits) => format!("changed {}", counted(hits, "timestamp")),
+            (Action::Fault(Fault::DiskError { .. }), hits) => format!("caused {}", counted(hits, "disk error")),
+            (_, hits) => format!("affected {}", counted(hits, "request")),
         };
         let whom = match &config.steps[fault.step as usize].action {
             Action::Fault(fault) if (1..=3).contains(&fault.nodes().len()) => {

@@ -2,10 +2,11 @@
 
 use std::fmt::Write;
 
-use super::{DIM, align, brief, count, paragraph, percent, table};
+use super::{DIM, align, paragraph, table};
 use crate::campaign::play::RunResult;
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::measure::metrics::{MetricOp, Stat};
+use crate::measure::wording::{brief, count, percent};
 use crate::measure::{Measured, Metric, MetricValue, Scope};
 
 const STATS: [Stat; 4] = [Stat::P50, Stat::P99, Stat::P999, Stat::Max];

@@ -4,7 +4,7 @@
 
 use std::io;
 
-use super::{DIM, Extent, align, answer, brief, paragraph, table, things};
+use super::{DIM, Extent, align, answer, paragraph, table};
 use crate::campaign::Results;
 use crate::campaign::advice::answer::BoundFit;
 use crate::campaign::advice::estimate::mean_and_error;
@@ -12,12 +12,12 @@ use crate::campaign::advice::evidence::{ALL, pooled_in};
 use crate::campaign::advice::harms::HarmKind;
 use crate::campaign::advice::latency::Latency;
 use crate::campaign::advice::precision::LatencyEstimate;
-use crate::campaign::advice::wording::{beside, share, significant};
 use crate::check::Runs;
 use crate::check::evaluate::median;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, Stat, Unit};
+use crate::measure::wording::{beside, brief, counted, share, significant};
 use crate::results::tables::{axes, of_setting};
 use crate::scenario::Loaded;
 use crate::scenario::sweep::written_name;
@@ -108,8 +108,8 @@ pub(super) fn settings(
         Average::Precise => "± of all runs together, with the reach of the 95 % interval",
         Average::Pooled => "† of all runs together",
     });
-    let hidden = (hidden > 0).then(|| format!("{} in summary.csv and windows.csv", things(hidden, "more column")));
-    let left_out = (left_out > 0).then(|| format!("{} with --details", things(left_out as u64, "more setting")));
+    let hidden = (hidden > 0).then(|| format!("{} in summary.csv and windows.csv", counted(hidden, "more column")));
+    let left_out = (left_out > 0).then(|| format!("{} with --details", counted(left_out, "more setting")));
     let notes: Vec<String> = averages.map(String::from).chain(hidden).chain(left_out).collect();
     if !notes.is_empty() {
         paragraph(out, "  ", 2, &notes.join("; "), width, DIM);

@@ -6,7 +6,7 @@ use std::io;
 
 use super::{
     DIM, Extent, GREEN, NOTHING_TESTED, RED, RESET, Title, answer, called, harms, head, notices, paragraph, settings,
-    sign, things,
+    sign,
 };
 use crate::campaign::Results;
 use crate::campaign::advice::Advice;
@@ -15,6 +15,7 @@ use crate::campaign::advice::frontier::Frontier;
 use crate::campaign::advice::sampling::Sampling;
 use crate::check::expectation::Query;
 use crate::check::{Judgement, Verdict};
+use crate::measure::wording::counted;
 use crate::scenario::Loaded;
 
 /// A sweep. `ranked` is the metric that orders its settings.
@@ -34,7 +35,8 @@ pub fn sweep(
     let seeds = loaded.settings.iter().map(|setting| kept.of(setting.number).len() as u64).max().unwrap_or(0);
     let (all, runs) = (loaded.settings.len() as u64, kept.runs().len() as u64);
     let up_to = if seeds * all > runs { "up to " } else { "" };
-    let about = format!("{}, {up_to}{} each, {}", things(all, "setting"), things(seeds, "seed"), things(runs, "run"));
+    let about =
+        format!("{}, {up_to}{} each, {}", counted(all, "setting"), counted(seeds, "seed"), counted(runs, "run"));
     paragraph(&mut out, "", 0, &about, width, DIM);
     out.push('\n');
     advice.answer.iter().for_each(|found| answer::answer(&mut out, advice, found, extent, width));
@@ -52,7 +54,7 @@ pub fn sweep(
     }
     if broken.len() > extent.of(3) {
         let _ =
-            writeln!(out, "  {RED}✗{RESET} and steps of {}", things((broken.len() - extent.of(3)) as u64, "more run"));
+            writeln!(out, "  {RED}✗{RESET} and steps of {}", counted((broken.len() - extent.of(3)) as u64, "more run"));
     }
     // A choice has its own verdicts, and too few seeds of the other settings to compare them.
     if !is_choice {
@@ -88,7 +90,7 @@ fn compared(out: &mut String, frontier: &Frontier, extent: Extent, width: usize)
             let _ = writeln!(
                 out,
                 "  {color}▸{RESET} {DIM}{}{RESET}",
-                things(frontier.statements.len() as u64 - 3, "more frontier")
+                counted(frontier.statements.len() as u64 - 3, "more frontier")
             );
         }
         return;
@@ -136,7 +138,7 @@ fn expectation(out: &mut String, all: &[Judgement], advice: &Advice, extent: Ext
         paragraph(out, &format!("      {color}{mark}{RESET} "), 8, &text, width, "");
     }
     if details.len() > extent.of(3) {
-        let more = things((details.len() - extent.of(3)) as u64, "more setting");
+        let more = counted((details.len() - extent.of(3)) as u64, "more setting");
         let _ = writeln!(out, "      {DIM}and {more}{RESET}");
     }
 }

@@ -61,7 +61,7 @@ impl Judge<'_> {
         let (node, session) = (self.node_name(node), self.session_name(asked.0.session()));
         let what = format!("for operation {} of {session}, {node} counts", asked.0.number());
         if is_short {
-            let replicas = counted(replicas.len() as u64, "replica");
+            let replicas = counted(replicas.len(), "replica");
             self.violated(Property::AnswersCountOnce, || format!("{what} the responses of {replicas} as {need}"));
         }
         if let Some(replica) = stray {

@@ -210,7 +210,7 @@ impl Judge<'_> {
         if count < usize::from(needed) {
             let (node, key) = (self.node_name(coordinator), self.key_name(key));
             self.violated(Property::AvailableWhenReachable, || {
-                let needed = counted(needed.into(), "node");
+                let needed = counted(needed, "node");
                 format!("{node} completed an operation on {key} that needs {needed}, but could reach only {count}")
             });
         }

@@ -117,10 +117,7 @@ impl Judge<'_> {
                     let (count, node) = (node.hints().of_owner(owner).count(), self.node_name(node.id()));
                     let owner = self.node_name(owner);
                     self.found.add(Property::HintsFindOwners, || {
-                        format!(
-                            "at the end {node} still holds {} for {owner}, which {why}",
-                            counted(count as u64, "hint")
-                        )
+                        format!("at the end {node} still holds {} for {owner}, which {why}", counted(count, "hint"))
                     });
                 }
             }
@@ -168,8 +165,7 @@ impl Judge<'_> {
             if requests > 0 || exchanges > nodes.count() {
                 let name = self.node_name(node.id());
                 self.found.add(Property::NothingLeaks, || {
-                    let (requests, exchanges) =
-                        (counted(requests as u64, "request"), counted(exchanges as u64, "exchange"));
+                    let (requests, exchanges) = (counted(requests, "request"), counted(exchanges, "exchange"));
                     format!("at the end {name} still has {requests} and {exchanges} open")
                 });
             }
@@ -230,7 +226,7 @@ impl Judge<'_> {
         });
         let mut hints: Vec<String> = waiting
             .map(|(node, owner, count)| {
-                let hints = counted(count as u64, "hint");
+                let hints = counted(count, "hint");
                 format!("{} holds {hints} for {}", self.node_name(node.id()), self.node_name(owner))
             })
             .collect();

@@ -299,7 +299,7 @@ impl Judge<'_> {
         if holders < usize::from(profile.w) {
             let (node, key) = (self.node_name(leader), self.key_name(key));
             self.violated(Property::AcksAreHonest, || {
-                let holders = counted(holders as u64, "node");
+                let holders = counted(holders, "node");
                 format!("{node} acknowledged a write of {key} with W = {}, but it is on {holders}", profile.w)
             });
         }
@@ -333,7 +333,7 @@ impl Judge<'_> {
             let (name, key) = (self.session_name(finished.session), self.key_name(key));
             self.violated(Property::Regular, || {
                 let age = length(verdict.age(sent_at));
-                let missed = counted(verdict.missed.into(), "acknowledged write");
+                let missed = counted(verdict.missed, "acknowledged write");
                 let oldest = if verdict.missed == 1 { "" } else { "the oldest " };
                 format!("{name} read {key} and missed {missed}, {oldest}{age} old")
             });

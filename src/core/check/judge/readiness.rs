@@ -86,7 +86,7 @@ impl Judge<'_> {
         if let Some(&key) = lacking.first() {
             let (node, key, count) = (self.node_name(node), self.key_name(key), lacking.len());
             self.violated(Property::ReadyNodesAreWhole, || {
-                let writes = counted(count as u64, "write");
+                let writes = counted(count, "write");
                 format!("{node} reports ready but lacks {writes} that all owners had, first on key {key}")
             });
         }

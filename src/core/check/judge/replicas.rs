@@ -230,7 +230,7 @@ impl Judge<'_> {
         if held.len() as u64 > u64::from(chains) {
             let (node, key, count) = (self.node_name(node), self.key_name(key), held.len());
             self.violated(Property::SiblingsBounded, || {
-                let (siblings, chains) = (counted(count as u64, "sibling"), counted(chains.into(), "chain"));
+                let (siblings, chains) = (counted(count, "sibling"), counted(chains, "chain"));
                 format!("{node} holds {siblings} of {key} from only {chains} of writes")
             });
         }

@@ -41,7 +41,7 @@ impl Judge<'_> {
         if forgotten > 0 {
             let node = self.node_name(node);
             self.violated(Property::ViewsNeverFall, || {
-                format!("{node} has forgotten {}", counted(forgotten as u64, "membership change"))
+                format!("{node} has forgotten {}", counted(forgotten, "membership change"))
             });
         }
     }

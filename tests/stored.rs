@@ -202,6 +202,18 @@ fn results_of_another_version_open_unless_their_format_is_a_later_one() {
 }
 
 #[test]
+fn a_version_has_one_mark() {
+    let versions = include_str!("released/versions.txt").lines().filter_map(|line| line.split_once(' '));
+    let marks: Vec<&str> =
+        versions.filter(|(version, _)| *version == env!("CARGO_PKG_VERSION")).map(|(_, mark)| mark).collect();
+    assert!(
+        marks == [BUILD],
+        "people cite the version, so a program that gives other results needs another: raise it in Cargo.toml, CITATION.cff \
+         and CHANGELOG.md, and add it to tests/released/versions.txt with the mark {BUILD}"
+    );
+}
+
+#[test]
 fn damage_to_results_of_every_release_is_seen() {
     for release in RELEASES {
         let folder = Folder::of(release);

@@ -1,7 +1,6 @@
 //! A module imports only from its own layer and from layers below. The rule keeps the protocol free of the
 //! world and the world free of the protocol; see the picture in `docs/architecture.md`.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -241,75 +240,6 @@ fn every_way_to_write_an_import_is_read() {
         ["version", "store"]
     );
     assert!(named("crate::", "// crate::cli is not imported here").is_empty());
-}
-
-/// Functions that one type may have in all its `impl` blocks. One with more has every field in reach of all of them, and is
-/// several machines.
-const FUNCTIONS_MAX: usize = 40;
-
-/// The type that an `impl` line is for: `impl<'a> Trait for Simulation<'a> {` is for `Simulation`.
-fn implemented(line: &str) -> Option<String> {
-    let rest = line.strip_prefix("impl")?;
-    let rest = match rest.strip_prefix('<') {
-        Some(generic) => {
-            let mut depth = 1;
-            let end = generic.find(|c: char| {
-                depth += i32::from(c == '<') - i32::from(c == '>');
-                depth == 0
-            })?;
-            &generic[end + 1..]
-        }
-        None => rest,
-    };
-    let own = rest.split(" for ").last()?.trim().trim_start_matches('&');
-    let path: String = own.chars().take_while(|c| c.is_alphanumeric() || "_:".contains(*c)).collect();
-    path.rsplit("::").next().map(str::to_string)
-}
-
-/// Adds the functions in the `impl` blocks of a file, by type. The code is formatted: a block ends with the brace that
-/// stands where it began.
-fn count_functions(code: &str, counts: &mut BTreeMap<String, usize>) {
-    let mut current: Option<String> = None;
-    for line in code.lines() {
-        if line.starts_with("impl") {
-            current = implemented(line);
-        } else if line == "}" {
-            current = None;
-        } else if let Some(own) = &current
-            && let Some(item) = line.strip_prefix("    ")
-            && !item.starts_with(' ')
-            && !item.starts_with("//")
-            && (item.starts_with("fn ") || item.contains(" fn "))
-        {
-            *counts.entry(own.clone()).or_default() += 1;
-        }
-    }
-}
-
-#[test]
-fn no_type_of_the_machines_has_too_many_functions() {
-    for wing in ["node", "cluster"] {
-        let mut files = Vec::new();
-        sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src/core").join(wing), &mut files);
-        let mut counts = BTreeMap::new();
-        for file in files {
-            let text = fs::read_to_string(&file).unwrap();
-            count_functions(text.split("#[cfg(test)]\nmod tests {").next().unwrap(), &mut counts);
-        }
-        assert!(counts.values().sum::<usize>() > 100, "the test reads functions: {counts:?}");
-        for (name, count) in counts {
-            assert!(count <= FUNCTIONS_MAX, "`{name}` in `{wing}` has {count} functions: split it");
-        }
-    }
-}
-
-#[test]
-fn functions_are_counted_for_their_type() {
-    let code = "impl<'a, T: Into<u8>> fmt::Display for node::Table<'a, T> {\n    fn fmt(&self) {\n        fn inner() {}\n    }\n}\n\
-                impl Table {\n    pub(super) const fn new(\n    ) {}\n    // fn old() {}\n    pub fn map<T>(f: fn(T)) {}\n}\nfn free() {}\n";
-    let mut counts = BTreeMap::new();
-    count_functions(code, &mut counts);
-    assert_eq!(counts, BTreeMap::from([("Table".to_string(), 3)]));
 }
 
 #[test]

@@ -21,7 +21,6 @@ pub fn check(py: Python<'_>, what: What, as_is: bool, jobs: usize, stop: &Stop) 
 /// What `dynamo-sim predict` prints as JSON and as CSV. `model` is the number of trials, their seed, and whether every R and
 /// W are asked for; `simulate` is `nothing`, `scenario` or `ladder`.
 #[pyfunction(name = "predict")]
-#[expect(clippy::too_many_arguments, reason = "they are those of the Python function")]
 pub fn prediction(
     py: Python<'_>,
     what: What,
@@ -54,7 +53,6 @@ type Shrunk = (String, String, String, (Sizes, Sizes), u64, bool);
 
 /// Does what `dynamo-sim shrink` does.
 #[pyfunction(name = "shrink")]
-#[expect(clippy::too_many_arguments, reason = "they are those of the Python function")]
 pub fn shrunk(
     py: Python<'_>,
     what: What,
@@ -81,7 +79,6 @@ type Filter = (Vec<String>, Vec<String>, Vec<String>, Vec<String>);
 
 /// The lines of `dynamo-sim trace --format json`. `times` are the start and the end.
 #[pyfunction(name = "trace")]
-#[expect(clippy::too_many_arguments, reason = "they are those of the Python function")]
 pub fn traced(
     py: Python<'_>,
     what: What,

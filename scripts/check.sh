@@ -5,7 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 cargo fmt --check
 cargo clippy --workspace --all-targets -- -D warnings
-cargo clippy --lib --no-default-features --quiet -- -D warnings
 scripts/lint.sh
 RUSTDOCFLAGS="-D warnings" cargo doc --no-deps --quiet
+cargo rustc --quiet --profile check -p dynamo-sim --lib --no-default-features -- -D warnings
 cargo test

@@ -19,12 +19,10 @@ keep() {
   if [ -n "${UPDATE_GOLDEN:-}" ]; then cp "$1" results/reference/; else cmp "$1" "results/reference/$(basename "$1")"; fi
 }
 
-# The figure of the README.
+# The figure of the README, from the command that the README shows. README_RESULTS names a folder that has its results already.
 figure() {
-  cargo run --release --quiet -- choose nrw-tradeoff --budget 20 --force \
-    --require 'get.latency.p999 in before<15ms' --require 'put.latency.p999 in before<25ms' \
-    --require 'stale.fraction<0.01%' --require 'ops.success in down>=99.9%'
-  cargo run --release --quiet -- plot results/nrw-tradeoff/choose --figure scorecard --format svg --out "$work/figures" >/dev/null
+  if [ -z "${README_RESULTS:-}" ]; then eval "$(sed -n 's/^\$ \(cargo run --release -- choose nrw-tradeoff .*\)/\1/p' README.md) --force"; fi
+  cargo run --release --quiet -- plot "${README_RESULTS:-results}/nrw-tradeoff/choose" --figure scorecard --format svg --out "$work/figures" >/dev/null
   mv "$work/figures/choose-scorecard.svg" "$work/scorecard.svg"
   keep "$work/scorecard.svg"
 }
@@ -43,7 +41,7 @@ for page in "$@"; do
       cargo build --release --quiet
       DYNAMO_SIM=$PWD/target/release/dynamo-sim cargo test --test suite ledger:: -- --ignored
       ;;
-    pbs | intervals) cargo test --release --test suite "$page::" -- --ignored ;;
+    pbs | intervals) cargo test --profile bench --test suite "$page::" -- --ignored ;;
     error-rates) cargo test --test suite error_rates:: -- --ignored ;;
     fit) cargo test --test suite fit::reference -- --ignored ;;
     figure | cart) "$page" ;;

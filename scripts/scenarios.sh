@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs scenarios once each and says which broke. Usage: scripts/scenarios.sh [FOLDER or FILE …]
-# Without arguments: all of scenarios/ and scenarios/claims/. Exit status 0: none was broken.
+# Runs scenarios once each and says which did not pass. Usage: scripts/scenarios.sh [FOLDER or FILE …]
+# Without arguments: all of scenarios/ and scenarios/claims/. Exit status 0: all passed; an inconclusive one has not.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 cargo build --release --quiet || exit 1
@@ -19,12 +19,15 @@ for file in "${files[@]}"; do
   took=$((($(date +%s%N) - begin) / 10000000))
   case $status in
     0) verdict="held" ;;
-    3) verdict="inconclusive" ;;
-    *) verdict="BROKEN (exit status $status)"; broken=$((broken + 1)) ;;
+    3) verdict="INCONCLUSIVE" ;;
+    *) verdict="BROKEN (exit status $status)" ;;
   esac
   printf '%-36s %4d.%02d s  %s\n' "$(basename "$file")" $((took / 100)) $((took % 100)) "$verdict"
-  if [ $status -ne 0 ] && [ $status -ne 3 ]; then sed 's/^/    /' "$out/log"; fi
+  if [ $status -ne 0 ]; then
+    broken=$((broken + 1))
+    sed 's/^/    /' "$out/log"
+  fi
   rm -rf "$out/$(basename "$file" .json)"
 done
-[ "$broken" -eq 0 ] || { echo "$broken of ${#files[@]} scenarios broke"; exit 1; }
-echo "${#files[@]} scenarios, none broken"
+[ "$broken" -eq 0 ] || { echo "$broken of ${#files[@]} scenarios did not pass"; exit 1; }
+echo "${#files[@]} scenarios, all passed"

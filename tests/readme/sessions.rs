@@ -2,6 +2,7 @@
 //!
 //! In a `console` block a command stands behind `$ `, and below it what it writes to standard output. The commands of a
 //! page run one after another in a folder of its own. It has `scenarios/` if the page says `cargo run`, as only a clone can.
+//! The results of such a page stay in `README_RESULTS`, if that names a folder.
 //! `…` stands for the rest of a line or for something within it, alone on a line for any lines. A comment before a block
 //! says more:
 //!
@@ -77,6 +78,9 @@ pub fn differences(page: &str) -> Vec<(Range<usize>, String)> {
     if page.contains("$ cargo run ") {
         let scenarios = root().join("scenarios");
         std::os::unix::fs::symlink(scenarios, folder.path().join("scenarios")).expect("a link to the examples");
+        if let Some(results) = std::env::var_os("README_RESULTS") {
+            std::os::unix::fs::symlink(results, folder.path().join("results")).expect("a link to the results");
+        }
     }
     let mut differences = Vec::new();
     for block in blocks(page) {

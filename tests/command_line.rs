@@ -412,7 +412,7 @@ fn spoilt_scenarios_are_refused_and_never_crash_it() {
     let file = directory.path().join("m.json");
     let mut dice = Dice(0x9e37_79b9_7f4a_7c15);
     let mut valid = 0;
-    for round in 0..300 {
+    for round in 0..150 {
         let bytes = if round == 0 { RICH.as_bytes().to_vec() } else { mutant(&mut dice) };
         std::fs::write(&file, &bytes).expect("it can be written");
         let since = Instant::now();

@@ -171,7 +171,7 @@ const ONE_TOKEN: Set<'_> = &[("sweep.axes", "[]")];
 fn advice_is_rarely_wrong() {
     let mut study = Study { sweeps: 150, rates: Vec::new() };
     study.synthetic();
-    let equal = pool("equal-settings", &[], 60);
+    let equal = pool("equal-settings", &[("duration", "250ms")], 60);
     for seeds in [5, 12, 20] {
         study.dominance("one of 8 equal settings is dominated", &equal, &EQUAL, seeds, 0.05);
     }

@@ -86,7 +86,9 @@ fn mermaid_gets_what_its_grammar_has() {
 
 #[test]
 fn a_diagram_has_room_for_forty_messages() {
-    let (status, out, said) = run_in_root(&["trace", "quickstart", "--to", "1s", "--format", "svg"]);
+    let command =
+        "trace quickstart --to 1s --format svg --set duration=6s --set settle=0s --set script=[] --set expect=[]";
+    let (status, out, said) = run_in_root(&command.split(' ').collect::<Vec<_>>());
     assert_eq!((status, &*out), (2, ""), "{said}");
     assert!(
         said.contains("a diagram has room for 40: narrow it with --op") && said.contains("like --op shoppers/"),

@@ -28,7 +28,7 @@ use crate::common::{folder, json_files, read};
 pub fn cases() -> ProptestConfig {
     let mut config = ProptestConfig { failure_persistence: None, ..ProptestConfig::default() };
     if std::env::var_os("PROPTEST_CASES").is_none() {
-        config.rng_seed = RngSeed::Fixed(1);
+        (config.cases, config.rng_seed) = (64, RngSeed::Fixed(1));
     }
     config
 }

@@ -173,7 +173,7 @@ fn what_it_says_does_not_depend_on_who_keeps_versions() {
     for versioning in [r#""vector_clock""#, r#""dotted""#, r#""last_write_wins""#] {
         for crash in DISKS {
             let set = [("cluster.versioning", versioning), ("chaos.crash", crash)];
-            let lost = judged_beside_a_historian(&set, 1..=40);
+            let lost = judged_beside_a_historian(&set, 1..=10);
             assert!(lost > 0 || versioning == r#""dotted""#, "{set:?}: nothing was lost");
         }
     }

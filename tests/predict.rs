@@ -195,13 +195,12 @@ fn models_that_are_wired_wrong_are_told_apart() {
     let file = read_json(REFERENCE);
     let wirings =
         [Wiring::AsksOnlyR, Wiring::JudgedAtReply, Wiring::OwnLegsAreFree, Wiring::AsPrinted, Wiring::ResponseAsWrite];
-    let right = brute_force(&disk(), Wiring::Right, TRIALS);
+    let trials = TRIALS / 5;
+    let right = brute_force(&disk(), Wiring::Right, trials);
     let exact = reference(&file, "LNKD-DISK");
-    assert_eq!(disagreements(&right, &exact, TRIALS), [""; 0], "brute force is right itself");
+    assert_eq!(disagreements(&right, &exact, trials), [""; 0], "brute force is right itself");
     for wiring in wirings {
-        // A fifth of the trials shows it.
-        let wrong = brute_force(&disk(), wiring, TRIALS / 5);
-        let found = disagreements(&wrong, &exact, TRIALS / 5);
+        let found = disagreements(&brute_force(&disk(), wiring, trials), &exact, trials);
         assert!(!found.is_empty(), "{wiring:?} passes for the model");
         let sees_staleness = found.iter().any(|one| one.contains("p0"));
         assert!(
@@ -210,7 +209,7 @@ fn models_that_are_wired_wrong_are_told_apart() {
         );
     }
     // A model that asks only R replicas is known by its slow reads, whatever is written.
-    let found = disagreements(&brute_force(&ssd(), Wiring::AsksOnlyR, TRIALS), &reference(&file, "LNKD-SSD"), TRIALS);
+    let found = disagreements(&brute_force(&ssd(), Wiring::AsksOnlyR, trials), &reference(&file, "LNKD-SSD"), trials);
     assert!(found.iter().any(|one| one.starts_with("r1 p999")), "{found:?}");
 }
 

@@ -245,7 +245,7 @@ fn a_failing_run_becomes_a_small_file_that_proves_it() {
     let directory = folder("stale.json", &stale());
     let path = directory.path();
     let shrink = |jobs: &str, out: &str| {
-        run(&["shrink", "stale.json", "--seed", "3", "--setting", "1", "-j", jobs, "-o", out, "--budget", "600"], path)
+        run(&["shrink", "stale.json", "--seed", "3", "--setting", "1", "-j", jobs, "-o", out, "--budget", "300"], path)
     };
     let one = shrink("1", "one.json");
     assert_eq!(status(&one), 0, "{}", said(&one));

@@ -126,11 +126,7 @@ impl<const B: u32> Histogram<B> {
 
     /// Non-empty cells: number and count.
     pub fn filled(&self) -> Vec<(usize, u64)> {
-        let mut filled = Vec::new();
-        for (first, counts) in self.blocks().filter(|(_, counts)| sum(counts) > 0) {
-            filled.extend((first..).zip(counts.iter().copied()).filter(|(_, count)| *count > 0));
-        }
-        filled
+        filled(self.first, &self.counts)
     }
 
     /// The counts in blocks, each with its first cell. Most blocks of a short run are empty, and are passed at once.
@@ -169,6 +165,15 @@ impl<const B: u32> Histogram<B> {
         let (least, behind) = (Self::least(cell), Self::least(cell + 1));
         above + share_of(self.counts[cell - self.first], behind.saturating_sub(value), behind - least)
     }
+}
+
+/// Not generic, so that it is compiled here and optimised, whichever crate asks.
+fn filled(first: usize, counts: &[u64]) -> Vec<(usize, u64)> {
+    let mut filled = Vec::new();
+    for (block, counts) in counts.as_chunks::<BLOCK>().0.iter().enumerate().filter(|(_, counts)| sum(counts) > 0) {
+        filled.extend((first + block * BLOCK..).zip(counts.iter().copied()).filter(|(_, count)| *count > 0));
+    }
+    filled
 }
 
 /// Counts are far from overflowing, and an overflow check would prevent vectorisation.

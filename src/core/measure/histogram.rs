@@ -129,30 +129,13 @@ impl<const B: u32> Histogram<B> {
         filled(self.first, &self.counts)
     }
 
-    /// The counts in blocks, each with its first cell. Most blocks of a short run are empty, and are passed at once.
-    fn blocks(&self) -> impl Iterator<Item = (usize, &[u64; BLOCK])> {
-        const { assert!((Self::HALF as usize / 4).is_multiple_of(BLOCK), "room is made in whole blocks") };
-        self.counts.as_chunks().0.iter().enumerate().map(|(block, counts)| (self.first + block * BLOCK, counts))
-    }
-
     /// The quantile `q` of `count` values; 0 without values.
     pub fn quantile(&self, q: f64, count: u64) -> u64 {
         let Some((least, greatest)) = self.range else { return 0 };
-        let mut rank = rank(q, count);
-        for (first, counts) in self.blocks() {
-            if sum(counts) < rank {
-                rank -= sum(counts);
-                continue;
-            }
-            for (cell, &here) in (first..).zip(counts) {
-                if here >= rank {
-                    let (from, to) = (Self::least(cell), Self::least(cell + 1) - 1);
-                    return within((from, to, here), rank).clamp(least, greatest);
-                }
-                rank -= here;
-            }
-        }
-        least
+        const { assert!((Self::HALF as usize / 4).is_multiple_of(BLOCK), "room is made in whole blocks") };
+        let Some((place, rank)) = ranked(&self.counts, rank(q, count)) else { return least };
+        let cell = self.first + place;
+        within((Self::least(cell), Self::least(cell + 1) - 1, self.counts[place]), rank).clamp(least, greatest)
     }
 
     /// The number of values that are greater or equal.
@@ -167,7 +150,25 @@ impl<const B: u32> Histogram<B> {
     }
 }
 
-/// Not generic, so that it is compiled here and optimised, whichever crate asks.
+/// The place of the count that holds the value of this rank, and its rank there. Most blocks of a short run are empty, and
+/// are passed at once. Not generic, so that it is compiled here and optimised, whichever crate asks.
+fn ranked(counts: &[u64], mut rank: u64) -> Option<(usize, u64)> {
+    for (block, counts) in counts.as_chunks::<BLOCK>().0.iter().enumerate() {
+        if sum(counts) < rank {
+            rank -= sum(counts);
+            continue;
+        }
+        for (place, &here) in (block * BLOCK..).zip(counts) {
+            if here >= rank {
+                return Some((place, rank));
+            }
+            rank -= here;
+        }
+    }
+    None
+}
+
+/// Not generic, like [`ranked`].
 fn filled(first: usize, counts: &[u64]) -> Vec<(usize, u64)> {
     let mut filled = Vec::new();
     for (block, counts) in counts.as_chunks::<BLOCK>().0.iter().enumerate().filter(|(_, counts)| sum(counts) > 0) {

@@ -268,9 +268,8 @@ pub fn object_schema(doc: &[&str], fields: &[&[Field]], groups: &[(&[&str], bool
         let default = field.default.map(parse_default);
         properties.insert(field.name.into(), field_schema((field.schema)(defs), field.doc, default.as_ref()));
     }
-    let mut schema = json!({
-        "type": "object", "description": doc_text(doc), "additionalProperties": false, "properties": properties,
-    });
+    let mut schema = json!({ "type": "object", "description": doc_text(doc), "additionalProperties": false });
+    schema["properties"] = Json::Object(properties);
     if !required.is_empty() {
         schema["required"] = json!(required);
     }

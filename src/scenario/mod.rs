@@ -154,7 +154,7 @@ impl<'a> Draft<'a> {
     pub fn read(source: &'a dyn Source, overrides: &[(String, String)]) -> Result<Draft<'a>, Errors> {
         let mut cx = Errors::new(source.name(), source.text());
         let Some(tree) = json::parse(source.text(), source.comments(), &mut cx) else { return Err(cx) };
-        let mut draft = Draft { source, tree, schema: Arc::new(schema()), overrides: Overrides::default() };
+        let mut draft = Draft { source, tree, schema: shared_schema(), overrides: Overrides::default() };
         spelling::respell(&mut draft.tree, &draft.schema);
         for (path, value) in overrides {
             let origin = Origin::Command(format!("{path}={value}").into());
@@ -339,6 +339,13 @@ fn expand(
     Some((settings, skipped))
 }
 
+/// Making the schema takes longer than reading most scenarios, and `shrink` reads thousands.
+#[expect(clippy::disallowed_types, reason = "it is a constant, not state")]
+fn shared_schema() -> Arc<Json> {
+    static SCHEMA: std::sync::LazyLock<Arc<Json>> = std::sync::LazyLock::new(|| Arc::new(schema()));
+    SCHEMA.clone()
+}
+
 /// The JSON Schema (draft 2020-12) of a scenario file.
 pub fn schema() -> Json {
     let mut defs = Definitions::default();
@@ -352,10 +359,12 @@ pub fn schema() -> Json {
     }
     let properties = Property::ALL.iter().map(|property| property.name()).chain(["all"]);
     defs["Expectation"]["properties"]["property"]["enum"] = properties.collect();
-    json!({
+    let mut schema = json!({
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": "A dynamo-sim scenario",
         "$ref": root["$ref"],
-        "$defs": defs,
-    })
+    });
+    // `json!` would copy it.
+    schema["$defs"] = defs;
+    schema
 }

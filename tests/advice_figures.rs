@@ -112,6 +112,7 @@ fn a_sweep_over_load_has_a_curve_and_says_where_its_bound_breaks() {
     assert_eq!((curve.mark, sides), (Mark::Line, vec![(500.0, true), (1_000.0, true), (4_000.0, false)]));
     assert!(bound.mark == Mark::Dashed && bound.points.iter().all(|point| point.y == 3.5), "{bound:?}");
     assert_eq!((figure.shades[0].from, figure.shades[0].to), (1_000.0, 4_000.0));
+    assert!(figure.panels[1].y.label.to_lowercase().starts_with("throughput"), "{:?}", figure.panels[1].y);
     let served = &figure.panels[1].series[0].points;
     assert!(served.iter().all(|point| (point.y / point.x - 1.0).abs() < 0.1), "{served:?}");
     let axis = &swept.folder.json("out/summary.json")["axes"][0];

@@ -145,8 +145,8 @@ pub fn metric_label(column: &str) -> String {
             None => format!("{quantile} latency of {}", ops(op)),
         },
         [op, "success"] => format!("success rate of {}", ops(op)),
-        [op, "goodput"] => {
-            format!("throughput of {}", if op == "ops" { "successful operations".into() } else { ops(op) })
+        [op, rate @ ("throughput" | "goodput")] => {
+            format!("{rate} of {}", if op == "ops" { "successful operations".into() } else { ops(op) })
         }
         ["stale", "fraction"] => "stale reads".to_string(),
         ["stale", "reads"] => "number of stale reads".to_string(),

@@ -87,9 +87,8 @@ pub fn curve(settings: &Settings) -> Option<Figure> {
     if panels.is_empty() {
         return None;
     }
-    let y = Axis { least: Some(0.0), ..metric_axis("ops.goodput_per_s", Scale::Linear) };
-    let series = lines.series(|setting| with_interval(&setting.summary, "ops.goodput_per_s"));
-    panels.push(Panel { title: String::new(), y, series });
+    let (throughput, doubt) = throughput(settings, &lines);
+    panels.push(throughput);
     let limits = settings.answer.as_ref().map_or(&[][..], |answer| &answer.load_limits);
     let place = |number: Option<usize>| lines.load.place(settings.list.get(number?)?);
     let shade = limits.first().filter(|_| all.len() == 1).and_then(|first| {
@@ -107,7 +106,7 @@ pub fn curve(settings: &Settings) -> Option<Figure> {
         }
         None => "Latency and throughput against load".into(),
     };
-    notes.extend(failures.into_iter().chain(not_drawn(&all, MOST_LINES)).chain(settings.warnings()));
+    notes.extend(failures.into_iter().chain(doubt).chain(not_drawn(&all, MOST_LINES)).chain(settings.warnings()));
     let label = match lines.load.unit {
         AxisUnit::PerSecond => format!("Offered load: {}", lines.load.label()),
         _ => format!("Load: {}", lines.load.label()),
@@ -128,6 +127,17 @@ fn panel(label: String, series: Vec<Series>) -> Panel {
     let scale = scale_of(series.iter().flat_map(|series| &series.points).map(|point| point.y));
     let least = (scale == Scale::Linear).then_some(0.0);
     Panel { title: String::new(), y: Axis { least, ..axis(label, scale, Form::Plain) }, series }
+}
+
+/// The panel of throughput, and a note if the results lack the right metric for it.
+fn throughput(settings: &Settings, lines: &Lines<'_>) -> (Panel, Option<String>) {
+    const METRIC: &str = "ops.throughput_per_s";
+    let is_stored = settings.list.iter().any(|setting| with_interval(&setting.summary, METRIC).is_some());
+    let metric = if is_stored { METRIC } else { "ops.goodput_per_s" };
+    let y = Axis { least: Some(0.0), ..metric_axis(metric, Scale::Linear) };
+    let series = lines.series(|setting| with_interval(&setting.summary, metric));
+    let doubt = "These results count operations where they began, so goodput is too high beyond saturation.";
+    (Panel { title: String::new(), y, series }, (!is_stored).then(|| doubt.into()))
 }
 
 struct Latencies {

@@ -7,6 +7,9 @@ mod api;
 mod encoding;
 pub mod history;
 
+#[cfg(feature = "cli")]
+use measure::wording;
+
 // The layers of `docs/architecture.md`, and the paths of released versions.
 #[doc(hidden)]
 pub mod campaign;

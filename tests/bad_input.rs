@@ -526,7 +526,7 @@ fn numbers_that_would_fill_the_memory_are_refused() {
     );
     says(
         errors(&scenario(r#""nodes": 5, "spares": 4294967295"#, "")),
-        "x.json:3:36: cluster.spares: 5 nodes and 4294967295 spares (allowed at most 100000)",
+        "x.json:3:36: cluster.spares: 5 nodes and 4,294,967,295 spares (allowed at most 100,000)",
     );
     says(
         errors(&scenario(r#""nodes": 5, "racks": 4294967295"#, "")),

@@ -3,7 +3,7 @@
 use super::host::{Display, Terminal};
 use super::out::{Stop, print_data, say};
 use super::{CheckArguments, CheckFormat, load};
-use crate::measure::wording::{counted, duration};
+use crate::wording::{counted, duration};
 use crate::{Check, CheckOptions, Listing, Scenario};
 
 /// Checks a scenario, or the built-in profile.

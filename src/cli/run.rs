@@ -4,7 +4,7 @@ use super::host::{Display, Terminal};
 use super::out::{Stop, print_data, print_file, print_results, say, terminal_width};
 use super::sweep::{self, How};
 use super::{Format, HELD, RunArguments, load};
-use crate::measure::wording::counted;
+use crate::wording::counted;
 
 /// Checks a scenario without simulating it.
 pub(super) fn validate(file: &str, set: &[(String, String)], expand: bool) -> Result<u8, Stop> {

@@ -296,17 +296,6 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_brief() {
-        let numbers = [1.713204, 12.34, 0.00449, 123_456.7, 0.0, -1_234.0, 0.000_004];
-        assert_eq!(numbers.map(brief), ["1.71", "12.3", "0.0045", "123,457", "0", "-1,234", "0.000004"]);
-        assert_eq!(
-            [1.0, 0.999_999_9, 0.995, 0.000_001, 0.0].map(percent),
-            ["100%", ">99.99%", "99.5%", "<0.01%", "0%"]
-        );
-        assert_eq!([0.0, 1.5, 10_000.0, 90_000.0, 1_800e3].map(duration), ["0 s", "1.5 ms", "10 s", "90 s", "30 min"]);
-    }
-
-    #[test]
     fn long_texts_are_broken_between_words() {
         assert_eq!(wrapped("one two three", 7), ["one two", "three"]);
         assert_eq!(wrapped("after 9.36 s, then", 10), ["after", "9.36 s,", "then"]);

@@ -13,7 +13,7 @@ const LABELLED: &str = r#"{ "version": 1, "duration": "200ms", "cluster": { "nod
 fn labels_and_keys_cannot_control_a_terminal() {
     let history = "0 :invoke :write [\"\u{1b}[2J\" a\u{1b}b]\n0 :ok :write [\"\u{1b}[2J\" a\u{1b}b]\n";
     let folder = folder(&[("x.json", LABELLED), ("h.txt", history), ("bad.txt", "0 :invoke :\u{1b}x 1")]);
-    for command in ["check x.json --as-is --seeds 9", "run x.json", "trace x.json", "history h.txt bad.txt"] {
+    for command in ["check x.json --as-is --seeds 9 --details", "run x.json", "trace x.json", "history h.txt bad.txt"] {
         let shown = printed(&folder.run(command));
         assert!(shown.contains("\\u{1b}") && !shown.contains(['\u{1b}', '\u{9b}']), "{command}: {shown:?}");
     }

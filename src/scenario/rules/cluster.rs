@@ -3,7 +3,7 @@
 use super::Rules;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
-use crate::measure::wording::counted;
+use crate::measure::wording::{self, counted};
 use crate::network::Leg;
 use crate::protocol::config::{Counting, Flush, HintHolder};
 use crate::scenario::errors::suggestion;
@@ -40,9 +40,10 @@ fn nodes(rules: &mut Rules<'_>) {
         rules.fail(
             "cluster.spares",
             format!(
-                "{} and {} (allowed at most {MAX_NODES})",
+                "{} and {} (allowed at most {})",
                 counted(count, "node"),
-                counted(spec.cluster.spares, "spare")
+                counted(spec.cluster.spares, "spare"),
+                wording::count(MAX_NODES as u64)
             ),
         );
     } else if !any_member {

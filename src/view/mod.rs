@@ -16,3 +16,6 @@ pub mod predict;
 pub mod seeds;
 #[cfg(feature = "cli")]
 pub(crate) mod terminal;
+
+/// For wherever failures are shown before the first fault.
+const IN_FLIGHT: &str = "operations count where they began, so a fault fails some of those just before it";

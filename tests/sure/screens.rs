@@ -86,3 +86,18 @@ fn a_curve_of_two_seeds_has_no_bands_and_one_of_five_has_them_everywhere() {
         );
     }
 }
+
+#[test]
+fn failures_before_a_fault_and_a_recovery_that_waits_for_a_flush_are_explained() {
+    let place = folder(&[("shop.json", SHOP)]);
+    // A put takes 200 ms and needs every replica, so the crash fails most of those that began in the 100 ms before it.
+    let slow = r#"--set network.within_region=100ms --set script.down.at=300ms --set cluster.replication.w=3
+        --set clients.users.arrival.open.rate=8000/s --set duration=400ms --set clients.users.mix={"put":1}
+        --set sweep.axes=[{"name":"r","path":"cluster.replication.r","values":[1,2]}]"#;
+    let explained = "a fault fails some of those just before it";
+    place.exits(&format!("sweep shop.json --seeds 2 -o out {}", one_line(slow)), 0, &["% fail", explained]);
+    place.ok("plot out --figure scorecard --format svg --text -o .");
+    assert!(place.read("scorecard.svg").contains("Failures before any fault"));
+    let flushed = r#"run shop.json --set cluster.storage.flush=10s --set settle=1min"#;
+    place.exits(flushed, 0, &["when all copies were flushed"]);
+}

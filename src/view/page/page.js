@@ -138,7 +138,7 @@ function keyNumbers() {
   tile("hints delivered", "hints.delivered");
   tile("read repairs", "read_repair.writes");
   tile("siblings per read", "siblings.mean");
-  tile("recovery time", "recovery.time_ms");
+  tile("recovery time", "recovery.time_ms", "until all copies are on disk");
   return tiles.some(Boolean) && section("key-numbers", "Key numbers", el("dl", { class: "tiles" }, tiles), phases());
 }
 
@@ -148,7 +148,8 @@ function phases() {
   const metrics = [...OPERATIONS.flatMap((name) => [["success", "success rate"], ...QUANTILES.map(([suffix, label]) => [`latency.${suffix}`, label])].map(([suffix, label]) => [`${name}.${suffix}`, `${name} ${label}`])), ["stale.fraction", "stale reads"]];
   const rows = metrics.filter(([metric]) => names.some((name) => isNumber(summary.windows[name][metric]))).map(([metric, label]) =>
     el("tr", { "data-phases": metric }, el("th", { scope: "row" }, label), names.map((name) => el("td", { class: "number" }, shown(summary.windows[name][metric], formOf(metric))))));
-  return names.length > 1 && simpleTable("Before, during and after the faults", ["faults", ...names], rows);
+  return names.length > 1 && [simpleTable("Before, during and after the faults", ["faults", ...names], rows),
+    el("p", { class: "hint" }, "Operations count in the phase in which they began.")];
 }
 
 function simpleTable(label, head, rows) {

@@ -85,7 +85,11 @@ fn measured(requirement: &Requirement, fit: &BoundFit) -> String {
     let Some((query, limit)) = requirement.query().zip(requirement.bound.limit) else { return "never violated".into() };
     let shown = |value: f64| beside(value, limit, query.metric.unit());
     match (fit.value, fit.low.zip(fit.high)) {
-        (Some(value), Some(ends)) if ends.0 < ends.1 => format!("{} {}", shown(value), interval(value, ends, &shown)),
+        (Some(value), Some((low, high))) if low < high => {
+            // One failure gives an end with a dozen nines, which says nothing.
+            let is_all = query.metric.unit() == Unit::Fraction && 1.0 - high < (1.0 - value) / 1e3;
+            format!("{} {}", shown(value), interval(value, (low, if is_all { 1.0 } else { high }), &shown))
+        }
         (value, _) => shown(value.unwrap_or(f64::INFINITY)),
     }
 }

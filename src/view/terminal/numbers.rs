@@ -10,6 +10,7 @@ use crate::cluster::outcome::FaultResult;
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp, Stat};
 use crate::measure::wording::{brief, count, counted, duration, percent};
 use crate::measure::{Measured, Metric, MetricValue, Scope};
+use crate::protocol::config::Flush;
 
 fn value(measured: &Measured, metric: Metric) -> Option<f64> {
     measured.value(&metric, &Scope::default()).number()
@@ -194,6 +195,10 @@ fn faults(facts: &mut Vec<(String, String)>, config: &RunConfig, run: &RunResult
         let recovery = match measured.recovery_from(fault) {
             None => String::new(),
             Some(MetricValue::Number(0.0)) => ", no copies missing when it ended".into(),
+            // Replicas agree earlier than that.
+            Some(MetricValue::Number(ms)) if matches!(config.node.storage.flush, Flush::Every(_)) => {
+                format!(", recovered after {}, when all copies were flushed", duration(ms))
+            }
             Some(MetricValue::Number(ms)) => format!(", recovered after {}", duration(ms)),
             Some(_) if is_cut_short(config, measured, fault) => {
                 format!(", {YELLOW}not yet recovered when the run ended{RESET} (raise `settle` to see whether it does)")

@@ -21,6 +21,7 @@ use crate::measure::wording::{beside, brief, counted, share, significant};
 use crate::results::tables::{axes, of_setting};
 use crate::scenario::Loaded;
 use crate::scenario::sweep::written_name;
+use crate::view::IN_FLIGHT;
 
 const SETTINGS_ON_A_SCREEN: usize = 20;
 
@@ -82,7 +83,7 @@ pub(super) fn settings(
         cells.flat_map(|cell| cell.lines()).map(|line| line.chars().count()).max().unwrap_or(0) + 2
     };
     let mut used = 1 + (0..rows[0].len()).map(|place| wide(&mut rows.iter().map(|row| &row[place]))).sum::<usize>();
-    let (mut hidden, mut averages) = (0, std::collections::BTreeSet::new());
+    let (mut hidden, mut averages, mut fails_before) = (0, std::collections::BTreeSet::new(), false);
     for Column { heading, cells, average } in Columns::of(results, ranked)? {
         let cells = cells.into_iter().map(|cell| cell.unwrap_or_else(|| "–".into()));
         let cells: Vec<String> = std::iter::once(heading).chain(cells).collect();
@@ -93,6 +94,7 @@ pub(super) fn settings(
         }
         used += own;
         averages.insert(average);
+        fails_before |= cells[0].ends_with("in before") && cells.iter().any(|cell| cell.ends_with(" fail"));
         rows.iter_mut().zip(cells).for_each(|(row, cell)| row.push(cell));
     }
     let mut table = table(&rows[0]);
@@ -110,7 +112,8 @@ pub(super) fn settings(
     });
     let hidden = (hidden > 0).then(|| format!("{} in summary.csv and windows.csv", counted(hidden, "more column")));
     let left_out = (left_out > 0).then(|| format!("{} with --details", counted(left_out, "more setting")));
-    let notes: Vec<String> = averages.map(String::from).chain(hidden).chain(left_out).collect();
+    let notes: Vec<String> =
+        averages.chain(fails_before.then_some(IN_FLIGHT)).map(String::from).chain(hidden).chain(left_out).collect();
     if !notes.is_empty() {
         paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
     }

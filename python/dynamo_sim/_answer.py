@@ -19,7 +19,7 @@ class SettingFit(NamedTuple):
     bounds: list[dict[str, Any]]
     """For each bound its `fit`, its `value` with `low` and `high`, `violated_runs` and a `note`.
 
-    A percentile is of all runs together; where failed operations reach it, `failed` has their share in place of a value.
+    A percentile is of all runs together; where failures reach it, `failed` has their share in place of a value.
     """
 
 

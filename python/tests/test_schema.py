@@ -16,7 +16,8 @@ SCENARIO = RELEASED / "c970450/stored.json"
 
 @pytest.fixture(scope="module")
 def validator():
-    printed = subprocess.run([sys.executable, "-m", "dynamo_sim", "schema", "--results"], capture_output=True, check=True)
+    command = [sys.executable, "-m", "dynamo_sim", "schema", "--results"]
+    printed = subprocess.run(command, capture_output=True, check=True)
     schema = json.loads(printed.stdout)
     kind = jsonschema.validators.validator_for(schema)
     kind.check_schema(schema)

@@ -29,6 +29,7 @@ const LOOK: &str = r##"
     button.click(); draw();
     return [button.dataset.find, Number((button.querySelector("b") || { textContent: "1" }).textContent.replace(/,/g, "")), document.getElementById("moment").textContent];
   });
+  if (player.at === run.end) player.go(0);
   const before = player.at;
   document.getElementById("step").click(); draw();
   const step = player.at > before;

@@ -366,9 +366,13 @@ fn a_page_says_one_thing_of_one_number() {
     ];
     assert_eq!(seen["latency"], json!(expected.map(|(kind, value, said)| json!([kind, value, value, said]))));
     assert_eq!(seen["first"], json!(["lost.writes", "failed"]), "what went wrong comes first");
-    // Of the setting to take, and not of those that the answer rejects.
-    assert_eq!(seen["lost"].as_f64(), Some(find("summary.csv", "harms.lost_writes.total", &[])));
-    assert_eq!(seen["failed"].as_f64(), Some(find("summary.csv", "harms.failed_operations.total", &[])));
+    // Without an answer they are those of the worst setting. A sum over settings is nobody's number.
+    let rows = read_table(of.join("summary.csv"));
+    for (tile, harm) in [("lost", "lost_writes"), ("failed", "failed_operations")] {
+        let of = |row, column: &str| cell(row, &format!("harms.{harm}.{column}")).parse::<f64>().expect("a number");
+        let worst = rows.iter().max_by(|a, b| of(a, "fraction").total_cmp(&of(b, "fraction"))).expect("there are some");
+        assert_eq!(seen[tile].as_f64(), Some(of(worst, "total")), "{tile}");
+    }
 }
 
 #[test]

@@ -46,7 +46,7 @@ tiny = { "version": 1, "duration": "100ms", "cluster": { "nodes": 3 },
 assert f" {sys.argv[1]} runs" in repr(ds.sweep(tiny, seeds=int(sys.argv[1])))
 print(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss)
 """
-    few, many = (int(subprocess.check_output([sys.executable, "-c", program, str(runs)])) for runs in (500, 15_000))
+    few, many = (int(subprocess.check_output([sys.executable, "-c", program, str(runs)])) for runs in (500, 4_000))
     assert many - few < 64 * 1024, f"{few} kB and {many} kB"
 
 

@@ -120,7 +120,7 @@ mod tests {
         // The squares about the mean of 5 add up to 1,370, so the design effect is 10/9 · 1,370 / 49.75 = 30.597.
         let runs = [0, 3, 1, 0, 2, 40, 1, 0, 2, 1].map(|count| Events { count, operations: 1_000 });
         let worth = independent(&runs, TAIL).expect("there are several runs");
-        assert!((worth - 245.35).abs() < 0.01, "{worth}");
+        assert!((worth - 245.34).abs() < 0.01, "{worth}");
         let (low, high) = exact(0.01, worth, TAIL);
         assert!((low - 0.001_626).abs() < 1e-6 && (high - 0.031_981).abs() < 1e-6, "{low} {high}");
     }

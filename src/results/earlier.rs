@@ -45,6 +45,7 @@ impl EarlierRuns {
     }
 
     /// Whether a run is among them.
+    #[cfg(feature = "cli")]
     pub fn has(&self, setting: u32, seed: u64) -> bool {
         self.places.contains_key(&(setting, seed))
     }

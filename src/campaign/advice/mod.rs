@@ -30,6 +30,7 @@ use trial::Trial;
 
 /// The advice of a sweep.
 #[derive(Clone, Debug)]
+#[cfg_attr(not(feature = "cli"), allow(dead_code, reason = "only the terminal shows some of it"))]
 pub struct Advice {
     /// The settings with their names.
     pub(crate) contenders: Vec<Contender>,

@@ -43,7 +43,7 @@ fn nodes(rules: &mut Rules<'_>) {
                 "{} and {} (allowed at most {})",
                 counted(count, "node"),
                 counted(spec.cluster.spares, "spare"),
-                wording::count(MAX_NODES as u64)
+                wording::count(MAX_NODES)
             ),
         );
     } else if !any_member {

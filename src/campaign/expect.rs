@@ -50,7 +50,8 @@ fn property(name: &str, expectation: &spec::Expectation, settings: &[&Setting]) 
     let must_break = expectation.must == Some(spec::Must::Break);
     let is_all = name == "all";
     let asserted = |setting: &&Setting| {
-        let here = Property::ALL.iter().filter(|property| match setting.spec.standing(**property) {
+        let standing = setting.spec.standings();
+        let here = Property::ALL.iter().filter(|property| match standing(**property) {
             _ if !is_all && property.name() != name => false,
             Guarantee::Guaranteed => true,
             Guarantee::NotGuaranteed(_) => !is_all,

@@ -192,9 +192,18 @@ impl<'a> Draft<'a> {
     /// # Errors
     /// The path leads nowhere.
     pub fn set(&mut self, path: &str, value: &Node, why: &str) -> Result<(), Errors> {
+        self.set_by(paths::set, path, value, why)
+    }
+
+    /// The same for what the program has encoded, whose spelling needs no second look.
+    pub(crate) fn set_encoded(&mut self, path: &str, value: &Node, why: &str) -> Result<(), Errors> {
+        self.set_by(paths::set_as_spelled, path, value, why)
+    }
+
+    fn set_by(&mut self, set: paths::Setter, path: &str, value: &Node, why: &str) -> Result<(), Errors> {
         let origin = Origin::Point { axis: "check".into(), point: why.into() };
         self.overrides.push(path, &value.to_json().to_string());
-        paths::set(&mut self.tree, path, value.clone().moved_to(&origin), &self.schema).map_err(|message| {
+        set(&mut self.tree, path, value.clone().moved_to(&origin), &self.schema).map_err(|message| {
             let mut cx = Errors::new(self.source.name(), self.source.text());
             cx.error_at(path.to_string(), &origin, message);
             cx

@@ -46,12 +46,19 @@ fn member(list: &[Node], step: &str) -> Option<usize> {
     list.iter().position(named).or_else(number)
 }
 
+pub(super) type Setter = fn(&mut Node, &str, Node, &Json) -> Result<(), String>;
+
 /// Sets the value at a path; `null` takes it out. `schema` tells what a field is that was left out.
 ///
 /// # Errors
 /// The sentence that says which step of the path leads nowhere.
 pub fn set(tree: &mut Node, path: &str, mut value: Node, schema: &Json) -> Result<(), String> {
     let path = respell_at(path, &mut value, schema);
+    set_as_spelled(tree, &path, value, schema)
+}
+
+/// The same for a path and a value that are spelled as the schema has them.
+pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &Json) -> Result<(), String> {
     let steps: Vec<&str> = path.split('.').collect();
     if steps.iter().any(|step| step.is_empty()) {
         return Err(format!("not a path: {path:?} (allowed field names with dots, like cluster.replication.r)"));

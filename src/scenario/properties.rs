@@ -430,7 +430,13 @@ impl<'a> Facts<'a> {
 impl Spec {
     /// Whether a property holds, may hold, or cannot hold under this configuration.
     pub fn standing(&self, property: Property) -> Guarantee {
-        Facts::of(self).standing(property)
+        self.standings()(property)
+    }
+
+    /// The same for many properties: the configuration is examined once.
+    pub(crate) fn standings(&self) -> impl Fn(Property) -> Guarantee {
+        let facts = Facts::of(self);
+        move |property| facts.standing(property)
     }
 
     /// All threats to these properties that the configuration has, each once, in the order of their tables.

@@ -33,9 +33,9 @@ impl Survey {
         let faults = TriedFaults::of(config, &run.end);
         let harms = Harms::of(describe(&setting.values), &setting.spec, config, run, &faults);
         let mut survey = Survey { harms: BTreeMap::from([(setting.number, harms)]), faults, ..Survey::default() };
-        let has_core = has_healed_core(config, &run.end);
+        let (has_core, standing) = (has_healed_core(config, &run.end), setting.spec.standings());
         for (&property, finding) in run.findings.iter().filter(|(property, _)| has_core || !is_liveness(**property)) {
-            let is_guaranteed = setting.spec.standing(property) == Guarantee::Guaranteed;
+            let is_guaranteed = standing(property) == Guarantee::Guaranteed;
             let is_violated = matches!(finding, Finding::Violated { .. });
             if is_relevant(property, config, run) || is_guaranteed && is_violated {
                 survey.relevant.insert(property);

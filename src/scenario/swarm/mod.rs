@@ -211,7 +211,7 @@ impl<'a> Swarm<'a> {
     pub fn draft(&self, seed: u64) -> Result<Draft<'a>, Errors> {
         let mut draft = self.draft.clone();
         for (path, value) in self.drawn(seed) {
-            draft.set(&path, &value, &format!("seed {seed}"))?;
+            draft.set_encoded(&path, &value, &format!("seed {seed}"))?;
         }
         Ok(draft)
     }

@@ -92,8 +92,9 @@ pub fn failing(settings: &Settings, window: &str, column: &str) -> Option<String
         Some(format!("{} ({})", settings.label(setting), share(failed_share(setting.medians(window)?, column)?)))
     });
     let failing: Vec<String> = failing.collect();
+    let why = if window == "before" { format!("; {}", crate::view::IN_FLIGHT) } else { String::new() };
     (!failing.is_empty())
-        .then(|| format!("Not drawn, because failures reach the {}: {}.", metric_words(column), listed(&failing)))
+        .then(|| format!("Not drawn, because failures reach the {}: {}{why}.", metric_words(column), listed(&failing)))
 }
 
 /// A window within a sentence.

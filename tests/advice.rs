@@ -220,7 +220,7 @@ fn released_sweeps_get_their_advice_when_they_are_opened() {
 }
 
 #[test]
-#[ignore = "simulates 200 runs of 16,000 operations"]
+#[ignore = "simulates 265 runs of 16,000 operations"]
 fn choose_finds_the_answer_to_the_objectives_in_a_fifth_of_the_runs() {
     let choice = field("slo").budget(80).choose().expect("it is valid");
     assert_eq!(choice.status(), Status::Passed);

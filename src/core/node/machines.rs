@@ -13,7 +13,7 @@ use crate::node::members::gossip::{Gossip, GossipMessage};
 use crate::node::members::{heartbeat, ping, rumours, verdicts};
 use crate::node::message::Message;
 use crate::node::outputs::{Asked, Input, Timer, Wake};
-use crate::node::request::partial;
+use crate::node::request::spares;
 use crate::node::request::{self, Arrival, Requests};
 use crate::node::storage::queue::{BackgroundTask, Job, JobWork};
 use crate::node::storage::workers::Done;
@@ -112,7 +112,7 @@ impl Machines {
             }
             Message::ReadReply { request, ref mut siblings, part, queue_length, service } => {
                 let load = (queue_length, service);
-                partial::on_read_answer(&mut self.requests, cx, sender(), (request, part), siblings.take(), load)
+                spares::on_read_answer(&mut self.requests, cx, sender(), (request, part), siblings.take(), load)
             }
             Message::WriteAck { request, stored } => self.requests.on_write_ack(cx, sender(), request, stored),
             _ => self.on_message(cx, sender(), (op, attempt), message.take()),
@@ -253,7 +253,7 @@ impl Machines {
             Wake::BufferWriter => buffer::on_time(cx),
             Wake::Admission => admission::on_time(cx),
             Wake::Progress => self.on_report_time(cx),
-            Wake::Hedge(request) => partial::on_hedge_time(&mut self.requests, cx, request),
+            Wake::Hedge(request) => spares::on_hedge_time(&mut self.requests, cx, request),
             Wake::PingTimeout => ping::on_timeout(cx),
             Wake::HintTurn(to) => self.handoff.on_turn_of(cx, to),
         }

@@ -7,7 +7,7 @@
 //! | `redirect` | a replica that has given up the range |
 //! | `repair` | read repair |
 //! | `plan` | the targets of a request with a level, with pending replicas, or without suspects |
-//! | `partial` | reads that ask only some replicas: spares, hedges, digests, "not found" |
+//! | `spares` | reads that ask only some replicas: spares, hedges, digests, "not found" |
 //! | `order`, `scores`, `selector`, `hedge` | which replicas such a read prefers, and when it asks one more |
 //! | `relay` | writes that cross to another region once |
 //! | `hinting` | hints that the coordinator keeps |
@@ -25,7 +25,6 @@ pub(crate) mod hedge;
 mod hinting;
 mod needs;
 mod order;
-pub(super) mod partial;
 mod plan;
 mod put;
 mod quorum;
@@ -36,6 +35,7 @@ mod repair;
 mod scores;
 mod selector;
 pub mod slots;
+pub(super) mod spares;
 mod tally;
 mod versions;
 
@@ -179,7 +179,7 @@ impl Requests {
     pub fn on_own_answer(&mut self, cx: &mut Context, answer: Message) {
         match answer {
             Message::ReadReply { request, siblings, part, queue_length, service } => {
-                partial::on_read_answer(self, cx, cx.id, (request, part), siblings, (queue_length, service))
+                spares::on_read_answer(self, cx, cx.id, (request, part), siblings, (queue_length, service))
             }
             Message::WriteAck { request, stored } => self.on_write_ack(cx, cx.id, request, stored),
             Message::NotOwner { request, view, .. } => self.on_not_owner(cx, cx.id, request, &view),
@@ -192,7 +192,7 @@ impl Requests {
     pub fn on_refused(&mut self, cx: &mut Context, from: NodeId, refused: Message) {
         match refused {
             Message::Read { request, part, .. } => {
-                partial::on_read_answer(self, cx, from, (request, part), None, (0, Span::ZERO))
+                spares::on_read_answer(self, cx, from, (request, part), None, (0, Span::ZERO))
             }
             Message::Write { request, .. } => self.on_write_ack(cx, from, request, false),
             Message::Relay(relay) => self.on_relay_refused(cx, from, &relay),
@@ -260,7 +260,7 @@ impl Requests {
         let placement = cx.placement();
         let Some(request) = self.open.get_mut(id) else { return false };
         if request.detail.is_some() && matches!(request.work, Work::Get { .. }) {
-            return partial::call_spares(self, cx, id, standing);
+            return spares::call_spares(self, cx, id, standing);
         }
         let Asked { op, attempt, key, .. } = request.asked;
         let access = if matches!(request.work, Work::Get { .. }) { Access::Read } else { Access::Write };

@@ -47,7 +47,7 @@ impl Requests {
         let list = placement.ring.list(cx.commons.keys.segment(key));
         cx.count_passed_over(list, profile.n);
         if !cx.commons.has_plain_reads || profile.read_level.is_some() {
-            return super::partial::on_partial_get(self, cx, asked);
+            return super::spares::on_partial_get(self, cx, asked);
         }
         let planned = quorum::plan(ask(cx, list, profile, Access::Read), |node| cx.trusts(node));
         let Some((targets, next)) = planned else {
@@ -85,7 +85,7 @@ impl Requests {
             cx.out.reach(Mark::ReadByStandIn);
         }
         if request.detail.is_some() {
-            return super::partial::on_partial_reply(self, cx, id, index, siblings);
+            return super::spares::on_partial_reply(self, cx, id, index, siblings);
         }
         let Work::Get { replies, repairing, .. } = &mut request.work else { return };
         let Some(siblings) = siblings else {
@@ -152,7 +152,7 @@ impl Requests {
     /// The client has its answer. A read that repairs waits a little for the late replicas.
     #[inline(always)]
     pub(super) fn after_reply(&mut self, cx: &mut Context, id: RequestId) {
-        super::partial::measure_read(self, cx, id);
+        super::spares::measure_read(self, cx, id);
         let request = self.open.get_mut(id).expect("the caller found it");
         request.replied = true;
         if matches!(request.work, Work::Get { repairs: true, .. }) && request.is_waiting() {
@@ -217,7 +217,7 @@ impl Requests {
         }
         cx.out.reach(Mark::ReadTimedOut);
         cx.out.answer(request.asked, without_data(cx, Outcome::Timeout));
-        super::partial::measure_read(self, cx, id);
+        super::spares::measure_read(self, cx, id);
         self.open.end(id);
     }
 }

@@ -112,7 +112,7 @@ impl Machines {
             }
             Message::ReadReply { request, ref mut siblings, part, queue_length, service } => {
                 let load = (queue_length, service);
-                spares::on_read_answer(&mut self.requests, cx, sender(), (request, part), siblings.take(), load)
+                self.requests.on_read_answer(cx, sender(), (request, part), siblings.take(), load)
             }
             Message::WriteAck { request, stored } => self.requests.on_write_ack(cx, sender(), request, stored),
             _ => self.on_message(cx, sender(), (op, attempt), message.take()),

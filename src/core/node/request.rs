@@ -7,7 +7,8 @@
 //! | `redirect` | a replica that has given up the range |
 //! | `repair` | read repair |
 //! | `plan` | the targets of a request with a level, with pending replicas, or without suspects |
-//! | `spares` | reads that ask only some replicas: spares, hedges, digests, "not found" |
+//! | `read` | the state of a get, and what follows from its answers: pure decisions |
+//! | `spares` | the replicas that a read keeps back, for one that fails and for a hedge |
 //! | `order`, `scores`, `selector`, `hedge` | which replicas such a read prefers, and when it asks one more |
 //! | `relay` | writes that cross to another region once |
 //! | `hinting` | hints that the coordinator keeps |
@@ -28,6 +29,7 @@ mod order;
 mod plan;
 mod put;
 mod quorum;
+mod read;
 mod reaping;
 mod redirect;
 mod relay;
@@ -92,11 +94,7 @@ fn profile_on(cx: &Context, placement: &Placement, id: ProfileId) -> Profile {
 /// The timeout of a get or a put.
 fn timeout_of(cx: &Context, request: &Request) -> Option<Span> {
     let profile = profile(cx, request.asked.profile);
-    if matches!(request.work, Work::Get { .. }) || mutant::is(Mutant::M62) {
-        profile.timeout
-    } else {
-        profile.put_timeout
-    }
+    if matches!(request.work, Work::Get(_)) || mutant::is(Mutant::M62) { profile.timeout } else { profile.put_timeout }
 }
 
 /// What a plan of whom to ask is made of.
@@ -128,7 +126,7 @@ fn question(id: RequestId, request: &Request, target: &Target, durable: bool) ->
     let (key, owner) = (request.asked.key, target.owner);
     match &request.work {
         Work::Put { version } => Message::Write { request: id, key, owner, durable, version: version.clone() },
-        Work::Get { .. } | Work::Forward { .. } => {
+        Work::Get(_) | Work::Forward { .. } => {
             Message::Read { request: id, key, as_owner: owner.is_none(), part: target.part }
         }
     }
@@ -179,7 +177,7 @@ impl Requests {
     pub fn on_own_answer(&mut self, cx: &mut Context, answer: Message) {
         match answer {
             Message::ReadReply { request, siblings, part, queue_length, service } => {
-                spares::on_read_answer(self, cx, cx.id, (request, part), siblings, (queue_length, service))
+                self.on_read_answer(cx, cx.id, (request, part), siblings, (queue_length, service))
             }
             Message::WriteAck { request, stored } => self.on_write_ack(cx, cx.id, request, stored),
             Message::NotOwner { request, view, .. } => self.on_not_owner(cx, cx.id, request, &view),
@@ -192,7 +190,7 @@ impl Requests {
     pub fn on_refused(&mut self, cx: &mut Context, from: NodeId, refused: Message) {
         match refused {
             Message::Read { request, part, .. } => {
-                spares::on_read_answer(self, cx, from, (request, part), None, (0, Span::ZERO))
+                self.on_read_answer(cx, from, (request, part), None, (0, Span::ZERO))
             }
             Message::Write { request, .. } => self.on_write_ack(cx, from, request, false),
             Message::Relay(relay) => self.on_relay_refused(cx, from, &relay),
@@ -206,10 +204,10 @@ impl Requests {
         let Some(request) = self.open.get_mut(id) else { return };
         match (timer, &request.work) {
             (Timer::Peer(_), Work::Forward { .. }) => self.on_forward_timeout(cx, id),
-            (Timer::Peer(_), Work::Get { .. } | Work::Put { .. }) => self.on_peer_timeout(cx, id),
-            (Timer::Deadline(_), Work::Get { .. }) => self.on_get_timeout(cx, id),
+            (Timer::Peer(_), Work::Get(_) | Work::Put { .. }) => self.on_peer_timeout(cx, id),
+            (Timer::Deadline(_), Work::Get(_)) => self.on_get_timeout(cx, id),
             (Timer::Deadline(_), Work::Put { .. }) => self.on_put_timeout(cx, id),
-            (Timer::Late(_), Work::Get { .. }) => self.finish_get(cx, id),
+            (Timer::Late(_), Work::Get(_)) => self.finish_get(cx, id),
             (Timer::Deadline(_) | Timer::Late(_), Work::Forward { .. }) | (Timer::Late(_), Work::Put { .. }) => {
                 unreachable!("no such timer is set")
             }
@@ -225,7 +223,7 @@ impl Requests {
         for peer in request.time_out(SimTime(cx.now.0 - peer_timeout.0)) {
             heartbeat::on_peer_timeout(cx, peer);
         }
-        if request.replied && matches!(request.work, Work::Get { .. }) {
+        if request.replied && matches!(request.work, Work::Get(_)) {
             let until = request.replied_at + get::late_wait(cx);
             if until > cx.now {
                 cx.out.wake(until.since(cx.now), Wake::Late(id));
@@ -259,11 +257,11 @@ impl Requests {
     fn call_stand_ins(&mut self, cx: &mut Context, id: RequestId, standing: Standing) -> bool {
         let placement = cx.placement();
         let Some(request) = self.open.get_mut(id) else { return false };
-        if request.detail.is_some() && matches!(request.work, Work::Get { .. }) {
+        if request.detail.is_some() && matches!(request.work, Work::Get(_)) {
             return spares::call_spares(self, cx, id, standing);
         }
         let Asked { op, attempt, key, .. } = request.asked;
-        let access = if matches!(request.work, Work::Get { .. }) { Access::Read } else { Access::Write };
+        let access = if matches!(request.work, Work::Get(_)) { Access::Read } else { Access::Write };
         let list = placement.ring.list(cx.commons.keys.segment(key));
         let ask = ask(cx, list, profile_on(cx, &placement, request.asked.profile), access);
         let mut added: SmallVec<[(NodeId, Message); 4]> = SmallVec::new();
@@ -295,7 +293,7 @@ impl Requests {
     fn close(&mut self, cx: &mut Context, id: RequestId) {
         match self.open.get_mut(id) {
             Some(request) if !request.is_over() => {}
-            Some(Request { work: Work::Get { .. }, .. }) => self.finish_get(cx, id),
+            Some(Request { work: Work::Get(_), .. }) => self.finish_get(cx, id),
             Some(Request { detail: Some(_), .. }) => self.finish_put(cx, id),
             _ => self.open.end(id),
         }

@@ -1,7 +1,10 @@
-//! Coordinating a read (Dynamo §4.5, §5): ask the first N, wait for R, reconcile, reply; wait a little for the
-//! late answers and repair who was stale.
+//! Coordinating a read (Dynamo §4.5, §5): ask replicas, wait for enough answers, reconcile, reply; wait a little for the
+//! late answers and repair who was stale. With digests one replica sends the value and the others its hash; if they
+//! differ, all are asked for the value in a second round. `read` decides, this file sends and waits.
+//!
+//! Dynamo's own read asks the first N and counts to R. It needs no quotas, order or spares, and goes without a `Detail`.
 
-use smallvec::SmallVec;
+use core::time::Duration;
 
 use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
@@ -11,17 +14,22 @@ use crate::node::Context;
 use crate::node::message::{Message, ReadPart};
 use crate::node::outputs::{Asked, Timer};
 use crate::node::request::quorum::{self, Access};
+use crate::node::request::read::{Next, Read, Repairing};
 use crate::node::request::repair::plan_repairs;
-use crate::node::request::tally::{Repairing, Request, Standing, Target, Work};
-use crate::node::request::{Requests, ask, profile, profile_on, reaping, set_first_timer};
-use crate::protocol::config::RepairMode;
+use crate::node::request::selector::Question;
+use crate::node::request::tally::{Request, Standing, Target, Work};
+use crate::node::request::{
+    Requests, ask, plan, profile, profile_on, reaping, set_first_timer, set_later_timer, spares,
+};
+use crate::protocol::config::{NotFound, RepairMode};
 use crate::protocol::marks::Mark;
 use crate::protocol::note::Note;
 use crate::protocol::operation::{Outcome, RequestId};
+use crate::protocol::policy::Load;
 use crate::version::{self, Siblings};
 
 /// The answer to a read that has found nothing out.
-pub(super) fn without_data(cx: &Context, outcome: Outcome) -> Message {
+fn without_data(cx: &Context, outcome: Outcome) -> Message {
     Message::GetReply { outcome, fastest: cx.id, siblings: Siblings::new() }
 }
 
@@ -32,7 +40,7 @@ pub(super) fn late_wait(cx: &Context) -> Span {
 
 /// Whether a read repairs what it finds stale.
 #[inline(always)]
-pub(super) fn draws_repair(cx: &Context, Asked { op, attempt, .. }: Asked) -> bool {
+fn draws_repair(cx: &Context, Asked { op, attempt, .. }: Asked) -> bool {
     cx.commons.config.read_repair.is_some_and(|repair| {
         let bits = || cx.commons.draws.bits(Purpose::ReadRepair, cx.commons.luck(op), tag(0, 0, attempt));
         repair.chance >= 1.0 || unit(bits()) < repair.chance
@@ -41,33 +49,107 @@ pub(super) fn draws_repair(cx: &Context, Asked { op, attempt, .. }: Asked) -> bo
 
 impl Requests {
     pub(in crate::node) fn on_get(&mut self, cx: &mut Context, asked: Asked) {
-        let Asked { op, attempt, key, .. } = asked;
         let placement = cx.placement();
         let profile = profile_on(cx, &placement, asked.profile);
-        let list = placement.ring.list(cx.commons.keys.segment(key));
+        let list = placement.ring.list(cx.commons.keys.segment(asked.key));
         cx.count_passed_over(list, profile.n);
-        if !cx.commons.has_plain_reads || profile.read_level.is_some() {
-            return super::spares::on_partial_get(self, cx, asked);
-        }
-        let planned = quorum::plan(ask(cx, list, profile, Access::Read), |node| cx.trusts(node));
-        let Some((targets, next)) = planned else {
+        let (mut detail, mut hedge_after) = (None, None);
+        let planned = if cx.commons.has_plain_reads && profile.read_level.is_none() {
+            quorum::plan(ask(cx, list, profile, Access::Read), |node| cx.trusts(node))
+        } else {
+            plan::plan(cx, &placement, asked, Access::Read).map(|mut plan| {
+                let may_hedge = spares::keep_back(self, cx, asked, &mut plan);
+                hedge_after = spares::delay_of_hedge(self, cx, profile.timeout).filter(|_| may_hedge);
+                detail = Some(plan.detail);
+                (plan.targets, plan.next)
+            })
+        };
+        let Some(planned) = planned else {
             cx.out.answer(asked, without_data(cx, Outcome::TooFewReplicas));
             return;
         };
         cx.stats.gets_coordinated += 1;
-        let repairs = draws_repair(cx, asked);
-        let (count, owners) = (targets.len(), &list[..list.len().min(placement.ring.replicas() as usize)]);
-        let work = Work::Get { replies: SmallVec::new(), repairing: None, repairs };
-        let id = self.open.insert(Request::new(asked, profile.r, cx.now, (targets, next), work));
+        let (count, work) = (planned.0.len(), Work::Get(Read::new(draws_repair(cx, asked))));
+        let id = self.open.insert(Request::new(asked, profile.r, cx.now, planned, work).with(detail));
         set_first_timer(cx, id, profile.timeout);
-        for index in 0..count {
-            // This node's own answer may come at once, and be all that was waited for.
-            let Some(request) = self.open.get_mut(id) else { break };
-            let Target { node, owner, .. } = request.targets[index];
-            // An operation with a larger N of its own also asks nodes that no ring makes owners.
-            let as_owner = owner.is_none() && (usize::from(profile.n) <= owners.len() || owners.contains(&node));
-            self.send(cx, node, (op, attempt), Message::Read { request: id, key, as_owner, part: ReadPart::Data });
+        let is_wider = profile.n > cx.commons.config.n;
+        for place in 0..count {
+            self.ask_target(cx, id, place, is_wider);
         }
+        if let Some(delay) = hedge_after {
+            spares::await_hedge(self, cx, id, delay, profile.timeout);
+        }
+    }
+
+    /// Sends the read to the target at a place, unless this node's own answer has ended it. An operation with a wider N
+    /// of its own also asks nodes that no ring makes owners.
+    #[inline(always)]
+    fn ask_target(&mut self, cx: &mut Context, id: RequestId, place: usize, is_wider: bool) {
+        let Some(request) = self.open.get_mut(id) else { return };
+        let (Asked { op, attempt, key, .. }, Target { node, owner, part, .. }) =
+            (request.asked, request.targets[place]);
+        let as_owner = owner.is_none() && (!is_wider || cx.placement().ring.holds(node, cx.commons.keys.segment(key)));
+        if !cx.commons.has_plain_reads {
+            self.measure_question(cx, id, node, part);
+        }
+        self.send(cx, node, (op, attempt), Message::Read { request: id, key, as_owner, part });
+    }
+
+    #[inline(never)]
+    fn measure_question(&mut self, cx: &Context, id: RequestId, node: NodeId, part: ReadPart) {
+        self.scores.iter_mut().for_each(|scores| scores.sent(cx.now, id, node));
+        self.selector.iter_mut().for_each(|selector| selector.sent(cx.now, Question::new(id, node, part)));
+    }
+
+    /// Asks the targets at these places in the course of a read. Each has the whole peer timeout for its answer.
+    pub(super) fn ask_later(&mut self, cx: &mut Context, id: RequestId, places: &[usize], sets_timer: bool) {
+        let Some(request) = self.open.get_mut(id) else { return };
+        request.asked_later.extend(places.iter().map(|&place| (request.targets[place].node, cx.now)));
+        if sets_timer {
+            set_later_timer(cx, id, request);
+        }
+        let is_wider = profile(cx, request.asked.profile).n > cx.commons.config.n;
+        places.iter().for_each(|&place| self.ask_target(cx, id, place, is_wider));
+    }
+
+    /// A replica's answer to a read coordinated here; nothing if it has failed. `load` is the length of its queue, and
+    /// its service time.
+    #[inline(always)]
+    pub(in crate::node) fn on_read_answer(
+        &mut self,
+        cx: &mut Context,
+        from: NodeId,
+        (id, part): (RequestId, ReadPart),
+        siblings: Option<Siblings>,
+        load: (u32, Span),
+    ) {
+        if cx.commons.has_plain_reads || self.measure_answer(cx, from, (id, part), siblings.is_some().then_some(load)) {
+            self.on_read_reply(cx, from, id, siblings);
+        }
+    }
+
+    /// Measures an answer, and says whether it is awaited: one of the first round that comes in the second is not.
+    #[inline(never)]
+    fn measure_answer(
+        &mut self,
+        cx: &Context,
+        from: NodeId,
+        (id, part): (RequestId, ReadPart),
+        load: Option<(u32, Span)>,
+    ) -> bool {
+        if let Some(selector) = &mut self.selector {
+            let load = load
+                .map(|(queue_length, service)| Load { queue_length, service_time: Duration::from_nanos(service.0) });
+            selector.answered(cx.now, Question::new(id, from, part), load);
+        }
+        let is_awaited = match self.open.get_mut(id) {
+            Some(Request { work: Work::Get(read), .. }) => read.is_second_round == (part == ReadPart::DataAgain),
+            _ => true,
+        };
+        if let Some(scores) = self.scores.as_mut().filter(|_| is_awaited) {
+            scores.answered(cx.now, id, from, load.is_none());
+        }
+        is_awaited
     }
 
     /// Counts the answer of a replica; nothing if it has failed.
@@ -76,46 +158,105 @@ impl Requests {
             cx.out.reach(self.open.mark_of_stray(id));
             return;
         };
-        let Some(index) = request.add(from, siblings.is_some()) else { return };
-        let is_stand_in = request.targets[index].owner.is_some();
-        if mutant::is(Mutant::M36) && is_stand_in {
+        let Some(place) = request.add(from, siblings.is_some()) else { return };
+        let (Work::Get(read), target) = (&mut request.work, &mut request.targets[place]) else { return };
+        if mutant::is(Mutant::M36) && target.owner.is_some() {
             request.counted += 1;
         }
-        if is_stand_in && siblings.as_ref().is_some_and(|held| !held.is_empty()) {
+        if target.owner.is_some() && siblings.as_ref().is_some_and(|held| !held.is_empty()) {
             cx.out.reach(Mark::ReadByStandIn);
         }
-        if request.detail.is_some() {
-            return super::spares::on_partial_reply(self, cx, id, index, siblings);
-        }
-        let Work::Get { replies, repairing, .. } = &mut request.work else { return };
-        let Some(siblings) = siblings else {
-            if !request.replied {
-                self.call_stand_ins(cx, id, Standing::Failed);
-                self.give_up_early(cx, id);
-            }
-            return;
-        };
-        replies.push((from, siblings));
         // A read that blocks on its repair has enough already; who answers meanwhile is looked at when it is over.
-        let is_repairing = repairing.is_some();
-        if !request.replied && !is_repairing && request.enough() {
-            self.answer_get(cx, id);
-        } else {
+        let is_decided = request.replied || read.repairing.is_some();
+        if let Some(held) = siblings {
+            let counts = request.detail.is_none();
+            let not_found = if counts { NotFound::Counts } else { cx.commons.config.reads.not_found };
+            read.take(target, held, not_found, is_decided);
+        }
+        if target.standing != Standing::Answered {
+            let standing = target.standing;
+            self.on_useless_answer(cx, id, standing);
+        } else if is_decided {
+            self.close(cx, id);
+        } else if read.is_second_round || request.enough() {
+            self.decide(cx, id);
+        }
+    }
+
+    /// A replica has failed, or its "not found" does not count: others are asked, as far as there are any.
+    #[cold]
+    fn on_useless_answer(&mut self, cx: &mut Context, id: RequestId, standing: Standing) {
+        let request = self.open.get_mut(id).expect("the caller found it");
+        if !request.replied {
+            self.call_stand_ins(cx, id, standing);
+            self.decide(cx, id);
+        } else if request.detail.is_some() {
             self.close(cx, id);
         }
     }
 
-    /// Enough answers are in: reconcile and reply, or first repair if the read blocks on that.
-    pub(super) fn answer_get(&mut self, cx: &mut Context, id: RequestId) {
+    /// Replies, repairs, begins the second round or gives up, if the answers so far say which.
+    #[inline(always)]
+    fn decide(&mut self, cx: &mut Context, id: RequestId) {
+        let Some(request) = self.open.get_mut(id).filter(|request| !request.replied) else { return };
+        let Work::Get(read @ Read { repairing: None, .. }) = &request.work else { return };
+        let next = if request.enough() {
+            if cx.commons.config.reads.digests { read.with_enough(&request.targets) } else { Next::Reply }
+        } else {
+            let config = &cx.commons.config;
+            let rule = (config.reads.not_found, profile(cx, request.asked.profile).n);
+            read.with_too_few(request, rule, config.versioning.scheme)
+        };
+        match next {
+            Next::Wait => {}
+            Next::Reply => self.answer_get(cx, id),
+            Next::AskAgain => self.ask_again(cx, id),
+            Next::Missing | Next::GiveUp => self.end_without_level(cx, id, next),
+        }
+    }
+
+    #[cold]
+    fn ask_again(&mut self, cx: &mut Context, id: RequestId) {
         let request = self.open.get_mut(id).expect("the caller found it");
-        let Work::Get { replies, repairing, repairs } = &mut request.work else { return };
+        let (Work::Get(read), Asked { op, key, .. }) = (&mut request.work, request.asked) else { return };
+        cx.stats.digest_mismatches += 1;
+        cx.out.reach(Mark::DigestsDiffer);
+        cx.out.note(|| Note::DigestsDiffer { op, key });
+        request.counted = 0;
+        let places = read.ask_again(&mut request.targets);
+        self.ask_later(cx, id, &places, true);
+    }
+
+    /// A read that cannot meet its level any more ends now. It changed nothing, so the client may believe that.
+    #[cold]
+    fn end_without_level(&mut self, cx: &mut Context, id: RequestId, next: Next) {
+        let request = self.open.get_mut(id).expect("the caller found it");
+        let Work::Get(read) = &request.work else { return };
+        if request.targets.iter().any(|target| target.standing == Standing::NotFound) {
+            cx.out.reach(Mark::TooManyNotFound);
+        }
+        let reply = if next == Next::Missing {
+            let siblings = read.merged(cx.commons.config.versioning.scheme);
+            Message::GetReply { outcome: Outcome::Ok, fastest: read.replies[0].0, siblings }
+        } else {
+            without_data(cx, Outcome::TooFewReplicas)
+        };
+        cx.out.answer(request.asked, reply);
+        // Dynamo repairs only after a read that has succeeded.
+        if request.detail.is_some() { self.after_reply(cx, id) } else { self.open.end(id) }
+    }
+
+    /// Enough answers are in: reconcile and reply, or first repair if the read blocks on that.
+    fn answer_get(&mut self, cx: &mut Context, id: RequestId) {
+        let request = self.open.get_mut(id).expect("the caller found it");
+        let Work::Get(read) = &mut request.work else { return };
         let is_blocking =
-            *repairs && cx.commons.config.read_repair.is_some_and(|repair| repair.mode == RepairMode::Blocking);
-        let count = replies.len();
-        if is_blocking && !replies.windows(2).all(|pair| pair[0].1.same(&pair[1].1)) {
-            let plan = plan_repairs(cx, &request.targets, replies);
+            read.repairs && cx.commons.config.read_repair.is_some_and(|repair| repair.mode == RepairMode::Blocking);
+        let count = read.replies.len();
+        if is_blocking && !read.agrees() {
+            let plan = plan_repairs(cx, &request.targets, &read.replies);
             if !plan.is_empty() {
-                *repairing = Some(Box::new(Repairing { due: Vec::new(), replies: count }));
+                read.repairing = Some(Box::new(Repairing { due: Vec::new(), replies: count }));
                 let asked = request.asked;
                 cx.out.reach(Mark::BlockingRepairWaited);
                 self.send_repairs(cx, id, asked, plan);
@@ -129,7 +270,7 @@ impl Requests {
     pub(super) fn reply_to_get(&mut self, cx: &mut Context, id: RequestId, count: usize) {
         let scheme = cx.commons.config.versioning.scheme;
         let request = self.open.get_mut(id).expect("the caller found it");
-        let Work::Get { replies, .. } = &request.work else { return };
+        let Work::Get(Read { replies, .. }) = &request.work else { return };
         let replies = &replies[..count];
         let siblings = if mutant::is(Mutant::M04) {
             let first = replies.iter().find_map(|(_, held)| held.first());
@@ -151,11 +292,11 @@ impl Requests {
 
     /// The client has its answer. A read that repairs waits a little for the late replicas.
     #[inline(always)]
-    pub(super) fn after_reply(&mut self, cx: &mut Context, id: RequestId) {
-        super::spares::measure_read(self, cx, id);
+    fn after_reply(&mut self, cx: &mut Context, id: RequestId) {
+        spares::measure_read(self, cx, id);
         let request = self.open.get_mut(id).expect("the caller found it");
         request.replied = true;
-        if matches!(request.work, Work::Get { repairs: true, .. }) && request.is_waiting() {
+        if matches!(request.work, Work::Get(Read { repairs: true, .. })) && request.is_waiting() {
             // The peers' timeout comes first as a rule, and sees to the rest of the wait; see `on_peer_timeout`.
             let (began_at, wait) = (request.began_at, late_wait(cx));
             let timeout = profile(cx, request.asked.profile).timeout;
@@ -175,16 +316,16 @@ impl Requests {
     /// Ends a read that has been answered: late answers have had their time. Whoever was stale is repaired.
     pub(in crate::node) fn finish_get(&mut self, cx: &mut Context, id: RequestId) {
         let Some(request) = self.open.get_mut(id) else { return };
-        let Work::Get { replies, repairs, .. } = &request.work else { return };
+        let Work::Get(read) = &request.work else { return };
         if !cx.commons.has_plain_reads {
-            reaping::order(cx, request.asked, replies);
+            reaping::order(cx, request.asked, &read.replies);
         }
-        if !*repairs || replies.windows(2).all(|pair| pair[0].1.same(&pair[1].1)) {
+        if !read.repairs || read.agrees() {
             self.open.end(id);
             return;
         }
         let request = self.open.remove(id).expect("it was there just now");
-        let Work::Get { replies, .. } = request.work else { return };
+        let Work::Get(Read { replies, .. }) = request.work else { return };
         if let [(_, one), (_, two), (_, three), ..] = &replies[..]
             && !one.same(two)
             && !two.same(three)
@@ -194,17 +335,6 @@ impl Requests {
         }
         let plan = plan_repairs(cx, &request.targets, &replies);
         self.send_repairs(cx, id, request.asked, plan);
-    }
-
-    /// A read that cannot succeed any more fails at once. It changed nothing, so the client may believe that.
-    fn give_up_early(&mut self, cx: &mut Context, id: RequestId) {
-        if let Some(request) = self.open.get_mut(id)
-            && !request.replied
-            && !request.can_succeed()
-        {
-            cx.out.answer(request.asked, without_data(cx, Outcome::TooFewReplicas));
-            self.open.end(id);
-        }
     }
 
     /// The read's own timeout.
@@ -217,7 +347,7 @@ impl Requests {
         }
         cx.out.reach(Mark::ReadTimedOut);
         cx.out.answer(request.asked, without_data(cx, Outcome::Timeout));
-        super::spares::measure_read(self, cx, id);
+        spares::measure_read(self, cx, id);
         self.open.end(id);
     }
 }

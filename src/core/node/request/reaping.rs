@@ -1,8 +1,6 @@
 //! Tombstones that go only when all owners have them, as in Riak. Any read that finds the same tombstones at all owners
 //! tells them so, and a delete is followed by such a read. Without one a tombstone stays.
 
-use smallvec::SmallVec;
-
 use crate::kernel::ids::{Endpoint, NodeId};
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::Span;
@@ -10,6 +8,7 @@ use crate::node::Context;
 use crate::node::message::Message;
 use crate::node::outputs::{Asked, Timer};
 use crate::node::request::quorum::{self, Access};
+use crate::node::request::read::Read;
 use crate::node::request::tally::{Request, Standing, Work};
 use crate::node::request::{Requests, ask, profile_on, question};
 use crate::node::storage::tombstones;
@@ -63,7 +62,7 @@ impl Requests {
         }
         let profile = profile_on(cx, &placement, asked.profile);
         let targets = owners.iter().map(|&owner| quorum::target(ask(cx, owners, profile, Access::Read), owner, None));
-        let work = Work::Get { replies: SmallVec::new(), repairing: None, repairs: false };
+        let work = Work::Get(Read::new(false));
         let read = Request::new(asked, owners.len() as u8, cx.now, (targets.collect(), 0), work);
         // No client waits for it.
         let id = self.open.insert(read.already_answered());

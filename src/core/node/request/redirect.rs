@@ -24,7 +24,7 @@ impl Requests {
         }
         let Some(request) = self.open.get_mut(id) else { return };
         let Asked { op, attempt, key, .. } = request.asked;
-        let access = if matches!(request.work, Work::Get { .. }) { Access::Read } else { Access::Write };
+        let access = if matches!(request.work, Work::Get(_)) { Access::Read } else { Access::Write };
         let (placement, profile) = (cx.commons.placement(view), profile(cx, request.asked.profile));
         let owners = placement.ring.replicas_of(cx.commons.keys.segment(key), profile.n.into());
         let is_pending = request.detail.as_ref().is_some_and(|detail| detail.pending.contains(&from));

@@ -5,6 +5,7 @@ use crate::kernel::mutant::{self, Mutant};
 use crate::node::Context;
 use crate::node::message::{Message, Put};
 use crate::node::outputs::Asked;
+use crate::node::request::read::Read;
 use crate::node::request::tally::{Target, Work};
 use crate::node::request::{Requests, versions};
 use crate::protocol::config::StandIns;
@@ -73,7 +74,7 @@ impl Requests {
         }
         let plan = if mutant::is(Mutant::M23) { under_new_dots(cx, asked, plan) } else { plan };
         if let Some(request) = self.open.get_mut(request)
-            && let Work::Get { repairing: Some(repairing), .. } = &mut request.work
+            && let Work::Get(Read { repairing: Some(repairing), .. }) = &mut request.work
         {
             let each = plan.iter().flat_map(|repair| repair.lacking.iter().map(|version| (repair.to, version.clone())));
             repairing.due = each.collect();
@@ -90,7 +91,7 @@ impl Requests {
     /// A replica has taken a repair, and perhaps the read was waiting for it.
     pub(in crate::node) fn on_repair_ack(&mut self, cx: &mut Context, from: NodeId, id: RequestId, version: &Version) {
         let Some(request) = self.open.get_mut(id).filter(|request| !request.replied) else { return };
-        let Work::Get { replies, repairing: Some(repairing), .. } = &mut request.work else { return };
+        let Work::Get(Read { replies, repairing: Some(repairing), .. }) = &mut request.work else { return };
         // An answer that comes twice finds nothing due.
         let Some(at) = repairing.due.iter().position(|(node, due)| *node == from && due == version) else { return };
         repairing.due.swap_remove(at);

@@ -9,9 +9,10 @@ use crate::kernel::time::SimTime;
 use crate::node::message::{Put, ReadPart};
 use crate::node::outputs::Asked;
 use crate::node::request::needs::Needs;
+use crate::node::request::read::Read;
 use crate::protocol::note::Note;
 use crate::protocol::operation::RequestId;
-use crate::version::{Siblings, Version};
+use crate::version::Version;
 
 /// What is known of one node that a request was sent to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -56,37 +57,19 @@ pub struct Detail {
     pub spares: SmallVec<[Target; 4]>,
     /// Pending replicas among the targets of a write.
     pub pending: SmallVec<[NodeId; 2]>,
-    pub is_second_round: bool,
 }
 
 impl Detail {
     pub fn new(needs: Needs) -> Box<Detail> {
         let (spares, pending) = Default::default();
-        Box::new(Detail { needs, spares, pending, is_second_round: false })
+        Box::new(Detail { needs, spares, pending })
     }
-}
-
-/// The repairs that a blocking read waits for.
-#[derive(Debug)]
-pub struct Repairing {
-    /// Whose answer is due: the node, and the version that it lacked.
-    pub due: Vec<(NodeId, Version)>,
-    /// How many answers there were when the read turned to repairing. Who answers later is not repaired before the
-    /// reply, and is no part of it.
-    pub replies: usize,
 }
 
 /// What a request does.
 #[derive(Debug)]
 pub enum Work {
-    Get {
-        /// The answers so far: who holds what.
-        replies: SmallVec<[(NodeId, Siblings); 3]>,
-        /// What a blocking read waits for, once it has found out that it must.
-        repairing: Option<Box<Repairing>>,
-        /// Whether this read repairs what it finds stale.
-        repairs: bool,
-    },
+    Get(Read),
     Put {
         version: Version,
     },
@@ -252,7 +235,7 @@ mod tests {
             standing: Standing::Waiting,
             part: ReadPart::Data,
         };
-        let work = Work::Get { replies: SmallVec::new(), repairing: None, repairs: false };
+        let work = Work::Get(Read::new(false));
         Request::new(asked, 2, SimTime::ZERO, ((0..3).map(target).collect(), 3), work)
     }
 

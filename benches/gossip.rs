@@ -63,6 +63,7 @@ fn commons(nodes: u32) -> Commons {
         anti_entropy: None,
         membership: Membership {
             replaced_nodes: ReplacedNodes::Admitted,
+            commands: Commands::Forced,
             gossip_every: Some(Span::from_secs(1)),
             mode: GossipMode::PushPull,
             fan_out: 1,

@@ -49,5 +49,5 @@ pub(crate) fn is_cut_short(config: &RunConfig, measured: &Measured, fault: &Faul
     };
     let awaits_flush = matches!(storage.flush, Flush::Every(period) if end.ended_at.since(over) <= period);
     let is_moving = end.moves.iter().any(|change| change.to.is_none());
-    over >= end.ended_at || end.hints_pending > 0 || config.node.anti_entropy.is_some() || awaits_flush || is_moving
+    over >= end.ended_at || end.hints_pending > 0 || config.has_anti_entropy() || awaits_flush || is_moving
 }

@@ -154,6 +154,8 @@ fn kind(action: &Action) -> &'static str {
         Action::Cleanup(_) => "cleanup",
         Action::Admin { .. } => "membership",
         Action::Run { .. } => "run",
+        Action::Repair { .. } => "repair",
+        Action::Replicate { .. } => "replicate",
     }
 }
 

@@ -49,6 +49,8 @@ pub struct Replicas<'a> {
     /// By the number of the region; empty if regions have none of their own.
     pub per_region: Vec<u32>,
     regions: u32,
+    /// Whether a step changes the copies, which levels follow.
+    change: bool,
 }
 
 impl<'a> Replicas<'a> {
@@ -56,7 +58,8 @@ impl<'a> Replicas<'a> {
     pub fn of(spec: &'a Spec, regions: &[String]) -> Replicas<'a> {
         let replication = &spec.cluster.replication;
         let per_region = replication.per_region.as_ref().map_or_else(Vec::new, |copies| copies.of(regions));
-        Replicas { replication, per_region, regions: regions.len() as u32 }
+        let change = spec.script.iter().any(|step| matches!(step.action, Action::Replicate(_)));
+        Replicas { replication, per_region, regions: regions.len() as u32, change }
     }
 
     /// The copies that operations with this N of their own go to.
@@ -72,7 +75,7 @@ impl<'a> Replicas<'a> {
             ((Some(count), None), _) => Answers { count, level: None },
             ((_, Some(level)), _) | (_, Some(level)) => Answers {
                 count: level.fewest_answers(copies),
-                level: Some(level).filter(|level| !self.is_count(level)),
+                level: Some(level).filter(|level| self.change || !self.is_count(level)),
             },
             ((None, None), None) => Answers { count: usual.min(copies.n), level: None },
         })

@@ -326,6 +326,7 @@ impl<'a> Facts<'a> {
             NotFoundEarly => cluster.reads.not_found != NotFound::Counts,
             AcksWithoutCopy => self.demands.writes.iter().any(|write| write.has(Scope::HintsToo)),
             Cleanups => self.moves() && any_action(self.spec, |action| matches!(action, Action::Cleanup(_))),
+            CopiesChange => any_action(self.spec, |action| matches!(action, Action::Replicate(_))),
             StrandedCopies => {
                 let bans = cluster.membership.replaced_nodes == ReplacedNodes::Banned;
                 self.moves() && cluster.transfer.leftovers == Leftovers::Kept
@@ -377,8 +378,13 @@ impl<'a> Facts<'a> {
             HintsLimited => hints.is_some_and(|hints| hints.ttl.is_some() || hints.max_per_node.is_some()),
             HintsThrottled => hints.is_some_and(|hints| hints.throttle.is_some()),
             FewHintScans => {
-                let scans = |hints: &Hints| HINT_SCANS + u64::from(hints.deliver == Deliver::SecondScan);
-                hints.is_some_and(|hints| hints.scan_every.is_none_or(|every| self.settles_in(every) < scans(hints)))
+                let scans = |hints: &Hints, every: Span| match hints.deliver {
+                    Deliver::Scan | Deliver::Recovery => HINT_SCANS,
+                    Deliver::SecondScan => HINT_SCANS + 1,
+                    // Requests come until the owner is trusted again, for which as long again is allowed.
+                    Deliver::Idle(time) => HINT_SCANS + time.0.saturating_mul(3).div_ceil(every.0.max(1)),
+                };
+                hints.is_some_and(|it| it.scan_every.is_none_or(|every| self.settles_in(every) < scans(it, every)))
             }
             HintsOfLeavers => {
                 hints.is_some() && self.moves() && self.standing(Property::ViewsConverge) != Guarantee::Guaranteed

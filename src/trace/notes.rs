@@ -92,6 +92,7 @@ impl Trace<'_> {
             | Note::HandingOver { .. }
             | Note::KeysExchanged { .. }
             | Note::ExchangeOver { .. }
+            | Note::RepairOver { .. }
             | Note::Ready { .. }
             | Note::Denied { .. } => {}
             // The trace is not interested in these.

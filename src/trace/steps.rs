@@ -21,6 +21,7 @@ impl Trace<'_> {
             Action::Fault(_) => return,
             Action::Admin { command, via } => self.command = Some(((now, *via), *command)),
             Action::Inspect(_) | Action::Restart(_) | Action::Cleanup(_) | Action::Run { .. } => {}
+            Action::Repair { .. } | Action::Replicate { .. } => {}
         }
         let about = About::new(Kind::Faults, "step").frame().detail(matches!(action, Action::Inspect(_)));
         let text = self.names.action(action);

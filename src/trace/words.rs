@@ -326,6 +326,11 @@ impl Names<'_> {
             Action::Inspect(_) => "inspects the state".into(),
             Action::Fault(fault) => self.fault(fault),
             Action::Cleanup(nodes) => format!("cleanup of {}", self.nodes(nodes)),
+            Action::Repair { nodes, with: None } => format!("repair of {}", self.nodes(nodes)),
+            Action::Repair { nodes, with: Some(with) } => {
+                format!("repair of {} with {}", self.nodes(nodes), self.nodes(with))
+            }
+            Action::Replicate { n, .. } => format!("sets N to {n}"),
             Action::Restart(nodes) => format!("restarts {}", self.nodes(nodes)),
             Action::Admin { command, via } => {
                 format!("{}, command sent to {}", self.command(*command), self.node(*via))

@@ -93,7 +93,7 @@ fn is_relevant(property: Property, config: &RunConfig, run: &RunResult) -> bool 
             node.hints.is_some()
         }
         ReadRepairIsSound | StaleReplicasAreRepaired => node.read_repair.is_some(),
-        TreesAgree | SecondExchangeIsQuiet | ExchangesRepair => node.anti_entropy.is_some(),
+        TreesAgree | SecondExchangeIsQuiet | ExchangesRepair => config.has_anti_entropy(),
         MinimalMovement | OwnershipKept | ReadyNodesAreWhole | RangesMoveWhole | MovesComplete => {
             !run.end.moves.is_empty()
         }

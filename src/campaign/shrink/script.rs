@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::spec::{
-    Action, Crash, Cut, Delete, DiskError, LinkFault, Name, NodesOnly, Put, PutContext, Select, Selector, Skew, Slow,
-    Spec, Step, Wipe,
+    Action, Crash, Cut, Delete, DiskError, LinkFault, Name, NodesOnly, Put, PutContext, RepairRanges, Select, Selector,
+    Skew, Slow, Spec, Step, Wipe,
 };
 
 /// How many operations and how many faults the script has.
@@ -86,6 +86,9 @@ pub(super) fn select(spec: &mut Spec, replace: &mut dyn FnMut(&Select) -> Vec<Se
         | Action::Slow(Slow { nodes, .. })
         | Action::DiskError(DiskError { nodes, .. })
         | Action::Skew(Skew { nodes, .. }) => select_one(nodes, replace),
+        Action::Repair(RepairRanges { nodes, with }) => {
+            select_one(nodes, replace) && with.as_mut().is_none_or(|with| select_one(with, replace))
+        }
         _ => true,
     });
     let links = &mut spec.network.links;

@@ -42,6 +42,7 @@ threats! {
     NotFoundEarly = "a read can end on fewer than R responses that did not find the key",
     AcksWithoutCopy = "a write at the level `any` is acknowledged without a copy",
     Cleanups = "a cleanup deletes keys whether their owners have them or not",
+    CopiesChange = "the replication factor changes, which moves no data",
     StrandedCopies = "nodes join or leave, and a former owner keeps late writes to itself",
     CopiesBeyondOwners = "an operation with a larger N of its own writes to nodes that own nothing",
     NoHintScans = "hints are never scanned",
@@ -118,7 +119,7 @@ threats! {
 use Threat::*;
 
 /// Threats that make replicas lose versions.
-const LOSS: &[Threat] = &[DisksLoseData, CrashesLoseAcked, Cleanups];
+const LOSS: &[Threat] = &[DisksLoseData, CrashesLoseAcked, Cleanups, CopiesChange];
 /// With clocks of server ids a write may appear to descend from a concurrent one if both have the same coordinator.
 const ALIKE: &[Threat] =
     &[ServerIdsOfSeveralWriters, ServerIdsOfLateWrites, ServerIdsOfOwnWrites, ServerIdsOfStaleReads];
@@ -137,6 +138,7 @@ const SESSION: &[Threat] = &[
     DisksLoseData,
     CrashesLoseAcked,
     MembersChange,
+    CopiesChange,
     TimestampsDecide,
     ServerIdsOfSeveralWriters,
     ServerIdsOfLateWrites,
@@ -187,11 +189,11 @@ impl Property {
             WritesFollowReads => &[SESSION, &[NoWriteBack, BlindWrites]],
             // A node that has stored a write may hand the range over before the other replicas have stored it.
             // A truncated or merged clock may replace the version that covered it without covering it in turn.
-            AcksAreHonest => &[&[EarlyAcks, DisksLoseData, MembersChange, ClocksTruncated, ClocksMerged]],
+            AcksAreHonest => &[&[EarlyAcks, DisksLoseData, MembersChange, CopiesChange, ClocksTruncated, ClocksMerged]],
             // A coordinator that has not heard of a change may be sent on to a replica whose region does not count.
             AvailableWhenReachable => &[
                 &[Suffering, ReachUnknown, ConflictsRefused, OwnAckIgnored, NotFoundEarly, RegionsMove, Shedding],
-                &[ShortRegions, PendingAwaited],
+                &[ShortRegions, PendingAwaited, CopiesChange],
             ],
             // Versions that one replica has lost, expired or handed over come back from another.
             ReplicasNeverGoBack | SecondExchangeIsQuiet => &[LOSS, &[MembersChange, TombstonesExpire]],
@@ -225,7 +227,7 @@ impl Property {
             NothingLeaks => &[&[FaultsStay, RequestsOpen]],
             // The partitions of a leaver go to several nodes: where two of them are neighbours, two nodes enter the
             // preference lists there at once, and a node that stays is pushed out.
-            MinimalMovement => &[&[MembersStay, LeaversScatter, ReplacedElsewhere, JoinersDisplace]],
+            MinimalMovement => &[&[MembersStay, LeaversScatter, ReplacedElsewhere, JoinersDisplace, CopiesChange]],
             OwnershipKept => &[LOSS, &[UnconfirmedWhileMoving, TombstonesExpireWhileMoving, ReshuffledWhileMoving]],
             // A version that replaced a write at all owners may itself be replaced by one whose clock does not show it.
             ReadyNodesAreWhole => {

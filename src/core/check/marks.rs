@@ -138,6 +138,7 @@ impl<'a> Marker<'a> {
             | Note::HandingOver { .. }
             | Note::KeysExchanged { .. }
             | Note::ExchangeOver { .. }
+            | Note::RepairOver { .. }
             | Note::Replied { .. }
             | Note::Counted { .. }
             | Note::Ready { .. }

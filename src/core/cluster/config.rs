@@ -10,7 +10,7 @@ use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{CutSpec, Degrade, Leg};
 use crate::protocol::admin::{Admin, Task};
-use crate::protocol::config::ProfileId;
+use crate::protocol::config::{AntiEntropy, Pairs, ProfileId};
 use crate::protocol::disk::{DiskFate, FailingAccess};
 use crate::protocol::operation::Outcome;
 use crate::protocol::plugin::Plugin;
@@ -208,6 +208,16 @@ pub enum Action {
         node: NodeId,
         with: Option<NodeId>,
     },
+    /// These nodes repair their ranges, one after another, with all other owners or with these.
+    Repair {
+        nodes: Vec<NodeId>,
+        with: Option<Vec<NodeId>>,
+    },
+    /// Keys get another number of copies.
+    Replicate {
+        n: u8,
+        per_region: Vec<u32>,
+    },
 }
 
 /// An expected version.
@@ -343,6 +353,20 @@ impl RunConfig {
     /// The fixed part of its ring.
     pub fn layout(&self) -> ring::Layout {
         ring::Layout::new(self.ring.clone()).with_copies_per_region(&self.node.per_region)
+    }
+
+    /// Whether the owners of keys stay the same throughout.
+    pub(crate) fn keeps_owners(&self) -> bool {
+        !self.steps.iter().any(|step| matches!(step.action, Action::Admin { .. } | Action::Replicate { .. }))
+    }
+
+    /// Whether anti-entropy runs at all, by itself or by a step.
+    pub fn has_anti_entropy(&self) -> bool {
+        let starts =
+            |step: &Step| matches!(step.action, Action::Repair { .. } | Action::Run { task: Task::AntiEntropy, .. });
+        // Without rounds, `pairs: "all"` only says what a step would do.
+        let is_dormant = |config: &AntiEntropy| config.every.is_none() && config.pairs == Pairs::All;
+        self.node.anti_entropy.as_ref().is_some_and(|config| !is_dormant(config) || self.steps.iter().any(starts))
     }
 
     /// The expected number of operations that clients begin before a time, without retries; `None` if a group is

@@ -55,7 +55,12 @@ fn can_end_an_operation(env: &Environment<'_>, faults: &Faults, due: Due<&Event,
         Due::Event(Event::ReadBack(_) | Event::NoCoordinator(..) | Event::Retry(_)) => true,
         Due::Event(&Event::FaultEnds { fault }) => faults.is_pause(env.config, fault),
         Due::Event(
-            Event::Wake { .. } | Event::Arrival(_) | Event::Session(_) | Event::Step { .. } | Event::Measure(_),
+            Event::Wake { .. }
+            | Event::Arrival(_)
+            | Event::Session(_)
+            | Event::Step { .. }
+            | Event::Repair(_)
+            | Event::Measure(_),
         ) => false,
     }
 }

@@ -44,6 +44,8 @@ pub(super) trait Listener {
     fn on_view_changed(&mut self, env: &mut Environment<'_>, node: NodeId);
     /// A node has completed a membership change.
     fn on_change_in_place(&mut self, env: &mut Environment<'_>, change: u32);
+    /// A node has ended a repair, without these peers.
+    fn on_repair_over(&mut self, env: &mut Environment<'_>, order: u32, missed: &[NodeId]);
 }
 
 /// The clock of a group of clients.
@@ -179,6 +181,14 @@ impl<'a> Environment<'a> {
         self.carry_out(listener, node);
     }
 
+    /// The same for a command that a paused process takes when it resumes.
+    pub fn give_when_running(&mut self, listener: &mut impl Listener, node: NodeId, input: Input) {
+        match self.processes.state(node) {
+            State::Paused => self.processes.hold(node, Waiting::Command(input)),
+            State::Up | State::Down => self.give(listener, node, input),
+        }
+    }
+
     /// The same, and shows the step to its observers.
     #[inline(never)]
     fn give_observed(&mut self, listener: &mut impl Listener, node: NodeId, input: Input) {
@@ -193,6 +203,7 @@ impl<'a> Environment<'a> {
             placement: &placement,
             changes: &self.commons.changes,
             geography: &self.commons.geography,
+            protocol: &self.commons.config,
             is_instant: self.commons.instant_storage,
             nodes: Inspector { nodes: &self.nodes[..self.members], keys },
         };
@@ -259,6 +270,7 @@ impl<'a> Environment<'a> {
                 listener.on_view_changed(self, node);
             }
             Note::ChangeInPlace { change } => listener.on_change_in_place(self, *change),
+            Note::RepairOver { order, missed } => listener.on_repair_over(self, *order, missed),
             _ => {}
         }
         if self.interest.notes || self.interest.changes || self.interest.waits || self.interest.marks {

@@ -36,6 +36,8 @@ pub(super) enum Event {
         step: u32,
         round: u32,
     },
+    /// The next node of a `repair` step has its turn, by the number of the order.
+    Repair(u32),
     FaultEnds {
         fault: u32,
     },
@@ -103,6 +105,7 @@ pub(super) fn wake_code(wake: Wake) -> u64 {
         Wake::Progress => 17 << 32,
         Wake::Hedge(request) => 18 << 32 ^ request.0,
         Wake::Deadline(request) => 21 << 32 ^ request.0,
+        Wake::Repair => 22 << 32,
         Wake::PingTimeout => 19 << 32,
         Wake::HintTurn(node) => 20 << 32 | u64::from(node.0),
     }

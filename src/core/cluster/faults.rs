@@ -120,7 +120,10 @@ impl Faults {
                         env.give(script, node, Input::Stop);
                     }
                 }
-                nodes.iter().for_each(|&node| crash(env, node, *disk, number));
+                for &node in nodes {
+                    crash(env, node, *disk, number);
+                    script.repairs.on_crash(env, node);
+                }
             }
             (Fault::Pause { nodes }, Turn::Begins) => nodes.iter().for_each(|&node| pause(env, node, number)),
             (Fault::Crash { nodes, .. } | Fault::Pause { nodes }, Turn::Ends) => {
@@ -299,6 +302,7 @@ fn go_on(env: &mut Environment<'_>, script: &mut Script, node: NodeId, fault: u3
                 env.give(script, node, Input::Timer(timer));
             }
             Waiting::Timer(_) => {}
+            Waiting::Command(input) => env.give(script, node, input),
             Waiting::Wake { life, wake } => {
                 env.events += 1;
                 env.wake(script, node, life, wake);

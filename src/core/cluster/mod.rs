@@ -17,6 +17,8 @@ pub mod outcome;
 pub mod precomputed;
 mod processes;
 mod reach;
+mod repairs;
+mod replication;
 mod script;
 mod simulation;
 mod stalled;

@@ -14,6 +14,7 @@ use crate::network::{self, Leg, MessageFate};
 use crate::node::geography::Geography;
 use crate::node::message::Message;
 use crate::node::outputs::{Input, LocalMessage, Output};
+use crate::protocol::config::Config;
 use crate::protocol::disk::DiskFate;
 use crate::protocol::note::Note;
 use crate::protocol::operation::Outcome;
@@ -190,6 +191,8 @@ pub struct NodeStep<'a> {
     pub placement: &'a Rc<Placement>,
     pub changes: &'a ChangeLog,
     pub(crate) geography: &'a Geography,
+    /// With today's number of copies.
+    pub(crate) protocol: &'a Config,
     /// Whether storage takes no time.
     pub is_instant: bool,
     pub nodes: Inspector<'a>,

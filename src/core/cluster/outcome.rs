@@ -99,4 +99,6 @@ pub struct RunEnd {
     pub unfinished: Vec<UnfinishedOperation>,
     /// The changes of the membership that have come into force, in the order in which they were announced.
     pub changes: Vec<Admin>,
+    /// N and the copies of each region at the end, if a step has changed them.
+    pub copies: Option<(u8, Vec<u32>)>,
 }

@@ -2,7 +2,7 @@
 
 use crate::kernel::ids::NodeId;
 use crate::kernel::map::Map;
-use crate::node::outputs::{Timer, Wake};
+use crate::node::outputs::{Input, Timer, Wake};
 
 use super::event::Delivery;
 
@@ -20,6 +20,7 @@ pub(super) enum State {
 pub(super) enum Waiting {
     Message(Delivery),
     Timer(Timer),
+    Command(Input),
     Wake { life: u32, wake: Wake },
 }
 

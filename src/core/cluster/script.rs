@@ -18,6 +18,7 @@ use super::environment::{Environment, Listener};
 use super::event::Event;
 use super::inspect::judge;
 use super::outcome::{MoveResult, StepResult};
+use super::repairs::Repairs;
 use super::windows::Windows;
 
 /// The progress of a step.
@@ -53,6 +54,9 @@ pub(super) struct Script {
     pub changes: BTreeMap<u32, usize>,
     /// The commands that have announced membership changes, by number, and whether each is in force at any node.
     pub commands: BTreeMap<u32, (Admin, bool)>,
+    pub repairs: Repairs,
+    /// N and the copies of each region, if a step has changed them.
+    pub copies: Option<(u8, Vec<u32>)>,
     pub notices: Vec<String>,
 }
 
@@ -82,6 +86,8 @@ impl Script {
             affected: BTreeSet::new(),
             changes: BTreeMap::new(),
             commands: BTreeMap::new(),
+            repairs: Repairs::default(),
+            copies: None,
             notices: Vec::new(),
         }
     }
@@ -215,7 +221,7 @@ impl Script {
         let change = env.commons.changes.len();
         self.changes.insert(change, self.moves.len());
         self.commands.insert(change, (command, false));
-        let copies = u64::from(env.commons.keys.len()) * u64::from(env.config.node.n);
+        let copies = u64::from(env.commons.keys.len()) * u64::from(env.commons.config.n);
         self.moves.push(MoveResult { step: number, from: env.now, copies, ..MoveResult::default() });
         env.give(self, via, Input::Admin(command));
         if env.commons.changes.len() == change {
@@ -254,6 +260,7 @@ impl Script {
     /// Reports the steps that never began and the operations that were never answered. What such a step expects has not
     /// come about.
     pub fn notice_unfinished(&mut self, config: &RunConfig) {
+        self.notices.extend(self.repairs.unfinished(config));
         for (step, number) in config.steps.iter().zip(0..) {
             let what = match (self.progress[number as usize], &step.action) {
                 (Progress::ToCome | Progress::Scheduled, _) => "did not begin before the run ended",
@@ -287,6 +294,10 @@ impl Script {
 impl Listener for Script {
     fn on_coordinated(&mut self, op: OpId, node: NodeId) {
         self.coordinators.insert(op, node);
+    }
+
+    fn on_repair_over(&mut self, env: &mut Environment<'_>, order: u32, missed: &[NodeId]) {
+        self.repairs.on_over(env, order, missed);
     }
 
     /// The first node that completes a change ends its step.
@@ -348,7 +359,10 @@ fn draw(config: &RunConfig, number: u32, round: u32, dist: &Dist) -> Span {
 /// The latest end of a run whose script never ends by itself.
 pub(super) fn latest_end(config: &RunConfig) -> SimTime {
     let timed = config.steps.iter().map(|step| match step.when {
-        When::At(at) => at,
+        When::At(at) => {
+            let repeats = step.repeat.map_or(0, |(every, times)| every.0.saturating_mul(u64::from(times) - 1));
+            SimTime(at.0.saturating_add(repeats).min(Span::MAX.0))
+        }
         When::After { .. } => SimTime::ZERO,
     });
     timed.max().unwrap_or(SimTime::ZERO) + PATIENCE

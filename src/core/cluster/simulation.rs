@@ -170,6 +170,7 @@ impl<'a> Simulation<'a> {
             Some(Event::Retry(place)) => clients.on_retry_time(env, script, place),
             Some(Event::Step { .. }) if drain.is_some() => env.events -= 1,
             Some(Event::Step { step, round }) => self.on_step(step, round),
+            Some(Event::Repair(order)) => script.go_on_repairing(env, order),
             Some(Event::FaultEnds { fault }) => faults.end(env, script, fault),
             Some(Event::Measure(event)) => {
                 env.events -= 1;
@@ -218,6 +219,12 @@ impl<'a> Simulation<'a> {
                     script.notice(env.config, number, "none of its nodes has crashed, so none restarts");
                 }
                 faults.restart(env, script, nodes);
+            }
+            Action::Repair { .. } => return script.begin_repair(env, number),
+            Action::Replicate { n, per_region } => {
+                if script.replicate(env, number, *n, per_region) {
+                    clients.forget_rings();
+                }
             }
             Action::Cleanup(nodes) => script.clean_up(env, number, nodes),
             Action::Run { task, node, with } => script.run_task(env, number, *node, *task, *with),
@@ -294,6 +301,7 @@ impl<'a> Simulation<'a> {
             gossip_convergence: env.views.convergence(env.config.node.membership.gossip_every),
             notices: script.notices,
             unfinished,
+            copies: script.copies,
             changes: script
                 .commands
                 .into_values()

@@ -67,7 +67,7 @@ fn obstacle(env: &Environment<'_>, step: &Step) -> String {
     }
 }
 
-fn listed(env: &Environment<'_>, nodes: &BTreeSet<NodeId>) -> String {
+pub(super) fn listed(env: &Environment<'_>, nodes: &BTreeSet<NodeId>) -> String {
     const SHOWN: usize = 5;
     let named = |node: &NodeId| {
         let state = match env.processes.state(*node) {

@@ -62,6 +62,18 @@ impl Views {
         self.look(now);
     }
 
+    /// A node has another view without having learnt anything by itself, whether it runs or not.
+    pub fn replace(&mut self, node: NodeId, view: u128) {
+        let counts = self.counts[node.index()];
+        if counts {
+            self.remove(node);
+        }
+        self.view_of[node.index()] = view;
+        if counts {
+            self.add(node);
+        }
+    }
+
     /// A node has stopped or started.
     pub fn runs(&mut self, now: SimTime, node: NodeId, runs: bool, member: bool) {
         if runs && member && !self.counts[node.index()] {

@@ -75,6 +75,10 @@ pub enum Purpose {
     Detection = 34,
     /// What a policy of merging draws; entity: group, or the operation of a script.
     Merge = 35,
+    /// How long a range must be idle before its hints go; entity: stand-in and segment.
+    Idleness = 40,
+    /// The peers of a round of gossiped heartbeats; entity: node and round.
+    Heartbeats = 41,
 }
 
 /// A sequential generator for one purpose and entity: ChaCha with 8 rounds.

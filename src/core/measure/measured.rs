@@ -100,7 +100,9 @@ impl Measured {
             recorder.tallies[window * recorder.groups..][..recorder.groups].iter().for_each(|tally| all.add(tally));
             all
         });
-        let holdings = Holdings::after(&config.ring, &config.node.per_region, &end.changes);
+        let (n, per_region) = end.copies.as_ref().map_or((config.node.n, &config.node.per_region), |(n, of)| (*n, of));
+        let ring = crate::ring::Config { replicas: n.into(), ..config.ring.clone() };
+        let holdings = Holdings::after(&ring, per_region, &end.changes);
         // A node that joins or leaves has no share in the work of a window in which it served nothing.
         let mut throughout = holdings.clone();
         let changed = end.changes.iter().flat_map(|command| command.change().nodes());
@@ -128,7 +130,7 @@ impl Measured {
             has_overwrites: config.node.versioning.scheme == Scheme::LastWriteWins,
             has_hints: config.node.hints.is_some(),
             has_read_repair: config.node.read_repair.is_some(),
-            has_anti_entropy: config.node.anti_entropy.is_some(),
+            has_anti_entropy: config.has_anti_entropy(),
             has_gossip: config.node.membership.gossip_every.is_some(),
             marks: None,
             recorder,

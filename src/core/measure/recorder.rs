@@ -251,6 +251,7 @@ impl Recorder {
             | Note::HandingOver { .. }
             | Note::KeysExchanged { .. }
             | Note::ExchangeOver { .. }
+            | Note::RepairOver { .. }
             | Note::Replied { .. }
             | Note::Counted { .. }
             | Note::Ready { .. }

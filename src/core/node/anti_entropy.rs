@@ -14,6 +14,7 @@
 //! | file | what |
 //! |---|---|
 //! | `rounds` | when to begin, and with whom |
+//! | `repairs` | a node's ranges with all their owners |
 //! | `ranges` | who owns which range, and the trees |
 //! | `conversation` | the state of one side, and what it does next |
 //!
@@ -22,6 +23,7 @@
 mod conversation;
 mod message;
 mod ranges;
+mod repairs;
 mod rounds;
 #[cfg(test)]
 mod tests;
@@ -44,6 +46,7 @@ use crate::version::{self, Siblings};
 
 pub use message::ExchangeMessage;
 pub use ranges::OwnedRanges;
+pub use repairs::Order;
 
 use conversation::{Conversation, Last, Next, TAKEN_ATTEMPTS, Turn};
 use message::{Branches, HASH_BYTES, LeafKeys, RangeRoot, item_bytes};
@@ -78,6 +81,7 @@ pub(crate) struct Exchanges {
     rounds: u32,
     /// When the throttle lets the next batch of any conversation go.
     free_at: SimTime,
+    repairs: repairs::Repairs,
 }
 
 /// Sets the timer of a conversation that waits for the throttle: for the end of the wait, or for its next report.
@@ -112,7 +116,7 @@ impl Exchanges {
     }
 
     /// Whether a conversation makes the owners of a range agree.
-    fn repairs(&self, range: SegmentId) -> bool {
+    fn is_comparing(&self, range: SegmentId) -> bool {
         self.conversations.values().any(|conversation| conversation.ranges.contains(&range))
     }
 
@@ -126,28 +130,39 @@ impl Exchanges {
             return;
         }
         let placement = cx.placement();
+        let mut owned = ranges::owned(cx, &placement)[cx.id.index()].clone();
+        owned.retain(|&range| !self.is_comparing(range));
+        self.compare(cx, peer, owned, false);
+    }
+
+    /// Begins a conversation about those of these ranges that a peer owns too. Returns whether there are any.
+    fn compare(&mut self, cx: &mut Context, peer: NodeId, mut shared: Vec<SegmentId>, is_ordered: bool) -> bool {
+        let placement = cx.placement();
         let ring = &placement.ring;
-        let mut shared = ranges::owned(cx, &placement)[cx.id.index()].clone();
-        shared.retain(|&range| ring.holds(peer, range) && !self.repairs(range));
+        shared.retain(|&range| ring.holds(peer, range));
         if shared.is_empty() {
-            return;
+            return false;
         }
         let segments = shared.iter().flat_map(|&range| ranges::segments_of(ring, range));
         let keys: u64 = segments.map(|segment| cx.commons.keys.keys_of(segment).len() as u64).sum();
-        let roots = shared.iter().map(|&range| ranges::root_of(cx, ring, range)).collect();
+        let roots = shared.iter().map(|&range| RangeRoot { is_ordered, ..ranges::root_of(cx, ring, range) }).collect();
         cx.stats.exchanges += 1;
         // What comparing key by key would take: each key's name and the hash of its versions.
         cx.stats.full_scan_bytes += keys * (KEY_BYTES + HASH_BYTES);
         let op = cx.conversation();
-        let number = self.open_conversation(cx, op, peer, true);
+        let number = self.open_conversation(cx, op, peer, (true, is_ordered));
         self.send(cx, number, ExchangeMessage::Roots(roots));
+        true
     }
 
-    fn open_conversation(&mut self, cx: &mut Context, op: OpId, peer: NodeId, is_begun_here: bool) -> u32 {
+    fn open_conversation(&mut self, cx: &mut Context, op: OpId, peer: NodeId, kind: (bool, bool)) -> u32 {
+        let (is_begun_here, is_ordered) = kind;
         let number = self.next;
         self.next += 1;
         cx.out.wake(PATIENCE, Wake::Exchange(number));
-        self.conversations.insert(number, Conversation::new(op, peer, is_begun_here, cx.now, PATIENCE));
+        let mut conversation = Conversation::new(op, peer, is_begun_here, cx.now, PATIENCE);
+        conversation.is_ordered = is_ordered;
+        self.conversations.insert(number, conversation);
         number
     }
 
@@ -157,9 +172,18 @@ impl Exchanges {
         }
     }
 
+    /// Takes a conversation out, and lets the repair go on that has begun it.
+    fn remove(&mut self, cx: &mut Context, number: u32, is_complete: bool) -> Option<Conversation> {
+        let conversation = self.conversations.remove(&number)?;
+        if conversation.is_ordered && conversation.is_begun_here {
+            self.repairs.on_exchange_over(cx, conversation.peer, is_complete);
+        }
+        Some(conversation)
+    }
+
     /// Ends a conversation.
     fn end(&mut self, cx: &mut Context, number: u32) {
-        if let Some(mut conversation) = self.conversations.remove(&number) {
+        if let Some(mut conversation) = self.remove(cx, number, true) {
             conversation.send(cx.out, ExchangeMessage::Done);
             cx.out.note_change(|| Note::ExchangeOver { with: conversation.peer, op: conversation.op });
         }
@@ -185,7 +209,7 @@ impl Exchanges {
                 }
             }
             (ExchangeMessage::Want(keys), Some(number)) => self.on_want(cx, number, keys),
-            (ExchangeMessage::Done, Some(number)) => _ = self.conversations.remove(&number),
+            (ExchangeMessage::Done, Some(number)) => _ = self.remove(cx, number, true),
         }
     }
 
@@ -194,8 +218,9 @@ impl Exchanges {
         let answered = self.conversations.values().filter(|conversation| !conversation.is_begun_here).count();
         // Two nodes that begin at once would send everything twice: the smaller one's conversation goes on.
         let has_crossed = self.has_begun_with(from) && cx.id < from;
-        let number = self.open_conversation(cx, op, from, false);
-        if answered >= ANSWERED_MAX || has_crossed {
+        let is_ordered = roots.iter().any(|root| root.is_ordered);
+        let number = self.open_conversation(cx, op, from, (false, is_ordered));
+        if !is_ordered && (answered >= ANSWERED_MAX || has_crossed) {
             self.end(cx, number);
             return;
         }
@@ -209,7 +234,7 @@ impl Exchanges {
             }
             let mine = ranges::root_of(cx, &ring, range);
             let differs = mine.segments == theirs.segments && mine.root != theirs.root;
-            if differs && !self.repairs(range) {
+            if differs && (is_ordered || !self.is_comparing(range)) {
                 self.add_tree(cx, &ring, number, range);
                 differing.push((range, vec![0]));
             }
@@ -241,7 +266,8 @@ impl Exchanges {
         for range in ranges {
             let is_built = self.conversations[&number].trees.contains_key(&range);
             // The ring may have changed since the roots were sent, or another conversation has come to the range first.
-            if !is_built && !self.repairs(range) && ring.range_ends().binary_search(&range).is_ok() {
+            let is_free = self.conversations[&number].is_ordered || !self.is_comparing(range);
+            if !is_built && is_free && ring.range_ends().binary_search(&range).is_ok() {
                 self.add_tree(cx, &ring, number, range);
             }
         }
@@ -370,7 +396,7 @@ impl Exchanges {
             return;
         }
         let (peer, is_unanswered) = (conversation.peer, conversation.is_begun_here && !conversation.has_answer);
-        self.conversations.remove(&number);
+        self.remove(cx, number, false);
         cx.out.reach(Mark::ExchangeSilent);
         if is_unanswered {
             heartbeat::on_peer_timeout(cx, peer);

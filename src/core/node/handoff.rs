@@ -6,6 +6,7 @@
 //! them lacks a write cannot be seen from outside: each of them is offered the hint, takes it if it lacks it, and
 //! the hint is deleted when all of them have it.
 
+mod idleness;
 pub(super) mod recovery;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -82,6 +83,15 @@ fn delivers_at_once(cx: &Context) -> bool {
     cx.commons.config.hints.is_some_and(|hints| hints.deliver == Deliver::Recovery) && !cx.disk.hints.is_empty()
 }
 
+fn expire(cx: &mut Context) {
+    let Some(ttl) = cx.commons.config.hints.and_then(|hints| hints.ttl) else { return };
+    for (at, version) in cx.disk.hints.expire(cx.now, ttl) {
+        cx.stats.hints_expired += 1;
+        cx.out.note(|| Note::HintDropped { owner: at.owner, key: at.key, expired: true, version });
+    }
+    cx.gauge_hints();
+}
+
 fn shares_throttle(cx: &Context) -> bool {
     cx.commons.config.hints.is_some_and(|hints| hints.throttle_is_shared)
 }
@@ -112,13 +122,7 @@ impl Handoff {
 
     pub fn scan(&mut self, cx: &mut Context) {
         let Some(config) = cx.commons.config.hints else { return };
-        if let Some(ttl) = config.ttl {
-            for (at, version) in cx.disk.hints.expire(cx.now, ttl) {
-                cx.stats.hints_expired += 1;
-                cx.out.note(|| Note::HintDropped { owner: at.owner, key: at.key, expired: true, version });
-            }
-            cx.gauge_hints();
-        }
+        expire(cx);
         if let Some(oldest) = cx.disk.hints.oldest_at() {
             cx.stats.hints_age_max = cx.stats.hints_age_max.max(cx.now.since(oldest).0);
         }
@@ -207,6 +211,9 @@ impl Handoff {
             self.queue(cx, way, after);
             return;
         }
+        if cx.commons.config.hints.is_some_and(|hints| hints.ttl_follows_tombstones) {
+            expire(cx);
+        }
         let batch = self.cut(cx, way, after);
         let Some(&(last, _)) = batch.last() else { return };
         let Way { owner, to } = way;
@@ -254,7 +261,9 @@ impl Handoff {
                 || ring.replicas_of(cx.commons.keys.segment(at.key), ring.replicas()).contains(&way.to)
                     && self.taken.get(at).is_none_or(|by| !by.contains(&way.to))
         };
-        let mut batch = cx.disk.hints.batch(way.owner, after, BATCH, |at| at.seq < closed && is_for_receiver(at));
+        let is_called_for = self.callers.contains_key(&way.owner);
+        let is_due = |at: &HintKey| at.seq < closed && (is_called_for || cx.is_idle(cx.commons.keys.segment(at.key)));
+        let mut batch = cx.disk.hints.batch(way.owner, after, BATCH, |at| is_due(at) && is_for_receiver(at));
         if let Some(rate) = rate(cx) {
             let mut bytes = 0.0;
             let fits = batch.iter().take_while(|(_, version)| {
@@ -415,6 +424,7 @@ impl Context<'_> {
             self.out.note(|| Note::HintPastWindow { owner, key, version: version.clone() });
             return Added::Dropped;
         }
+        self.stands_in_for(key);
         self.disk.note_tombstones(self.commons, key, std::slice::from_ref(version));
         self.await_tombstones();
         let added = self.disk.hints.add(owner, key, version, self.disk.scheme, self.now);

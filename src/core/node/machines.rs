@@ -76,6 +76,7 @@ impl Machines {
             Input::Run { task: Task::Hints, .. } => self.handoff.scan(cx),
             Input::Run { task: Task::Gossip, with } => self.gossip.run(cx, with),
             Input::Run { task: Task::AntiEntropy, with } => self.exchanges.run(cx, with),
+            Input::Repair(order) => self.exchanges.order(cx, *order),
         }
     }
 
@@ -144,6 +145,7 @@ impl Machines {
 
     /// The process starts: periodic tasks begin, each at a phase of its own.
     fn on_start(&mut self, cx: &mut Context) {
+        cx.memory.started_at = cx.now;
         if cx.disk.lives > 0 && !cx.disk.hints.is_empty() {
             cx.out.reach(Mark::RestartedWithHints);
         }
@@ -255,6 +257,7 @@ impl Machines {
             Wake::Progress => self.on_report_time(cx),
             Wake::Hedge(request) => spares::on_hedge_time(&mut self.requests, cx, request),
             Wake::PingTimeout => ping::on_timeout(cx),
+            Wake::Repair => self.exchanges.go_on_repairing(cx),
             Wake::HintTurn(to) => self.handoff.on_turn_of(cx, to),
         }
     }

@@ -4,6 +4,7 @@
 
 use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId};
 use crate::kernel::time::Span;
+use crate::node::anti_entropy::Order;
 use crate::node::message::Message;
 use crate::protocol::admin::{Admin, Task};
 use crate::protocol::config::ProfileId;
@@ -79,6 +80,8 @@ pub enum Wake {
     PingTimeout,
     /// The next batch of hints for this node, after its share of the throttle.
     HintTurn(NodeId),
+    /// The next exchange of a repair.
+    Repair,
 }
 
 /// What a node is given.
@@ -102,6 +105,8 @@ pub enum Input {
     Admin(Admin),
     /// One background round now, with this peer if one is named.
     Run { task: Task, with: Option<NodeId> },
+    /// A repair of all its ranges.
+    Repair(Box<Order>),
 }
 
 /// One output.

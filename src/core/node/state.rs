@@ -15,7 +15,7 @@ use crate::node::storage::buffer::BufferWriter;
 use crate::node::storage::cache::Cache;
 use crate::node::storage::queue::StorageQueue;
 use crate::node::transfer::Ranges;
-use crate::protocol::config::{Background, RecoveredNode};
+use crate::protocol::config::{Background, KeptHints, RecoveredNode};
 use crate::protocol::disk::FailingAccess;
 use crate::protocol::plugin::Instance;
 use crate::protocol::policy::FailureDetector;
@@ -79,7 +79,8 @@ impl Disk {
             table: Table::new(),
             former_segments: BTreeSet::new(),
             ready_for: Vec::new(),
-            hints: Hints::new(commons.config.hints.and_then(|hints| hints.max_per_node)),
+            hints: Hints::new(commons.config.hints.and_then(|hints| hints.max_per_node))
+                .logging(commons.config.hints.is_some_and(|hints| hints.keeps == KeptHints::All)),
             roots: None,
             unasked: 0,
             unflushed: Tail::default(),
@@ -230,6 +231,9 @@ pub(crate) struct Memory {
     pub suspected_at: Map<NodeId, SimTime>,
     /// Peers that have announced their shutdown, and in which life.
     pub shut_down: Map<NodeId, u32>,
+    pub started_at: SimTime,
+    /// When this node last served a request for a range as a stand-in, where hints wait for idleness.
+    pub stood_in_at: Map<SegmentId, SimTime>,
     pub pings: Pings,
     /// The policy of failure detection, from its first use on.
     pub detection: Option<Box<Instance<dyn FailureDetector>>>,
@@ -256,6 +260,8 @@ impl Memory {
             reaping: VecDeque::new(),
             suspected_at: Map::default(),
             shut_down: Map::default(),
+            started_at: SimTime::ZERO,
+            stood_in_at: Map::default(),
             pings: Pings::default(),
             detection: None,
             bans: commons.bans_anybody(),

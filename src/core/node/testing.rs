@@ -69,6 +69,7 @@ pub fn config(n: u8) -> Config {
             rounds: Rounds::Spread,
             seeds: Vec::new(),
             replaced_nodes: ReplacedNodes::Admitted,
+            commands: Commands::Forced,
         },
         detector: Detector::Local { failures: 1, retry_every: Span::from_secs(1) },
         transfer: TRANSFER,

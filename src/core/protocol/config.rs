@@ -283,6 +283,16 @@ pub enum Deliver {
     Recovery,
     /// One scan that finds the owner trusted closes its file of hints, and the next one sends it (Cassandra).
     SecondScan,
+    /// At a scan, once their range has had no request for one to two times this (Riak).
+    Idle(Span),
+}
+
+/// Which writes of a key are kept for an owner.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum KeptHints {
+    Newest,
+    /// Every one, as in a log.
+    All,
 }
 
 /// How a node behaves after a restart.
@@ -302,6 +312,9 @@ pub struct Hints {
     pub deliver: Deliver,
     /// After this a hint expires; `None`: never.
     pub ttl: Option<Span>,
+    /// Whether `ttl` is the lifetime of tombstones. Then no hint is sent after it, not even between two scans.
+    pub ttl_follows_tombstones: bool,
+    pub keeps: KeptHints,
     /// Hints one node may hold.
     pub max_per_node: Option<u64>,
     /// Bytes per second one node may hand off.
@@ -353,6 +366,8 @@ pub enum Pairs {
     Random,
     /// Ranges and owners in turn.
     InTurn,
+    /// A round is a repair of the ranges that the node is first for, with all their owners.
+    All,
 }
 
 /// Merkle anti-entropy (Dynamo §4.7).
@@ -393,6 +408,17 @@ pub enum ReplacedNodes {
     Banned,
 }
 
+/// What becomes of an administrator's command that endangers data.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Commands {
+    /// It is carried out.
+    Forced,
+    /// It is refused by Cassandra's rules.
+    Checked,
+    /// Changes wait for each other, and are refused while another member is down (ScyllaDB).
+    Queued,
+}
+
 /// Gossip (Dynamo §4.8).
 #[derive(Clone, PartialEq, Debug)]
 pub struct Membership {
@@ -404,6 +430,7 @@ pub struct Membership {
     /// Nodes that all others know.
     pub seeds: Vec<NodeId>,
     pub replaced_nodes: ReplacedNodes,
+    pub commands: Commands,
 }
 
 /// Failure detection (Dynamo §4.8.3).
@@ -630,6 +657,18 @@ impl Config {
     pub fn copies(&self, profile: &Profile) -> Copies<'_> {
         let n = if self.per_region.is_empty() { profile.n } else { self.n };
         Copies { n: n.into(), per_region: &self.per_region }
+    }
+
+    /// Gives keys another number of copies. Operations follow, unless they have another N of their own.
+    pub(crate) fn replicate(&mut self, n: u8, per_region: &[u32]) {
+        let before = std::mem::replace(&mut self.n, n);
+        self.per_region = per_region.to_vec();
+        for profile in self.profiles.iter_mut().filter(|profile| profile.n == before) {
+            let answers = |level: Level| level.fewest_answers(Copies { n: n.into(), per_region }).min(255) as u8;
+            profile.n = n;
+            profile.r = profile.read_level.map_or(profile.r, answers);
+            profile.w = profile.write_level.map_or(profile.w, answers);
+        }
     }
 
     /// Whether coordinators keep the hints.

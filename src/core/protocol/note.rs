@@ -103,6 +103,8 @@ pub enum Note {
     },
     /// An exchange of anti-entropy is complete.
     ExchangeOver { with: NodeId, op: OpId },
+    /// A repair that a script has ordered has ended, without these peers.
+    RepairOver { order: u32, missed: Vec<NodeId> },
     /// The node has deleted a key that others own now.
     Removed { key: KeyId },
     /// A cleanup has deleted a key that others own, whether they have it or not.

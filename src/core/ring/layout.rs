@@ -143,6 +143,8 @@ pub struct Layout {
     cut: Cut,
     /// Tokens of all nodes, ascending; empty for rings that have none.
     pub(super) tokens: Vec<(u128, NodeId)>,
+    /// The same layout with the numbers of copies that were set later. Rings from before stay as they were.
+    pub(super) eras: Vec<Layout>,
 }
 
 impl Layout {
@@ -169,7 +171,7 @@ impl Layout {
                 Cut::Residues(modulus(holders, config.nodes.iter().filter(|n| n.capacity > 0.0).count() as u32))
             }
         };
-        let layout = Layout { config, per_region: Vec::new(), cut, tokens };
+        let layout = Layout { config, per_region: Vec::new(), cut, tokens, eras: Vec::new() };
         assert!(layout.segments() > 0, "a ring has at least one segment");
         layout
     }
@@ -182,6 +184,18 @@ impl Layout {
     pub fn with_copies_per_region(self, copies: &[u32]) -> Layout {
         assert!(copies.is_empty() || copies.iter().sum::<u32>() == self.config.replicas, "the copies add up to N");
         Layout { per_region: copies.to_vec(), ..self }
+    }
+
+    /// Adds an era with other copies, and returns its number.
+    pub(crate) fn add_era(&mut self, replicas: u32, per_region: &[u32]) -> u32 {
+        let (config, cut, tokens) = (Config { replicas, ..self.config.clone() }, self.cut.clone(), self.tokens.clone());
+        self.eras.push(Layout { config, per_region: per_region.to_vec(), cut, tokens, eras: Vec::new() });
+        self.eras.len() as u32 - 1
+    }
+
+    /// The layout with today's copies.
+    pub(crate) fn latest(&self) -> &Layout {
+        self.eras.last().unwrap_or(self)
     }
 
     /// The copies in each region; empty if regions have none of their own.

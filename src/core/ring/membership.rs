@@ -28,6 +28,8 @@ pub enum ChangeKind {
         /// The node that joins.
         new: NodeId,
     },
+    /// Keys have another number of copies from now on: that of this era of the layout.
+    Replicate(u32),
     /// A node has received all the ranges that a change assigns to it.
     Ready {
         /// Number of that change.
@@ -102,7 +104,7 @@ impl ChangeLog {
             ChangeKind::Ready { by, to, .. } => {
                 self.ready.entry((to, by)).or_insert(number);
             }
-            ChangeKind::Join(_) | ChangeKind::Leave(_) | ChangeKind::Replace { .. } => {
+            ChangeKind::Join(_) | ChangeKind::Leave(_) | ChangeKind::Replace { .. } | ChangeKind::Replicate(_) => {
                 self.structural.push(number);
                 for node in kind.nodes() {
                     if self.about.len() <= node.index() {
@@ -179,7 +181,7 @@ impl ChangeLog {
                     ChangeKind::Replace { new, .. } if new == node => Standing::Member,
                     ChangeKind::Leave(_) => Standing::Left(change.issued_at),
                     ChangeKind::Replace { .. } => Standing::Replaced(change.issued_at),
-                    ChangeKind::Ready { .. } => unreachable!("readiness makes nobody come or go"),
+                    ChangeKind::Ready { .. } | ChangeKind::Replicate(_) => unreachable!("it makes nobody come or go"),
                 };
             }
         }
@@ -199,7 +201,7 @@ impl ChangeKind {
     pub fn removes(self) -> Option<NodeId> {
         match self {
             ChangeKind::Leave(node) | ChangeKind::Replace { old: node, .. } => Some(node),
-            ChangeKind::Join(_) | ChangeKind::Ready { .. } => None,
+            ChangeKind::Join(_) | ChangeKind::Ready { .. } | ChangeKind::Replicate(_) => None,
         }
     }
 
@@ -213,7 +215,7 @@ impl ChangeKind {
         match self {
             ChangeKind::Join(node) | ChangeKind::Leave(node) => SmallVec::from_slice(&[node]),
             ChangeKind::Replace { old, new } => SmallVec::from_slice(&[old, new]),
-            ChangeKind::Ready { .. } => SmallVec::new(),
+            ChangeKind::Ready { .. } | ChangeKind::Replicate(_) => SmallVec::new(),
         }
     }
 }

@@ -278,7 +278,7 @@ impl Rings {
             // A removal must not overtake the joins that keep N copies.
             for join in others().take_while(|&other| other < removal) {
                 let kind = changes.get(join).kind;
-                if after.holders < sources.layout.config().replicas.min(force.holders)
+                if after.holders < sources.layout.latest().config().replicas.min(force.holders)
                     && matches!(kind, ChangeKind::Join(_))
                     && after.is_possible(kind)
                     && !waits_for_any(changes, join, others().take_while(|&other| other < join))
@@ -349,14 +349,14 @@ impl Rings {
             name ^= hash_of(force.numbers[from]);
         };
         if force.numbers.len() - from > 1
-            && let Some(direct) = force.tokens_of_members(layout, changes)
+            && let Some(direct) = force.tokens_of_members(era_of(layout, changes, &force.numbers))
         {
             let direct = Some(Rc::new(direct));
             self.keep(force.name, &direct);
             return direct;
         }
-        for &number in &force.numbers[from..] {
-            ring = apply(layout, ring, changes.get(number).kind);
+        for (place, &number) in force.numbers.iter().enumerate().skip(from) {
+            ring = apply(era_of(layout, changes, &force.numbers[..=place]), ring, changes.get(number).kind);
             name ^= hash_of(number);
             self.keep(name, &ring);
         }
@@ -371,6 +371,15 @@ impl Rings {
         }
         self.rings.push_back((name, ring.clone()));
     }
+}
+
+/// The layout with the copies that hold after these changes.
+fn era_of<'a>(layout: &'a Layout, changes: &ChangeLog, numbers: &[u32]) -> &'a Layout {
+    let era = |&number: &u32| match changes.get(number).kind {
+        ChangeKind::Replicate(era) => Some(&layout.eras[era as usize]),
+        _ => None,
+    };
+    if layout.eras.is_empty() { layout } else { numbers.iter().rev().find_map(era).unwrap_or(layout) }
 }
 
 /// Whether a change is about a node that one of some earlier changes is about.
@@ -416,6 +425,9 @@ fn apply(layout: &Layout, ring: Option<Rc<Ring>>, kind: ChangeKind) -> Option<Rc
         }
         ChangeKind::Replace { old, new } if ring.is_member(old) && !ring.is_member(new) => {
             Some(Rc::new(layout.after_replace(&ring, old, new)))
+        }
+        ChangeKind::Replicate(_) => {
+            Some(Rc::new(layout.ring(ring.members.clone(), ring.seat.clone(), ring.owners.clone())))
         }
         ChangeKind::Join(_) | ChangeKind::Leave(_) | ChangeKind::Replace { .. } | ChangeKind::Ready { .. } => {
             Some(ring)
@@ -481,6 +493,7 @@ impl Force {
             ChangeKind::Replace { old, new } => {
                 is_member(old) && !is_member(new) && (others(old) || self.capacity[new.index()])
             }
+            ChangeKind::Replicate(_) => true,
             ChangeKind::Ready { .. } => false,
         }
     }
@@ -494,6 +507,7 @@ impl Force {
                 self.set(old, false);
                 self.replaced = true;
             }
+            ChangeKind::Replicate(_) => {}
             ChangeKind::Ready { .. } => unreachable!("readiness is not a step"),
         }
         self.name ^= hash_of(number);
@@ -502,7 +516,7 @@ impl Force {
     }
 
     /// The ring, computed directly if it depends only on the set of members and not on the order of changes.
-    fn tokens_of_members(&self, layout: &Layout, _changes: &ChangeLog) -> Option<Ring> {
+    fn tokens_of_members(&self, layout: &Layout) -> Option<Ring> {
         let by_members = match layout.config().kind {
             RingKind::RandomTokens { .. }
             | RingKind::RandomTokensOverPartitions { .. }

@@ -56,11 +56,13 @@ pub struct Hints {
     by_age: BTreeMap<u64, HintKey>,
     /// Their owners and numbers.
     by_owner: BTreeSet<(NodeId, u64)>,
-    /// The hints for each key, in order: reads ask for every key, and most have none.
+    /// The hints for each key that no other covers, in order: reads ask for every key, and most have none.
     by_key: Map<KeyId, SmallVec<[HintKey; 1]>>,
     next_seq: u64,
     bytes: u64,
     max: Option<u64>,
+    /// Whether hints stay although a newer one covers them.
+    is_log: bool,
 }
 
 impl Hints {
@@ -69,21 +71,28 @@ impl Hints {
         Hints { max, ..Hints::default() }
     }
 
+    /// The same store as a log, or not.
+    pub(crate) fn logging(self, is_log: bool) -> Hints {
+        Hints { is_log, ..self }
+    }
+
     /// Stores a version for its owner.
     pub fn add(&mut self, owner: NodeId, key: KeyId, version: &Version, scheme: Scheme, now: SimTime) -> Added {
-        let mut covered: Vec<HintKey> = Vec::new();
-        for (&at, hint) in self.hints.range(span_of(owner, key, key)) {
+        let (mut covered, mut is_obsolete) = (Vec::new(), false);
+        for (&at, hint) in self.iter_key(key).filter(|(at, _)| at.owner == owner) {
             match effect(&hint.version, version, scheme, Whole::Write) {
+                Effect::Obsolete if self.is_log => is_obsolete = true,
                 Effect::AlreadyThere | Effect::Obsolete => return Added::AlreadyThere,
                 Effect::Replaces => covered.push(at),
                 Effect::Joins => {}
             }
         }
-        if covered.is_empty() && self.max.is_some_and(|max| self.len() >= max) {
+        let replaced = if self.is_log { 0 } else { covered.len() as u32 };
+        if replaced == 0 && self.max.is_some_and(|max| self.len() >= max) {
             return Added::Dropped;
         }
         for &at in &covered {
-            self.remove(at);
+            if self.is_log { self.unlist(at) } else { _ = self.remove(at) }
         }
         let at = HintKey { owner, key, seq: self.next_seq };
         self.next_seq += 1;
@@ -91,10 +100,12 @@ impl Hints {
         self.bytes += bytes;
         self.by_age.insert(at.seq, at);
         self.by_owner.insert((owner, at.seq));
-        let of_key = self.by_key.entry(key).or_default();
-        of_key.insert(of_key.partition_point(|other| *other < at), at);
+        if !is_obsolete {
+            let of_key = self.by_key.entry(key).or_default();
+            of_key.insert(of_key.partition_point(|other| *other < at), at);
+        }
         self.hints.insert(at, Hint { version: version.clone(), created_at: now, bytes });
-        Added::Stored { replaced: covered.len() as u32 }
+        Added::Stored { replaced }
     }
 
     /// The number of hints.
@@ -190,13 +201,17 @@ impl Hints {
         let Some(hint) = self.hints.remove(&at) else { return false };
         self.by_age.remove(&at.seq);
         self.by_owner.remove(&(at.owner, at.seq));
-        let of_key = self.by_key.get_mut(&at.key).expect("a hint's key is listed");
+        self.unlist(at);
+        self.bytes -= hint.bytes;
+        true
+    }
+
+    fn unlist(&mut self, at: HintKey) {
+        let Some(of_key) = self.by_key.get_mut(&at.key) else { return };
         of_key.retain(|other| *other != at);
         if of_key.is_empty() {
             self.by_key.remove(&at.key);
         }
-        self.bytes -= hint.bytes;
-        true
     }
 
     /// Deletes the hints that are older than `ttl` and returns them, oldest first.
@@ -215,7 +230,7 @@ impl Hints {
 
     /// Deletes everything, as the wipe of a disk does.
     pub fn clear(&mut self) {
-        *self = Hints { max: self.max, next_seq: self.next_seq, ..Hints::default() };
+        *self = Hints { max: self.max, is_log: self.is_log, next_seq: self.next_seq, ..Hints::default() };
     }
 }
 

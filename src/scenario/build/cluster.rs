@@ -112,6 +112,7 @@ impl Builder<'_> {
             rounds: membership.rounds,
             seeds: self.seeds(),
             replaced_nodes: membership.replaced_nodes,
+            commands: to::Commands::Forced,
         }
     }
 

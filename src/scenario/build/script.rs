@@ -7,7 +7,7 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
 use crate::network::Degrade;
 use crate::protocol::admin::{Admin, Task};
-use crate::protocol::config::AntiEntropy;
+use crate::protocol::config::{AntiEntropy, Pairs};
 use crate::scenario::decode::defaults;
 use crate::scenario::names::Name;
 use crate::scenario::spec as from;
@@ -43,8 +43,15 @@ impl Builder<'_> {
 
     /// `"off"` means no rounds. A step still runs an exchange, as an operator runs a repair.
     pub(super) fn scripted_anti_entropy(&self) -> Option<AntiEntropy> {
-        let runs = |step: &from::Step| matches!(&step.action, from::Action::Run(run) if run.task == Task::AntiEntropy);
+        let runs = |step: &from::Step| match &step.action {
+            from::Action::Run(run) => run.task == Task::AntiEntropy,
+            other => matches!(other, from::Action::Repair(_)),
+        };
         self.spec.script.iter().any(runs).then(|| AntiEntropy { every: None, ..defaults() })
+    }
+
+    fn repairs_all(&self) -> bool {
+        self.spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.pairs == Pairs::All)
     }
 
     /// The number of a step that another refers to.
@@ -77,6 +84,18 @@ impl Builder<'_> {
                 let (old, new) = (self.node_id(&replace.node), self.node_id(&replace.with));
                 self.admin(Admin::Replace { old, new }, &replace.via, &[old, new])
             }
+            from::Action::Repair(repair) => to::Action::Repair {
+                nodes: self.nodes(&format!("{here}.nodes"), &repair.nodes),
+                with: repair.with.as_ref().map(|with| self.nodes(&format!("{here}.with"), with)),
+            },
+            from::Action::Replicate(replicate) => {
+                let (n, per_region) = replicate.copies(&self.world.regions);
+                to::Action::Replicate { n: self.byte(&format!("{here}.n"), n), per_region }
+            }
+            from::Action::Run(run) if run.task == Task::AntiEntropy && self.repairs_all() => to::Action::Repair {
+                nodes: vec![self.node_id(&run.node)],
+                with: run.with.as_ref().map(|with| vec![self.node_id(with)]),
+            },
             from::Action::Run(run) => to::Action::Run {
                 task: run.task,
                 node: self.node_id(&run.node),

@@ -51,18 +51,21 @@ impl Builder<'_> {
     }
 }
 
-/// Whether a step lasts: a fault with an end, also if a later restart ends it; a change of the members.
+/// Whether a step lasts: a fault with an end, also if a later restart ends it; a change of the members; a repair.
 fn lasts(number: usize, step: &Step, last_restarts: &BTreeMap<NodeId, usize>) -> bool {
     match &step.action {
-        Action::Admin { .. } => true,
+        Action::Admin { .. } | Action::Repair { .. } => true,
         Action::Fault(Fault::Crash { nodes, .. }) => {
             // One restart may bring back some of the nodes, and another the rest.
             let all_back = nodes.iter().all(|node| last_restarts.get(node).is_some_and(|restart| *restart > number));
             step.lasts.is_some() || all_back
         }
         Action::Fault(_) => step.lasts.is_some(),
-        Action::Operation(_) | Action::Inspect(_) | Action::Restart(_) | Action::Cleanup(_) | Action::Run { .. } => {
-            false
-        }
+        Action::Operation(_)
+        | Action::Inspect(_)
+        | Action::Restart(_)
+        | Action::Cleanup(_)
+        | Action::Run { .. }
+        | Action::Replicate { .. } => false,
     }
 }

@@ -23,6 +23,8 @@ pub(super) fn check(rules: &mut Rules<'_>) {
     for (number, step) in spec.script.iter().enumerate() {
         if let Some(operation) = step.action.operation() {
             levels(rules, &format!("{}.{}", rules.steps[number], step.action.name()), Own::of_operation(&operation));
+        } else if let Action::Replicate(new) = &step.action {
+            replicate(rules, &format!("{}.replicate.n", rules.steps[number]), new);
         }
     }
     if rules.cx.is_empty() {
@@ -34,17 +36,51 @@ pub(super) fn check(rules: &mut Rules<'_>) {
     }
 }
 
+fn known_regions(rules: &mut Rules<'_>, path: &str, copies: &PerRegion) {
+    let (PerRegion::Named(named), world) = (copies, rules.world) else { return };
+    for name in named.names().filter(|name| world.regions.iter().all(|region| region != name)) {
+        let hint = suggestion(name, world.regions.iter().map(String::as_str));
+        rules.fail(format!("{path}.{name}"), format!("unknown region {name:?}{hint}"));
+    }
+}
+
+/// A new replication factor is of the kind of the old one, and leaves room for what operations count.
+fn replicate(rules: &mut Rules<'_>, path: &str, new: &Replicate) {
+    let (spec, world) = (rules.spec, rules.world);
+    let (n, per_region) = new.copies(&world.regions);
+    new.per_region.iter().for_each(|copies| known_regions(rules, &format!("{path}.per_region"), copies));
+    let has_members = |(region, copies): (&String, &u32)| *copies > 0 && world.holders_in(region) > 0;
+    let nodes = world.nodes.iter().filter(|node| node.capacity > 0.0).count();
+    if !(1..=u8::MAX.into()).contains(&n) {
+        rules.fail(path, format!("{n} copies in all (allowed 1 to 255)"));
+    } else if new.per_region.is_none() && spec.cluster.replication.per_region.is_some() && world.regions.len() > 1 {
+        rules.fail(path, format!("the cluster has copies for each region: write {{\"per_region\": {n}}}"));
+    } else if new.per_region.is_some() && spec.cluster.replication.per_region.is_none() {
+        rules.fail(path, "`cluster.replication.n` has no copies for each region: write a count");
+    } else if new.per_region.is_some() && !world.regions.iter().zip(&per_region).any(has_members) {
+        rules.fail(path, "no region with members has a copy");
+    } else if new.per_region.is_none() && n as usize > nodes {
+        rules.fail(path, format!("{n} exceeds the {} that can hold data", counted(nodes, "node")));
+    } else {
+        let demands = Demands::of(spec, world);
+        let counts = demands.all().filter(|demand| demand.answers.level.is_none()).map(|demand| demand.answers.count);
+        if let Some(count) = counts.max().filter(|count| *count > n) {
+            rules.notice(
+                path,
+                format!(
+                    "operations that wait for {count} responses fail from then on; levels such as \"quorum\" follow N"
+                ),
+            );
+        }
+    }
+}
+
 /// Returns whether the copies are such that levels can be worked out.
 fn per_region(rules: &mut Rules<'_>) -> bool {
     const PATH: &str = "cluster.replication.n.per_region";
     let (replication, world) = (&rules.spec.cluster.replication, rules.world);
     let problems = rules.cx.problems().len();
-    if let Some(PerRegion::Named(named)) = &replication.per_region {
-        for name in named.names().filter(|name| world.regions.iter().all(|region| region != name)) {
-            let hint = suggestion(name, world.regions.iter().map(String::as_str));
-            rules.fail(format!("{PATH}.{name}"), format!("unknown region {name:?}{hint}"));
-        }
-    }
+    replication.per_region.iter().for_each(|copies| known_regions(rules, PATH, copies));
     let mut placed = 0;
     for (region, copies) in world.regions.iter().zip(Replicas::of(rules.spec, &world.regions).per_region) {
         let holders = world.holders_in(region) as u64;

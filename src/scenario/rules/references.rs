@@ -102,6 +102,11 @@ fn step(rules: &mut Rules<'_>, number: usize) {
             rules.node(&format!("{here}.with"), &replace.with);
             replace.via.iter().for_each(|via| rules.known(&format!("{here}.via"), via));
         }
+        Action::Repair(RepairRanges { nodes, with }) => {
+            rules.selector(&format!("{here}.nodes"), nodes, false);
+            with.iter().for_each(|with| rules.selector(&format!("{here}.with"), with, false));
+        }
+        Action::Replicate(_) => {}
         Action::Run(run) => {
             rules.node(&format!("{here}.node"), &run.node);
             run.with.iter().for_each(|with| rules.known(&format!("{here}.with"), with));

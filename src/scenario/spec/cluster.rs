@@ -57,6 +57,16 @@ object! {
         /// Service times and durability.
         storage: Storage = {},
     }
+    finish finish_cluster;
+}
+
+fn finish_cluster(mut cluster: Cluster) -> Cluster {
+    if let (Mechanism::On(hints), Deletes::Tombstone { keep, .. }) = (&mut cluster.hints, cluster.deletes)
+        && hints.ttl_follows_tombstones
+    {
+        hints.ttl = keep;
+    }
+    cluster
 }
 
 /// The nodes: a count, or a list of names and objects.

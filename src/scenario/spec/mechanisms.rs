@@ -1,7 +1,7 @@
 //! How nodes coordinate, repair, gossip and store (`docs/reference/mechanisms.md`).
 
 use super::super::containers::{Mechanism, OrForever, OrNever, OrUnlimited};
-use super::super::decode::{Decode, Definitions, choice, object, words};
+use super::super::decode::{Decode, Definitions, choice, decode_word_or, object, words, words_schema};
 use super::super::errors::Errors;
 use super::super::json::{Node, Value};
 use super::super::names::Name;
@@ -14,8 +14,8 @@ pub use crate::protocol::config::{
     AntiEntropy, Background, Buffer, Deletes, Detector, Hints, Queue, ReadRepair, RecoveredNode, Transfer,
 };
 use crate::protocol::config::{
-    Conflicts, CrashedPeers, Deliver, Flush, GossipMode, HintHolder, Joins, KeptFrom, Leftovers, Pairs, RemoteWrites,
-    RepairMode, ReplacedNodes, Rounds, StandIns, Suspects, Unavailable, WriteCoordinator,
+    Conflicts, CrashedPeers, Deliver, Flush, GossipMode, HintHolder, Joins, KeptFrom, KeptHints, Leftovers, Pairs,
+    RemoteWrites, RepairMode, ReplacedNodes, Rounds, StandIns, Suspects, Unavailable, WriteCoordinator,
 };
 
 object! {
@@ -111,6 +111,67 @@ impl Decode for HintThrottle {
     }
 }
 
+/// A time, `"never"`, or a word that takes it from another field; and whether it is that word.
+macro_rules! time_or_word {
+    ($(#[doc = $doc:literal])+ $name:ident, $word:literal) => {
+        $(#[doc = $doc])+
+        #[derive(Clone, Copy, Debug, PartialEq)]
+        pub struct $name(pub Option<Span>, pub bool);
+
+        impl Decode for $name {
+            fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+                match node.as_text() {
+                    Some(text) if text.starts_with(char::is_alphabetic) => {
+                        let words = [("never", false), ($word, true)];
+                        decode_word_or(node, &words, "a duration", cx).map(|is_word| $name(None, is_word))
+                    }
+                    _ => Span::decode(node, cx).map(|time| $name(Some(time), false)),
+                }
+            }
+            fn encode(&self) -> serde_json::Value {
+                if self.1 { $word.into() } else { OrNever(self.0).encode() }
+            }
+            fn schema(defs: &mut Definitions) -> serde_json::Value {
+                serde_json::json!({ "oneOf": [{ "enum": ["never", $word] }, Span::schema(defs)] })
+            }
+        }
+    };
+}
+
+time_or_word! {
+    /// The lifetime of hints as a file has it.
+    HintTtl, "as_tombstones"
+}
+
+object! {
+    /// Handoff after idleness.
+    pub struct Idle {
+        /// The hints of a range go when it has had no request for a time drawn from this to twice this.
+        idle: Span,
+    }
+}
+
+const DELIVERIES: [(&str, Deliver); 3] =
+    [("scan", Deliver::Scan), ("recovery", Deliver::Recovery), ("second_scan", Deliver::SecondScan)];
+
+impl Decode for Deliver {
+    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+        match node.value {
+            Value::Map(_) => Idle::decode(node, cx).map(|after| Deliver::Idle(after.idle)),
+            _ => decode_word_or(node, &DELIVERIES, "{\"idle\": …}", cx),
+        }
+    }
+    fn encode(&self) -> serde_json::Value {
+        match *self {
+            Deliver::Idle(idle) => Idle { idle }.encode(),
+            word => DELIVERIES.iter().find(|(_, it)| *it == word).map(|(word, _)| *word).into(),
+        }
+    }
+    fn schema(defs: &mut Definitions) -> serde_json::Value {
+        serde_json::json!({ "oneOf": [words_schema(&DELIVERIES.map(|(word, _)| word)), Idle::schema(defs)] })
+    }
+}
+
 object! {
     /// Hinted handoff.
     spells Hints {
@@ -121,11 +182,13 @@ object! {
         window: Option<Span> as OrUnlimited<Span> = "unlimited",
         /// How often a node looks for hints to deliver.
         scan_every: Option<Span> as OrNever = "10s",
-        /// When hints are delivered: at each scan; also as soon as the owner is seen again; or at the second scan
-        /// that finds the owner up, as in Cassandra.
+        /// When hints are delivered: at each scan; also as soon as the owner is seen again; at the second scan that finds
+        /// the owner up, as in Cassandra; or with `{"idle": "60s"}` at a scan after their range has been idle, as in Riak.
         deliver: Deliver = "scan",
-        /// A hint expires after this time.
-        ttl: Option<Span> as OrNever = "never",
+        /// A hint expires after this time; with `"as_tombstones"` after `deletes.tombstone.keep`.
+        ttl: Option<Span> as HintTtl and ttl_follows_tombstones: bool = "never",
+        /// Whether a hint replaces the older ones of its key, or all are kept and sent, as from a log.
+        keeps: KeptHints = "newest",
         /// The most hints that a node holds.
         max_per_node: Option<u64> as OrUnlimited<u64> = "unlimited",
         /// How fast a node sends hints; with `{"shared": …}` how fast an owner receives them from all nodes.
@@ -156,7 +219,8 @@ object! {
     spells AntiEntropy {
         /// How often each node starts an exchange.
         every: Option<Span> as OrNever = "1min",
-        /// Whether the peer is chosen at random or round robin.
+        /// Whether the peer is chosen at random or round robin. With `"all"` a round is a repair: it makes all owners agree
+        /// on the ranges that the node is first for.
         pairs: Pairs = "random",
         /// Levels below the root of a range's tree.
         depth: u8 = 10,
@@ -364,7 +428,7 @@ words! {
     Unavailable { Tried = "tried", AtOnce = "at_once" }
     Conflicts { Kept = "kept", Refused = "refused" }
     RecoveredNode { Serves = "serves", Waits = "waits" }
-    Deliver { Scan = "scan", Recovery = "recovery", SecondScan = "second_scan" }
+    KeptHints { Newest = "newest", All = "all" }
     HintHolder { StandIn = "stand_in", Coordinator = "coordinator" }
     Suspects { Asked = "asked", Skipped = "skipped" }
     RemoteWrites { Direct = "direct", Relayed = "relayed" }
@@ -375,7 +439,7 @@ words! {
     KeptFrom { Delete = "delete", AllHaveIt = "all_have_it" }
     StandIns { Repaired = "repaired", PassedOver = "passed_over" }
     RepairMode { Async = "async", Blocking = "blocking" }
-    Pairs { Random = "random", InTurn = "in_turn" }
+    Pairs { Random = "random", InTurn = "in_turn", All = "all" }
     GossipMode { PushPull = "push_pull", Push = "push", Pull = "pull" }
     Rounds { Spread = "spread", Together = "together" }
     WriteCoordinator {

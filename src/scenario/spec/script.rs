@@ -6,11 +6,11 @@ use super::super::containers::{Map, OrNever};
 use super::super::decode::{Decode, Definitions, Field, Fields, decoded, from_text, object, words};
 use super::super::errors::Errors;
 use super::super::json::Node;
-use super::super::names::{Name, parse_name};
+use super::super::names::{Name, Selector, parse_name};
 use super::cluster::ItemValue;
 use super::distribution::DistSpec;
 use super::faults::*;
-use super::levels::{Level, WrittenAnswers};
+use super::levels::{Level, PerRegion, WrittenAnswers, WrittenCopies};
 use super::outcome::{StepExpect, check_expect};
 use super::policy::{NamedPolicy, OrPolicy, Pluggable};
 use crate::kernel::time::Span;
@@ -31,7 +31,7 @@ object! {
         plus: Option<DistSpec<Span>>,
         /// How long a fault lasts; not for `wipe`. Default: to the end of the run; a crash until `restart`.
         for_ "for": Option<Span>,
-        /// Repeats a fault.
+        /// Repeats a fault or a repair.
         repeat: Option<Repeat>,
         /// A scripted client. Naming it creates it; it cannot be a group of `clients`.
         client: Option<Name>,
@@ -134,6 +134,10 @@ actions! {
     run => Run(RunTask), Other;
     /// Nodes delete the keys that they hold and do not own, whether the owners have them or not.
     cleanup => Cleanup(NodesOnly), Other;
+    /// Nodes repair, one after another: all owners of their ranges come to agree, as by `nodetool repair --full`.
+    repair => Repair(RepairRanges), Other;
+    /// The replication factor changes on all nodes; no data moves.
+    replicate => Replicate(Replicate), Other;
 }
 
 impl Step {
@@ -243,7 +247,8 @@ fn check_step(step: &Step, node: &Node, cx: &mut Errors) {
         }
     };
     misplaced("for", step.for_.is_some() && !action.may_last(), "only a fault with a duration can have `for`");
-    misplaced("repeat", step.repeat.is_some() && !action.is_fault(), "only a fault can be repeated");
+    let may_repeat = action.is_fault() || matches!(action, Action::Repair(_));
+    misplaced("repeat", step.repeat.is_some() && !may_repeat, "only a fault or a repair can be repeated");
     misplaced("client", step.client.is_some() && !action.is_operation(), "only an operation has a client");
     misplaced("draws", step.draws.is_some() && !action.is_operation(), "only an operation has draws");
     let may_expect = action.is_operation() || matches!(action, Action::Inspect(_));
@@ -260,12 +265,40 @@ fn check_step(step: &Step, node: &Node, cx: &mut Errors) {
 }
 
 object! {
-    /// Repeats a fault.
+    /// Repeats a fault or a repair.
     pub struct Repeat {
         /// The time from one start to the next.
         every: Span,
         /// The total number of times.
         times: u32,
+    }
+}
+
+object! {
+    /// A repair.
+    pub struct RepairRanges {
+        /// The nodes that repair their ranges.
+        nodes: Selector,
+        /// Only these peers take part, such as `"region:east"`. Default: all owners.
+        with: Option<Selector>,
+    }
+}
+
+object! {
+    /// A new replication factor.
+    pub struct Replicate {
+        /// Replicas of a key from now on, as `cluster.replication.n`.
+        n: u32 as WrittenCopies and per_region: Option<PerRegion>,
+    }
+}
+
+impl Replicate {
+    /// N, and the copies in each of these regions.
+    pub(crate) fn copies(&self, regions: &[String]) -> (u32, Vec<u32>) {
+        match &self.per_region {
+            None => (self.n, Vec::new()),
+            Some(copies) => (copies.of(regions).into_iter().fold(0, u32::saturating_add), copies.of(regions)),
+        }
     }
 }
 

@@ -65,6 +65,10 @@ fn lay_under(own: &mut Node, default: &Node, field: &str) {
     let defaults = if let Value::Map(defaults) = &default.value { &defaults[..] } else { &[] };
     let form = defaults.first().filter(|_| CHOICES.contains(&field)).map(|form| form.name.as_str());
     let is_bare = |text: &str| form.unwrap_or("on").eq_ignore_ascii_case(text) && !defaults.is_empty();
+    // A store repairs by itself only if told to. `"off"` says no more than that, and leaves what a step does.
+    if field == "anti_entropy" && default.get("every").and_then(Node::as_text) == Some("never") {
+        return lay_repairs_under(own, default);
+    }
     match &mut own.value {
         Value::Null => *own = default.clone(),
         Value::Text(text) if is_bare(text) => *own = default.clone(),
@@ -82,4 +86,23 @@ fn lay_under(own: &mut Node, default: &Node, field: &str) {
         }
         _ => {}
     }
+}
+
+/// The same for a store without scheduled repairs: a file that switches them on does not take its `every`.
+fn lay_repairs_under(own: &mut Node, default: &Node) {
+    let is = |word: &str, flag| {
+        own.as_text().is_some_and(|text| text.eq_ignore_ascii_case(word)) || own.value == Value::Bool(flag)
+    };
+    if own.value == Value::Null || is("off", false) {
+        *own = default.clone();
+        return;
+    }
+    if is("on", true) {
+        own.value = Value::Map(Vec::new());
+    }
+    let mut rest = default.clone();
+    if let Value::Map(entries) = &mut rest.value {
+        entries.retain(|entry| entry.name != "every");
+    }
+    lay_under(own, &rest, "anti_entropy");
 }

@@ -75,12 +75,10 @@ impl Clients {
 
     pub fn on_ring_fetched(&mut self, config: &RunConfig, found: &RefCell<Violations>, now: SimTime, id: GroupId) {
         let group = &config.groups[id.index()];
-        let is_static =
-            !config.steps.iter().any(|step| matches!(step.action, crate::cluster::config::Action::Admin { .. }));
         let is_early =
             self.fetched_at.insert(id, now).zip(poll_of(group)).is_some_and(|(last, poll)| now < last + poll);
         // A client also fetches the ring when a node tells it that its own is stale, or that it only stands in.
-        if is_early && is_static && config.steps.is_empty() {
+        if is_early && config.steps.is_empty() {
             let text = || format!("at {}: {} polled the ring early", instant(now), group.name);
             found.borrow_mut().add(Property::PeriodsAreKept, text);
         }

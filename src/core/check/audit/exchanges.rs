@@ -9,6 +9,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::node::anti_entropy::ExchangeMessage;
 use crate::node::message::{Message, siblings_bytes};
 use crate::node::outputs::Wake;
+use crate::protocol::config::Pairs;
 use crate::protocol::note::Note;
 
 /// An exchange in which nothing comes for so long is given up.
@@ -23,6 +24,12 @@ fn exchange_of<'a>(mail: &Mail<'a>) -> Option<&'a ExchangeMessage> {
         Message::Exchange(message) => Some(message),
         _ => None,
     }
+}
+
+/// Whether a round of a node covers a range with these owners.
+fn covers(at: &Moment<'_>, owners: &[NodeId], node: NodeId) -> bool {
+    let are_repairs = at.protocol().anti_entropy.is_some_and(|it| it.pairs == Pairs::All && it.every.is_some());
+    if are_repairs { owners.first() == Some(&node) } else { owners.contains(&node) }
 }
 
 /// The exchanges of one process.
@@ -67,7 +74,7 @@ impl Conversations {
         match at.wake {
             Some(Wake::AntiEntropy) if open_before == 0 && !has_begun && at.here.suspects().next().is_none() => {
                 let keys = (0..at.nodes.keys.len().min(COMPARED)).map(|key| at.owners(KeyId(key)));
-                let shares = keys.filter(|owners| owners.len() > 1).any(|owners| owners.contains(&at.me));
+                let shares = keys.filter(|owners| owners.len() > 1).any(|owners| covers(at, owners, at.me));
                 require!(at, ExchangesRepair, !shares, "began no exchange in its anti-entropy round");
             }
             Some(Wake::Exchange(_))
@@ -150,6 +157,7 @@ impl Exchanges {
         let count = at.nodes.keys.len();
         for key in (0..count.min(COMPARED)).map(|step| KeyId((self.next_key + step) % count)) {
             if !exchange.nodes.iter().all(|node| at.owners(key).contains(node))
+                || !covers(at, at.owners(key), exchange.nodes[0])
                 || one.versions(key) == other.versions(key)
             {
                 continue;

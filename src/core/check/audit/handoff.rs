@@ -16,7 +16,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::node::message::Message;
 use crate::node::outputs::{Input, Wake};
 use crate::protocol::admin::Task;
-use crate::protocol::config::{Deliver, Hints};
+use crate::protocol::config::{self, Deliver, Hints};
 use crate::protocol::disk::DiskFate;
 use crate::protocol::note::Note;
 use crate::version::Version;
@@ -54,7 +54,9 @@ impl KeptHints {
     fn store(&mut self, at: &Moment<'_>, place: (NodeId, KeyId), version: &Version) {
         let hints = self.hints.entry(place).or_default();
         self.count -= hints.len() as u64;
-        hints.retain(|older| !at.is_covered(&older.version, std::slice::from_ref(version)));
+        if at.protocol().hints.is_none_or(|hints| hints.keeps == config::KeptHints::Newest) {
+            hints.retain(|older| !at.is_covered(&older.version, std::slice::from_ref(version)));
+        }
         hints.push(Hint { version: version.clone(), stored_at: at.now, taken_by: SmallVec::new() });
         self.count += hints.len() as u64;
         let most = at.protocol().hints.and_then(|hints| hints.max_per_node);
@@ -344,6 +346,8 @@ impl Deliveries {
                 _ => {}
             }
         }
+        // When a range is idle is not known here.
+        due.retain(|(owner, _)| !matches!(config.deliver, Deliver::Idle(_)) || self.callers.contains(owner));
         for (owner, first) in due {
             let waits_for_scan = config.deliver == Deliver::SecondScan && !self.callers.contains(&owner);
             let closed_at =

@@ -169,7 +169,14 @@ impl<'a> Auditor<'a> {
     fn on_step(&mut self, now: SimTime, step: &NodeStep<'_>) {
         let me = step.here.id();
         let Records { process, pause, crashes, denied, hints, rings, versions } = &mut self.nodes[me.index()];
-        let witness = Witness { config: self.config, found: &self.found, now, who: Endpoint::node(me), pause: *pause };
+        let witness = Witness {
+            config: self.config,
+            protocol: step.protocol,
+            found: &self.found,
+            now,
+            who: Endpoint::node(me),
+            pause: *pause,
+        };
         let mut moment = Moment::new(witness, step);
         moment.gather(step.local);
         let at = &moment;
@@ -220,7 +227,14 @@ impl<'a> Auditor<'a> {
     /// Whatever was due at a node that runs has been done.
     fn nothing_is_overdue(&self, now: SimTime, node: NodeId) {
         let Records { process, pause, .. } = &self.nodes[node.index()];
-        let at = &Witness { config: self.config, found: &self.found, now, who: Endpoint::node(node), pause: *pause };
+        let at = &Witness {
+            config: self.config,
+            protocol: &self.config.node,
+            found: &self.found,
+            now,
+            who: Endpoint::node(node),
+            pause: *pause,
+        };
         process.periods.nothing_is_overdue(at);
         process.requests.nothing_is_overdue(at);
         process.forwards.nothing_is_overdue(at);
@@ -243,7 +257,14 @@ impl<'a> Auditor<'a> {
     fn on_data_lost(&mut self, now: SimTime, here: Inspected<'_>, crash: Option<DiskFate>) {
         let (node, config) = (here.id(), self.config);
         let records = &mut self.nodes[node.index()];
-        let at = &Witness { config, found: &self.found, now, who: Endpoint::node(node), pause: records.pause };
+        let at = &Witness {
+            config,
+            protocol: &config.node,
+            found: &self.found,
+            now,
+            who: Endpoint::node(node),
+            pause: records.pause,
+        };
         let copies = &mut self.copies[node.index()];
         let has_lost = copies.on_data_lost(at, here, crash, self.world.wipe());
         records.hints.on_data_lost(at, here, crash, copies);
@@ -257,8 +278,14 @@ impl<'a> Auditor<'a> {
             self.nothing_is_overdue(now, node);
             let Some(here) = ending.nodes.get(node) else { continue };
             let Records { process, pause, rings, .. } = &self.nodes[node.index()];
-            let at =
-                &Witness { config: self.config, found: &self.found, now, who: Endpoint::node(node), pause: *pause };
+            let at = &Witness {
+                config: self.config,
+                protocol: &self.config.node,
+                found: &self.found,
+                now,
+                who: Endpoint::node(node),
+                pause: *pause,
+            };
             let is_up = ending.up[node.index()];
             self.copies[node.index()].at_the_end(at, here, is_up);
             if is_up {
@@ -273,7 +300,14 @@ impl<'a> Auditor<'a> {
     }
 
     fn witness(&self, now: SimTime, who: Endpoint) -> Witness<'_> {
-        Witness { config: self.config, found: &self.found, now, who, pause: Pause::default() }
+        Witness {
+            config: self.config,
+            protocol: &self.config.node,
+            found: &self.found,
+            now,
+            who,
+            pause: Pause::default(),
+        }
     }
 
     /// The run begins with what the nodes hold now.
@@ -297,7 +331,7 @@ impl Observer for Auditor<'_> {
 
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         let (config, found) = (self.config, &self.found);
-        let of = |who| Witness { config, found, now, who, pause: Pause::default() };
+        let of = |who| Witness { config, protocol: &config.node, found, now, who, pause: Pause::default() };
         self.pacing.observe(&of(Endpoint::node(NodeId(0))), observation);
         match *observation {
             Observation::Handled(step) => self.on_step(now, step),

@@ -55,6 +55,8 @@ impl Pause {
 #[derive(Clone, Copy)]
 pub(super) struct Witness<'a> {
     pub config: &'a RunConfig,
+    /// In a step of a node with today's number of copies.
+    pub protocol: &'a Config,
     pub found: &'a RefCell<Violations>,
     pub now: SimTime,
     pub who: Endpoint,
@@ -82,7 +84,7 @@ impl<'a> Witness<'a> {
     }
 
     pub fn protocol(&self) -> &'a Config {
-        &self.config.node
+        self.protocol
     }
 
     pub fn scheme(&self) -> Scheme {
@@ -187,7 +189,7 @@ impl<'a> Moment<'a> {
     /// The step without what it has sent and noted, which [`Moment::gather`] adds in place.
     #[inline(always)]
     pub fn new(witness: Witness<'a>, step: &NodeStep<'a>) -> Moment<'a> {
-        let &NodeStep { here, input, outputs, local: _, placement, changes, geography, nodes, is_instant } = step;
+        let &NodeStep { here, input, outputs, placement, changes, geography, nodes, is_instant, .. } = step;
         let (received, wake) = match *input {
             Input::Message { from, op, attempt, ref message } => {
                 (Some(Mail { peer: from, op, attempt, message }), None)

@@ -373,7 +373,7 @@ impl Open {
         let is_excused = if self.is_write() { self.never_fails() } else { self.is_missing(at) };
         let is_met = self.gathered.is_some();
         require!(at, RepliesFollowAnswers, is_met || is_excused, "answered `ok` for {name} without its quorum");
-        let count = *self.gathered.get_or_insert(self.answers.len());
+        let count = self.answers.len().min(*self.gathered.get_or_insert(self.answers.len()));
         let mut answered: SmallVec<[NodeId; 4]> = self.answers[..count].iter().map(|(node, _)| *node).collect();
         match reply {
             Message::GetReply { siblings, fastest, .. } => {

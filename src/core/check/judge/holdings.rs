@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 use super::entry_of;
 use super::per_key::PerKey;
 use super::vulnerable::Chain;
-use crate::cluster::config::{Action, RunConfig};
+use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::{KeyId, NodeId, SegmentId};
 use crate::ring::{Directory, Placement};
@@ -134,7 +134,7 @@ pub(super) struct Replicas {
 
 impl Replicas {
     pub fn new(config: &RunConfig) -> Replicas {
-        let is_static = !config.steps.iter().any(|step| matches!(step.action, Action::Admin { .. }));
+        let is_static = config.keeps_owners();
         let origins = Origins { first: vec![None; config.keys.preloaded()], ..Origins::default() };
         Replicas { is_static, origins, ..Replicas::default() }
     }

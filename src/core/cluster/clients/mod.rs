@@ -284,6 +284,11 @@ impl Clients {
         }
     }
 
+    /// Drivers are told of a new schema, and fetch the ring before their next request.
+    pub fn forget_rings(&mut self) {
+        self.router.forget_rings();
+    }
+
     /// A message has arrived at a client.
     pub fn on_message(&mut self, env: &mut Environment<'_>, script: &mut Script, delivery: &mut Delivery) {
         env.record_arrival(delivery, Reception::Taken);

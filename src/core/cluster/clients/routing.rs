@@ -84,6 +84,10 @@ impl Router {
         }
     }
 
+    pub fn forget_rings(&mut self) {
+        self.known.fill_with(|| None);
+    }
+
     /// A driver gives up a node, if it learns of failures by their effects.
     pub fn give_up(&mut self, env: &Environment<'_>, op: &PendingOperation, node: NodeId) {
         if let Some(period) = reconnect_period(env, op) {
@@ -212,7 +216,7 @@ impl Router {
 
     /// A replica of the key, as far as the client knows the ring.
     fn replica(&mut self, env: &mut Environment<'_>, op: &PendingOperation, bits: u64) -> Option<NodeId> {
-        let n = usize::from(env.config.node.profiles[usize::from(op.profile.0)].n);
+        let n = usize::from(env.commons.config.profiles[usize::from(op.profile.0)].n);
         let segment = env.commons.keys.segment(op.key);
         for second_look in [false, true] {
             let known = self.known[op.group.index()].as_ref()?;

@@ -72,6 +72,8 @@ pub(super) struct Conversation {
     pub op: OpId,
     pub peer: NodeId,
     pub is_begun_here: bool,
+    /// Whether it is part of a repair.
+    pub is_ordered: bool,
     pub has_answer: bool,
     pub turn: Turn,
     /// The trees that differ, as they were when the other's hashes first came.
@@ -109,6 +111,7 @@ impl Conversation {
             op,
             peer,
             is_begun_here,
+            is_ordered: false,
             has_answer: false,
             turn: Turn::Descend { step: if is_begun_here { 1 } else { 2 } },
             trees: BTreeMap::new(),

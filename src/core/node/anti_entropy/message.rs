@@ -19,6 +19,8 @@ pub struct RangeRoot {
     /// How many segments it has, so that two rings which cut differently are noticed.
     pub segments: u32,
     pub root: u64,
+    /// Whether it is part of a repair, which must not leave the range to another conversation.
+    pub is_ordered: bool,
 }
 
 /// Nodes of one range's tree that differ, with the sender's hashes of their children, two for each.

@@ -64,7 +64,7 @@ pub(super) fn segments_of(ring: &Ring, range: SegmentId) -> impl Iterator<Item =
 
 /// The root of a range, kept up to date with every write.
 pub(super) fn root_of(cx: &mut Context, ring: &Ring, range: SegmentId) -> RangeRoot {
-    let mut found = RangeRoot { range, segments: 0, root: 0 };
+    let mut found = RangeRoot { range, segments: 0, root: 0, is_ordered: false };
     let roots = cx.disk.roots(cx.commons);
     for segment in segments_of(ring, range) {
         found.segments += 1;

@@ -7,7 +7,7 @@ use crate::node::Context;
 use crate::node::outputs::Wake;
 use crate::protocol::config::Pairs;
 
-use super::{Exchanges, ranges};
+use super::{Exchanges, Order, ranges};
 
 /// Conversations of its own that one node's rounds keep going.
 const BEGUN_MAX: usize = 4;
@@ -31,7 +31,9 @@ impl Exchanges {
 
     /// One round: all ranges shared with one peer are compared with it. Without one named by a script it is chosen.
     pub fn run(&mut self, cx: &mut Context, with: Option<NodeId>) {
-        if let Some(peer) = with.or_else(|| self.choose_peer(cx)) {
+        if with.is_none() && cx.commons.config.anti_entropy.is_some_and(|config| config.pairs == Pairs::All) {
+            self.order(cx, Order { number: None, with: None });
+        } else if let Some(peer) = with.or_else(|| self.choose_peer(cx)) {
             self.begin(cx, peer);
         }
     }
@@ -64,7 +66,7 @@ impl Exchanges {
                 let others = owners(range).count();
                 if others == 0 { None } else { owners(range).nth(draw(2, others)) }
             }
-            Pairs::InTurn => {
+            Pairs::InTurn | Pairs::All => {
                 // A round with a peer covers all that is shared with it, so it is peers that take turns, in the
                 // order in which the ranges meet them.
                 let mut peers: Vec<NodeId> = Vec::new();

@@ -99,7 +99,9 @@ impl Context<'_> {
         fails: bool,
     ) -> Message {
         self.stats.reads += 1;
-        if as_owner && self.has_given_up(key) {
+        if !as_owner {
+            self.stands_in_for(key);
+        } else if self.has_given_up(key) {
             return self.not_owner(request, false);
         }
         if self.memory.waits_for_hints {

@@ -1,0 +1,110 @@
+//! `repair` steps: their nodes repair one after another, and the step is over when the last has.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use crate::kernel::ids::NodeId;
+use crate::kernel::time::Span;
+use crate::node::anti_entropy::Order;
+use crate::node::outputs::Input;
+use crate::protocol::config::Commands;
+
+use super::config::{Action, RunConfig, WindowSpan};
+use super::environment::Environment;
+use super::event::Event;
+use super::script::{Script, step_name};
+use super::stalled::listed;
+
+/// One round of a step.
+struct Round {
+    step: u32,
+    /// How many of its nodes have had their turn.
+    turns: usize,
+    /// The node that is repairing.
+    at: Option<NodeId>,
+    /// Nodes that were down, or crashed during their repair.
+    down: BTreeSet<NodeId>,
+    /// Nodes whose repair has left out a peer, and those peers.
+    incomplete: BTreeSet<NodeId>,
+    missed: BTreeSet<NodeId>,
+}
+
+/// The rounds under way, by the number of their order.
+#[derive(Default)]
+pub(super) struct Repairs {
+    rounds: BTreeMap<u32, Round>,
+    begun: u32,
+}
+
+impl Repairs {
+    /// A node has ended its repair.
+    pub fn on_over(&mut self, env: &mut Environment<'_>, order: u32, missed: &[NodeId]) {
+        let Some(round) = self.rounds.get_mut(&order) else { return };
+        round.incomplete.extend(round.at.take().filter(|_| !missed.is_empty()));
+        round.missed.extend(missed);
+        env.schedule(Span::ZERO, Event::Repair(order));
+    }
+
+    /// A node has crashed, and forgotten its orders.
+    pub fn on_crash(&mut self, env: &mut Environment<'_>, node: NodeId) {
+        for (&order, round) in self.rounds.iter_mut().filter(|(_, round)| round.at == Some(node)) {
+            round.down.extend(round.at.take());
+            env.schedule(Span::ZERO, Event::Repair(order));
+        }
+    }
+
+    pub fn unfinished<'a>(&'a self, config: &'a RunConfig) -> impl Iterator<Item = String> + 'a {
+        let steps: BTreeSet<u32> = self.rounds.values().map(|round| round.step).collect();
+        steps
+            .into_iter()
+            .map(|step| format!("{}: the repair was not complete when the run ended", step_name(config, step)))
+    }
+}
+
+impl Script {
+    pub fn begin_repair(&mut self, env: &mut Environment<'_>, step: u32) {
+        let (order, (down, incomplete, missed)) = (self.repairs.begun, Default::default());
+        self.repairs.begun += 1;
+        self.repairs.rounds.insert(order, Round { step, turns: 0, at: None, down, incomplete, missed });
+        self.windows.open_all(env, |span| span == WindowSpan::Step(step));
+        self.go_on_repairing(env, order);
+    }
+
+    /// It is the turn of the next node of a round.
+    pub fn go_on_repairing(&mut self, env: &mut Environment<'_>, order: u32) {
+        let round = self.repairs.rounds.get_mut(&order).expect("a round has one event at a time");
+        let Action::Repair { nodes, with } = &env.config.steps[round.step as usize].action else {
+            unreachable!("a round comes from a repair")
+        };
+        while let Some(&node) = nodes.get(round.turns) {
+            round.turns += 1;
+            if !env.processes.is_down(node) {
+                round.at = Some(node);
+                let order = Order { number: Some(order), with: with.as_deref().map(Rc::from) };
+                return env.give_when_running(self, node, Input::Repair(Box::new(order)));
+            }
+            round.down.extend(env.serving[node.index()].then_some(node));
+        }
+        let round = self.repairs.rounds.remove(&order).expect("it was there just now");
+        self.report_repair(env, &round);
+        if self.repairs.rounds.values().all(|other| other.step != round.step) {
+            self.windows.close_all(env, |span| span == WindowSpan::Step(round.step));
+        }
+        self.step_over(env, round.step);
+    }
+
+    fn report_repair(&mut self, env: &Environment<'_>, round: &Round) {
+        let at = crate::measure::wording::instant(env.now);
+        if !round.down.is_empty() {
+            let why = format!("by {at} there was no repair at {}, which had crashed", listed(env, &round.down));
+            self.notice(env.config, round.step, &why);
+        }
+        if !round.incomplete.is_empty() {
+            let is_checked = env.config.node.membership.commands == Commands::Checked;
+            let what = if is_checked { "has failed" } else { "has left out ranges" };
+            let (nodes, missed) = (listed(env, &round.incomplete), listed(env, &round.missed));
+            let why = format!("by {at} the repair at {nodes} {what} for lack of an answer from {missed}");
+            self.notice(env.config, round.step, &why);
+        }
+    }
+}

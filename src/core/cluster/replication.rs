@@ -1,0 +1,45 @@
+//! `replicate` steps: a new replication factor holds on all nodes from one instant on, and moves no data.
+
+use crate::kernel::ids::NodeId;
+use crate::node::outputs::Wake;
+use crate::ring::{ChangeKind, Standing};
+
+use super::environment::Environment;
+use super::script::Script;
+
+impl Script {
+    /// Returns whether the factor has changed.
+    pub fn replicate(&mut self, env: &mut Environment<'_>, step: u32, n: u8, per_region: &[u32]) -> bool {
+        if !self.changes.is_empty() {
+            self.notice(env.config, step, "the new replication factor is refused while a node joins or leaves");
+            return false;
+        }
+        let commons = &mut env.commons;
+        commons.config.replicate(n, per_region);
+        let era = commons.layout.add_era(n.into(), per_region);
+        let change = commons.changes.announce(env.now, ChangeKind::Replicate(era), true);
+        self.copies = Some((n, per_region.to_vec()));
+        // A node that is no member yet learns it with all the rest.
+        let knows_ring = |node: &NodeId| {
+            node.index() >= env.members
+                || env.commons.changes.standing(env.nodes[node.index()].view(), *node) != Standing::Stranger
+        };
+        let nodes: Vec<NodeId> = (0..env.nodes.len() as u32).map(NodeId).filter(knows_ring).collect();
+        for &node in &nodes {
+            let mut view = env.nodes[node.index()].view().clone();
+            view.insert(change);
+            if node.index() < env.members {
+                env.views.replace(node, view.hash());
+            }
+            env.nodes[node.index()].set_view(view);
+        }
+        let members = env.members;
+        for &node in nodes.iter().filter(|node| node.index() < members) {
+            if env.interest.changes {
+                env.notify_placed(node);
+            }
+            env.wake(self, node, env.processes.life(node), Wake::Transfer);
+        }
+        true
+    }
+}

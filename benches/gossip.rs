@@ -91,6 +91,7 @@ fn commons(nodes: u32) -> Commons {
             queue: Default::default(),
             background: Background::Unlimited,
         },
+        cpu: Span::ZERO,
         capacity: Vec::new(),
     };
     Commons::new(config, layout, &members)

@@ -26,11 +26,16 @@ pub(super) fn after(config: &RunConfig, measured: &Measured) -> Vec<String> {
         let (node, share) = measured.busiest_storage(scope)?;
         Some((format!("the disk of {}", config.node_names[node.index()]), share))
     });
+    let cpu = strained(config, measured, |scope| {
+        let (node, share) = measured.busiest_cpu(scope)?;
+        Some((format!("the CPU of {}", config.node_names[node.index()]), share))
+    });
     let link = strained(config, measured, |scope| {
         Some(("the busiest link".into(), measured.value(&Metric::NetworkUtilization, scope).number()?))
     });
     let stalls = config.groups.iter().zip(0..).filter_map(|(group, id)| hidden_stall(group, GroupId(id), measured));
     disk.into_iter()
+        .chain(cpu)
         .chain(link)
         .chain(stand_in_load(config, measured))
         .chain(stalls)

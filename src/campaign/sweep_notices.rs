@@ -11,7 +11,8 @@ use crate::scenario::{Loaded, Setting};
 /// # Errors
 /// Numbers that lie outside of memory cannot be read.
 pub(super) fn of_settings(loaded: &Loaded, folded: &Aggregate) -> Result<Vec<String>, String> {
-    const PARTS: [(Metric, &str); 2] = [(Metric::StorageUtilization, "disk"), (Metric::NetworkUtilization, "link")];
+    const PARTS: [(Metric, &str); 3] =
+        [(Metric::StorageUtilization, "disk"), (Metric::CpuUtilization, "CPU"), (Metric::NetworkUtilization, "link")];
     let shares = folded.some_columns(&PARTS, |row, (metric, _)| row.number(metric))?;
     let notice = |(shares, (_, what)): (Numbers, (Metric, &str))| {
         let most = shares.iter().map(|of_setting| of_setting.iter().flatten().copied().fold(0.0, f64::max));

@@ -400,6 +400,7 @@ impl<'a> Facts<'a> {
                     || any_action(self.spec, |action| matches!(action, Action::Update(update) if picks(update.merge)))
             }
             Shedding => cluster.storage.queue.sheds(),
+            CpuQueues => cluster.cpu != Span::ZERO,
             ReachUnknown | DelaysUnbounded => cluster.detector != Detector::Perfect,
             ConflictsRefused => cluster.coordination.conflicts == Conflicts::Refused,
             OwnAckIgnored => cluster.replication.own_ack == Counting::Ignore,

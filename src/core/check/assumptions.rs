@@ -93,6 +93,7 @@ threats! {
     Suffering = "there is message loss, or a `link`, `slow` or `disk_error` fault",
     MergesPickOne = "clients merge the siblings of a set by keeping one of them",
     Shedding = "storage queues shed requests",
+    CpuQueues = "requests wait for the CPU",
     RegionsMove = "members change while regions have replicas of their own",
     ShortRegions = "a region has fewer nodes than copies",
     ReachUnknown = "the failure detector is not `perfect`",
@@ -193,7 +194,7 @@ impl Property {
             // A coordinator that has not heard of a change may be sent on to a replica whose region does not count.
             AvailableWhenReachable => &[
                 &[Suffering, ReachUnknown, ConflictsRefused, OwnAckIgnored, NotFoundEarly, RegionsMove, Shedding],
-                &[ShortRegions, PendingAwaited, CopiesChange],
+                &[ShortRegions, PendingAwaited, CopiesChange, CpuQueues],
             ],
             // Versions that one replica has lost, expired or handed over come back from another.
             ReplicasNeverGoBack | SecondExchangeIsQuiet => &[LOSS, &[MembersChange, TombstonesExpire]],

@@ -355,6 +355,11 @@ impl RunConfig {
         ring::Layout::new(self.ring.clone()).with_copies_per_region(&self.node.per_region)
     }
 
+    /// Whether nodes are in several racks or regions.
+    pub(crate) fn has_racks(&self) -> bool {
+        self.network.regions > 1 || self.network.nodes.windows(2).any(|pair| pair[0].rack != pair[1].rack)
+    }
+
     /// Whether the owners of keys stay the same throughout.
     pub(crate) fn keeps_owners(&self) -> bool {
         !self.steps.iter().any(|step| matches!(step.action, Action::Admin { .. } | Action::Replicate { .. }))

@@ -52,6 +52,9 @@ fn can_end_an_operation(env: &Environment<'_>, faults: &Faults, due: Due<&Event,
         Due::Event(Event::Wake { node, wake: Wake::Storage(_), .. }) => {
             env.nodes[node.index()].operations_in_storage().filter(|(op, _)| !op.is_background()).any(is_awaited)
         }
+        Due::Event(Event::Cpu { node, .. }) => env.backlogs[node.index()]
+            .iter()
+            .any(|(_, waiting)| is_awaited((waiting.header.op, waiting.header.attempt))),
         Due::Event(Event::ReadBack(_) | Event::NoCoordinator(..) | Event::Retry(_)) => true,
         Due::Event(&Event::FaultEnds { fault }) => faults.is_pause(env.config, fault),
         Due::Event(

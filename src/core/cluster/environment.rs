@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use super::processors::Backlog;
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{
     Ending, Finished, Header, Interest, NodeStep, Observation, Observer, Reception, Totals,
@@ -71,6 +72,12 @@ pub(super) struct Environment<'a> {
     /// The number of the scenario's nodes.
     pub members: usize,
     pub processes: Processes,
+    /// By node.
+    pub backlogs: Vec<Backlog>,
+    /// Whether a message that has arrived needs more than its node: a CPU, or observers of steps.
+    has_detours: bool,
+    /// Whether there are several racks or regions, between which bytes are counted.
+    has_racks: bool,
     /// Nodes that load balancers send to.
     pub serving: Vec<bool>,
     pub transport: Transport,
@@ -130,6 +137,9 @@ impl<'a> Environment<'a> {
             events: 0,
             members,
             processes: Processes::new(nodes.len()),
+            backlogs: (0..members).map(|_| Backlog::new()).collect(),
+            has_detours: interest.steps || config.node.cpu != Span::ZERO,
+            has_racks: config.has_racks(),
             serving: (0..members as u32).map(|node| initial.contains(&NodeId(node))).collect(),
             transport,
             client_clocks: vec![ClientClock::default(); config.groups.len() + config.scripted.len()],
@@ -302,9 +312,30 @@ impl<'a> Environment<'a> {
             _ => to,
         };
         let header = Header { from, to, op, attempt, leg: leg_of(from, message), number: self.number() };
+        if self.has_racks {
+            self.count_crossing(from, to, message);
+        }
         match self.transport.send(self.now, self.commons.luck(op), header, message) {
             MessageFate::Deliver(at) if !self.interest.messages => self.deliver_at(at, header, message),
             fate => self.meet_fate(header, message, fate),
+        }
+    }
+
+    /// Counts the bytes of a message that leaves its rack, at its sender or else at the node that a client sends it to.
+    #[inline(never)]
+    fn count_crossing(&mut self, from: Endpoint, to: Endpoint, message: &Message) {
+        let place = |end: Endpoint| match (end.as_node(), end.as_client()) {
+            (Some(node), _) => self.config.network.nodes.get(node.index()).map(|at| (at.region, Some(at.rack))),
+            (None, session) => location_of(self.config, self.transport.group(session?).index()).of(session?),
+        };
+        let (Some(node), Some(one), Some(other)) = (from.as_node().or(to.as_node()), place(from), place(to)) else {
+            return;
+        };
+        let stats = &mut self.nodes[node.index()].stats;
+        if one.0 != other.0 {
+            stats.bytes_across_regions += message.bytes();
+        } else if one.1.zip(other.1).is_some_and(|(one, other)| one != other) {
+            stats.bytes_across_racks += message.bytes();
         }
     }
 
@@ -391,19 +422,11 @@ impl<'a> Environment<'a> {
         };
         self.record_arrival(delivery, end);
         if state == State::Up {
-            let Header { from, op, attempt, number, .. } = delivery.header;
-            let from = self.transport.speaker(from, &delivery.message);
-            self.handled = Some(number);
-            let (sent, message) = ((from, op, attempt), &mut delivery.message);
-            if self.interest.steps {
-                self.give_observed(listener, node, Input::Message { from, op, attempt, message: message.take() });
-            } else {
-                self.nodes[node.index()].receive(&mut self.commons, self.now, sent, message, &mut self.outputs);
-                if !self.outputs.is_empty() {
-                    self.carry_out(listener, node);
-                }
+            if !self.has_detours {
+                self.handle_unobserved(listener, node, delivery);
+            } else if !self.waits_for_cpu(node, delivery) {
+                self.handle(listener, node, delivery);
             }
-            self.handled = None;
             return;
         }
         self.processes.count_miss(node);
@@ -412,6 +435,29 @@ impl<'a> Environment<'a> {
         } else {
             self.refuse(node, delivery);
         }
+    }
+
+    /// A running node takes a message.
+    #[inline(never)]
+    pub fn handle(&mut self, listener: &mut impl Listener, node: NodeId, delivery: &mut Delivery) {
+        let Header { from, op, attempt, number, .. } = delivery.header;
+        let from = self.transport.speaker(from, &delivery.message);
+        self.handled = Some(number);
+        self.give(listener, node, Input::Message { from, op, attempt, message: delivery.message.take() });
+        self.handled = None;
+    }
+
+    /// The same without moving the message.
+    #[inline(always)]
+    fn handle_unobserved(&mut self, listener: &mut impl Listener, node: NodeId, delivery: &mut Delivery) {
+        let Header { from, op, attempt, number, .. } = delivery.header;
+        let sent = (self.transport.speaker(from, &delivery.message), op, attempt);
+        self.handled = Some(number);
+        self.nodes[node.index()].receive(&mut self.commons, self.now, sent, &mut delivery.message, &mut self.outputs);
+        if !self.outputs.is_empty() {
+            self.carry_out(listener, node);
+        }
+        self.handled = None;
     }
 
     /// The machine of a crashed process refuses a request, if its sender acts on that.
@@ -573,7 +619,7 @@ impl<'a> Environment<'a> {
 }
 
 /// Where the clients of a group are.
-fn location_of(config: &RunConfig, group: usize) -> Location {
+pub(super) fn location_of(config: &RunConfig, group: usize) -> Location {
     match config.network.groups.get(group) {
         Some(&Site::Region(region)) => Location::At { region, rack: None },
         Some(Site::Rack(place)) => Location::At { region: place.region, rack: Some(place.rack) },

@@ -19,6 +19,11 @@ pub(super) enum Event {
         life: u32,
         wake: Wake,
     },
+    /// The CPU of a node is free for a request that waits; void if the process has crashed since.
+    Cpu {
+        node: NodeId,
+        life: u32,
+    },
     /// The next arrival of an open group or a trace.
     Arrival(GroupId),
     /// A closed session begins its next operation.

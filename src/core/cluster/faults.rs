@@ -270,6 +270,7 @@ fn crash(env: &mut Environment<'_>, node: NodeId, disk: DiskFate, fault: u32) {
             env.notify_arrived(&delivery, Reception::ReceiverDown);
         }
     }
+    env.backlogs[node.index()].clear();
     env.nodes[node.index()].crash(&mut env.commons, disk);
     env.processes.crash(node, fault, env.passed_over(node));
     env.on_process_changed(node);
@@ -302,6 +303,7 @@ fn go_on(env: &mut Environment<'_>, script: &mut Script, node: NodeId, fault: u3
                 env.give(script, node, Input::Timer(timer));
             }
             Waiting::Timer(_) => {}
+            Waiting::Cpu => env.on_cpu_free(script, node, env.processes.life(node)),
             Waiting::Command(input) => env.give(script, node, input),
             Waiting::Wake { life, wake } => {
                 env.events += 1;

@@ -16,6 +16,7 @@ pub mod observation;
 pub mod outcome;
 pub mod precomputed;
 mod processes;
+mod processors;
 mod reach;
 mod repairs;
 mod replication;

@@ -21,7 +21,12 @@ pub(super) enum Waiting {
     Message(Delivery),
     Timer(Timer),
     Command(Input),
-    Wake { life: u32, wake: Wake },
+    /// Requests wait for the CPU.
+    Cpu,
+    Wake {
+        life: u32,
+        wake: Wake,
+    },
 }
 
 /// A fault that stops a process.

@@ -9,12 +9,16 @@ struct Wait {
     number: u32,
     attempt: u16,
     place: u32,
+    /// The connection that counts it, from 1; 0 for none.
+    connection: u32,
 }
 
 /// By session; few operations of a session are in progress at once.
 #[derive(Default, Debug)]
 pub(super) struct Waits {
     by_session: Vec<SmallVec<[Wait; 2]>>,
+    /// The open requests on each connection of a driver that goes by them.
+    on_connection: Vec<u32>,
 }
 
 impl Waits {
@@ -24,7 +28,20 @@ impl Waits {
         if self.by_session.len() <= session {
             self.by_session.resize_with(session + 1, SmallVec::new);
         }
-        self.by_session[session].push(Wait { number: op.number(), attempt, place });
+        self.by_session[session].push(Wait { number: op.number(), attempt, place, connection: 0 });
+    }
+
+    /// The last request of a session is open on a connection until its wait ends.
+    pub fn count_on(&mut self, op: OpId, connection: u32) {
+        if self.on_connection.len() <= connection as usize {
+            self.on_connection.resize(connection as usize + 1, 0);
+        }
+        self.on_connection[connection as usize] += 1;
+        self.by_session[op.session().index()].last_mut().expect("its wait has begun").connection = connection;
+    }
+
+    pub fn open_on(&self, connection: u32) -> u32 {
+        self.on_connection.get(connection as usize).copied().unwrap_or(0)
     }
 
     #[inline]
@@ -41,7 +58,11 @@ impl Waits {
     #[inline(always)]
     pub fn end(&mut self, op: OpId, attempt: u16) -> Option<u32> {
         let at = self.find(op, attempt)?;
-        Some(self.by_session[op.session().index()].swap_remove(at).place)
+        let Wait { place, connection, .. } = self.by_session[op.session().index()].swap_remove(at);
+        if connection > 0 {
+            self.on_connection[connection as usize] -= 1;
+        }
+        Some(place)
     }
 
     fn find(&self, op: OpId, attempt: u16) -> Option<usize> {

@@ -176,6 +176,9 @@ impl<'a> At<'a> {
             Metric::QueueRefused => count(stats().queue_refused),
             Metric::QueueExpired => count(stats().queue_expired),
             Metric::StorageUtilization => option(run.busiest_storage(scope).map(|(_, share)| share)),
+            Metric::CpuUtilization => option(run.busiest_cpu(scope).map(|(_, share)| share)),
+            Metric::BytesAcrossRacks => ratio(stats().bytes_across_racks as f64, ops),
+            Metric::BytesAcrossRegions => ratio(stats().bytes_across_regions as f64, ops),
             Metric::NetworkUtilization => {
                 let busiest = window.links.iter().max().map_or(0.0, |busy| busy.as_secs());
                 when(!window.links.is_empty(), ratio(busiest, seconds))

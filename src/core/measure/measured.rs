@@ -80,6 +80,7 @@ pub struct Measured {
     /// Of each node's storage; nothing for any number.
     workers: Option<u32>,
     queue: Queue,
+    has_racks: bool,
     has_retries: bool,
     has_hedges: bool,
     has_budget: bool,
@@ -124,6 +125,7 @@ impl Measured {
             holdings,
             workers: config.node.storage.workers,
             queue: config.node.storage.queue,
+            has_racks: config.has_racks(),
             has_retries: config.groups.iter().any(|group| group.retries > 0),
             has_hedges: config.groups.iter().any(|group| group.driver.hedge != Hedge::Never),
             has_budget: config.groups.iter().any(|group| group.driver.retry.budget.is_some()),
@@ -226,7 +228,8 @@ impl Measured {
             Metric::RetriesDenied => return self.has_budget,
             Metric::OverwrittenWrites => return self.has_overwrites,
             Metric::QueueRefused => return self.queue.limit.is_some(),
-            Metric::QueueExpired => return self.queue.expire_after.is_some(),
+            Metric::QueueExpired => return self.queue.expires(),
+            Metric::BytesAcrossRacks | Metric::BytesAcrossRegions => return self.has_racks,
             Metric::ReadRepairWrites => return self.has_read_repair,
             Metric::AntiEntropy(_) | Metric::AntiEntropyBytes | Metric::AntiEntropyFullScan => {
                 return self.has_anti_entropy;
@@ -295,11 +298,20 @@ impl Measured {
     /// The node in question whose storage is busiest, and for what share of its workers' time; nothing where storage takes
     /// no time or any number of accesses at once.
     pub fn busiest_storage(&self, scope: &Scope) -> Option<(NodeId, f64)> {
+        self.busiest(scope, self.workers?, |stats| stats.storage_busy)
+    }
+
+    /// The same for CPUs; nothing where requests cost none.
+    pub fn busiest_cpu(&self, scope: &Scope) -> Option<(NodeId, f64)> {
+        self.busiest(scope, 1, |stats| stats.cpu_busy)
+    }
+
+    fn busiest(&self, scope: &Scope, workers: u32, busy: fn(&Stats) -> u64) -> Option<(NodeId, f64)> {
         let window = self.window(scope);
-        let time = window.length.0 as f64 * f64::from(self.workers?);
+        let time = window.length.0 as f64 * f64::from(workers);
         let is_asked = |node: &NodeId| scope.nodes.as_ref().is_none_or(|nodes| nodes.contains(node));
         let all = (0..window.nodes.len() as u32).map(NodeId).filter(is_asked);
-        let busy = all.map(|node| (window.nodes[node.index()].storage_busy, node));
+        let busy = all.map(|node| (busy(&window.nodes[node.index()]), node));
         let (busy, node) =
             busy.max_by_key(|(busy, node)| (*busy, Reverse(*node))).filter(|(busy, _)| *busy > 0 && time > 0.0)?;
         // An access counts when it begins, also if the window ends before it.

@@ -2,6 +2,7 @@
 
 use crate::kernel::ids::KeyId;
 use crate::kernel::mutant::{self, Mutant};
+use crate::kernel::time::SimTime;
 use crate::node::commons::Commons;
 use crate::node::machines::Machines;
 use crate::node::members::detector::Detector;
@@ -50,6 +51,7 @@ impl Node {
             self.disk.new_actor(commons);
         }
         self.disk.unflushed.clear();
+        self.hardware.cpu_free_at = SimTime::ZERO;
         self.disk.lives += 1;
         self.memory = Memory::new(commons, self.disk.lives);
         let peers = self.machines.gossip.peers.take();

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use crate::kernel::ids::{NodeId, OpId};
+use crate::kernel::ids::{NodeId, OpId, SessionId};
 use crate::ring::NodeSpec;
 
 /// The region of a coordinator that is in none.
@@ -20,6 +20,17 @@ pub(crate) enum Location {
         regions: u32,
     },
     Nowhere,
+}
+
+impl Location {
+    /// The region of a session, and its rack if it is in one.
+    pub fn of(self, session: SessionId) -> Option<(u32, Option<u32>)> {
+        match self {
+            Location::At { region, rack } => Some((region, rack)),
+            Location::Spread { regions } => Some((session.0 % regions, None)),
+            Location::Nowhere => None,
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -52,11 +63,7 @@ impl Geography {
 
     /// The region of a coordinator while it works for an operation.
     pub fn region_of(&self, coordinator: NodeId, op: OpId) -> u32 {
-        match self.locations[coordinator.index()] {
-            Location::At { region, .. } => region,
-            Location::Spread { regions } => op.session().0 % regions,
-            Location::Nowhere => NO_REGION,
-        }
+        self.locations[coordinator.index()].of(op.session()).map_or(NO_REGION, |(region, _)| region)
     }
 
     /// Sorts a coordinator itself first, then its rack, its region, and other regions by their round trip.

@@ -12,7 +12,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::node::anti_entropy::ExchangeMessage;
 use crate::node::members::gossip::{DIGEST_BYTES, GossipMessage};
 use crate::node::transfer::TransferMessage;
-use crate::protocol::config::ProfileId;
+use crate::protocol::config::{Config, ProfileId};
 use crate::protocol::operation::{Outcome, RequestId};
 use crate::ring::View;
 use crate::version::{Siblings, Value, Version};
@@ -174,6 +174,16 @@ impl Message {
     /// Whether it stands for a refused connection, which no process sends.
     pub fn is_refusal(&self) -> bool {
         matches!(self, Message::Refused(_))
+    }
+
+    /// How long a request to a replica may wait in a queue.
+    pub(crate) fn expires_after(&self, config: &Config) -> Option<Span> {
+        let timeout = match self {
+            Message::Read { .. } => config.profiles[0].timeout,
+            Message::Write { .. } | Message::Relay(_) | Message::Repair { .. } => config.profiles[0].put_timeout,
+            _ => return None,
+        };
+        if config.storage.queue.expires_at_timeout { timeout } else { config.storage.queue.expire_after }
     }
 
     /// Takes the message out of what holds it, where moving that as a whole would cost copies.

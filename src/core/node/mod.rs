@@ -75,7 +75,14 @@ impl Node {
             memory: Memory::new(commons, 0),
             machines: Machines::new(0),
             stats: Stats::default(),
-            hardware: Hardware { skew: 0, storage_factor: 1.0, disk_error: None, disk_errors: 0, skewed_stamps: 0 },
+            hardware: Hardware {
+                skew: 0,
+                storage_factor: 1.0,
+                disk_error: None,
+                disk_errors: 0,
+                skewed_stamps: 0,
+                cpu_free_at: SimTime::ZERO,
+            },
         }
     }
 
@@ -114,6 +121,11 @@ impl Node {
     ) -> (&'a mut Machines, Context<'a>) {
         let Node { id, disk, memory, machines, stats, hardware } = self;
         (machines, Context { now, id: *id, commons, disk, memory, hardware, stats, out })
+    }
+
+    /// Its CPU takes a request that has come.
+    pub(crate) fn charge_cpu(&mut self, commons: &Commons, now: SimTime) {
+        self.hardware.charge_cpu(&commons.config, (now, self.id), &mut self.stats);
     }
 
     /// Whether a copy of this range does not get lost here.

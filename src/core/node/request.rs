@@ -9,7 +9,7 @@
 //! | `plan` | the targets of a request with a level, with pending replicas, or without suspects |
 //! | `read` | the state of a get, and what follows from its answers: pure decisions |
 //! | `spares` | the replicas that a read keeps back, for one that fails and for a hedge |
-//! | `order`, `scores`, `selector`, `hedge` | which replicas such a read prefers, and when it asks one more |
+//! | `order`, `scores`, `selector`, `hedge`, `round_trips` | which replicas such a read prefers, and when it asks one more |
 //! | `relay` | writes that cross to another region once |
 //! | `hinting` | hints that the coordinator keeps |
 //! | `reaping` | tombstones that go when all owners have them |
@@ -34,6 +34,7 @@ mod reaping;
 mod redirect;
 mod relay;
 mod repair;
+mod round_trips;
 mod scores;
 mod selector;
 pub mod slots;
@@ -63,6 +64,7 @@ pub use slots::LIVES_MAX;
 
 use hedge::HedgeDelay;
 use quorum::Access;
+use round_trips::RoundTrips;
 use scores::Scores;
 use selector::Selector;
 use slots::Slots;
@@ -78,6 +80,8 @@ pub(crate) struct Requests {
     selector: Option<Box<Selector>>,
     /// The measured latency of reads, where hedges go by it.
     hedge_delay: Option<Box<HedgeDelay>>,
+    /// The reads that have not given it their sample, where it goes by replies.
+    round_trips: Option<Box<RoundTrips>>,
 }
 
 fn profile(cx: &Context, id: ProfileId) -> Profile {
@@ -154,7 +158,7 @@ fn set_later_timer(cx: &mut Context, id: RequestId, request: &Request) {
 impl Requests {
     /// No requests, in this life of the process.
     pub fn new(life: u32) -> Requests {
-        Requests { open: Slots::new(life), scores: None, selector: None, hedge_delay: None }
+        Requests { open: Slots::new(life), scores: None, selector: None, hedge_delay: None, round_trips: None }
     }
 
     /// Asks a replica: another node by a message, this node's own storage directly. What that does at once is taken in.
@@ -168,6 +172,9 @@ impl Requests {
     }
 
     fn ask_own_storage(&mut self, cx: &mut Context, (op, attempt): (OpId, u16), message: Message) {
+        if cx.commons.config.cpu != Span::ZERO {
+            cx.hardware.charge_cpu(&cx.commons.config, (cx.now, cx.id), cx.stats);
+        }
         if let Some(Done::Answer(answer)) = cx.submit(Job { from: cx.id, op, attempt, work: JobWork::Asked(message) }) {
             self.on_own_answer(cx, answer);
         }

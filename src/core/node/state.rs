@@ -6,7 +6,7 @@ use std::rc::Rc;
 use crate::kernel::ids::{ActorId, KeyId, NodeId, SegmentId};
 use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
-use crate::kernel::time::SimTime;
+use crate::kernel::time::{SimTime, Span};
 use crate::node::commons::Commons;
 use crate::node::members::detector::Detector;
 use crate::node::members::ping::Pings;
@@ -15,10 +15,11 @@ use crate::node::storage::buffer::BufferWriter;
 use crate::node::storage::cache::Cache;
 use crate::node::storage::queue::StorageQueue;
 use crate::node::transfer::Ranges;
-use crate::protocol::config::{Background, KeptHints, RecoveredNode};
+use crate::protocol::config::{Background, Config, KeptHints, RecoveredNode};
 use crate::protocol::disk::FailingAccess;
 use crate::protocol::plugin::Instance;
 use crate::protocol::policy::FailureDetector;
+use crate::protocol::stats::Stats;
 use crate::ring::{Placement, Step, View};
 use crate::store::merkle::entry_hash;
 use crate::store::{Hints, Roots, Table};
@@ -285,6 +286,18 @@ pub struct Hardware {
     pub disk_errors: u64,
     /// How often the skew has changed a timestamp that decides anything.
     pub skewed_stamps: u64,
+    /// When the CPU has done the requests that it has taken.
+    pub cpu_free_at: SimTime,
+}
+
+impl Hardware {
+    /// The CPU takes a request.
+    #[inline(never)]
+    pub(super) fn charge_cpu(&mut self, config: &Config, (now, me): (SimTime, NodeId), stats: &mut Stats) {
+        let time = Span(((config.cpu.0 as f64 / config.capacity_of(me)) as u64).clamp(1, Span::MAX.0));
+        self.cpu_free_at = SimTime(self.cpu_free_at.max(now).0.saturating_add(time.0).min(Span::MAX.0));
+        stats.cpu_busy = stats.cpu_busy.saturating_add(time.0);
+    }
 }
 
 #[cfg(test)]

@@ -84,6 +84,7 @@ pub fn config(n: u8) -> Config {
             queue: Default::default(),
             background: Background::Unlimited,
         },
+        cpu: Span::ZERO,
         capacity: Vec::new(),
     }
 }

@@ -136,6 +136,15 @@ pub enum ReadOrder {
     Policy,
 }
 
+/// What the percentile of a hedge is of.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum HedgeSamples {
+    /// Whole reads (Cassandra).
+    Reads,
+    /// The longest round trip to a replica of each read (ScyllaDB).
+    Replies,
+}
+
 /// A delay that follows the latency of a coordinator's reads.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct HedgePercentile {
@@ -147,6 +156,7 @@ pub struct HedgePercentile {
     pub every: Span,
     /// The weight of a sample halves in this time.
     pub half_life: Span,
+    pub of: HedgeSamples,
 }
 
 /// When a read asks one replica more than it needs: speculative retry.
@@ -171,6 +181,15 @@ pub enum NotFound {
     Majority,
 }
 
+/// What a read does when a replica answers with an error.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum OnError {
+    /// It asks another one.
+    Another,
+    /// It makes do with those that it has asked.
+    Fail,
+}
+
 /// Whom reads ask, and for what.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Reads {
@@ -180,6 +199,7 @@ pub struct Reads {
     /// Whether one replica is asked for the value, and the others for its hash.
     pub digests: bool,
     pub not_found: NotFound,
+    pub on_error: OnError,
 }
 
 impl Reads {
@@ -190,6 +210,7 @@ impl Reads {
         hedge: Hedge::Never,
         digests: false,
         not_found: NotFound::Counts,
+        on_error: OnError::Another,
     };
 }
 
@@ -592,11 +613,17 @@ pub struct Queue {
     pub limit: Option<u32>,
     /// A request that has waited longer is dropped without a response; `None`: never.
     pub expire_after: Option<Span>,
+    /// Whether that time is instead the request's own timeout.
+    pub expires_at_timeout: bool,
 }
 
 impl Queue {
     pub fn sheds(self) -> bool {
         self != Queue::default()
+    }
+
+    pub(crate) fn expires(self) -> bool {
+        self.expire_after.is_some() || self.expires_at_timeout
     }
 }
 
@@ -648,6 +675,8 @@ pub struct Config {
     pub transfer: Transfer,
     pub deletes: Deletes,
     pub storage: Storage,
+    /// What a request takes of all processors of a node of capacity 1.
+    pub cpu: Span,
     /// Capacity of each node; service times are divided by it (0 counts as 1).
     pub capacity: Vec<f64>,
 }
@@ -669,6 +698,12 @@ impl Config {
             profile.r = profile.read_level.map_or(profile.r, answers);
             profile.w = profile.write_level.map_or(profile.w, answers);
         }
+    }
+
+    /// What a node's times are divided by.
+    #[inline(always)]
+    pub(crate) fn capacity_of(&self, node: NodeId) -> f64 {
+        self.capacity.get(node.index()).copied().filter(|&capacity| capacity > 0.0).unwrap_or(1.0)
     }
 
     /// Whether coordinators keep the hints.

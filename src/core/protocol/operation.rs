@@ -26,7 +26,7 @@ pub enum Outcome {
     TooFewReplicas,
     /// No node was found that may coordinate the operation.
     NoCoordinator,
-    /// The write would have created siblings, and the cluster refuses those.
+    /// The write would have created siblings, and the cluster refuses those; or errors of replicas have ended a read.
     Refused,
 }
 

@@ -139,8 +139,14 @@ stats! {
     hints_past_window: Sum,
     /// Requests that a full storage queue refused.
     queue_refused: Sum,
-    /// Requests that expired in the storage queue.
+    /// Requests that expired in the queue of storage or of the CPU.
     queue_expired: Sum,
+    /// Time that requests took of the CPU, in nanoseconds.
+    cpu_busy: Sum,
+    /// Bytes to nodes in another rack of its region, and to and from clients there.
+    bytes_across_racks: Sum,
+    /// The same with other regions.
+    bytes_across_regions: Sum,
 }
 
 impl Stats {

@@ -292,11 +292,26 @@ impl Default for RetryRule {
     }
 }
 
+/// The replica that a client which knows the ring contacts first.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum ReplicaOrder {
+    #[default]
+    Random,
+    /// The first of the preference list.
+    List,
+    /// One of its rack, or of its region, or of the nearest other region.
+    Nearest,
+    /// Of two random ones that with fewer open requests of this driver, if there are three or more (the Java driver).
+    TwoChoices,
+}
+
 /// How clients deal with regions and failures, as the drivers of real stores do.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Driver {
     /// Whether clients that know the ring contact only nodes of their own region.
     pub stays_local: bool,
+    /// Which replica such a client prefers.
+    pub order: ReplicaOrder,
     /// If clients learn of failures only by their effects: how often they try to reconnect to a node that they have
     /// given up. `None`: they know at once whom they can reach.
     pub reconnect: Option<Span>,

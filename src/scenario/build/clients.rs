@@ -114,6 +114,10 @@ fn driver(group: &from::ClientGroup) -> to::Driver {
     use from::Routing::{ClientDriven, RingAware};
     to::Driver {
         stays_local: matches!(&group.routing, RingAware(ring) | ClientDriven(ring) if ring.among == from::Reach::Near),
+        order: match &group.routing {
+            RingAware(ring) | ClientDriven(ring) => ring.order,
+            from::Routing::LoadBalancer(_) => to::ReplicaOrder::Random,
+        },
         reconnect: match &group.failures_known {
             from::FailuresKnown::AtOnce => None,
             from::FailuresKnown::ByEffects(driver) => Some(driver.reconnect),

@@ -86,6 +86,7 @@ impl Builder<'_> {
             transfer: cluster.transfer,
             deletes: cluster.deletes,
             storage: self.storage(),
+            cpu: cluster.cpu,
             capacity: self.world.nodes.iter().map(|node| node.capacity).collect(),
         }
     }

@@ -226,7 +226,8 @@ fn mechanisms(rules: &mut Rules<'_>) {
     ] {
         count.into_iter().for_each(|count| rules.positive(path, count));
     }
-    if cluster.storage.queue.sheds() && cluster.storage.workers.0.is_none() {
+    let expires_for_cpu = cluster.storage.queue.limit.is_none() && cluster.cpu != Span::ZERO;
+    if cluster.storage.queue.sheds() && cluster.storage.workers.0.is_none() && !expires_for_cpu {
         rules.notice("cluster.storage.queue", "has no effect with unlimited `workers`, since no request waits");
     }
     match &cluster.storage.background {

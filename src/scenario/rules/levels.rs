@@ -196,6 +196,7 @@ fn reads(rules: &mut Rules<'_>) {
         }
     }
     hedge(rules, "cluster.reads.hedge", reads.hedge);
+    early_fault(rules);
     match reads.ask {
         Fanout::AtLeast(count) => rules.positive("cluster.reads.ask", count),
         Fanout::All if reads.hedge != Hedge::Never => {
@@ -208,8 +209,30 @@ fn reads(rules: &mut Rules<'_>) {
     }
 }
 
+/// A coordinator that has been running knows its percentile. One that has just begun waits for half of the timeout.
+fn early_fault(rules: &mut Rules<'_>) {
+    let spec = rules.spec;
+    let Hedge::Percentile(HedgePercentile { every, of: HedgeSamples::Reads, at_most: None, .. }) =
+        spec.cluster.reads.hedge
+    else {
+        return;
+    };
+    let hedges = spec.cluster.reads.ask != Fanout::All && spec.clients.iter().any(|group| group.mix.get > 0.0);
+    let is_early = |step: &Step| step.action.may_last() && step.at.is_some_and(|at| at < every);
+    if let Some(number) = spec.script.iter().position(is_early).filter(|_| hedges) {
+        let why = format!(
+            "is before coordinators first compute the delay of speculative retry, at {every}, so reads wait longer than in a \
+             cluster that has been running: let the load warm up first"
+        );
+        rules.notice(&format!("{}.at", rules.steps[number]), why);
+    }
+}
+
 fn hedge(rules: &mut Rules<'_>, path: &str, hedge: Hedge) {
-    let Hedge::Percentile(HedgePercentile { at_least, at_most, every, half_life, .. }) = hedge else { return };
+    let Hedge::Percentile(HedgePercentile { at_least, at_most, every, half_life, of, .. }) = hedge else { return };
+    if of == HedgeSamples::Replies && path.starts_with("clients") {
+        rules.fail(format!("{path}.of"), "only a coordinator sees the replies of replicas: use `cluster.reads.hedge`");
+    }
     rules.lasting(format!("{path}.every"), every);
     rules.lasting(format!("{path}.half_life"), half_life);
     if let Some(at_most) = at_most.filter(|at_most| *at_most < at_least) {

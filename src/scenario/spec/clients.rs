@@ -20,6 +20,7 @@ use crate::kernel::time::Span;
 use crate::protocol::config::{Hedge, Quorum};
 use crate::version::MergeRule;
 pub use crate::workload::config::Data;
+use crate::workload::config::ReplicaOrder;
 use crate::workload::config::{ContextRule, Failover, Pick, Spacing};
 
 object! {
@@ -431,6 +432,9 @@ object! {
         poll: Span = "10s",
         /// With `"near"` it contacts replicas of its own region, then other nodes there, and never another region.
         among: Reach = "all",
+        /// Which replica it contacts: any; the first of the preference list; one of its rack, else of its region, else of the
+        /// nearest region; or of two random ones among three or more that with fewer open requests of this group.
+        order: ReplicaOrder = "random",
     }
 }
 

@@ -56,6 +56,9 @@ object! {
         deletes: Deletes = {"tombstone": {"keep": "forever"}},
         /// Service times and durability.
         storage: Storage = {},
+        /// What a request takes of all processors of a node, divided by its `capacity`. A node takes one request after
+        /// another: each operation that it coordinates, and each read or write as a replica.
+        cpu: Span = "0s",
     }
     finish finish_cluster;
 }

@@ -9,7 +9,7 @@ use super::super::json::{Node, Value};
 use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
 pub use crate::workload::config::{Backoff, RetryRule};
-use crate::workload::config::{Budget, Jitter, RetryTo};
+use crate::workload::config::{Budget, Jitter, ReplicaOrder, RetryTo};
 
 object! {
     /// Which failures a client retries, where and when.
@@ -125,6 +125,7 @@ words! {
 }
 
 words! {
+    ReplicaOrder { Random = "random", List = "list", Nearest = "nearest", TwoChoices = "two_choices" }
     RetryTo { Any = "any", Same = "same", Next = "next" }
     Jitter { None = "none", Equal = "equal", Full = "full", Decorrelated = "decorrelated" }
 }

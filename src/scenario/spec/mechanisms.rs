@@ -143,6 +143,11 @@ time_or_word! {
     HintTtl, "as_tombstones"
 }
 
+time_or_word! {
+    /// The longest wait of a request as a file has it.
+    Expiry, "timeout"
+}
+
 object! {
     /// Handoff after idleness.
     pub struct Idle {
@@ -338,8 +343,9 @@ object! {
     spells Queue {
         /// A request is refused if so many already wait.
         limit: Option<u32> as OrUnlimited<u32> = "unlimited",
-        /// A request that has waited longer is dropped without a response.
-        expire_after: Option<Span> as OrNever = "never",
+        /// A request that has waited longer is dropped without a response; `"timeout"` is that of its read or write.
+        /// The same holds while it waits for the CPU.
+        expire_after: Option<Span> as Expiry and expires_at_timeout: bool = "never",
     }
 }
 

@@ -9,7 +9,7 @@ use super::super::json::{Node, Value};
 use super::super::numbers::Fraction;
 use super::policy::{NamedPolicy, OrPolicy, Pluggable};
 use crate::kernel::time::Span;
-pub use crate::protocol::config::{Fanout, Hedge, HedgePercentile, NotFound, ReadOrder, Reads};
+pub use crate::protocol::config::{Fanout, Hedge, HedgePercentile, HedgeSamples, NotFound, OnError, ReadOrder, Reads};
 
 mod written {
     use super::*;
@@ -30,6 +30,9 @@ mod written {
             /// Whether the response "not found" counts towards R; or the read waits for values; or it waits until a majority has
             /// not found the key (Riak's `notfound_ok` and `basic_quorum`).
             not_found: NotFound = "counts",
+            /// Whether another replica is asked for one that responds with an error, or a read that is left with too few of
+            /// those asked ends as `refused`.
+            on_error: OnError = "another",
         }
     }
 }
@@ -40,12 +43,12 @@ pub struct WrittenReads(pub Reads, pub Option<NamedPolicy>);
 
 impl Decode for WrittenReads {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        let written::Reads { ask, order, policy, hedge, digests, not_found } = Decode::decode(node, cx)?;
-        Some(WrittenReads(Reads { ask, order, hedge, digests, not_found }, policy))
+        let written::Reads { ask, order, policy, hedge, digests, not_found, on_error } = Decode::decode(node, cx)?;
+        Some(WrittenReads(Reads { ask, order, hedge, digests, not_found, on_error }, policy))
     }
     fn encode(&self) -> Json {
-        let WrittenReads(Reads { ask, order, hedge, digests, not_found }, policy) = self.clone();
-        written::Reads { ask, order, policy, hedge, digests, not_found }.encode()
+        let WrittenReads(Reads { ask, order, hedge, digests, not_found, on_error }, policy) = self.clone();
+        written::Reads { ask, order, policy, hedge, digests, not_found, on_error }.encode()
     }
     fn schema(defs: &mut Definitions) -> Json {
         written::Reads::schema(defs)
@@ -118,6 +121,8 @@ object! {
         every: Span = "5s",
         /// The weight of a sample halves in this time.
         half_life: Span = "60s",
+        /// Whether a sample is a whole read, or its longest round trip to a replica; then the delay begins at `at_least`.
+        of: HedgeSamples = "reads",
     }
 }
 
@@ -159,4 +164,6 @@ impl Decode for Hedge {
 
 words! {
     NotFound { Counts = "counts", Waits = "waits", Majority = "majority" }
+    OnError { Another = "another", Fail = "fail" }
+    HedgeSamples { Reads = "reads", Replies = "replies" }
 }

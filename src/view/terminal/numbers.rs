@@ -79,6 +79,12 @@ pub(super) fn facts(out: &mut String, config: &RunConfig, run: &RunResult, measu
             format!("{}, in use {} of the time", config.node_names[node.index()], percent(share)),
         ));
     }
+    if let Some((node, share)) = measured.busiest_cpu(&Scope::default()) {
+        let (name, share, each) = (&config.node_names[node.index()], percent(share), config.node.cpu);
+        let text =
+            format!("{name}, in use {share} of the time, assuming {each} of the whole node a request (`cluster.cpu`)");
+        facts.push(("busiest CPU".into(), text));
+    }
     if let Some(share) = value(measured, Metric::NetworkUtilization) {
         facts.push(("busiest link".into(), format!("in use {} of the time", percent(share))));
     }

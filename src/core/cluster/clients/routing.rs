@@ -1,6 +1,8 @@
 //! Routing of requests: to a node that a load balancer chooses, to a replica that a ring-aware client knows, or to the
 //! coordinator within a client of a client-driven group (Dynamo §5, §6.4).
 
+mod order;
+
 use std::rc::Rc;
 
 use smallvec::SmallVec;
@@ -34,6 +36,8 @@ pub(super) struct Router {
     available: Map<(GroupId, u32), Vec<NodeId>>,
     connections: u64,
     given_up: GivenUp,
+    /// The numbers of the connections whose open requests are counted, from 1.
+    counted: Map<(Pool, NodeId), u32>,
     /// How often ring-aware clients refreshed a stale ring.
     pub redirects: u64,
 }
@@ -46,6 +50,7 @@ impl Router {
             available: Map::default(),
             connections: 0,
             given_up: GivenUp::default(),
+            counted: Map::default(),
             redirects: 0,
         }
     }
@@ -70,7 +75,7 @@ impl Router {
             }
             Some(Routing::RingAware { poll }) => {
                 self.poll(env, op, *poll, bits);
-                self.replica(env, op, bits)
+                self.replica(env, op, bits).inspect(|&node| self.count_request(env, op, node))
             }
             Some(Routing::ClientDriven { poll }) => {
                 self.poll(env, op, *poll, bits);
@@ -78,7 +83,7 @@ impl Router {
                 if op.reads() || env.config.node.versioning.scheme == Scheme::LastWriteWins {
                     env.transport.coordinator_of(op.group)
                 } else {
-                    self.replica(env, op, bits)
+                    self.replica(env, op, bits).inspect(|&node| self.count_request(env, op, node))
                 }
             }
         }
@@ -229,12 +234,11 @@ impl Router {
             if able.is_empty() {
                 return None;
             }
-            let any = able[scale(bits, able.len() as u64) as usize];
-            if !op.avoided.is_empty()
-                && let Some(next) = any_untried(op, able.iter().copied(), bits)
-            {
-                return Some(next);
+            let untried = self.preferred(env, op, able.iter().copied(), bits);
+            if !op.avoided.is_empty() && untried.is_some() {
+                return untried;
             }
+            let any = untried.unwrap_or(able[scale(bits, able.len() as u64) as usize]);
             let node = match env.config.node.coordination.write_coordinator {
                 _ if op.reads() => any,
                 WriteCoordinator::First => able[0],
@@ -254,7 +258,7 @@ impl Router {
         unreachable!("the second look always answers")
     }
 
-    /// As Cassandra's drivers choose: a replica in the client's region at random, then any other node there.
+    /// As Cassandra's drivers choose: a replica in the client's region, then any other node there.
     fn local_replica(
         &mut self,
         env: &Environment<'_>,
@@ -265,7 +269,8 @@ impl Router {
         let (_, region) = pool_of(env, op);
         let is_local = |node: &NodeId| region == NOWHERE || env.config.ring.nodes[node.index()].region == region;
         let able = owners.iter().copied().filter(is_local).filter(|&node| is_in_reach(env, &self.given_up, op, node));
-        any_untried(op, able, bits).or_else(|| self.balance(env, op, None, (Pick::Random, Failover::Never), bits))
+        self.preferred(env, op, able, bits)
+            .or_else(|| self.balance(env, op, None, (Pick::Random, Failover::Never), bits))
     }
 }
 

@@ -351,6 +351,12 @@ metrics! {
     OverwrittenWrites = "overwritten.writes", Count, Run, Judge;
     /// Operations that succeeded in the window, per second, whenever they began.
     Throughput(op: MetricOp) = "{}.throughput", PerSecond, Client;
+    /// Utilization of the CPU of the busiest node, where requests cost any.
+    CpuUtilization = "cpu.utilization", Fraction, Node;
+    /// Bytes between racks of one region per client operation, those of clients in a rack included.
+    BytesAcrossRacks = "bytes.across_racks", PerOp, Run;
+    /// Bytes between regions per client operation, those of clients in a region included.
+    BytesAcrossRegions = "bytes.across_regions", PerOp, Run;
 }
 
 impl Metric {

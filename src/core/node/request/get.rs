@@ -21,7 +21,7 @@ use crate::node::request::tally::{Request, Standing, Target, Work};
 use crate::node::request::{
     Requests, ask, plan, profile, profile_on, reaping, set_first_timer, set_later_timer, spares,
 };
-use crate::protocol::config::{NotFound, RepairMode};
+use crate::protocol::config::{NotFound, OnError, RepairMode};
 use crate::protocol::marks::Mark;
 use crate::protocol::note::Note;
 use crate::protocol::operation::{Outcome, RequestId};
@@ -98,6 +98,7 @@ impl Requests {
     #[inline(never)]
     fn measure_question(&mut self, cx: &Context, id: RequestId, node: NodeId, part: ReadPart) {
         self.scores.iter_mut().for_each(|scores| scores.sent(cx.now, id, node));
+        self.round_trips.iter_mut().for_each(|trips| trips.sent(cx.now, id, node));
         self.selector.iter_mut().for_each(|selector| selector.sent(cx.now, Question::new(id, node, part)));
     }
 
@@ -141,6 +142,12 @@ impl Requests {
             let load = load
                 .map(|(queue_length, service)| Load { queue_length, service_time: Duration::from_nanos(service.0) });
             selector.answered(cx.now, Question::new(id, from, part), load);
+        }
+        if let (Some(trips), Some(delay)) = (&mut self.round_trips, &mut self.hedge_delay) {
+            trips
+                .answered(cx.now, id, from, load.is_none())
+                .into_iter()
+                .for_each(|sample| delay.record(cx.now, sample));
         }
         let is_awaited = match self.open.get_mut(id) {
             Some(Request { work: Work::Get(read), .. }) => read.is_second_round == (part == ReadPart::DataAgain),
@@ -188,7 +195,9 @@ impl Requests {
     fn on_useless_answer(&mut self, cx: &mut Context, id: RequestId, standing: Standing) {
         let request = self.open.get_mut(id).expect("the caller found it");
         if !request.replied {
-            self.call_stand_ins(cx, id, standing);
+            if standing != Standing::Failed || cx.commons.config.reads.on_error == OnError::Another {
+                self.call_stand_ins(cx, id, standing);
+            }
             self.decide(cx, id);
         } else if request.detail.is_some() {
             self.close(cx, id);
@@ -238,6 +247,10 @@ impl Requests {
         let reply = if next == Next::Missing {
             let siblings = read.merged(cx.commons.config.versioning.scheme);
             Message::GetReply { outcome: Outcome::Ok, fastest: read.replies[0].0, siblings }
+        } else if cx.commons.config.reads.on_error == OnError::Fail
+            && request.targets.iter().any(|target| target.standing == Standing::Failed)
+        {
+            without_data(cx, Outcome::Refused)
         } else {
             without_data(cx, Outcome::TooFewReplicas)
         };

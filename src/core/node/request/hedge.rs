@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use crate::kernel::math::pow;
 use crate::kernel::time::{SimTime, Span};
 use crate::node::request::scores::next_multiple;
-use crate::protocol::config::HedgePercentile;
+use crate::protocol::config::{HedgePercentile, HedgeSamples};
 
 /// Enough buckets for some hours.
 const BUCKETS: usize = 128;
@@ -59,9 +59,12 @@ pub struct HedgeDelay {
 }
 
 impl HedgeDelay {
-    /// Until there are samples, the delay is half of the timeout of reads.
+    /// Until there are samples, the delay is half of the timeout of reads, or the shortest one if it goes by replies.
     pub fn new(rules: HedgePercentile, buckets: Buckets, timeout: Option<Span>, now: SimTime) -> HedgeDelay {
-        let delay = timeout.map(|timeout| Span(timeout.0 / 2));
+        let delay = match rules.of {
+            HedgeSamples::Reads => timeout.map(|timeout| Span(timeout.0 / 2)),
+            HedgeSamples::Replies => Some(rules.at_least),
+        };
         HedgeDelay { rules, buckets, weights: BTreeMap::new(), delay, renews_at: next_multiple(now, rules.every) }
     }
 
@@ -108,6 +111,7 @@ mod tests {
         at_most: None,
         every: Span::from_secs(5),
         half_life: Span::from_secs(60),
+        of: HedgeSamples::Reads,
     };
 
     fn at(seconds: u64) -> SimTime {

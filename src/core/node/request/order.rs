@@ -15,7 +15,7 @@ use crate::protocol::plugin::Instance;
 use crate::protocol::policy::ReplicaSelection;
 
 /// What an unanswered read counts as where reads have no timeout.
-const PATIENCE: Span = Span::from_secs(5);
+pub(super) const PATIENCE: Span = Span::from_secs(5);
 
 impl Requests {
     /// Sorts replicas, which come in the order of the preference list. Suspects are last in any order.

@@ -13,9 +13,10 @@ use crate::node::request::hedge::{Buckets, HedgeDelay};
 use crate::node::request::plan::Plan;
 use crate::node::request::quorum::{self, Access};
 use crate::node::request::read::Read;
+use crate::node::request::round_trips::RoundTrips;
 use crate::node::request::tally::{Detail, Request, Standing, Target, Work};
-use crate::node::request::{Requests, ask, profile_on};
-use crate::protocol::config::{Fanout, Hedge, Reads};
+use crate::node::request::{Requests, ask, order, profile_on};
+use crate::protocol::config::{Fanout, Hedge, HedgeSamples, Reads};
 use crate::protocol::level::Scope;
 use crate::protocol::marks::Mark;
 use crate::protocol::note::Note;
@@ -101,10 +102,16 @@ pub(super) fn delay_of_hedge(requests: &mut Requests, cx: &Context, timeout: Opt
     match cx.commons.config.reads.hedge {
         Hedge::Never | Hedge::Always => None,
         Hedge::After(delay) => Some(delay),
-        Hedge::Percentile(rules) => requests
-            .hedge_delay
-            .get_or_insert_with(|| Box::new(HedgeDelay::new(rules, Buckets::Coarse, timeout, cx.now)))
-            .at(cx.now),
+        Hedge::Percentile(rules) => {
+            let new = || Box::new(HedgeDelay::new(rules, Buckets::Coarse, timeout, cx.now));
+            let delay = requests.hedge_delay.get_or_insert_with(new);
+            if rules.of == HedgeSamples::Replies {
+                let new = || Box::new(RoundTrips::new(timeout.unwrap_or(order::PATIENCE)));
+                let trips = requests.round_trips.get_or_insert_with(new);
+                std::iter::from_fn(|| trips.next_overdue(cx.now)).for_each(|sample| delay.record(cx.now, sample));
+            }
+            delay.at(cx.now)
+        }
     }
 }
 
@@ -175,6 +182,10 @@ pub(super) fn measure_read(requests: &mut Requests, cx: &Context, id: RequestId)
     if let Some(delay) = &mut requests.hedge_delay
         && let Some(request) = requests.open.get_mut(id)
     {
-        delay.record(cx.now, cx.now.since(request.began_at));
+        let sample = match &mut requests.round_trips {
+            Some(trips) => trips.has_outcome(id),
+            None => Some(cx.now.since(request.began_at)),
+        };
+        sample.into_iter().for_each(|sample| delay.record(cx.now, sample));
     }
 }

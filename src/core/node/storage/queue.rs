@@ -173,8 +173,8 @@ impl StorageQueue {
     }
 
     /// Takes out the first job if it is a request that has waited longer than `longest`, and says how long.
-    pub fn take_expired(&mut self, now: SimTime, longest: Span) -> Option<(Job, Span)> {
-        self.waiting.front().filter(|first| now.since(first.since) > longest && !first.job.work.is_background())?;
+    pub fn take_expired(&mut self, now: SimTime, longest: impl Fn(&Job) -> Option<Span>) -> Option<(Job, Span)> {
+        self.waiting.front().filter(|first| longest(&first.job).is_some_and(|most| now.since(first.since) > most))?;
         self.waiting.pop_front().map(|first| (first.job, now.since(first.since)))
     }
 

@@ -36,8 +36,17 @@ pub(super) fn refuse(cx: &mut Context, job: Job) -> Option<Done> {
 /// Drops the expired requests at the head of the queue.
 #[inline]
 pub(super) fn drop_expired(cx: &mut Context) {
-    let Some(expire_after) = cx.commons.config.storage.queue.expire_after else { return };
-    while let Some((job, waited)) = cx.memory.storage.take_expired(cx.now, expire_after) {
+    let (config, me) = (&cx.commons.config, cx.id);
+    if !config.storage.queue.expires() {
+        return;
+    }
+    let longest = |job: &Job| match &job.work {
+        // A coordinator keeps no hint for itself.
+        JobWork::Asked(Message::Write { .. }) if job.from == me && config.coordinators_hint() => None,
+        JobWork::Asked(message) => message.expires_after(config),
+        JobWork::Background { .. } => None,
+    };
+    while let Some((job, waited)) = cx.memory.storage.take_expired(cx.now, longest) {
         cx.stats.queue_expired += 1;
         cx.out.note(|| note_of(&job, Some(waited)));
     }

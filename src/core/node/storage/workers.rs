@@ -94,7 +94,7 @@ impl Context<'_> {
     /// A worker begins an access that takes so many nanoseconds on a healthy node of capacity 1.
     #[inline(always)]
     fn serve(&mut self, slot: u32, service: u64) {
-        let capacity = self.commons.config.capacity.get(self.id.index()).copied().filter(|&c| c > 0.0).unwrap_or(1.0);
+        let capacity = self.commons.config.capacity_of(self.id);
         let factor = self.hardware.storage_factor;
         let service = if factor == capacity { service } else { (service as f64 * (factor / capacity)) as u64 };
         self.stats.queue_tasks += 1;

@@ -41,7 +41,7 @@ impl Replica {
             return false;
         };
         if let (&Message::ReadReply { service, siblings: Some(_), .. }, Some(longest)) =
-            (mail.message, at.protocol().storage.queue.expire_after)
+            (mail.message, self.questions[question].message.expires_after(at.protocol()))
         {
             let waited = at.now.since(self.questions[question].came_at + service);
             require!(at, LifetimesAreKept, waited <= longest, "served a read that had waited {}", length(waited));
@@ -80,7 +80,10 @@ impl Replica {
                 return require!(at, ReplicasAnswerHonestly, false, "shed a request that it did not have");
             };
             if expired_after.is_some() {
-                let is_due = storage.queue.expire_after.is_some_and(|longest| waited > longest);
+                let is_due = self.questions[question]
+                    .message
+                    .expires_after(at.protocol())
+                    .is_some_and(|longest| waited > longest);
                 require!(at, LifetimesAreKept, is_due, "dropped a request after only {}", length(waited));
                 self.questions.remove(question);
             } else {

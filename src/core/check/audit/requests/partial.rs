@@ -11,7 +11,7 @@ use crate::kernel::time::SimTime;
 use crate::measure::wording::length;
 use crate::node::message::ReadPart;
 use crate::node::outputs::Wake;
-use crate::protocol::config::{Fanout, Hedge, NotFound, ReadOrder};
+use crate::protocol::config::{Fanout, Hedge, NotFound, OnError, ReadOrder};
 use crate::protocol::level::Scope;
 use crate::version::{Version, reconcile};
 
@@ -173,7 +173,9 @@ impl Open {
         }
         let has_mismatch = self.targets.have_answered(at) && self.values() > 0;
         require!(at, RepliesFollowAnswers, !has_mismatch, "ignored that the digests of {name} differ");
+        let makes_do = at.protocol().reads.on_error == OnError::Fail && self.targets.count(State::Failed) > 0;
         let is_short = self.targets.quotas.len() == 1
+            && !makes_do
             && !self.targets.meet_level(at, &[State::Waiting, State::Answered])
             && self.spares().next().is_some();
         require!(at, RequestsReachReplicas, !is_short, "did not ask a spare replica for {name}");

@@ -1,0 +1,94 @@
+//! The samples of a hedge that goes by replies, as in ScyllaDB: of each read the longest round trip of a replica that has
+//! answered, timed from its own question. The wait before a hedge is not in it, so the delay cannot feed itself.
+
+use std::collections::VecDeque;
+
+use smallvec::SmallVec;
+
+use crate::kernel::ids::NodeId;
+use crate::kernel::map::Map;
+use crate::kernel::time::{SimTime, Span};
+use crate::protocol::operation::RequestId;
+
+#[derive(Debug, Default)]
+struct Trips {
+    /// Who has not answered, and when it was asked.
+    open: SmallVec<[(NodeId, SimTime); 3]>,
+    longest: Option<Span>,
+    has_outcome: bool,
+}
+
+/// A read gives its sample when it has its outcome and all its replies, or at its timeout.
+#[derive(Debug)]
+pub(super) struct RoundTrips {
+    timeout: Span,
+    reads: Map<u64, Trips>,
+    /// When each began, from the oldest one without a sample on.
+    begun: VecDeque<(SimTime, u64)>,
+}
+
+impl RoundTrips {
+    pub fn new(timeout: Span) -> RoundTrips {
+        RoundTrips { timeout, reads: Map::default(), begun: VecDeque::new() }
+    }
+
+    pub fn sent(&mut self, now: SimTime, read: RequestId, to: NodeId) {
+        if self.reads.get(&read.0).is_none() {
+            self.begun.push_back((now, read.0));
+        }
+        self.reads.entry(read.0).or_default().open.push((to, now));
+    }
+
+    pub fn answered(&mut self, now: SimTime, read: RequestId, from: NodeId, is_error: bool) -> Option<Span> {
+        let trips = self.reads.get_mut(&read.0)?;
+        let (_, asked_at) = trips.open.remove(trips.open.iter().position(|(node, _)| *node == from)?);
+        trips.longest = trips.longest.max((!is_error).then(|| now.since(asked_at)));
+        self.take_if_complete(read)
+    }
+
+    pub fn has_outcome(&mut self, read: RequestId) -> Option<Span> {
+        self.reads.get_mut(&read.0)?.has_outcome = true;
+        self.take_if_complete(read)
+    }
+
+    fn take_if_complete(&mut self, read: RequestId) -> Option<Span> {
+        self.reads.get(&read.0).filter(|trips| trips.has_outcome && trips.open.is_empty())?;
+        self.reads.remove(&read.0)?.longest
+    }
+
+    /// The sample of a read whose timeout has passed, while there is one.
+    pub fn next_overdue(&mut self, now: SimTime) -> Option<Span> {
+        while let Some(&(began_at, read)) = self.begun.front()
+            && (now.since(began_at) > self.timeout || self.reads.get(&read).is_none())
+        {
+            self.begun.pop_front();
+            if let Some(sample) = self.reads.remove(&read).and_then(|trips| trips.longest) {
+                return Some(sample);
+            }
+        }
+        None
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_sample_is_the_longest_trip_and_never_the_wait_before_a_hedge() {
+        let at = |ms| SimTime::ZERO + Span::from_ms(ms);
+        let (mut trips, [a, b, c]) = (RoundTrips::new(Span::from_ms(100)), [0, 1, 2].map(NodeId));
+        for read in [1, 2].map(RequestId) {
+            trips.sent(at(0), read, a);
+            trips.sent(at(0), read, b);
+            assert_eq!(trips.answered(at(2), read, a, false), None);
+            trips.sent(at(10), read, c);
+            assert_eq!(trips.answered(at(13), read, c, false), None);
+            assert_eq!(trips.has_outcome(read), None);
+        }
+        assert_eq!(trips.answered(at(40), RequestId(1), b, false), Some(Span::from_ms(40)), "a late reply counts");
+        assert_eq!(trips.next_overdue(at(100)), None);
+        assert_eq!(trips.next_overdue(at(101)), Some(Span::from_ms(3)), "one that never comes does not");
+        assert_eq!(trips.next_overdue(at(101)), None);
+    }
+}

@@ -111,7 +111,7 @@ pub(super) fn percent(share: f64) -> String {
 pub(super) fn overload(config: &RunConfig) -> Option<String> {
     let storage = &config.node.storage;
     // What is answered from memory takes no disk, and nobody knows yet how much that is.
-    let workers = storage.workers.filter(|_| storage.cache.is_none() && storage.buffer.is_none())?;
+    let workers = config.workers_of_a_node().filter(|_| storage.cache.is_none() && storage.buffer.is_none())?;
     let capacity = |node: &NodeId| config.node.capacity.get(node.index()).copied().unwrap_or(1.0);
     let nodes = |phase: &Phase| phase.up.iter().map(capacity).sum::<f64>();
     let needed = |phase: &Phase| -> f64 {
@@ -129,10 +129,11 @@ pub(super) fn overload(config: &RunConfig) -> Option<String> {
     let calls_stand_ins = config.node.coordination.peer_timeout.is_some()
         && config.node.profiles.iter().any(|profile| profile.quorum == Quorum::Sloppy)
         && phase.up.len() > usize::from(config.node.n);
+    let lanes = if storage.workers_per_partition { " in all their partitions" } else { "" };
     let more = "; stand-ins for replicas that miss `cluster.coordination.peer_timeout` come on top";
     Some(format!(
         "{}clients offer {offered:.0} operations a second, {} of what the disks can do ({:.0}): each takes {each} of \
-         disk time, and there are {} nodes with `cluster.storage.workers` {workers}{}",
+         disk time, and there are {} nodes with `cluster.storage.workers` {workers}{lanes}{}",
         when(config, phase),
         percent(share),
         offered / share,

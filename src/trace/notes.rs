@@ -54,7 +54,7 @@ impl Trace<'_> {
             }
             Note::WaitsForHints { of } => self.on_recovery(at, "waits_for_hints", of),
             Note::WaitedForHints { without } => self.on_recovery(at, "waited_for_hints", without),
-            Note::Suspected { peer } => self.on_detector(at, *peer, true),
+            Note::Suspected { peer } | Note::NotYetHeard { peer } => self.on_detector(at, *peer, true),
             Note::Trusted { peer } => self.on_detector(at, *peer, false),
             Note::Answered { op, key, outcome: how, .. } => {
                 let about = About::new(Kind::Operations, "answered").detail(true).key(*key).op(Some(*op));

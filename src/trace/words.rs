@@ -241,6 +241,7 @@ impl Names<'_> {
             Message::ProbeAck => "probe ack".into(),
             Message::InProgress { .. } => "batch still in progress".into(),
             Message::Heartbeat { .. } => "heartbeat".into(),
+            Message::Counters { .. } => "heartbeats of all nodes".into(),
         }
     }
 

@@ -139,6 +139,7 @@ impl<'a> Marker<'a> {
             | Note::KeysExchanged { .. }
             | Note::ExchangeOver { .. }
             | Note::RepairOver { .. }
+            | Note::NotYetHeard { .. }
             | Note::Replied { .. }
             | Note::Counted { .. }
             | Note::Ready { .. }

@@ -355,6 +355,15 @@ impl RunConfig {
         ring::Layout::new(self.ring.clone()).with_copies_per_region(&self.node.per_region)
     }
 
+    /// The workers of a node of the first ring, on average; `None` for any number.
+    pub fn workers_of_a_node(&self) -> Option<u32> {
+        let (storage, members) = (&self.node.storage, &self.ring.initial_members);
+        let partitions = || self.layout().initial_ring(members).range_ends().len().div_ceil(members.len()) as u32;
+        storage
+            .workers
+            .map(|workers| workers.saturating_mul(if storage.workers_per_partition { partitions() } else { 1 }))
+    }
+
     /// Whether nodes are in several racks or regions.
     pub(crate) fn has_racks(&self) -> bool {
         self.network.regions > 1 || self.network.nodes.windows(2).any(|pair| pair[0].rack != pair[1].rack)

@@ -470,7 +470,7 @@ impl<'a> Environment<'a> {
                 group.is_some_and(|group| group.driver.reconnect.is_some())
             }
             (Message::Read { .. } | Message::Write { .. } | Message::Relay(_) | Message::Put { .. }, _) => {
-                self.config.node.coordination.crashed_peers == CrashedPeers::Refuse
+                self.config.node.coordination.crashed_peers != CrashedPeers::Silent
             }
             _ => false,
         };

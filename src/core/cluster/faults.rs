@@ -8,7 +8,7 @@ use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::time::{SimTime, Span};
 use crate::network::FaultId;
 use crate::node::outputs::{Input, Wake};
-use crate::protocol::config::Deletes;
+use crate::protocol::config::{CrashedPeers, Deletes};
 use crate::protocol::disk::DiskFate;
 
 use super::config::{Action, Fault, RunConfig, WindowSpan, WipeWhat};
@@ -116,8 +116,9 @@ impl Faults {
         match (fault, turn) {
             (Fault::Crash { nodes, disk, announced }, Turn::Begins) => {
                 for &node in nodes {
-                    if *announced && env.processes.is_up(node) {
-                        env.give(script, node, Input::Stop);
+                    let is_known = env.config.node.coordination.crashed_peers == CrashedPeers::Known;
+                    if (*announced || is_known) && env.processes.is_up(node) {
+                        env.give(script, node, if *announced { Input::Stop } else { Input::Killed });
                     }
                 }
                 for &node in nodes {

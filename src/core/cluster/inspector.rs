@@ -1,8 +1,10 @@
 //! Read-only access of observers to the nodes of a run. There is no other access.
 
 use crate::kernel::ids::{KeyId, NodeId, OpId, SegmentId};
+use crate::kernel::time::SimTime;
 use crate::node::outputs::Timer;
 use crate::node::{Hardware, Node};
+use crate::protocol::config::Config;
 use crate::protocol::operation::RequestId;
 use crate::protocol::stats::Stats;
 use crate::ring::{Directory, View};
@@ -111,6 +113,11 @@ impl<'a> Inspected<'a> {
     /// Whether it does not suspect a peer.
     pub(crate) fn trusts(self, peer: NodeId) -> bool {
         self.0.trusts(peer)
+    }
+
+    /// Whether it has given up a node that is joining.
+    pub(crate) fn has_forgotten(self, config: &Config, now: SimTime, joiner: NodeId) -> bool {
+        self.0.has_forgotten(config, now, joiner)
     }
 
     /// Whether it still coordinates a request.

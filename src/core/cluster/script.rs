@@ -216,6 +216,12 @@ impl Script {
             self.step_over(env, number);
             return;
         }
+        if let Some(why) = self.refusal(env, command, via) {
+            let what = command.described(&env.config.node_names);
+            self.notice(env.config, number, &format!("{what} is refused: {why} (`cluster.membership.commands`)"));
+            self.step_over(env, number);
+            return;
+        }
         self.windows.open_all(env, |span| span == WindowSpan::Step(number));
         env.views.announced(env.now);
         let change = env.commons.changes.len();

@@ -184,9 +184,11 @@ pub(super) fn leg_of(from: Endpoint, message: &Message) -> Leg {
         Message::Exchange(_) => Leg::AntiEntropy,
         Message::Transfer(_) => Leg::Transfer,
         Message::Gossip(_) | Message::ShuttingDown { .. } => Leg::Gossip,
-        Message::Probe { .. } | Message::ProbeAck | Message::InProgress { .. } | Message::Heartbeat { .. } => {
-            Leg::Probe
-        }
+        Message::Probe { .. }
+        | Message::ProbeAck
+        | Message::InProgress { .. }
+        | Message::Heartbeat { .. }
+        | Message::Counters { .. } => Leg::Probe,
     }
 }
 

@@ -123,7 +123,7 @@ impl Measured {
             end: end.clone(),
             loads: recorder.windows.iter().flat_map(loads).collect(),
             holdings,
-            workers: config.node.storage.workers,
+            workers: config.workers_of_a_node(),
             queue: config.node.storage.queue,
             has_racks: config.has_racks(),
             has_retries: config.groups.iter().any(|group| group.retries > 0),

@@ -252,6 +252,7 @@ impl Recorder {
             | Note::KeysExchanged { .. }
             | Note::ExchangeOver { .. }
             | Note::RepairOver { .. }
+            | Note::NotYetHeard { .. }
             | Note::Replied { .. }
             | Note::Counted { .. }
             | Note::Ready { .. }

@@ -13,7 +13,7 @@ use crate::kernel::sampler::Sampler;
 use crate::node::anti_entropy::OwnedRanges;
 use crate::node::geography::Geography;
 use crate::protocol::config::{
-    Config, Deletes, Detector, KeptFrom, Pending, Reads, RemoteWrites, ReplacedNodes, Suspects,
+    Config, Deletes, Detector, KeptFrom, OwnCopy, Pending, Reads, RemoteWrites, ReplacedNodes, Suspects,
 };
 use crate::ring::{ChangeLog, Directory, Layout, Placement, Rings, View};
 use crate::version::Scheme;
@@ -74,6 +74,7 @@ impl Commons {
             has_plain_writes: asks_suspects
                 && config.pending == Pending::Ignore
                 && config.coordination.remote_writes == RemoteWrites::Direct
+                && config.coordination.own_copy == OwnCopy::Together
                 && !config.coordinators_hint()
                 && !waits_for_all,
             geography: Geography::of(&layout.config().nodes),

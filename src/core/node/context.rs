@@ -3,7 +3,9 @@
 
 use std::rc::Rc;
 
-use crate::kernel::ids::{NodeId, OpId};
+use smallvec::SmallVec;
+
+use crate::kernel::ids::{NodeId, OpId, SegmentId};
 use crate::kernel::rng::{Purpose, tag};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::commons::Commons;
@@ -70,6 +72,14 @@ impl Context<'_> {
     #[inline]
     pub fn trusts(&self, peer: NodeId) -> bool {
         peer == self.id || self.memory.detector.trusts(peer)
+    }
+
+    /// The nodes that are receiving a segment, without joining ones that have been given up.
+    pub fn pending_replicas(&self, placement: &Placement, segment: SegmentId) -> SmallVec<[NodeId; 2]> {
+        let Some(gaining) = placement.gaining.get(&segment) else { return SmallVec::new() };
+        let is_forgotten =
+            |node| !placement.ring.is_member(node) && self.memory.has_forgotten(&self.commons.config, self.now, node);
+        gaining.iter().copied().filter(|&node| !is_forgotten(node)).collect()
     }
 
     /// What this node's clock shows, in nanoseconds.

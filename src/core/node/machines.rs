@@ -10,7 +10,7 @@ use crate::node::anti_entropy::Exchanges;
 use crate::node::handoff::recovery::Recovery;
 use crate::node::handoff::{self, Handoff};
 use crate::node::members::gossip::{Gossip, GossipMessage};
-use crate::node::members::{heartbeat, ping, rumours, verdicts};
+use crate::node::members::{counters, heartbeat, ping, rumours, verdicts};
 use crate::node::message::Message;
 use crate::node::outputs::{Asked, Input, Timer, Wake};
 use crate::node::request::spares;
@@ -61,6 +61,7 @@ impl Machines {
                 buffer::on_shutdown(cx);
                 heartbeat::announce_shutdown(cx);
             }
+            Input::Killed => heartbeat::announce_shutdown(cx),
             Input::Peer { peer, reachable: true } => self.on_sign_of_life(cx, peer),
             Input::Peer { peer, reachable: false } => {
                 if cx.memory.detector.suspect(peer) {
@@ -216,6 +217,7 @@ impl Machines {
             Message::ShuttingDown { life } => heartbeat::on_shutdown_of(cx, sender, life),
             Message::InProgress { batch } => self.on_progress(cx, sender, batch),
             Message::Heartbeat { life } => self.on_heartbeat(cx, sender, life),
+            Message::Counters { counters, answers } => counters::on_counters(cx, (sender, op), &counters, answers),
         }
     }
 

@@ -144,6 +144,8 @@ pub enum Message {
     InProgress { batch: OpId },
     /// Phi accrual's heartbeat, with the number of its sender's life.
     Heartbeat { life: u32 },
+    /// The heartbeats that a node knows, by node. Those that answer others want no answer themselves.
+    Counters { counters: Rc<[u64]>, answers: bool },
 }
 
 /// Bytes of headers that every message carries: addresses, ids, lengths.
@@ -227,6 +229,7 @@ impl Message {
                 Message::Exchange(exchange) => exchange.bytes(),
                 Message::Transfer(transfer) => transfer.bytes(),
                 Message::Gossip(gossip) => gossip.bytes(),
+                Message::Counters { counters, .. } => (ADDRESS_BYTES + 8) * counters.len() as u64,
                 Message::ForwardAck { .. }
                 | Message::WriteAck { .. }
                 | Message::RepairAck { .. }

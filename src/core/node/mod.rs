@@ -31,6 +31,7 @@ pub mod transfer;
 
 use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::time::SimTime;
+use crate::protocol::config::Config;
 use crate::protocol::stats::Stats;
 use crate::ring::View;
 use crate::store::{Hints, Roots, Table};
@@ -197,6 +198,11 @@ impl Node {
     /// Whether it sends requests to a peer.
     pub(crate) fn trusts(&self, peer: NodeId) -> bool {
         self.memory.detector.trusts(peer)
+    }
+
+    /// Whether it has given up a node that is joining.
+    pub(crate) fn has_forgotten(&self, config: &Config, now: SimTime, joiner: NodeId) -> bool {
+        self.memory.has_forgotten(config, now, joiner)
     }
 
     /// Anti-entropy conversations under way.

@@ -97,6 +97,8 @@ pub enum Input {
     Start,
     /// The process is about to shut down cleanly.
     Stop,
+    /// The process is about to die, and its connections close.
+    Killed,
     /// The perfect detector has seen a peer go or come back.
     Peer { peer: NodeId, reachable: bool },
     /// An administrator has the keys deleted that others own.

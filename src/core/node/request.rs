@@ -182,6 +182,11 @@ impl Requests {
 
     /// This node's own storage has done its part of a request.
     pub fn on_own_answer(&mut self, cx: &mut Context, answer: Message) {
+        if !cx.commons.has_plain_writes
+            && let Message::WriteAck { request, .. } | Message::NotOwner { request, .. } = answer
+        {
+            self.send_held_copies(cx, request);
+        }
         match answer {
             Message::ReadReply { request, siblings, part, queue_length, service } => {
                 self.on_read_answer(cx, cx.id, (request, part), siblings, (queue_length, service))
@@ -239,6 +244,7 @@ impl Requests {
             }
             return;
         }
+        self.send_held_copies(cx, id);
         let has_asked_others = self.call_stand_ins(cx, id, Standing::TimedOut);
         let Some(request) = self.open.get_mut(id) else { return };
         let waited = cx.now.since(request.began_at);

@@ -8,6 +8,7 @@ use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::commons::Commons;
+use crate::node::members::counters::Counters;
 use crate::node::members::detector::Detector;
 use crate::node::members::ping::Pings;
 use crate::node::storage::admission::SlidingPercentile;
@@ -236,6 +237,7 @@ pub(crate) struct Memory {
     /// When this node last served a request for a range as a stand-in, where hints wait for idleness.
     pub stood_in_at: Map<SegmentId, SimTime>,
     pub pings: Pings,
+    pub counters: Counters,
     /// The policy of failure detection, from its first use on.
     pub detection: Option<Box<Instance<dyn FailureDetector>>>,
 }
@@ -251,7 +253,8 @@ impl Memory {
         let recovered_node = commons.config.hints.map(|hints| hints.recovered_node);
         Memory {
             detector: Detector::default(),
-            storage: StorageQueue::new(storage.workers, slices),
+            storage: StorageQueue::new(storage.shared_workers(), slices)
+                .with_lanes(storage.workers.filter(|_| storage.workers_per_partition)),
             cache: Cache::default(),
             buffer_writer: BufferWriter::default(),
             read_latencies,
@@ -264,12 +267,24 @@ impl Memory {
             started_at: SimTime::ZERO,
             stood_in_at: Map::default(),
             pings: Pings::default(),
+            counters: Counters::default(),
             detection: None,
             bans: commons.bans_anybody(),
             screens: commons.bans_anybody() || commons.config.detection.is_some(),
             ranges: Ranges::default(),
             waits_for_hints: lives > 0 && matches!(recovered_node, Some(RecoveredNode::Waits)),
         }
+    }
+}
+
+impl Memory {
+    /// Whether a node that is joining has been silent for so long that it gets no more writes.
+    pub fn has_forgotten(&self, config: &Config, now: SimTime, joiner: NodeId) -> bool {
+        let Some(patience) = config.transfer.give_up_after.filter(|_| !self.detector.trusts(joiner)) else {
+            return false;
+        };
+        let since = self.detector.heard_at(joiner).or(self.suspected_at.get(&joiner).copied());
+        since.is_some_and(|since| now.since(since) > patience)
     }
 }
 

@@ -3,7 +3,8 @@
 pub(crate) mod admission;
 pub(super) mod buffer;
 pub(super) mod cache;
-pub(super) mod progress;
+mod lanes;
+mod progress;
 pub(super) mod queue;
 pub(super) mod replica;
 mod shedding;

@@ -29,6 +29,9 @@ pub const TRANSFER: Transfer = Transfer {
     throttle: None,
     joins: Joins::WithData,
     leftovers: Leftovers::HandedOver,
+    sources: Sources::One,
+    wait: Span::ZERO,
+    give_up_after: None,
 };
 
 /// Dynamo's defaults without anything periodic.
@@ -58,6 +61,7 @@ pub fn config(n: u8) -> Config {
             suspects: Suspects::Asked,
             remote_writes: RemoteWrites::Direct,
             crashed_peers: CrashedPeers::Silent,
+            own_copy: OwnCopy::Together,
         },
         hints: None,
         read_repair: None,
@@ -70,6 +74,7 @@ pub fn config(n: u8) -> Config {
             seeds: Vec::new(),
             replaced_nodes: ReplacedNodes::Admitted,
             commands: Commands::Forced,
+            after_restart: AfterRestart::Trusts,
         },
         detector: Detector::Local { failures: 1, retry_every: Span::from_secs(1) },
         transfer: TRANSFER,
@@ -78,6 +83,7 @@ pub fn config(n: u8) -> Config {
             read: Dist::Constant(0),
             write: Dist::Constant(0),
             workers: Some(1),
+            workers_per_partition: false,
             flush: Flush::BeforeAck,
             buffer: None,
             cache: None,

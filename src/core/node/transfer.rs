@@ -73,6 +73,8 @@ pub(crate) struct Transfers {
     name: Option<u128>,
     /// The change that is worked on.
     step: Option<Rc<Step>>,
+    /// The ends of the last step that has had to wait, and when its wait is over.
+    awaited: Option<((u128, u128), SimTime)>,
     /// The change for which all has come that this node gains. The next thing to do is to announce it.
     pub ready: Option<Rc<Step>>,
     source: Source,
@@ -108,13 +110,24 @@ impl Transfers {
     pub fn look_at_step(&mut self, cx: &mut Context, placement: &Placement) {
         // Two concurrent changes lead to the same ring in either order, by different steps.
         let ends = |step: &Rc<Step>| (step.from, step.to);
-        if self.step.as_ref().map(ends) != placement.step.as_ref().map(ends) {
-            self.begin_step(cx, placement.step.clone());
+        let step = placement.step.as_ref().filter(|step| self.has_waited(cx, ends(step)));
+        if self.step.as_ref().map(ends) != step.map(ends) {
+            self.begin_step(cx, step.cloned());
         }
         // Who is ready looks at its ranges again as soon as that is announced.
         if self.ready.is_none() {
             self.arm_review(cx);
         }
+    }
+
+    /// Whether all nodes have had their time to learn of a step, so that its ranges miss no write.
+    fn has_waited(&mut self, cx: &mut Context, ends: (u128, u128)) -> bool {
+        self.awaited.take_if(|(awaited, _)| *awaited != ends);
+        let (_, until) = *self.awaited.get_or_insert((ends, cx.now + cx.commons.config.transfer.wait));
+        if cx.now < until {
+            cx.wake_review();
+        }
+        cx.now >= until
     }
 
     fn arm_review(&mut self, cx: &mut Context) {
@@ -287,7 +300,7 @@ impl Transfers {
                 receiver::take_in(cx, &batch.keys);
                 answer(cx, batch.from, batch.op, TransferMessage::Ack { stream: batch.stream, index: batch.index });
                 if let Some(step) = self.step.as_ref().filter(|step| step.to == batch.to)
-                    && self.receiver.on_stored(cx, &batch)
+                    && self.receiver.on_stored(cx, step, &batch)
                 {
                     self.ready = Some(Rc::clone(step));
                 }
@@ -318,7 +331,7 @@ impl Transfers {
                 _ => None,
             });
             self.receiver.replace_sources(cx, &step, at_work.collect());
-            if self.receiver.give_up_on_removed(cx, &step) {
+            if self.receiver.give_up_on_silent(cx, &step) {
                 self.ready = Some(step);
             }
         }

@@ -97,6 +97,16 @@ pub enum CrashedPeers {
     Silent,
     /// The connection is refused, after one round trip.
     Refuse,
+    /// The same, and its connections close, so that members know of the crash one message delay later (Riak).
+    Known,
+}
+
+/// When a coordinator that is a replica sends a write to the others.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum OwnCopy {
+    Together,
+    /// When it has stored its own copy (Riak).
+    First,
 }
 
 /// How many replicas a read asks at first.
@@ -284,6 +294,7 @@ pub struct Coordination {
     pub suspects: Suspects,
     pub remote_writes: RemoteWrites,
     pub crashed_peers: CrashedPeers,
+    pub own_copy: OwnCopy,
 }
 
 /// Who keeps the write for an owner that has not got it.
@@ -440,6 +451,22 @@ pub enum Commands {
     Queued,
 }
 
+/// What a restarted node thinks of members that it has not heard yet.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum AfterRestart {
+    Trusts,
+    Suspects,
+}
+
+/// How the heartbeats of phi accrual travel.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Heartbeats {
+    /// From each member to each other.
+    Direct,
+    /// As counters that a few peers exchange and pass on (Cassandra).
+    Gossiped,
+}
+
 /// Gossip (Dynamo §4.8).
 #[derive(Clone, PartialEq, Debug)]
 pub struct Membership {
@@ -452,6 +479,7 @@ pub struct Membership {
     pub seeds: Vec<NodeId>,
     pub replaced_nodes: ReplacedNodes,
     pub commands: Commands,
+    pub after_restart: AfterRestart,
 }
 
 /// Failure detection (Dynamo §4.8.3).
@@ -474,6 +502,7 @@ pub enum Detector {
         heartbeat_every: Span,
         /// Longer intervals are left out of the mean; `None`: none is.
         longest_interval: Option<Span>,
+        heartbeats: Heartbeats,
     },
     /// Each node pings all others, and suspects one after unanswered pings.
     Ping {
@@ -514,6 +543,14 @@ pub enum Leftovers {
     Kept,
 }
 
+/// How many former owners a replacement takes each range from.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Sources {
+    One,
+    /// All live ones; of its own region, if that has any (ScyllaDB).
+    All,
+}
+
 /// Moving ranges to new owners (Dynamo §4.9).
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Transfer {
@@ -525,6 +562,11 @@ pub struct Transfer {
     pub throttle: Option<f64>,
     pub joins: Joins,
     pub leftovers: Leftovers,
+    pub sources: Sources,
+    /// How long a node waits before it streams for a change.
+    pub wait: Span,
+    /// A joining node that is suspected and has been silent for so long gets no more writes; `None`: never.
+    pub give_up_after: Option<Span>,
 }
 
 /// When the lifetime of a tombstone begins.
@@ -636,12 +678,21 @@ pub struct Storage {
     pub write: Dist,
     /// Tasks served at a time; `None`: any number.
     pub workers: Option<u32>,
+    /// Whether each partition of a node has so many workers, and its own queue.
+    pub workers_per_partition: bool,
     pub queue: Queue,
     /// When writes are durable.
     pub flush: Flush,
     pub buffer: Option<Buffer>,
     pub cache: Option<Cache>,
     pub background: Background,
+}
+
+impl Storage {
+    /// The workers that all requests of a node share; `None` if there is no such limit.
+    pub(crate) fn shared_workers(&self) -> Option<u32> {
+        self.workers.filter(|_| !self.workers_per_partition)
+    }
 }
 
 /// The configuration that all nodes share.
@@ -704,6 +755,15 @@ impl Config {
     #[inline(always)]
     pub(crate) fn capacity_of(&self, node: NodeId) -> f64 {
         self.capacity.get(node.index()).copied().filter(|&capacity| capacity > 0.0).unwrap_or(1.0)
+    }
+
+    /// Whether heartbeats and pings also concern nodes that are joining: writes wait for them, or they may be given up.
+    pub(crate) fn watches_joiners(&self) -> bool {
+        self.pending == Pending::Add || self.transfer.give_up_after.is_some()
+    }
+
+    pub(crate) fn gossips_heartbeats(&self) -> bool {
+        matches!(self.detector, Detector::Phi { heartbeats: Heartbeats::Gossiped, .. })
     }
 
     /// Whether coordinators keep the hints.

@@ -57,6 +57,8 @@ pub enum Note {
     },
     /// A peer is no longer trusted.
     Suspected { peer: NodeId },
+    /// A restarted node does not trust a member before it has heard from it. That is no verdict of its detector.
+    NotYetHeard { peer: NodeId },
     /// A peer is trusted again.
     Trusted { peer: NodeId },
     /// A storage task begins after a wait. Tasks that begin at once are not reported.

@@ -13,6 +13,7 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
@@ -102,6 +103,15 @@ pub struct Placement {
 }
 
 impl Placement {
+    /// The members, and if so wanted the nodes that the change in progress makes members; ascending.
+    pub(crate) fn watched(&self, with_joiners: bool) -> Cow<'_, [NodeId]> {
+        let Some(step) = self.step.as_ref().filter(|_| with_joiners) else { return self.ring.members().into() };
+        let mut nodes = [self.ring.members(), &step.gainers].concat();
+        nodes.sort_unstable();
+        nodes.dedup();
+        nodes.into()
+    }
+
     /// Whether a change is in force.
     #[cfg(test)]
     pub fn is_in_force(&self, change: u32) -> bool {

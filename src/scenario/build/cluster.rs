@@ -76,6 +76,7 @@ impl Builder<'_> {
                 suspects: cluster.coordination.suspects,
                 remote_writes: cluster.coordination.remote_writes,
                 crashed_peers: cluster.coordination.crashed_peers,
+                own_copy: cluster.coordination.own_copy,
             },
             hints: cluster.hints.as_on().copied(),
             read_repair: cluster.read_repair.as_on().copied(),
@@ -113,7 +114,8 @@ impl Builder<'_> {
             rounds: membership.rounds,
             seeds: self.seeds(),
             replaced_nodes: membership.replaced_nodes,
-            commands: to::Commands::Forced,
+            commands: membership.commands,
+            after_restart: membership.after_restart,
         }
     }
 
@@ -123,6 +125,7 @@ impl Builder<'_> {
             read: self.dist("cluster.storage.read", &storage.read),
             write: self.dist("cluster.storage.write", &storage.write),
             workers: storage.workers.0,
+            workers_per_partition: storage.workers_per == from::WorkersPer::Partition,
             queue: storage.queue,
             flush: storage.flush,
             buffer: storage.buffer.as_on().copied(),

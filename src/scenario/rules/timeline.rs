@@ -6,6 +6,7 @@ use super::Rules;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::measure::wording::counted;
+use crate::protocol::config::Commands;
 use crate::scenario::spec::*;
 
 pub(super) fn check(rules: &mut Rules<'_>) {
@@ -203,7 +204,9 @@ fn touched(rules: &Rules<'_>, step: &Step) -> Vec<usize> {
 fn membership(rules: &mut Rules<'_>, path: &str, name: &str, member: bool, number: usize, lives: &mut [Life]) {
     let Some(node) = rules.world.node(name) else { return };
     let life = &mut lives[node];
-    if life.member == member && !life.uncertain {
+    // A command that was refused may be given again.
+    let may_be_refused = life.changed_by.is_some() && rules.spec.cluster.membership.commands != Commands::Forced;
+    if life.member == member && !life.uncertain && !may_be_refused {
         let since = life.changed_by.map(|earlier| format!(", since step {}", rules.step_name(earlier)));
         let what = if member { "is already a member" } else { "is not a member" };
         rules.fail(path, format!("node {name:?} {what}{}", since.unwrap_or_default()));

@@ -10,12 +10,13 @@ use super::super::scalars::{Size, Throttle};
 use super::distribution::DistSpec;
 use super::policy::Pluggable;
 use crate::kernel::time::Span;
+use crate::protocol::config::{
+    AfterRestart, Commands, Conflicts, CrashedPeers, Deliver, Flush, GossipMode, Heartbeats, HintHolder, Joins,
+    KeptFrom, KeptHints, Leftovers, OwnCopy, Pairs, RemoteWrites, RepairMode, ReplacedNodes, Rounds, Sources, StandIns,
+    Suspects, Unavailable, WriteCoordinator,
+};
 pub use crate::protocol::config::{
     AntiEntropy, Background, Buffer, Deletes, Detector, Hints, Queue, ReadRepair, RecoveredNode, Transfer,
-};
-use crate::protocol::config::{
-    Conflicts, CrashedPeers, Deliver, Flush, GossipMode, HintHolder, Joins, KeptFrom, KeptHints, Leftovers, Pairs,
-    RemoteWrites, RepairMode, ReplacedNodes, Rounds, StandIns, Suspects, Unavailable, WriteCoordinator,
 };
 
 object! {
@@ -37,9 +38,11 @@ object! {
         suspects: Suspects = "asked",
         /// Whether a write goes to each replica in another region, or to one of them, which forwards it.
         remote_writes: RemoteWrites = "direct",
-        /// Whether a crashed peer is silent, or refuses a request after one round trip and is suspected for it. A paused or
-        /// cut-off peer is always silent.
+        /// Whether a crashed peer is silent, or refuses a request after one round trip and is suspected for it; with
+        /// `"known"` members also suspect it one message delay after its crash. A paused or cut-off peer is always silent.
         crashed_peers: CrashedPeers = "silent",
+        /// Whether a coordinator that is a replica sends a write to the others together with storing it, or stores it first.
+        own_copy: OwnCopy = "together",
     }
 }
 
@@ -249,6 +252,11 @@ object! {
         seeds: Option<Vec<Name>>,
         /// Whether members take the messages of a node that has been replaced, or drop them.
         replaced_nodes: ReplacedNodes = "admitted",
+        /// Whether a restarted node trusts members that it has not heard yet, or suspects them until they answer.
+        after_restart: AfterRestart = "trusts",
+        /// Whether a join, leave, replace or repair is always carried out, or refused where Cassandra (`"checked"`) or
+        /// ScyllaDB (`"queued"`) refuses it.
+        commands: Commands = "forced",
     }
 }
 
@@ -272,6 +280,8 @@ choice! {
             heartbeat_every: Span = "1s",
             /// Longer intervals between heartbeats are left out of their mean.
             longest_interval: Option<Span> as OrUnlimited<Span> = "unlimited",
+            /// Whether each member sends its heartbeat to all others, or exchanges all that it knows with a few, as in Cassandra.
+            heartbeats: Heartbeats = "direct",
         },
         /// Each node pings all others, and suspects one that leaves pings unanswered.
         ping => Ping {
@@ -313,6 +323,12 @@ object! {
         joins: Joins = "with_data",
         /// Whether a node deletes keys that it no longer owns once their owners have them, or keeps them until a `cleanup`.
         leftovers: Leftovers = "handed_over",
+        /// Whether a replacement takes each range from one former owner, or from all live ones (of its region, if any).
+        sources: Sources = "one",
+        /// How long nodes know of a change before they stream for it.
+        wait: Span = "0s",
+        /// A joining node that is suspected and has been silent this long gets no more writes, and does not raise W.
+        give_up_after: Option<Span> as OrNever = "never",
     }
 }
 
@@ -325,6 +341,8 @@ object! {
         write: DistSpec<Span> = "0s",
         /// Requests that a node serves concurrently.
         workers: OrUnlimited<u32> = 1,
+        /// Whether `workers` and `queue` are those of the node, or of each of its partitions, as of Riak's vnodes.
+        workers_per: WorkersPer = "node",
         /// When requests that wait for a worker are shed.
         queue: Queue = {},
         /// Writes become durable before they are acknowledged, or periodically, each node at its own phase.
@@ -431,6 +449,16 @@ choice! {
 }
 
 words! {
+    /// What has workers and a queue of its own.
+    pub enum WorkersPer {
+        /// The node.
+        Node = "node",
+        /// Each of its partitions.
+        Partition = "partition",
+    }
+}
+
+words! {
     Unavailable { Tried = "tried", AtOnce = "at_once" }
     Conflicts { Kept = "kept", Refused = "refused" }
     RecoveredNode { Serves = "serves", Waits = "waits" }
@@ -438,7 +466,12 @@ words! {
     HintHolder { StandIn = "stand_in", Coordinator = "coordinator" }
     Suspects { Asked = "asked", Skipped = "skipped" }
     RemoteWrites { Direct = "direct", Relayed = "relayed" }
-    CrashedPeers { Silent = "silent", Refuse = "refuse" }
+    CrashedPeers { Silent = "silent", Refuse = "refuse", Known = "known" }
+    OwnCopy { Together = "together", First = "first" }
+    AfterRestart { Trusts = "trusts", Suspects = "suspects" }
+    Commands { Forced = "forced", Checked = "checked", Queued = "queued" }
+    Heartbeats { Direct = "direct", Gossiped = "gossiped" }
+    Sources { One = "one", All = "all" }
     ReplacedNodes { Admitted = "admitted", Banned = "banned" }
     Joins { WithData = "with_data", Empty = "empty" }
     Leftovers { HandedOver = "handed_over", Kept = "kept" }

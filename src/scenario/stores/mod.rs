@@ -1,6 +1,6 @@
 //! The defaults of real stores, which `"store"` lays under a scenario before it is understood.
 //!
-//! Each is a fragment of a scenario. It is pinned: a change would alter the runs of existing files, so new defaults get a
+//! Each is a fragment of a scenario. It changes only where it was wrong about its store; another release of the store gets a
 //! new name. Nothing below this layer knows the name of a store.
 
 use super::decode::{Decode, words};
@@ -16,6 +16,8 @@ words! {
         ScyllaDb6 = "scylladb-6",
         /// Riak KV 3 with a bucket type.
         Riak3 = "riak-3",
+        /// Apache Cassandra 5.0 with its Java driver.
+        Cassandra50 = "cassandra-5.0",
     }
 }
 
@@ -24,16 +26,20 @@ const CHOICES: [&str; 7] = ["ring", "versioning", "order", "detector", "deletes"
 
 impl Store {
     /// All of them.
-    pub const ALL: [Store; 3] = [Store::Cassandra41, Store::ScyllaDb6, Store::Riak3];
+    pub const ALL: [Store; 4] = [Store::Cassandra41, Store::Cassandra50, Store::ScyllaDb6, Store::Riak3];
 
     /// Its defaults: `cluster`, and under `clients` those of every group.
     pub fn defaults(self) -> serde_json::Value {
         let text = match self {
-            Store::Cassandra41 => include_str!("cassandra-4.1.json"),
+            Store::Cassandra41 | Store::Cassandra50 => include_str!("cassandra-4.1.json"),
             Store::ScyllaDb6 => include_str!("scylladb-6.json"),
             Store::Riak3 => include_str!("riak-3.json"),
         };
-        serde_json::from_str(text).expect("the defaults are JSON")
+        let mut defaults: serde_json::Value = serde_json::from_str(text).expect("the defaults are JSON");
+        if self == Store::Cassandra50 {
+            defaults["cluster"]["transfer"]["give_up_after"] = "300s".into();
+        }
+        defaults
     }
 
     /// The store that a tree names, if it names one rightly.

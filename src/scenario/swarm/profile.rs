@@ -3,6 +3,7 @@
 use super::draws::{Draws, exponential};
 use crate::kernel::math::pow;
 use crate::kernel::time::Span;
+use crate::protocol::config::Heartbeats;
 use crate::protocol::config::{
     Conflicts, Counting, Deliver, Flush, GossipMode, Pairs, Quorum, RepairMode, StampClock, StandIns, Unavailable,
     WriteCoordinator,
@@ -56,8 +57,13 @@ pub(super) fn draw_cluster(draws: &mut Draws) {
     draw_requests(draws);
     draw_repair(draws);
     let retry_every = Span::from_secs(1);
-    let phi =
-        Detector::Phi { threshold: 4.0, window: 1_000, heartbeat_every: Span::from_secs(1), longest_interval: None };
+    let phi = Detector::Phi {
+        threshold: 4.0,
+        window: 1_000,
+        heartbeat_every: Span::from_secs(1),
+        longest_interval: None,
+        heartbeats: Heartbeats::Direct,
+    };
     draws.pick(
         "cluster.detector",
         &[

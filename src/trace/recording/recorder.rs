@@ -353,7 +353,9 @@ impl<'a> Recorder<'a> {
             }
             Note::Waited { waited } => self.recording.waits.push((at.0, at.1, *waited)),
             Note::HintsSent { owner, .. } => self.hints_of = Some(*owner),
-            Note::Suspected { .. } | Note::Trusted { .. } => self.look_for_suspects(at, nodes),
+            Note::Suspected { .. } | Note::NotYetHeard { .. } | Note::Trusted { .. } => {
+                self.look_for_suspects(at, nodes)
+            }
             Note::Coordinated { op, key, version, context } => {
                 self.look_for_lists(at.0, self.lists.len(), nodes);
                 self.on_made(at.0, (*op, *key), version, context);

@@ -110,7 +110,7 @@ impl Suspicions {
             let is_answered = at.has_sent(from, |message| matches!(message, Message::ProbeAck));
             require!(at, SuspicionsFollowEvidence, is_answered, "did not answer a probe of {name}");
         }
-        if matches!(detector, Detector::Perfect | Detector::Policy { .. }) {
+        if matches!(detector, Detector::Perfect | Detector::Policy { .. }) || at.protocol().gossips_heartbeats() {
             return;
         }
         let peer = self.peers.entry(from).or_default();
@@ -154,9 +154,13 @@ impl Suspicions {
 
     /// Heartbeats or pings go to all members, and phi accrual looks at theirs.
     fn on_round(&mut self, at: &Moment<'_>) {
-        let (ring, detector) = (&at.placement.ring, at.protocol().detector);
-        let others = || ring.members().iter().copied().filter(|&node| node != at.me);
-        if ring.is_member(at.me) {
+        let (watched, detector) = (at.placement.watched(at.protocol().watches_joiners()), at.protocol().detector);
+        let others = || watched.iter().copied().filter(|&node| node != at.me);
+        // Heartbeats at second hand are not followed here.
+        if at.protocol().gossips_heartbeats() {
+            return;
+        }
+        if watched.contains(&at.me) {
             let is_beat = |mail: &&Mail<'_>| matches!(mail.message, Message::Heartbeat { .. } | Message::Probe { .. });
             let reaches_all = others().eq(at.sent.iter().filter(is_beat).map(Mail::node));
             require!(at, SuspicionsFollowEvidence, reaches_all, "did not send its heartbeat to all members");
@@ -214,6 +218,7 @@ impl Suspicions {
         for note in &at.notes {
             match **note {
                 Note::Suspected { peer } => self.on_suspected(at, peer, limit),
+                Note::NotYetHeard { peer } => self.peers.entry(peer).or_default().suspected_at = Some(at.now),
                 Note::Trusted { peer } => {
                     let is_heard = at.received.is_some_and(|mail| mail.peer.as_node() == Some(peer));
                     let is_cleared = rumours_in(at).iter().any(|rumour| rumour.node == peer && !rumour.suspected);
@@ -253,7 +258,7 @@ impl Suspicions {
         });
         let has_evidence = match detector {
             Detector::Perfect => matches!(at.input, Input::Peer { .. }),
-            _ if is_down => true,
+            _ if is_down || at.protocol().gossips_heartbeats() => true,
             Detector::Phi { threshold, heartbeat_every, .. } => peer.phi(at.now, heartbeat_every).1 > threshold,
             _ => {
                 let is_accused = rumours_in(at).iter().any(|rumour| rumour.node == node && rumour.suspected);

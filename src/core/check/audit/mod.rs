@@ -61,6 +61,7 @@ use crate::kernel::ids::{Endpoint, NodeId};
 use crate::kernel::time::SimTime;
 use crate::measure::measured::Measured;
 use crate::node::outputs::Input;
+use crate::protocol::config::AfterRestart;
 use crate::protocol::disk::DiskFate;
 
 use account::Account;
@@ -319,7 +320,9 @@ impl<'a> Auditor<'a> {
 /// A process begins without the memory of its predecessor.
 fn starts_afresh(at: &Moment<'_>) {
     let here = at.here;
-    let is_blank = here.suspects().next().is_none() && here.requests_open() == 0 && here.exchanges_open() == 0;
+    let may_suspect = at.protocol().membership.after_restart == AfterRestart::Suspects;
+    let is_blank =
+        (may_suspect || here.suspects().next().is_none()) && here.requests_open() == 0 && here.exchanges_open() == 0;
     require!(at, IncarnationsAreSeparate, is_blank, "started with suspicions, requests or exchanges");
 }
 

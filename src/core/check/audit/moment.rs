@@ -242,7 +242,11 @@ impl<'a> Moment<'a> {
         let is_idle = |message: &Message| {
             matches!(
                 message,
-                Message::Gossip(_) | Message::Heartbeat { .. } | Message::Probe { .. } | Message::ProbeAck
+                Message::Gossip(_)
+                    | Message::Heartbeat { .. }
+                    | Message::Counters { .. }
+                    | Message::Probe { .. }
+                    | Message::ProbeAck
             )
         };
         self.notes.is_empty()

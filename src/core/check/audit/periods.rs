@@ -66,7 +66,9 @@ impl Periods {
         for note in &at.notes {
             match note {
                 Note::ViewChanged => self.join_gossip(at),
-                Note::Suspected { .. } if self.next[PROBE].is_none() => self.repeat(at, PROBE),
+                Note::Suspected { .. } | Note::NotYetHeard { .. } if self.next[PROBE].is_none() => {
+                    self.repeat(at, PROBE)
+                }
                 _ => {}
             }
         }

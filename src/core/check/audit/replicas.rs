@@ -129,7 +129,8 @@ impl Replica {
             match *output {
                 Output::Wake { wake: Wake::Storage(_), after } => {
                     self.accesses += 1;
-                    let is_staffed = at.protocol().storage.workers.is_none_or(|workers| self.accesses <= workers);
+                    let is_staffed =
+                        at.protocol().storage.shared_workers().is_none_or(|workers| self.accesses <= workers);
                     require!(at, LimitsAreKept, is_staffed, "serves more accesses at once than it has workers");
                     require!(at, LimitsAreKept, is_service_time(at, after), "takes {} for an access", length(after));
                 }
@@ -166,7 +167,7 @@ impl Replica {
 
     /// Storage works as long as it has questions.
     fn nothing_waits_in_vain(&mut self, at: &Moment<'_>) {
-        if at.protocol().storage.workers.is_some_and(|workers| self.accesses >= workers) {
+        if at.protocol().storage.shared_workers().is_some_and(|workers| self.accesses >= workers) {
             return;
         }
         if self.accesses == 0 {
@@ -179,7 +180,7 @@ impl Replica {
                     at.names().node(question.from)
                 );
             }
-        } else if self.questions.len() > self.accesses as usize {
+        } else if self.questions.len() > self.accesses as usize && !at.protocol().storage.workers_per_partition {
             let requests =
                 self.questions.iter().filter(|it| matches!(it.message, Message::Read { .. } | Message::Write { .. }));
             require!(

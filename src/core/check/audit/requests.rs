@@ -24,7 +24,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::measure::wording::{instant, length};
 use crate::node::message::{Message, Put, ReadPart};
 use crate::node::outputs::{Input, Timer, Wake};
-use crate::protocol::config::{Conflicts, NotFound, Profile};
+use crate::protocol::config::{Conflicts, NotFound, OwnCopy, Profile};
 use crate::protocol::level::Scope;
 use crate::protocol::note::Note;
 use crate::protocol::operation::{Outcome, RequestId};
@@ -124,6 +124,8 @@ impl Requests {
             }
         }
         let is_open = at.here.is_open(id);
+        // The first questions of a write that is stored here first come later.
+        let is_first = is_first && !open.holds_copies(at);
         open.after_step(at, (is_first, is_open), shared);
         match (open.targets.is_plain, open.is_write()) {
             (true, _) => {}
@@ -217,6 +219,10 @@ fn refusal_has_cause(at: &Moment<'_>, key: KeyId, targets: &Targets, put: Option
 impl Open {
     fn is_write(&self) -> bool {
         self.version.is_some()
+    }
+
+    fn holds_copies(&self, at: &Moment<'_>) -> bool {
+        at.protocol().coordination.own_copy == OwnCopy::First && self.is_write() && self.targets.has(at.me)
     }
 
     fn never_fails(&self) -> bool {
@@ -338,7 +344,7 @@ impl Open {
         let own = Some(at.placement).filter(|_| from == at.me);
         let Some(placement) = own.or_else(|| shared.placements.get(&view.hash())) else { return };
         let owners = placement.ring.replicas_of(at.segment(self.key), self.profile.n.into());
-        if self.is_write() && (owners.contains(&from) || self.targets.pending().any(|node| node == from)) {
+        if self.is_write() && (owners.contains(&from) || self.targets.has_pending()) {
             self.targets.settle(from, State::Answered);
         } else if !(self.needs_replicas() && self.targets.redirect(at, from, owners)) {
             self.on_failure(at, from);

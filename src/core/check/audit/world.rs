@@ -139,7 +139,7 @@ impl World {
             };
             matches!(fault_of(at.config, step), Some(Fault::Crash { nodes, .. }) if nodes.iter().all(is_going))
         };
-        let patience = Span(STALL.0.max(ROUNDS * period.0));
+        let patience = Span(STALL.0.max(ROUNDS * period.0)) + config.transfer.wait;
         let since = self.moved_at.max(self.throttled_until).max(self.changed_at.unwrap_or_default());
         let is_free = !self.is_lossy && at.config.network.bandwidth.is_none() && self.active_steps().all(is_harmless);
         if !placement.pending.is_empty() && is_free && at.now > since + patience {

@@ -255,7 +255,7 @@ impl<'a> Judge<'a> {
                 self.on_view(node, nodes);
             }
             Note::Denied { number } => self.on_denied(node, *number),
-            Note::Suspected { peer } => {
+            Note::Suspected { peer } | Note::NotYetHeard { peer } => {
                 self.conditions.suspected.entry((node, *peer)).or_insert(self.now);
                 self.on_opinion(node, *peer, nodes);
             }

@@ -144,6 +144,16 @@ impl Detector {
         self.arrivals.entry(peer).or_insert_with(|| Arrivals::since(now)).record(now, life, window);
     }
 
+    /// Adds an interval to those of a peer that has sent a heartbeat.
+    pub(crate) fn assume_interval(&mut self, peer: NodeId, interval: Span) {
+        self.arrivals.get_mut(&peer).into_iter().for_each(|arrivals| arrivals.assume(interval));
+    }
+
+    /// The last sign of life of a peer whose heartbeats are watched.
+    pub(crate) fn heard_at(&self, peer: NodeId) -> Option<SimTime> {
+        self.arrivals.get(&peer).map(Arrivals::last_at)
+    }
+
     /// Whether the peer's heartbeats have stayed away for too long.
     fn overdue(&self, config: &Config, now: SimTime, peer: NodeId) -> bool {
         let Config::Phi { threshold, heartbeat_every, .. } = config else { return false };
@@ -240,6 +250,7 @@ impl Detector {
 mod tests {
     use super::*;
     use crate::kernel::time::Span;
+    use crate::protocol::config::Heartbeats;
 
     const PEER: NodeId = NodeId(7);
 
@@ -285,7 +296,13 @@ mod tests {
     #[test]
     fn a_peer_whose_heartbeats_stay_away_is_suspected_and_a_heartbeat_clears_it() {
         let period = Span::from_secs(1);
-        let config = Config::Phi { threshold: 8.0, window: 10, heartbeat_every: period, longest_interval: None };
+        let config = Config::Phi {
+            threshold: 8.0,
+            window: 10,
+            heartbeat_every: period,
+            longest_interval: None,
+            heartbeats: Heartbeats::Direct,
+        };
         let at = |s: u64| SimTime::ZERO + Span::from_secs(s);
         let mut detector = Detector::default();
         assert!(detector.look(&config, at(0), [PEER].into_iter()).is_empty());
@@ -310,7 +327,13 @@ mod tests {
         // Exponential intervals: P(φ > 1 before the next heartbeat) = 10^-1. Without those that end a suspicion the mean
         // would shrink, each time more. A sign of life in between makes no interval shorter.
         let period = Span::from_secs(1);
-        let config = Config::Phi { threshold: 1.0, window: 1000, heartbeat_every: period, longest_interval: None };
+        let config = Config::Phi {
+            threshold: 1.0,
+            window: 1000,
+            heartbeat_every: period,
+            longest_interval: None,
+            heartbeats: Heartbeats::Direct,
+        };
         let mut draws = crate::kernel::rng::Stream::new(7, crate::kernel::rng::Purpose::Phase, 0);
         let mut detector = Detector::default();
         let (mut now, mut wrong, heartbeats) = (SimTime::ZERO, 0u32, 40_000u32);
@@ -331,8 +354,13 @@ mod tests {
 
     #[test]
     fn a_sign_of_life_makes_no_interval_shorter() {
-        let config =
-            Config::Phi { threshold: 8.0, window: 10, heartbeat_every: Span::from_secs(1), longest_interval: None };
+        let config = Config::Phi {
+            threshold: 8.0,
+            window: 10,
+            heartbeat_every: Span::from_secs(1),
+            longest_interval: None,
+            heartbeats: Heartbeats::Direct,
+        };
         let at = |s: u64| SimTime::ZERO + Span::from_secs(s);
         let mut detector = Detector::default();
         for second in 1..=20 {
@@ -345,8 +373,13 @@ mod tests {
 
     #[test]
     fn a_peer_that_never_sent_a_heartbeat_is_suspected_too() {
-        let config =
-            Config::Phi { threshold: 8.0, window: 10, heartbeat_every: Span::from_secs(1), longest_interval: None };
+        let config = Config::Phi {
+            threshold: 8.0,
+            window: 10,
+            heartbeat_every: Span::from_secs(1),
+            longest_interval: None,
+            heartbeats: Heartbeats::Direct,
+        };
         let mut detector = Detector::default();
         let mut suspected = None;
         for second in 0..40 {

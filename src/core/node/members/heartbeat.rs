@@ -7,10 +7,10 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::Span;
 use crate::node::Context;
-use crate::node::members::verdicts;
+use crate::node::members::{counters, verdicts};
 use crate::node::message::Message;
 use crate::node::outputs::Wake;
-use crate::protocol::config::{CrashedPeers, Detector};
+use crate::protocol::config::{AfterRestart, CrashedPeers, Detector};
 use crate::protocol::marks::Mark;
 use crate::protocol::note::Note;
 use crate::protocol::policy::Evidence;
@@ -54,12 +54,15 @@ pub fn on_shutdown_of(cx: &mut Context, peer: NodeId, life: u32) {
 }
 
 /// Whether a message shows that its sender runs. What a process sent before its announced shutdown may come after the
-/// announcement; then only the answer to a probe, or a heartbeat of a later life, is believed.
+/// announcement; then only the answer to a probe, or a heartbeat of a later life, is believed. Where heartbeats are
+/// gossiped, only such an answer ever is.
 pub fn shows_life(cx: &mut Context, peer: NodeId, message: &Message) -> bool {
     let shows = match (message, cx.memory.shut_down.get(&peer)) {
         (Message::Refused(_) | Message::ShuttingDown { .. }, _) => false,
+        (Message::ProbeAck, _) => true,
+        _ if cx.commons.config.gossips_heartbeats() => false,
         (Message::Heartbeat { life }, Some(ended)) => life > ended,
-        (_, None) | (Message::ProbeAck, _) => true,
+        (_, None) => true,
         (_, Some(_)) => cx.trusts(peer),
     };
     if shows && !cx.memory.shut_down.is_empty() {
@@ -85,7 +88,7 @@ pub fn begin_probing(cx: &mut Context) {
         Detector::Local { retry_every, .. } | Detector::Gossiped { retry_every, .. } => retry_every,
         Detector::Policy { every } => every,
         // Heartbeats and pings reach members only, and anybody may have been refused.
-        _ if config.coordination.crashed_peers == CrashedPeers::Refuse => RECONNECT,
+        _ if config.coordination.crashed_peers != CrashedPeers::Silent => RECONNECT,
         Detector::Phi { .. } | Detector::Ping { .. } | Detector::Perfect => return,
     };
     if !std::mem::replace(&mut cx.memory.detector.is_probing, true) {
@@ -113,6 +116,21 @@ pub fn start(cx: &mut Context) {
     {
         cx.out.wake(cx.phase(2, every), Wake::Heartbeat);
     }
+    if cx.disk.lives > 0 && cx.commons.config.membership.after_restart == AfterRestart::Suspects && !cx.commons.certain
+    {
+        suspect_all(cx);
+    }
+}
+
+/// A restarted node takes all members to be down, and asks each.
+fn suspect_all(cx: &mut Context) {
+    let (placement, me) = (cx.placement(), cx.id);
+    for &peer in placement.ring.members().iter().filter(|&&peer| peer != me && placement.ring.is_member(me)) {
+        cx.memory.detector.suspect(peer);
+        cx.memory.suspected_at.insert(peer, cx.now);
+        cx.out.note(|| Note::NotYetHeard { peer });
+    }
+    on_probe_time(cx);
 }
 
 /// Heartbeats go out to all members, and theirs are looked at.
@@ -123,10 +141,16 @@ pub fn on_time(cx: &mut Context) {
         return super::ping::on_time(cx);
     };
     cx.out.wake(heartbeat_every, Wake::Heartbeat);
-    let ring = cx.placement().ring.clone();
-    let me = cx.id;
-    let others = || ring.members().iter().copied().filter(move |&node| node != me);
-    if ring.is_member(me) {
+    let (placement, me) = (cx.placement(), cx.id);
+    let watched = placement.watched(cx.commons.config.watches_joiners());
+    let (others, is_watched) = (|| watched.iter().copied().filter(move |&node| node != me), watched.contains(&me));
+    if cx.commons.config.gossips_heartbeats() {
+        let peers: Vec<NodeId> = others().collect();
+        // A spare hears nothing, and has no cause to suspect anybody.
+        if !counters::on_round(cx, &peers, heartbeat_every, is_watched) || !is_watched {
+            return;
+        }
+    } else if is_watched {
         let op = cx.conversation();
         for peer in others() {
             cx.out.send_node(peer, op, Message::Heartbeat { life: cx.disk.lives });
@@ -143,6 +167,7 @@ mod tests {
     use crate::kernel::time::Span;
     use crate::node::outputs::Output;
     use crate::node::testing::{Fate, World, config};
+    use crate::protocol::config::Heartbeats;
     use crate::protocol::disk::DiskFate;
 
     fn suspects(world: &World, node: u32) -> Vec<u32> {
@@ -152,8 +177,13 @@ mod tests {
     #[test]
     fn a_crashed_node_is_suspected_by_all_within_the_bound_and_nobody_else_is() {
         let mut config = config(3);
-        config.detector =
-            Detector::Phi { threshold: 8.0, window: 100, heartbeat_every: Span::from_ms(100), longest_interval: None };
+        config.detector = Detector::Phi {
+            threshold: 8.0,
+            window: 100,
+            heartbeat_every: Span::from_ms(100),
+            longest_interval: None,
+            heartbeats: Heartbeats::Direct,
+        };
         let mut world = World::new(config, 5, 10);
         world.run_for(Span::from_secs(10));
         assert!((0..5).all(|node| suspects(&world, node).is_empty()), "no loss, no false suspicion");
@@ -205,8 +235,13 @@ mod tests {
     #[test]
     fn lost_heartbeats_below_the_threshold_make_no_suspect() {
         let mut config = config(2);
-        config.detector =
-            Detector::Phi { threshold: 8.0, window: 100, heartbeat_every: Span::from_ms(100), longest_interval: None };
+        config.detector = Detector::Phi {
+            threshold: 8.0,
+            window: 100,
+            heartbeat_every: Span::from_ms(100),
+            longest_interval: None,
+            heartbeats: Heartbeats::Direct,
+        };
         let mut world = World::new(config, 2, 2);
         world.run_for(Span::from_secs(2));
         let sent = world.sent;

@@ -53,6 +53,17 @@ impl Arrivals {
         self.heartbeat.take_if(|(before, _)| now.since(*before) > longest);
     }
 
+    /// Adds an interval that was not seen.
+    pub(crate) fn assume(&mut self, interval: Span) {
+        let interval = u32::try_from(interval.0 / UNIT).unwrap_or(u32::MAX);
+        self.intervals.push_back(interval);
+        self.sum += u64::from(interval);
+    }
+
+    pub(crate) fn last_at(&self) -> SimTime {
+        self.last_at
+    }
+
     /// The peer lives, but this was no heartbeat: the time counts from now, the interval goes on.
     pub fn seen(&mut self, now: SimTime) {
         self.last_at = self.last_at.max(now);

@@ -25,7 +25,8 @@ pub fn on_time(cx: &mut Context) {
     let Detector::Ping { every, timeout, .. } = cx.commons.config.detector else { return };
     cx.out.wake(every, Wake::Heartbeat);
     let placement = cx.placement();
-    let peers: Vec<NodeId> = placement.ring.members().iter().copied().filter(|&node| node != cx.id).collect();
+    let peers: Vec<NodeId> =
+        placement.watched(cx.commons.config.watches_joiners()).iter().copied().filter(|&node| node != cx.id).collect();
     let op = cx.conversation();
     peers.iter().for_each(|&peer| cx.out.send_node(peer, op, Message::Probe { sent_at: cx.now }));
     cx.memory.pings.rounds.push_back((cx.now, peers));

@@ -33,8 +33,8 @@ pub(super) fn hint_for_skipped(requests: &mut Requests, cx: &mut Context, id: Re
     let Some(request) = hinting(requests, cx, id) else { return };
     let segment = cx.commons.keys.segment(request.asked.key);
     let n = cx.commons.config.profiles[usize::from(request.asked.profile.0)].n;
-    let pending = placement.gaining.get(&segment).into_iter().flatten().filter(|&&node| !cx.trusts(node));
-    let replicas = placement.ring.replicas_of(segment, n.into()).iter().chain(pending).copied();
+    let pending = cx.pending_replicas(placement, segment).into_iter().filter(|&node| !cx.trusts(node));
+    let replicas = placement.ring.replicas_of(segment, n.into()).iter().copied().chain(pending);
     let skipped: SmallVec<[NodeId; 4]> = replicas.filter(|&node| !request.has_tried(node)).collect();
     hint(cx, request, &skipped);
 }

@@ -32,8 +32,8 @@ pub(super) fn plan(cx: &mut Context, placement: &Placement, asked: Asked, access
     let level = profile.level(access == Access::Write);
     let quotas = level.quotas(config.copies(&profile), geography.region_of(cx.id, asked.op));
     let needs = Needs::new(quotas, geography.regions.clone());
-    let gaining = placement.gaining.get(&segment).filter(|_| access == Access::Write && config.pending == Pending::Add);
-    let gaining = gaining.map_or(&[][..], |gaining| gaining);
+    let adds_pending = access == Access::Write && config.pending == Pending::Add;
+    let gaining = &if adds_pending { cx.pending_replicas(placement, segment) } else { SmallVec::new() }[..];
     let ask = Ask { need: 0, ..ask(cx, placement.ring.list(segment), profile, access) };
     let skips = config.coordination.suspects == Suspects::Skipped;
     let plan =

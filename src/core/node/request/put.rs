@@ -3,7 +3,7 @@
 
 use smallvec::SmallVec;
 
-use crate::kernel::ids::{Endpoint, NodeId};
+use crate::kernel::ids::{Endpoint, NodeId, SegmentId};
 use crate::kernel::mutant::{self, Mutant};
 use crate::node::Context;
 use crate::node::message::Message;
@@ -11,8 +11,10 @@ use crate::node::outputs::Asked;
 use crate::node::request::forward::{Arrival, refuse};
 use crate::node::request::quorum::{self, Access};
 use crate::node::request::tally::{Request, Standing, Target, Work};
-use crate::node::request::{Requests, ask, plan, profile_on, question, set_first_timer, timeout_of, versions};
-use crate::protocol::config::{Conflicts, Pending};
+use crate::node::request::{
+    Requests, ask, plan, profile_on, question, set_first_timer, set_later_timer, timeout_of, versions,
+};
+use crate::protocol::config::{Conflicts, OwnCopy, Pending};
 use crate::protocol::level::Scope;
 use crate::protocol::marks::Mark;
 use crate::protocol::note::Note;
@@ -103,12 +105,13 @@ impl Requests {
         let work = Work::Put { version: version.clone() };
         let is_plain = detail.is_none();
         let id = self.open.insert(Request::new(asked, profile.w, cx.now, (targets, next), work).with(detail));
-        let gaining = placement.gaining.get(&segment).and_then(|gaining| self.beside_targets(cx, id, gaining));
+        let gaining = placement.gaining.get(&segment).and_then(|_| self.beside_targets(cx, id, placement, segment));
         if is_plain {
             self.send_copies(cx, id, 0..count);
         } else {
             super::hinting::hint_for_skipped(self, cx, id, placement);
-            self.send_copies_by_region(cx, id);
+            self.hold_other_copies(cx, id);
+            self.send_copies_by_region(cx, id, 0);
             self.answer_put_if_met(cx, id);
             self.close(cx, id);
         }
@@ -128,9 +131,38 @@ impl Requests {
 
     /// The pending replicas that get a write without being waited for.
     #[cold]
-    fn beside_targets(&mut self, cx: &Context, id: RequestId, gaining: &[NodeId]) -> Option<SmallVec<[NodeId; 2]>> {
+    fn beside_targets(
+        &mut self,
+        cx: &Context,
+        id: RequestId,
+        placement: &Placement,
+        segment: SegmentId,
+    ) -> Option<SmallVec<[NodeId; 2]>> {
         let request = self.open.get_mut(id).filter(|_| cx.commons.config.pending == Pending::Ignore)?;
-        Some(gaining.iter().copied().filter(|&node| !request.has_tried(node)).collect())
+        Some(cx.pending_replicas(placement, segment).into_iter().filter(|&node| !request.has_tried(node)).collect())
+    }
+
+    /// Where the coordinator stores first, the other targets wait as spares.
+    fn hold_other_copies(&mut self, cx: &Context, id: RequestId) {
+        let request = self.open.get_mut(id).expect("it has just begun");
+        let is_first = cx.commons.config.coordination.own_copy == OwnCopy::First && !cx.stores_at_once();
+        if let (true, Some(detail)) = (is_first && request.has_tried(cx.id), &mut request.detail) {
+            (request.targets, detail.spares) = request.targets.iter().copied().partition(|target| target.node == cx.id);
+        }
+    }
+
+    /// The coordinator's own copy is stored, has failed or has had its time: the others get theirs.
+    #[inline(never)]
+    pub(super) fn send_held_copies(&mut self, cx: &mut Context, id: RequestId) {
+        let Some(request) = self.open.get_mut(id).filter(|request| matches!(request.work, Work::Put { .. })) else {
+            return;
+        };
+        let Some(detail) = request.detail.as_mut().filter(|detail| !detail.spares.is_empty()) else { return };
+        let first = request.targets.len();
+        request.asked_later.extend(detail.spares.iter().map(|target| (target.node, cx.now)));
+        request.targets.append(&mut detail.spares);
+        set_later_timer(cx, id, request);
+        self.send_copies_by_region(cx, id, first);
     }
 
     /// Sends the write to the targets at these places.

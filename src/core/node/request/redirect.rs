@@ -27,9 +27,10 @@ impl Requests {
         let access = if matches!(request.work, Work::Get(_)) { Access::Read } else { Access::Write };
         let (placement, profile) = (cx.commons.placement(view), profile(cx, request.asked.profile));
         let owners = placement.ring.replicas_of(cx.commons.keys.segment(key), profile.n.into());
-        let is_pending = request.detail.as_ref().is_some_and(|detail| detail.pending.contains(&from));
+        let is_pending = request.detail.as_ref().is_some_and(|detail| !detail.pending.is_empty());
         if access == Access::Write && (owners.contains(&from) || is_pending || mutant::is(Mutant::M55)) {
             // An operation with a larger N of its own reaches beyond the owners, and so does one with pending replicas.
+            // Those have raised W in the place of whoever gives the range up, who therefore counts.
             return self.on_write_ack(cx, from, id, true);
         }
         let is_needed = access == Access::Write || !request.replied;

@@ -18,8 +18,8 @@ use crate::protocol::marks::Mark;
 use crate::protocol::operation::RequestId;
 
 impl Requests {
-    /// Sends a write to all its targets: directly, or through one node of each other region.
-    pub(super) fn send_copies_by_region(&mut self, cx: &mut Context, id: RequestId) {
+    /// Sends a write to its targets from a place on: directly, or through one node of each other region.
+    pub(super) fn send_copies_by_region(&mut self, cx: &mut Context, id: RequestId, first: usize) {
         let request = self.open.get_mut(id).expect("it has just begun");
         let (Asked { op, attempt, key, .. }, Work::Put { version }) = (request.asked, &request.work) else { return };
         let geography = &cx.commons.geography;
@@ -27,7 +27,7 @@ impl Requests {
         let local = geography.region_of(cx.id, op);
         let relays = cx.commons.config.coordination.remote_writes == RemoteWrites::Relayed;
         let (mut remote, direct): (SmallVec<[usize; 8]>, SmallVec<[usize; 8]>) =
-            (0..request.targets.len()).partition(|&place| relays && region_at(place) != local);
+            (first..request.targets.len()).partition(|&place| relays && region_at(place) != local);
         remote.sort_by_key(|&place| region_at(place));
         for places in remote.chunk_by(|&one, &other| region_at(one) == region_at(other)) {
             let copy = |&place: &usize| {

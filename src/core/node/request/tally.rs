@@ -53,7 +53,7 @@ pub struct Target {
 #[derive(Debug)]
 pub struct Detail {
     pub needs: Needs,
-    /// Replicas that a read has not asked, the best first.
+    /// Replicas that a read has not asked, the best first; those of a write that wait for the coordinator's own copy.
     pub spares: SmallVec<[Target; 4]>,
     /// Pending replicas among the targets of a write.
     pub pending: SmallVec<[NodeId; 2]>,

@@ -10,9 +10,10 @@ use std::collections::VecDeque;
 
 use slab::Slab;
 
-use crate::kernel::ids::{KeyId, NodeId, OpId};
+use crate::kernel::ids::{KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::message::Message;
+use crate::node::storage::lanes::Lanes;
 use crate::version::Version;
 
 /// One task for storage.
@@ -81,6 +82,8 @@ struct Queued {
     served_at: SimTime,
     /// Accesses that are done.
     done: u32,
+    /// Of a request, where partitions have their own queues.
+    lane: SegmentId,
 }
 
 /// An access that a worker begins.
@@ -113,6 +116,9 @@ pub struct StorageQueue {
     slots: Slab<Queued>,
     background_busy: u32,
     workers: u32,
+    /// A request goes straight to a worker while fewer are busy: never, where it must pass its lane.
+    ready_below: u32,
+    lanes: Option<Box<Lanes<Queued>>>,
     /// Background tasks served at a time; as many as there are workers unless something limits them.
     pub slices: Option<u32>,
     waiting: VecDeque<Queued>,
@@ -128,6 +134,8 @@ impl StorageQueue {
             slots: Slab::new(),
             background_busy: 0,
             workers: workers.unwrap_or(u32::MAX),
+            ready_below: workers.unwrap_or(u32::MAX),
+            lanes: None,
             slices,
             waiting: VecDeque::new(),
             background_in_line: 0,
@@ -135,9 +143,35 @@ impl StorageQueue {
         }
     }
 
+    /// The same with a lane of so many workers for each partition, or without lanes.
+    pub(crate) fn with_lanes(self, workers: Option<u32>) -> StorageQueue {
+        let Some(workers) = workers else { return self };
+        StorageQueue { ready_below: 0, lanes: Some(Box::new(Lanes::new(workers))), ..self }
+    }
+
+    /// Puts a request at the end of its lane.
+    pub(super) fn push_to_lane(&mut self, now: SimTime, job: Job, lane: SegmentId) {
+        let queued = Queued { job, since: now, served_at: now, done: 0, lane };
+        self.waiting.extend(self.lanes.as_mut().and_then(|lanes| lanes.admit(lane, queued)));
+    }
+
+    pub(super) fn is_lane_full(&self, lane: SegmentId, limit: u32) -> bool {
+        self.lanes.as_ref().is_some_and(|lanes| lanes.is_full(lane, limit))
+    }
+
+    /// A job is done or dropped: the next request of its lane goes on.
+    #[inline(always)]
+    fn leave_lane(&mut self, queued: &Queued) {
+        if let Some(lanes) = &mut self.lanes
+            && !queued.job.work.is_background()
+        {
+            self.waiting.extend(lanes.release(queued.lane));
+        }
+    }
+
     /// Puts a job at the end of its queue.
     pub fn push(&mut self, now: SimTime, job: Job) {
-        self.enqueue(Queued { job, since: now, served_at: now, done: 0 });
+        self.enqueue(Queued { job, since: now, served_at: now, done: 0, lane: SegmentId(0) });
     }
 
     fn enqueue(&mut self, queued: Queued) {
@@ -175,19 +209,21 @@ impl StorageQueue {
     /// Takes out the first job if it is a request that has waited longer than `longest`, and says how long.
     pub fn take_expired(&mut self, now: SimTime, longest: impl Fn(&Job) -> Option<Span>) -> Option<(Job, Span)> {
         self.waiting.front().filter(|first| longest(&first.job).is_some_and(|most| now.since(first.since) > most))?;
-        self.waiting.pop_front().map(|first| (first.job, now.since(first.since)))
+        let first = self.waiting.pop_front()?;
+        self.leave_lane(&first);
+        Some((first.job, now.since(first.since)))
     }
 
     /// Whether a worker is free and no job waits.
     #[inline]
     pub fn is_ready(&self) -> bool {
-        self.slots.len() < self.workers as usize && self.len() == 0
+        self.slots.len() < self.ready_below as usize && !self.has_waiting()
     }
 
     /// Gives a request's job to a worker, which [`StorageQueue::is_ready`] has found.
     #[inline(always)]
     pub fn start_at_once(&mut self, now: SimTime, job: Job) -> Access<'_> {
-        self.serve(Queued { job, since: now, served_at: now, done: 0 })
+        self.serve(Queued { job, since: now, served_at: now, done: 0, lane: SegmentId(0) })
     }
 
     #[inline(always)]
@@ -203,6 +239,7 @@ impl StorageQueue {
     pub fn finish(&mut self, now: SimTime, slot: u32) -> Option<Finished> {
         let mut queued = self.slots.remove(slot as usize);
         self.background_busy -= u32::from(queued.job.work.is_background());
+        self.leave_lane(&queued);
         queued.done += 1;
         if queued.done == queued.job.work.accesses() {
             return Some(Finished { job: queued.job, since: queued.since, served_at: queued.served_at });
@@ -221,13 +258,13 @@ impl StorageQueue {
 
     /// The jobs that are served or wait ahead of background work.
     pub fn jobs(&self) -> impl Iterator<Item = &Job> {
-        self.slots.iter().map(|(_, queued)| queued).chain(&self.waiting).map(|queued| &queued.job)
+        let in_lanes = self.lanes.iter().flat_map(|lanes| lanes.iter());
+        self.slots.iter().map(|(_, queued)| queued).chain(&self.waiting).chain(in_lanes).map(|queued| &queued.job)
     }
 
     /// Versions of a key that are being written or wait for it, first come first.
     pub fn writes_of(&self, key: KeyId) -> impl Iterator<Item = &Version> {
-        let all = self.slots.iter().map(|(_, queued)| queued).chain(&self.waiting);
-        all.filter_map(move |queued| match &queued.job.work {
+        self.jobs().filter_map(move |job| match &job.work {
             JobWork::Asked(Message::Write { key: other, version, .. }) if *other == key => Some(version),
             _ => None,
         })
@@ -235,7 +272,13 @@ impl StorageQueue {
 
     /// Jobs that wait.
     pub fn len(&self) -> usize {
-        self.waiting.len() + self.waiting_background.len()
+        self.waiting.len() + self.waiting_background.len() + self.lanes.as_ref().map_or(0, |lanes| lanes.waiting)
+    }
+
+    /// Whether a job waits that a free worker could take.
+    #[inline(always)]
+    pub(super) fn has_waiting(&self) -> bool {
+        self.waiting.len() + self.waiting_background.len() > 0
     }
 }
 

@@ -3,6 +3,7 @@
 //! To its coordinator a refusal is an error like that of a disk. A dropped request gets no response, like a dropped
 //! mutation in Cassandra, and neither does a refused repair.
 
+use crate::kernel::ids::SegmentId;
 use crate::kernel::time::Span;
 use crate::node::Context;
 use crate::node::message::Message;
@@ -13,10 +14,11 @@ use crate::protocol::note::Note;
 
 /// Whether the queue has no room for a job.
 #[inline]
-pub(super) fn is_refused(cx: &mut Context, job: &Job) -> bool {
+pub(super) fn is_refused(cx: &mut Context, job: &Job, lane: Option<SegmentId>) -> bool {
     let Some(limit) = cx.commons.config.storage.queue.limit else { return false };
     drop_expired(cx);
-    !job.work.is_background() && cx.memory.storage.is_full(limit)
+    let storage = &cx.memory.storage;
+    lane.map_or_else(|| !job.work.is_background() && storage.is_full(limit), |lane| storage.is_lane_full(lane, limit))
 }
 
 #[cold]

@@ -43,11 +43,15 @@ impl Context<'_> {
             self.serve(slot, service);
             return None;
         }
-        if shedding::is_refused(self, &job) {
+        let lane = self.lane_of(&job);
+        if shedding::is_refused(self, &job, lane) {
             return shedding::refuse(self, job);
         }
         let awaited = job.work.is_awaited();
-        self.memory.storage.push(self.now, job);
+        match lane {
+            Some(lane) => self.memory.storage.push_to_lane(self.now, job, lane),
+            None => self.memory.storage.push(self.now, job),
+        }
         self.stats.queue_length_max = self.stats.queue_length_max.max(self.memory.storage.len() as u64);
         if awaited {
             self.begin_reporting();
@@ -77,7 +81,7 @@ impl Context<'_> {
 
     /// Lets free workers begin what waits.
     pub fn start_jobs(&mut self) {
-        while self.memory.storage.len() > 0 {
+        while self.memory.storage.has_waiting() {
             shedding::drop_expired(self);
             let Some(access) = self.memory.storage.start(self.now) else { break };
             let waited = self.now.since(access.since);

@@ -12,6 +12,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
 use crate::node::message::siblings_bytes;
 use crate::node::transfer::message::{TransferMessage, keys_bytes, send};
+use crate::protocol::config::Sources;
 use crate::protocol::marks::Mark;
 use crate::protocol::note::{AppliedBy, Note};
 use crate::ring::Step;
@@ -48,13 +49,15 @@ pub(super) struct Incoming {
     seen_at: SimTime,
     /// Who has offered it, and whether it gives it up.
     offers: SmallVec<[(NodeId, bool); 3]>,
+    /// Who has sent all of it, where one source is not enough.
+    sent_by: SmallVec<[NodeId; 2]>,
     keys: u32,
     bytes: u64,
 }
 
 impl Incoming {
     fn add_offer(&mut self, from: NodeId, gives_up: bool) {
-        if !self.offers.iter().any(|&(node, _)| node == from) {
+        if !self.offers.iter().any(|&(node, _)| node == from) && !self.sent_by.contains(&from) {
             self.offers.push((from, gives_up));
         }
     }
@@ -169,7 +172,7 @@ impl Receiver {
     }
 
     /// A batch for this change is stored. Returns whether that was all that was missing.
-    pub fn on_stored(&mut self, cx: &mut Context, batch: &Batch) -> bool {
+    pub fn on_stored(&mut self, cx: &mut Context, step: &Step, batch: &Batch) -> bool {
         for (key, held) in &batch.keys {
             if let Some(incoming) = self.incoming.get_mut(&cx.commons.keys.segment(*key)) {
                 incoming.keys += 1;
@@ -178,7 +181,14 @@ impl Receiver {
         }
         let before = self.missing;
         for &segment in &batch.done {
+            let further = self.further_sources(cx, step, segment);
             let Some(incoming) = self.waiting_for(segment) else { continue };
+            incoming.sent_by.push(batch.from);
+            if further.iter().any(|node| !incoming.sent_by.contains(node)) {
+                incoming.source.take_if(|source| *source == batch.from);
+                incoming.offers.retain(|(node, _)| *node != batch.from && further.contains(node));
+                continue;
+            }
             incoming.has_arrived = true;
             let (keys, bytes) = (incoming.keys, incoming.bytes);
             self.missing -= 1;
@@ -187,22 +197,52 @@ impl Receiver {
         self.missing < before && (self.missing == 0 || mutant::is(Mutant::M42))
     }
 
-    /// Stops waiting for segments that only silent nodes hold which are being removed. Should one come back, it hands
-    /// over its keys as leftovers. Returns whether that was all that was missing.
-    pub fn give_up_on_removed(&mut self, cx: &Context, step: &Step) -> bool {
-        let Some(before) = &step.before else { return false };
-        let is_gone = |node: &NodeId| {
-            let heard_at = self.heard_at.get(node).map_or(self.since, |&at| at.max(self.since));
-            cx.now.since(heard_at) >= REMOVED_SOURCE_TIMEOUT && cx.commons.changes.is_removed(&cx.disk.view, *node)
+    fn is_silent(&self, now: SimTime, node: NodeId) -> bool {
+        let heard_at = self.heard_at.get(&node).map_or(self.since, |&at| at.max(self.since));
+        now.since(heard_at) >= REMOVED_SOURCE_TIMEOUT
+    }
+
+    /// The owners that must all have sent a segment, where a replacement takes it from all: the live ones of its region,
+    /// or else of any.
+    fn further_sources(&self, cx: &Context, step: &Step, segment: SegmentId) -> SmallVec<[NodeId; 4]> {
+        let replaces = || step.changes.iter().any(|&change| cx.commons.changes.get(change).kind.replaces());
+        let Some(before) =
+            step.before.as_ref().filter(|_| cx.commons.config.transfer.sources == Sources::All && replaces())
+        else {
+            return SmallVec::new();
         };
-        let missing = self.missing;
-        for (&segment, incoming) in self.incoming.iter_mut().filter(|(_, incoming)| !incoming.has_arrived) {
-            if before.replicas_of(segment, before.replicas()).iter().all(is_gone) {
-                incoming.has_arrived = true;
-                self.missing -= 1;
-            }
+        let is_live = |&node: &NodeId| {
+            cx.trusts(node) && !self.is_silent(cx.now, node) && !cx.commons.changes.is_removed(&cx.disk.view, node)
+        };
+        let mut live: SmallVec<[NodeId; 4]> =
+            before.replicas_of(segment, before.replicas()).iter().copied().filter(is_live).collect();
+        let is_near =
+            |node: NodeId| cx.commons.geography.regions[node.index()] == cx.commons.geography.regions[cx.id.index()];
+        if live.iter().any(|&node| is_near(node)) {
+            live.retain(|node| is_near(*node));
         }
-        missing > 0 && self.missing == 0
+        live
+    }
+
+    /// Stops waiting for further sources that have fallen silent, and for segments that only silent nodes hold which are
+    /// being removed. Should one of those come back, it hands over its keys as leftovers. Returns whether that was all
+    /// that was missing.
+    pub fn give_up_on_silent(&mut self, cx: &Context, step: &Step) -> bool {
+        let Some(before) = &step.before else { return false };
+        let is_gone =
+            |&node: &NodeId| self.is_silent(cx.now, node) && cx.commons.changes.is_removed(&cx.disk.view, node);
+        let is_over = |&(&segment, incoming): &(&SegmentId, &Incoming)| {
+            let has_all = || self.further_sources(cx, step, segment).iter().all(|node| incoming.sent_by.contains(node));
+            !incoming.has_arrived
+                && (before.replicas_of(segment, before.replicas()).iter().all(is_gone)
+                    || !incoming.sent_by.is_empty() && has_all())
+        };
+        let over: Vec<SegmentId> = self.incoming.iter().filter(is_over).map(|(&segment, _)| segment).collect();
+        for &segment in &over {
+            self.waiting_for(segment).expect("it was found so").has_arrived = true;
+            self.missing -= 1;
+        }
+        !over.is_empty() && self.missing == 0
     }
 
     /// Replaces sources that have timed out. Those in `at_work` have sent what storage is busy

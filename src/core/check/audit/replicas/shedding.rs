@@ -66,7 +66,7 @@ impl Replica {
         self.questions.remove(question);
         let storage = &at.protocol().storage;
         let is_full = storage.queue.limit.is_some_and(|limit| self.requests().count() >= limit as usize)
-            && storage.workers == Some(self.accesses);
+            && (storage.workers == Some(self.accesses) || storage.workers_per_partition);
         require!(at, FailuresAreExplained, is_full, "refused a request although its queue had room");
     }
 
@@ -92,7 +92,14 @@ impl Replica {
                 self.refuse(at, question);
             }
         }
-        let Some(room) = storage.queue.limit.map(|limit| limit as usize + self.accesses as usize) else { return };
+        let Some(room) = storage
+            .queue
+            .limit
+            .filter(|_| !storage.workers_per_partition)
+            .map(|limit| limit as usize + self.accesses as usize)
+        else {
+            return;
+        };
         let held = self.requests().filter(|question| !question.may_be_lost).count();
         require!(at, LimitsAreKept, held <= room, "queues more requests than its limit");
     }

@@ -6,7 +6,8 @@ use crate::check::audit::moment::Moment;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::config::{
-    Config, Counting, Deletes, Detector, KeptFrom, Pending, Profile, Quorum, Reads, RemoteWrites, Suspects, Unavailable,
+    Config, Counting, Deletes, Detector, KeptFrom, OwnCopy, Pending, Profile, Quorum, Reads, RemoteWrites, Suspects,
+    Unavailable,
 };
 use crate::protocol::level::{Quota, Scope};
 
@@ -60,7 +61,13 @@ fn is_plain(config: &Config, profile: &Profile, is_write: bool) -> bool {
         && !matches!(config.deletes, Deletes::Tombstone { from: KeptFrom::AllHaveIt, .. });
     let is_direct = config.pending == Pending::Ignore && config.coordination.remote_writes == RemoteWrites::Direct;
     match is_write {
-        true => is_usual && profile.write_level.is_none() && is_direct && !config.coordinators_hint(),
+        true => {
+            is_usual
+                && profile.write_level.is_none()
+                && is_direct
+                && !config.coordinators_hint()
+                && config.coordination.own_copy == OwnCopy::Together
+        }
         false => is_usual && profile.read_level.is_none() && config.reads == Reads::OF_ALL,
     }
 }
@@ -76,6 +83,8 @@ impl Targets {
         let (config, segment) = (at.protocol(), at.segment(key));
         let owners = at.placement.ring.replicas_of(segment, profile.n.into());
         let gaining = at.placement.gaining.get(&segment).filter(|_| is_write).into_iter().flatten();
+        let gaining =
+            gaining.filter(|&&node| at.placement.ring.is_member(node) || !at.here.has_forgotten(config, at.now, node));
         let mut targets = Targets {
             is_plain: is_plain(config, profile, is_write),
             key,
@@ -171,6 +180,11 @@ impl Targets {
     /// The nodes that are waited for because they are receiving the range.
     pub fn pending(&self) -> impl Iterator<Item = NodeId> {
         self.gaining.iter().map(|(node, _)| *node).filter(|node| self.adds_pending && !self.owners.contains(node))
+    }
+
+    /// Whether any of them has been asked.
+    pub fn has_pending(&self) -> bool {
+        self.pending().any(|node| self.has(node))
     }
 
     /// Takes the answer of a node. Returns whether it was asked, and had not answered.

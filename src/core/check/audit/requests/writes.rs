@@ -64,7 +64,8 @@ impl Open {
         for note in &at.notes {
             let Note::HintStored { owner, .. } = **note else { continue };
             let stands_in = self.targets.all().any(|target| target.node == at.me && target.owner == Some(owner));
-            let has_cause = self.hinted.contains(&owner) || stands_in || is_first && !at.trusts(owner);
+            let has_cause =
+                self.hinted.contains(&owner) || stands_in || (is_first || self.holds_copies(at)) && !at.trusts(owner);
             require!(at, HintsAreHandedOver, has_cause, "kept a hint for {} without a cause", names.node(owner));
         }
         let is_early =

@@ -1,0 +1,82 @@
+//! The changes of membership that a store refuses (`membership.commands`).
+
+use std::collections::BTreeSet;
+
+use crate::kernel::ids::NodeId;
+use crate::node::outputs::Input;
+use crate::protocol::admin::Admin;
+use crate::protocol::config::{Commands, Joins};
+use crate::ring::{ChangeKind, Placement, movement};
+
+use super::environment::Environment;
+use super::script::Script;
+use super::stalled::listed;
+
+/// Whether the node that takes a command can know that another is not there.
+fn is_down(env: &Environment<'_>, via: NodeId, node: NodeId) -> bool {
+    env.processes.is_down(node) || !env.nodes[via.index()].trusts(node)
+}
+
+fn any_down(env: &Environment<'_>, via: NodeId, nodes: impl Iterator<Item = NodeId>) -> Option<String> {
+    let down: BTreeSet<NodeId> = nodes.filter(|&node| is_down(env, via, node)).collect();
+    (!down.is_empty()).then(|| listed(env, &down))
+}
+
+/// Whether the members that stay are fewer than the copies, in the region of a node if regions have their own.
+fn leaves_too_few(env: &Environment<'_>, placement: &Placement, node: NodeId) -> bool {
+    let (config, regions) = (&env.commons.config, &env.commons.geography.regions);
+    let is_fellow = |other: NodeId| config.per_region.is_empty() || regions[other.index()] == regions[node.index()];
+    let stays = |&&other: &&NodeId| other != node && !placement.leaving.contains(&other) && is_fellow(other);
+    let copies = config.per_region.get(regions[node.index()] as usize).copied().unwrap_or(config.n.into());
+    placement.ring.holders().contains(&node) && placement.ring.holders().iter().filter(stays).count() < copies as usize
+}
+
+impl Script {
+    /// Why a command is refused, if it is.
+    pub fn refusal(&mut self, env: &mut Environment<'_>, command: Admin, via: NodeId) -> Option<String> {
+        let rules = env.config.node.membership.commands;
+        if rules == Commands::Forced {
+            return None;
+        }
+        self.withdraw_forgotten(env, command, via);
+        let placement = env.newest_placement()?;
+        let (ring, is_empty) = (&placement.ring, env.config.node.transfer.joins == Joins::Empty);
+        match (command, rules) {
+            (Admin::Replace { old, .. }, _) => (!is_down(env, via, old)).then(|| "that node is alive".into()),
+            // A dead node is removed whatever else is the case.
+            (Admin::Leave(node), _) if is_down(env, via, node) || !ring.is_member(node) => None,
+            (Admin::Join(node), _) if is_empty || ring.is_member(node) => None,
+            (_, Commands::Queued | Commands::Forced) => {
+                let staying = ring.members().iter().copied().filter(|node| !placement.leaving.contains(node));
+                any_down(env, via, staying).map(|down| format!("all members must be up, and these are not: {down}"))
+            }
+            (Admin::Join(_), Commands::Checked) if !self.changes.is_empty() => {
+                Some("another node is joining or leaving".into())
+            }
+            (Admin::Join(node), Commands::Checked) => {
+                let moves = movement(ring, &env.commons.layout.latest().after_join(ring, node), ring.replicas());
+                let losers = moves.iter().flat_map(|moved| moved.losers.iter().copied());
+                any_down(env, via, losers).map(|down| format!("it needs ranges from nodes that are not up: {down}"))
+            }
+            (Admin::Leave(node), Commands::Checked) if leaves_too_few(env, &placement, node) => {
+                Some("fewer nodes than copies would remain".into())
+            }
+            (Admin::Leave(node), Commands::Checked) => {
+                let gains = placement.step.as_ref().is_some_and(|step| step.gainers.contains(&node));
+                gains.then(|| "that node is receiving ranges".into())
+            }
+        }
+    }
+
+    /// A joining node that has been forgotten holds up no later change.
+    fn withdraw_forgotten(&mut self, env: &mut Environment<'_>, command: Admin, via: NodeId) {
+        for change in self.changes.keys().copied().collect::<Vec<u32>>() {
+            if let ChangeKind::Join(node) = env.commons.changes.get(change).kind
+                && command != Admin::Leave(node)
+                && env.nodes[via.index()].has_forgotten(&env.commons.config, env.now, node)
+            {
+                env.give(self, via, Input::Admin(Admin::Leave(node)));
+            }
+        }
+    }
+}

@@ -1,0 +1,86 @@
+//! A queue and workers for each partition, as each of Riak's vnodes is a process of its own. Requests pass their lane
+//! before they come to a storage without a limit of workers. Background work has no lane.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use crate::kernel::ids::{KeyId, NodeId, SegmentId};
+use crate::node::Context;
+use crate::node::message::Message;
+use crate::node::storage::queue::{Job, JobWork};
+
+/// How far along the ring a node's partition is looked for.
+const REACH: u32 = 256;
+
+#[derive(Debug)]
+struct Lane<T> {
+    busy: u32,
+    waiting: VecDeque<T>,
+}
+
+#[derive(Debug)]
+pub(super) struct Lanes<T> {
+    workers: u32,
+    lanes: BTreeMap<SegmentId, Lane<T>>,
+    /// In all lanes.
+    pub waiting: usize,
+}
+
+impl<T> Lanes<T> {
+    pub fn new(workers: u32) -> Lanes<T> {
+        Lanes { workers, lanes: BTreeMap::new(), waiting: 0 }
+    }
+
+    /// Gives a request back if its lane has a worker for it.
+    pub fn admit(&mut self, lane: SegmentId, request: T) -> Option<T> {
+        let lane = self.lanes.entry(lane).or_insert_with(|| Lane { busy: 0, waiting: VecDeque::new() });
+        if lane.busy < self.workers {
+            lane.busy += 1;
+            return Some(request);
+        }
+        lane.waiting.push_back(request);
+        self.waiting += 1;
+        None
+    }
+
+    /// A request has left its lane. Returns the one that gets its worker.
+    pub fn release(&mut self, lane: SegmentId) -> Option<T> {
+        let lane = self.lanes.get_mut(&lane).expect("it was admitted");
+        let next = lane.waiting.pop_front();
+        if next.is_some() {
+            self.waiting -= 1
+        } else {
+            lane.busy -= 1
+        }
+        next
+    }
+
+    pub fn is_full(&self, lane: SegmentId, limit: u32) -> bool {
+        self.lanes.get(&lane).is_some_and(|lane| lane.busy == self.workers && lane.waiting.len() >= limit as usize)
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = &T> {
+        self.lanes.values().flat_map(|lane| &lane.waiting)
+    }
+}
+
+impl Context<'_> {
+    /// The lane of a request, if partitions have their own.
+    pub(super) fn lane_of(&mut self, job: &Job) -> Option<SegmentId> {
+        let storage = &self.commons.config.storage;
+        match job.work {
+            _ if !storage.workers_per_partition || storage.workers.is_none() => None,
+            JobWork::Asked(Message::Read { key, .. }) => Some(self.partition_of(key, self.id)),
+            JobWork::Asked(Message::Write { key, owner, .. } | Message::Repair { key, owner, .. }) => {
+                Some(self.partition_of(key, owner.unwrap_or(self.id)))
+            }
+            JobWork::Asked(_) | JobWork::Background { .. } => None,
+        }
+    }
+
+    /// The partition by which a node is in the preference list of a key: its first one from the key on.
+    fn partition_of(&mut self, key: KeyId, node: NodeId) -> SegmentId {
+        let (placement, first) = (self.placement(), self.commons.keys.segment(key));
+        let mut onward = (first.0..first.0 + REACH).map(|segment| SegmentId(segment % placement.ring.segments()));
+        onward.find(|&segment| placement.ring.list(segment)[0] == node).unwrap_or(first)
+    }
+}

@@ -8,6 +8,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::measure::metrics::MetricOp;
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::config::{Fanout, Quorum};
+use crate::scenario::spec::Store;
 use crate::workload::config::{Arrival, GroupConfig, OperationKind};
 use phases::{Phase, phases};
 
@@ -40,6 +41,7 @@ pub(super) fn after(config: &RunConfig, measured: &Measured) -> Vec<String> {
         .chain(stand_in_load(config, measured))
         .chain(stalls)
         .chain(idle_groups(config, measured))
+        .chain(Store::gaps_of_run(config, measured))
         .collect()
 }
 

@@ -14,6 +14,7 @@ use serde_json::{Map as JsonMap, Value as Json, json};
 
 use super::errors::{Errors, nearest, suggestion};
 use super::json::{Entry, Node, Origin, Value};
+use super::stores::not_modelled;
 
 /// A type that a scenario can spell.
 pub trait Decode: Sized + PartialEq {
@@ -107,7 +108,9 @@ impl<'a> Fields<'a> {
             let Some(known) = names.iter().position(|name| *name == entry.name) else {
                 // The nearest name of millions of unknown fields is not worth looking for.
                 let hint = if cx.is_full() { String::new() } else { suggestion(&entry.name, names.iter().copied()) };
-                cx.within(&entry.name, |cx| cx.error(&entry.origin, format!("unknown field{hint}")));
+                cx.within(&entry.name, |cx| {
+                    cx.error(&entry.origin, not_modelled(&entry.name).unwrap_or_else(|| format!("unknown field{hint}")))
+                });
                 continue;
             };
             if std::mem::replace(&mut seen[known], true) {
@@ -219,7 +222,7 @@ pub fn open_choice<'a>(node: &'a Node, forms: &[&str], cx: &mut Errors) -> Optio
         return Some((name, fields));
     }
     let hint = suggestion(name, forms.iter().copied());
-    cx.refuse(origin, format!("unknown form {name:?}{hint}"))
+    cx.refuse(origin, not_modelled(name).unwrap_or_else(|| format!("unknown form {name:?}{hint}")))
 }
 
 /// The schema of one field: the type, what it means, and its default.
@@ -658,7 +661,7 @@ fn which_word<'a>(
         words.iter().position(|word| *word == text).ok_or_else(|| {
             let near = nearest(text, words.iter().copied());
             let hint = near.map_or(String::new(), |near| format!("; did you mean {near:?}?"));
-            format!("unknown value (got {text:?}, allowed {allowed}){hint}")
+            not_modelled(text).unwrap_or_else(|| format!("unknown value (got {text:?}, allowed {allowed}){hint}"))
         })
     })
 }

@@ -292,11 +292,14 @@ fn expand(
     let mut common: Option<Vec<Problem>> = None;
     for number in 0..sweep::size(&base.sweep) {
         let Some(mut combination) = sweep::combination(number, &base.sweep, tree, schema, cx) else { continue };
+        let store = stores::Store::of(&combination.tree);
         combination.tree = stores::expanded(&combination.tree).unwrap_or(combination.tree);
         let Some(mut spec) = Spec::decode(&combination.tree, cx).filter(|_| cx.is_empty()) else { continue };
         let mut rules = Errors::new(source.name(), source.text());
         rules::check(&spec, &combination.tree, &mut rules);
         if rules.is_empty() {
+            spec.expanded_store = store;
+            store.iter().flat_map(|store| store.gaps_of_scenario(&spec)).for_each(|gap| rules.notice(gap));
             files.read(&mut spec, &combination.tree, source, cx);
             // Traces bring clients of their own.
             rules::check_sessions(&spec, &combination.tree, cx);

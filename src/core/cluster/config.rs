@@ -345,6 +345,8 @@ pub struct RunConfig {
     /// Windows, `all` first, then `settle`.
     pub windows: Vec<Window>,
     pub measure: Measure,
+    /// The store whose defaults the scenario has taken. Only notices go by it.
+    pub store: Option<String>,
     /// Saves time where many runs are alike, and has no effect on results.
     pub precomputed: Arc<Precomputed>,
 }
@@ -423,6 +425,7 @@ impl RunConfig {
         let members = (0..nodes).map(NodeId).collect();
         RunConfig {
             seed: 1,
+            store: None,
             precomputed: Arc::default(),
             warmup: SimTime::ZERO,
             duration: Some(SimTime::ZERO + Span::from_secs(10)),

@@ -8,7 +8,7 @@ use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::time::{SimTime, Span};
 use crate::network::FaultId;
 use crate::node::outputs::{Input, Wake};
-use crate::protocol::config::{CrashedPeers, Deletes};
+use crate::protocol::config::{CrashedPeers, Deletes, Flush};
 use crate::protocol::disk::DiskFate;
 
 use super::config::{Action, Fault, RunConfig, WindowSpan, WipeWhat};
@@ -122,6 +122,9 @@ impl Faults {
                     }
                 }
                 for &node in nodes {
+                    if !*announced && *disk != DiskFate::Lost {
+                        count_unflushed_hints(env, node);
+                    }
                     crash(env, node, *disk, number);
                     script.repairs.on_crash(env, node);
                 }
@@ -258,6 +261,13 @@ fn counter(env: &Environment<'_>, fault: &Fault, node: NodeId) -> u64 {
 fn skewed_stamps_of_clients(env: &Environment<'_>, fault: &Fault) -> u64 {
     let Fault::Skew { clients, .. } = fault else { return 0 };
     clients.iter().map(|group| env.client_clocks[group.index()].skewed_stamps).sum()
+}
+
+fn count_unflushed_hints(env: &mut Environment<'_>, node: NodeId) {
+    let Flush::Every(period) = env.config.node.storage.flush else { return };
+    let holder = &mut env.nodes[node.index()];
+    let young = holder.hints().iter().filter(|(_, hint)| env.now.since(hint.created_at) < period).count();
+    holder.stats.hints_unflushed_at_crash += young as u64;
 }
 
 fn crash(env: &mut Environment<'_>, node: NodeId, disk: DiskFate, fault: u32) {

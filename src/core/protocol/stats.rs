@@ -60,6 +60,8 @@ stats! {
     hints_dropped: Sum,
     /// Hints lost with a disk.
     hints_lost: Sum,
+    /// Hints that were younger than the period of flushes when their holder was killed, and have survived.
+    hints_unflushed_at_crash: Sum,
     /// Hints replaced by a newer write for the same owner and key.
     hints_replaced: Sum,
     /// Delivered hints that the owner had already.

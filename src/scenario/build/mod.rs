@@ -76,6 +76,7 @@ pub fn run_config(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<St
     }
     builder.remark_ways(&network);
     let config = RunConfig {
+        store: spec.expanded_store.map(|store| store.name()),
         seed,
         warmup: SimTime(spec.warmup.0),
         duration: spec.duration.map(|duration| SimTime(duration.0)),

@@ -43,6 +43,7 @@ pub use super::names::{Name, Select, Selector};
 pub use super::numbers::{Fraction, Seed, Seeds};
 pub use super::scalars::{Position, Rate, SignedSpan, Size, Throughput, Token};
 pub use super::stores::Store;
+use super::stores::WrittenStore;
 use crate::kernel::time::Span;
 
 object! {
@@ -69,7 +70,7 @@ object! {
         /// A cool-down without new operations; convergence is checked at its end.
         settle: Span = "0s",
         /// Takes the defaults of a real store for `cluster` and `clients`. What the file says overrides them.
-        store: Option<Store>,
+        store: Option<Store> as WrittenStore and expanded_store: Option<Store>,
         /// The nodes and protocol.
         cluster: Cluster,
         /// Network delays and losses.

@@ -1,9 +1,13 @@
 //! The defaults of real stores, which `"store"` lays under a scenario before it is understood.
 //!
 //! Each is a fragment of a scenario. It changes only where it was wrong about its store; another release of the store gets a
-//! new name. Nothing below this layer knows the name of a store.
+//! new name. Nothing below this layer goes by the name of a store.
 
-use super::decode::{Decode, words};
+mod gaps;
+
+pub(super) use gaps::not_modelled;
+
+use super::decode::{Decode, Definitions, words};
 use super::errors::Errors;
 use super::json::{Entry, Node, Value};
 
@@ -18,6 +22,31 @@ words! {
         Riak3 = "riak-3",
         /// Apache Cassandra 5.0 with its Java driver.
         Cassandra50 = "cassandra-5.0",
+    }
+}
+
+/// The store that a file names, and the one whose defaults have been laid under it, which no file says.
+#[derive(Clone, Copy, Debug)]
+pub struct WrittenStore(pub Option<Store>, pub Option<Store>);
+
+impl PartialEq for WrittenStore {
+    fn eq(&self, other: &Self) -> bool {
+        self.0 == other.0
+    }
+}
+
+impl Decode for WrittenStore {
+    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+        Store::decode(node, cx).map(|store| WrittenStore(Some(store), None))
+    }
+    fn absent() -> Option<Self> {
+        Some(WrittenStore(None, None))
+    }
+    fn encode(&self) -> serde_json::Value {
+        self.0.encode()
+    }
+    fn schema(defs: &mut Definitions) -> serde_json::Value {
+        Option::<Store>::schema(defs)
     }
 }
 

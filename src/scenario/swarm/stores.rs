@@ -78,10 +78,8 @@ pub(super) fn draw_for(draws: &mut Draws, store: Store) {
     ["cluster.ring", "cluster.versioning", "cluster.hints"].into_iter().for_each(|path| put(draws, path, Json::Null));
     if defaults["cluster"]["replication"]["quorum"] == "sloppy" {
         draw_owners(draws);
-        // It gossips once a minute, and replicas converge only after the last range has moved.
-        if is_on(draws, "chaos.join") {
-            put(draws, "settle", json!("20min"));
-        }
+        // Its fallbacks hand off late.
+        put(draws, "settle", json!("5min"));
         pick(draws, "cluster.reads.not_found", json!([[2, null], [1, "waits"], [1, "majority"]]));
     } else if draws.stream("stores.regions").chance(0.6) {
         draw_regions(draws);
@@ -90,6 +88,9 @@ pub(super) fn draw_for(draws: &mut Draws, store: Store) {
         pick(draws, "cluster.replication.w", json!([[1, null], [3, "quorum"], [1, "all"], [1, "any"]]));
     }
     draw_shutdowns(draws);
+    if draws.stream("stores.wait").chance(0.7) {
+        put(draws, "cluster.transfer.wait", json!("2s"));
+    }
 }
 
 /// Two regions with copies of their own, and levels.

@@ -1,0 +1,246 @@
+//! What the model lacks of each store. docs/stores.md lists these, and a scenario or a run that reaches one says so.
+
+use super::Store::{self, Cassandra41, Cassandra50, Riak3, ScyllaDb6};
+use crate::cluster::config::RunConfig;
+use crate::kernel::time::Span;
+use crate::measure::metrics::{FailureReason, MetricOp, Stat};
+use crate::measure::{Measured, Metric, Scope};
+use crate::protocol::admin::{Admin, Task};
+use crate::protocol::config::Quorum;
+use crate::protocol::disk::{DiskFate, FailingAccess};
+use crate::protocol::level::Scope as Of;
+use crate::scenario::decode::Decode;
+use crate::scenario::levels::Demands;
+use crate::scenario::spec::{Action, Mechanism, PutContext, Spec};
+use crate::scenario::world::{World, any_action};
+use crate::workload::config::ContextRule;
+
+/// How it shows that a gap is reached.
+enum Sign {
+    /// It is in every run, or cannot be said in a scenario.
+    None,
+    Scenario(fn(&Spec) -> bool),
+    Run(fn(&RunConfig, &Measured) -> bool),
+}
+
+struct Gap {
+    stores: &'static [Store],
+    /// What the store does, and the model in its place.
+    what: &'static str,
+    sign: Sign,
+}
+
+const CASSANDRA: &[Store] = &[Cassandra41, Cassandra50];
+const SCYLLADB: &[Store] = &[ScyllaDb6];
+const BOTH: &[Store] = &[Cassandra41, Cassandra50, ScyllaDb6];
+const RIAK: &[Store] = &[Riak3];
+
+const fn gap(stores: &'static [Store], sign: Sign, what: &'static str) -> Gap {
+    Gap { stores, what, sign }
+}
+
+const GAPS: &[Gap] = &[
+    gap(
+        CASSANDRA,
+        Sign::Run(|_, run| run.stats(&Scope::default()).hints_unflushed_at_crash > 0),
+        "a killed node loses the hints of its last 10 s; here they survive",
+    ),
+    gap(
+        CASSANDRA,
+        Sign::Run(removes_after_hints),
+        "the hints for a node that has been removed are deleted; here they go to the new owners",
+    ),
+    gap(
+        CASSANDRA,
+        Sign::Scenario(restarts_without_disk),
+        "a member that has lost its disk does not start again and must be replaced; here it restarts empty and serves",
+    ),
+    gap(
+        CASSANDRA,
+        Sign::Scenario(|spec| !spec.clients.is_empty() && restarts(spec)),
+        "a restarted node admits clients after 8 s at the earliest; here it does so immediately",
+    ),
+    gap(
+        BOTH,
+        Sign::Scenario(repairs),
+        "a repair reads all data of its ranges, and Cassandra streams whole leaves; here it costs only what differs",
+    ),
+    gap(
+        BOTH,
+        Sign::Scenario(fails_writes),
+        "a write fails as soon as too many replicas have; here it waits for its timeout",
+    ),
+    gap(
+        BOTH,
+        Sign::Run(|config, run| {
+            !config.groups.is_empty() && failures(run, MetricOp::Get, FailureReason::Timeout) > 0.0
+        }),
+        "drivers retry some reads that time out, and Java's avoids a replica that has stopped answering; here neither",
+    ),
+    gap(
+        SCYLLADB,
+        Sign::Scenario(|spec| Demands::of(spec, &World::of(spec)).reads.iter().any(|read| read.has(Of::EachRegion))),
+        "reads at `each_quorum` are refused; here they are served",
+    ),
+    gap(
+        RIAK,
+        Sign::Run(lacks_stand_ins),
+        "several fallbacks can share a node, so Riak would have answered requests that fail here as `too_few_replicas`",
+    ),
+    gap(
+        RIAK,
+        Sign::Scenario(deletes_blindly),
+        "a delete without a context reads one first; here it replaces only what its client has seen",
+    ),
+    gap(
+        RIAK,
+        Sign::Run(|_, run| number(run, Metric::Siblings(Stat::Max)) > 100.0),
+        "a put that would make more than 100 siblings is refused; here it is stored",
+    ),
+    gap(
+        RIAK,
+        Sign::Run(|config, run| {
+            config.node.cpu == Span::ZERO
+                && number(run, Metric::Rate(MetricOp::Ops)) > 1e3 * config.node_names.len() as f64
+        }),
+        "requests cost CPU, but no figure is known; here they cost none unless you set `cluster.cpu`",
+    ),
+    gap(
+        RIAK,
+        Sign::Run(|_, run| run.stats(&Scope::default()).hints_delivered > 0),
+        "a node takes part in two handoffs at a time, which delay its requests; here any number run beside them",
+    ),
+    gap(BOTH, Sign::None, "compaction, garbage collection and disk time by size; `slow` and `pause` come near"),
+    gap(BOTH, Sign::None, "TTLs, batches, lightweight transactions, timestamps per cell, a retry at a lower level"),
+    gap(BOTH, Sign::None, "incremental repair and its segments, token allocation, clock drift"),
+    gap(
+        BOTH,
+        Sign::None,
+        "speculation in the second round of a read and in its repair; hint replay that blocks requests",
+    ),
+    gap(CASSANDRA, Sign::None, "the deadline of 12 s from a request's arrival, and the limit of two hint targets"),
+    gap(SCYLLADB, Sign::None, "tablets, shards and heat-weighted load balancing"),
+    gap(
+        RIAK,
+        Sign::None,
+        "`w` apart from `dw`, an actor for each partition, `node_confirms`, limits on the size of objects",
+    ),
+    gap(RIAK, Sign::None, "CRDTs beyond the sets and counters that clients merge"),
+];
+
+/// Words of the stores that a scenario has no use for, and what they stand for.
+const WORDS: [(&[&str], &str); 6] = [
+    (&["serial", "local_serial", "serial_consistency", "cas", "lwt", "if_not_exists"], "lightweight transactions are"),
+    (&["ttl", "default_time_to_live"], "values that expire are"),
+    (&["batch", "batches"], "batches are"),
+    (&["compaction", "gc"], "compaction and garbage collection are"),
+    (&["tablets", "shards"], "tablets and shards are"),
+    (&["node_confirms", "max_siblings"], "Riak's `node_confirms` and sibling limit are"),
+];
+
+/// Why an unknown field or value is refused, if it is a word of a store.
+pub(in crate::scenario) fn not_modelled(word: &str) -> Option<String> {
+    let (_, what) = WORDS.iter().find(|(words, _)| words.iter().any(|known| known.eq_ignore_ascii_case(word)))?;
+    Some(format!("{what} not modelled (got {word:?}); docs/stores.md lists what else is not"))
+}
+
+fn number(run: &Measured, metric: Metric) -> f64 {
+    run.value(&metric, &Scope::default()).number().unwrap_or(0.0)
+}
+
+fn failures(run: &Measured, op: MetricOp, reason: FailureReason) -> f64 {
+    number(run, Metric::Failures(op, reason))
+}
+
+fn removes_after_hints(_: &RunConfig, run: &Measured) -> bool {
+    let removes = |change: &Admin| !matches!(change, Admin::Join(_));
+    run.end().changes.iter().any(removes) && run.stats(&Scope::default()).hints_created > 0
+}
+
+fn lacks_stand_ins(config: &RunConfig, run: &Measured) -> bool {
+    let needs_owners = |of_writes| config.node.profiles.iter().any(|profile| profile.level(of_writes).has(Of::Owners));
+    let is_sloppy = config.node.profiles.iter().all(|profile| profile.quorum == Quorum::Sloppy);
+    let lacks = |op| failures(run, op, FailureReason::TooFewReplicas) > 0.0;
+    let reads_fail = any_disk_error(config);
+    is_sloppy
+        && (lacks(MetricOp::Get) && !needs_owners(false) && !reads_fail || lacks(MetricOp::Put) && !needs_owners(true))
+}
+
+fn any_disk_error(config: &RunConfig) -> bool {
+    use crate::cluster::config::{Action, Fault};
+    config.steps.iter().any(|step| matches!(step.action, Action::Fault(Fault::DiskError { .. })))
+}
+
+/// Whether a crash of this kind ends.
+fn restarts_after(spec: &Spec, is_it: impl Fn(DiskFate) -> bool) -> bool {
+    let has_restart = any_action(spec, |action| matches!(action, Action::Restart(_)));
+    let ends = |step: &crate::scenario::spec::Step| step.for_.is_some() || has_restart;
+    spec.script.iter().any(|step| matches!(&step.action, Action::Crash(crash) if is_it(crash.disk) && ends(step)))
+}
+
+fn restarts(spec: &Spec) -> bool {
+    restarts_after(spec, |_| true) || spec.chaos.as_ref().is_some_and(|chaos| chaos.crash != Mechanism::Off)
+}
+
+fn restarts_without_disk(spec: &Spec) -> bool {
+    let crashes = spec.chaos.as_ref().and_then(|chaos| chaos.crash.as_on());
+    restarts_after(spec, |disk| disk == DiskFate::Lost) || crashes.is_some_and(|crash| crash.disk.lost > 0.0)
+}
+
+fn repairs(spec: &Spec) -> bool {
+    let starts = |action: &Action| match action {
+        Action::Run(run) => run.task == Task::AntiEntropy,
+        other => matches!(other, Action::Repair(_)),
+    };
+    any_action(spec, starts) || spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.every.is_some())
+}
+
+fn fails_writes(spec: &Spec) -> bool {
+    any_action(spec, |action| matches!(action, Action::DiskError(error) if error.on != FailingAccess::Read))
+        || spec.cluster.storage.queue.limit.is_some()
+}
+
+fn deletes_blindly(spec: &Spec) -> bool {
+    let none = PutContext::Rule(ContextRule::None);
+    spec.clients.iter().any(|group| group.mix.delete > 0.0)
+        || spec.script.iter().any(|step| matches!(&step.action, Action::Delete(delete) if delete.context == none))
+}
+
+impl Store {
+    pub(crate) fn name(self) -> String {
+        self.encode().as_str().expect("a store is a word").to_string()
+    }
+
+    fn notices(self, is_reached: impl Fn(&Sign) -> bool) -> Vec<String> {
+        let reached = GAPS.iter().filter(|gap| gap.stores.contains(&self) && is_reached(&gap.sign));
+        reached.map(|gap| format!("not modelled of {}: {}", self.name(), gap.what)).collect()
+    }
+
+    /// A notice for each gap that a scenario reaches.
+    pub(crate) fn gaps_of_scenario(self, spec: &Spec) -> Vec<String> {
+        self.notices(|sign| matches!(sign, Sign::Scenario(is_reached) if is_reached(spec)))
+    }
+
+    /// The same for a run, if it is one of a store.
+    pub(crate) fn gaps_of_run(config: &RunConfig, run: &Measured) -> Vec<String> {
+        let store = Store::ALL.into_iter().find(|store| config.store == Some(store.name()));
+        let is_reached = |sign: &Sign| matches!(sign, Sign::Run(is_reached) if is_reached(config, run));
+        store.map_or_else(Vec::new, |store| store.notices(is_reached))
+    }
+
+    /// The table of docs/stores.md.
+    pub fn table_of_gaps() -> String {
+        let row = |gap: &Gap| {
+            let names = [(Cassandra41, "Cassandra"), (ScyllaDb6, "ScyllaDB"), (Riak3, "Riak")];
+            let names: Vec<&str> =
+                names.iter().filter(|(store, _)| gap.stores.contains(store)).map(|it| it.1).collect();
+            let notice = match gap.sign {
+                Sign::None => "",
+                Sign::Scenario(_) => "scenario",
+                Sign::Run(_) => "run",
+            };
+            format!("| {} | {} | {notice} |\n", names.join(", "), gap.what)
+        };
+        format!("| store | not modelled | notice |\n|---|---|---|\n{}", GAPS.iter().map(row).collect::<String>())
+    }
+}

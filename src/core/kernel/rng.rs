@@ -76,9 +76,9 @@ pub enum Purpose {
     /// What a policy of merging draws; entity: group, or the operation of a script.
     Merge = 35,
     /// How long a range must be idle before its hints go; entity: stand-in and segment.
-    Idleness = 40,
+    Idleness = 38,
     /// The peers of a round of gossiped heartbeats; entity: node and round.
-    Heartbeats = 41,
+    Heartbeats = 39,
 }
 
 /// A sequential generator for one purpose and entity: ChaCha with 8 rounds.

@@ -4,7 +4,7 @@
 use serde_json::{Value as Json, json};
 
 use super::draws::Draws;
-use crate::protocol::config::{Detector, Quorum};
+use crate::protocol::config::{Detector, Fanout, Quorum};
 use crate::scenario::json::{Node, Origin};
 use crate::scenario::spec::{Map, Mechanism, Store};
 
@@ -62,6 +62,9 @@ pub(super) fn draw(draws: &mut Draws, is_register: bool) {
     let unanimous = json!({ "tombstone": { "keep": "3s", "from": "all_have_it" } });
     pick(draws, "cluster.deletes", json!([[4, null], [1, unanimous]]));
     draw_drivers(draws);
+    if draws.stream("stores.operation").chance(0.4) {
+        draw_operation(draws);
+    }
 }
 
 /// With a store, its defaults take the place of the draws, but for regions, levels and the kinds of faults.
@@ -185,4 +188,51 @@ fn draw_drivers(draws: &mut Draws) {
     pick(draws, "clients.users.failures_known", json!([[1, null], [1, "by_effects"]]));
     let next = json!({ "times": 1, "on": ["too_few_replicas"], "to": "next" });
     pick(draws, "clients.users.retries", json!([[3, null], [2, next], [1, { "times": 2, "to": "same" }]]));
+}
+
+/// What surrounds requests in a store that is operated: repairs, logs of hints, CPUs, and the rules of membership.
+fn draw_operation(draws: &mut Draws) {
+    let mut choices = vec![
+        ("cluster.reads.on_error", json!(["fail"])),
+        ("cluster.coordination.own_copy", json!(["first"])),
+        ("cluster.coordination.crashed_peers", json!(["known"])),
+        ("cluster.membership.after_restart", json!(["suspects"])),
+        ("cluster.membership.commands", json!(["checked", "queued"])),
+        ("cluster.transfer.sources", json!(["all"])),
+        ("cluster.transfer.wait", json!(["2s"])),
+        ("cluster.transfer.give_up_after", json!(["2s"])),
+        ("cluster.storage.workers_per", json!(["partition"])),
+        (
+            "clients.users.routing",
+            json!(["list", "nearest", "two_choices"].map(|order| json!({ "ring_aware": { "order": order } }))),
+        ),
+    ];
+    if !knows_reach(draws) {
+        choices.extend([
+            ("cluster.cpu", json!(["1ms", "20ms"])),
+            ("cluster.storage.queue.expire_after", json!(["timeout"])),
+            (
+                "cluster.detector",
+                json!([{ "phi": { "threshold": 3, "heartbeat_every": "300ms", "heartbeats": "gossiped" } }]),
+            ),
+        ]);
+    }
+    if draws.get::<Fanout>("cluster.reads.ask").is_some() {
+        choices.push((
+            "cluster.reads.hedge",
+            json!([{ "percentile": 0.9, "every": "200ms", "at_least": "1ms", "of": "replies" }]),
+        ));
+    }
+    if is_on(draws, "cluster.hints") {
+        choices.extend([("cluster.hints.keeps", json!(["all"])), ("cluster.hints.deliver", json!([{ "idle": "2s" }]))]);
+    }
+    if is_on(draws, "cluster.anti_entropy") {
+        choices.push(("cluster.anti_entropy.pairs", json!(["all"])));
+    }
+    for (path, values) in choices {
+        let mut stream = draws.stream(&format!("stores.operation.{path}"));
+        if let (true, Json::Array(values)) = (stream.chance(0.4), values) {
+            put(draws, path, values[stream.below(values.len() as u64) as usize].clone());
+        }
+    }
 }

@@ -274,6 +274,10 @@ pub(super) fn draw_course(draws: &mut Draws, is_register: bool) {
             script.push(json!({ "at": part(0.5), "run": { "task": task, "node": "n1", "with": "n3" } }));
         }
     }
+    if is_on(draws, "cluster.anti_entropy") && draws.stream("variety.repair").chance(0.04) {
+        let repeat = json!({ "every": part(0.3), "times": 2 });
+        script.push(json!({ "at": part(0.4), "repeat": repeat, "repair": { "nodes": "all" } }));
+    }
     let mut stream = draws.stream("variety.script");
     let mut at = || part(0.1 + 0.6 * stream.unit());
     if draws.stream("variety.disk_error").chance(0.2) && !is_available(draws) {

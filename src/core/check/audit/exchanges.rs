@@ -75,7 +75,9 @@ impl Conversations {
             Some(Wake::AntiEntropy) if open_before == 0 && !has_begun && at.here.suspects().next().is_none() => {
                 let keys = (0..at.nodes.keys.len().min(COMPARED)).map(|key| at.owners(KeyId(key)));
                 let shares = keys.filter(|owners| owners.len() > 1).any(|owners| covers(at, owners, at.me));
-                require!(at, ExchangesRepair, !shares, "began no exchange in its anti-entropy round");
+                // After a pause the repair of the last round may be between two exchanges.
+                let is_repairing = config.pairs == Pairs::All && at.is_catching_up();
+                require!(at, ExchangesRepair, !shares || is_repairing, "began no exchange in its anti-entropy round");
             }
             Some(Wake::Exchange(_))
                 if self.open < open_before

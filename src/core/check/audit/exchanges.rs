@@ -41,6 +41,8 @@ pub(super) struct Conversations {
     unanswered: Vec<OpId>,
     /// How many were open after the last step.
     open: usize,
+    /// When one has last ended.
+    closed_at: SimTime,
     throttle: Throttle,
 }
 
@@ -48,6 +50,9 @@ impl Conversations {
     pub fn on_step(&mut self, at: &Moment<'_>, suspicions: &mut Suspicions) {
         let Some(config) = at.protocol().anti_entropy else { return };
         let open_before = std::mem::replace(&mut self.open, at.here.exchanges_open());
+        if self.open < open_before {
+            self.closed_at = at.now;
+        }
         if let Some(mail) = at.received.filter(|mail| exchange_of(mail).is_some()) {
             self.heard.retain(|(op, ..)| *op != mail.op);
             self.unanswered.retain(|op| *op != mail.op);
@@ -75,8 +80,8 @@ impl Conversations {
             Some(Wake::AntiEntropy) if open_before == 0 && !has_begun && at.here.suspects().next().is_none() => {
                 let keys = (0..at.nodes.keys.len().min(COMPARED)).map(|key| at.owners(KeyId(key)));
                 let shares = keys.filter(|owners| owners.len() > 1).any(|owners| covers(at, owners, at.me));
-                // After a pause the repair of the last round may be between two exchanges.
-                let is_repairing = config.pairs == Pairs::All && at.is_catching_up();
+                // The repair of the last round may be between two exchanges.
+                let is_repairing = config.pairs == Pairs::All && self.closed_at == at.now;
                 require!(at, ExchangesRepair, !shares || is_repairing, "began no exchange in its anti-entropy round");
             }
             Some(Wake::Exchange(_))

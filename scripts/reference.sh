@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Plays what the pages and figures in results/reference/ are made of and writes them anew. With --check: fails where they
-# would differ. Usage: scripts/reference.sh [--check] [pbs] [ledger] [figure] [cart] [intervals] [fit] [error-rates] [scale] [machines]
+# would differ. Usage: scripts/reference.sh [--check] [pbs] [ledger] [figure] [cart] [intervals] [fit] [nines] [error-rates] [scale] [machines]
 # Without names the ledger and the figures. The others take many minutes and have a short form in `cargo test`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -34,6 +34,13 @@ cart() {
   keep "$work/cart.svg"
 }
 
+# Nines beside known values, and what racks and regions buy.
+nines() {
+  cargo test --test suite nines::known::reference -- --ignored
+  cargo run --release --quiet -- nines racks-and-regions --quiet --out "$work/nines"
+  keep "$work/nines/nines-against-copies.svg"
+}
+
 for page in "$@"; do
   case $page in
     # The program plays the ledger, so that its test needs no release build of its own.
@@ -44,7 +51,7 @@ for page in "$@"; do
     pbs | intervals) cargo test --profile bench --test suite "$page::" -- --ignored ;;
     error-rates) cargo test --test suite error_rates:: -- --ignored ;;
     fit) cargo test --test suite fit::reference -- --ignored ;;
-    figure | cart) "$page" ;;
+    figure | cart | nines) "$page" ;;
     # With the Python package of scripts/python.sh. Numbers of a machine are not compared.
     scale)
       cargo build --release --quiet

@@ -18,7 +18,7 @@ class Nines:
     """The durability and availability of each setting.
 
     `summary` is the JSON of `dynamo-sim nines`, and `figures` has one for each axis. `losses` has for each setting the
-    likeliest way to lose data as a scenario that `trace` takes, or None if no episode lost any.
+    likeliest way to lose data as a scenario that `trace` takes, or None if no disk is lost.
     """
 
     def __init__(
@@ -68,9 +68,9 @@ def nines(
 ) -> Nines:
     """Estimates from the scenario's `failures` how likely each setting is to lose data or its quorums.
 
-    Episodes are added until every estimate has the `precision`, by default "20%", or the setting has had its `budget`,
-    by default 20,000 episodes. With `out`, the files of `dynamo-sim nines` are written into that directory; `force`
-    overwrites other results there. Raises `ScenarioError` and `OutputError`.
+    With a `precision` or a `budget`, simulated episodes check the losses by single disks, until either is reached; the
+    other one is then "20%", or 20,000 episodes. With `out`, the files of `dynamo-sim nines` are written into that
+    directory; `force` overwrites other results there. Raises `ScenarioError` and `OutputError`.
     """
     what = _what(scenario, overrides, _of(seed))
     goal = (None if precision is None else str(precision), budget)

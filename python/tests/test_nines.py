@@ -26,18 +26,18 @@ def test_nines_are_those_of_the_command_line(by_command_line, tmp_path):
     assert nines.figures["nines-against-wait"].svg.encode() == files["nines-against-wait.svg"]
     chances = [row["value"] for row in nines.table if row["metric"] == "loss.chance"]
     assert chances == [setting["loss.chance"]["value"] for setting in nines.settings]
-    assert chances == pytest.approx([6.8e-4, 6.8e-3], rel=0.35)
+    assert chances == pytest.approx([6.8e-4, 6.8e-3], rel=0.03)
 
 
 def test_the_likeliest_loss_is_a_scenario_that_loses_its_key():
-    run = ds.run(ds.nines(PAIRS, budget=20).losses[0])
+    run = ds.run(ds.nines(PAIRS).losses[0])
     assert run.metrics["lost.writes"] == 1
 
 
-def test_too_few_episodes_give_no_number():
+def test_too_few_episodes_check_nothing():
     nines = ds.nines(PAIRS, budget=20)
     assert nines.status == "inconclusive"
-    assert [setting["loss.chance"] for setting in nines.settings] == [None, None]
+    assert [setting["check"]["loss.chance"]["episodes"] for setting in nines.settings] == [None, None]
 
 
 def test_a_scenario_without_failure_rates_is_refused():

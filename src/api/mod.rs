@@ -66,7 +66,7 @@ pub use history::{History, HistoryCheck, HistoryOptions};
 pub use host::{Host, Progress, Threads};
 pub use import::Import;
 pub use input::InputFile;
-pub use nines::{Nines, NinesSetting, Risk};
+pub use nines::{Bias, Cause, Nines, NinesSetting, Risk};
 pub use plan::{Destination, Existing, Plan};
 pub use playback::{Playback, PlaybackOptions};
 #[cfg(not(target_family = "wasm"))]

@@ -1,4 +1,4 @@
-//! Durability and availability from failure rates, by importance sampling.
+//! Durability and availability from failure rates.
 
 #[cfg(not(target_family = "wasm"))]
 mod files;
@@ -10,8 +10,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::{Error, Figure, Host, Progress, Scenario, Status};
 use crate::campaign::abort::Abort;
-pub use crate::campaign::nines::Risk;
-use crate::campaign::nines::{BUDGET_MAX, Episode, Experiment, Goal, Harm, Row, Runner};
+use crate::campaign::nines::{BUDGET_MAX, Episode, Experiment, Goal, KnownRepairs, Row, Runner};
+pub use crate::campaign::nines::{Bias, Cause, Risk};
+use crate::measure::metrics::RiskKind;
 use crate::plot::Drawing;
 use crate::results::files::pretty;
 use crate::scenario::Loaded;
@@ -29,17 +30,19 @@ pub struct Nines {
     loaded: Loaded,
     goal: Goal,
     rows: Vec<Row>,
+    /// By setting.
+    notes: Vec<Vec<String>>,
 }
 
 /// The nines of one setting. A risk is `None` if it is inconclusive, and a loss also if no disk fails.
 #[derive(Clone, Copy)]
-pub struct NinesSetting<'a>(&'a Row);
+pub struct NinesSetting<'a>(&'a Row, &'a [String]);
 
 impl Scenario {
     /// Estimates from the scenario's `failures` how likely each setting is to lose data or its quorums.
     ///
-    /// Episodes are added until every estimate has the [`precision`](Scenario::precision), by default 0.2, or the setting has
-    /// had its [`budget`](Scenario::budget), by default 20,000 episodes.
+    /// With a [`precision`](Scenario::precision) or a [`budget`](Scenario::budget), simulated episodes check the losses by
+    /// single disks, until either is reached. The other one is then 0.2, or 20,000 episodes.
     pub fn nines(&self) -> Result<Nines, Error> {
         let (loaded, goal) = self.nines_goal()?;
         self.estimate(loaded, goal, |_, _| Ok(()))
@@ -55,8 +58,9 @@ impl Scenario {
             return Err(self.error(format!("the budget of nines is from 2 to {BUDGET_MAX} episodes (got {budget})")));
         }
         let (loaded, seeds) = self.loaded()?;
+        let has_check = self.goal.precision.is_some() || self.goal.budget.is_some();
         match seeds.unwrap_or((loaded.base.seed.0, loaded.base.seed.0)) {
-            (seed, last) if seed == last => Ok((loaded, Goal { precision, budget, seed })),
+            (seed, last) if seed == last => Ok((loaded, Goal { has_check, precision, budget, seed })),
             _ => Err(self.error("nines take one seed, which draws the ring and all episodes".into())),
         }
     }
@@ -68,17 +72,21 @@ impl Scenario {
         goal: Goal,
         prepare: impl FnOnce(&Loaded, &Goal) -> Result<(), Error>,
     ) -> Result<Nines, Error> {
-        let experiment =
-            |setting| Experiment::new(setting, &loaded.files, goal).map_err(|error| self.error(error.into()));
-        loaded.settings.iter().try_for_each(|setting| experiment(setting).map(drop))?;
+        let experiment = |setting| {
+            Experiment::new(setting, &loaded.files, goal.seed, RiskKind::ALL).map_err(|error| self.error(error.into()))
+        };
+        // The cuts of all settings might not fit into memory together.
+        let mut first = Some(experiment(&loaded.settings[0])?);
+        loaded.settings[1..].iter().try_for_each(|setting| experiment(setting).map(drop))?;
         prepare(&loaded, &goal)?;
-        let mut rows = Vec::new();
+        let (mut rows, mut known) = (Vec::new(), KnownRepairs::default());
         for setting in &loaded.settings {
             let (host, settings) = (&*self.host, loaded.settings.len());
             let runner = Parallel { host, setting: rows.len(), settings, done: AtomicU64::new(0) };
-            rows.push(experiment(setting)?.run(&runner)?);
+            rows.push(first.take().map_or_else(|| experiment(setting), Ok)?.run(Some(&goal), &mut known, &runner)?);
         }
-        Ok(Nines { loaded, goal, rows })
+        drop(first);
+        Ok(Nines { loaded, goal, notes: rows.iter().map(Row::all_notes).collect(), rows })
     }
 }
 
@@ -121,7 +129,7 @@ impl Nines {
 
     /// The nines of each setting.
     pub fn settings(&self) -> impl Iterator<Item = NinesSetting<'_>> {
-        self.rows.iter().map(NinesSetting)
+        self.rows.iter().zip(&self.notes).map(|(row, notes)| NinesSetting(row, notes))
     }
 
     /// A figure for each axis that has several values.
@@ -131,7 +139,7 @@ impl Nines {
 
     /// Everything as one JSON object.
     pub fn json(&self) -> String {
-        let Nines { loaded, goal, rows } = self;
+        let Nines { loaded, goal, rows, .. } = self;
         pretty(&view::nines::json(&loaded.name, &hash(loaded), goal, rows, &loaded.notices))
     }
 
@@ -159,22 +167,42 @@ impl NinesSetting<'_> {
 
     /// The chance of losing any data in a year.
     pub fn any_loss(&self) -> Option<Risk> {
-        self.0.risk(Harm::Loss)
+        self.0.risk(RiskKind::AnyLoss)
     }
 
     /// The expected share of the data that is lost in a year.
     pub fn lost_share(&self) -> Option<Risk> {
-        self.0.risk(Harm::LostShare)
+        self.0.risk(RiskKind::LostShare)
     }
 
     /// The share of time in which the reads of a key lack their quorum.
     pub fn reads_without_quorum(&self) -> Option<Risk> {
-        self.0.risk(Harm::Reads)
+        self.0.risk(RiskKind::Reads)
     }
 
     /// The same for writes; `None` also at the level `any`, which needs no owner.
     pub fn writes_without_quorum(&self) -> Option<Risk> {
-        self.0.risk(Harm::Writes)
+        self.0.risk(RiskKind::Writes)
+    }
+
+    /// How often in a year some range loses the quorum of its reads.
+    pub fn read_outages(&self) -> Option<Risk> {
+        self.0.risk(RiskKind::ReadOutages)
+    }
+
+    /// The same for writes.
+    pub fn write_outages(&self) -> Option<Risk> {
+        self.0.risk(RiskKind::WriteOutages)
+    }
+
+    /// What contributes most to a metric such as `loss.chance`; `None` unless several kinds of failure can cause it.
+    pub fn main_cause(&self, metric: &str) -> Option<&Cause> {
+        self.0.causes[RiskKind::ALL.iter().position(|kind| kind.word() == metric)?].as_ref()
+    }
+
+    /// Any loss and the share lost, by failures of single disks alone, as the episodes have found them.
+    pub fn simulated_losses(&self) -> Option<(Risk, Risk)> {
+        self.0.check.as_ref().and_then(|check| check.risks[0].zip(check.risks[1]))
     }
 
     /// The expected number of losses in a year.
@@ -192,9 +220,9 @@ impl NinesSetting<'_> {
         self.0.repair_time.map(|time| Duration::from_nanos(time.0))
     }
 
-    /// The number of episodes that the estimates come from.
+    /// The number of episodes that check the losses; 0 without a precision or a budget.
     pub fn episodes(&self) -> u64 {
-        self.0.episodes
+        self.0.check.as_ref().map_or(0, |check| check.episodes)
     }
 
     /// Why estimates are inconclusive; empty if none is.
@@ -202,12 +230,12 @@ impl NinesSetting<'_> {
         &self.0.doubts
     }
 
-    /// Where the estimates depart from what the scenario says.
+    /// Where the estimates depart from what the scenario says, and from real clusters.
     pub fn notes(&self) -> &[String] {
-        &self.0.notes
+        self.1
     }
 
-    /// The likeliest way to lose data, as the text of a scenario; `None` if no episode lost any.
+    /// The likeliest way to lose data, as the text of a scenario; `None` if no disk is lost.
     pub fn likeliest_loss(&self) -> Option<String> {
         self.0.story.as_ref().map(ToString::to_string)
     }

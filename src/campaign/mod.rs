@@ -72,6 +72,7 @@ use advice::promise::Overlap;
 use advice::ranking::RankBy;
 use advice::sampling::Sampling;
 use fold::{Aggregate, Record};
+use nines::Risks;
 pub use play::{Checks, RunResult, RunSummaries, RunSummary, play};
 #[doc(hidden)]
 pub use play::{Kept, KeptRuns, Played, Wanted};
@@ -97,6 +98,8 @@ pub struct Campaign {
     pub requirements: Vec<Requirement>,
     /// What orders the settings of the answer, instead of their cost.
     pub(crate) rank_by: Option<RankBy>,
+    /// The nines that expectations ask for.
+    risks: Arc<Risks>,
     /// From the first run, if there are several.
     precomputed: Arc<Precomputed>,
 }
@@ -124,6 +127,20 @@ impl Campaign {
     /// # Errors
     /// An expectation that this build cannot ask, or more than [`MAX_RUNS`] runs.
     pub fn new(loaded: Loaded, seeds: Option<(u64, u64)>) -> Result<Campaign, String> {
+        let mut campaign = Campaign::without_nines(loaded, seeds)?;
+        campaign.risks = Arc::new(Risks::of(&campaign.loaded, &campaign.expectations)?);
+        campaign.renew_requirements();
+        Ok(campaign)
+    }
+
+    /// Makes the bounds from the expectations.
+    pub(crate) fn renew_requirements(&mut self) {
+        self.requirements = advice::bounds::requirements(&self.loaded, &self.expectations);
+        self.requirements.iter_mut().for_each(|one| one.set_risks(&self.risks, self.loaded.settings.len()));
+    }
+
+    /// The same for those who judge runs alone. It has no bounds either.
+    fn without_nines(loaded: Loaded, seeds: Option<(u64, u64)>) -> Result<Campaign, String> {
         let seeds = seeds.unwrap_or_else(|| loaded.base.sweep.seeds.bounds(loaded.base.seed.0));
         let runs = (seeds.1 - seeds.0).saturating_add(1).saturating_mul(loaded.settings.len() as u64);
         if runs > MAX_RUNS {
@@ -132,7 +149,8 @@ impl Campaign {
         let expectations = expect::expectations(&loaded)?;
         let mut campaign = Campaign {
             wanted: Checks::of(&expectations),
-            requirements: advice::bounds::requirements(&loaded, &expectations),
+            requirements: Vec::new(),
+            risks: Arc::default(),
             loaded,
             expectations,
             seeds,
@@ -198,7 +216,7 @@ impl Campaign {
     /// # Errors
     /// What makes no run although no rule forbids it.
     pub fn first_runs(&self) -> Result<(Vec<Replication>, Vec<String>), String> {
-        let mut notices = self.loaded.notices.clone();
+        let mut notices = [self.loaded.notices.clone(), self.risks.notices()].concat();
         let mut known: BTreeSet<String> = notices.iter().cloned().collect();
         let mut replication = Vec::new();
         for setting in 0..self.loaded.settings.len() {

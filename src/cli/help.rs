@@ -36,7 +36,8 @@ Exit status: 0 if some setting meets the bounds, 1 if all fail, 3 if that is und
 pub(super) const NINES: &str = "\
 Examples:
   dynamo-sim nines tokens-and-repair                      an example with eight settings
-  dynamo-sim nines mine.json --precision 10%              narrower intervals
+  dynamo-sim nines racks-and-regions                      failures that come together
+  dynamo-sim nines mine.json --precision 10%              also check the losses by simulation
   dynamo-sim nines mine.json --set failures.disk.afr=0.1  worse disks";
 
 pub(super) const IMPORT: &str = "\

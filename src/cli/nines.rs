@@ -26,10 +26,10 @@ enum NinesFormat {
 pub(super) struct NinesArguments {
     /// Scenario file or name of an example; `-` is standard input
     file: String,
-    /// Add episodes until every estimate is known this well; the default is 20%
+    /// Check the losses by simulated episodes, until they are known this well; with --budget alone, 20%
     #[arg(long, value_name = "SHARE", value_parser = parse::share)]
     precision: Option<f64>,
-    /// Most episodes for a setting; the default is 20000
+    /// Check the losses by at most so many episodes for a setting; with --precision alone, 20000
     #[arg(long, value_name = "EPISODES")]
     budget: Option<u64>,
     /// Seed of the ring and the episodes, instead of the scenario's

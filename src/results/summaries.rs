@@ -284,7 +284,8 @@ pub enum Value {
 
 impl Value {
     pub fn of(value: Option<f64>, unit: Unit) -> Value {
-        let Some(text) = value.filter(|value| value.is_finite()).map(plain) else { return Value::Unknown };
+        let Some(value) = value.filter(|value| value.is_finite()) else { return Value::Unknown };
+        let text = if unit == Unit::Risk { format!("{value:.5e}") } else { plain(value) };
         match text.parse() {
             Ok(whole) if matches!(unit, Unit::Count | Unit::Bytes) => Value::Whole(whole),
             _ => text.parse().map_or(Value::Unknown, Value::Decimal),

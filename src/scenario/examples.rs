@@ -62,6 +62,7 @@ const FILES: &[(&str, &str)] = files! {
     "quorum-choice.json"
     "rack-cut.json"
     "rack-loss.json"
+    "racks-and-regions.json"
     "read-repair-modes.json"
     "rebuild-waits-for-the-disk.json"
     "replace-under-load.json"

@@ -177,6 +177,7 @@ pub fn check(base: &Spec, tree: &Node, settings: &[Setting], skipped: &[Skipped]
             Some(name) => check_property(&mut checker, name, expectation, settings),
             None => check_narrowing(&mut checker, expectation),
         }
+        check_failure_rates(&mut checker, expectation, settings);
         check_along(&mut checker, base, expectation);
         let versus = expectation.versus.as_ref();
         let mut known = check_where(&mut checker, base, "where", expectation.where_.as_ref());
@@ -211,6 +212,21 @@ fn check_needs_no_judge(checker: &mut Checker<'_>, expectation: &Expectation) {
     for (field, asked) in fields {
         if asked {
             checker.fail(field, "needs the judge (checker), but `measure.judge` is false".into());
+        }
+    }
+}
+
+/// Without failures a risk would be 0, and meet any bound.
+fn check_failure_rates(checker: &mut Checker<'_>, expectation: &Expectation, settings: &[Setting]) {
+    let versus = expectation.versus.as_ref().and_then(|versus| versus.metric.as_deref());
+    for (field, path) in [("metric", expectation.metric.as_deref()), ("versus.metric", versus)] {
+        let Some(Metric::Nines(risk)) = path.and_then(Metric::from_path) else { continue };
+        let has_cause = |setting: &Setting| {
+            setting.spec.failures.as_ref().is_some_and(|failures| failures.loses_disks() || !risk.is_loss())
+        };
+        if !settings.iter().filter(|one| matches(&one.values, expectation.where_.as_ref())).all(has_cause) {
+            let what = if risk.is_loss() { "failures that destroy disks" } else { "failure rates" };
+            checker.fail(field, format!("`{}` needs {what}, such as {}", risk.word(), Failures::EXAMPLE));
         }
     }
 }

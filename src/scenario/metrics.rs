@@ -8,8 +8,14 @@ use super::numbers::parse_number;
 use super::scalars::{self, duration_text};
 use super::spec::{Expectation, OneOrMany, Scalar};
 use crate::kernel::time::Span;
-use crate::measure::metrics::{Metric, Unit};
+use crate::measure::metrics::{Metric, RiskKind, Unit};
 use crate::protocol::marks::Mark;
+
+/// The metrics of result files, and those of `nines`.
+pub(crate) fn paths() -> Vec<String> {
+    let of_nines = RiskKind::ALL.iter().map(|risk| Metric::Nines(*risk));
+    Metric::all().into_iter().chain(of_nines).map(|metric| metric.to_string()).collect()
+}
 
 /// The metric of a path.
 ///
@@ -23,7 +29,7 @@ pub fn parse(path: &str) -> Result<Metric, String> {
         let hint = suggestion(name, Mark::ALL.iter().map(|mark| mark.name()));
         return Err(format!("unknown coverage point {name:?}{hint}"));
     }
-    let known: Vec<String> = Metric::all().iter().map(Metric::to_string).collect();
+    let known = paths();
     Err(match nearest(path, known.iter().map(String::as_str)) {
         Some(near) => format!("unknown metric {path:?}; did you mean `{near}`?"),
         None => format!("unknown metric {path:?}; the reference lists them"),
@@ -46,7 +52,7 @@ pub fn in_unit(unit: Unit, bound: &Scalar) -> Result<f64, String> {
         (Unit::Bytes, Scalar::Text(text)) => scalars::size(text).map(|size| size.0 as f64).map_err(explained),
         (Unit::PerSecond, Scalar::Text(text)) => scalars::rate(text).map(|rate| rate.per_second()).map_err(explained),
         (Unit::Ms | Unit::Bytes | Unit::PerSecond, _) => Err(other()),
-        (Unit::Fraction | Unit::Ratio, Scalar::Text(text)) if text.contains('%') => {
+        (Unit::Fraction | Unit::Ratio | Unit::Risk, Scalar::Text(text)) if text.contains('%') => {
             parse_number(text).map_err(explained)
         }
         (_, Scalar::Number(text)) => match text.parse::<f64>() {
@@ -70,7 +76,9 @@ impl Expectation {
             }
             Unit::Bytes => (text(format!("{}B", value.round())), text("1B".into())),
             Unit::PerSecond => (text(format!("{value}/s")), None),
-            Unit::Count | Unit::Fraction | Unit::PerOp | Unit::Ratio => (Some(Scalar::Number(value.to_string())), None),
+            Unit::Count | Unit::Fraction | Unit::PerOp | Unit::Ratio | Unit::Risk => {
+                (Some(Scalar::Number(value.to_string())), None)
+            }
         };
         self.bounds_mut().into_iter().for_each(|bound| *bound = None);
         let place = if within.is_some() { &mut self.close_to } else { &mut self.equals };

@@ -62,7 +62,6 @@ use spec::Spec;
 use sweep::AxisValue;
 
 use crate::check::Property;
-use crate::measure::Metric;
 
 /// A scenario that was read and found free of errors.
 #[derive(Clone, Debug)]
@@ -365,7 +364,7 @@ pub fn schema() -> Json {
     let mut defs = defs.into_json();
     // Editors complete and check these names, which are texts for the types. Metrics with parentheses have endless names, and
     // there are many marks.
-    let metrics: Vec<String> = Metric::all().iter().map(Metric::to_string).filter(|name| !name.contains('(')).collect();
+    let metrics: Vec<String> = metrics::paths().into_iter().filter(|name| !name.contains('(')).collect();
     for of in ["Expectation", "Versus"] {
         defs[of]["properties"]["metric"]["anyOf"] = json!([{ "enum": metrics }, { "pattern": "\\(|^marks\\." }]);
     }

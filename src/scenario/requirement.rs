@@ -46,6 +46,7 @@ pub fn parse(text: &str) -> Result<Json, InputError> {
     let Query { metric, narrow } = parse_query(subject)?;
     let scalar = match metric.unit() {
         Unit::Fraction => Scalar::Number(parse_share(value)?.to_string()),
+        Unit::Risk if value.ends_with('%') => Scalar::Number(parse_share(value)?.to_string()),
         _ => match value.parse::<f64>() {
             Ok(number) if number.is_finite() => Scalar::Number(number.to_string()),
             _ => Scalar::Text(value.into()),

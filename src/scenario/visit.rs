@@ -62,13 +62,8 @@ pub fn outermost<'a>(spec: &'a Spec, steps: &[String]) -> Vec<(String, DistAt<'a
             add(format!("chaos.{class}.{field}"), DistAt::Duration(dist), false);
         }
     }
-    if let Some(failures) = &spec.failures {
-        if let Some(disk) = &failures.disk {
-            add("failures.disk.replaced_after".into(), DistAt::Duration(&disk.replaced_after), false);
-        }
-        if let Some(machine) = &failures.machine {
-            add("failures.machine.back_after".into(), DistAt::Duration(&machine.back_after), false);
-        }
+    for entry in spec.failures.iter().flat_map(|failures| failures.entries()) {
+        add(entry.wait_path(), DistAt::Duration(entry.wait), false);
     }
     if let Some(Chaos { link: Mechanism::On(ChaosLink { extra: Some(extra), .. }), .. }) = &spec.chaos {
         add("chaos.link.extra".into(), DistAt::Duration(extra), true);

@@ -2,13 +2,10 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::campaign::nines::{Finding, Goal, Harm, Row};
+use crate::campaign::nines::{Bias, Check, Finding, Goal, Risk, Row};
+use crate::encoding::rounded;
+use crate::measure::metrics::RiskKind;
 use crate::results::tables::{self, texts};
-
-/// Six significant digits. Files have six decimals elsewhere, which would leave nothing of these numbers.
-fn rounded(value: f64) -> f64 {
-    format!("{value:.5e}").parse().expect("a number is read as it is written")
-}
 
 /// The name of the file with the likeliest loss of a setting.
 pub fn story_file(row: &Row) -> String {
@@ -24,31 +21,54 @@ fn plain_numbers(row: &Row) -> [(&'static str, Option<f64>); 3] {
     ]
 }
 
+/// A number of outages has no nines.
+fn of_risk(kind: RiskKind, risk: Risk) -> Json {
+    let mut json = json!({ "value": rounded(risk.value), "low": rounded(risk.low), "high": rounded(risk.high) });
+    if !kind.is_count() {
+        json["nines"] = rounded(risk.nines()).into();
+    }
+    json
+}
+
+/// The episodes' risks, each with the sum that it checks.
+fn of_check(check: &Check) -> Json {
+    let of_kind = |(at, kind): (usize, &RiskKind)| {
+        let episodes = check.risks[at].map(|risk| of_risk(*kind, risk));
+        (kind.word(), json!({ "sum": rounded(check.sums[at]), "episodes": episodes }))
+    };
+    Check::KINDS.iter().enumerate().map(of_kind).collect()
+}
+
 /// All results. `hash` identifies the scenario.
 pub fn json(name: &str, hash: &str, goal: &Goal, rows: &[Row], notices: &[String]) -> Json {
     let setting = |row: &Row| {
         let values: Json = row.values.iter().cloned().collect();
         let mut setting = json!({ "setting": row.setting, "values": values, "status": row.status().key() });
-        for harm in Harm::ALL {
-            setting[harm.metric()] = row.risk(harm).map_or(Json::Null, |risk| {
-                let [value, low, high, nines] = [risk.value, risk.low, risk.high, risk.nines()].map(rounded);
-                json!({ "value": value, "low": low, "high": high, "nines": nines })
+        for &kind in RiskKind::ALL {
+            setting[kind.word()] = row.risk(kind).map_or(Json::Null, |risk| {
+                let (mut json, cause) = (of_risk(kind, risk), row.causes[kind as usize].as_ref());
+                json["bias"] =
+                    risk.bias.map(|bias| if bias == Bias::MayBeLow { "may_be_low" } else { "upper_bound" }).into();
+                json["cause"] = cause.map(|cause| json!({ "name": cause.name, "share": rounded(cause.share) })).into();
+                json
             });
         }
         for (metric, value) in plain_numbers(row) {
             setting[metric] = value.map(rounded).into();
         }
-        let weight = row.mean_weight.map(|(mean, error)| json!({ "value": rounded(mean), "error": rounded(error) }));
+        setting["check"] = row.check.as_ref().map(of_check).into();
+        let Check { episodes, unfinished, effective, mean_weight, .. } = row.check.clone().unwrap_or_default();
+        let weight = mean_weight.map(|(mean, error)| json!({ "value": rounded(mean), "error": rounded(error) }));
         setting["trust"] = json!({
-            "episodes": row.episodes, "unfinished": row.unfinished, "effective": row.effective.floor() as u64,
+            "episodes": episodes, "unfinished": unfinished, "effective": effective.floor() as u64,
             "mean_weight": weight, "time_scale": row.time_scale, "doubts": row.doubts,
         });
-        setting["notes"] = json!(row.notes);
+        setting["notes"] = json!(row.all_notes());
         setting["likeliest_loss"] = row.story.as_ref().map(|_| story_file(row)).into();
         setting
     };
     json!({
-        "format": 1, "scenario": name, "scenario_hash": hash, "program": crate::results::provenance::program(),
+        "format": 2, "scenario": name, "scenario_hash": hash, "program": crate::results::provenance::program(),
         "seed": goal.seed, "precision": goal.precision, "budget": goal.budget,
         "status": Row::worst_status(rows).key(),
         "settings": rows.iter().map(setting).collect::<Vec<_>>(), "notices": notices,
@@ -62,19 +82,24 @@ pub fn csv(axes: &[String], rows: &[Row]) -> Vec<u8> {
         let mut write = |metric: String, numbers: [Option<f64>; 3]| {
             let mut line = vec![row.setting.to_string()];
             line.extend(row.values.iter().map(|(_, value)| value.clone()).chain([metric]));
-            line.extend(
-                numbers.map(|number| number.map_or(String::new(), |number| json!(rounded(number)).to_string())),
-            );
+            line.extend(numbers.map(|number| {
+                number
+                    .filter(|number| number.is_finite())
+                    .map_or(String::new(), |number| json!(rounded(number)).to_string())
+            }));
             lines.push(line);
         };
-        for harm in Harm::ALL.into_iter().filter(|&harm| row.findings[harm as usize] != Finding::Impossible) {
-            let risk = row.risk(harm);
-            write(harm.metric().into(), risk.map_or([None; 3], |risk| [risk.value, risk.low, risk.high].map(Some)));
-            let nines = risk.map(|risk| (risk.nines(), risk.nines_interval()));
-            write(
-                format!("{}.nines", harm.metric()),
-                nines.map_or([None; 3], |(at, ends)| [at, ends.0, ends.1].map(Some)),
-            );
+        let ends = |risk: Option<Risk>| risk.map_or([None; 3], |risk| [risk.value, risk.low, risk.high].map(Some));
+        for &kind in RiskKind::ALL.iter().filter(|&&kind| row.findings[kind as usize] != Finding::Impossible) {
+            write(kind.word().into(), ends(row.risk(kind)));
+            if !kind.is_count() {
+                let nines = row.risk(kind).map(|risk| (risk.nines(), risk.nines_interval()));
+                let nines = nines.map_or([None; 3], |(at, ends)| [at, ends.0, ends.1].map(Some));
+                write(format!("{}.nines", kind.word()), nines);
+            }
+        }
+        for (kind, risk) in row.check.iter().flat_map(|check| Check::KINDS.into_iter().zip(check.risks)) {
+            write(format!("{}.episodes", kind.word()), ends(risk));
         }
         for (metric, value) in plain_numbers(row).into_iter().filter(|(_, value)| value.is_some()) {
             write(metric.into(), [value, None, None]);

@@ -3,9 +3,12 @@
 //! With a rate λ, a repair time D and u = λD, a node loses data when the other owners of one of its ranges are down: the
 //! losses in a year are nodes × λ × 2u on a ring with N = 2, and nodes × λ × 3u² with N = 3, or 3λu² on three nodes.
 
+mod bounds;
+mod known;
+
 use dynamo_sim::cluster::config::{Action, Fault, When};
 use dynamo_sim::protocol::disk::DiskFate;
-use dynamo_sim::{Nines, NinesSetting, Risk, Scenario, Status};
+use dynamo_sim::{Bias, Nines, NinesSetting, Risk, Scenario, Status};
 
 use crate::common::{assert_same_files, config, folder};
 
@@ -38,14 +41,11 @@ fn only(nines: &Nines) -> NinesSetting<'_> {
     setting
 }
 
-/// Within one and a half times its interval, which is three standard errors.
+/// A sum without a check has no interval.
 #[track_caller]
 fn assert_meets(risk: Option<Risk>, exact: f64) {
     let risk = risk.expect("it is known");
-    assert!(
-        risk.precision() <= 0.2 && (risk.value - exact).abs() <= 0.75 * (risk.high - risk.low),
-        "{risk:?}: {exact}"
-    );
+    assert!((risk.value / exact - 1.0).abs() < 0.03 && risk.low == risk.high, "{risk:?}: {exact}");
 }
 
 #[test]
@@ -56,38 +56,106 @@ fn three_copies_on_three_nodes_meet_the_exact_values() {
     assert_meets(setting.lost_share(), 3.908e-8);
     assert_meets(setting.reads_without_quorum(), 3.908e-8);
     assert_meets(setting.writes_without_quorum(), 3.0 / 8_760.0);
-    assert!(setting.episodes() < 1_000, "{}", setting.episodes());
-    assert!((3_500..3_800).contains(&setting.repair_time().unwrap().as_secs()), "{:?}", setting.repair_time());
+    assert_meets(setting.read_outages(), 6.0 / 8_760.0);
+    assert_meets(setting.write_outages(), 3.0);
+    assert_eq!((setting.episodes(), setting.any_loss().unwrap().bias), (0, None));
+    assert!((3_600..3_650).contains(&setting.repair_time().unwrap().as_secs()), "{:?}", setting.repair_time());
 }
 
 #[test]
-fn two_copies_on_a_ring_meet_the_exact_values() {
-    let nines = scenario(RING, &[("cluster.nodes", "9")]).precision(0.1).nines().unwrap();
-    assert_meets(only(&nines).any_loss(), 2.054e-3);
-    assert_meets(only(&nines).lost_share(), 2.283e-4);
-    assert_meets(only(&nines).reads_without_quorum(), 1.303e-8);
+fn rings_meet_the_exact_values_whatever_the_wait() {
+    for (n, nodes, losses) in [(2, "9", 2.054e-3), (2, "48", 1.096e-2), (3, "9", 3.517e-7), (3, "48", 1.876e-6)] {
+        let disk = r#"{ "mtbf": "8760h", "replaced_after": { "exponential": { "mean": "1h" } } }"#;
+        let replication = format!(r#"{{ "n": {n}, "r": {}, "w": 1 }}"#, n - 1);
+        let set = [("cluster.nodes", nodes), ("cluster.replication", &replication), ("failures.disk", disk)];
+        let nines = scenario(RING, &set).nines().unwrap();
+        assert_meets(only(&nines).any_loss(), losses);
+        assert_meets(only(&nines).lost_share(), if n == 2 { 2.283e-4 } else { 3.908e-8 });
+        let reads = only(&nines).reads_without_quorum();
+        assert_meets(reads, if n == 2 { 1.303e-8 } else { 3.908e-8 });
+        // With R = 1 only a loss takes the quorum, and then the replacements wait for each other.
+        assert_eq!(reads.unwrap().bias, (n == 2).then_some(Bias::MayBeLow));
+    }
 }
 
 /// A range of 180 GB takes half an hour. Some of it is at risk for all of that time, and on average half of it.
 #[test]
-fn a_replacement_with_a_throttled_transfer_takes_the_time_of_the_real_data() {
+fn a_replacement_takes_the_time_of_the_real_data_at_the_throttle_or_the_receivers_limit() {
     let failures = r#"{ "disk": { "mtbf": "8760h", "replaced_after": "30min" }, "data": "540GB" }"#;
-    let set = [("failures", failures), ("cluster.transfer.throttle", "100MB/s")];
-    let nines = scenario(RING, &set).precision(0.1).nines().unwrap();
-    let setting = only(&nines);
-    assert_meets(setting.any_loss(), 6.847e-4);
-    assert_meets(setting.lost_share(), 0.75 * 2.283e-4);
-    assert!((3_550..3_700).contains(&setting.repair_time().unwrap().as_secs()), "{:?}", setting.repair_time());
+    let limit = ("failures.receiver_limit", "200MB/s");
+    for pace in
+        [&[("cluster.transfer.throttle", "100MB/s")][..], &[limit], &[limit, ("cluster.transfer.throttle", "1GB/s")]]
+    {
+        let nines = scenario(RING, &[&[("failures", failures)], pace].concat()).nines().unwrap();
+        let setting = only(&nines);
+        assert_meets(setting.any_loss(), 6.847e-4);
+        assert_meets(setting.lost_share(), 0.75 * 2.283e-4);
+        assert!((3_550..3_700).contains(&setting.repair_time().unwrap().as_secs()), "{:?}", setting.repair_time());
+    }
+}
+
+/// The wait is an hour on average, and half of that comes from one replacement in 5,000.
+#[test]
+fn episodes_check_the_losses_on_request() {
+    let late = r#"{ "mixture": [{ "weight": 0.9998, "of": "30min" }, { "weight": 0.0002, "of": "2500.5h" }] }"#;
+    let late = scenario(RING, &[("cluster.nodes", "9"), ("failures.disk.replaced_after", late)]);
+    let (nines, exact) = (late.precision(0.1).nines().unwrap(), 2.054e-3);
+    let (setting, (seen, _)) = (only(&nines), only(&nines).simulated_losses().unwrap());
+    // One and a half times the interval are three standard errors.
+    assert!(seen.precision() <= 0.1 && (seen.value - exact).abs() <= 0.75 * (seen.high - seen.low), "{seen:?}");
+    let sum = setting.any_loss().unwrap();
+    assert!((sum.value / exact - 1.0).abs() < 0.03 && sum.low <= seen.low && sum.high >= seen.high, "{sum:?}");
+    assert!(setting.episodes() >= 64);
 }
 
 #[test]
 fn machines_that_fail_cost_availability_and_no_data() {
     let failures = r#"{ "machine": { "mtbf": "1000h", "back_after": { "exponential": { "mean": "1h" } } } }"#;
-    let nines = scenario(RING, &[("failures", failures), ("cluster.replication.w", "2")]).nines().unwrap();
+    let set = [("failures", failures), ("cluster.replication.w", "2")];
+    let nines = scenario(RING, &set).precision(0.1).nines().unwrap();
     let setting = only(&nines);
-    assert_eq!((setting.any_loss(), setting.likeliest_loss()), (None, None));
+    assert_eq!((setting.any_loss(), setting.likeliest_loss(), setting.episodes()), (None, None, 0));
     assert_meets(setting.reads_without_quorum(), 1e-6);
     assert_meets(setting.writes_without_quorum(), 2e-3);
+    assert!(setting.notes().iter().any(|note| note.contains("has no effect")), "{:?}", setting.notes());
+    // The one rack is away for 1/87,600 of the time: log10(1 + 11.4) nines.
+    assert!(setting.notes().last().unwrap().contains("would cost 1.1 nines of availability"), "{:?}", setting.notes());
+}
+
+/// Two regions have a copy each. A region is away for u = 1/1000 of the time, and is destroyed at the rate λ = 0.01 for
+/// ten days, which lose the data at the rate 2λ × λ × 10/365.
+#[test]
+fn a_region_is_away_or_destroyed() {
+    let failures =
+        r#"{ "region": [{ "mtbf": "1000h", "back_after": "1h" }, { "afr": 0.01, "replaced_after": "10d" }] }"#;
+    let regions = [("cluster.regions", r#"["east", "west"]"#), ("network.between_regions", "20ms")];
+    let set = [("failures", failures), ("cluster.nodes", "6"), ("cluster.replication.w", "2")];
+    let nines = scenario(RING, &[&regions[..], &set].concat()).nines().unwrap();
+    let (setting, destroyed) = (only(&nines), 0.1 / 365.0);
+    assert_meets(setting.any_loss(), 0.02 * destroyed);
+    assert_meets(setting.writes_without_quorum(), 2.0 * (1e-3 + destroyed));
+    assert_meets(setting.write_outages(), 2.0 * 8.77);
+    let cause = setting.main_cause("put.no_quorum").unwrap();
+    assert!(cause.name == "region.0" && (cause.share - 1e-3 / (1e-3 + destroyed)).abs() < 0.01, "{cause:?}");
+    assert!(setting.notes().iter().all(|note| !note.contains("independent")));
+}
+
+/// Bursts that hit p = 1/10,000 of the nodes for 1/8,760 of the time matter only because machines are down for u = 1/100.
+#[test]
+fn a_burst_meets_nodes_that_are_down_and_a_large_one_counts_once() {
+    let sum = |failures: &str| scenario(RING, &[("failures", failures)]).nines().unwrap();
+    let machine = r#""machine": { "mtbf": "9900h", "back_after": "100h" }"#;
+    let burst = r#""burst": { "afr": 1, "share": 0.0001, "back_after": "1h" }"#;
+    let [without, with] =
+        [format!("{{ {machine} }}"), format!("{{ {machine}, {burst} }}")].map(|failures| sum(&failures));
+    let more = only(&with).read_outages().unwrap().value - only(&without).read_outages().unwrap().value;
+    assert!((more / (3.0 * 2.0 * 1e-4 * 1e-2) - 1.0).abs() < 0.03, "{more}");
+
+    let half = sum(r#"{ "burst": { "afr": 1, "share": 0.5, "back_after": "1h" } }"#);
+    assert_meets(only(&half).reads_without_quorum(), 0.25 / 8_760.0);
+    // Two or three of three nodes are hit in half of the bursts.
+    let outages = only(&half).read_outages().unwrap();
+    assert!(outages.bias == Some(Bias::UpperBound) && (0.5..0.6).contains(&outages.value), "{outages:?}");
 }
 
 /// Each of two regions has three nodes with a copy each, and a machine is down for u = 1/1000 of the time.
@@ -117,7 +185,7 @@ fn levels_are_counted_in_their_regions() {
 #[test]
 fn plain_runs_agree_where_losses_are_frequent() {
     const RUNS: f64 = 400.0;
-    let nines = scenario(FREQUENT, &[]).precision(0.15).nines().unwrap();
+    let nines = scenario(FREQUENT, &[]).nines().unwrap();
     let place = folder(&[("frequent.json", FREQUENT)]);
     place.ok(&format!("sweep frequent.json --seeds {RUNS} -o out"));
     let runs = place.table("out/runs.csv");
@@ -129,6 +197,23 @@ fn plain_runs_agree_where_losses_are_frequent() {
     let ratios =
         [setting.losses_per_year().unwrap() / losses_per_year, setting.reads_without_quorum().unwrap().value / failed];
     assert!((0.7..1.4).contains(&ratios[0]) && (0.8..1.25).contains(&ratios[1]), "{ratios:?}");
+    assert_eq!(setting.any_loss().unwrap().bias, Some(Bias::MayBeLow), "copying takes most of the repair");
+}
+
+#[test]
+fn plain_runs_agree_where_racks_fail_and_bursts_come() {
+    let failures = r#"{ "rack": { "mtbf": "10min", "back_after": "20s" },
+                        "burst": { "mtbf": "5min", "share": 0.3, "back_after": "20s" } }"#;
+    let set = [
+        ("failures", failures),
+        ("cluster.racks", "2"),
+        ("duration", "10h"),
+        ("cluster.membership.gossip_every", "1min"),
+    ];
+    let sum = only(&scenario(FREQUENT, &set).nines().unwrap()).reads_without_quorum().unwrap().value;
+    let sweep = scenario(FREQUENT, &set).seeds(1..=8).sweep().unwrap();
+    let failed = 1.0 - sweep.settings()[0].metric("get.success").unwrap();
+    assert!((0.85..1.2).contains(&(sum / failed)), "{sum} {failed}");
 }
 
 #[test]
@@ -136,9 +221,9 @@ fn more_tokens_lose_less_data_more_often() {
     let axis = r#"[{ "name": "tokens", "path": "cluster.ring.random_tokens.per_node", "values": [1, 8] }]"#;
     let set = [("sweep.axes", axis), ("cluster.nodes", "12"), ("cluster.replication.n", "2")];
     let example = Scenario::example("tokens-and-repair").unwrap().set("cluster.transfer.throttle", "100MB/s").unwrap();
-    let nines = example.overrides(set.map(|(path, value)| (path.into(), value.into()))).precision(0.3).nines().unwrap();
+    let nines = example.overrides(set.map(|(path, value)| (path.into(), value.into()))).nines().unwrap();
     let [few, many] = nines.settings().collect::<Vec<_>>()[..] else { panic!("two settings") };
-    assert!(many.any_loss().unwrap().low > few.any_loss().unwrap().high);
+    assert!(many.any_loss().unwrap().value > 2.0 * few.any_loss().unwrap().value);
     assert!(many.loss_size().unwrap() < few.loss_size().unwrap() / 2.0);
     assert!(many.repair_time() < few.repair_time());
 }
@@ -146,7 +231,7 @@ fn more_tokens_lose_less_data_more_often() {
 #[test]
 fn any_number_of_jobs_writes_the_same_files_and_the_likeliest_loss_loses_its_key() {
     let place = folder(&[("ring.json", RING)]);
-    let axis = r#"--set sweep.axes=[{"name":"nodes","path":"cluster.nodes","values":[3,5]}]"#;
+    let axis = r#"--set sweep.axes=[{"name":"nodes","path":"cluster.nodes","values":[3,5]}] --budget 200"#;
     let text = place.ok(&format!("nines ring.json {axis} -j 1 -o one"));
     assert_eq!(text.replace("in one", "in three"), place.ok(&format!("nines ring.json {axis} -j 3 -o three")));
     assert_same_files(&place.files("one"), &place.files("three"));
@@ -166,8 +251,7 @@ fn what_cannot_be_trusted_is_inconclusive_and_has_no_number() {
     let place = folder(&[("ring.json", RING)]);
     for (options, says) in [
         ("--set cluster.anti_entropy=off", "a single failure did not end"),
-        ("--set cluster.nodes=12 --set failures.disk.mtbf=1h", "episodes did not end"),
-        ("--budget 30", "effective sample size is below 50"),
+        ("--set failures.disk.repair=replace --set failures.disk.mtbf=1s", "faster than the cluster can replace"),
     ] {
         let said = place.exits(&format!("nines ring.json -o out --force {options}"), 3, &["inconclusive", says]);
         assert!(!said.contains("e-"), "{said}");
@@ -176,6 +260,9 @@ fn what_cannot_be_trusted_is_inconclusive_and_has_no_number() {
             assert!(setting.get(metric).unwrap().is_null(), "{options}: {setting}");
         }
     }
+    place.exits("nines ring.json -o out --force --budget 30", 3, &["effective sample size is below 50"]);
+    let setting = &place.json("out/nines.json")["settings"][0];
+    assert!(setting["loss.chance"].is_object() && setting["check"]["loss.chance"]["episodes"].is_null(), "{setting}");
 }
 
 #[test]
@@ -188,6 +275,9 @@ fn what_cannot_be_estimated_is_refused_before_anything_is_written() {
         ("ring.json --set cluster.ring=modulo", "judges key ranges"),
         ("ring.json --set failures={}", "nothing fails"),
         ("ring.json --set failures.disk.afr=0.02", "only one of `mtbf` and `afr`"),
+        (r#"ring.json --set failures.rack={"afr":0.1}"#, "`back_after`"),
+        (r#"ring.json --set failures.burst=[{"afr":1,"share":0,"back_after":"1h"}]"#, "failures.burst.0.share"),
+        ("ring.json --set cluster.nodes=17 --set cluster.replication.n=17", "allows 16 copies"),
         ("ring.json --set failures.disk.mtbf=0s", "failures.disk.mtbf"),
         (r#"ring.json --set failures.disk.replaced_after={"pareto":{"scale":"1h","shape":1}}"#, "finite mean"),
     ] {
@@ -209,6 +299,38 @@ fn each_node_fails_at_its_own_rate_and_failures_overlap() {
     }
     assert!((340.0..450.0).contains(&counts[0]) && (3_750.0..4_130.0).contains(&counts[1]), "{counts:?}");
     assert!(starts.windows(5).any(|five| five[4] - five[0] < 1.0), "five nodes are down together");
+}
+
+#[test]
+fn racks_and_bursts_take_their_nodes_in_one_step() {
+    let failures = r#"{ "rack": { "mtbf": "100d", "back_after": "1s" },
+                        "burst": { "mtbf": "10d", "share": 0.25, "back_after": "1s" },
+                        "region": { "mtbf": "1000d", "back_after": "1s" } }"#;
+    let set = [("failures", failures), ("cluster.nodes", "40"), ("cluster.racks", "4"), ("duration", "10000d")];
+    let (mut steps, mut hit) = ([0.0; 3], 0.0);
+    for step in &config(RING, &set, 1).steps {
+        let Action::Fault(Fault::Crash { nodes, disk: DiskFate::Kept, .. }) = &step.action else { panic!() };
+        let class =
+            ["rack-", "burst-", "region-"].iter().position(|name| step.name.as_ref().unwrap().starts_with(name));
+        steps[class.unwrap()] += 1.0;
+        match class {
+            Some(0) => assert!(nodes.len() == 10 && nodes.iter().all(|node| node.0 % 4 == nodes[0].0 % 4)),
+            Some(1) => hit += nodes.len() as f64,
+            _ => assert_eq!(nodes.len(), 40),
+        }
+    }
+    assert!((340.0..460.0).contains(&steps[0]) && (900.0..1_100.0).contains(&steps[1]) && steps[2] > 0.0, "{steps:?}");
+    assert!((9.7..10.3).contains(&(hit / steps[1])), "{hit}");
+}
+
+#[test]
+fn a_rack_that_loses_its_disks_is_replaced_and_nothing_is_lost() {
+    let failures = r#"{ "rack": { "mtbf": "20min", "replaced_after": "5s" } }"#;
+    let set = [("failures", failures), ("cluster.racks", "2"), ("settle", "5min")];
+    let replaced =
+        config(FREQUENT, &set, 1).steps.iter().filter(|step| !matches!(step.action, Action::Fault(_))).count();
+    let run = scenario(FREQUENT, &set).run().unwrap();
+    assert!(replaced >= 2 && run.metric("lost.initial_values") == Some(0.0), "{replaced}");
 }
 
 #[test]

@@ -136,7 +136,8 @@ pub(super) fn answer(
     let meeting = answer.with(Fit::Meets).map(|one| &evidence.settings[one.setting]);
     let measured =
         |samples: &[Sample], bound: usize| samples.iter().filter(|run| run.readings[bound] != Reading::Absent).count();
-    let runs = meeting.flat_map(|samples| (0..answer.bounds.len()).map(move |bound| measured(samples, bound))).min();
+    let of_runs = || (0..answer.bounds.len()).filter(|bound| !trial.requirements[*bound].is_of_nines());
+    let runs = meeting.flat_map(|samples| of_runs().map(move |bound| measured(samples, bound))).min();
     answer.statement.extend(runs.map(|runs| format!("; {}", worse_than_seen(runs))));
     answer
 }

@@ -11,6 +11,7 @@ use super::evidence::{events, number, successes};
 use super::harms::{HarmKind, worse_than_seen};
 use super::latency::Latency;
 use crate::campaign::fold::{Distributions, Row};
+use crate::campaign::nines::{Risks, TOO_CLOSE, margin};
 use crate::campaign::play::{Checks, RunSummary};
 use crate::campaign::pool::Percentile;
 use crate::check::expectation::{BoundKind, Expectation, Over, Query, Subject};
@@ -114,6 +115,8 @@ pub enum Reading {
 pub struct Requirement {
     pub bound: Bound,
     target: Target,
+    /// If it is a bound on nines: what is known of each setting without any run.
+    known: Vec<Reading>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -157,7 +160,7 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
                 let bound =
                     Bound { text, expectation: number, metric: None, window: None, limit: None, is_upper: true };
                 let target = Target::Properties { asserted: properties.clone(), is_all: *is_all };
-                found.push(Requirement { bound, target });
+                found.push(Requirement { bound, target, known: Vec::new() });
             }
             Subject::Metric { query, bounds, .. } => {
                 let limits = bounds.iter().filter_map(|bound| Some((bound.kind, expectation.bound_at(bound, 0)?)));
@@ -191,7 +194,24 @@ impl Requirement {
         };
         // That some operation of each run is slow says nothing of a share.
         let percentile = Percentile::of(query).filter(|percentile| percentile.q < 1.0 || bound.is_upper);
-        Some(Requirement { bound, target: Target::Metric { query: query.clone(), kind, limit, percentile } })
+        let target = Target::Metric { query: query.clone(), kind, limit, percentile };
+        Some(Requirement { bound, target, known: Vec::new() })
+    }
+
+    /// Whether it is a bound on nines, which no run measures.
+    pub(crate) fn is_of_nines(&self) -> bool {
+        self.query().is_some_and(|query| matches!(query.metric, Metric::Nines(_)))
+    }
+
+    /// Takes the nines of so many settings.
+    pub(crate) fn set_risks(&mut self, risks: &Risks, settings: usize) {
+        let Some(&Query { metric: Metric::Nines(kind), .. }) = self.query() else { return };
+        let reading = |setting: u32| match risks.value(setting, kind) {
+            Some((value, true)) => Reading::AtLeast(value),
+            Some((value, false)) => Reading::Value(value),
+            None => Reading::Unknown,
+        };
+        self.known = (0..settings as u32).map(reading).collect();
     }
 
     /// The percentile of latency that it limits, if it does.
@@ -222,6 +242,7 @@ impl Requirement {
     /// What a run says of it. `checks` are what the run was asked.
     pub(super) fn read(&self, run: &RunSummary, row: &Row, latencies: &Distributions, checks: &Checks) -> Reading {
         match &self.target {
+            _ if self.is_of_nines() => self.known.get(run.setting as usize).copied().unwrap_or(Reading::Unknown),
             _ if run.failed.is_some() => Reading::Unknown,
             Target::Metric { query, percentile, .. } => {
                 let answer = checks.queries.iter().zip(&run.answers).find(|(asked, _)| *asked == query);
@@ -253,9 +274,8 @@ impl Requirement {
 
     /// Whether a value is on the good side.
     pub fn allows(&self, value: f64) -> bool {
-        let Target::Metric { kind, limit, .. } = self.target else { return value == 0.0 };
-        // As in the judgement of expectations.
-        let slack = 1e-9 * limit.abs().max(1.0);
+        let Target::Metric { ref query, kind, limit, .. } = self.target else { return value == 0.0 };
+        let slack = query.metric.unit().slack(limit);
         match kind {
             BoundKind::Below => value < limit,
             BoundKind::Above => value > limit,
@@ -275,6 +295,9 @@ impl Requirement {
     /// The verdict over some runs. `tail` is the chance of error of each end of the interval. A bound is met only at the
     /// last look, since stopping at the first quiet runs would nearly always miss the bad ones.
     pub fn look(&self, readings: &[Reading], tail: f64, is_last: bool) -> Look {
+        if let Some(&Query { metric: Metric::Nines(kind), .. }) = self.query() {
+            return self.look_at_nines(margin(kind), readings.first().copied().unwrap_or(Reading::Unknown));
+        }
         let values: Vec<f64> = readings.iter().filter_map(|reading| self.value(*reading)).collect();
         let needed = self.percentile().map_or(0, |percentile| percentile.metric.samples_needed());
         let is_violated = |reading: &&Reading| {
@@ -304,6 +327,21 @@ impl Requirement {
         }
     }
 
+    /// A sum has no noise, so the first look decides.
+    fn look_at_nines(&self, margin: f64, reading: Reading) -> Look {
+        let value = self.value(reading);
+        let most = value.map(|value| if matches!(reading, Reading::AtLeast(_)) { margin * value } else { value });
+        let (fit, note) = match [value, most].map(|end| end.map(|end| self.allows(end))) {
+            [Some(true), Some(true)] => (Fit::Meets, ""),
+            [Some(false), Some(false)] => (Fit::Fails, ""),
+            [None, _] => (Fit::Undecided, "the nines are inconclusive"),
+            _ => (Fit::Undecided, TOO_CLOSE),
+        };
+        let verdict =
+            BoundFit { fit, value, low: value, high: most, violated_runs: 0, note: note.into(), failed: None };
+        Look { verdict, is_stuck: fit == Fit::Undecided, is_open: false }
+    }
+
     /// Gives the verdict on a percentile its time in place of its share. The interval has the limit exactly if the verdict
     /// is open, so that the two cannot disagree.
     pub(super) fn in_time(&self, look: &mut Look, latencies: &[Latency]) {
@@ -327,6 +365,7 @@ impl Requirement {
     pub fn forbids_any(&self) -> bool {
         match &self.target {
             Target::Properties { .. } => true,
+            _ if self.is_of_nines() => false,
             Target::Metric { percentile: Some(percentile), .. } => percentile.q == 1.0,
             Target::Metric { query, kind, limit, .. } => match kind {
                 BoundKind::AtMost => *limit == 0.0,

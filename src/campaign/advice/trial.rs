@@ -32,7 +32,7 @@ pub struct Standing {
 impl<'a> Trial<'a> {
     /// The chance of an error is divided among all settings, bounds and looks (Bonferroni).
     pub fn new(requirements: &'a [Requirement], settings: usize, looks: Vec<usize>) -> Trial<'a> {
-        let bounds = requirements.iter().filter(|requirement| requirement.query().is_some()).count();
+        let bounds = requirements.iter().filter(|one| one.query().is_some() && !one.is_of_nines()).count();
         let tail = TAIL / (settings * bounds * looks.len().max(1)).max(1) as f64;
         Trial { requirements, looks, tail }
     }

@@ -1,25 +1,27 @@
 //! The scale model of a setting, in which the protocol repairs the failures of an episode.
 //!
 //! Data is scaled down, and throttles with it. So is time: a repair of hours would spend millions of events on gossip.
-//! Waits, transfers and long periods shrink by one factor, while messages and the protocol's timers of about a second do
-//! not. They are the only error of the model, and the factor is chosen so that they stay small against an episode.
+//! Waits, transfers, network delays and long periods shrink by one factor, while the protocol's timers of about a second
+//! do not. They are the only error of the model, and the factor is chosen so that they stay small against a repair.
 
 use std::cell::Cell;
 use std::sync::Arc;
 
-use super::episode::{Account, Episode, without_copying};
+use super::episode::{Account, Episode};
 use super::forcing::Draw;
 use super::quorums::Quorums;
 use super::ranges::Ranges;
 use crate::cluster::Simulation;
-use crate::cluster::known_keys::KnownKeys;
+use crate::cluster::config::RunConfig;
 use crate::cluster::observation::{Interest, Observation, Observer};
 use crate::cluster::precomputed::Precomputed;
+use crate::kernel::dist::Dist;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
+use crate::network::Config as Network;
 use crate::protocol::disk::DiskFate;
 use crate::protocol::note::Note;
-use crate::scenario::build::failures::{FailureKind, with_steps};
+use crate::scenario::build::failures::{Scripted, with_steps};
 use crate::scenario::build::{config_or_error, run_config};
 use crate::scenario::decode::defaults;
 use crate::scenario::files::Files;
@@ -27,11 +29,12 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{
     Cluster, Detector, Failures, Link, Map, Mechanism, OrNever, OrUnlimited, Ring, Select, Spec,
 };
+use crate::scenario::world::World;
 
 /// A period is not shortened below this, since it would cost events and gain no accuracy.
 const PERIOD_MIN: Span = Span::from_secs(1);
 /// Each episode places and loads all ranges.
-const RANGES_MAX: u32 = 1 << 17;
+const RANGES_MAX: u32 = 1 << 18;
 /// Events between two looks at whether the episode is over.
 const SLICE: u64 = 256;
 
@@ -42,8 +45,15 @@ pub struct Model<'a> {
     files: &'a Files,
     pub ranges: Ranges,
     pub quorums: Quorums,
-    keys: KnownKeys,
-    texts: Vec<String>,
+    pub world: World,
+    /// With the keys that stand for the data, if disks are lost.
+    config: RunConfig,
+}
+
+/// A setting in which a second stands for many.
+pub struct Scaled {
+    spec: Spec,
+    factor: f64,
     precomputed: Arc<Precomputed>,
 }
 
@@ -62,10 +72,16 @@ impl<'a> Model<'a> {
             return Err(InputError::new(reason).field("cluster.ring"));
         }
         let ranges = Ranges::new(&layout, data(&spec) > 0.0);
-        let (keys, texts) = ranges.keys();
-        config.keys = keys.clone();
-        let precomputed = Arc::new(Precomputed::of(&config));
-        Ok(Model { quorums: Quorums::new(&config, &ranges)?, spec, files, ranges, keys, texts, precomputed })
+        if spec.failures.as_ref().is_some_and(Failures::loses_disks) {
+            (config.keys, config.texts) = ranges.keys();
+            config.precomputed = Arc::new(Precomputed::of(&config));
+        }
+        Ok(Model { quorums: Quorums::new(&config, &ranges)?, world: World::of(&spec), spec, files, ranges, config })
+    }
+
+    /// Whether new nodes take the place of failed ones.
+    pub fn replaces(&self) -> bool {
+        self.spec.failures.as_ref().is_some_and(Failures::replaces)
     }
 
     /// A guess at the time to refill a node, in real nanoseconds: one source at its throttle.
@@ -76,37 +92,37 @@ impl<'a> Model<'a> {
         throttle(&self.spec).map_or(0.0, |throttle| of_node / throttle * 1e9) + rounds as f64 + gossip as f64
     }
 
-    /// The setting in which a second stands for `factor` seconds.
-    pub fn scaled(&self, factor: f64) -> Spec {
+    /// The setting in which a second stands for `factor` seconds, and sources are `stretch` times slower.
+    pub fn scaled(&self, factor: f64, stretch: f64) -> Scaled {
         let mut spec = self.spec.clone();
         let data = data(&spec);
-        let rate = |throttle: f64| (data > 0.0).then(|| throttle * factor * self.ranges.bytes() / data);
+        let rate =
+            throttle(&spec).filter(|_| data > 0.0).map(|rate| rate / stretch * factor * self.ranges.bytes() / data);
         let period = |period: Span| Span((period.0 as f64 / factor) as u64).max(period.min(PERIOD_MIN));
         let cluster = &mut spec.cluster;
-        cluster.transfer.throttle = cluster.transfer.throttle.and_then(rate);
-        cluster.transfer.batch = 1;
+        (cluster.transfer.throttle, cluster.transfer.batch) = (rate, 1);
         cluster.membership.gossip_every.0 = cluster.membership.gossip_every.0.map(period);
         if let Mechanism::On(repair) = &mut cluster.anti_entropy {
-            (repair.every, repair.throttle) = (repair.every.map(period), repair.throttle.and_then(rate));
+            (repair.every, repair.throttle) = (repair.every.map(period), rate);
         }
-        spec
+        let mut config = self.config.clone();
+        scale_network(&mut config.network, factor);
+        Scaled { spec, factor, precomputed: Arc::new(Precomputed::of(&config)) }
     }
 
-    /// Simulates an episode in a [scaled](Model::scaled) setting. It is cut when `is_stopped` says so.
-    pub fn episode(&self, scaled: &Spec, draw: &Draw, seed: u64, is_stopped: &dyn Fn() -> bool) -> Episode {
-        if draw.failures.iter().all(|failure| failure.kind == FailureKind::Machine) {
-            return without_copying(&self.ranges, &self.quorums, draw);
-        }
-        let (mut spec, places) = with_steps(scaled, &draw.failures, Span::MAX);
+    /// Simulates an episode. It is cut when `is_stopped` says so.
+    pub fn episode(&self, scaled: &Scaled, draw: &Draw, seed: u64, is_stopped: &dyn Fn() -> bool) -> Episode {
+        let Scripted { mut spec, places, .. } = with_steps(&scaled.spec, &draw.failures, Span::MAX);
         spec.duration = Some(draw.horizon);
         let mut config = run_config(&spec, seed, self.files).expect("the setting has made a run before").config;
+        scale_network(&mut config.network, scaled.factor);
         // Every episode has the same ring, and its own delays and phases.
         config.ring.seed = self.spec.seed.0;
-        (config.keys, config.texts) = (self.keys.clone(), self.texts.clone());
-        config.precomputed = Arc::clone(&self.precomputed);
+        (config.keys, config.texts) = (self.config.keys.clone(), self.config.texts.clone());
+        config.precomputed = Arc::clone(&scaled.precomputed);
         let is_over = Cell::new(false);
         let mut watch = Watch {
-            account: Account::new(&self.ranges, &self.quorums, draw),
+            account: Account::new(&self.ranges, draw),
             serving: (0..self.ranges.owned.len()).collect(),
             is_up: vec![true; places.len()],
             places,
@@ -121,17 +137,30 @@ impl<'a> Model<'a> {
     }
 }
 
+/// Shortens the delays. No message is lost, since the timer that sends it again keeps its length.
+fn scale_network(network: &mut Network, factor: f64) {
+    network.loss = 0.0;
+    network.links.iter_mut().for_each(|link| link.loss = None);
+    let general = [&mut network.within_rack, &mut network.between_regions].into_iter();
+    let delays = general.chain(network.links.iter_mut().map(|link| &mut link.delay)).flatten();
+    for leg in delays.chain([&mut network.within_region]).flat_map(|delay| &mut delay.legs).filter(|_| factor > 1.0) {
+        *leg = Dist::Scaled { by: 1.0 / factor, of: Box::new(leg.clone()) };
+    }
+}
+
 /// The bytes of one copy of all data.
 pub fn data(spec: &Spec) -> f64 {
     spec.failures.as_ref().and_then(|failures| failures.data).map_or(0.0, |size| size.0 as f64)
 }
 
-/// The throttle of the mechanism that refills a node, in bytes a second.
+/// How fast one source refills a node, in bytes a second: at its throttle, or as fast as the receiver can take it.
 pub fn throttle(spec: &Spec) -> Option<f64> {
-    match spec.failures.as_ref().is_some_and(Failures::replaces) {
+    let failures = spec.failures.as_ref()?;
+    let own = match failures.replaces() {
         true => spec.cluster.transfer.throttle,
         false => spec.cluster.anti_entropy.as_on()?.throttle,
-    }
+    };
+    own.into_iter().chain(failures.receiver_limit).reduce(f64::min)
 }
 
 /// The setting without clients and faults, without what does nothing while nobody writes, and without limits that would

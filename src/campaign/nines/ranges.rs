@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use crate::cluster::known_keys::{FirstValue, KnownKeys, Literal, Place};
 use crate::kernel::ids::{KeyId, SegmentId};
+use crate::kernel::map::Map;
 use crate::ring::Layout;
 
 /// The ring has at least so many pieces for each member.
@@ -19,11 +20,20 @@ const STEP_BYTES: usize = 512;
 /// About what a key adds to its value in a batch.
 const HEADER_BYTES: usize = 50;
 
+/// Nodes that own some ranges together.
+#[derive(Clone, Debug)]
+pub struct OwnerSet {
+    /// Indices of nodes, ascending.
+    pub owners: Vec<usize>,
+    /// Of all data.
+    pub share: f64,
+}
+
 /// A part of the ring with one preference list.
 #[derive(Clone, Debug)]
 pub struct KeyRange {
-    /// Indices of nodes.
-    pub owners: Vec<usize>,
+    /// The index of its owners.
+    pub set: usize,
     /// Of all data.
     pub share: f64,
     pub position: u128,
@@ -42,6 +52,7 @@ pub struct Sample {
 #[derive(Clone, Debug)]
 pub struct Ranges {
     pub all: Vec<KeyRange>,
+    pub sets: Vec<OwnerSet>,
     /// Indexed by key.
     pub samples: Vec<Sample>,
     /// By node: the ranges that it owns.
@@ -57,6 +68,7 @@ impl Ranges {
         let ring = layout.initial_ring(members);
         let largest_piece = (1.0 / (PIECES_PER_MEMBER * members.len() as f64)).min(2.0 / f64::from(layout.segments()));
         let (mut all, mut samples) = (Vec::new(), Vec::new());
+        let (mut sets, mut numbers) = (Vec::new(), Map::<Vec<usize>, usize>::default());
         let mut owned = vec![Vec::new(); layout.config().nodes.len()];
         for segment in (0..layout.segments()).map(SegmentId) {
             let (range, share, first) = (all.len(), layout.share_of(segment), samples.len() as u32);
@@ -73,22 +85,31 @@ impl Ranges {
             } else {
                 samples.push(Sample { range, share, bytes: 0 });
             }
-            let owners: Vec<usize> =
+            let mut owners: Vec<usize> =
                 ring.replicas_of(segment, ring.replicas()).iter().map(|node| node.index()).collect();
+            owners.sort_unstable();
             owners.iter().for_each(|&owner| owned[owner].push(range));
-            all.push(KeyRange {
-                owners,
-                share,
-                position: layout.middle_of(segment),
-                keys: first..samples.len() as u32,
-            });
+            let set = *numbers.entry(owners.clone()).or_insert(sets.len());
+            sets.extend((set == sets.len()).then_some(OwnerSet { owners, share: 0.0 }));
+            sets[set].share += share;
+            all.push(KeyRange { set, share, position: layout.middle_of(segment), keys: first..samples.len() as u32 });
         }
-        Ranges { all, samples, owned, members: members.iter().map(|node| node.index()).collect() }
+        Ranges { all, sets, samples, owned, members: members.iter().map(|node| node.index()).collect() }
+    }
+
+    /// Those of the range with this index.
+    pub fn owners(&self, range: usize) -> &[usize] {
+        &self.sets[self.all[range].set].owners
+    }
+
+    /// By node: the share of all data that it has a copy of.
+    pub fn shares(&self) -> Vec<f64> {
+        self.owned.iter().map(|owned| owned.iter().map(|&range| self.all[range].share).sum()).collect()
     }
 
     /// The number of copies of a key.
     pub fn copies(&self) -> usize {
-        self.all[0].owners.len()
+        self.sets[0].owners.len()
     }
 
     /// The size of one copy of all keys, as a throttle counts it.
@@ -111,13 +132,5 @@ impl Ranges {
             texts.push("x".repeat(bytes));
         }
         (keys, texts)
-    }
-
-    /// The ranges that at least one of these nodes owns, each once.
-    pub fn of_any<'a>(&'a self, nodes: &'a [usize]) -> impl Iterator<Item = &'a KeyRange> {
-        nodes.iter().flat_map(move |&node| {
-            let ranges = self.owned[node].iter().map(|&range| &self.all[range]);
-            ranges.filter(move |range| range.owners.iter().find(|owner| nodes.contains(owner)) == Some(&node))
-        })
     }
 }

@@ -1,28 +1,52 @@
 //! The results of a setting, and which of them can be trusted.
 
-use super::Goal;
-use super::episode::Harm;
-use super::forcing::{FAILURES_MAX, REPAIRS_MAX};
-use super::series::{EFFECTIVE_MIN, Series};
+use super::check::Check;
+use super::sum::Estimate;
 use crate::campaign::Status;
 use crate::kernel::math;
 use crate::kernel::time::Span;
-use crate::scenario::build::failures::YEAR;
+use crate::measure::metrics::RiskKind;
 use crate::scenario::spec::Spec;
 
-/// A small probability or share, with its 95 % interval.
+/// A small probability or share, or a number of outages in a year.
 #[derive(Clone, Copy, PartialEq, Debug)]
 #[non_exhaustive]
 pub struct Risk {
     /// The estimate.
     pub value: f64,
-    /// The lower end of the interval.
+    /// The lower end of the 95 % interval of the episodes that check it, unless the estimate is lower or there are none.
     pub low: f64,
-    /// The upper end of the interval.
+    /// The same for the upper end.
     pub high: f64,
+    /// Which way the estimate is known to lean.
+    pub bias: Option<Bias>,
+}
+
+/// How a sum over cuts departs from the truth.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Bias {
+    /// Failures overlap so often that it counts some events several times.
+    UpperBound,
+    /// It leaves out something that matters here; the notes say what.
+    MayBeLow,
+}
+
+/// The kind of failure that contributes most to a risk.
+#[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct Cause {
+    /// Its field below `failures`, such as `disk` or `rack.1`.
+    pub name: String,
+    /// The share of the risk that would vanish without it.
+    pub share: f64,
 }
 
 impl Risk {
+    pub(super) fn exactly(value: f64) -> Risk {
+        Risk { value, low: value, high: value, bias: None }
+    }
+
     /// The estimate as nines: 3 for 0.001.
     pub fn nines(&self) -> f64 {
         nines(self.value)
@@ -35,7 +59,7 @@ impl Risk {
 
     /// Half of the interval, as a share of the estimate.
     pub fn precision(&self) -> f64 {
-        (self.high - self.low) / 2.0 / self.value
+        if self.high > self.low { (self.high - self.low) / 2.0 / self.value } else { 0.0 }
     }
 }
 
@@ -44,10 +68,20 @@ fn nines(share: f64) -> f64 {
     0.0 - math::log10(share)
 }
 
-/// What is known of a harm.
-#[derive(Clone, Copy, PartialEq, Debug)]
+/// The risk that follows from a sum.
+pub(super) fn risk_of(kind: RiskKind, sum: f64) -> f64 {
+    match kind {
+        _ if kind.is_loss() => -math::exp_m1(-sum),
+        _ if kind.is_count() => sum,
+        _ => sum.min(1.0),
+    }
+}
+
+/// What is known of a risk.
+#[derive(Clone, Copy, PartialEq, Debug, Default)]
 pub enum Finding {
     /// It cannot happen: no disk fails, or writes need no owner.
+    #[default]
     Impossible,
     /// The estimate cannot be trusted.
     Inconclusive,
@@ -56,30 +90,29 @@ pub enum Finding {
 }
 
 /// The results of one setting.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Row {
     /// The number of the setting.
     pub setting: u32,
     /// Each axis with its value here.
     pub values: Vec<(String, String)>,
-    /// Indexed by [`Harm`].
-    pub findings: [Finding; 4],
-    /// Episodes with a loss in a year.
+    /// Indexed by [`RiskKind`], as are the next two.
+    pub findings: [Finding; 6],
+    /// Where there are several kinds of failure.
+    pub causes: [Option<Cause>; 6],
+    /// Why a finding may be too low.
+    pub too_low: [Option<&'static str>; 6],
+    /// Losses in a year.
     pub losses_per_year: Option<f64>,
-    /// The mean share of the data that such an episode loses.
+    /// The mean share of the data that a loss takes.
     pub loss_size: Option<f64>,
     /// The bytes of one copy of all data; 0 if the scenario does not say.
     pub data: f64,
     /// The mean time from the failure of a disk until all copies are restored.
     pub repair_time: Option<Span>,
-    /// The episodes that the estimates come from.
-    pub episodes: u64,
-    /// Those of them that were cut.
-    pub unfinished: u64,
-    /// The smallest effective sample size of a harm.
-    pub effective: f64,
-    /// The mean weight that is farthest from 1, and its standard error.
-    pub mean_weight: Option<(f64, f64)>,
+    /// If all failures are of single nodes: any loss, reads and writes with some that come together.
+    pub independence: [Option<f64>; 3],
+    pub check: Option<Check>,
     /// The real seconds that a simulated second stands for.
     pub time_scale: f64,
     /// Why findings are inconclusive.
@@ -88,29 +121,6 @@ pub struct Row {
     pub notes: Vec<String>,
     /// The likeliest loss as a scenario.
     pub story: Option<Spec>,
-}
-
-impl Default for Row {
-    /// Before the first episode.
-    fn default() -> Row {
-        Row {
-            setting: 0,
-            values: Vec::new(),
-            findings: [Finding::Impossible; 4],
-            losses_per_year: None,
-            loss_size: None,
-            data: 0.0,
-            repair_time: None,
-            episodes: 0,
-            unfinished: 0,
-            effective: f64::INFINITY,
-            mean_weight: None,
-            time_scale: 1.0,
-            doubts: Vec::new(),
-            notes: Vec::new(),
-            story: None,
-        }
-    }
 }
 
 impl Row {
@@ -123,76 +133,74 @@ impl Row {
         rows.iter().map(Row::status).fold(Status::Passed, Status::max)
     }
 
-    /// The estimate of a harm, if there is one that can be trusted.
-    pub fn risk(&self, harm: Harm) -> Option<Risk> {
-        match self.findings[harm as usize] {
+    /// The estimate of a risk, if there is one that can be trusted.
+    pub fn risk(&self, kind: RiskKind) -> Option<Risk> {
+        match self.findings[kind as usize] {
             Finding::Known(risk) => Some(risk),
             Finding::Impossible | Finding::Inconclusive => None,
         }
     }
 
-    /// Takes what a series has found.
-    pub(super) fn add(&mut self, series: &Series, goal: &Goal) {
-        self.episodes += series.episodes;
-        self.unfinished += series.unfinished;
-        series.harms.iter().for_each(|&harm| self.findings[harm as usize] = Finding::Inconclusive);
-        let count = series.episodes;
-        if series.unfinished > 0 {
-            self.effective = 0.0;
-            return self.doubts.push(format!(
-                "{} of {count} episodes did not end within {REPAIRS_MAX} repair times or {FAILURES_MAX} failures: repairs \
-                 stall, or nodes fail faster than they are repaired",
-                series.unfinished
-            ));
+    /// Why findings may be too low, each reason once.
+    pub fn biases(&self) -> Vec<String> {
+        let all = self.too_low.iter().enumerate().filter(|(at, why)| !self.too_low[..*at].contains(why));
+        all.filter_map(|(_, why)| why.map(String::from)).collect()
+    }
+
+    /// All that a reader of this setting alone should know.
+    pub fn all_notes(&self) -> Vec<String> {
+        [self.biases(), self.notes.clone(), Vec::from_iter(independence(std::slice::from_ref(self)))].concat()
+    }
+
+    pub(super) fn add(&mut self, estimate: Estimate) {
+        let Estimate { kind, sum, cause, has_rivals, is_upper_bound, too_low, doubt } = estimate;
+        if let Some(doubt) = doubt {
+            self.findings[kind as usize] = Finding::Inconclusive;
+            self.doubts.extend(self.doubts.is_empty().then(|| doubt.into()));
+            if kind.is_loss() {
+                (self.losses_per_year, self.loss_size) = (None, None);
+            }
+            return;
         }
-        let (mean, error) = series.mean_weight();
-        if self.mean_weight.is_none_or(|(other, _)| (mean - 1.0).abs() > (other - 1.0).abs()) {
-            self.mean_weight = Some((mean, error));
-        }
-        let (mut unseen, mut uneven, mut rough) = (Vec::new(), Vec::new(), false);
-        for &harm in &series.harms {
-            let rate = series.rate(harm);
-            self.effective = self.effective.min(rate.map_or(0.0, |rate| rate.effective));
-            match rate {
-                None => unseen.push(harm.words()),
-                Some(rate) if rate.effective < EFFECTIVE_MIN => uneven.push(harm.words()),
-                Some(rate) if series.has_fair_weights() => {
-                    rough |= rate.error > goal.precision;
-                    let [value, low, high] =
-                        [1.0, 1.0 - rate.error, 1.0 + rate.error].map(|times| self.risk_of(harm, rate.value * times));
-                    self.findings[harm as usize] = Finding::Known(Risk { value, low, high });
-                }
-                Some(_) => {}
+        let bias = too_low.map(|_| Bias::MayBeLow).or(is_upper_bound.then_some(Bias::UpperBound));
+        self.findings[kind as usize] = Finding::Known(Risk { bias, ..Risk::exactly(risk_of(kind, sum)) });
+        (self.causes[kind as usize], self.too_low[kind as usize]) = (has_rivals.then_some(cause), too_low);
+    }
+}
+
+/// What it is worth that these settings have no failures that come together, in one sentence.
+pub fn independence(rows: &[Row]) -> Option<String> {
+    let cost = |risks: &[(usize, RiskKind)]| {
+        let of_row = |row: &Row| {
+            let lost = |&(at, kind): &(usize, RiskKind)| Some(row.risk(kind)?.nines() - nines(row.independence[at]?));
+            risks.iter().filter_map(lost).filter(|lost| lost.is_finite()).reduce(f64::max)
+        };
+        let costs = || rows.iter().filter_map(of_row).map(|cost| cost.max(0.0));
+        let [least, most] = [costs().reduce(f64::min)?, costs().reduce(f64::max)?].map(|cost| format!("{cost:.1}"));
+        Some(if least == most { least } else { format!("{least} to {most}") })
+    };
+    let burst = cost(&[(0, RiskKind::AnyLoss)])
+        .map(|cost| format!("a yearly burst that destroys 1% of the disks would cost {cost} nines of durability"));
+    let racks = cost(&[(1, RiskKind::Reads), (2, RiskKind::Writes)])
+        .map(|cost| format!("an hour's outage of each rack in ten years would cost {cost} nines of availability"));
+    let costs: Vec<String> = burst.into_iter().chain(racks).collect();
+    (!costs.is_empty()).then(|| format!("failures are taken as independent: {}", costs.join(", and ")))
+}
+
+/// Each text once, after the settings that have it, unless all do.
+pub fn by_text(rows: &[Row], texts: impl Fn(&Row) -> Vec<String>) -> Vec<String> {
+    let mut found: Vec<(String, Vec<String>)> = Vec::new();
+    for row in rows {
+        for text in texts(row) {
+            match found.iter_mut().find(|(known, _)| *known == text) {
+                Some((_, settings)) => settings.push(format!("#{}", row.setting)),
+                None => found.push((text, vec![format!("#{}", row.setting)])),
             }
         }
-        let more = "a larger --budget may help";
-        if !series.has_fair_weights() {
-            self.doubts.push(format!("the weights are too uneven: their mean is {mean:.2} instead of 1; {more}"));
-        }
-        if !unseen.is_empty() {
-            self.doubts.push(format!("{}: none seen in {count} episodes; {more}", unseen.join(", ")));
-        }
-        if !uneven.is_empty() {
-            self.doubts.push(format!(
-                "{}: too few episodes or too uneven weights, the effective sample size is below {EFFECTIVE_MIN}; {more}",
-                uneven.join(", ")
-            ));
-        }
-        let note = "the budget was spent before the precision was reached".to_string();
-        if rough && !self.notes.contains(&note) {
-            self.notes.push(note);
-        }
     }
-
-    /// The risk that follows from a rate in scaled time.
-    fn risk_of(&self, harm: Harm, rate: f64) -> f64 {
-        match harm {
-            Harm::Loss | Harm::LostShare => -math::exp_m1(-self.per_year(rate)),
-            Harm::Reads | Harm::Writes => rate.min(1.0),
-        }
-    }
-
-    pub(super) fn per_year(&self, rate: f64) -> f64 {
-        rate / self.time_scale * YEAR.0 as f64
-    }
+    let line = |(text, settings): (String, Vec<String>)| match settings.len() == rows.len() {
+        true => text,
+        false => format!("{}: {text}", settings.join(", ")),
+    };
+    found.into_iter().map(line).collect()
 }

@@ -1,14 +1,12 @@
-//! A series of episodes with one aim: its estimates, how far they can be trusted, and when it has run long enough.
+//! A series of episodes: its estimates, how far they can be trusted, and when it has run long enough.
 //!
 //! A cycle is the healthy time before an episode and the episode. A rate is the ratio of harm to time over all cycles, and
 //! its error follows by the delta method (Goyal et al., "A Unified Framework for Simulating Markovian Models of Highly
 //! Dependable Systems", 1992).
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::episode::{Episode, Harm, Loss};
-use crate::scenario::build::failures::FailureKind;
+use super::episode::Episode;
 
 /// The quantile of the normal distribution for a 95 % interval.
 const Z: f64 = 1.96;
@@ -40,8 +38,6 @@ pub struct Rate {
 
 #[derive(Clone, Debug)]
 pub struct Series {
-    /// What it is asked for.
-    pub harms: Vec<Harm>,
     /// The mean time to the next failure of a healthy cluster, in nanoseconds.
     healthy: f64,
     pub episodes: u64,
@@ -49,27 +45,14 @@ pub struct Series {
     pub unfinished: u64,
     cycles: Sums,
     weights: Sums,
-    sums: [Sums; 4],
-    /// Of the episodes that began with a disk: their weights, and their weighted lengths.
-    repairs: (f64, f64),
-    /// By range: the weight of its losses, and the first of them.
-    losses: BTreeMap<usize, (f64, Loss)>,
+    /// As in [`Episode::harms`].
+    sums: [Sums; 2],
 }
 
 impl Series {
-    pub fn new(harms: &[Harm], total_rate: f64) -> Series {
-        let (sums, losses) = (Sums::default(), BTreeMap::new());
-        Series {
-            harms: harms.to_vec(),
-            healthy: 1.0 / total_rate,
-            episodes: 0,
-            unfinished: 0,
-            cycles: sums,
-            weights: sums,
-            sums: [sums; 4],
-            repairs: (0.0, 0.0),
-            losses,
-        }
+    pub fn new(total_rate: f64) -> Series {
+        let sums = Sums::default();
+        Series { healthy: 1.0 / total_rate, episodes: 0, unfinished: 0, cycles: sums, weights: sums, sums: [sums; 2] }
     }
 
     /// Runs rounds of episodes until all rates have this precision, or the budget is spent. The size of a round depends
@@ -83,11 +66,11 @@ impl Series {
         let mut round = FIRST_ROUND;
         while self.episodes < budget && self.unfinished == 0 {
             run(self.episodes..budget.min(self.episodes + round))?.into_iter().for_each(|episode| self.add(episode));
-            let growth = |&harm: &Harm| {
+            let growth = |harm: usize| {
                 let Some(Rate { error, effective, .. }) = self.rate(harm) else { return f64::INFINITY };
                 (error * error / (precision * precision)).max(EFFECTIVE_MIN / effective)
             };
-            let growth = self.harms.iter().map(growth).fold(0.0, f64::max);
+            let growth = growth(0).max(growth(1));
             if growth <= 1.0 && self.has_fair_weights() {
                 break;
             }
@@ -99,7 +82,7 @@ impl Series {
 
     fn add(&mut self, episode: Episode) {
         self.episodes += 1;
-        let Episode { first, length: Some(length), weight, harms, loss } = episode else {
+        let Episode { length: Some(length), weight, harms, .. } = episode else {
             self.unfinished += 1;
             return;
         };
@@ -110,17 +93,11 @@ impl Series {
             sums.squares += value * value;
             sums.products += value * cycle;
         }
-        if first == FailureKind::Disk {
-            self.repairs = (self.repairs.0 + weight, self.repairs.1 + weight * length);
-        }
-        if let Some(loss) = loss {
-            self.losses.entry(loss.range).or_insert((0.0, loss)).0 += harms[Harm::Loss as usize];
-        }
     }
 
     /// The rate of a harm; `None` if no episode had any.
-    pub fn rate(&self, harm: Harm) -> Option<Rate> {
-        let Sums { total, squares, products } = self.sums[harm as usize];
+    pub fn rate(&self, harm: usize) -> Option<Rate> {
+        let Sums { total, squares, products } = self.sums[harm];
         let value = total / self.cycles.total;
         let residuals = (squares - 2.0 * value * products + value * value * self.cycles.squares).max(0.0);
         (squares > 0.0).then(|| Rate { value, error: Z * residuals.sqrt() / total, effective: total * total / squares })
@@ -137,15 +114,5 @@ impl Series {
     pub fn has_fair_weights(&self) -> bool {
         let (mean, error) = self.mean_weight();
         (mean - 1.0).abs() <= 4.0 * error + 0.01
-    }
-
-    /// The mean length of an episode that begins with the failure of a disk, in nanoseconds.
-    pub fn repair_time(&self) -> Option<f64> {
-        (self.repairs.0 > 0.0).then(|| self.repairs.1 / self.repairs.0)
-    }
-
-    /// A loss of the range whose losses have the most weight.
-    pub fn likeliest_loss(&self) -> Option<&Loss> {
-        self.losses.values().max_by(|one, other| one.0.total_cmp(&other.0)).map(|(_, loss)| loss)
     }
 }

@@ -1,33 +1,45 @@
-//! The loss of an episode as a scenario of its own.
+//! The likeliest loss as a scenario of its own.
 
-use super::episode::Loss;
 use super::model::{Model, quiet_detector};
+use super::repairs::{Repairs, Until};
 use crate::kernel::time::Span;
-use crate::scenario::build::failures::Failure;
+use crate::scenario::build::failures::{Failure, FailureClass, domains};
 use crate::scenario::spec::{Mechanism, OrNever, Position, Spec};
 
 /// When the first disk fails.
 const BEGIN: Span = Span::from_secs(1);
 
-/// The scenario of a loss in real time; `factor` is the time scale of its episode.
+/// The scenario in which failures of one class take the owners of a range, at equal intervals within a repair. Of the ranges
+/// that need the fewest failures it is the largest.
 ///
 /// One key cannot show how long a real volume takes to copy. So a node stays down until the loss, even if its replacement
 /// had begun by then and had not yet received the key.
-pub fn story(model: &Model<'_>, loss: &Loss, factor: f64) -> Spec {
+pub fn story(model: &Model<'_>, cause: &FailureClass, repairs: &Repairs) -> Spec {
     let mut spec = Spec { failures: None, ..model.spec.clone() };
     // Nothing in the background changes the outcome, and hours of it would make a trace slow.
     let cluster = &mut spec.cluster;
     (cluster.anti_entropy, cluster.detector) = (Mechanism::Off, quiet_detector());
     cluster.membership.gossip_every = OrNever(None);
-    let (first, last) = (loss.failures[0].at, loss.failures[loss.failures.len() - 1].at);
-    let unit = if (last - first).0 as f64 * factor >= 100e9 { Span::from_secs(1) } else { Span::from_ms(1) };
-    // Half of the longest duration leaves room for the steps that follow.
-    let real_ns = |time: Span| ((time - first).0 as f64 * factor).min(Span::MAX.0 as f64 / 2.0);
-    let real = |time: Span| BEGIN + unit * (real_ns(time) / unit.0 as f64).round() as u64;
-    let in_real_time = |failure: &Failure| {
-        let (at, until) = (real(failure.at), real(failure.until()).max(real(last) + BEGIN));
-        Failure { at, down_for: until - at, ..*failure }
+
+    let (ranges, domains) = (&model.ranges, domains(&model.world, cause.extent));
+    let mut domain_of = vec![0; ranges.owned.len()];
+    domains.iter().enumerate().for_each(|(at, nodes)| nodes.iter().for_each(|&node| domain_of[node] = at));
+    let spread = |owners: &[usize]| {
+        let is_first = |at: &usize| owners[..*at].iter().all(|earlier| domain_of[*earlier] != domain_of[owners[*at]]);
+        (0..owners.len()).filter(is_first).map(|at| domain_of[owners[at]]).collect::<Vec<usize>>()
     };
-    let failures: Vec<Failure> = loss.failures.iter().map(in_real_time).collect();
-    spec.losing_a_key(Position(model.ranges.all[loss.range].position), &failures)
+    let ranked = ranges.all.iter().enumerate().map(|(at, range)| (spread(ranges.owners(at)).len(), -range.share, at));
+    let (.., range) = ranked.reduce(|best, next| if next < best { next } else { best }).expect("a ring has a range");
+    let (owners, mut failures) = (ranges.owners(range), Vec::new());
+    let hit = spread(owners);
+
+    // Half of the longest duration leaves room for the steps that follow.
+    let window = repairs.down_for(cause, &domains[hit[0]], Until::Set).min(Span::MAX.0 as f64 / 2.0);
+    let unit = if window >= 100e9 { Span::from_secs(1) } else { Span::from_ms(1) };
+    let at = |turn: usize| BEGIN + unit * (window * turn as f64 / hit.len() as f64 / unit.0 as f64).round() as u64;
+    for (turn, domain) in hit.iter().enumerate() {
+        let nodes = owners.iter().filter(|owner| domain_of[**owner] == *domain);
+        failures.extend(nodes.map(|&node| Failure::of_disk(at(turn), node, at(hit.len()) + BEGIN - at(turn))));
+    }
+    spec.losing_a_key(Position(ranges.all[range].position), &failures)
 }

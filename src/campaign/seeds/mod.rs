@@ -60,11 +60,15 @@ impl<'a> Check<'a> {
     /// # Errors
     /// An expectation that this build cannot ask, or more than [`MAX_RUNS`](super::MAX_RUNS) runs.
     pub fn new(swarm: Swarm<'a>, loaded: Loaded, seeds: (u64, u64)) -> Result<Check<'a>, String> {
-        let campaign = Campaign::new(loaded, Some(seeds))?;
+        let campaign = Campaign::without_nines(loaded, Some(seeds))?;
         // The notices of the built-in profile are about the random setting of the first seed.
         let mut notices = if swarm.is_built_in() { Vec::new() } else { campaign.loaded.notices.clone() };
         if swarm.has_added_chaos() {
             notices.push("the scenario has no faults, so random ones are added; --as-is runs it unchanged".into());
+        }
+        if campaign.expectations.iter().any(super::nines::is_of_nines) {
+            notices
+                .push("expectations about nines are left out, since no seed decides them; `sweep` judges them".into());
         }
         Ok(Check { swarm, campaign, notices })
     }
@@ -96,7 +100,7 @@ impl<'a> Check<'a> {
     fn seen(&self, seed: u64, play: &Play<'_>) -> Result<Vec<SeedResult>, String> {
         let of_seed = |reason: String| format!("seed {seed}: {reason}");
         let loaded = self.swarm.loaded(seed).map_err(|errors| of_seed(errors.to_string()))?;
-        let mut campaign = Campaign::new(loaded, Some((seed, seed))).map_err(of_seed)?;
+        let mut campaign = Campaign::without_nines(loaded, Some((seed, seed))).map_err(of_seed)?;
         campaign.precomputed = Arc::clone(&self.campaign.precomputed);
         // Properties that are not asserted are measured as well.
         campaign.wanted.properties.extend(Property::ALL);

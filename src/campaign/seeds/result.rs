@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::survey::Survey;
 use crate::campaign::Campaign;
+use crate::campaign::nines::is_of_nines;
 use crate::campaign::play::{RunResult, RunSummaries, RunSummary, step_name};
 use crate::check::expectation::{Expectation, Over, Query, Subject};
 use crate::check::{Finding, Property, Verdict, evaluate};
@@ -62,7 +63,9 @@ pub struct SeedResult {
 /// Whether an expectation is judged over several seeds together.
 pub(crate) fn is_over_seeds(expectation: &Expectation) -> bool {
     let must_break = matches!(expectation.subject, Subject::Property { must_break: true, .. });
-    !matches!(expectation.over, None | Some(Over::Each)) || (must_break && expectation.over.is_none())
+    let is_over_seeds =
+        !matches!(expectation.over, None | Some(Over::Each)) || must_break && expectation.over.is_none();
+    is_over_seeds && !is_of_nines(expectation)
 }
 
 /// Judges the runs of one seed, one a setting; of a run in which the program failed there is what it said.
@@ -77,7 +80,7 @@ pub(super) fn judge_seed(
         Err(why) => RunSummary::failed(setting.number, seed, wanted, why.clone()),
     };
     let kept = RunSummaries::new(wanted, runs.iter().zip(&loaded.settings).map(kept));
-    let is_alone = |expectation: &&Expectation| !is_over_seeds(expectation);
+    let is_alone = |expectation: &&Expectation| !is_over_seeds(expectation) && !is_of_nines(expectation);
     let of_metrics: Vec<Expectation> = expectations
         .iter()
         .filter(is_alone)

@@ -160,7 +160,7 @@ fn write_faults_out(search: &mut Search<'_>, case: &Case<'_>) {
         && let Some(ready) = case.ready(&search.best)
     {
         let written = without_failures(&search.best, ready.built.config.seed, &ready.loaded.files);
-        search.take(written.expect("its run was built"));
+        search.take(written.expect("its run was built").spec);
     }
     if search.best.chaos.is_some()
         && let Some(ready) = case.ready(&search.best)

@@ -326,10 +326,8 @@ fn holds(
     error: Option<f64>,
     unit: Unit,
 ) -> SeedVerdict {
-    // Sums of decimal fractions are inexact in the last digits; results show six decimals.
-    const SLACK: f64 = 1e-9;
     for &(kind, bound) in bounds {
-        let slack = SLACK * bound.abs().max(1.0);
+        let slack = unit.slack(bound);
         let ok = match kind {
             BoundKind::AtLeast => value >= bound - slack,
             BoundKind::AtMost => value <= bound + slack,

@@ -4,6 +4,7 @@
 
 use crate::measure::metrics::{Metric, Unit};
 use crate::measure::number::plain;
+use crate::measure::wording::{limit, significant};
 
 use super::properties::Property;
 
@@ -221,6 +222,7 @@ pub fn shown(value: f64, unit: Unit) -> String {
         Unit::Bytes => "B",
         Unit::PerSecond => "/s",
         Unit::Count | Unit::Fraction | Unit::PerOp | Unit::Ratio => "",
+        Unit::Risk => return limit(significant(value, 6), unit),
     };
     format!("{}{suffix}", plain(value))
 }

@@ -230,6 +230,7 @@ impl<'a> At<'a> {
             }
             Metric::Marks(mark) => run.marks.as_ref().map_or(MetricValue::NotJudged, |marks| count(marks.count(mark))),
             Metric::RunEvents => count(end.events),
+            Metric::Nines(_) => MetricValue::NothingToMeasure,
 
             Metric::SessionViolations(guarantee) => self.judged(|judged| {
                 let [opportunities, violations] = self.of_sessions(judged).guarantees[guarantee as usize];

@@ -3,6 +3,7 @@
 //!
 //! A [`Recorder`] observes the run and becomes [`Measured`] at its end.
 
+pub mod cuts;
 pub(crate) mod detection;
 mod formulas;
 pub mod freshness;

@@ -136,7 +136,8 @@ fn with_digits(value: f64, unit: Unit, digits: usize) -> String {
         Unit::Ms => format!("{} ms", number(value)),
         Unit::Bytes => format!("{} B", number(value)),
         Unit::PerSecond => format!("{}/s", number(value)),
-        Unit::Count | Unit::PerOp | Unit::Ratio => number(value),
+        Unit::Risk if value != 0.0 && value.abs() < 0.01 => format!("{:e}", significant(value, digits)),
+        Unit::Count | Unit::PerOp | Unit::Ratio | Unit::Risk => number(value),
     }
 }
 

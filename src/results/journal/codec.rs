@@ -9,7 +9,6 @@ use super::format1;
 use super::head::{Format, Schema};
 use super::layout::{Column, Layout, split};
 use crate::campaign::Campaign;
-use crate::campaign::advice::bounds::requirements;
 use crate::campaign::fold::{Cells, Distributions, OUTCOMES, Record, Row, UnknownValues, Values, window_vocabulary};
 use crate::campaign::play::{Checks, RunSummary};
 use crate::campaign::pool::{Pool, Population};
@@ -110,7 +109,7 @@ impl Codec {
                 properties.iter_mut().for_each(|asserted| asserted.retain(|property| self.last.may_have(*property)));
             }
         }
-        campaign.requirements = requirements(&campaign.loaded, &campaign.expectations);
+        campaign.renew_requirements();
     }
 
     /// The properties in the last journal that this build does not know.

@@ -1,4 +1,6 @@
-//! The section `failures`: failures of single nodes, drawn from the seed and written as steps of the script.
+//! The section `failures`: failures of nodes, drawn from the seed and written as steps of the script.
+
+use std::collections::BTreeMap;
 
 use super::distributions::checked;
 use crate::kernel::dist::{Dist, VALUE_MAX};
@@ -9,7 +11,9 @@ use crate::kernel::time::Span;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::files::Files;
 use crate::scenario::input_error::InputError;
-use crate::scenario::spec::{Action, Crash, DistSpec, Failures, Fraction, Name, Replace, Select, Selector, Spec, Step};
+use crate::scenario::spec::{
+    Action, Crash, Extent, FailureEntry, Failures, Name, Replace, Select, Selector, Spec, Step,
+};
 use crate::scenario::world::{NodeInfo, World};
 
 /// The year of an annual failure rate, and of nines: 365 days.
@@ -22,40 +26,39 @@ const REPLACEMENTS_MAX: usize = 1 << 10;
 /// The streams of nodes lie beyond those of the classes of `chaos`.
 const STREAMS: u64 = 1 << 32;
 
-/// What fails.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum FailureKind {
-    /// The node stops, and its data is lost.
-    Disk,
-    /// The node stops, and its data is kept.
-    Machine,
-}
-
-/// How often one node has a kind of failure, and for how long.
+/// One kind of failure: how often it comes, and for how long.
 #[derive(Clone, PartialEq, Debug)]
 pub struct FailureClass {
-    /// What fails.
-    pub kind: FailureKind,
-    /// Failures per nanosecond.
+    /// Below `failures`.
+    pub name: String,
+    pub extent: Extent,
+    pub loses_disks: bool,
+    /// Failures of one of its [domains](domains) per nanosecond.
     pub rate: f64,
-    /// Nanoseconds until the node is replaced or back.
+    /// Nanoseconds until the nodes are replaced or back.
     pub down_for: Dist,
 }
 
-/// One failure.
+/// The failure of one node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Failure {
     /// The time since the run began.
     pub at: Span,
     /// The index of an initial member. If it was replaced, its replacement fails.
     pub node: usize,
-    /// What fails.
-    pub kind: FailureKind,
+    pub loses_disk: bool,
     /// The time until the node is replaced or back.
     pub down_for: Span,
+    /// What its step is called.
+    pub cause: &'static str,
 }
 
 impl Failure {
+    /// Of the disk alone.
+    pub fn of_disk(at: Span, node: usize, down_for: Span) -> Failure {
+        Failure { at, node, loses_disk: true, down_for, cause: "disk" }
+    }
+
     /// When the node is replaced or back.
     pub fn until(&self) -> Span {
         self.at + self.down_for
@@ -68,78 +71,123 @@ impl FailureClass {
     /// # Errors
     /// The path of a distribution that is invalid, and the reason.
     pub fn all(failures: &Failures, files: &Files) -> Result<Vec<FailureClass>, InputError> {
-        let class = |kind, path: &str, mtbf: Option<Span>, afr: Option<Fraction>, down_for: &DistSpec<Span>| {
+        let class = |entry: FailureEntry<'_>| {
+            let down_for = checked(&entry.wait_path(), entry.wait, None, files)?;
+            let FailureEntry { name, extent, loses_disks, mtbf, afr, .. } = entry;
             let rate = mtbf.map_or(afr.map_or(0.0, |afr| afr.0) / YEAR.0 as f64, |mtbf| 1.0 / mtbf.0 as f64);
-            Ok(FailureClass { kind, rate, down_for: checked(&format!("failures.{path}"), down_for, None, files)? })
+            Ok(FailureClass { name, extent, loses_disks, rate, down_for })
         };
-        let disk = failures.disk.iter();
-        let disk = disk.map(|of| class(FailureKind::Disk, "disk.replaced_after", of.mtbf, of.afr, &of.replaced_after));
-        let machine = failures.machine.iter();
-        disk.chain(machine.map(|of| class(FailureKind::Machine, "machine.back_after", of.mtbf, of.afr, &of.back_after)))
-            .collect()
+        failures.entries().into_iter().map(class).collect()
     }
 
-    /// A failure of this class, whose duration is drawn.
-    pub fn failure(&self, at: Span, node: usize, stream: &mut Stream) -> Failure {
-        let down_for = Span((self.down_for.quantile(stream.unit()).round() as u64).clamp(1, VALUE_MAX));
-        Failure { at, node, kind: self.kind, down_for }
+    /// What the steps of its failures are called, and the stream of a domain. Each class and domain has a stream of its
+    /// own, so settings with other nodes or rates share their draws.
+    fn cause_and_stream(&self, first_node: usize) -> (&'static str, u64) {
+        let place: u64 = self.name.split_once('.').and_then(|(_, place)| place.parse().ok()).unwrap_or(0);
+        let (cause, number) = match self.extent {
+            Extent::Node if self.loses_disks => ("disk", 1),
+            Extent::Node => ("machine", 2),
+            Extent::Rack => ("rack", 3),
+            Extent::Region => ("region", 4),
+            Extent::Burst(_) => ("burst", 5),
+        };
+        (cause, (STREAMS * (number + 8 * place)) | first_node as u64)
     }
+}
+
+/// The initial members in the groups that fail each by itself. The one domain of bursts is the cluster.
+pub fn domains(world: &World, extent: Extent) -> Vec<Vec<usize>> {
+    let (mut all, mut places) = (Vec::<Vec<usize>>::new(), BTreeMap::new());
+    for (number, node) in world.nodes.iter().enumerate().filter(|(_, node)| node.member) {
+        let key = match extent {
+            Extent::Node => (&*node.name, ""),
+            Extent::Rack => (&*node.region, &*node.rack),
+            Extent::Region => (&*node.region, ""),
+            Extent::Burst(_) => ("", ""),
+        };
+        let place = *places.entry(key).or_insert(all.len());
+        all.resize(all.len().max(place + 1), Vec::new());
+        all[place].push(number);
+    }
+    all
+}
+
+/// A scenario with failures as steps, in place of its section `failures`.
+pub struct Scripted {
+    /// Replacements are added to its nodes.
+    pub spec: Spec,
+    /// By node: the initial member in whose place it is.
+    pub places: Vec<usize>,
+    /// What each added step is called.
+    pub causes: Vec<&'static str>,
 }
 
 /// The scenario of one seed, in which the failures between `warmup` and `duration` are steps of the script.
 ///
 /// # Errors
 /// A distribution is invalid, or there are too many failures.
-pub fn without_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Spec, InputError> {
+pub fn without_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Scripted, InputError> {
     let (Some(section), Some(end)) = (&spec.failures, spec.duration) else {
-        return Ok(Spec { failures: None, ..spec.clone() });
+        return Ok(with_steps(spec, &[], Span::MAX));
     };
     let (classes, world) = (FailureClass::all(section, files)?, World::of(spec));
     let too_many = |most: usize, what: &str| {
         let error = InputError::new(format!("more than {most} {what} in this run")).field("failures");
         error.hint("shorten `duration`, or use `nines`")
     };
-    let mut failures = Vec::new();
-    for node in (0..world.nodes.len()).filter(|&node| world.nodes[node].member) {
-        for class in &classes {
-            // Each node and class has a stream of its own, so settings with other nodes or rates share their draws.
-            let mut stream = Stream::new(seed, Purpose::Chaos, (STREAMS << class.kind as u8) | node as u64);
-            let mut at = spec.warmup;
+    let (mut failures, mut misses) = (Vec::new(), 0);
+    for class in &classes {
+        for domain in domains(&world, class.extent) {
+            let (cause, stream) = class.cause_and_stream(domain[0]);
+            let (mut stream, mut at) = (Stream::new(seed, Purpose::Chaos, stream), spec.warmup);
             loop {
                 at = at + Span(((-math::ln_1p(-stream.unit()) / class.rate) as u64).max(1));
                 if at >= end {
                     break;
                 }
-                if failures.len() == FAILURES_MAX {
+                let down_for = Span((class.down_for.quantile(stream.unit()).round() as u64).clamp(1, VALUE_MAX));
+                let is_hit =
+                    |_: &&usize| if let Extent::Burst(share) = class.extent { stream.chance(share) } else { true };
+                let (loses_disk, before) = (class.loses_disks, failures.len());
+                failures.extend(domain.iter().filter(is_hit).map(|&node| Failure {
+                    at,
+                    node,
+                    loses_disk,
+                    down_for,
+                    cause,
+                }));
+                misses += usize::from(failures.len() == before);
+                if failures.len() + misses > FAILURES_MAX {
                     return Err(too_many(FAILURES_MAX, "failures"));
                 }
-                failures.push(class.failure(at, node, &mut stream));
             }
         }
     }
-    sort::by_key(&mut failures, |failure| failure.at);
-    if section.replaces() && failures.iter().filter(|one| one.kind == FailureKind::Disk).count() > REPLACEMENTS_MAX {
+    sort::by_key(&mut failures, |failure| (failure.at, failure.node));
+    if section.replaces() && failures.iter().filter(|one| one.loses_disk).count() > REPLACEMENTS_MAX {
         return Err(too_many(REPLACEMENTS_MAX, "disks to replace"));
     }
-    Ok(with_steps(spec, &failures, end).0)
+    Ok(with_steps(spec, &failures, end))
 }
 
-/// The scenario with these failures as steps, in place of its section `failures`. They are in the order of time, and all
-/// that last beyond `end` are healed there. A failure of a node that is down has no effect.
-///
-/// Replacements are added to the nodes. Also returns for each node the initial member in whose place it is.
-pub fn with_steps(spec: &Spec, failures: &[Failure], end: Span) -> (Spec, Vec<usize>) {
+/// The scenario with these failures as steps. They are in the order of time, and all that last beyond `end` are healed
+/// there. A failure of a node that is down has no effect.
+pub fn with_steps(spec: &Spec, failures: &[Failure], end: Span) -> Scripted {
     let mut timeline = Timeline::new(World::of(spec), end);
     let (replaces, given) = (spec.failures.as_ref().is_some_and(Failures::replaces), timeline.places.len());
-    for failure in failures {
-        timeline.replace_before(failure.at);
-        timeline.fail(failure, replaces);
+    let are_one = |one: &Failure, other: &Failure| {
+        *other == Failure { node: other.node, ..*one } && !["disk", "machine"].contains(&one.cause)
+    };
+    for together in failures.chunk_by(are_one) {
+        timeline.replace_before(together[0].at);
+        timeline.fail(together, replaces);
     }
     timeline.replace_before(end);
     let mut spec = if timeline.places.len() > given { timeline.world.listed(spec) } else { spec.clone() };
     spec.failures = None;
-    spec.script.append(&mut timeline.steps);
-    (spec, timeline.places)
+    let (causes, steps): (Vec<_>, Vec<_>) = timeline.steps.into_iter().unzip();
+    spec.script.extend(steps);
+    Scripted { spec, places: timeline.places, causes }
 }
 
 /// Follows the nodes through their failures, and writes the steps.
@@ -154,7 +202,8 @@ struct Timeline {
     occupants: Vec<usize>,
     /// When each dead node is to be replaced, and its place.
     due: Vec<(Span, usize)>,
-    steps: Vec<Step>,
+    /// Each with its cause.
+    steps: Vec<(&'static str, Step)>,
 }
 
 impl Timeline {
@@ -168,23 +217,24 @@ impl Timeline {
         Name(self.world.nodes[node].name.clone())
     }
 
-    fn fail(&mut self, failure: &Failure, replaces: bool) {
-        let node = self.occupants[failure.node];
-        if self.up_after[node].is_none_or(|up_after| failure.at <= up_after) {
-            return;
+    /// These failures differ only in their nodes.
+    fn fail(&mut self, together: &[Failure], replaces: bool) {
+        let Failure { at, loses_disk, cause, .. } = together[0];
+        let (until, is_for_good) = (together[0].until().min(self.end), replaces && loses_disk);
+        let mut nodes = Vec::new();
+        for failure in together {
+            let node = self.occupants[failure.node];
+            if self.up_after[node].is_some_and(|up_after| at > up_after) {
+                nodes.push(Select::Node(self.name(node)));
+                self.up_after[node] = (!is_for_good).then_some(until);
+                // No step begins at the end itself.
+                self.due.extend(is_for_good.then_some((until.min(self.end - Span(1)), failure.node)));
+            }
         }
-        let disk = if failure.kind == FailureKind::Disk { DiskFate::Lost } else { DiskFate::Kept };
-        let crash =
-            Action::Crash(Crash { nodes: Selector(vec![Select::Node(self.name(node))]), disk, announced: false });
-        if replaces && failure.kind == FailureKind::Disk {
-            self.up_after[node] = None;
-            // No step begins at the end itself.
-            self.due.push((failure.until().min(self.end - Span(1)), failure.node));
-            self.steps.push(Step::at(failure.at, crash));
-        } else {
-            let until = failure.until().min(self.end);
-            self.up_after[node] = Some(until);
-            self.steps.push(Step { for_: Some(until - failure.at), ..Step::at(failure.at, crash) });
+        if !nodes.is_empty() {
+            let disk = if loses_disk { DiskFate::Lost } else { DiskFate::Kept };
+            let crash = Action::Crash(Crash { nodes: Selector(nodes), disk, announced: false });
+            self.steps.push((cause, Step { for_: (!is_for_good).then(|| until - at), ..Step::at(at, crash) }));
         }
     }
 
@@ -207,7 +257,7 @@ impl Timeline {
             self.up_after.push(Some(at));
             self.occupants[place] = new;
             let replace = Replace { node: self.name(old), with: self.name(new), via: Some(self.name(via)) };
-            self.steps.push(Step::at(at, Action::Replace(replace)));
+            self.steps.push(("replace", Step::at(at, Action::Replace(replace))));
         }
     }
 
@@ -227,20 +277,21 @@ mod tests {
     use crate::scenario::load;
     use crate::scenario::source::Memory;
 
-    /// The steps of failures that are given as second, node, kind and seconds down.
-    fn steps(repair: &str, failures: &[(u64, usize, FailureKind, u64)]) -> Vec<String> {
+    /// The steps of failures that are given as second, node, cause and seconds down.
+    fn steps(repair: &str, failures: &[(u64, usize, &'static str, u64)]) -> Vec<String> {
         let text = format!(
             r#"{{ "version": 1, "cluster": {{ "nodes": 3 }},
                  "failures": {{ "disk": {{ "afr": 0.02, "replaced_after": "1h", "repair": "{repair}" }} }} }}"#
         );
         let spec = load(&Memory::new("x.json", &text), &[]).expect("it is valid").base;
-        let failure = |&(at, node, kind, down_for): &(u64, usize, FailureKind, u64)| Failure {
+        let failure = |&(at, node, cause, down_for): &(u64, usize, &'static str, u64)| Failure {
             at: Span::from_secs(at),
             node,
-            kind,
+            loses_disk: cause == "disk",
+            cause,
             down_for: Span::from_secs(down_for),
         };
-        let (spec, _) = with_steps(&spec, &failures.iter().map(failure).collect::<Vec<_>>(), Span::from_secs(100));
+        let spec = with_steps(&spec, &failures.iter().map(failure).collect::<Vec<_>>(), Span::from_secs(100)).spec;
         load(&Memory::new("x.json", &spec.to_string()), &[]).expect("the steps break no rule");
         let line = |step: &Step| {
             let at = step.at.expect("it has a time");
@@ -258,25 +309,22 @@ mod tests {
 
     #[test]
     fn a_replacement_inherits_the_failures_of_its_predecessor() {
-        use FailureKind::{Disk, Machine};
         assert_eq!(
-            steps("replace", &[(1, 0, Disk, 10), (5, 0, Machine, 1), (20, 0, Disk, 10)]),
+            steps("replace", &[(1, 0, "disk", 10), (5, 0, "machine", 1), (20, 0, "disk", 10)]),
             ["1s crash n1 Lost", "11s n1 to n1-2 via n2", "20s crash n1-2 Lost", "30s n1-2 to n1-3 via n2"]
         );
     }
 
     #[test]
     fn a_command_waits_until_a_member_runs() {
-        use FailureKind::{Disk, Machine};
-        let steps = steps("replace", &[(1, 0, Disk, 10), (2, 1, Machine, 40), (3, 2, Machine, 20)]);
+        let steps = steps("replace", &[(1, 0, "disk", 10), (2, 1, "machine", 40), (3, 2, "machine", 20)]);
         assert_eq!(steps[3], "23.000000001s n1 to n1-2 via n3");
     }
 
     #[test]
     fn failures_overlap_and_are_healed_at_the_end() {
-        use FailureKind::Disk;
         assert_eq!(
-            steps("anti_entropy", &[(80, 0, Disk, 10), (85, 1, Disk, 60)]),
+            steps("anti_entropy", &[(80, 0, "disk", 10), (85, 1, "disk", 60)]),
             ["80s crash n1 Lost for 10s", "85s crash n2 Lost for 15s"]
         );
     }

@@ -106,14 +106,9 @@ pub(crate) fn config_or_error(spec: &Spec, seed: u64, files: &Files) -> Result<R
 /// The run of a setting with failure rates. Its steps get their names last, since a step with a name is also a window.
 fn with_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
     let scripted = failures::without_failures(spec, seed, files).map_err(|error| vec![error.to_string()])?;
-    let mut built = run_config(&scripted, seed, files)?;
+    let mut built = run_config(&scripted.spec, seed, files)?;
     let mut counts = BTreeMap::new();
-    for step in &mut built.config.steps[spec.script.len()..scripted.script.len()] {
-        let class = match step.action {
-            Action::Fault(Fault::Crash { disk: DiskFate::Lost, .. }) => "disk",
-            Action::Fault(_) => "machine",
-            _ => "replace",
-        };
+    for (step, class) in built.config.steps[spec.script.len()..].iter_mut().zip(scripted.causes) {
         step.name = Some(format!("{class}-{}", counts.entry(class).and_modify(|count| *count += 1).or_insert(1)));
     }
     if spec.duration.is_none() {

@@ -2,19 +2,27 @@
 
 use super::Rules;
 use crate::kernel::time::Span;
-use crate::scenario::spec::Fraction;
+use crate::scenario::spec::{Extent, Fraction};
+
+/// The most entries of `rack`, `region` and `burst`, each.
+const ENTRIES_MAX: usize = 4;
 
 pub(super) fn check(rules: &mut Rules<'_>) {
     let spec = rules.spec;
     let Some(failures) = &spec.failures else { return };
-    if failures.disk.is_none() && failures.machine.is_none() {
-        rules.fail("failures", "nothing fails: give `disk`, `machine` or both");
+    let entries = failures.entries();
+    if entries.is_empty() {
+        rules.fail("failures", "nothing fails: give `disk`, `machine`, `rack`, `region` or `burst`");
     }
-    if let Some(disk) = &failures.disk {
-        rate(rules, "failures.disk", disk.mtbf, disk.afr);
-    }
-    if let Some(machine) = &failures.machine {
-        rate(rules, "failures.machine", machine.mtbf, machine.afr);
+    for entry in &entries {
+        let path = format!("failures.{}", entry.name);
+        rate(rules, &path, entry.mtbf, entry.afr);
+        if entry.extent == Extent::Burst(0.0) {
+            rules.fail(format!("{path}.share"), "must be above 0");
+        }
+        if entry.name.ends_with(&format!(".{ENTRIES_MAX}")) {
+            rules.fail(path, format!("too many entries (allowed at most {ENTRIES_MAX})"));
+        }
     }
     if failures.replaces() && spec.chaos.as_ref().is_some_and(|chaos| chaos.join.as_on().is_some()) {
         let reason = "random joins would take the nodes that replace failed ones; turn them off, or set \

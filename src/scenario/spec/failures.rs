@@ -1,9 +1,10 @@
-//! Failure rates of single nodes (`docs/reference/failures.md`).
+//! Failure rates of nodes, racks and regions, and of bursts (`docs/reference/failures.md`).
 
+use super::super::containers::OneOrMany;
 use super::super::decode::{object, words};
 use super::super::names::{Name, Selector};
 use super::super::numbers::Fraction;
-use super::super::scalars::Size;
+use super::super::scalars::{Size, Throttle};
 use super::distribution::DistSpec;
 use super::faults::{Crash, Replace};
 use super::script::Action;
@@ -11,12 +12,20 @@ use crate::kernel::time::Span;
 use crate::protocol::disk::DiskFate;
 
 object! {
-    /// Independent failures of the initial members, each at its own rate.
+    /// Failures of the initial members, alone and together.
     pub struct Failures {
         /// Failures that destroy a node's data.
         disk: Option<DiskFailures>,
         /// Failures that stop a node and keep its data.
         machine: Option<MachineFailures>,
+        /// Failures of all nodes of a rack.
+        rack: Option<OneOrMany<DomainFailures>>,
+        /// Failures of all nodes of a region.
+        region: Option<OneOrMany<DomainFailures>>,
+        /// Failures of a share of all nodes together.
+        burst: Option<OneOrMany<BurstFailures>>,
+        /// How fast an empty node can take its data. Only `nines` reads it.
+        receiver_limit: Option<f64> as Throttle = "unlimited",
         /// The size of one copy of all data, from which `nines` takes the time of a repair.
         data: Option<Size>,
     }
@@ -50,6 +59,40 @@ object! {
     exactly_one ["mtbf", "afr"];
 }
 
+object! {
+    /// Failures of all nodes of a rack or of a region.
+    pub struct DomainFailures {
+        /// The mean time between failures of one rack or region.
+        mtbf: Option<Span>,
+        /// The annual failure rate: failures of one rack or region in 365 days.
+        afr: Option<Fraction>,
+        /// For an outage: the time until the nodes run again, with their data.
+        back_after: Option<DistSpec<Span>>,
+        /// For a loss of the disks: the time until empty nodes run in their place.
+        replaced_after: Option<DistSpec<Span>>,
+    }
+    exactly_one ["mtbf", "afr"];
+    exactly_one ["back_after", "replaced_after"];
+}
+
+object! {
+    /// Failures of a share of all nodes together.
+    pub struct BurstFailures {
+        /// The mean time between bursts in the cluster.
+        mtbf: Option<Span>,
+        /// The bursts in 365 days.
+        afr: Option<Fraction>,
+        /// The chance that a burst hits a node.
+        share: Fraction,
+        /// For an outage: the time until the nodes run again, with their data.
+        back_after: Option<DistSpec<Span>>,
+        /// For a loss of the disks: the time until empty nodes run in their place.
+        replaced_after: Option<DistSpec<Span>>,
+    }
+    exactly_one ["mtbf", "afr"];
+    exactly_one ["back_after", "replaced_after"];
+}
+
 words! {
     /// How the data of a lost disk is restored.
     pub enum Repair {
@@ -60,18 +103,89 @@ words! {
     }
 }
 
+/// The nodes that one failure takes.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum Extent {
+    Node,
+    Rack,
+    Region,
+    /// Each node with this chance.
+    Burst(f64),
+}
+
+/// One entry of [`Failures`], of any kind.
+#[derive(Clone, Debug)]
+pub struct FailureEntry<'a> {
+    /// Below `failures`: `disk`, or `rack.1` in a list.
+    pub name: String,
+    pub extent: Extent,
+    pub mtbf: Option<Span>,
+    pub afr: Option<Fraction>,
+    pub loses_disks: bool,
+    pub wait: &'a DistSpec<Span>,
+}
+
+impl FailureEntry<'_> {
+    /// The path of its wait.
+    pub fn wait_path(&self) -> String {
+        format!("failures.{}.{}", self.name, if self.loses_disks { "replaced_after" } else { "back_after" })
+    }
+}
+
+/// The members of a field, each with its name.
+fn named<'a, T>(field: &str, members: Option<&'a OneOrMany<T>>) -> Vec<(String, &'a T)> {
+    match members {
+        None => Vec::new(),
+        Some(OneOrMany::One(one)) => vec![(field.into(), one)],
+        Some(OneOrMany::Many(many)) => many.iter().zip(0..).map(|(one, at)| (format!("{field}.{at}"), one)).collect(),
+    }
+}
+
 impl Failures {
+    /// For messages that ask for the section.
+    pub const EXAMPLE: &'static str = r#""failures": {"disk": {"afr": 0.02, "replaced_after": "4h"}}"#;
+
+    /// All that fails, disks first.
+    pub fn entries<'a>(&'a self) -> Vec<FailureEntry<'a>> {
+        let mut all = Vec::new();
+        let mut add = |name: &str, extent, mtbf, afr, [back, replaced]: [Option<&'a DistSpec<Span>>; 2]| {
+            let (name, loses_disks) = (name.to_string(), replaced.is_some());
+            all.extend(replaced.or(back).map(|wait| FailureEntry { name, extent, mtbf, afr, loses_disks, wait }));
+        };
+        if let Some(of) = &self.disk {
+            add("disk", Extent::Node, of.mtbf, of.afr, [None, Some(&of.replaced_after)]);
+        }
+        if let Some(of) = &self.machine {
+            add("machine", Extent::Node, of.mtbf, of.afr, [Some(&of.back_after), None]);
+        }
+        for (field, extent, members) in [("rack", Extent::Rack, &self.rack), ("region", Extent::Region, &self.region)] {
+            for (name, of) in named(field, members.as_ref()) {
+                add(&name, extent, of.mtbf, of.afr, [of.back_after.as_ref(), of.replaced_after.as_ref()]);
+            }
+        }
+        for (name, of) in named("burst", self.burst.as_ref()) {
+            let waits = [of.back_after.as_ref(), of.replaced_after.as_ref()];
+            add(&name, Extent::Burst(of.share.0), of.mtbf, of.afr, waits);
+        }
+        all
+    }
+
+    /// Whether some failure destroys data.
+    pub fn loses_disks(&self) -> bool {
+        self.entries().iter().any(|entry| entry.loses_disks)
+    }
+
     /// Whether new nodes take the place of failed ones.
     pub fn replaces(&self) -> bool {
-        self.disk.as_ref().is_some_and(|disk| disk.repair == Repair::Replace)
+        self.disk.as_ref().map_or_else(|| self.loses_disks(), |disk| disk.repair == Repair::Replace)
     }
 
     /// One action of each kind that the failures may become. They name no nodes.
     pub fn actions(&self) -> impl Iterator<Item = Action> {
         let crash = |disk| Action::Crash(Crash { nodes: Selector(Vec::new()), disk, announced: false });
         let replace = || Action::Replace(Replace { node: Name(String::new()), with: Name(String::new()), via: None });
-        let disk = self.disk.as_ref().map(|_| crash(DiskFate::Lost));
-        let machine = self.machine.as_ref().map(|_| crash(DiskFate::Kept));
+        let disk = self.loses_disks().then(|| crash(DiskFate::Lost));
+        let machine = self.entries().iter().any(|entry| !entry.loses_disks).then(|| crash(DiskFate::Kept));
         [disk, machine, self.replaces().then(replace)].into_iter().flatten()
     }
 }

@@ -228,7 +228,8 @@ fn of_bound(drawn: &[&Setting], at: usize, bound: &Bound, topic: Option<Topic>) 
         return None;
     }
     let metric = bound.metric.as_deref().unwrap_or_default();
-    let unit = Metric::all().iter().find(|one| one.column() == metric).map_or(Unit::Ratio, Metric::unit);
+    let known = Metric::all().into_iter().find(|one| one.column() == metric).or_else(|| Metric::from_path(metric));
+    let unit = known.as_ref().map_or(Unit::Ratio, Metric::unit);
     let display = Display { unit, is_inverted: topic == Some(Topic::Harm(HarmKind::FailedOperations)), limit: None };
     let display = Display { limit: bound.limit.map(|limit| display.value(limit)), ..display };
     let cell = |(setting, fit): (&&Setting, Option<&BoundFit>)| {
@@ -239,7 +240,11 @@ fn of_bound(drawn: &[&Setting], at: usize, bound: &Bound, topic: Option<Topic>) 
     let (name, scope) = subject.split_once(' ').filter(|_| bound.metric.is_some()).unwrap_or((subject, ""));
     let window = bound.window.as_deref().unwrap_or("all");
     let is_window_only = scope.is_empty() || scope.strip_prefix("in ") == Some(window);
-    let scope = if is_window_only { window_words(window) } else { scope.into() };
+    let scope = match unit {
+        Unit::Risk => "from the failure rates".into(),
+        _ if is_window_only => window_words(window),
+        _ => scope.into(),
+    };
     let op = metric.split('.').next().unwrap_or_default();
     let (title, detail) = match topic {
         Some(topic @ Topic::WriteLatency) if op != "put" => {

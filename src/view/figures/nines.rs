@@ -2,8 +2,9 @@
 
 use super::common::{MOST_SERIES, axis, distinct, not_drawn, series, shortened, value_label};
 use super::units::NumericAxis;
-use crate::campaign::nines::{Finding, Harm, Row};
+use crate::campaign::nines::{Bias, Finding, Row};
 use crate::kernel::sort;
+use crate::measure::metrics::RiskKind;
 use crate::plot::figure::{Figure, Form, Mark, Panel, Point, Scale};
 
 /// A figure for each axis that has several values.
@@ -31,12 +32,14 @@ fn against(scenario: &str, rows: &[Row], along: usize, labels: &[String], others
     };
     let lines: Vec<String> = rows.iter().map(line_of).collect();
     let names = distinct(lines.iter().map(String::as_str));
-    let panel = |(harm, label): (Harm, &str)| {
+    let panel = |(harm, label): (RiskKind, &str)| {
         let drawn = names.iter().take(MOST_SERIES).enumerate().filter_map(|(color, name)| {
             let own = rows.iter().zip(&lines).filter(|(_, line)| *line == name);
             let point = |(row, _): (&Row, _)| {
-                let (risk, x) = (row.risk(harm)?, place(&row.values[along].1));
-                Some(Point { x, y: risk.nines(), y_interval: Some(risk.nines_interval()), ..Point::default() })
+                let (risk, x) = (row.risk(harm).filter(|risk| risk.value > 0.0)?, place(&row.values[along].1));
+                let y_interval = (risk.high > risk.low).then(|| risk.nines_interval());
+                let label = numeric.is_none().then(|| format!("{:.1}", risk.nines()));
+                Some(Point { x, y: risk.nines(), y_interval, label, ..Point::default() })
             };
             let mut points: Vec<Point> = own.filter_map(point).collect();
             sort::by(&mut points, |one, other| one.x.total_cmp(&other.x));
@@ -45,14 +48,16 @@ fn against(scenario: &str, rows: &[Row], along: usize, labels: &[String], others
         });
         Panel { title: label.into(), y: axis("nines", Scale::Linear, Form::Plain), series: drawn.collect() }
     };
-    let is_alike = rows.iter().all(|row| row.risk(Harm::Reads) == row.risk(Harm::Writes));
-    let mut harms =
-        vec![(Harm::Loss, "Chance of any loss in a year"), (Harm::LostShare, "Share of the data lost in a year")];
+    let is_alike = rows.iter().all(|row| row.risk(RiskKind::Reads) == row.risk(RiskKind::Writes));
+    let mut harms = vec![
+        (RiskKind::AnyLoss, "Chance of any loss in a year"),
+        (RiskKind::LostShare, "Share of the data lost in a year"),
+    ];
     if is_alike {
-        harms.push((Harm::Reads, "Share of time without a quorum"));
+        harms.push((RiskKind::Reads, "Share of time without a quorum"));
     } else {
-        harms.push((Harm::Reads, "Share of time in which reads lack their quorum"));
-        harms.push((Harm::Writes, "Share of time in which writes lack their quorum"));
+        harms.push((RiskKind::Reads, "Share of time in which reads lack their quorum"));
+        harms.push((RiskKind::Writes, "Share of time in which writes lack their quorum"));
     }
     let places = || labels.iter().map(place);
     let (least, most) = (places().fold(f64::INFINITY, f64::min), places().fold(0.0, f64::max));
@@ -61,15 +66,29 @@ fn against(scenario: &str, rows: &[Row], along: usize, labels: &[String], others
         Some(numeric) => axis(numeric.label(), Scale::Linear, Form::Plain),
         None => axis(name, Scale::Names(labels.iter().map(|label| shortened(label)).collect()), Form::Plain),
     };
-    let is_open = rows.iter().any(|row| row.findings.contains(&Finding::Inconclusive));
-    let open = is_open.then(|| "Inconclusive estimates are not drawn.".to_string());
     Figure {
         name: format!("nines-against-{name}"),
         title: format!("Nines against {name}"),
-        about: format!("{scenario}: higher is safer, and 3 nines are a risk of 0.001. Intervals: 95 %."),
+        about: format!("{scenario}: higher is safer, and 3 nines are a risk of 0.001."),
         x,
         panels: harms.into_iter().map(panel).filter(|panel| !panel.series.is_empty()).collect(),
         shades: Vec::new(),
-        notes: not_drawn(&names, MOST_SERIES).into_iter().chain(open).collect(),
+        notes: not_drawn(&names, MOST_SERIES).into_iter().chain(notes(rows)).collect(),
     }
+}
+
+/// What the points do not show.
+fn notes(rows: &[Row]) -> impl Iterator<Item = String> {
+    let findings = || rows.iter().flat_map(|row| &row.findings[..=RiskKind::Writes as usize]);
+    let leans = |bias| findings().any(|finding| matches!(finding, Finding::Known(risk) if risk.bias == Some(bias)));
+    let notes = [
+        (findings().any(|finding| *finding == Finding::Inconclusive), "Inconclusive estimates are not drawn."),
+        (leans(Bias::MayBeLow), "Some nines may be too high; nines.json says which."),
+        (leans(Bias::UpperBound), "Some nines are lower bounds; nines.json says which."),
+        (
+            rows.iter().any(|row| row.check.is_some()),
+            "Intervals reach over the sum and the 95 % interval of the episodes.",
+        ),
+    ];
+    notes.into_iter().filter(|(applies, _)| *applies).map(|(_, note)| note.into())
 }

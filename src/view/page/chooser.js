@@ -324,7 +324,8 @@ class Chooser {
     const fit = sweep.fits.get(chosen.setting);
     if (fit) {
       const [name, said] = { meets: ["meets-all", "Meets the bounds"], undecided: ["undecided", "Undecided"], fails: ["fails", "Violates a bound"] }[fit.fit];
-      parts.splice(1, 0, el("p", { id: "fit", class: `fit ${name}` }, el("strong", {}, said), fit.text ? `: ${fit.text}.` : ".", fit.fit === "meets" && ` After ${plain(fit.seeds)} runs, ${fit.bounds[0].note}.`));
+      const caveat = fit.bounds.find(({ note }) => note);
+      parts.splice(1, 0, el("p", { id: "fit", class: `fit ${name}` }, el("strong", {}, said), fit.text ? `: ${fit.text}.` : ".", fit.fit === "meets" && caveat && ` After ${plain(fit.seeds)} runs, ${caveat.note}.`));
     }
     if (sweep.frontier && sweep.frontier.conclusive !== false) {
       const { best, dominated, trade_offs = [] } = sweep.frontier;

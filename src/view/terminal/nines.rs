@@ -3,88 +3,112 @@
 use std::fmt::Write;
 
 use super::{BOLD, DIM, RESET, Title, YELLOW, align, head, notices, paragraph, table};
-use crate::campaign::nines::{Finding, Goal, Harm, Row};
+use crate::campaign::nines::{Bias, Check, Finding, Goal, Row, by_text, independence};
+use crate::measure::metrics::RiskKind::{self, AnyLoss, LostShare, ReadOutages, Reads, WriteOutages, Writes};
 use crate::measure::wording::{brief, count, duration};
+
+const NONE: &str = "–";
 
 /// All settings.
 pub fn nines(title: &Title<'_>, goal: &Goal, rows: &[Row]) -> String {
     let mut out = String::new();
     head(&mut out, title);
-    let about = format!("seed {}; ± is the 95 % interval; failures are taken as independent", goal.seed);
-    paragraph(&mut out, "", 0, &about, title.width, DIM);
-    if rows.iter().any(|row| row.findings[Harm::Loss as usize] != Finding::Impossible) {
-        let header = ["any loss", "nines", "share lost", "nines", "mean loss", "repair"];
+    paragraph(&mut out, "", 0, &format!("sums over the cuts of the ring of seed {}", goal.seed), title.width, DIM);
+    if rows.iter().any(|row| row.findings[AnyLoss as usize] != Finding::Impossible) {
+        let header = ["any loss", "nines", "share lost", "nines", "mean loss", "repair", "main cause"];
         section(&mut out, "Durability in a year", &header, rows, |row| {
             let size = row.loss_size.map(|share| if row.data > 0.0 { bytes(share * row.data) } else { number(share) });
             let repair = row.repair_time.map(|time| duration(time.as_ms()));
-            let others = [size, repair].map(|cell| cell.unwrap_or_else(|| "–".into()));
-            [cells(row, Harm::Loss), cells(row, Harm::LostShare), others].concat()
+            let others = [size, repair, cause(row, AnyLoss)].map(|cell| cell.unwrap_or_else(|| NONE.into()));
+            [&cells(row, AnyLoss)[..], &cells(row, LostShare), &others].concat()
         });
     }
-    section(&mut out, "Share of time without a quorum", &["reads", "nines", "writes", "nines"], rows, |row| {
-        [cells(row, Harm::Reads), cells(row, Harm::Writes)].concat()
-    });
-    section(&mut out, "Evidence", &["episodes", "effective", "mean weight", "time scale"], rows, |row| {
-        let weight = row.mean_weight.map_or("–".into(), |(mean, error)| format!("{mean:.2} ±{:.2}", 1.96 * error));
-        vec![count(row.episodes), count(row.effective as u64), weight, format!("1:{}", count(row.time_scale as u64))]
-    });
-    for (number, doubt) in by_text(rows, |row| &row.doubts).iter().enumerate() {
-        out.push_str(if number == 0 { "\n" } else { "" });
-        paragraph(&mut out, &format!("  {YELLOW}?{RESET} "), 4, &format!("inconclusive: {doubt}"), title.width, "");
+    let are_alike = rows.iter().all(|row| row.findings[Reads as usize] == row.findings[Writes as usize]);
+    let apart = [("Reads", Reads, ReadOutages), ("Writes", Writes, WriteOutages)];
+    for (name, time, outages) in if are_alike { vec![("Reads and writes", Reads, ReadOutages)] } else { apart.into() } {
+        let header = ["share of time", "nines", "outages a year", "main cause"];
+        section(&mut out, &format!("{name} without a quorum"), &header, rows, |row| {
+            let [outages, _] = cells(row, outages);
+            [cells(row, time), [outages, cause(row, time).unwrap_or_else(|| NONE.into())]].concat()
+        });
     }
-    notices(&mut out, "\n", by_text(rows, |row| &row.notes).iter().chain(title.notices), title.width);
+    if rows.iter().any(|row| row.check.is_some()) {
+        let header = ["any loss", "simulated", "share lost", "simulated", "episodes"];
+        section(&mut out, "Check by episodes: single disks alone, with the 95 % interval", &header, rows, |row| {
+            row.check.as_ref().map_or_else(|| vec![NONE.into(); header.len()], checked)
+        });
+    }
+    remarks(&mut out, rows, title.width);
+    let notes = by_text(rows, |row| row.notes.clone()).into_iter().chain(independence(rows));
+    notices(&mut out, "\n", notes.collect::<Vec<_>>().iter().chain(title.notices), title.width);
     out
 }
 
-/// A table with a row for each setting.
+/// What the signs in the tables mean.
+fn remarks(out: &mut String, rows: &[Row], width: usize) {
+    let doubts = by_text(rows, |row| row.doubts.clone()).into_iter().map(|why| ("?", format!("inconclusive: {why}")));
+    let too_low = by_text(rows, Row::biases).into_iter().map(|why| ("*", why));
+    let risks = || rows.iter().flat_map(|row| RiskKind::ALL.iter().filter_map(|kind| row.risk(*kind)));
+    let at_most = risks().any(|risk| risk.bias == Some(Bias::UpperBound));
+    let at_most = at_most.then(|| ("≤", "at most: failures overlap so often that some events count twice".into()));
+    for (number, (sign, text)) in doubts.chain(too_low).chain(at_most).enumerate() {
+        out.push_str(if number == 0 { "\n" } else { "" });
+        paragraph(out, &format!("  {YELLOW}{sign}{RESET} "), 4, &text, width, "");
+    }
+}
+
+/// A table with a row for each setting. Its last column is left out if it is empty.
 fn section(out: &mut String, heading: &str, header: &[&str], rows: &[Row], cells: impl Fn(&Row) -> Vec<String>) {
+    let is_last_empty = rows.iter().all(|row| cells(row)[header.len() - 1] == NONE);
+    let header = &header[..header.len() - usize::from(is_last_empty)];
     let has_axes = !rows[0].values.is_empty();
     let axes = has_axes.then_some("#").into_iter().chain(rows[0].values.iter().map(|(axis, _)| axis.as_str()));
     let left = axes.clone().count();
     let mut shown = table(&axes.chain(header.iter().copied()).map(String::from).collect::<Vec<_>>());
     for row in rows {
         let values = row.values.iter().map(|(_, value)| value.clone());
-        shown.add_row(has_axes.then(|| row.setting.to_string()).into_iter().chain(values).chain(cells(row)));
+        let cells = cells(row).into_iter().take(header.len());
+        shown.add_row(has_axes.then(|| row.setting.to_string()).into_iter().chain(values).chain(cells));
     }
     let _ = write!(out, "\n  {BOLD}{heading}{RESET}\n{}", align(&mut shown, left));
 }
 
-/// The estimate of a harm with its interval, and its nines.
-fn cells(row: &Row, harm: Harm) -> [String; 2] {
-    match row.findings[harm as usize] {
-        Finding::Impossible => ["–".into(), "–".into()],
+/// A risk with the sign of its bias, and its nines.
+fn cells(row: &Row, kind: RiskKind) -> [String; 2] {
+    match row.findings[kind as usize] {
+        Finding::Impossible => [NONE.into(), NONE.into()],
         Finding::Inconclusive => ["?".into(), "?".into()],
         Finding::Known(risk) => {
-            [format!("{} ±{:.0}%", number(risk.value), 100.0 * risk.precision()), format!("{:.1}", risk.nines())]
+            let sign = risk.bias.map_or("", |bias| if bias == Bias::MayBeLow { "* " } else { "≤ " });
+            let nines = if risk.value > 0.0 { format!("{:.1}", risk.nines()) } else { NONE.into() };
+            [format!("{sign}{}", number(risk.value)), nines]
         }
     }
 }
 
-/// Two significant digits.
-fn number(share: f64) -> String {
-    if share >= 0.0995 { format!("{share:.2}") } else { format!("{share:.1e}") }
+fn cause(row: &Row, kind: RiskKind) -> Option<String> {
+    row.causes[kind as usize].as_ref().map(|cause| format!("{} {:.0}%", cause.name, 100.0 * cause.share))
+}
+
+fn checked(check: &Check) -> Vec<String> {
+    let pair = |at: usize| {
+        let seen = check.risks[at].map(|risk| format!("{} ±{:.0}%", number(risk.value), 100.0 * risk.precision()));
+        [number(check.sums[at]), seen.unwrap_or_else(|| "?".into())]
+    };
+    [0, 1].into_iter().flat_map(pair).chain([count(check.episodes)]).collect()
+}
+
+/// Two significant digits, or three from 1 on.
+fn number(value: f64) -> String {
+    match value {
+        0.0 | 1.0.. => brief(value),
+        0.0995.. => format!("{value:.2}"),
+        _ => format!("{value:.1e}"),
+    }
 }
 
 fn bytes(bytes: f64) -> String {
     let units = [(1e12, "TB"), (1e9, "GB"), (1e6, "MB"), (1e3, "kB")];
     let (size, unit) = units.into_iter().find(|(size, _)| bytes >= *size).unwrap_or((1.0, "B"));
     format!("{} {unit}", brief(bytes / size))
-}
-
-/// Each text once, after the settings that have it, unless all do.
-fn by_text(rows: &[Row], texts: impl Fn(&Row) -> &Vec<String>) -> Vec<String> {
-    let mut found: Vec<(&String, Vec<String>)> = Vec::new();
-    for row in rows {
-        for text in texts(row) {
-            match found.iter_mut().find(|(known, _)| *known == text) {
-                Some((_, settings)) => settings.push(format!("#{}", row.setting)),
-                None => found.push((text, vec![format!("#{}", row.setting)])),
-            }
-        }
-    }
-    let line = |(text, settings): (&String, Vec<String>)| match settings.len() == rows.len() {
-        true => text.clone(),
-        false => format!("{}: {text}", settings.join(", ")),
-    };
-    found.into_iter().map(line).collect()
 }

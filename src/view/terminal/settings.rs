@@ -209,7 +209,7 @@ impl Columns<'_> {
             let mut cells = vec![None; answer.settings.len()];
             for setting in &answer.settings {
                 // The heading has the unit.
-                let shown = if unit == Unit::Fraction { unit } else { Unit::Ratio };
+                let shown = if matches!(unit, Unit::Fraction | Unit::Risk) { unit } else { Unit::Ratio };
                 let BoundFit { value, failed, .. } = setting.bounds[at];
                 cells[setting.setting] = value.map(|value| beside(value, limit, shown)).or(failed.map(failing));
             }
@@ -280,7 +280,7 @@ fn heading(query: &Query, mark: &str) -> String {
         Unit::Ms => " ms",
         Unit::Bytes => " B",
         Unit::PerSecond => " /s",
-        Unit::Count | Unit::Fraction | Unit::PerOp | Unit::Ratio => "",
+        Unit::Count | Unit::Fraction | Unit::PerOp | Unit::Ratio | Unit::Risk => "",
     };
     let narrowing = crate::campaign::advice::bounds::subject(query)[path.len()..].replacen(' ', "\n", 1);
     match path.rfind('.').filter(|_| !path.contains('(')) {

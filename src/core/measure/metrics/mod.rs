@@ -10,8 +10,8 @@ use std::fmt;
 
 pub use parts::LossCause;
 pub use parts::{
-    After, AntiEntropyCount, FailureReason, HintCount, LoadKind, MessageClass, MetricOp, SessionGuarantee, Stat,
-    Versions, VisibilityQuantile,
+    After, AntiEntropyCount, FailureReason, HintCount, LoadKind, MessageClass, MetricOp, RiskKind, SessionGuarantee,
+    Stat, Versions, VisibilityQuantile,
 };
 pub use unit::Unit;
 
@@ -357,6 +357,8 @@ metrics! {
     BytesAcrossRacks = "bytes.across_racks", PerOp, Run;
     /// Bytes between regions per client operation, those of clients in a region included.
     BytesAcrossRegions = "bytes.across_regions", PerOp, Run;
+    /// What `nines` computes from the failure rates. It belongs to a setting, and no run measures it.
+    Nines(risk: RiskKind) = "{}", Risk, Run;
 }
 
 impl Metric {
@@ -427,6 +429,7 @@ impl Metric {
             | Metric::FaultsFailures
             | Metric::FaultsUnhit
             | Metric::Marks(_)
+            | Metric::Nines(_)
             | Metric::RunEvents => true,
             // What the judge counts of clients it counts by window.
             _ => self.needs_judge() && self.narrowing() != Narrowing::Client,

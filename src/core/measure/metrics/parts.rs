@@ -106,6 +106,58 @@ part! {
     }
 }
 
+/// A result of `nines`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum RiskKind {
+    /// The chance that some data loses its last copy in a year.
+    AnyLoss,
+    /// The share of the data that does.
+    LostShare,
+    /// The share of time in which reads lack their quorum.
+    Reads,
+    /// The same for writes.
+    Writes,
+    /// How often in a year some range loses the quorum of reads.
+    ReadOutages,
+    /// The same for writes.
+    WriteOutages,
+}
+
+impl RiskKind {
+    /// In the order of results.
+    pub const ALL: &'static [RiskKind] =
+        &[Self::AnyLoss, Self::LostShare, Self::Reads, Self::Writes, Self::ReadOutages, Self::WriteOutages];
+
+    /// Its path.
+    pub const fn word(self) -> &'static str {
+        ["loss.chance", "loss.share", "get.no_quorum", "put.no_quorum", "get.outages", "put.outages"][self as usize]
+    }
+
+    /// Whether it is about data that is lost.
+    pub const fn is_loss(self) -> bool {
+        matches!(self, RiskKind::AnyLoss | RiskKind::LostShare)
+    }
+
+    /// Whether it is a number a year, and no chance or share.
+    pub const fn is_count(self) -> bool {
+        matches!(self, RiskKind::ReadOutages | RiskKind::WriteOutages)
+    }
+}
+
+impl PathPart for RiskKind {
+    const PLACE: &'static str = "<risk>";
+    fn parse(text: &str) -> Option<Self> {
+        RiskKind::ALL.iter().copied().find(|risk| risk.word() == text)
+    }
+    fn text(&self) -> String {
+        self.word().into()
+    }
+    fn in_files() -> Vec<Self> {
+        Vec::new()
+    }
+}
+
 /// A time after an acknowledgement: T.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct After(pub Span);

@@ -17,6 +17,8 @@ pub enum Unit {
     PerOp,
     /// One number over another.
     Ratio,
+    /// A chance, a share or a yearly count, of which six decimals may leave nothing.
+    Risk,
 }
 
 impl Unit {
@@ -26,7 +28,7 @@ impl Unit {
             Unit::Ms => "_ms",
             Unit::Bytes => "_bytes",
             Unit::PerSecond => "_per_s",
-            Unit::Count | Unit::Fraction | Unit::PerOp | Unit::Ratio => "",
+            Unit::Count | Unit::Fraction | Unit::PerOp | Unit::Ratio | Unit::Risk => "",
         }
     }
 
@@ -39,7 +41,8 @@ impl Unit {
             Unit::Bytes => "bytes",
             Unit::PerSecond => "per_s",
             Unit::PerOp => "per_op",
-            Unit::Ratio => "ratio",
+            // For readers of files both are plain numbers.
+            Unit::Ratio | Unit::Risk => "ratio",
         }
     }
 
@@ -53,6 +56,13 @@ impl Unit {
             Unit::PerSecond => "a rate like \"10/s\"",
             Unit::PerOp => "a number per operation",
             Unit::Ratio => "a ratio like 1.5",
+            Unit::Risk => "a number like 1e-6",
         }
+    }
+
+    /// How far a value may lie beyond a bound and still count as equal to it. Sums of decimal fractions are inexact in the
+    /// last digits, and results show six decimals.
+    pub fn slack(self, bound: f64) -> f64 {
+        1e-9 * if self == Unit::Risk { bound.abs() } else { bound.abs().max(1.0) }
     }
 }

@@ -1,0 +1,147 @@
+//! The nines that expectations ask for. They belong to a setting, so they stand in for an answer of each of its runs.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use super::row::{Bias, Finding, Row, by_text, independence};
+use super::{Episode, Experiment, KnownRepairs, Runner};
+use crate::campaign::abort::Abort;
+use crate::check::expectation::{Query, Subject};
+use crate::check::{self, Expectation, Judgement, Property, Runs, Verdict};
+use crate::measure::metrics::RiskKind;
+use crate::measure::{Metric, MetricValue};
+use crate::scenario::Loaded;
+
+pub const TOO_CLOSE: &str = "the sum may be too low, and is near the limit";
+
+/// A sum that may be too low meets a bound only if so many times its value would. Replacements that wait for each other
+/// lengthen an outage N times with constant waits, and more with varying ones.
+pub fn margin(kind: RiskKind) -> f64 {
+    if kind.is_loss() { 3.0 } else { 10.0 }
+}
+
+/// The results of the settings that expectations ask for, by their numbers.
+#[derive(Clone, Debug, Default)]
+pub struct Risks(BTreeMap<u32, Row>);
+
+/// The risks that an expectation speaks of, each with a setting.
+fn asked(expectation: &Expectation) -> Vec<(u32, RiskKind)> {
+    let Subject::Metric { query, versus, .. } = &expectation.subject else { return Vec::new() };
+    let own = expectation.settings.iter().map(|setting| (*setting, query));
+    let others = versus.iter().flat_map(|versus| versus.settings.iter().flatten().map(|other| (*other, &versus.query)));
+    own.chain(others).filter_map(|(setting, query)| Some((setting, kind(query)?))).collect()
+}
+
+fn kind(query: &Query) -> Option<RiskKind> {
+    if let Metric::Nines(kind) = query.metric { Some(kind) } else { None }
+}
+
+/// Whether runs alone cannot judge it.
+pub fn is_of_nines(expectation: &Expectation) -> bool {
+    !asked(expectation).is_empty()
+}
+
+impl Risks {
+    /// On the ring of the scenario's own seed, as `nines` has them.
+    ///
+    /// # Errors
+    /// What `nines` refuses.
+    pub fn of(loaded: &Loaded, expectations: &[Expectation]) -> Result<Risks, String> {
+        let all: BTreeSet<(u32, RiskKind)> = expectations.iter().flat_map(asked).collect();
+        let (mut rows, mut known) = (BTreeMap::new(), KnownRepairs::default());
+        for setting in &loaded.settings {
+            let own = all.range((setting.number, RiskKind::AnyLoss)..(setting.number + 1, RiskKind::AnyLoss));
+            let wanted: Vec<RiskKind> = own.map(|(_, kind)| *kind).collect();
+            if !wanted.is_empty() {
+                let experiment = Experiment::new(setting, &loaded.files, loaded.base.seed.0, &wanted)?;
+                let Ok(row) = experiment.run(None, &mut known, &InTurn) else {
+                    unreachable!("nothing stops the pilots")
+                };
+                rows.insert(setting.number, Row { story: None, ..row });
+            }
+        }
+        Ok(Risks(rows))
+    }
+
+    /// The value, and whether it may be too low; `None` if it is inconclusive.
+    pub fn value(&self, setting: u32, kind: RiskKind) -> Option<(f64, bool)> {
+        match self.0.get(&setting)?.findings[kind as usize] {
+            // Writes that need no owner never lack one.
+            Finding::Impossible if !kind.is_loss() => Some((0.0, false)),
+            Finding::Impossible | Finding::Inconclusive => None,
+            Finding::Known(risk) => Some((risk.value, risk.bias == Some(Bias::MayBeLow))),
+        }
+    }
+
+    /// What the values rest on.
+    pub fn notices(&self) -> Vec<String> {
+        let rows: Vec<Row> = self.0.values().cloned().collect();
+        let texts = by_text(&rows, |row| [row.doubts.clone(), row.biases(), row.notes.clone()].concat());
+        texts.into_iter().chain(independence(&rows)).collect()
+    }
+
+    /// Judges expectations about runs and about nines.
+    pub fn evaluate(&self, expectations: &[Expectation], runs: &dyn Runs) -> Vec<Judgement> {
+        let with = |has_margin| check::evaluate(expectations, &WithRisks { runs, risks: self, has_margin });
+        let mut judgements = with(false);
+        if self.0.is_empty() {
+            return judgements;
+        }
+        let is_own: Vec<bool> = expectations.iter().map(is_of_nines).collect();
+        for (one, worst) in judgements.iter_mut().zip(with(true)).filter(|(one, _)| is_own[one.expectation as usize]) {
+            let doubts = self.0.get(&one.setting).map_or(&[][..], |row| &row.doubts);
+            match (one.verdict, doubts.first()) {
+                (Verdict::NotJudged, Some(doubt)) => one.because.clone_from(doubt),
+                (verdict, _) if verdict != worst.verdict => {
+                    (one.verdict, one.because, one.broken_by) = (Verdict::NotJudged, TOO_CLOSE.into(), None);
+                }
+                // No seed has violated it.
+                (Verdict::Broken, _) => {
+                    one.because.truncate(one.because.find(" (violated in").unwrap_or(one.because.len()));
+                    (one.because, one.broken_by) = (one.because.replace("measured", "computed"), None);
+                }
+                _ => {}
+            }
+        }
+        judgements
+    }
+}
+
+struct WithRisks<'a> {
+    runs: &'a dyn Runs,
+    risks: &'a Risks,
+    /// Whether values that may be too low get their [`margin`].
+    has_margin: bool,
+}
+
+impl Runs for WithRisks<'_> {
+    fn seeds(&self, setting: u32) -> u32 {
+        self.runs.seeds(setting)
+    }
+
+    fn value(&self, setting: u32, seed: u32, query: &Query) -> MetricValue {
+        let Some(kind) = kind(query) else { return self.runs.value(setting, seed, query) };
+        match self.risks.value(setting, kind) {
+            None => MetricValue::NothingToMeasure,
+            Some((value, true)) if self.has_margin => MetricValue::Number(value * margin(kind)),
+            Some((value, _)) => MetricValue::Number(value),
+        }
+    }
+
+    fn finding(&self, setting: u32, seed: u32, property: Property) -> check::Finding {
+        self.runs.finding(setting, seed, property)
+    }
+}
+
+/// Runs pilots one after the other.
+struct InTurn;
+
+impl Runner for InTurn {
+    fn run(&self, numbers: Range<u64>, episode: &(dyn Fn(u64) -> Episode + Sync)) -> Result<Vec<Episode>, Abort> {
+        Ok(numbers.map(episode).collect())
+    }
+
+    fn is_stopped(&self) -> bool {
+        false
+    }
+}

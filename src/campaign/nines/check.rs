@@ -1,0 +1,123 @@
+//! The check of the sum: episodes in which single disks fail during the protocol's repairs, each wait being its mean.
+
+use super::forcing::{FAILURES_MAX, Forcing, REPAIRS_MAX};
+use super::model::Model;
+use super::repairs::Repairs;
+use super::row::{Bias, Finding, Risk, Row, risk_of};
+use super::series::{EFFECTIVE_MIN, Series};
+use super::sum::{Exposure, SLOW_REPAIR};
+use super::{Goal, Runner, stream};
+use crate::campaign::abort::Abort;
+use crate::kernel::dist::VALUE_MAX;
+use crate::kernel::time::Span;
+use crate::measure::metrics::RiskKind;
+use crate::scenario::build::failures::{FailureClass, YEAR};
+
+/// A scaled repair lasts so many nanoseconds divided by the precision: 300 s at 20 %. The protocol's timers add a few
+/// seconds to it.
+const SCALED_REPAIR: f64 = 60e9;
+
+pub const NOTHING_TO_CHECK: &str =
+    "a precision or a budget has no effect: episodes check the losses by `failures.disk`, and there are none";
+const MORE_LOSSES: &str = "the episodes lose more than the sum says";
+
+/// What the episodes have found.
+#[derive(Clone, Debug, Default)]
+pub struct Check {
+    /// Any loss and the share lost, by the sum for single disks alone.
+    pub sums: [f64; 2],
+    /// The same by the episodes; `None` if they cannot be trusted.
+    pub risks: [Option<Risk>; 2],
+    pub episodes: u64,
+    /// Those that were cut.
+    pub unfinished: u64,
+    /// The smaller effective sample size of the two.
+    pub effective: f64,
+    /// The mean weight and its standard error.
+    pub mean_weight: Option<(f64, f64)>,
+}
+
+impl Check {
+    pub const KINDS: [RiskKind; 2] = [RiskKind::AnyLoss, RiskKind::LostShare];
+}
+
+/// Runs the episodes, and adds them to the results of the sum.
+pub fn run(
+    model: &Model<'_>,
+    disk: &FailureClass,
+    repairs: &Repairs,
+    goal: &Goal,
+    runner: &dyn Runner,
+    row: &mut Row,
+) -> Result<(), Abort> {
+    let wait = disk.down_for.mean();
+    let factor = ((wait + repairs.mean_copy) * goal.precision / SCALED_REPAIR).round().max(1.0);
+    let forcing = Forcing {
+        ranges: &model.ranges,
+        rate: disk.rate * factor,
+        wait: Span(((wait / factor) as u64).clamp(1, VALUE_MAX)),
+        copy_time: repairs.mean_copy / factor,
+    };
+    // The protocol knows no limit at the receiver, so its sources are slowed instead.
+    let scaled = model.scaled(factor, repairs.stretch);
+    let episode = |episode: u64| {
+        let mut stream = stream(goal.seed, 1, episode);
+        let seed = stream.bits();
+        model.episode(&scaled, &forcing.draw(&mut stream), seed, &|| runner.is_stopped())
+    };
+    let mut series = Series::new(forcing.total_rate());
+    series.run(goal.precision, goal.budget, |numbers| runner.run(numbers, &episode))?;
+    let alone = Exposure::new(model, std::slice::from_ref(disk), RiskKind::AnyLoss).expect("these are fewer cuts");
+    row.time_scale = factor;
+    judge(&series, Check::KINDS.map(|kind| risk_of(kind, alone.sum(repairs, kind, None))), goal, row);
+    Ok(())
+}
+
+/// Takes what a series has found, as far as it can be trusted.
+pub fn judge(series: &Series, sums: [f64; 2], goal: &Goal, row: &mut Row) {
+    const MORE: &str = "a larger --budget may help";
+    let Series { episodes, unfinished, .. } = *series;
+    let (rates, (mean, error)) = ([0, 1].map(|harm| series.rate(harm)), series.mean_weight());
+    let effective = rates.iter().map(|rate| rate.map_or(0.0, |rate| rate.effective)).fold(f64::INFINITY, f64::min);
+    let doubt = match () {
+        () if unfinished > 0 => Some(format!(
+            "{unfinished} of {episodes} episodes did not end within {REPAIRS_MAX} repair times or {FAILURES_MAX} failures: \
+             repairs stall, or disks fail faster than they are repaired"
+        )),
+        () if effective == 0.0 => Some(format!("no loss was seen in {episodes} episodes; {MORE}")),
+        () if effective < EFFECTIVE_MIN => Some(format!(
+            "too few episodes or too uneven weights, the effective sample size is below {EFFECTIVE_MIN}; {MORE}"
+        )),
+        () if !series.has_fair_weights() => {
+            Some(format!("the weights of the episodes are too uneven: their mean is {mean:.2} instead of 1; {MORE}"))
+        }
+        () => None,
+    };
+    let risks = [0, 1].map(|harm| {
+        let rate = rates[harm].filter(|_| doubt.is_none())?;
+        let in_a_year = |times: f64| risk_of(Check::KINDS[harm], rate.value * times / row.time_scale * YEAR.0 as f64);
+        Some(Risk {
+            low: in_a_year(1.0 - rate.error),
+            high: in_a_year(1.0 + rate.error),
+            ..Risk::exactly(in_a_year(1.0))
+        })
+    });
+    if doubt.is_none() && rates.iter().flatten().any(|rate| rate.error > goal.precision) {
+        row.notes.push("the budget was spent before the precision was reached".into());
+    }
+    row.doubts.extend(doubt);
+    for (harm, seen) in risks.iter().enumerate() {
+        let (Some(seen), Finding::Known(risk)) = (seen, &mut row.findings[harm]) else { continue };
+        // The other causes stay as the sum has them.
+        let others = (risk.value - sums[harm]).max(0.0);
+        (risk.low, risk.high) = (risk.value.min(others + seen.low), risk.value.max(others + seen.high).min(1.0));
+        if others + seen.low > risk.value {
+            risk.bias = Some(Bias::MayBeLow);
+            row.too_low[harm] = Some(MORE_LOSSES);
+        } else if row.too_low[harm] == Some(SLOW_REPAIR) {
+            (risk.bias, row.too_low[harm]) = (None, None);
+        }
+    }
+    let (effective, mean_weight) = if unfinished > 0 { (0.0, None) } else { (effective, Some((mean, error))) };
+    row.check = Some(Check { sums, risks, episodes, unfinished, effective, mean_weight });
+}

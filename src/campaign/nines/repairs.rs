@@ -1,0 +1,217 @@
+//! How long a failure lasts: its wait, and the time that the protocol takes to copy in pilots with one lost disk each.
+
+use super::forcing::{Draw, REPAIRS_MAX, START};
+use super::model::{self, Model};
+use super::{Runner, stream};
+use crate::campaign::abort::Abort;
+use crate::kernel::sort;
+use crate::kernel::time::Span;
+use crate::scenario::build::failures::{Failure, FailureClass, domains};
+use crate::scenario::spec::{Extent, Spec};
+
+/// A scaled repair, with its wait, lasts at least so many nanoseconds, unless the real one is shorter. The protocol's timers
+/// add a few seconds to it.
+const SCALED_REPAIR: f64 = 300e9;
+/// The same for the copy alone.
+const SCALED_COPY: f64 = 60e9;
+/// Rings with many ranges get fewer pilots: those cost more, and the nodes differ less.
+const PILOTS_MAX: usize = 16;
+const PILOTS_MIN: usize = 3;
+const RANGES_OF_ALL_PILOTS: usize = 1 << 12;
+
+/// What ends the time that a lost disk counts for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Until {
+    /// A byte is back, on average.
+    Byte,
+    /// The last range that it shares with a set of owners is back, on average.
+    Set,
+    /// The node answers requests.
+    Serving,
+    /// It serves, and has all its data.
+    Whole,
+}
+
+/// Nanoseconds from the start of an empty node, indexed by [`Until`].
+pub type CopyTimes = [f64; 4];
+
+/// In real nanoseconds.
+#[derive(Clone, Debug)]
+pub struct Repairs {
+    /// By node; `None` if it holds no data, or no disk is ever lost.
+    copies: Vec<Option<CopyTimes>>,
+    replaces: bool,
+    /// Whether nodes that lose their disks together are refilled one after the other.
+    is_serial: bool,
+    /// The mean wait for earlier replacements.
+    queue: f64,
+    /// The mean time from a failure that destroys disks, of single ones if there are any, until a node is whole.
+    pub mean_repair: Option<f64>,
+    /// The mean time of a whole copy.
+    pub mean_copy: f64,
+    /// How much the receiver's limit stretches that.
+    pub stretch: f64,
+    /// The real seconds that a second of a pilot stands for.
+    pub time_scale: f64,
+}
+
+/// The error says why copies are not restored.
+type Measured = Result<Repairs, String>;
+
+/// The repairs of the settings so far. Most settings of a choice differ only in R and W, which no repair depends on.
+#[derive(Default)]
+pub struct KnownRepairs(Vec<(Spec, Measured)>);
+
+impl KnownRepairs {
+    /// Runs the pilots, unless they have run for such a setting.
+    pub(super) fn of(
+        &mut self,
+        model: &Model<'_>,
+        classes: &[FailureClass],
+        runner: &dyn Runner,
+    ) -> Result<Measured, Abort> {
+        let mut spec = model.spec.clone();
+        let replication = &mut spec.cluster.replication;
+        (replication.r, replication.w, replication.read_level, replication.write_level) = (1, 1, None, None);
+        if let Some((_, known)) = self.0.iter().rfind(|(other, _)| *other == spec) {
+            return Ok(known.clone());
+        }
+        let measured = Repairs::of(model, classes, runner)?;
+        self.0.push((spec, measured.clone()));
+        Ok(measured)
+    }
+}
+
+impl Repairs {
+    fn of(model: &Model<'_>, classes: &[FailureClass], runner: &dyn Runner) -> Result<Measured, Abort> {
+        let (replaces, is_throttled) = (model.replaces(), model::throttle(&model.spec).is_some());
+        let mut repairs = Repairs {
+            copies: vec![None; model.ranges.owned.len()],
+            replaces,
+            // Ring changes take effect one at a time. Anti-entropy is slowed as much if the nodes share their sources.
+            is_serial: replaces || is_throttled && model::data(&model.spec) > 0.0,
+            queue: 0.0,
+            mean_repair: None,
+            mean_copy: 0.0,
+            stretch: 1.0,
+            time_scale: 1.0,
+        };
+        let Some(first) = classes.iter().find(|class| class.loses_disks) else { return Ok(Ok(repairs)) };
+        let waits = classes.iter().filter(|class| class.loses_disks).map(|class| class.down_for.mean());
+        if !repairs.measure(model, waits.fold(f64::INFINITY, f64::min), runner)? {
+            let needs = match replaces {
+                true => "a replacement needs `cluster.membership.gossip_every`",
+                false => "an empty node needs `cluster.anti_entropy.every`",
+            };
+            return Ok(Err(format!(
+                "a pilot with a single failure did not end: its copies were not restored; {needs}"
+            )));
+        }
+        if replaces {
+            let Some(queue) = repairs.queue(model, classes) else {
+                return Ok(Err("disks fail faster than the cluster can replace them, one at a time".into()));
+            };
+            repairs.queue = queue;
+        }
+        let held = domains(&model.world, first.extent).into_iter().filter(|nodes| repairs.held(nodes).count() > 0);
+        repairs.mean_repair = Some(mean(held.map(|nodes| repairs.down_for(first, &nodes, Until::Whole))));
+        Ok(Ok(repairs))
+    }
+
+    /// The mean time for which a failure takes a node of this domain.
+    pub fn down_for(&self, class: &FailureClass, domain: &[usize], until: Until) -> f64 {
+        let (wait, holders) = (class.down_for.mean(), self.held(domain).count());
+        if !class.loses_disks || holders == 0 || until == Until::Serving && !self.replaces {
+            return wait;
+        }
+        let time = |until: Until| mean(self.held(domain).map(|times| times[until as usize]));
+        // On average a node waits for half of those that have failed with it.
+        let others = if self.is_serial { chance(class) * (holders - 1) as f64 } else { 0.0 };
+        wait + self.queue + others / 2.0 * time(Until::Whole) + time(until)
+    }
+
+    fn held<'a>(&'a self, nodes: &'a [usize]) -> impl Iterator<Item = CopyTimes> + 'a {
+        nodes.iter().filter_map(|&node| self.copies[node])
+    }
+
+    /// The wait of a queue with one server (Pollaczek and Khinchine); `None` if it grows for ever.
+    fn queue(&self, model: &Model<'_>, classes: &[FailureClass]) -> Option<f64> {
+        let (mut load, mut squares) = (0.0, 0.0);
+        for class in classes.iter().filter(|class| class.loses_disks) {
+            for domain in domains(&model.world, class.extent) {
+                let (wholes, hit) = (|| self.held(&domain).map(|times| times[Until::Whole as usize]), chance(class));
+                let work = hit * wholes().sum::<f64>();
+                let variance = hit * (1.0 - hit) * wholes().map(|whole| whole * whole).sum::<f64>();
+                (load, squares) = (load + class.rate * work, squares + class.rate * (work * work + variance));
+            }
+        }
+        (load < 1.0).then(|| squares / 2.0 / (1.0 - load))
+    }
+
+    /// Sorts the nodes by their data into groups of equal size, and gives each group the times of its middle node. Returns
+    /// whether all pilots ended. `wait` is the shortest that comes before a copy.
+    fn measure(&mut self, model: &Model<'_>, wait: f64, runner: &dyn Runner) -> Result<bool, Abort> {
+        let shares = model.ranges.shares();
+        let mut holders: Vec<usize> = (0..shares.len()).filter(|&node| shares[node] > 0.0).collect();
+        sort::by(&mut holders, |one, other| shares[*one].total_cmp(&shares[*other]));
+        let count = (RANGES_OF_ALL_PILOTS / model.ranges.all.len()).clamp(PILOTS_MIN, PILOTS_MAX);
+        let groups = count.min(holders.len());
+        let middles: Vec<usize> =
+            (0..groups).map(|group| holders[(2 * group + 1) * holders.len() / groups / 2]).collect();
+        let nodes: Vec<usize> = middles.iter().copied().cycle().take(count).collect();
+
+        // Many sources copy faster than the guess, which would leave the scaled copy too short against the timers.
+        let factor_for = |copy: f64| ((wait + copy) / SCALED_REPAIR).min(copy / SCALED_COPY).round().max(1.0);
+        self.time_scale = factor_for(model.guessed_copy_time());
+        while self.time_scale > 1.0 {
+            let Some(times) = pilots(model, &[middles[groups / 2]], self.time_scale, runner)? else { return Ok(false) };
+            let (better, tried) = (factor_for(times[0][Until::Whole as usize]), self.time_scale);
+            self.time_scale = better.min(tried);
+            if better * 2.0 >= tried {
+                break;
+            }
+        }
+        let Some(times) = pilots(model, &nodes, self.time_scale, runner)? else { return Ok(false) };
+
+        let limit = model.spec.failures.as_ref().and_then(|failures| failures.receiver_limit);
+        for (rank, &node) in holders.iter().enumerate() {
+            let own = || times.iter().skip(rank * groups / holders.len()).step_by(groups);
+            let own: CopyTimes = std::array::from_fn(|until| mean(own().map(|times| times[until])));
+            let at_limit = limit.map_or(0.0, |limit| shares[node] * model::data(&model.spec) / limit * 1e9);
+            let stretch = (at_limit / own[Until::Whole as usize]).max(1.0);
+            self.copies[node] = Some(own.map(|time| time * stretch));
+        }
+        self.mean_copy = mean(self.held(&holders).map(|times| times[Until::Whole as usize]));
+        if limit.is_some() {
+            self.stretch = (self.mean_copy / mean(times.iter().map(|times| times[Until::Whole as usize]))).max(1.0);
+        }
+        Ok(true)
+    }
+}
+
+/// The real times in which the protocol refills each of these nodes; `None` if it does not.
+fn pilots(
+    model: &Model<'_>,
+    nodes: &[usize],
+    factor: f64,
+    runner: &dyn Runner,
+) -> Result<Option<Vec<CopyTimes>>, Abort> {
+    // The protocol's own timers get ten minutes.
+    let horizon = 2.0 * REPAIRS_MAX * model.guessed_copy_time() / factor + 600e9;
+    let (scaled, horizon) = (model.scaled(factor, 1.0), Span(horizon.min(Span::MAX.0 as f64 / 2.0) as u64));
+    let pilots = runner.run(0..nodes.len() as u64, &|number| {
+        let draw = Draw::single(Failure::of_disk(START, nodes[number as usize], Span(1)), horizon);
+        model.episode(&scaled, &draw, stream(model.spec.seed.0, 0, number).bits(), &|| runner.is_stopped())
+    })?;
+    Ok(pilots.iter().map(|pilot| pilot.length.map(|_| pilot.copy.map(|time| time.max(1.0) * factor))).collect())
+}
+
+/// That a failure takes a given node of its domain.
+fn chance(class: &FailureClass) -> f64 {
+    if let Extent::Burst(share) = class.extent { share } else { 1.0 }
+}
+
+pub fn mean(values: impl Iterator<Item = f64>) -> f64 {
+    let (sum, count) = values.fold((0.0, 0.0), |(sum, count), value| (sum + value, count + 1.0));
+    sum / count
+}

@@ -1,0 +1,164 @@
+//! The risks of a setting as sums over its cuts: their values, their main causes, and which way they may be off.
+
+use std::collections::BTreeSet;
+
+use super::model::Model;
+use super::repairs::{Repairs, Until, mean};
+use super::row::Cause;
+use crate::measure::cuts::{Burst, Cuts, Part, Site};
+use crate::measure::metrics::RiskKind;
+use crate::scenario::build::failures::{FailureClass, YEAR, domains};
+use crate::scenario::spec::Extent;
+
+/// A class matters if so much of a risk would vanish without it.
+const MATTERS: f64 = 0.1;
+/// With so many neighbours of a failed node down on average, the sum counts a tenth of the events twice.
+const CROWDED: f64 = 0.2;
+/// With so many bursts in progress on average, the overlaps of three and more begin to matter.
+const BURSTS_FEW: f64 = 0.1;
+/// The nodes whose neighbours are counted.
+const SAMPLED_NODES: usize = 16;
+
+pub const SLOW_REPAIR: &str = "copying takes most of a repair, and a second failure slows it, so losses may be twice as \
+                               frequent";
+const STALLED_REPLACEMENT: &str = "a replacement without a source waits for the others, so the time without a quorum may \
+                                   be several times as long";
+const OVERLAPPING_BURSTS: &str = "bursts overlap often, and the sum counts no more than two together";
+
+/// The failures that can cause a risk, and the cuts that they form.
+pub struct Exposure {
+    /// Each with its domains.
+    classes: Vec<(FailureClass, Vec<Vec<usize>>)>,
+    nodes: usize,
+    cuts: Cuts,
+}
+
+/// One risk.
+#[derive(Clone, Debug)]
+pub struct Estimate {
+    pub kind: RiskKind,
+    /// In a year, or a share of time.
+    pub sum: f64,
+    pub cause: Cause,
+    /// Whether more than one class can cause it.
+    pub has_rivals: bool,
+    /// Whether it counts much twice.
+    pub is_upper_bound: bool,
+    /// Why it may be too low.
+    pub too_low: Option<&'static str>,
+    /// Why it says nothing.
+    pub doubt: Option<&'static str>,
+}
+
+impl Exposure {
+    /// `None` if there are too many cuts.
+    pub fn new(model: &Model<'_>, classes: &[FailureClass], kind: RiskKind) -> Option<Exposure> {
+        let counted = classes.iter().filter(|class| class.loses_disks || !kind.is_loss());
+        let classes: Vec<_> = counted.map(|class| (class.clone(), domains(&model.world, class.extent))).collect();
+        let nodes = model.ranges.owned.len();
+        let mut parts = vec![[None; 2]; nodes];
+        for (class, domains) in &classes {
+            let Some(width) = [Extent::Region, Extent::Rack].iter().position(|of| *of == class.extent) else {
+                continue;
+            };
+            for domain in domains {
+                domain.iter().for_each(|&node| parts[node][width] = Some(part(class, domain, nodes) as u32));
+            }
+        }
+        let sites: Vec<Site> = model.quorums.regions.iter().zip(parts).map(|(at, of)| Site::new(*at, of)).collect();
+        let sets: Vec<(&[usize], f64)> = model.ranges.sets.iter().map(|set| (&set.owners[..], set.share)).collect();
+        Some(Exposure { cuts: Cuts::find(&sets, &sites, model.quorums.levels(kind))?, classes, nodes })
+    }
+
+    /// A risk in a year, or as a share of time; if asked for, as if one of the classes did not exist.
+    pub fn sum(&self, repairs: &Repairs, kind: RiskKind, without: Option<usize>) -> f64 {
+        let (mut parts, mut bursts) = (vec![Part::default(); 3 * self.nodes], Vec::new());
+        for (_, (class, domains)) in self.classes.iter().enumerate().filter(|(at, _)| Some(*at) != without) {
+            for domain in domains {
+                let down_for = repairs.down_for(class, domain, until(kind));
+                match class.extent {
+                    Extent::Burst(chance) => bursts.push(Burst::new(class.rate, chance, down_for)),
+                    _ => parts[part(class, domain, self.nodes)].add(class.rate, down_for),
+                }
+            }
+        }
+        let sum = self.cuts.sum(&parts, &bursts);
+        match kind {
+            RiskKind::Reads | RiskKind::Writes => sum.time,
+            RiskKind::LostShare => sum.data * YEAR.0 as f64,
+            _ => sum.events * YEAR.0 as f64,
+        }
+    }
+
+    pub fn estimate(&self, model: &Model<'_>, repairs: &Repairs, kind: RiskKind) -> Estimate {
+        let sum = self.sum(repairs, kind, None);
+        let part_of = |at: usize| if sum > 0.0 { 1.0 - self.sum(repairs, kind, Some(at)) / sum } else { 0.0 };
+        let parts: Vec<f64> = (0..self.classes.len()).map(part_of).collect();
+        let main = (0..parts.len()).fold(0, |main, at| if parts[at] > parts[main] { at } else { main });
+        let with_part = |least: f64| {
+            self.classes.iter().zip(&parts).filter(move |(_, part)| **part >= least).map(|((class, _), _)| class)
+        };
+        // The mean number of failures of a class that are in progress in one of its domains.
+        let load = |is_burst: bool| {
+            let classes = self.classes.iter().filter(|(class, _)| matches!(class.extent, Extent::Burst(_)) == is_burst);
+            let of_class = |(class, domains): &(FailureClass, Vec<Vec<usize>>)| {
+                class.rate * mean(domains.iter().map(|domain| repairs.down_for(class, domain, until(kind))))
+            };
+            classes.map(of_class).sum::<f64>()
+        };
+        let (down, copies, neighbours) = (load(false), model.ranges.copies(), neighbours(model));
+        let crowd = |class: &FailureClass| match class.extent {
+            _ if !(kind.is_count() || kind == RiskKind::AnyLoss) => down * copies as f64,
+            Extent::Node => down * neighbours,
+            Extent::Burst(chance) => (down + chance) * neighbours,
+            Extent::Rack | Extent::Region => down * model.ranges.members.len() as f64,
+        };
+        let has_bursts = with_part(MATTERS).any(|class| matches!(class.extent, Extent::Burst(_)));
+        let is_slow = |class: &FailureClass| {
+            class.extent == Extent::Node
+                && repairs.mean_repair.is_some_and(|repair| repair > 2.0 * class.down_for.mean())
+        };
+        let stalls = model.replaces() && !kind.is_loss() && !kind.is_count() && model.quorums.needs_one_of_all(kind);
+        let too_low = [
+            (has_bursts && load(true) > BURSTS_FEW, OVERLAPPING_BURSTS),
+            (copies > 1 && kind.is_loss() && with_part(MATTERS).any(is_slow), SLOW_REPAIR),
+            (copies > 1 && stalls && with_part(0.5).any(|class| class.loses_disks), STALLED_REPLACEMENT),
+        ];
+        Estimate {
+            kind,
+            sum,
+            cause: Cause { name: self.classes[main].0.name.clone(), share: parts[main] },
+            has_rivals: self.classes.len() > 1,
+            is_upper_bound: with_part(MATTERS).any(|class| crowd(class) > CROWDED),
+            too_low: too_low.iter().find(|(applies, _)| *applies).map(|(_, why)| *why),
+            doubt: (has_bursts && load(true) > 1.0).then_some("bursts come faster than they end"),
+        }
+    }
+}
+
+/// The number of the part that a class fails in a domain: nodes come first, then racks, then regions.
+fn part(class: &FailureClass, domain: &[usize], nodes: usize) -> usize {
+    match class.extent {
+        Extent::Node | Extent::Burst(_) => domain[0],
+        Extent::Rack => nodes + domain[0],
+        Extent::Region => 2 * nodes + domain[0],
+    }
+}
+
+fn until(kind: RiskKind) -> Until {
+    match kind {
+        RiskKind::AnyLoss => Until::Set,
+        RiskKind::LostShare => Until::Byte,
+        _ => Until::Serving,
+    }
+}
+
+/// The mean number of nodes that share a range with a node.
+fn neighbours(model: &Model<'_>) -> f64 {
+    let holders: Vec<&Vec<usize>> = model.ranges.owned.iter().filter(|owned| !owned.is_empty()).collect();
+    let count = |owned: &&Vec<usize>| {
+        let owners = owned.iter().flat_map(|&range| model.ranges.owners(range));
+        (owners.collect::<BTreeSet<_>>().len() - 1) as f64
+    };
+    mean(holders.iter().step_by(holders.len().div_ceil(SAMPLED_NODES)).map(count))
+}

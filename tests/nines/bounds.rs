@@ -1,0 +1,58 @@
+//! Nines as bounds of `choose` and `sweep`.
+
+use crate::common::folder;
+
+/// With u = 1/8,760, a year has a loss with the chance 0.95 at N = 1, 6u = 6.8e-4 at N = 2, and 3u² = 3.9e-8 at N = 3.
+const COPIES: &str = r#"{
+  "version": 1, "duration": "1s",
+  "cluster": { "nodes": 3, "ring": { "equal_partitions": { "per_node": 1 } }, "replication": { "r": 1, "w": 1 } },
+  "clients": [ { "name": "users", "arrival": { "open": { "rate": "100/s" } } } ],
+  "failures": { "disk": { "mtbf": "8760h", "replaced_after": "1h" } },
+  "sweep": { "axes": [ { "name": "n", "path": "cluster.replication.n", "values": [1, 2, 3] } ] }
+}"#;
+
+#[test]
+fn a_choice_takes_the_fewest_copies_that_are_durable_enough() {
+    let place = folder(&[("copies.json", COPIES)]);
+    for (bound, best) in [("lost.writes=0", 0), ("loss.chance<0.1%", 1), ("loss.chance<1e-6", 2)] {
+        place.ok(&format!(
+            "choose copies.json --require {bound} --require get.latency.p50<1s --budget 5 -o out --force"
+        ));
+        assert_eq!(place.json("out/summary.json")["answer"]["best"][0], best, "{bound}");
+    }
+    let chosen = &place.json("out/summary.json")["answer"]["settings"][0]["bounds"][0];
+    assert!((chosen["value"].as_f64().unwrap() / 3.908e-8 - 1.0).abs() < 0.03, "{chosen}");
+}
+
+#[test]
+fn a_tiny_risk_is_not_taken_for_none() {
+    let place = folder(&[("copies.json", COPIES)]);
+    // 3u² = 3.9e-14
+    let rare = "copies.json --set sweep=null --set failures.disk.mtbf=876000h --force";
+    place.exits(&format!("sweep {rare} --seeds 2 --require loss.chance<=1e-14"), 1, &["1e-14", "e-14"]);
+    place.exits(&format!("choose {rare} --require loss.chance=0"), 1, &["No setting meets"]);
+    place.ok(&format!("sweep {rare} --seeds 2 --require loss.chance<=1e-13"));
+}
+
+/// A copy of 360 GB from two sources takes an hour and nothing else does, so the sum of 6.8e-4 may be too low.
+#[test]
+fn a_sum_that_may_be_too_low_meets_only_a_distant_bound() {
+    let place = folder(&[("copies.json", COPIES)]);
+    let slow = "copies.json --set sweep.axes.0.values=[2] --set failures.disk.replaced_after=1s --set failures.data=540GB \
+                --set cluster.transfer.throttle=50MB/s --force";
+    for command in ["choose", "sweep"] {
+        place.exits(&format!("{command} {slow} --require loss.chance<1e-3"), 3, &["may be too low"]);
+        place.ok(&format!("{command} {slow} --require loss.chance<3e-3"));
+    }
+}
+
+#[test]
+fn a_bound_on_losses_needs_disks_that_fail_and_a_check_leaves_it_out() {
+    let place = folder(&[("copies.json", COPIES)]);
+    let machines = r#"failures={"machine":{"afr":1,"back_after":"1h"}}"#;
+    for set in ["failures=null", machines] {
+        place.refused(&format!("choose copies.json --set {set} --require loss.chance<1e-6"), 2, "destroy disks");
+    }
+    let expect = r#"expect=[{"metric":"loss.chance","below":1e-6}]"#;
+    place.exits(&format!("check copies.json --seeds 2 --set {expect}"), 0, &["about nines are left out"]);
+}

@@ -1,4 +1,4 @@
-//! `"store"`: its defaults lie under the file, and never change. And what is wrong with the new fields.
+//! `"store"`: its defaults lie under the file, and are pinned. And what is wrong with the new fields.
 
 use dynamo_sim::scenario::spec::Store;
 
@@ -36,7 +36,7 @@ fn defaults_are_pinned_and_written_out_give_the_same_run() {
     assert_golden(
         "tests/golden/stores.txt",
         &pinned,
-        "UPDATE_GOLDEN=1 cargo test stores::defaults, but never change a store's defaults",
+        "UPDATE_GOLDEN=1 cargo test stores::defaults; a store's defaults change only to correct them",
     );
 }
 

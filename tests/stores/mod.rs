@@ -6,6 +6,7 @@ mod drivers;
 mod garage;
 mod hints;
 mod levels;
+mod operated;
 mod operations;
 mod placement;
 mod reads;

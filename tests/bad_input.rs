@@ -239,7 +239,7 @@ fn a_misspelt_field_gets_a_suggestion() {
     );
     says(
         errors(&scenario(r#""nodes": 5, "hints": { "deliver": "recover" }"#, "")),
-        "x.json:3:48: cluster.hints.deliver: unknown value (got \"recover\", allowed \"scan\", \"recovery\", \"second_scan\"); did you mean \"recovery\"?",
+        "x.json:3:48: cluster.hints.deliver: unknown value (got \"recover\", allowed {\"idle\": …}, \"scan\", \"recovery\", \"second_scan\"); did you mean \"recovery\"?",
     );
 }
 

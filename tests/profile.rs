@@ -16,7 +16,10 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
     ),
     ("`check` chooses it", &["seed"]),
     ("it reads a file", &["clients.arrival.trace", "network.round_trips"]),
-    ("it stands for fields that are drawn; CI checks the profile with each store", &["store"]),
+    (
+        "it stands for fields that are drawn; CI checks the profile with each store",
+        &["store", "cluster.hints.ttl.as_tombstones"],
+    ),
     ("it becomes crashes and replacements before a run begins", &["failures"]),
     (
         "it spells out a cluster or keys such as the drawn fields make",
@@ -48,16 +51,17 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
             "script.replace.via",
         ],
     ),
-    (
-        "it only moves steps or faults in time",
-        &["script.after", "script.plus", "script.repeat", "chaos.from", "chaos.to"],
-    ),
+    ("it only moves steps or faults in time", &["script.after", "script.plus", "chaos.from", "chaos.to"]),
     ("every spare may join", &["chaos.join.among"]),
     (
         "clients make the same operations; `shrink` writes them as steps",
         &["script.get", "script.put", "script.delete", "script.update", "script.client", "script.draws"],
     ),
-    ("a client that coordinates contacts no node", &["clients.routing.client_driven.among"]),
+    (
+        "a client that coordinates contacts no node",
+        &["clients.routing.client_driven.among", "clients.routing.client_driven.order"],
+    ),
+    ("it is refused there", &["clients.hedge.of"]),
     ("a success is never retried", &["clients.retries.on.ok"]),
     (
         "it is drawn for the field above it",

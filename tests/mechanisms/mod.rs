@@ -16,7 +16,19 @@ use dynamo_sim::protocol::stats::Stats;
 use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::metrics;
 
-use crate::common::{Set, config, load_text};
+use crate::common::{Set, config, json_files, load_text, read_json};
+
+/// The auditor cannot tell a wrong time, rate or count that a mechanism keeps to. Each `about` has the arithmetic.
+#[test]
+fn times_rates_and_counts_are_those_of_arithmetic() {
+    let cases = json_files("tests/mechanisms").into_iter().flat_map(|file| read_json(file).as_array().unwrap().clone());
+    let runs: Vec<_> = cases
+        .map(|case| (dynamo_sim::Scenario::from_text(&case["scenario"].to_string()).unwrap().run().unwrap(), case))
+        .collect();
+    let failed = runs.iter().filter(|(run, _)| run.status() != dynamo_sim::Status::Passed);
+    let failed: Vec<String> = failed.map(|(run, case)| format!("{}\n{}", case["test"], run.text(120))).collect();
+    assert!(runs.len() > 100 && failed.is_empty(), "{}", failed.join("\n"));
+}
 
 struct Played {
     end: RunEnd,

@@ -70,8 +70,9 @@ fn drain(holders: usize) -> (f64, f64) {
 fn each_holder_sends_at_its_share_of_the_throttle_from_its_second_scan_on() {
     for holders in [1, 10] {
         let (first, last) = drain(holders);
+        // Gossip takes up to four rounds to tell eleven nodes of the return.
         assert!(
-            (10.0..21.0).contains(&first) && (1_009.0..1_021.0).contains(&last),
+            (10.0..24.0).contains(&first) && (1_009.0..1_024.0).contains(&last),
             "{holders}: {first} s to {last} s"
         );
     }

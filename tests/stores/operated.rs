@@ -18,7 +18,7 @@ fn fault_of(scenario: &Json, gap: Option<&str>) -> Option<String> {
     let run = open(scenario).run().unwrap();
     let row = Store::table_of_gaps().lines().find(|row| row.contains(gap)).map(String::from);
     let is_told = row.is_some_and(|row| row.ends_with("|  |") || run.notices().iter().any(|it| it.contains(gap)));
-    (run.status() != Status::Failed || !is_told).then(|| format!("no gap {gap:?}: {}", run.text(120)))
+    (run.status() != Status::Violated || !is_told).then(|| format!("no gap {gap:?}: {}", run.text(120)))
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn words_of_the_stores_are_refused_as_not_modelled() {
         (with(put("X", "one"), "put.ttl", "60s"), "put.ttl: values that expire are not modelled"),
         (json!({ "at": "1s", "batch": [] }), "batch: batches are not modelled"),
     ] {
-        let error = Scenario::from_text(&with(one_region(), "script", [step]).to_string()).unwrap_err().to_string();
+        let error = open(&with(one_region(), "script", [step])).run().unwrap_err().to_string();
         assert!(error.contains(says) && !error.contains("unknown"), "{error}");
     }
 }

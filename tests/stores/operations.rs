@@ -49,7 +49,7 @@ fn after_join(transfer: Json, cleans_up: bool) -> (Vec<u64>, f64) {
     let scenario = json!({ "version": 1, "store": "cassandra-4.1", "duration": "60s", "clients": [reader],
         "cluster": { "nodes": 2, "spares": 1, "replication": { "n": 1 }, "transfer": transfer } });
     let mut steps = vec![json!({ "at": "1s", "join": { "node": "n3" } })];
-    steps.extend(cleans_up.then(|| json!({ "at": "30s", "cleanup": { "nodes": "all" } })));
+    steps.extend(cleans_up.then(|| json!({ "at": "50s", "cleanup": { "nodes": "all" } })));
     let run = Scenario::from_text(&with(scenario.clone(), "script", &steps[..]).to_string()).unwrap().run().unwrap();
     (story(scenario, &steps).end.stored_keys, run.metric("lost.initial_values").unwrap())
 }

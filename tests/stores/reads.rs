@@ -121,6 +121,7 @@ fn the_dynamic_snitch_moves_reads_away_from_a_slow_replica() {
 fn a_crashed_replica_refuses_and_a_paused_one_is_silent() {
     let scenario =
         with(with(one_region(), "cluster.coordination.crashed_peers", "refuse"), "cluster.reads.hedge", "never");
+    let scenario = with(scenario, "cluster.reads.on_error", "another");
     let later = with(get("X", "quorum"), "at", "2s");
     assert_eq!(story(scenario.clone(), &[silent("A"), get("X", "quorum")]).last(), ("ok", 4));
     assert_eq!(story(scenario.clone(), &[silent("A"), get("X", "quorum"), later]).last(), ("ok", 2));

@@ -69,6 +69,7 @@ fn tombstones_go_three_seconds_after_a_delete_that_all_primaries_have() {
 fn tombstones_of_an_outage_stay_until_a_get_finds_them_at_all_primaries() {
     let (outage, read) = (with(down(&["C"]), "for", "10s"), |at| with(get("X", 2), "at", at));
     assert_eq!(tombstones(&[outage.clone(), read("5s")], "10min"), 3);
-    let after = [outage, read("60s")];
+    // The fallback has handed off by then.
+    let after = [outage, read("140s")];
     assert_eq!((tombstones(&after, "2.9s"), tombstones(&after, "3.1s")), (3, 0));
 }

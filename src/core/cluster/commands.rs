@@ -35,10 +35,10 @@ impl Script {
     /// Why a command is refused, if it is.
     pub fn refusal(&mut self, env: &mut Environment<'_>, command: Admin, via: NodeId) -> Option<String> {
         let rules = env.config.node.membership.commands;
+        self.withdraw_forgotten(env, command, via);
         if rules == Commands::Forced {
             return None;
         }
-        self.withdraw_forgotten(env, command, via);
         let placement = env.newest_placement()?;
         let (ring, is_empty) = (&placement.ring, env.config.node.transfer.joins == Joins::Empty);
         match (command, rules) {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use crate::kernel::ids::NodeId;
-use crate::kernel::time::Span;
+use crate::kernel::time::{SimTime, Span};
 use crate::node::anti_entropy::Order;
 use crate::node::outputs::Input;
 use crate::protocol::config::Commands;
@@ -18,6 +18,7 @@ use super::stalled::listed;
 /// One round of a step.
 struct Round {
     step: u32,
+    began_at: SimTime,
     /// How many of its nodes have had their turn.
     turns: usize,
     /// The node that is repairing.
@@ -65,7 +66,9 @@ impl Script {
     pub fn begin_repair(&mut self, env: &mut Environment<'_>, step: u32) {
         let (order, (down, incomplete, missed)) = (self.repairs.begun, Default::default());
         self.repairs.begun += 1;
-        self.repairs.rounds.insert(order, Round { step, turns: 0, at: None, down, incomplete, missed });
+        self.repairs
+            .rounds
+            .insert(order, Round { step, began_at: env.now, turns: 0, at: None, down, incomplete, missed });
         self.windows.open_all(env, |span| span == WindowSpan::Step(step));
         self.go_on_repairing(env, order);
     }
@@ -94,16 +97,17 @@ impl Script {
     }
 
     fn report_repair(&mut self, env: &Environment<'_>, round: &Round) {
-        let at = crate::measure::wording::instant(env.now);
+        let at = Span(round.began_at.0);
         if !round.down.is_empty() {
-            let why = format!("by {at} there was no repair at {}, which had crashed", listed(env, &round.down));
+            let why =
+                format!("in the round of {at} there was no repair at {}, which had crashed", listed(env, &round.down));
             self.notice(env.config, round.step, &why);
         }
         if !round.incomplete.is_empty() {
             let is_checked = env.config.node.membership.commands == Commands::Checked;
             let what = if is_checked { "has failed" } else { "has left out ranges" };
             let (nodes, missed) = (listed(env, &round.incomplete), listed(env, &round.missed));
-            let why = format!("by {at} the repair at {nodes} {what} for lack of an answer from {missed}");
+            let why = format!("in the round of {at} the repair at {nodes} {what} for lack of an answer from {missed}");
             self.notice(env.config, round.step, &why);
         }
     }

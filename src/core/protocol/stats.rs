@@ -13,7 +13,7 @@ enum Kind {
 
 impl Kind {
     fn add(self, one: u64, other: u64) -> u64 {
-        if let Kind::Maximum = self { one.max(other) } else { one + other }
+        if let Kind::Maximum = self { one.max(other) } else { one.saturating_add(other) }
     }
 
     fn since(self, now: u64, earlier: u64) -> u64 {

@@ -52,6 +52,11 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         CASSANDRA,
+        Sign::Run(removes_after_hints),
+        "a node that leaves hands the hints that it holds to a member; here they stay with it",
+    ),
+    gap(
+        CASSANDRA,
         Sign::Scenario(restarts_without_disk),
         "a member that has lost its disk does not start again and must be replaced; here it restarts empty and serves",
     ),
@@ -66,7 +71,7 @@ const GAPS: &[Gap] = &[
         "a repair reads all data of its ranges, and Cassandra streams whole leaves; here it costs only what differs",
     ),
     gap(
-        BOTH,
+        &Store::ALL,
         Sign::Scenario(fails_writes),
         "a write fails as soon as too many replicas have; here it waits for its timeout",
     ),
@@ -86,6 +91,11 @@ const GAPS: &[Gap] = &[
         RIAK,
         Sign::Run(lacks_stand_ins),
         "several fallbacks can share a node, so Riak would have answered requests that fail here as `too_few_replicas`",
+    ),
+    gap(
+        RIAK,
+        Sign::Run(|config, _| any_disk_error(config)),
+        "the error of a vnode counts against its request; here a fallback is asked in its place",
     ),
     gap(
         RIAK,
@@ -119,13 +129,18 @@ const GAPS: &[Gap] = &[
         "speculation in the second round of a read and in its repair; hint replay that blocks requests",
     ),
     gap(CASSANDRA, Sign::None, "the deadline of 12 s from a request's arrival, and the limit of two hint targets"),
+    gap(
+        CASSANDRA,
+        Sign::None,
+        "a join that skips the ranges of a node that is down (`consistent.rangemovement=false`)",
+    ),
     gap(SCYLLADB, Sign::None, "tablets, shards and heat-weighted load balancing"),
     gap(
         RIAK,
         Sign::None,
         "`w` apart from `dw`, an actor for each partition, `node_confirms`, limits on the size of objects",
     ),
-    gap(RIAK, Sign::None, "CRDTs beyond the sets and counters that clients merge"),
+    gap(RIAK, Sign::None, "fewer nodes than `n_val`; CRDTs beyond the sets and counters that clients merge"),
 ];
 
 /// Words of the stores that a scenario has no use for, and what they stand for.

@@ -276,7 +276,8 @@ pub(super) fn draw_course(draws: &mut Draws, is_register: bool) {
     }
     if is_on(draws, "cluster.anti_entropy") && draws.stream("variety.repair").chance(0.04) {
         let repeat = json!({ "every": part(0.3), "times": 2 });
-        script.push(json!({ "at": part(0.4), "repeat": repeat, "repair": { "nodes": "all" } }));
+        let with = draws.choose("variety.repair.with", &[(2, json!(null)), (1, json!(["n1", "n3"]))]);
+        script.push(json!({ "at": part(0.4), "repeat": repeat, "repair": { "nodes": "all", "with": with } }));
     }
     let mut stream = draws.stream("variety.script");
     let mut at = || part(0.1 + 0.6 * stream.unit());
@@ -295,6 +296,12 @@ pub(super) fn draw_course(draws: &mut Draws, is_register: bool) {
         let arrivals =
             json!([{ "open": { "rate": rate } }, { "open": { "rate": rate, "spacing": "even", "phases": burst } }]);
         vary(draws, 8, "clients.users.arrival", arrivals);
+        if draws.stream("variety.replicate").chance(0.04) {
+            let copies = draws.choose("variety.replicate.n", &[(1, 2), (1, 4)]);
+            let is_regional = draws.drawn.iter().any(|(path, _)| path == "cluster.replication.n.per_region");
+            let n = if is_regional { json!({ "per_region": copies }) } else { json!(copies) };
+            script.push(json!({ "at": part(0.35), "replicate": { "n": n } }));
+        }
         draw_changes(draws, &mut script, (at(), Span(run.0 / 4)));
         if drawn(draws, "cluster.transfer.leftovers") == "kept" && draws.stream("variety.cleanup").chance(0.5) {
             script.push(json!({ "at": part(0.9), "cleanup": { "nodes": "all" } }));

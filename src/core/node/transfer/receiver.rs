@@ -117,12 +117,15 @@ impl Receiver {
         self.heard_at.insert(from, cx.now);
         let mut unconfirmed: BTreeMap<u32, Vec<SegmentId>> = BTreeMap::new();
         for &(segment, gives_up) in segments {
+            let wanted = self.wanted_sources(cx, step, segment);
             let Some(incoming) = self.waiting_for(segment) else { continue };
             if incoming.source == Some(from) {
                 // It does not know that it was confirmed, or it has been down since.
                 unconfirmed.entry(incoming.request).or_default().push(segment);
             }
-            incoming.add_offer(from, gives_up);
+            if wanted.is_empty() || wanted.contains(&from) {
+                incoming.add_offer(from, gives_up);
+            }
         }
         for (request, segments) in unconfirmed {
             send(cx, from, TransferMessage::Confirm { to: step.to, request, segments });
@@ -181,12 +184,12 @@ impl Receiver {
         }
         let before = self.missing;
         for &segment in &batch.done {
-            let further = self.further_sources(cx, step, segment);
+            let wanted = self.wanted_sources(cx, step, segment);
             let Some(incoming) = self.waiting_for(segment) else { continue };
             incoming.sent_by.push(batch.from);
-            if further.iter().any(|node| !incoming.sent_by.contains(node)) {
+            if wanted.iter().any(|node| !incoming.sent_by.contains(node)) {
                 incoming.source.take_if(|source| *source == batch.from);
-                incoming.offers.retain(|(node, _)| *node != batch.from && further.contains(node));
+                incoming.offers.retain(|(node, _)| *node != batch.from && wanted.contains(node));
                 continue;
             }
             incoming.has_arrived = true;
@@ -204,7 +207,7 @@ impl Receiver {
 
     /// The owners that must all have sent a segment, where a replacement takes it from all: the live ones of its region,
     /// or else of any.
-    fn further_sources(&self, cx: &Context, step: &Step, segment: SegmentId) -> SmallVec<[NodeId; 4]> {
+    fn wanted_sources(&self, cx: &Context, step: &Step, segment: SegmentId) -> SmallVec<[NodeId; 4]> {
         let replaces = || step.changes.iter().any(|&change| cx.commons.changes.get(change).kind.replaces());
         let Some(before) =
             step.before.as_ref().filter(|_| cx.commons.config.transfer.sources == Sources::All && replaces())
@@ -232,7 +235,7 @@ impl Receiver {
         let is_gone =
             |&node: &NodeId| self.is_silent(cx.now, node) && cx.commons.changes.is_removed(&cx.disk.view, node);
         let is_over = |&(&segment, incoming): &(&SegmentId, &Incoming)| {
-            let has_all = || self.further_sources(cx, step, segment).iter().all(|node| incoming.sent_by.contains(node));
+            let has_all = || self.wanted_sources(cx, step, segment).iter().all(|node| incoming.sent_by.contains(node));
             !incoming.has_arrived
                 && (before.replicas_of(segment, before.replicas()).iter().all(is_gone)
                     || !incoming.sent_by.is_empty() && has_all())

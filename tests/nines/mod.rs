@@ -81,12 +81,12 @@ fn rings_meet_the_exact_values_whatever_the_wait() {
 /// A range of 180 GB takes half an hour. Some of it is at risk for all of that time, and on average half of it.
 #[test]
 fn a_replacement_takes_the_time_of_the_real_data_at_the_throttle_or_the_receivers_limit() {
-    let failures = r#"{ "disk": { "mtbf": "8760h", "replaced_after": "30min" }, "data": "540GB" }"#;
+    let failures = r#"{ "disk": { "mtbf": "8760h", "replaced_after": "30min" } }"#;
     let limit = ("failures.receiver_limit", "200MB/s");
     for pace in
         [&[("cluster.transfer.throttle", "100MB/s")][..], &[limit], &[limit, ("cluster.transfer.throttle", "1GB/s")]]
     {
-        let nines = scenario(RING, &[&[("failures", failures)], pace].concat()).nines().unwrap();
+        let nines = scenario(RING, &[&[("failures", failures), ("cluster.data", "540GB")], pace].concat()).nines().unwrap();
         let setting = only(&nines);
         assert_meets(setting.any_loss(), 6.847e-4);
         assert_meets(setting.lost_share(), 0.75 * 2.283e-4);

@@ -189,7 +189,7 @@ impl<'a> Experiment<'a> {
         );
         let has_stand_ins = spec.cluster.replication.quorum == Quorum::Sloppy && ranges.members.len() > ranges.copies();
         let notes = [
-            (has_disks && !has_data, "without `failures.data`, copying the data takes no time"),
+            (has_disks && !has_data, "without `cluster.data`, copying the data takes no time"),
             (has_disks && has_data && model::throttle(spec).is_none(), unthrottled.as_str()),
             (
                 has_disks && has_data && has_limits,

@@ -150,7 +150,7 @@ fn scale_network(network: &mut Network, factor: f64) {
 
 /// The bytes of one copy of all data.
 pub fn data(spec: &Spec) -> f64 {
-    spec.failures.as_ref().and_then(|failures| failures.data).map_or(0.0, |size| size.0 as f64)
+    spec.cluster.data.or(spec.failures.as_ref().and_then(|failures| failures.data)).map_or(0.0, |size| size.0 as f64)
 }
 
 /// How fast one source refills a node, in bytes a second: at its throttle, or as fast as the receiver can take it.

@@ -5,7 +5,7 @@ use super::super::decode::{Decode, Definitions, choice, object, words, wrong};
 use super::super::errors::Errors;
 use super::super::json::{Node, Value};
 use super::super::names::Name;
-use super::super::scalars::{Position, Token};
+use super::super::scalars::{Position, Size, Token};
 use super::levels::{Level, PerRegion, WrittenAnswers, WrittenCopies};
 use super::mechanisms::*;
 use super::policy::{NamedPolicy, OrPolicy};
@@ -28,6 +28,8 @@ object! {
         /// Creates racks `r1`, `r2` and so on; rack j is in region j mod regions, node i in rack i mod racks. Default: one
         /// per region.
         racks: Option<u32>,
+        /// The size of one copy of all data, from which `nines` takes the time of a repair.
+        data: Option<Size>,
         /// How the key space is divided.
         ring: Ring = "equal_partitions",
         /// How preference lists are built.

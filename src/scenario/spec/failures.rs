@@ -26,7 +26,7 @@ object! {
         burst: Option<OneOrMany<BurstFailures>>,
         /// How fast an empty node can take its data. Only `nines` reads it.
         receiver_limit: Option<f64> as Throttle = "unlimited",
-        /// The size of one copy of all data, from which `nines` takes the time of a repair.
+        /// Another name of `cluster.data`.
         data: Option<Size>,
     }
 }

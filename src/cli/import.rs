@@ -13,7 +13,7 @@ pub(super) const LEVELS: [&str; 9] =
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ImportArguments {
-    /// cassandra.yaml, CQL, or output of nodetool status, ring, tablehistograms and proxyhistograms; `-` is standard input
+    /// cassandra.yaml, CQL, a Kubernetes manifest, or output of nodetool status, ring, tablehistograms and proxyhistograms; `-` is standard input
     #[arg(required = true, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     files: Vec<String>,
     /// File of the scenario; `-` is standard output
@@ -55,6 +55,9 @@ struct Options {
     /// Fraction of requests that are reads, instead of 0.5
     #[arg(long, value_name = "FRACTION", value_parser = parse::number)]
     reads: Option<f64>,
+    /// Size of a written value, instead of 1kB
+    #[arg(long, value_name = "SIZE")]
+    value_size: Option<String>,
     /// Round trip within a data centre, instead of 500us
     #[arg(long, value_name = "DURATION", value_parser = parse::duration)]
     round_trip: Option<Duration>,
@@ -79,6 +82,7 @@ pub(super) fn import(arguments: ImportArguments) -> Result<u8, Stop> {
         write_level,
         rate,
         reads,
+        value_size,
         round_trip,
         remote_round_trip,
         set,
@@ -93,6 +97,7 @@ pub(super) fn import(arguments: ImportArguments) -> Result<u8, Stop> {
         write_level,
         rate,
         reads,
+        value_size,
         round_trip,
         remote_round_trip,
         set,

@@ -13,6 +13,7 @@ use crate::scenario::input_error::InputError;
 
 const RATE: &str = "1000/s";
 const READS: f64 = 0.5;
+const VALUE_SIZE: &str = "1kB";
 const KEYS: u32 = 10_000;
 
 pub(super) fn write(
@@ -52,6 +53,9 @@ pub(super) fn write(
         json!({ "get": encoded(&reads), "put": encoded(&(((1.0 - reads) * 1e9).round() / 1e9)) }),
     );
     writer.choose(options.reads.is_some(), "share of reads", reads, "--reads");
+    let size = options.value_size.as_deref().unwrap_or(VALUE_SIZE);
+    writer.change("clients.0.value_size", json!(size));
+    writer.choose(options.value_size.is_some(), "value size", size, "--value-size");
     writer.set("clients.0.keys", json!({ "uniform": { "count": KEYS } }));
     writer.assume("keys", format!("{KEYS}, all equally likely"), "--set clients.app.keys=…");
     if let Copies::Named(named) = copies

@@ -7,12 +7,13 @@ use serde_json::{Value as Json, json};
 use super::ImportOptions;
 use super::topology::Topology;
 use super::writer::{Writer, listed, time};
+use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::errors::nearest_or_all;
 use crate::scenario::input_error::InputError;
 use crate::scenario::operator::from_percent;
 use crate::scenario::operator::histograms::Subject;
-use crate::scenario::operator::schema::{Object, OptionValue, Statement};
+use crate::scenario::operator::schema::{Object, OptionValue, Statement, Verb};
 use crate::scenario::operator::{Contents, Place};
 use crate::scenario::scalars::parse_duration;
 
@@ -50,6 +51,48 @@ fn is_internal(keyspace: &str) -> bool {
     keyspace == "system" || ["system_", "dse_"].iter().any(|prefix| keyspace.starts_with(prefix))
 }
 
+/// Keyspaces with a copy on every node, or on one: no application has its data there.
+fn keyspaces_of_tools(contents: &Contents) -> BTreeSet<&str> {
+    let is_special = |(key, class): &(String, String)| {
+        key == "class" && ["EverywhereStrategy", "LocalStrategy"].iter().any(|end| class.ends_with(end))
+    };
+    let names = contents.statements.iter().filter_map(|statement| {
+        match (&statement.object, statement.options.get("replication")) {
+            (Object::Keyspace(name), Some((_, OptionValue::Map(entries)))) if entries.iter().any(is_special) => {
+                Some(name.as_str())
+            }
+            _ => None,
+        }
+    });
+    names.collect()
+}
+
+/// The options of a keyspace or table after its statements, and where it has a counter.
+fn applied<'a>(
+    statements: impl Iterator<Item = &'a Statement>,
+    writer: &mut Writer,
+) -> (Options<'a>, Option<&'a Place>) {
+    let (mut all, mut counter, mut created) = (Options::new(), None, None::<&Place>);
+    for Statement { verb, options, has_counter, place, .. } in statements {
+        match (verb, created) {
+            (Verb::CreateIfNotExists, Some(first)) => {
+                writer.leave_out("IF NOT EXISTS", format!("it does nothing after {first}"), place);
+                continue;
+            }
+            (Verb::Create, Some(first)) => {
+                writer.leave_out("earlier CREATE", format!("{place} replaces it"), first);
+                (all, counter, created) = (Options::new(), None, Some(place));
+            }
+            (Verb::Create | Verb::CreateIfNotExists, None) => created = Some(place),
+            (Verb::Drop, _) => (all, counter, created) = (Options::new(), None, None),
+            (Verb::Alter, _) => {}
+        }
+        all.extend(options.iter().map(|(name, option)| (name.as_str(), option)));
+        counter = counter.or(has_counter.then_some(place));
+    }
+    (all, counter)
+}
+
 impl<'a> Schema<'a> {
     /// Prefers the table that has latencies.
     pub fn choose(
@@ -64,9 +107,13 @@ impl<'a> Schema<'a> {
             }
         }
         let declared: Vec<Mention<'_>> =
-            Vec::from_iter(contents.statements.iter().map(|statement| match &statement.object {
-                Object::Keyspace(name) => Mention { keyspace: name, table: None, place: &statement.place },
-                Object::Table { keyspace, name } => Mention { keyspace, table: Some(name), place: &statement.place },
+            Vec::from_iter(contents.statements.iter().filter(|own| own.verb != Verb::Drop).map(|statement| {
+                match &statement.object {
+                    Object::Keyspace(name) => Mention { keyspace: name, table: None, place: &statement.place },
+                    Object::Table { keyspace, name } => {
+                        Mention { keyspace, table: Some(name), place: &statement.place }
+                    }
+                }
             }));
         // Latencies of a table that the schema does not have must not hide the schema.
         let known: BTreeSet<_> = declared.iter().map(|own| (own.keyspace, own.table)).collect();
@@ -83,25 +130,23 @@ impl<'a> Schema<'a> {
         if wanted_keyspace.is_none() && keyspaces.iter().any(|(name, _)| having.contains(name)) {
             keyspaces.retain(|(name, _)| having.contains(name));
         }
+        let for_tools = keyspaces_of_tools(contents);
+        sort::by_key(&mut keyspaces, |(name, _)| for_tools.contains(name));
         let keyspace = pick("keyspace", &keyspaces, wanted_keyspace, writer)?;
         let is_inside = |own: &str| own.is_empty() || Some(own) == keyspace;
         let tables: Vec<(&str, &Place)> =
             all.iter().filter(|own| is_inside(own.keyspace)).filter_map(|own| Some((own.table?, own.place))).collect();
         let table = pick("table", &tables, wanted_table, writer)?;
-        let mut schema =
-            Schema { keyspace, table, of_keyspace: Options::new(), of_table: Options::new(), counter: None };
-        for Statement { object, options, has_counter, place } in &contents.statements {
-            let options = options.iter().map(|(name, option)| (name.as_str(), option));
-            match object {
-                Object::Keyspace(name) if Some(name.as_str()) == keyspace => schema.of_keyspace.extend(options),
-                Object::Table { keyspace, name } if is_inside(keyspace) && Some(name.as_str()) == table => {
-                    schema.of_table.extend(options);
-                    schema.counter = schema.counter.or(has_counter.then_some(place));
-                }
-                _ => {}
-            }
-        }
-        Ok(schema)
+        let about = |is_chosen: &dyn Fn(&Object) -> bool| {
+            Vec::from_iter(contents.statements.iter().filter(|own| is_chosen(&own.object)))
+        };
+        let of_keyspace = about(&|object| matches!(object, Object::Keyspace(name) if Some(name.as_str()) == keyspace));
+        let of_table = about(
+            &|object| matches!(object, Object::Table { keyspace, name } if is_inside(keyspace) && Some(name.as_str()) == table),
+        );
+        let ((of_keyspace, _), (of_table, counter)) =
+            (applied(of_keyspace.into_iter(), writer), applied(of_table.into_iter(), writer));
+        Ok(Schema { keyspace, table, of_keyspace, of_table, counter })
     }
 
     /// The copies by the option, the keyspace or the shares of the nodes, whichever says it first.
@@ -188,6 +233,12 @@ impl<'a> Schema<'a> {
                 "tombstone_gc" if !text.contains("mode=timeout") => {
                     writer.leave_out(name, "tombstones are removed after the grace period here", place);
                 }
+                _ if ["replication", "gc_grace_seconds", "speculative_retry", "read_repair"].iter().any(|known| {
+                    known.len().abs_diff(name.len()) <= 2 && (1..=2).contains(&strsim::osa_distance(known, name))
+                }) =>
+                {
+                    writer.leave_out("not understood", format!("the option {name}"), place);
+                }
                 _ => {}
             }
         }
@@ -269,6 +320,10 @@ fn replication(
             for name in known.iter().filter(|name| named.iter().all(|(own, _)| own != *name)).collect::<Vec<_>>() {
                 named.extend(others.map(|count| (name.to_string(), count)));
             }
+            if let Some(count) = others.filter(|_| known.is_empty()) {
+                let text = format!("{count} in every other data centre; add `nodetool status`, which names them");
+                writer.leave_out("replication_factor", text, place);
+            }
             named.retain(|(_, count)| *count > 0);
             // Output that names no data centre is of the keyspace's only one.
             if let ([""], [(_, count)]) = (&known[..], &named[..]) {
@@ -287,7 +342,8 @@ fn replication(
         }
         _ => Err(InputError::new(
             "needs SimpleStrategy with replication_factor, or NetworkTopologyStrategy with a factor",
-        )),
+        )
+        .hint("--keyspace chooses another keyspace")),
     }
 }
 

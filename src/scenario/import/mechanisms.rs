@@ -1,9 +1,12 @@
 //! The fields that `cassandra.yaml` gives: timeouts, hints, the snitch, the detector, workers and the commit log.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value as Json, json};
 
 use super::keyspace::TABLETS;
 use super::writer::{Writer, encoded, listed, time};
+use crate::measure::wording::list;
 use crate::scenario::operator::Contents;
 use crate::scenario::operator::settings::{Setting, SettingValue};
 use crate::scenario::scalars::Throughput;
@@ -39,6 +42,9 @@ pub(super) fn write(contents: &Contents, writer: &mut Writer) {
     let simple_snitch = is_word("endpoint_snitch", "SimpleSnitch");
     if let Some(own) = is_off("hinted_handoff_enabled") {
         writer.take_field("hints", "cluster.hints", json!("off"), &own.place);
+    }
+    if let Some(own) = is_off("auto_bootstrap") {
+        writer.take_field("joining nodes", "cluster.transfer.joins", json!("empty"), &own.place);
     }
     if let Some(own) = is_off("dynamic_snitch") {
         let order = if simple_snitch.is_some() { "list" } else { "nearest" };
@@ -91,7 +97,7 @@ pub(super) fn write(contents: &Contents, writer: &mut Writer) {
     account_for_the_rest(contents, writer);
 }
 
-/// The settings that are not used: those that the store has no mechanism for, and those that another file has outweighed.
+/// The settings that are not used: those that the model has no mechanism for, and those that another file has outweighed.
 fn account_for_the_rest(contents: &Contents, writer: &mut Writer) {
     for settings in &contents.settings {
         let foreign =
@@ -107,7 +113,12 @@ fn account_for_the_rest(contents: &Contents, writer: &mut Writer) {
             }
         }
     }
-    if contents.settings.is_empty() {
+    let unsimulated = || contents.settings.iter().flat_map(|settings| &settings.unsimulated);
+    if let Some((_, place)) = unsimulated().next() {
+        let keys: BTreeSet<&str> = unsimulated().map(|(key, _)| key.as_str()).collect();
+        writer.leave_out("other settings", list(keys, 40), place);
+    }
+    if contents.settings.iter().all(|settings| settings.values.is_empty()) {
         writer.assume("timeouts and hints", "the store's defaults", "cassandra.yaml");
     }
 }

@@ -3,6 +3,7 @@
 mod clients;
 mod keyspace;
 mod mechanisms;
+mod shares;
 mod storage;
 mod topology;
 mod writer;
@@ -18,10 +19,11 @@ use super::operator::histograms::Subject;
 use super::rewrite::rewritten;
 use super::source::Memory;
 use super::stores::Store;
-use super::{layout, load};
+use super::{Loaded, layout, load};
 use keyspace::Schema;
+use shares::Shares;
 use topology::Topology;
-use writer::Writer;
+use writer::{Writer, listed};
 
 /// What the files of a cluster do not say. Each field is the option of `dynamo-sim import` of the same name.
 #[derive(Clone, Debug, Default)]
@@ -45,6 +47,8 @@ pub struct ImportOptions {
     pub rate: Option<String>,
     /// The fraction of requests that are reads.
     pub reads: Option<f64>,
+    /// The size of a written value, such as `1kB`.
+    pub value_size: Option<String>,
     /// The round trip within a data centre.
     pub round_trip: Option<Duration>,
     /// The round trip between data centres.
@@ -103,21 +107,29 @@ pub fn import(contents: &Contents, options: &ImportOptions) -> Result<Imported, 
     let copies = schema.copies(&topology, options, &mut writer)?;
     topology.complete(&copies, options, &mut writer)?;
     topology.write(&copies, contents, &mut writer)?;
+    topology.write_data(&copies, &mut writer);
     clients::write(&topology, &copies, options, &mut writer)?;
     mechanisms::write(contents, &mut writer);
     schema.write_table(&mut writer)?;
     let has_storage = storage::write(contents, &schema, &mut writer);
     let has_network = clients::write_network(&topology, options, &mut writer)?;
 
-    let reasons = |errors: Errors| {
-        let lines = errors.problems().iter().map(|problem| format!("\n  {}: {}", problem.path, problem.message));
-        let lines: String = lines.take(10).collect();
-        InputError::new(format!("these files and options make no valid scenario:{lines}"))
-    };
-    let source = Memory::new("cluster.json", &layout::text(&writer.scenario()));
-    let text = rewritten(&source, &options.set, None).map_err(reasons)?;
-    let loaded = load(&Memory::new("cluster.json", &text), &[]).map_err(reasons)?;
-    topology.compare_shares(&loaded, &mut writer)?;
+    let (printed, place) = topology.printed_shares().unzip();
+    let printed = printed.unwrap_or_default();
+    let (mut text, loaded) = written(&writer, options)?;
+    let mut shares = Shares::of(&loaded, &printed)?;
+    let sets_ring = options.set.iter().any(|(path, _)| path.to_lowercase().starts_with("cluster.ring"));
+    let placed = shares.as_ref().filter(|_| !sets_ring).and_then(Shares::tokens);
+    if let Some(ring) = placed.clone() {
+        writer.set("cluster.ring", ring);
+        let (with_tokens, loaded) = written(&writer, options)?;
+        (text, shares) = (with_tokens, Shares::of(&loaded, &printed)?);
+    }
+    topology.account_for_positions(placed.is_some(), contents, &mut writer);
+    if let Some((shares, place)) = shares.zip(place).filter(|_| topology.has_tokens || placed.is_some()) {
+        shares.compare(placed.is_some(), place, &mut writer);
+    }
+    account_for_the_rest(contents, &mut writer);
     for (path, value) in &options.set {
         writer.take(path, value, "--set");
     }
@@ -135,6 +147,33 @@ pub fn import(contents: &Contents, options: &ImportOptions) -> Result<Imported, 
         measured_files,
         unknown_delays: unknown.map(|(name, _)| name).collect(),
     })
+}
+
+/// The text of the scenario with the overrides, and what it means.
+fn written(writer: &Writer, options: &ImportOptions) -> Result<(String, Loaded), InputError> {
+    let reasons = |errors: Errors| {
+        let lines = errors.problems().iter().map(|problem| format!("\n  {}: {}", problem.path, problem.message));
+        let lines: String = lines.take(10).collect();
+        InputError::new(format!("these files and options make no valid scenario:{lines}"))
+    };
+    let source = Memory::new("cluster.json", &layout::text(&writer.scenario()));
+    let text = rewritten(&source, &options.set, None).map_err(reasons)?;
+    let loaded = load(&Memory::new("cluster.json", &text), &[]).map_err(reasons)?;
+    Ok((text, loaded))
+}
+
+/// What the readers have not taken.
+fn account_for_the_rest(contents: &Contents, writer: &mut Writer) {
+    if let Some((version, place)) = &contents.version {
+        writer.leave_out("release", format!("{version}; the rules are those of the store above"), place);
+    }
+    for (subject, text, place) in &contents.left_out {
+        writer.leave_out(subject, text, place);
+    }
+    for places in contents.unread.chunk_by(|one, other| one.file == other.file) {
+        let lines = listed(places.iter().map(|place| place.line).collect::<std::collections::BTreeSet<_>>());
+        writer.leave_out("not understood", format!("these lines may bear on the model: {lines}"), &places[0]);
+    }
 }
 
 fn store(contents: &Contents, options: &ImportOptions, findings: &mut Findings) -> Result<Store, InputError> {

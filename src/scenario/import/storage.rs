@@ -3,7 +3,7 @@
 use serde_json::{Value as Json, json};
 
 use super::keyspace::Schema;
-use super::writer::{Writer, encoded, shown};
+use super::writer::{Writer, encoded, listed, shown};
 use crate::kernel::math::{ln, pow};
 use crate::kernel::time::Span;
 use crate::scenario::operator::Contents;
@@ -57,8 +57,13 @@ pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Write
             let text = "a power law from the last percentile to Max, so P99.9 is not measured";
             writer.assume("storage tail", text, "--set cluster.storage.read=…");
         }
+        if !table.others.is_empty() {
+            writer.leave_out("other columns", listed(&table.others), &table.place);
+        }
         if let Some(bytes) = table.partition_bytes {
-            writer.take_field("value size", "clients.0.value_size", encoded(&Size(bytes)), &table.place);
+            let text =
+                format!("{} in the median; a request may touch only a part of it", shown(&encoded(&Size(bytes))));
+            writer.leave_out("partition size", text, &table.place);
         }
     }
     columns.iter().all(|(_, column, _)| column.is_some())

@@ -1,4 +1,4 @@
-//! Regions, racks, nodes and tokens, from `nodetool ring` or `status`.
+//! Regions, racks, nodes and tokens, from `nodetool ring` or `status`, or else from a manifest.
 //!
 //! Nodes are called `n1`, `n2` and so on in the order of their rows, so no address is written.
 
@@ -9,15 +9,14 @@ use serde_json::{Map, Value as Json, json};
 use super::ImportOptions;
 use super::keyspace::Copies;
 use super::mechanisms::setting;
-use super::writer::{Writer, listed};
-use crate::measure::wording::counted;
-use crate::ring::{Layout, shares_any};
-use crate::scenario::Loaded;
-use crate::scenario::build::config_or_error;
+use super::shares::ROUNDING;
+use super::writer::{Writer, encoded, listed, shown};
+use crate::measure::wording::{counted, significant};
 use crate::scenario::input_error::InputError;
 use crate::scenario::operator::nodes::{NodeRow, NodeTable, State};
 use crate::scenario::operator::settings::{Setting, SettingValue};
 use crate::scenario::operator::{Contents, Place};
+use crate::scenario::scalars::Size;
 
 /// A node with the first row that shows it.
 struct Node<'a> {
@@ -31,7 +30,7 @@ pub(super) struct Topology<'a> {
     /// Empty without output of `nodetool`.
     nodes: Vec<Node<'a>>,
     /// Whether all tokens of the ring are known.
-    has_tokens: bool,
+    pub has_tokens: bool,
     /// The tokens of each node by `nodetool status`.
     token_counts: Vec<u32>,
     /// The name of each data centre in the files, and that of its region.
@@ -57,7 +56,14 @@ impl<'a> Topology<'a> {
             );
         }
         let uses_ring = !of_ring.is_empty() && (is_whole || of_status.is_empty());
-        let nodes = if uses_ring { of_ring } else { of_status };
+        let mut nodes = if uses_ring { of_ring } else { of_status };
+        match contents.declared.first() {
+            Some(_) if nodes.is_empty() => nodes = self::nodes(&contents.declared, false, writer)?,
+            Some(table) => {
+                writer.leave_out("nodes of the manifest", "those that nodetool shows are used", &table.place)
+            }
+            None => {}
+        }
         if let Some(node) = nodes.iter().find(|node| node.table.has_gap) {
             writer.leave_out("missing rows", "only the nodes that are shown are simulated", &node.table.place);
         }
@@ -140,11 +146,11 @@ impl<'a> Topology<'a> {
         let is_address =
             numbers >= 4 || given.contains("::") || self.nodes.iter().any(|node| node.row.address == given);
         let allowed = |sign: char| if sign.is_ascii_alphanumeric() || sign == '_' { sign } else { '-' };
-        let plain: String = given.chars().take(28).map(allowed).collect();
+        let plain: String = given.chars().map(allowed).collect();
         let plain = match plain.trim_matches('-') {
             plain if is_address || plain.is_empty() => kind.to_string(),
-            plain if plain.starts_with(|first: char| first.is_ascii_alphabetic()) => plain.to_string(),
-            plain => format!("{kind}-{plain}"),
+            plain if plain.starts_with(|first: char| first.is_ascii_alphabetic()) => shortened(plain),
+            plain => shortened(&format!("{kind}-{plain}")),
         };
         let numbered = (2..).map(|number| format!("{plain}-{number}"));
         std::iter::once(plain.clone()).chain(numbered).find(|name| taken.insert(name.clone())).unwrap_or_default()
@@ -163,7 +169,8 @@ impl<'a> Topology<'a> {
         for &(data_centre, rack) in &racks {
             let own = self.name(rack, "rack", &mut if is_shared { BTreeSet::new() } else { taken.clone() });
             let short = own.strip_prefix("rack-").filter(|_| !rack.starts_with("rack-")).unwrap_or(&own);
-            let wanted = if is_shared { format!("{}-{short}", self.region(data_centre)) } else { own.clone() };
+            let wanted =
+                if is_shared { shortened(&format!("{}-{short}", self.region(data_centre))) } else { own.clone() };
             let numbered = (2..).map(|number| format!("{wanted}-{number}"));
             let name = std::iter::once(wanted.clone()).chain(numbered).find(|name| taken.insert(name.clone()));
             names.insert((data_centre, rack), name.unwrap_or_default());
@@ -277,61 +284,67 @@ impl<'a> Topology<'a> {
                 if self.token_counts.iter().any(|own| u64::from(*own) != count) {
                     writer.leave_out("unequal tokens", "all nodes get the largest number; add `nodetool ring`", place);
                 }
-                writer.assume("positions of tokens", "random", "nodetool ring");
             }
-            None => {
-                writer.assume("tokens", format!("{} random ones for each node", writer.default(PATH)), "nodetool ring")
-            }
+            None => writer.assume("tokens", format!("{} for each node", writer.default(PATH)), "nodetool ring"),
         }
+    }
+
+    /// Says where tokens lie that `nodetool ring` has not given.
+    pub fn account_for_positions(&self, are_placed: bool, contents: &Contents, writer: &mut Writer) {
+        if self.has_tokens {
+            return;
+        }
+        let how = if are_placed { "made up to give the printed shares" } else { "random" };
+        writer.assume("positions of tokens", how, "nodetool ring");
         let allocation =
             ["allocate_tokens_for_local_replication_factor", "allocate_tokens_for_keyspace", "initial_token"];
-        if let Some(own) = allocation.into_iter().find_map(|name| setting(contents, name)) {
+        if let Some(own) = allocation.into_iter().find_map(|name| setting(contents, name)).filter(|_| !are_placed) {
             let how = match (&own.value, own.key == allocation[0]) {
                 (SettingValue::Count(copies), true) => format!("tokens allocated for {copies} copies"),
                 _ => "allocated tokens".into(),
             };
-            writer.leave_out(
-                "token allocation",
-                format!("{how} are more even than random ones; add `nodetool ring`"),
-                &own.place,
-            );
+            let text = format!("{how} are more even than random ones; add `nodetool ring`");
+            writer.leave_out("token allocation", text, &own.place);
         }
     }
 
-    /// Checks that the scenario makes a run, and compares its shares of the ring with those that `nodetool` printed.
-    pub fn compare_shares(&self, loaded: &Loaded, writer: &mut Writer) -> Result<(), InputError> {
-        let config = config_or_error(&loaded.settings[0].spec, 1, &loaded.files)?;
-        let printed: Option<Vec<f64>> = self.members().map(|node| node.row.owns).collect();
-        let Some(printed) =
-            printed.filter(|printed| self.has_tokens && printed.len() == config.ring.initial_members.len())
-        else {
-            return Ok(());
+    /// The share of each member in per cent, if all are printed, and their table.
+    pub fn printed_shares(&self) -> Option<(Vec<f64>, &'a Place)> {
+        Some((self.members().map(|node| node.row.owns).collect::<Option<_>>()?, &self.nodes.first()?.table.place))
+    }
+
+    /// Writes the size of one copy of the data. A node whose load is not shown has the mean of its data centre.
+    pub fn write_data(&self, copies: &Copies, writer: &mut Writer) {
+        let groups: Vec<(Option<&str>, u32)> = match copies {
+            Copies::InAll(count) => vec![(None, *count)],
+            Copies::InEach(count) => self.data_centres().into_iter().map(|name| (Some(name), *count)).collect(),
+            Copies::Named(named) => named.iter().map(|(name, count)| (Some(name.as_str()), *count)).collect(),
         };
-        let layout = Layout::new(config.ring.clone());
-        let ring = layout.initial_ring(&config.ring.initial_members);
-        let is_primary = printed.iter().sum::<f64>() < 150.0;
-        let shares = shares_any(&layout, &ring, if is_primary { 1 } else { config.node.profiles[0].n.into() });
-        let own = ring
-            .holders()
-            .iter()
-            .zip(&shares)
-            .map(|(node, share)| format!("{} {:.2}%", config.node_names[node.index()], 100.0 * share));
-        let (text, place) = (listed(own), &self.nodes[0].table.place);
-        if shares.iter().zip(printed).all(|(share, printed)| (100.0 * share - printed).abs() <= ROUNDING) {
-            writer.take("shares", format!("{text}, as printed"), place);
-        } else {
-            let hint = "the printed ones differ: are they of another keyspace or strategy, or are rows missing?";
-            writer.leave_out("shares", format!("{text} here; {hint}"), place);
+        let (mut bytes, mut held) = (0.0, 0);
+        for (name, count) in groups {
+            let members = || self.members().filter(|node| name.is_none_or(|name| node.row.data_centre == name));
+            let loads: Vec<f64> = members().filter_map(|node| node.row.load).collect();
+            if !loads.is_empty() {
+                bytes += loads.iter().sum::<f64>() / loads.len() as f64 * members().count() as f64;
+                held += members().count().min(count as usize);
+            }
         }
-        Ok(())
+        if held > 0 && bytes >= held as f64 {
+            let size = encoded(&Size(significant(bytes / held as f64, 3) as u64));
+            let text = format!("{} in each copy, from the Load of all keyspaces", shown(&size));
+            writer.take("data", text, &self.nodes[0].table.place);
+            writer.set("cluster.data", size);
+        }
     }
 }
 
-/// How far a printed share may be from the true one, in per cent.
-const ROUNDING: f64 = 0.0501;
-
 const NODES_MAX: usize = 4_096;
 const REGIONS_MAX: usize = 256;
+
+/// A name that leaves room for a number. Long names tend to differ at their ends, so the middle is cut.
+fn shortened(name: &str) -> String {
+    if name.len() <= 58 { name.into() } else { format!("{}-{}", &name[..16], &name[name.len() - 41..]) }
+}
 
 fn node_name(number: usize) -> String {
     format!("n{}", number + 1)
@@ -351,7 +364,19 @@ fn nodes<'a>(tables: &'a [NodeTable], is_ring: bool, writer: &mut Writer) -> Res
                 &table.place,
             );
         }
+        if let Some(row) = own.iter().find(|row| row.has_remark) {
+            writer.leave_out(
+                "remarks",
+                "words after a rack are no part of its name",
+                Place { line: row.line, ..table.place.clone() },
+            );
+        }
         for row in own {
+            if row.token_count == Some(0) {
+                let place = Place { line: row.line, ..table.place.clone() };
+                writer.leave_out("node without tokens", "it holds no data, and gets no name", place);
+                continue;
+            }
             // In `status` each row is a node, even if all addresses were replaced by one word.
             let known = *by_address.entry((&row.data_centre, &row.address)).or_insert(nodes.len());
             let index = if is_ring { known } else { nodes.len() };

@@ -41,6 +41,8 @@ pub struct Histograms {
     pub write: Option<Percentiles>,
     /// The median size of a partition.
     pub partition_bytes: Option<u64>,
+    /// The other columns that have latencies, such as those of range reads.
+    pub others: Vec<String>,
 }
 
 /// A fraction, which is 0 for `Min` and 1 for `Max`, with the line and the cells of its row.
@@ -66,7 +68,19 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<Vec<Histograms>, InputError>
         let size = columns.iter().position(|column| column.ends_with("Size"));
         let median = rows.iter().find(|row| row.fraction == 0.5).zip(size).map(|(row, size)| row.cells[size] as u64);
         let (read, write) = (of("Read Latency")?, of("Write Latency")?);
-        found.push(Histograms { place, subject, read, write, partition_bytes: median.filter(|bytes| *bytes > 0) });
+        let is_other = |(at, name): &(usize, String)| {
+            !["Read Latency", "Write Latency", "Partition Size", "Cell Count", "SSTables"].contains(&name.as_str())
+                && rows.iter().any(|row| row.cells[*at] > 0.0)
+        };
+        let others = columns.into_iter().enumerate().filter(is_other).map(|(_, name)| name).collect();
+        found.push(Histograms {
+            place,
+            subject,
+            read,
+            write,
+            partition_bytes: median.filter(|bytes| *bytes > 0),
+            others,
+        });
     }
     Ok(found)
 }
@@ -131,6 +145,9 @@ fn rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<Row>, 
             Some(word) => {
                 match word.strip_suffix('%').and_then(number).filter(|percent| (0.0..=100.0).contains(percent)) {
                     Some(percent) => Some(from_percent(percent)),
+                    None if goes_on(paste, index, width) => {
+                        return Err(wrong("not a row of percentiles").hint("correct or remove the line"));
+                    }
                     None => break,
                 }
             }
@@ -156,6 +173,23 @@ fn rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<Row>, 
     }
     sort::by(&mut rows, |one, other| one.fraction.total_cmp(&other.fraction));
     Ok(rows)
+}
+
+/// Whether a line that is not understood lies inside a table: it or the next one ends in the numbers of a row.
+fn goes_on(paste: &Paste<'_>, index: usize, width: usize) -> bool {
+    let lines = paste.lines[index..].iter().filter(|line| !line.text.is_empty()).take(2);
+    lines.take_while(|line| columns(&line.text).is_none()).any(|line| {
+        let is_cell = |word: &&str| number(word).is_some() && (width > 1 || word.contains(['.', ',']));
+        line.text.split_whitespace().filter(is_cell).count() >= width - usize::from(width > 2)
+            && !line.text.contains(':')
+            && is_row(&line.text)
+    })
+}
+
+/// Whether most words of a line are numbers.
+pub(super) fn is_row(line: &str) -> bool {
+    let (numbers, others): (Vec<&str>, Vec<&str>) = line.split_whitespace().partition(|word| number(word).is_some());
+    numbers.len() >= others.len().max(1)
 }
 
 fn percentiles(paste: &Paste<'_>, rows: &[Row], column: usize, name: &str) -> Result<Option<Percentiles>, InputError> {

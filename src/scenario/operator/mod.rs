@@ -1,19 +1,22 @@
 //! Reads the files that operators of Cassandra and ScyllaDB have, as they are saved or pasted.
 //!
 //! A file is recognised by its content and may hold several outputs, such as a whole terminal session. No error and
-//! no public field repeats an address or a password.
+//! no public field repeats an address or a password. Each line that may bear on the model is taken, listed, or an error.
 
 pub mod histograms;
+mod manifests;
 pub mod nodes;
 mod paste;
 pub mod schema;
 pub mod settings;
+mod yaml;
 
 use std::fmt;
 
 use histograms::Histograms;
 use nodes::{NodeTable, NodeTables};
-use paste::Paste;
+pub(super) use paste::undecorated;
+use paste::{Paste, Role};
 use schema::Statement;
 use settings::Settings;
 
@@ -21,9 +24,15 @@ use super::input_error::InputError;
 
 /// The kinds of content that [`Contents::add`] recognises.
 pub const FORMATS: &str = "cassandra.yaml or scylla.yaml; CQL that creates keyspaces and tables; the output of nodetool \
-                           status, ring, tablehistograms and proxyhistograms";
+                           status, ring, tablehistograms and proxyhistograms; manifests of K8ssandra and Scylla Operator";
 
 const CONFIGURATIONS_MAX: usize = 256;
+
+/// The most unused lines of a file that are looked at. Further ones count as not understood.
+const SEARCHED_MAX: usize = 100_000;
+
+/// The most lines of a file that are listed as not understood.
+const UNREAD_MAX: usize = 1_000;
 
 /// A line of a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -64,6 +73,14 @@ pub struct Contents {
     pub ring: Vec<NodeTable>,
     /// The tables of `nodetool tablehistograms` and `proxyhistograms`.
     pub histograms: Vec<Histograms>,
+    /// The nodes that manifests ask for, a table for each data centre.
+    pub declared: Vec<NodeTable>,
+    /// The release that a manifest asks for.
+    pub version: Option<(String, Place)>,
+    /// What was understood and not taken: its subject, and why.
+    pub left_out: Vec<(&'static str, &'static str, Place)>,
+    /// Lines that seem to bear on the model and are not understood.
+    pub unread: Vec<Place>,
 }
 
 impl Contents {
@@ -72,17 +89,25 @@ impl Contents {
     /// # Errors
     /// The file has nothing that is recognised, or something in it is damaged.
     pub fn add(&mut self, file: &str, text: &str) -> Result<(), InputError> {
-        let found = read(file, text)?;
-        if found.is_empty() {
+        let before = self.count();
+        // Each reader marks the lines that it has used. Settings come last, since they are what lies between the others.
+        let mut paste = Paste::new(file, text)?;
+        manifests::read(&mut paste, self)?;
+        self.histograms.extend(histograms::read(&mut paste)?);
+        let NodeTables { status, ring } = nodes::read(&mut paste)?;
+        self.status.extend(status);
+        self.ring.extend(ring);
+        self.statements.extend(schema::read(&mut paste)?);
+        settings::read(&mut paste, self)?;
+        if self.count() == before {
             return Err(InputError::new("nothing in it is recognised")
                 .in_file(file)
                 .hint(format!("import reads {FORMATS}")));
         }
-        self.settings.extend(found.settings);
-        self.statements.extend(found.statements);
-        self.status.extend(found.status);
-        self.ring.extend(found.ring);
-        self.histograms.extend(found.histograms);
+        let unused = (0..paste.lines.len()).filter(|at| paste.lines[*at].role != Role::Used);
+        let unread =
+            unused.enumerate().filter(|(number, at)| *number >= SEARCHED_MAX || may_bear(&paste.lines[*at].text));
+        self.unread.extend(unread.take(UNREAD_MAX).map(|(_, index)| paste.place(index)));
         if self.settings.len() > CONFIGURATIONS_MAX {
             let reason = format!("more than {CONFIGURATIONS_MAX} configuration files");
             return Err(InputError::new(reason).in_file(file).hint("that of one node is enough"));
@@ -90,20 +115,37 @@ impl Contents {
         Ok(())
     }
 
-    fn is_empty(&self) -> bool {
-        let tables = self.status.len() + self.ring.len() + self.histograms.len();
-        self.settings.is_empty() && self.statements.is_empty() && tables == 0
+    fn count(&self) -> usize {
+        let tables = self.status.len() + self.ring.len() + self.declared.len() + self.histograms.len();
+        self.settings.len() + self.statements.len() + tables
     }
 }
 
-/// Each reader marks the lines that it has used. YAML comes last, since it is what lies between them.
-fn read(file: &str, text: &str) -> Result<Contents, InputError> {
-    let mut paste = Paste::new(file, text)?;
-    let histograms = histograms::read(&mut paste)?;
-    let NodeTables { status, ring } = nodes::read(&mut paste)?;
-    let statements = schema::read(&mut paste)?;
-    let settings = settings::read(&paste)?;
-    Ok(Contents { settings, statements, status, ring, histograms })
+/// Whether a line that no reader has used looks like one that they take.
+fn may_bear(line: &str) -> bool {
+    let lower = line.trim().to_lowercase();
+    let signs = [
+        "replication_factor",
+        "strategy'",
+        "gc_grace_seconds",
+        "speculative_retry",
+        "read_repair",
+        "materialized view",
+        "primary key",
+        "create table",
+    ];
+    let words =
+        || lower.split(|sign: char| !sign.is_alphanumeric() && sign != '_').filter(|word| word.len() > 8).take(20);
+    let is_percentile = lower.split_whitespace().count() > 2 && histograms::is_row(&lower);
+    let is_data_centre = lower.split_once(':').is_some_and(|(key, _)| {
+        key.len() < 20 && (key.contains("datacenter") || strsim::osa_distance(key, "datacenter") <= 1)
+    });
+    let is_comment = ["#", "--", "//"].iter().any(|sign| lower.starts_with(sign));
+    !is_comment
+        && (is_percentile
+            || is_data_centre
+            || signs.iter().any(|sign| lower.contains(sign))
+            || words().any(|word| settings::bears(word) || settings::is_misspelled(word)))
 }
 
 /// A number as `nodetool` prints it, with a decimal comma in some locales.

@@ -3,7 +3,7 @@
 //! Cells are matched with the words of the header, never with its positions. An error names the column and not the
 //! cell, which might be an address.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use super::paste::{Paste, Role};
 use super::{Place, number};
@@ -19,8 +19,14 @@ pub enum State {
     Moving,
 }
 
-const STATES: [(&str, State); 4] =
-    [("Normal", State::Normal), ("Leaving", State::Leaving), ("Joining", State::Joining), ("Moving", State::Moving)];
+/// DataStax Enterprise calls a node that was shut down stopped.
+const STATES: [(&str, State); 5] = [
+    ("Normal", State::Normal),
+    ("Leaving", State::Leaving),
+    ("Joining", State::Joining),
+    ("Moving", State::Moving),
+    ("Stopped", State::Normal),
+];
 
 /// A node in `status`, or one of its tokens in `ring`.
 #[derive(Clone, Debug, Default)]
@@ -37,6 +43,10 @@ pub struct NodeRow {
     pub is_down: bool,
     /// Its state.
     pub state: State,
+    /// Whether words follow the last cell.
+    pub has_remark: bool,
+    /// The column `Load`, in bytes.
+    pub load: Option<f64>,
     /// The column `Tokens`.
     pub token_count: Option<u32>,
     /// The column `Token`: of 64 bits with a sign, or up to 2^127 - 1.
@@ -85,51 +95,97 @@ pub(super) struct NodeTables {
 
 pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
     let mut tables: Vec<(Vec<Column>, NodeTable)> = Vec::new();
-    let (mut data_centre, mut is_open) = (String::new(), false);
+    // `stray` is the first line of the open table that is no row. It ends the table, unless a row follows.
+    let (mut data_centre, mut is_open, mut stray) = (String::new(), false, None);
     for index in 0..paste.lines.len() {
         let line = &paste.lines[index];
         let words = words(&line.text);
         let open = tables.last_mut().filter(|_| is_open);
+        let not_a_row = |index: usize| {
+            paste.place(index).error("not a row of this table of nodes").hint("correct or remove the line")
+        };
         if line.role != Role::Unused {
+            if is_open && stray.is_none() && resembles_row(&words) {
+                return Err(not_a_row(index));
+            }
             is_open = false;
             data_centre.clear();
             continue;
         } else if let Some(name) = line.text.trim().strip_prefix("Datacenter:") {
-            data_centre = name.trim().into();
+            (data_centre, is_open) =
+                (before_remark(name, &name.split_whitespace().collect::<Vec<_>>()).join(" "), false);
         } else if let Some(columns) = header(&words) {
             let (place, is_effective) = (paste.place(index), line.text.to_lowercase().contains("effective"));
             let table = NodeTable { place, is_effective, has_gap: false, last_token: None, rows: Vec::new() };
             tables.push((columns, table));
-            is_open = true;
+            (is_open, stray) = (true, None);
         } else if let Some((columns, table)) = open {
             match words[..] {
                 ["..." | "…" | "[...]" | "(...)" | "."] => table.has_gap = true,
                 [word] if table.rows.is_empty() && token(word).is_some() => table.last_token = token(word),
                 _ if is_row(&words, columns) => {
+                    stray.map_or(Ok(()), |stray| Err(not_a_row(stray)))?;
                     let row = NodeRow { line: index + 1, data_centre: data_centre.clone(), ..NodeRow::default() };
-                    let row = parse(row, &words, columns);
+                    let row = parse(row, &line.text, &words, columns);
                     table.rows.push(row.map_err(|error| paste.place(index).locate(error))?);
                 }
-                _ => continue,
+                _ if stray.is_none() && resembles_row(&words) => return Err(not_a_row(index)),
+                _ => {
+                    stray = stray.or(line.text.contains(char::is_alphanumeric).then_some(index));
+                    continue;
+                }
             }
-        } else if words.len() > 4 && letters(words[0]).is_some() {
-            return Err(paste
-                .place(index)
-                .error("a row of nodetool status without its header")
-                .hint("paste all of it"));
+        } else if words.len() > 4 && (letters(words[0]).is_some() || is_row(&words, &[]) && resembles_row(&words)) {
+            let command = if letters(words[0]).is_some() { "status" } else { "ring" };
+            let reason = format!("a row of nodetool {command} without its header");
+            return Err(paste.place(index).error(reason).hint("paste all of it"));
         } else {
             continue;
         }
         paste.lines[index].role = Role::Used;
     }
-    let (mut status, mut ring) = (Vec::new(), Vec::new());
-    for (columns, table) in tables {
-        if table.rows.is_empty() {
-            return Err(table.place.error("no rows of nodes follow this header"));
-        }
-        if columns.contains(&Column::Letters) { status.push(table) } else { ring.push(table) }
-    }
+    tables.iter().try_for_each(|(_, table)| check(table))?;
+    let (status, ring): (Vec<_>, Vec<_>) =
+        tables.into_iter().partition(|(columns, _)| columns.contains(&Column::Letters));
+    let [status, ring] = [status, ring].map(|tables| tables.into_iter().map(|(_, table)| table).collect());
     Ok(NodeTables { status, ring })
+}
+
+/// Refuses a table without rows, and a rack that may be cut off or have a remark in it.
+fn check(table: &NodeTable) -> Result<(), InputError> {
+    if table.rows.is_empty() {
+        return Err(table.place.error("no rows of nodes follow this header"));
+    }
+    let racks: BTreeSet<&str> = table.rows.iter().map(|row| row.rack.as_str()).collect();
+    for NodeRow { line, rack, .. } in &table.rows {
+        let wrong = |reason: &str| Place { line: *line, ..table.place.clone() }.error(reason).field("Rack");
+        if rack.is_empty() && racks.len() > 1 {
+            return Err(wrong("is missing").hint("is the row cut or wrapped?"));
+        } else if rack.contains(' ') && racks.iter().any(|other| !other.contains(' ')) {
+            return Err(wrong("has more words than in other rows").hint("put a remark in brackets, or remove it"));
+        }
+    }
+    Ok(())
+}
+
+/// Whether a line has two of an address, a load, a share and a host id.
+fn resembles_row(words: &[&str]) -> bool {
+    let signs: [fn(&str) -> bool; 4] = [
+        |word| word.contains(char::is_numeric) && word.matches(['.', ':']).count() > 1,
+        |word| bytes(word).is_some(),
+        |word| word == "?" || word.ends_with('%'),
+        |word| word.len() == 36 && word.matches('-').count() == 4,
+    ];
+    words.len() > 4 && signs.iter().filter(|sign| words.iter().any(|word| sign(word))).count() > 1
+}
+
+/// The bytes of a unit of `Load`. Older releases write KB for 1,024 bytes.
+fn bytes(unit: &str) -> Option<f64> {
+    let prefix = if unit == "bytes" { "" } else { unit.strip_suffix('B')?.trim_end_matches('i') };
+    ["", "K", "M", "G", "T", "P"]
+        .iter()
+        .position(|own| own.eq_ignore_ascii_case(prefix))
+        .map(|at| (1_u64 << (10 * at)) as f64)
 }
 
 /// The words of a line. `ring` prints no space between a long rack name and the status.
@@ -189,7 +245,7 @@ fn is_row(words: &[&str], columns: &[Column]) -> bool {
 }
 
 /// A rack may have no word or several, so the columns before it are read from the left and those after it from the right.
-fn parse(mut row: NodeRow, words: &[&str], columns: &[Column]) -> Result<NodeRow, InputError> {
+fn parse(mut row: NodeRow, line: &str, words: &[&str], columns: &[Column]) -> Result<NodeRow, InputError> {
     let mut words: VecDeque<&str> = words.iter().copied().filter(|word| *word != "%").collect();
     let rack = columns.iter().position(|column| *column == Column::Rack).unwrap_or(columns.len());
     let from_left = columns[..rack].iter().map(|column| (*column, true));
@@ -208,9 +264,20 @@ fn parse(mut row: NodeRow, words: &[&str], columns: &[Column]) -> Result<NodeRow
         })?;
     }
     if rack < columns.len() {
-        row.rack = Vec::from(words).join(" ");
+        let words = Vec::from(words);
+        let name = before_remark(line, &words);
+        (row.rack, row.has_remark) = (name.join(" "), name.len() < words.len());
     }
     Ok(row)
+}
+
+/// The words of a name in a line. A remark after it begins with a sign, or after a gap.
+fn before_remark<'a>(line: &str, words: &'a [&'a str]) -> &'a [&'a str] {
+    let is_remark = |at: &usize| {
+        words[*at].starts_with(['<', '(', '[', '#', '*', '-', '/', '=', '!', '←'])
+            || !line.contains(&format!("{} {}", words[at - 1], words[*at]))
+    };
+    &words[..(1..words.len().min(8)).find(is_remark).unwrap_or(words.len())]
 }
 
 /// Moves the words of one cell into the row.
@@ -225,10 +292,13 @@ fn take(row: &mut NodeRow, column: Column, words: &mut VecDeque<&str>, is_left: 
         Column::Status => row.is_down = ["Up", "Down", "?"].contains(&word).then_some(word == "Down")?,
         Column::State => row.state = state(word)?,
         Column::Load | Column::Tokens | Column::Owns if word == "?" => {}
-        Column::Load if word.starts_with(|first: char| first.is_ascii_digit()) && word.ends_with('B') => {}
         Column::Load => {
-            let (amount, unit) = if is_left { (word, next()?) } else { (next()?, word) };
-            number(amount).filter(|_| unit == "bytes" || unit.ends_with('B'))?;
+            let (amount, unit) = match word.find(char::is_alphabetic) {
+                Some(at @ 1..) => word.split_at(at),
+                _ if is_left => (word, next()?),
+                _ => (next()?, word),
+            };
+            row.load = Some(number(amount).filter(|amount| (0.0..1e6).contains(amount))? * bytes(unit)?);
         }
         Column::Tokens => row.token_count = Some(word.parse().ok()?),
         Column::Owns => {

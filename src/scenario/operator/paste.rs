@@ -1,5 +1,7 @@
 //! The lines of a text that may have passed through a terminal, a mail or a chat.
 
+use std::borrow::Cow;
+
 use super::Place;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::check_line_count;
@@ -53,6 +55,15 @@ fn line(raw: &str) -> Line {
     }
 }
 
+/// A line without colours and the marks of a quotation.
+pub fn undecorated(raw: &str) -> Cow<'_, str> {
+    if raw.is_ascii() && !raw.contains('\u{1b}') {
+        unquoted(raw).into()
+    } else {
+        unquoted(&plain(raw)).to_string().into()
+    }
+}
+
 /// Removes colours and invisible characters, and undoes the typography of word processors.
 fn plain(raw: &str) -> String {
     let mut text = String::with_capacity(raw.len());
@@ -99,6 +110,8 @@ fn prompt(line: &str) -> Option<(&str, &str)> {
         // In YAML this begins a comment.
         _ if head.starts_with('#') || first.ends_with(':') => false,
         '#' if own.is_empty() => false,
+        // An arrow.
+        '>' if own.bytes().all(|byte| b"-=".contains(&byte)) => false,
         // `50%` begins a row of percentiles.
         '%' => own.is_empty() || first.contains('@') && own.split_whitespace().count() <= 2,
         _ => first == own || first.contains('@') && own.split_whitespace().count() <= 2 || first == "PS",

@@ -1,4 +1,4 @@
-//! The CQL statements that create and alter keyspaces and tables.
+//! The CQL statements that create, alter and drop keyspaces and tables.
 //!
 //! Only names and options are kept. All other statements are skipped, and so is the text between statements.
 
@@ -26,11 +26,21 @@ pub enum OptionValue {
     Map(Vec<(String, String)>),
 }
 
-/// A `CREATE` or `ALTER` statement.
+/// What a statement does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verb {
+    Create,
+    CreateIfNotExists,
+    Alter,
+    Drop,
+}
+
+/// A `CREATE`, `ALTER` or `DROP` statement.
 #[derive(Clone, Debug)]
 pub struct Statement {
     /// Where it begins.
     pub place: Place,
+    pub verb: Verb,
     /// The keyspace or table.
     pub object: Object,
     /// Whether a column is a counter.
@@ -74,7 +84,7 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<Vec<Statement>, InputError> 
 fn begins_statement(line: &str) -> bool {
     let words: Vec<String> = line.split_whitespace().take(3).map(str::to_lowercase).collect();
     match &words.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        ["create" | "alter", "keyspace" | "schema" | "table" | "columnfamily", ..] => true,
+        ["create" | "alter" | "drop", "keyspace" | "schema" | "table" | "columnfamily", ..] => true,
         ["use", name] => name.ends_with(';'),
         ["use", name, next] => name.ends_with(';') || *next == ";",
         _ => false,
@@ -160,15 +170,14 @@ impl Parser<'_> {
             *current_keyspace = self.value().unwrap_or_default();
             return Ok(None);
         }
-        if !self.skip("create") && !self.skip("alter") {
-            return Ok(None);
-        }
+        let verbs = [("create", Verb::Create), ("alter", Verb::Alter), ("drop", Verb::Drop)];
+        let Some((_, mut verb)) = verbs.into_iter().find(|(word, _)| self.skip(word)) else { return Ok(None) };
         let is_keyspace = self.skip("keyspace") || self.skip("schema");
         if !is_keyspace && !self.skip("table") && !self.skip("columnfamily") {
             return Ok(None);
         }
         if self.skip("if") {
-            self.skip("not");
+            verb = if self.skip("not") { Verb::CreateIfNotExists } else { verb };
             self.skip("exists");
         }
         let mut name = || self.value().ok_or_else(|| place.error("a name is missing"));
@@ -185,7 +194,13 @@ impl Parser<'_> {
             options.extend(self.option(&place)?);
             goes_on = self.skip("and");
         }
-        Ok(Some(Statement { place, object, has_counter, options }))
+        // Prose may follow a statement that has lost its semicolon.
+        if let Some((_, index)) =
+            self.tokens.first().filter(|_| self.tokens.iter().any(|own| own.0 == Token::Sign('=')))
+        {
+            return Err(self.paste.place(*index).error("an option is not understood").hint("is WITH or AND missing?"));
+        }
+        Ok(Some(Statement { place, verb, object, has_counter, options }))
     }
 
     /// Skips the columns, if there are any. Returns whether one is a counter, or `None` if the list has no end.
@@ -210,7 +225,13 @@ impl Parser<'_> {
             if self.tokens.is_empty() {
                 return Err(statement.error("the statement ends after WITH or AND").hint("is it cut?"));
             }
-            let end = self.tokens.iter().position(|(token, _)| matches!(token, Token::Word(word) if word == "and"));
+            let place = self.paste.place(self.tokens[0].1);
+            if !self.skip("clustering") && !self.skip("compact") {
+                return Err(place.error("an option is not understood").allowed("name = value"));
+            }
+            let is_end =
+                |token: &Token| matches!(token, Token::Word(word) if word == "and") || *token == Token::Sign('=');
+            let end = self.tokens.iter().position(|(token, _)| is_end(token));
             self.tokens = &self.tokens[end.unwrap_or(self.tokens.len())..];
             return Ok(None);
         };

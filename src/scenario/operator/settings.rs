@@ -4,10 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use saphyr_parser::{Event, Parser, ScalarStyle};
-
-use super::Place;
-use super::paste::{Line, Paste, Role};
+use super::paste::{Paste, Role};
+use super::yaml::{self, Entry};
+use super::{Contents, Place};
 use crate::kernel::time::Span;
 use crate::scenario::input_error::InputError;
 
@@ -44,6 +43,8 @@ pub struct Settings {
     pub place: Place,
     /// The settings by their names in Cassandra 4.1.
     pub values: BTreeMap<&'static str, Setting>,
+    /// The keys that bear on the model and are not simulated.
+    pub unsimulated: Vec<(String, Place)>,
     /// Whether it seems to be a whole file, in which a setting that is left out has its default.
     pub is_whole: bool,
     /// The line of a setting that only ScyllaDB has.
@@ -65,12 +66,15 @@ enum Kind {
     Number,
     Switch,
     Word,
+    /// How the commit log is flushed.
+    Sync,
 }
 
 /// The name in Cassandra 4.1, how its value is written, and the same for the name before it.
 type Known = (&'static str, Kind, Option<(&'static str, Kind)>);
 
-const KNOWN: [Known; 25] = [
+const KNOWN: [Known; 26] = [
+    ("auto_bootstrap", Kind::Switch, None),
     ("read_request_timeout", Kind::Duration, Some(("read_request_timeout_in_ms", Kind::Milliseconds))),
     ("write_request_timeout", Kind::Duration, Some(("write_request_timeout_in_ms", Kind::Milliseconds))),
     ("internode_timeout", Kind::Switch, Some(("cross_node_timeout", Kind::Switch))),
@@ -98,7 +102,7 @@ const KNOWN: [Known; 25] = [
     ("allocate_tokens_for_keyspace", Kind::Word, None),
     ("concurrent_reads", Kind::Count, None),
     ("concurrent_writes", Kind::Count, None),
-    ("commitlog_sync", Kind::Word, None),
+    ("commitlog_sync", Kind::Sync, None),
     ("commitlog_sync_period", Kind::Duration, Some(("commitlog_sync_period_in_ms", Kind::Milliseconds))),
     (
         "stream_throughput_outbound",
@@ -109,6 +113,15 @@ const KNOWN: [Known; 25] = [
     ("tablets_mode_for_new_keyspaces", Kind::Word, None),
     ("commitlog_sync_group_window", Kind::Duration, Some(("commitlog_sync_group_window_in_ms", Kind::Milliseconds))),
 ];
+
+/// The beginnings of the names of settings that bear on the model and are not simulated.
+const UNSIMULATED: &str = "auto_hints_cleanup auto_repair back_pressure_enabled cache_hit_rate_read_balancing \
+    commit_failure_policy compaction_throughput disk_failure_policy enable_repair_based_node_ops entire_sstable_ \
+    failure_detector_timeout hint_window_persistent hinted_handoff_disabled_datacenters hints_flush_period \
+    inter_dc_stream_throughput inter_dc_tcp_nodelay internode_compression join_ring max_concurrent_requests_per_shard \
+    max_hinted_handoff_concurrency max_hints_delivery_threads max_hints_size_per_host native_transport_max_threads \
+    native_transport_max_requests native_transport_rate_limiting native_transport_timeout otc_coalescing_strategy \
+    row_cache_size stream_entire_sstables stream_io_throughput transfer_hints_on_decommission";
 
 const OF_SCYLLADB: [&str; 8] = [
     "api_address",
@@ -124,25 +137,40 @@ const OF_SCYLLADB: [&str; 8] = [
 /// A file with all of these is no excerpt.
 const OF_WHOLE_FILES: [&str; 3] = ["seed_provider", "partitioner", "commitlog_sync"];
 
-/// A key of the top level.
-struct Entry {
-    key: String,
-    /// Counted from 0.
-    line: usize,
-    /// `None` for null.
-    value: Option<String>,
+/// Reads the YAML that the other readers have left.
+pub(super) fn read(paste: &mut Paste<'_>, contents: &mut Contents) -> Result<(), InputError> {
+    let is_known = |key: &str| bears(key) || key == "cluster_name" || OF_SCYLLADB.contains(&key);
+    for (lines, documents) in yaml::find(paste, &is_known)? {
+        let place = |line: usize| paste.place(lines.start + line);
+        for document in documents {
+            let own = settings(document.entries(), place(document.line), &place)?;
+            contents.settings.push(own);
+            // Cassandra would refuse a key that is misspelled, or indented by mistake.
+            let is_inner = |entry: &&Entry| !entry.key.ends_with("_options");
+            let inner = document.entries().iter().filter(is_inner).flat_map(|entry| entry.node.entries());
+            let misplaced = inner.filter(|entry| known(&entry.key).is_some());
+            let misspelled = document.entries().iter().filter(|entry| is_misspelled(&entry.key));
+            contents.unread.extend(misplaced.chain(misspelled).map(|entry| place(entry.line)));
+        }
+        paste.lines[lines].iter_mut().for_each(|line| line.role = Role::Used);
+    }
+    Ok(())
 }
 
-pub(super) fn read(paste: &Paste<'_>) -> Result<Vec<Settings>, InputError> {
-    let (mut found, mut first) = (Vec::new(), 0);
-    for block in paste.lines.split(|line| line.role != Role::Unused) {
-        if let Some((skipped, text)) = document(block) {
-            let place = |line: usize| paste.place(first + skipped + line);
-            found.push(settings(&entries(&text, &place)?, &place)?);
-        }
-        first += block.len() + 1;
-    }
-    Ok(found)
+fn is_unsimulated(key: &str) -> bool {
+    UNSIMULATED.split(' ').any(|beginning| key.starts_with(beginning))
+}
+
+/// Whether a setting bears on the model.
+pub(super) fn bears(key: &str) -> bool {
+    known(key).is_some() || is_unsimulated(key)
+}
+
+/// Whether a key is one letter away from a known one, or has one among other words.
+pub(super) fn is_misspelled(key: &str) -> bool {
+    let names = || KNOWN.iter().flat_map(|(name, _, old)| old.map(|(old, _)| old).into_iter().chain([*name]));
+    let is_near = |name: &str| name.len().abs_diff(key.len()) <= 1 && strsim::osa_distance(name, key) <= 1;
+    known(key).is_none() && (names().any(is_near) || key.split_whitespace().any(|word| known(word).is_some()))
 }
 
 fn known(key: &str) -> Option<(&'static str, Kind)> {
@@ -153,74 +181,17 @@ fn known(key: &str) -> Option<(&'static str, Kind)> {
     })
 }
 
-/// The key that a line begins with, and its indentation.
-fn key(line: &Line) -> Option<(&str, usize)> {
-    let own = line.text.trim_start();
-    let key = own.split_once(':')?.0.trim_end().trim_matches(['"', '\'']);
-    let is_name = !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
-    is_name.then_some((key, line.text.len() - own.len()))
-}
-
-/// The YAML in some lines, without the notes around it and the indentation of all its lines, and the number of lines
-/// before it. `None` if it has no known setting.
-fn document(block: &[Line]) -> Option<(usize, String)> {
-    let is_known = |key: &str| known(key).is_some() || key == "cluster_name" || OF_SCYLLADB.contains(&key);
-    let indent = block.iter().filter_map(key).filter(|(key, _)| is_known(key)).map(|(_, indent)| indent).min()?;
-    let is_top = |line: &Line| key(line).is_some_and(|(_, own)| own == indent);
-    let (first, last) = (block.iter().position(is_top)?, block.iter().rposition(is_top)?);
-    let is_inner = |line: &&Line| {
-        let own = line.text.trim_start();
-        own.is_empty() || line.text.len() - own.len() > indent || own.starts_with(['-', '#']) && !own.starts_with("--")
-    };
-    let end = last + 1 + block[last + 1..].iter().take_while(is_inner).count();
-    let lines = block[first..end].iter().map(|line| match line.text.trim_start() {
-        "..." | "…" => "",
-        own => line.text.get(indent.min(line.text.len() - own.len())..).unwrap_or(own),
-    });
-    Some((first, lines.collect::<Vec<_>>().join("\n")))
-}
-
-/// The entries of the top level. Aliases of collections are never expanded, so a small text stays small.
-fn entries(text: &str, place: &dyn Fn(usize) -> Place) -> Result<Vec<Entry>, InputError> {
-    let (mut entries, mut anchors) = (Vec::new(), BTreeMap::new());
-    let (mut depth, mut key) = (0, None::<(String, usize)>);
-    for event in Parser::new_from_str(text) {
-        let (event, span) = event.map_err(|error| {
-            place(error.marker().line().saturating_sub(1)).error(format!("not valid YAML: {}", error.info()))
-        })?;
-        let level = depth;
-        let scalar = match event {
-            Event::Scalar(text, style, anchor, _) => {
-                let is_null = style == ScalarStyle::Plain && ["~", "null", "Null", "NULL"].contains(&&*text);
-                let value = (!is_null && !text.is_empty()).then(|| text.into_owned());
-                anchors.insert(anchor, value.clone());
-                value
-            }
-            Event::Alias(anchor) => anchors.get(&anchor).cloned().flatten(),
-            Event::MappingStart(..) | Event::SequenceStart(..) => {
-                depth += 1;
-                Some("[…]".into())
-            }
-            Event::MappingEnd | Event::SequenceEnd => {
-                depth -= 1;
-                continue;
-            }
-            _ => continue,
-        };
-        if level == 1 {
-            match key.take() {
-                Some((key, line)) => entries.push(Entry { key, line, value: scalar }),
-                None => key = Some((scalar.unwrap_or_default(), span.start.line().saturating_sub(1))),
-            }
-        }
-    }
-    Ok(entries)
-}
-
-fn settings(entries: &[Entry], place: &dyn Fn(usize) -> Place) -> Result<Settings, InputError> {
+/// The settings among some entries, which begin at `start`.
+pub(super) fn settings(
+    entries: &[Entry],
+    start: Place,
+    place: &dyn Fn(usize) -> Place,
+) -> Result<Settings, InputError> {
     let mut values: BTreeMap<&'static str, Setting> = BTreeMap::new();
-    for Entry { key, line, value: text } in entries {
-        let (Some((name, kind)), Some(text)) = (known(key), text) else { continue };
+    let given = || entries.iter().filter(|entry| !entry.node.is_null());
+    for Entry { key, line, node } in given() {
+        let Some((name, kind)) = known(key) else { continue };
+        let text = node.text().unwrap_or("[…]");
         let place = place(*line);
         let value =
             value(kind, text.trim()).map_err(|allowed| place.error("wrong value").field(key).allowed(allowed))?;
@@ -234,8 +205,12 @@ fn settings(entries: &[Entry], place: &dyn Fn(usize) -> Place) -> Result<Setting
     }
     let line_of = |wanted: &str| entries.iter().find(|entry| entry.key == wanted).map(|entry| entry.line);
     Ok(Settings {
-        place: place(0),
+        place: start,
         values,
+        unsimulated: given()
+            .filter(|own| is_unsimulated(&own.key))
+            .map(|own| (own.key.clone(), place(own.line)))
+            .collect(),
         is_whole: OF_WHOLE_FILES.iter().all(|key| line_of(key).is_some()),
         scylladb: OF_SCYLLADB.iter().find_map(|key| line_of(key)).map(place),
     })
@@ -274,7 +249,9 @@ fn value(kind: Kind, text: &str) -> Result<SettingValue, &'static str> {
             number.map(SettingValue::Number).ok_or("a number of at least 0")
         }
         Kind::Switch => switch(text).map(SettingValue::Switch).ok_or("true or false"),
-        Kind::Word => {
+        Kind::Sync if !["periodic", "batch", "group"].contains(&text) => Err("periodic, batch or group"),
+        Kind::Word if text.contains(' ') && !text.contains(',') => Err("one word"),
+        Kind::Word | Kind::Sync => {
             let word = || SettingValue::Word(text.rsplit('.').next().unwrap_or(text).into());
             Ok(switch(text).map_or_else(word, SettingValue::Switch))
         }

@@ -1,0 +1,169 @@
+//! The shares of the ring that `nodetool` prints: tokens that give them, and their comparison with the scenario's.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Map, Value as Json, json};
+
+use super::writer::{Writer, listed};
+use crate::kernel::ids::{NodeId, SegmentId};
+use crate::kernel::math::pow;
+use crate::kernel::rng::{Purpose, Stream};
+use crate::kernel::sort;
+use crate::ring::{Config, Layout, Ring, RingKind, shares_any};
+use crate::scenario::Loaded;
+use crate::scenario::build::run_config;
+use crate::scenario::input_error::InputError;
+use crate::scenario::levels::Replicas;
+use crate::scenario::operator::Place;
+
+/// How far a printed share may be from the true one, in per cent.
+pub(super) const ROUNDING: f64 = 0.0501;
+
+/// Random tokens are about even if a node has more than this, and a file would have too many.
+const PER_NODE_MAX: u32 = 64;
+const TOKENS_MAX: usize = 1 << 14;
+
+/// The ring of a scenario beside the printed shares of its members.
+pub(super) struct Shares<'a> {
+    /// In per cent.
+    printed: &'a [f64],
+    config: Config,
+    per_region: Vec<u32>,
+    names: Vec<String>,
+    /// The copies that the printed shares count.
+    copies: u32,
+}
+
+impl<'a> Shares<'a> {
+    /// `None` unless each member has a printed share.
+    ///
+    /// # Errors
+    /// The scenario makes no run.
+    pub fn of(loaded: &Loaded, printed: &'a [f64]) -> Result<Option<Shares<'a>>, InputError> {
+        let spec = &loaded.settings[0].spec;
+        let built = run_config(spec, 1, &loaded.files).map_err(|wrong| InputError::new(wrong.join("\n")))?;
+        let (per_region, config) = (Replicas::of(spec, &built.world.regions).per_region, built.config.ring);
+        let copies = if printed.iter().sum::<f64>() < 150.0 { 1 } else { config.replicas };
+        let holds = |node: &NodeId| config.nodes[node.index()].capacity > 0.0;
+        let is_whole = printed.len() == config.initial_members.len() && config.initial_members.iter().all(holds);
+        Ok(is_whole.then_some(Shares { printed, config, per_region, names: built.config.node_names, copies }))
+    }
+
+    fn ring(&self, config: Config) -> (Layout, Ring) {
+        // The first owner of a range may be in any region.
+        let layout = Layout::new(config).with_copies_per_region(if self.copies == 1 && self.config.replicas > 1 {
+            &[]
+        } else {
+            &self.per_region
+        });
+        let ring = layout.initial_ring(&self.config.initial_members);
+        (layout, ring)
+    }
+
+    /// The shares of the members in per cent.
+    fn own(&self) -> Vec<f64> {
+        let (layout, ring) = self.ring(self.config.clone());
+        shares_any(&layout, &ring, self.copies).into_iter().map(|share| 100.0 * share).collect()
+    }
+
+    fn are_printed(&self, shares: &[f64], within: f64) -> bool {
+        shares.iter().zip(self.printed).all(|(share, printed)| (share - printed).abs() <= within)
+    }
+
+    /// A `cluster.ring` with the printed shares, in place of random tokens that have others.
+    pub fn tokens(&self) -> Option<Json> {
+        let RingKind::RandomTokens { per_node } = self.config.kind else { return None };
+        if per_node > PER_NODE_MAX || per_node as usize * self.printed.len() > TOKENS_MAX {
+            return None;
+        }
+        let random = self.own();
+        let is_same_keyspace = (random.iter().sum::<f64>() - self.printed.iter().sum::<f64>()).abs() < 50.0;
+        if !is_same_keyspace || self.are_printed(&random, ROUNDING) {
+            return None;
+        }
+        let owners = self.order(per_node);
+        let (mut tokens, mut end) = (vec![Vec::new(); self.names.len()], 0.0);
+        for (at, (owner, length)) in owners.iter().zip(self.lengths(&owners)).enumerate() {
+            // Millionths of a degree keep the file short. Each token has one of its own.
+            end += length;
+            let position = (end * (360e6 - 1.0 - owners.len() as f64)) as usize + at;
+            tokens[owner.index()].push(json!(format!("{}.{:06}deg", position / 1_000_000, position % 1_000_000)));
+        }
+        let named = self.names.iter().cloned().zip(tokens).filter(|(_, own)| !own.is_empty());
+        Some(json!({ "tokens": Map::from_iter(named.map(|(name, own)| (name, Json::Array(own)))) }))
+    }
+
+    /// The owners of all tokens around the ring. Racks alternate, and the nodes of each come in random order.
+    fn order(&self, per_node: u32) -> Vec<NodeId> {
+        let mut racks: BTreeMap<u32, Vec<NodeId>> = BTreeMap::new();
+        for &node in &self.config.initial_members {
+            racks.entry(self.config.nodes[node.index()].rack).or_default().push(node);
+        }
+        let (mut stream, mut owners) = (Stream::new(1, Purpose::Placement, 0), Vec::new());
+        for _ in 0..per_node {
+            let mut round = Vec::new();
+            for nodes in racks.values_mut() {
+                if per_node > 1 {
+                    stream.shuffle(nodes);
+                }
+                round
+                    .extend(nodes.iter().enumerate().map(|(at, node)| ((at as f64 + 0.5) / nodes.len() as f64, *node)));
+            }
+            sort::by(&mut round, |one, other| one.0.total_cmp(&other.0));
+            owners.extend(round.into_iter().map(|(_, node)| node));
+        }
+        owners
+    }
+
+    /// The share of the range that ends at each token, by iterative scaling. The replicas of a range follow from the order.
+    fn lengths(&self, owners: &[NodeId]) -> Vec<f64> {
+        const WORK_MAX: usize = 1 << 20;
+        let mut tokens: BTreeMap<NodeId, Vec<u128>> = BTreeMap::new();
+        owners.iter().zip(1..).for_each(|(owner, at)| tokens.entry(*owner).or_default().push(at));
+        let members = &self.config.initial_members;
+        let (layout, ring) = self.ring(Config { kind: RingKind::Tokens(tokens), ..self.config.clone() });
+        let place = |node: &NodeId| members.binary_search(node).ok();
+        let of_range =
+            |segment: SegmentId| Vec::from_iter(ring.replicas_of(segment, self.copies).iter().filter_map(place));
+        let replicas: Vec<Vec<usize>> = (1..=owners.len() as u128).map(|at| of_range(layout.segment_of(at))).collect();
+        let mut lengths = vec![1.0 / owners.len() as f64; owners.len()];
+        for _ in 0..(WORK_MAX / owners.len()).min(3_000) {
+            let mut shares = vec![0.0; members.len()];
+            for (nodes, length) in replicas.iter().zip(&lengths) {
+                nodes.iter().for_each(|node| shares[*node] += 100.0 * length);
+            }
+            if self.are_printed(&shares, 0.004) {
+                break;
+            }
+            let factor = |(share, printed): (&f64, &f64)| {
+                pow(printed.max(ROUNDING) / share.max(1e-9), 1.0 / f64::from(self.copies))
+            };
+            let factors: Vec<f64> = shares.iter().zip(self.printed).map(factor).collect();
+            for (nodes, length) in replicas.iter().zip(&mut lengths) {
+                *length *= nodes.iter().map(|node| factors[*node]).product::<f64>();
+            }
+            let sum: f64 = lengths.iter().sum();
+            lengths.iter_mut().for_each(|length| *length /= sum);
+        }
+        lengths
+    }
+
+    /// Says whether the scenario has the printed shares.
+    pub fn compare(&self, are_placed: bool, place: &Place, writer: &mut Writer) {
+        let shares = self.own();
+        let name = |node: &NodeId| &self.names[node.index()];
+        let text = listed(
+            self.config.initial_members.iter().zip(&shares).map(|(node, share)| format!("{} {share:.2}%", name(node))),
+        );
+        if self.are_printed(&shares, if are_placed { 2.0 * ROUNDING } else { ROUNDING }) {
+            writer.take("shares", format!("{text}, as printed"), place);
+        } else {
+            let hint = if are_placed {
+                "add `nodetool ring`"
+            } else {
+                "are they of another keyspace or strategy, or are rows missing?"
+            };
+            writer.leave_out("shares", format!("{text} here; the printed ones differ: {hint}"), place);
+        }
+    }
+}

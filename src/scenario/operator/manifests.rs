@@ -1,0 +1,244 @@
+//! Kubernetes manifests: `K8ssandraCluster`, `CassandraDatacenter`, `ScyllaCluster`, and the Helm values of the last.
+
+use super::nodes::{NodeRow, NodeTable};
+use super::paste::{Paste, Role};
+use super::settings::{self, settings};
+use super::yaml::{self, Entry, Node};
+use super::{Contents, Place};
+use crate::scenario::input_error::InputError;
+
+const KINDS: [&str; 3] = ["K8ssandraCluster", "CassandraDatacenter", "ScyllaCluster"];
+
+/// Other kinds that describe a cluster.
+const UNREAD_KINDS: [&str; 4] = ["ScyllaDBCluster", "ScyllaDBDatacenter", "CassandraCluster", "HelmRelease"];
+
+const INSTEAD: &str = "pass the output of `nodetool status`, and cassandra.yaml or scylla.yaml of a pod, instead";
+
+const NODES_MAX: usize = 4_096;
+
+pub(super) fn read(paste: &mut Paste<'_>, contents: &mut Contents) -> Result<(), InputError> {
+    // Helm values have no kind. One key alone may be a word of a mail.
+    let pairs = [("apiVersion", "kind:"), ("kind", "spec:"), ("racks", "members:"), ("cassandra", "datacenters:")];
+    let keys: Vec<&str> = pairs
+        .iter()
+        .filter(|(_, other)| paste.lines.iter().any(|line| line.text.contains(other)))
+        .map(|pair| pair.0)
+        .collect();
+    let is_wanted = |key: &str| keys.contains(&key);
+    for (lines, documents) in yaml::find(paste, &is_wanted)? {
+        let mut all: Vec<&Node> = Vec::new();
+        for document in &documents {
+            all.push(document);
+            all.extend(document.at("items").into_iter().flat_map(Node::items).map(|item| &**item));
+        }
+        let mut reader = Reader { contents, place: &|line| paste.place(lines.start + line), wanted_maps: Vec::new() };
+        if reader.documents(&all)? {
+            // A line that has lost its indentation ends the YAML.
+            let next = paste.lines.get(lines.end).filter(|line| line.role == Role::Unused && line.text.contains(':'));
+            contents.unread.extend(next.map(|_| paste.place(lines.end)));
+            paste.lines[lines].iter_mut().for_each(|line| line.role = Role::Used);
+        }
+    }
+    Ok(())
+}
+
+struct Reader<'a> {
+    contents: &'a mut Contents,
+    place: &'a dyn Fn(usize) -> Place,
+    /// The ConfigMaps that the cluster takes its settings from.
+    wanted_maps: Vec<String>,
+}
+
+impl Reader<'_> {
+    /// Returns whether the documents describe a cluster. Other YAML may still hold settings.
+    fn documents(&mut self, all: &[&Node]) -> Result<bool, InputError> {
+        let mut name = None;
+        for &document in all {
+            let kind = document.text_at("kind").unwrap_or("");
+            let own = document.text_at("spec/clusterName").or(document.text_at("metadata/name"));
+            let has_shape = ["spec/cassandra/datacenters", "spec/datacenter/racks", "cassandra/datacenters"]
+                .iter()
+                .any(|path| document.at(path).is_some());
+            if KINDS.contains(&kind) && *name.get_or_insert((kind, own)) != (kind, own) {
+                self.leave_out("other cluster", "only the first cluster of the file is simulated", document);
+            } else if kind == "K8ssandraCluster" {
+                let cluster = self.required(document, "spec/cassandra")?;
+                for own in self.list(cluster, "datacenters")? {
+                    self.cassandra(own, own, Some(cluster))?;
+                }
+            } else if kind == "CassandraDatacenter" {
+                self.cassandra(document, self.required(document, "spec")?, None)?;
+            } else if kind == "ScyllaCluster" {
+                let data_centre = self.required(document, "spec/datacenter")?;
+                self.scylla(data_centre, Some(self.required(data_centre, "name")?), document.at("spec/version"))?;
+            } else if kind.is_empty() && document.at("racks").is_some() {
+                name = Some((kind, own));
+                self.scylla(document, document.at("datacenter"), document.at("scyllaImage/tag"))?;
+            } else if has_shape || UNREAD_KINDS.contains(&kind) {
+                let reason =
+                    format!("of manifests, only {} and the Helm values of the last are read", KINDS.join(", "));
+                return Err((self.place)(document.line).error(reason).hint(INSTEAD));
+            }
+        }
+        if name.is_some() {
+            all.iter().try_for_each(|document| self.config_map(document))?;
+        }
+        Ok(name.is_some())
+    }
+
+    /// A data centre of Cassandra, which takes from its cluster what it does not say.
+    fn cassandra(&mut self, named: &Node, own: &Node, cluster: Option<&Node>) -> Result<(), InputError> {
+        let inherited = |path: &str| own.at(path).or_else(|| cluster?.at(path));
+        let name = match own.at("datacenterName") {
+            Some(name) => name,
+            None => self.required(named, "metadata/name")?,
+        };
+        let mut racks = Vec::new();
+        for rack in inherited("racks").into_iter().flat_map(Node::items) {
+            racks.push(self.name(self.required(rack, "name")?)?);
+        }
+        let rack = |node: usize| racks.get(node % racks.len().max(1)).copied().unwrap_or("default");
+        let racks = (0..self.count(own, "size")?).map(rack).collect();
+        self.data_centre(self.name(name)?, racks, own)?;
+        let mut entries = Vec::new();
+        // K8ssandra's operator gives Cassandra 3 this number.
+        if let Some(version) = inherited("serverVersion")
+            .filter(|own| cluster.is_some() && own.text().is_some_and(|text| text.starts_with("3.")))
+        {
+            entries.push(Entry {
+                key: "num_tokens".into(),
+                line: version.line,
+                node: Node::of_text("256", version.line),
+            });
+        }
+        for config in cluster.into_iter().chain([own]).filter_map(|node| node.at("config")) {
+            for Entry { key, node, line } in config.entries() {
+                if ["cassandraYaml", "cassandra-yaml"].contains(&key.as_str()) && node.text().is_none() {
+                    entries.extend_from_slice(node.entries());
+                } else if node.entries().iter().any(|entry| settings::bears(&entry.key))
+                    || key.starts_with("cassandra") && node.text().is_some()
+                {
+                    self.contents.unread.push((self.place)(*line));
+                }
+            }
+        }
+        self.add_settings(&entries, own, 0)?;
+        self.version(inherited("serverVersion"));
+        if let Some(map) = own.at("perNodeConfigMapRef/name").or(own.at("configSecret")) {
+            self.leave_out("further settings", "they are in another object; pass cassandra.yaml of a pod", map);
+        }
+        if let Some(stopped) = own.at("stopped").filter(|stopped| stopped.text() == Some("true")) {
+            self.leave_out("stopped", "the data centre runs here", stopped);
+        }
+        Ok(())
+    }
+
+    fn scylla(&mut self, data_centre: &Node, name: Option<&Node>, version: Option<&Node>) -> Result<(), InputError> {
+        let mut racks = Vec::new();
+        for rack in self.list(data_centre, "racks")? {
+            let name = self.name(self.required(rack, "name")?)?;
+            racks.extend(
+                std::iter::repeat_n(name, self.count(rack, "members")?)
+                    .take((NODES_MAX + 1).saturating_sub(racks.len())),
+            );
+            self.wanted_maps.push(rack.text_at("scyllaConfig").unwrap_or("scylla-config").into());
+        }
+        self.data_centre(name.map_or(Ok(""), |name| self.name(name))?, racks, data_centre)?;
+        self.version(version);
+        let mut sign = settings(&[], (self.place)(data_centre.line), self.place)?;
+        sign.scylladb = Some(sign.place.clone());
+        self.contents.settings.push(sign);
+        Ok(())
+    }
+
+    /// Takes the settings of a ConfigMap that the cluster refers to.
+    fn config_map(&mut self, document: &Node) -> Result<(), InputError> {
+        let is_wanted =
+            document.text_at("metadata/name").is_some_and(|name| self.wanted_maps.iter().any(|own| own == name));
+        for Entry { key, line, node } in
+            document.entries().iter().flat_map(|entry| entry.node.entries()).chain(document.entries())
+        {
+            let text = node.text().unwrap_or("");
+            if is_wanted && key == "scylla.yaml" {
+                for inner in yaml::parse(text, &|own| (self.place)(line + 1 + own))? {
+                    self.add_settings(inner.entries(), document, line + 1)?;
+                }
+            } else if text.lines().filter_map(|line| line.split_once(':')).any(|(key, _)| settings::bears(key.trim())) {
+                let text = "its settings are not those of all nodes of the cluster";
+                self.contents.left_out.push(("other ConfigMap", text, (self.place)(*line)));
+            } else if settings::bears(key) || settings::is_misspelled(key) {
+                self.contents.unread.push((self.place)(*line));
+            }
+        }
+        Ok(())
+    }
+
+    /// The lines of the entries count from `offset`.
+    fn add_settings(&mut self, entries: &[Entry], of: &Node, offset: usize) -> Result<(), InputError> {
+        let place = |line: usize| (self.place)(offset + line);
+        let misspelled = entries.iter().filter(|entry| settings::is_misspelled(&entry.key));
+        self.contents.unread.extend(misspelled.map(|entry| place(entry.line)));
+        self.contents.settings.push(settings(entries, (self.place)(of.line), &place)?);
+        Ok(())
+    }
+
+    /// Adds a data centre with a node for each of these racks.
+    fn data_centre(&mut self, name: &str, racks: Vec<&str>, at: &Node) -> Result<(), InputError> {
+        let place = (self.place)(at.line);
+        let before: usize = self.contents.declared.iter().map(|table| table.rows.len()).sum();
+        if racks.is_empty() || before + racks.len() > NODES_MAX {
+            return Err(place.error("wrong number of nodes").allowed(format!("1 to {NODES_MAX} in all")));
+        }
+        let row = |rack: &str| NodeRow {
+            line: place.line,
+            data_centre: name.into(),
+            rack: rack.into(),
+            ..NodeRow::default()
+        };
+        let rows = racks.into_iter().map(row).collect();
+        self.contents.declared.push(NodeTable { place, is_effective: false, has_gap: false, last_token: None, rows });
+        Ok(())
+    }
+
+    fn version(&mut self, node: Option<&Node>) {
+        let is_version = |text: &&str| {
+            text.len() < 20 && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-".contains(&byte))
+        };
+        let own = node.and_then(|node| Some((node.text().filter(is_version)?.into(), (self.place)(node.line))));
+        self.contents.version = self.contents.version.take().or(own);
+    }
+
+    fn required<'a>(&self, node: &'a Node, path: &str) -> Result<&'a Node, InputError> {
+        node.at(path).ok_or_else(|| {
+            (self.place)(node.line)
+                .error("is missing")
+                .field(path.replace('/', "."))
+                .hint(format!("if this is a patch, {INSTEAD}"))
+        })
+    }
+
+    fn list<'a>(&self, node: &'a Node, key: &str) -> Result<&'a [std::rc::Rc<Node>], InputError> {
+        let list = self.required(node, key)?;
+        Some(list.items())
+            .filter(|items| !items.is_empty())
+            .ok_or_else(|| (self.place)(list.line).error("needs a list").field(key))
+    }
+
+    fn name<'a>(&self, node: &'a Node) -> Result<&'a str, InputError> {
+        let is_name = |text: &&str| text.chars().all(|sign| sign.is_alphanumeric() || "-_. ".contains(sign));
+        let wrong = || (self.place)(node.line).error("not a name").allowed("letters, digits, - _ and .");
+        node.text().filter(is_name).ok_or_else(wrong)
+    }
+
+    fn count(&self, node: &Node, key: &str) -> Result<usize, InputError> {
+        let count = self.required(node, key)?;
+        let number = count.text().and_then(|text| text.parse().ok()).filter(|number| *number <= NODES_MAX);
+        number.ok_or_else(|| {
+            (self.place)(count.line).error("not a number of nodes").field(key).allowed(format!("at most {NODES_MAX}"))
+        })
+    }
+
+    fn leave_out(&mut self, subject: &'static str, text: &'static str, at: &Node) {
+        self.contents.left_out.push((subject, text, (self.place)(at.line)));
+    }
+}

@@ -1,0 +1,184 @@
+//! YAML among other lines, as a tree with line numbers.
+//!
+//! An alias shares the node of its anchor, so a small text stays small.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::rc::Rc;
+
+use saphyr_parser::{Event, Parser, ScalarStyle};
+
+use super::Place;
+use super::paste::{Line, Paste, Role};
+use crate::scenario::input_error::InputError;
+
+const DEPTH_MAX: usize = 100;
+
+/// The entries that all merge keys (`<<`) of a text may copy.
+const MERGED_MAX: usize = 1 << 16;
+
+#[derive(Default)]
+pub(super) struct Node {
+    /// Counted from 0.
+    pub line: usize,
+    value: Value,
+    depth: usize,
+}
+
+#[derive(Default)]
+enum Value {
+    #[default]
+    Null,
+    Text(String),
+    List(Vec<Rc<Node>>),
+    Map(Vec<Entry>),
+}
+
+#[derive(Clone)]
+pub(super) struct Entry {
+    pub key: String,
+    pub line: usize,
+    pub node: Rc<Node>,
+}
+
+impl Node {
+    pub fn of_text(text: &str, line: usize) -> Rc<Node> {
+        Rc::new(Node { line, value: Value::Text(text.into()), depth: 0 })
+    }
+
+    pub fn is_null(&self) -> bool {
+        matches!(self.value, Value::Null)
+    }
+
+    pub fn text(&self) -> Option<&str> {
+        if let Value::Text(text) = &self.value { Some(text) } else { None }
+    }
+
+    /// None unless it is a list.
+    pub fn items(&self) -> &[Rc<Node>] {
+        if let Value::List(items) = &self.value { items } else { &[] }
+    }
+
+    /// None unless it is a map.
+    pub fn entries(&self) -> &[Entry] {
+        if let Value::Map(entries) = &self.value { entries } else { &[] }
+    }
+
+    /// The value below some keys with slashes between them, unless it is null. Of a key that is repeated the last counts.
+    pub fn at(&self, path: &str) -> Option<&Node> {
+        let node = path.split('/').try_fold(self, |node, key| {
+            node.entries().iter().rfind(|entry| entry.key == key).map(|entry| &*entry.node)
+        });
+        node.filter(|node| !node.is_null())
+    }
+
+    pub fn text_at(&self, path: &str) -> Option<&str> {
+        self.at(path)?.text()
+    }
+}
+
+/// Some lines of a paste, and their documents.
+pub(super) type Found = (Range<usize>, Vec<Rc<Node>>);
+
+/// The YAML in the unused lines whose top level has a wanted key, without the notes around it.
+pub(super) fn find(paste: &Paste<'_>, is_wanted: &dyn Fn(&str) -> bool) -> Result<Vec<Found>, InputError> {
+    let (mut found, mut first) = (Vec::new(), 0);
+    for block in paste.lines.split(|line| line.role != Role::Unused) {
+        if let Some((lines, text)) = extent(block, is_wanted) {
+            let lines = first + lines.start..first + lines.end;
+            found.push((lines.clone(), parse(&text, &|line| paste.place(lines.start + line))?));
+        }
+        first += block.len() + 1;
+    }
+    Ok(found)
+}
+
+/// The key that a line begins with, and its indentation.
+fn key(line: &Line) -> Option<(&str, usize)> {
+    let own = line.text.trim_start();
+    let key = own.split_once(':')?.0.trim_end().trim_matches(['"', '\'']);
+    let is_name = !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+    is_name.then_some((key, line.text.len() - own.len()))
+}
+
+/// The lines from the first key of the top level to the end of the last, and their text without its indentation.
+fn extent(block: &[Line], is_wanted: &dyn Fn(&str) -> bool) -> Option<(Range<usize>, String)> {
+    let indent = block.iter().filter_map(key).filter(|(key, _)| is_wanted(key)).map(|(_, indent)| indent).min()?;
+    let is_top = |line: &Line| key(line).is_some_and(|(_, own)| own == indent);
+    let (first, last) = (block.iter().position(is_top)?, block.iter().rposition(is_top)?);
+    let is_inner = |line: &&Line| {
+        let own = line.text.trim_start();
+        own.is_empty() || line.text.len() - own.len() > indent || own.starts_with(['-', '#']) && !own.starts_with("--")
+    };
+    let end = last + 1 + block[last + 1..].iter().take_while(is_inner).count();
+    let lines = block[first..end].iter().map(|line| match line.text.trim_start() {
+        "..." | "…" => "",
+        own => line.text.get(indent.min(line.text.len() - own.len())..).unwrap_or(own),
+    });
+    Some((first..end, lines.collect::<Vec<_>>().join("\n")))
+}
+
+/// The documents of a text.
+pub(super) fn parse(text: &str, place: &dyn Fn(usize) -> Place) -> Result<Vec<Rc<Node>>, InputError> {
+    // The line, the anchor and the nodes so far of each collection that is open.
+    let mut open: Vec<(usize, usize, Vec<Rc<Node>>)> = Vec::new();
+    let (mut documents, mut anchors, mut merged) = (Vec::new(), BTreeMap::<usize, Rc<Node>>::new(), 0);
+    for event in Parser::new_from_str(text) {
+        let (event, span) = event.map_err(|error| {
+            let error =
+                place(error.marker().line().saturating_sub(1)).error(format!("not valid YAML: {}", error.info()));
+            if text.contains("{{") { error.hint("render a template first, as `helm template` does") } else { error }
+        })?;
+        let line = span.start.line().saturating_sub(1);
+        let (anchor, node) = match event {
+            Event::Scalar(text, style, anchor, _) => {
+                let is_null =
+                    text.is_empty() || style == ScalarStyle::Plain && ["~", "null", "Null", "NULL"].contains(&&*text);
+                (anchor, if is_null { Rc::new(Node { line, ..Node::default() }) } else { Node::of_text(&text, line) })
+            }
+            Event::Alias(anchor) => (0, anchors.get(&anchor).cloned().unwrap_or_default()),
+            Event::MappingStart(anchor, ..) | Event::SequenceStart(anchor, ..) => {
+                open.push((line, anchor, Vec::new()));
+                continue;
+            }
+            Event::MappingEnd | Event::SequenceEnd => {
+                let (line, anchor, nodes) = open.pop().unwrap_or_default();
+                let depth = 1 + nodes.iter().map(|node| node.depth).max().unwrap_or(0);
+                let value = if event == Event::MappingEnd {
+                    Value::Map(entries(&nodes, &mut merged))
+                } else {
+                    Value::List(nodes)
+                };
+                if depth > DEPTH_MAX || merged > MERGED_MAX {
+                    return Err(place(line).error(format!("more than {DEPTH_MAX} levels, or {MERGED_MAX} merged keys")));
+                }
+                (anchor, Rc::new(Node { line, value, depth }))
+            }
+            _ => continue,
+        };
+        anchors.insert(anchor, node.clone());
+        open.last_mut().map_or(&mut documents, |(_, _, nodes)| nodes).push(node);
+    }
+    Ok(documents)
+}
+
+/// The entries of a map from its keys and values. Merged ones come first, so that its own prevail.
+fn entries(nodes: &[Rc<Node>], merged: &mut usize) -> Vec<Entry> {
+    let (mut entries, mut own) = (Vec::new(), Vec::new());
+    for pair in nodes.chunks_exact(2) {
+        match pair[0].text().unwrap_or("") {
+            "<<" => {
+                for map in pair[1].items().iter().rev().chain([&pair[1]]) {
+                    *merged += 1 + map.entries().len();
+                    if *merged > MERGED_MAX {
+                        return entries;
+                    }
+                    entries.extend_from_slice(map.entries());
+                }
+            }
+            key => own.push(Entry { key: key.chars().take(200).collect(), line: pair[0].line, node: pair[1].clone() }),
+        }
+    }
+    entries.extend(own);
+    entries
+}

@@ -36,10 +36,21 @@ class Imported(NamedTuple):
 
 
 class Calibration:
-    """A scenario beside measured latencies. `summary` is the JSON of `dynamo-sim fit`."""
+    """A scenario beside measured latencies. `summary` is the JSON of `dynamo-sim fit`.
 
-    def __init__(self, scenario: dict[str, Any], summary: dict[str, Any], table: Table, figure: Figure) -> None:
+    `scenario` is the best fit. `range` has the fits that are equally good as the axis `fit`, for `sweep`.
+    """
+
+    def __init__(
+        self,
+        scenario: dict[str, Any],
+        summary: dict[str, Any],
+        table: Table,
+        figure: Figure,
+        with_range: dict[str, Any] | None = None,
+    ) -> None:
         self.scenario = scenario
+        self.range = with_range or scenario
         self.summary = summary
         self.table = table
         self.figure = figure
@@ -54,11 +65,18 @@ class Calibration:
         """What else to know about the numbers."""
         return list(self.summary["notes"])
 
+    @property
+    def advice(self) -> str | None:
+        """The measurement that would narrow the forecasts most, if they are wide."""
+        advice: str | None = self.summary.get("advice")
+        return advice
+
     def __repr__(self) -> str:
         largest = max(abs(error) for error in self.table["error"])
         head = f"<Calibration of {self.summary['scenario']}: largest error {largest:.0%}>"
         warnings = [f"warning: {text}" for text in self.warnings]
-        return "\n".join([head, *warnings, *(f"note: {text}" for text in self.notes)])
+        advice = [f"to narrow the forecasts, {self.advice}"] if self.advice else []
+        return "\n".join([head, *warnings, *(f"note: {text}" for text in self.notes), *advice])
 
 
 def _file(file: File, number: int) -> tuple[str, str | None]:
@@ -79,6 +97,7 @@ def import_files(
     write_level: str | None = None,
     rate: str | float | None = None,
     reads: float | None = None,
+    value_size: str | None = None,
     round_trip: str | None = None,
     remote_round_trip: str | None = None,
     overrides: Mapping[str, Any] | None = None,
@@ -97,6 +116,7 @@ def import_files(
         "write_level": write_level,
         "rate": None if rate is None else str(rate),
         "reads": reads,
+        "value_size": value_size,
         "round_trip": round_trip,
         "remote_round_trip": remote_round_trip,
         "overrides": [(path, _value(value)) for path, value in (overrides or {}).items()],
@@ -112,14 +132,16 @@ def fit(
     *,
     free: str | Iterable[str] = (),
     samples: int | None = None,
+    budget: int | None = None,
     seed: int | None = None,
     overrides: Mapping[str, Any] | None = None,
     jobs: int | None = None,
 ) -> Calibration:
     """Adjusts the `free` delays until the simulated latencies match the measured ones. Without any, it only compares.
 
-    `measured` is a path or a pasted text, a list of them, or a dict from labels such as "get" to them. `free` takes
-    paths of delays, "network" and "storage". Raises `ScenarioError`.
+    `measured` is a path or a pasted text, a list of them, or a dict from labels such as "get" or "level:one" to
+    them. `free` takes paths of delays, "network" and "storage". `budget` limits the evaluations. Raises
+    `ScenarioError`.
     """
     if isinstance(measured, Mapping):
         labelled = list(measured.items())
@@ -127,7 +149,8 @@ def fit(
         labelled = [("", file) for file in ([measured] if isinstance(measured, str | os.PathLike) else measured)]
     files = [(label, _file(file, number)) for number, (label, file) in enumerate(labelled, 1)]
     what = _what(scenario, overrides, _of(seed))
-    search = (free.split(",") if isinstance(free, str) else list(free), samples)
-    text, summary, rows, title, svg = _stoppable(lambda stop: _native.fit(what, files, search, _jobs(jobs), stop))
+    search = (free.split(",") if isinstance(free, str) else list(free), samples, budget)
+    done = _stoppable(lambda stop: _native.fit(what, files, search, _jobs(jobs), stop))
+    text, with_range, summary, rows, title, svg = done
     table, figure = Table(rows.encode(), ["series"]), Figure("fit", title, svg)
-    return Calibration(json.loads(text), json.loads(summary), table, figure)
+    return Calibration(json.loads(text), json.loads(summary), table, figure, json.loads(with_range))

@@ -27,7 +27,11 @@ def import_files(
     files: list[tuple[str, str | None]], given: Mapping[str, object]
 ) -> tuple[str, list[list[tuple[str, str, str]]], list[str]]: ...
 def fit(
-    what: What, measured: list[tuple[str, tuple[str, str | None]]], search: tuple[list[str], int | None], jobs: int, stop: Stop
+    what: What,
+    measured: list[tuple[str, tuple[str, str | None]]],
+    search: tuple[list[str], int | None, int | None],
+    jobs: int,
+    stop: Stop,
 ) -> list[str] | None: ...
 def predict(
     what: What, model: tuple[int, int, bool], after: list[str], simulate: str, jobs: int, stop: Stop

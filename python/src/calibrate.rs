@@ -30,6 +30,7 @@ pub struct Options {
     level: Option<String>,
     write_level: Option<String>,
     rate: Option<String>,
+    value_size: Option<String>,
     reads: Option<f64>,
     round_trip: Option<String>,
     remote_round_trip: Option<String>,
@@ -51,7 +52,7 @@ pub fn import_files(
         (options.store, options.keyspace, options.table) = (given.store, given.keyspace, given.table);
         (options.nodes, options.copies, options.set) = (given.nodes, given.copies, given.overrides);
         (options.level, options.write_level) = (given.level, given.write_level);
-        (options.rate, options.reads) = (given.rate, given.reads);
+        (options.rate, options.reads, options.value_size) = (given.rate, given.reads, given.value_size);
         options.round_trip = given.round_trip.as_deref().map(parse::duration).transpose()?;
         options.remote_round_trip = given.remote_round_trip.as_deref().map(parse::duration).transpose()?;
         let files: Vec<InputFile> = files.iter().map(File::read).collect::<Result<_, _>>()?;
@@ -63,23 +64,26 @@ pub fn import_files(
     })
 }
 
-/// The scenario, the JSON and the CSV of `dynamo-sim fit`, and the title and the SVG of its figure; `None` if it was stopped.
+/// The best fit, the scenario with the range, the JSON and the CSV of `dynamo-sim fit`, and the title and the SVG of its
+/// figure; `None` if it was stopped.
 #[pyfunction]
 pub fn fit(
     py: Python<'_>,
     what: What,
     measured: Vec<(String, File)>,
-    search: (Vec<String>, Option<u32>),
+    search: (Vec<String>, Option<u32>, Option<u32>),
     jobs: usize,
     stop: &Stop,
-) -> PyResult<Option<[String; 5]>> {
+) -> PyResult<Option<[String; 6]>> {
     stop.work(py, jobs, |host| {
         let mut options = FitOptions::default();
         (options.free, options.samples) = (search.0, search.1.unwrap_or(options.samples));
+        options.budget = search.2.unwrap_or(options.budget);
         let add = |all: Measurements, (label, file): &(String, File)| all.with(label, &file.read()?);
         let fit =
             what.scenario()?.host(host).fit_with(&measured.iter().try_fold(Measurements::default(), add)?, &options)?;
         let (scenario, figure) = (fit.scenario_json(Some(what.directory()))?, fit.figure());
-        Ok([scenario, fit.json(), fit.csv(), figure.title().into(), figure.svg(&Layout::default())?])
+        let range = fit.range_json(Some(what.directory()))?;
+        Ok([scenario, range, fit.json(), fit.csv(), figure.title().into(), figure.svg(&Layout::default())?])
     })
 }

@@ -28,6 +28,9 @@ def test_a_fit_gives_a_scenario_a_table_and_a_figure():
     assert after.table["measured_ms"] == [4, 7]
     assert max(map(abs, after.table["error"])) < 0.1
     assert "quantiles" in after.scenario["network"]["within_region"]
+    assert "sweep" not in after.scenario
+    assert len(after.range["sweep"]["axes"][0]["points"]) == 9
+    assert "budget of 1" in ds.fit(scenario, measured, free="network", samples=4000, budget=1).warnings[0]
     assert "<svg" in after.figure.svg
     assert "the fit ends at P95" in repr(after)
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value as Json, json};
 
 use super::{Error, Plan, Scenario, Sweep};
-use crate::campaign::advice::axes::{CANDIDATES, QUORUM_PATHS, Role};
+use crate::campaign::advice::axes::{CANDIDATES, FITS, QUORUM_PATHS, Role, is_of_fits};
 use crate::campaign::advice::estimate::SEEDS_MIN;
 use crate::campaign::advice::precision::FIRST_LOOK;
 use crate::campaign::advice::promise::{candidates, level_of, levels};
@@ -111,7 +111,11 @@ impl Scenario {
             );
         }
         let scenario = self.clone().with_candidates()?;
-        let campaign = scenario.campaign()?;
+        let mut campaign = scenario.campaign()?;
+        if scenario.set[self.set.len()..].iter().any(|(path, _)| path.ends_with(FITS)) {
+            let notice = "only the best fit is used; `sweep --require` with the chosen setting tests the others";
+            campaign.loaded.notices.push(format!("sweep.axes.{FITS}: {notice}"));
+        }
         if campaign.requirements.is_empty() {
             return Err(self.error(
                 "no bounds to choose by: give some, like --require 'get.latency.p999<20ms', or write expectations without \
@@ -127,6 +131,9 @@ impl Scenario {
     fn with_candidates(self) -> Result<Scenario, Error> {
         // A bound may be one that the scenario's own N, R and W rule out.
         let own = self.clone().overrides([("expect".into(), "[]".into())]).campaign()?;
+        if own.loaded.base.sweep.axes.iter().any(is_of_fits) {
+            return self.overrides([(format!("sweep.axes.{FITS}"), "null".into())]).with_candidates();
+        }
         if !own.loaded.base.sweep.axes.is_empty() {
             return Ok(self);
         }

@@ -3,16 +3,26 @@
 use std::cell::Cell;
 use std::path::{Path, PathBuf};
 
+use serde_json::{Map, Value as Json, json};
+
 use super::plan::may_write;
 use super::{
-    ComparedSeries, Error, Figure, FitWarning, FittedDelay, Host, InputFile, Layout, Progress, Scenario, write_file,
+    ComparedSeries, Error, Figure, FitForecast, FitWarning, FittedDelay, Host, InputFile, Layout, Progress, Scenario,
+    write_file,
 };
 use crate::campaign::abort::Abort;
-use crate::campaign::fit::{Batch, Delay, Driver, FitError, Fitted, Latencies, Problem};
+use crate::campaign::advice::axes::{BEST_FIT, FITS, is_of_fits};
+use crate::campaign::fit::{
+    Batch, Delay, Driver, Effort, Ending, FitError, Fitted, Latencies, Problem, SERIES_MAX, known_pauses,
+};
 use crate::kernel::math::exp_m1;
-use crate::scenario::Loaded;
-use crate::scenario::files::latencies::{self, Label, Series};
-use crate::scenario::rewrite::{delay_text, rewritten};
+use crate::measure::wording::counted;
+use crate::scenario::decode::Decode;
+use crate::scenario::files::latencies::{self, Label, Series, Setup};
+use crate::scenario::input_error::InputError;
+use crate::scenario::rewrite::rewritten;
+use crate::scenario::scalars::parse_rate;
+use crate::scenario::spec::{Arrival, Spec};
 use crate::view;
 
 /// Measured latencies of whole requests.
@@ -23,13 +33,14 @@ pub struct Measurements {
 }
 
 impl Measurements {
-    /// Reads the output of `nodetool proxyhistograms`, an HdrHistogram log, or a table of samples or quantiles.
+    /// Reads the output of `nodetool proxyhistograms`, of cassandra-stress, YCSB or latte, an HdrHistogram log, or a
+    /// table of samples or quantiles.
     pub fn load(path: impl AsRef<Path>) -> Result<Measurements, Error> {
         Measurements::default().with("", &InputFile::load(path)?)
     }
 
-    /// Adds a file. The label says what the file does not, as in `--measured LABEL=FILE`: `get`, `put,client:east`, or
-    /// nothing.
+    /// Adds a file. The label says what the file does not, as in `--measured LABEL=FILE`: `get`, `put,client:east`,
+    /// `level:one,rate:2000/s`, or nothing.
     pub fn with(mut self, label: &str, file: &InputFile) -> Result<Measurements, Error> {
         let label = Label::parse(label).map_err(|error| error.in_file(&file.name))?;
         let read =
@@ -46,8 +57,10 @@ impl Measurements {
 pub struct FitOptions {
     /// The delays to adjust: paths, `network` or `storage`. Without any, the scenario is only compared.
     pub free: Vec<String>,
-    /// The simulated requests of each measured series in a step of the search; by default 24 000.
+    /// The simulated requests of each measured series in an evaluation; by default 4 000.
     pub samples: u32,
+    /// The most evaluations; by default 200. They end the search with the best fit so far.
+    pub budget: u32,
 }
 
 impl FitOptions {
@@ -62,7 +75,7 @@ impl FitOptions {
 
 impl Default for FitOptions {
     fn default() -> FitOptions {
-        FitOptions { free: Vec::new(), samples: 24_000 }
+        FitOptions { free: Vec::new(), samples: 4_000, budget: 200 }
     }
 }
 
@@ -71,6 +84,8 @@ impl Default for FitOptions {
 pub struct Calibration {
     name: String,
     scenario: Scenario,
+    /// The scenario's own axes after that of the fits; `None` without a range.
+    axes: Option<Json>,
     fitted: Fitted,
 }
 
@@ -95,40 +110,14 @@ impl Scenario {
 
     /// The same with options.
     pub fn fit_with(&self, measured: &Measurements, options: &FitOptions) -> Result<Calibration, Error> {
-        if !FitOptions::SAMPLES.contains(&options.samples) {
-            let (least, most) = FitOptions::SAMPLES.into_inner();
-            return Err(Error::input(format!("samples: {} is not in {least} to {most}", options.samples)));
-        }
-        self.refuse_a_choice()?;
-        let (whole, seeds) = self.loaded()?;
-        if self.chaos || seeds.is_some_and(|(first, last)| first != last) {
-            return Err(self.error("a fit takes one seed and no random faults".into()));
-        }
-        let steady = self.steady(seeds.map(|(first, _)| first));
-        let (loaded, _) = steady.loaded()?;
-        let (spec, files) = (&loaded.settings[0].spec, &loaded.files);
-        let problem = Problem::new(spec, files, &measured.series, &options.free, options.samples as usize);
-        let mut problem = problem.map_err(|error| self.error(error.into()))?;
-        // A level that the scenario cannot run at needs no warning.
-        let levels =
-            ["one", "quorum", "all"].into_iter().filter_map(|level| Some((level, steady.at_level(&loaded, level)?)));
-        problem.levels = levels.map(|(level, mut loaded)| (level, loaded.settings.remove(0).spec)).collect();
-        let driver = HostDriver { host: &*self.host, rounds: Cell::new(0), runs: Cell::new(0), error: Cell::new(None) };
-        let mut fitted = problem.solve(&driver).map_err(|error| match error {
-            FitError::Input(error) => self.error(error.into()),
-            FitError::Aborted(abort) => abort.into(),
-        })?;
-        let base = &whole.base;
-        if !base.script.is_empty() || base.chaos.is_some() || !base.sweep.axes.is_empty() {
-            fitted.notes.push("the scenario was simulated without its script, chaos and axes".into());
-        }
-        fitted.notes.extend(measured.notes.iter().cloned());
-        let values = fitted.delays.iter().map(|delay| (delay.path.clone(), delay_text(&delay.value)));
-        Ok(Calibration { name: whole.name, scenario: self.clone().overrides(values), fitted })
+        self.calibrate(measured, options, Interruption::Fails)
     }
 
     /// The same into files: by default the scenario is `NAME-fitted.json`, and the figure an SVG file beside it, or
     /// `NAME-compared.svg` without free delays. A figure may also be a PNG file.
+    ///
+    /// # Errors
+    /// Also [`Error::Interrupted`] if the host stops the search; the best fit so far is written first.
     #[cfg(not(target_family = "wasm"))]
     pub fn fit_into(
         &self,
@@ -152,64 +141,198 @@ impl Scenario {
             return Err(Error::input("--figure: the figure needs a name of its own that ends in .svg or .png"));
         }
         path.iter().chain([&figure]).try_for_each(|path| may_write(path, overwrite))?;
-        let calibration = self.fit_with(measured, options)?;
+        let interruption = if path.is_some() { Interruption::KeepsBest } else { Interruption::Fails };
+        let calibration = self.calibrate(measured, options, interruption)?;
         let (drawing, layout) = (calibration.figure(), Layout::default());
         let image = if is_png { drawing.png(&layout)? } else { drawing.svg(&layout)?.into_bytes() };
         if let Some(path) = &path {
             let parent =
                 |path: &Path| std::path::absolute(path).ok().and_then(|path| path.parent().map(Path::to_path_buf));
             let from = parent(Path::new(self.source.name())).filter(|from| Some(from) != parent(path).as_ref());
-            write_file(path, calibration.scenario_json(from.as_deref())?)?;
+            write_file(path, calibration.range_json(from.as_deref())?)?;
         }
         write_file(&figure, image)?;
+        if let Some(path) = path.as_ref().filter(|_| self.host.is_stopped()) {
+            let error = 100.0 * calibration.fitted.largest_error();
+            let reason =
+                format!("interrupted; the best fit so far is up to {error:.0}% off, and is in {}", path.display());
+            return Err(Error::Interrupted(reason));
+        }
         Ok((calibration, CalibrationFiles { scenario: path, figure }))
     }
 
-    /// The scenario in normal operation, which is what measured latencies describe.
-    fn steady(&self, seed: Option<u64>) -> Scenario {
-        let removed =
-            ["script", "chaos", "expect", "claims", "sweep", "settle"].map(|path| (path.into(), "null".into()));
-        self.clone().overrides(removed).overrides(seed.map(|seed| ("seed".into(), seed.to_string())))
+    fn calibrate(&self, measured: &Measurements, options: &FitOptions, on: Interruption) -> Result<Calibration, Error> {
+        let effort = effort(measured, options)?;
+        self.refuse_a_choice()?;
+        let (whole, seeds) = self.loaded()?;
+        if self.chaos || seeds.is_some_and(|(first, last)| first != last) {
+            return Err(self.error("a fit takes one seed and no random faults".into()));
+        }
+        let steady = self.steady(&whole.base, seeds.map(|(first, _)| first));
+        let (loaded, _) = steady.loaded()?;
+        let spec = &loaded.settings[0].spec;
+        let as_measured = |series: &Series| {
+            steady
+                .set_up(spec, &series.setup)
+                .map_err(|error| Error::input(format!("the level or rate of {}: {error}", series.source)))
+        };
+        let specs = measured.series.iter().map(as_measured).collect::<Result<_, _>>()?;
+        let problem = Problem::new((spec, &loaded.files), (&measured.series, specs), &options.free, effort);
+        let problem = problem.map_err(|error| self.error(error.into()))?;
+        // A level that the scenario cannot run at needs no forecast.
+        let at = |level: &'static str| Some((level, steady.set_up(spec, &Setup::at(level)).ok()?));
+        let levels: Vec<_> = ["one", "quorum", "all"].into_iter().filter_map(at).collect();
+        let mut driver = HostDriver { host: &*self.host, may_stop: true, progress: Cell::new((0, 0, None)) };
+        let fitted = problem.solve(&levels, &driver).and_then(|solution| {
+            driver.may_stop = on == Interruption::Fails;
+            if driver.may_stop && solution.ending() == Ending::Interrupted {
+                return Err(FitError::Aborted(Abort::Stopped));
+            }
+            problem.compare(solution, &driver)
+        });
+        let mut fitted = fitted.map_err(|error| match error {
+            FitError::Input(error) => self.error(error.into()),
+            FitError::Aborted(abort) => abort.into(),
+        })?;
+        fitted.notes.extend(left_out(&whole.base, spec).into_iter().chain(measured.notes.iter().cloned()));
+        Ok(self.with_fit(whole.name, &whole.base, fitted))
     }
 
-    /// The scenario in which all clients read and write at one level.
-    fn at_level(&self, own: &Loaded, level: &str) -> Option<Loaded> {
-        let of_groups = (0..own.base.clients.len()).map(|number| (format!("clients.{number}"), "null"));
-        let places = of_groups.chain([("cluster.replication".into(), level)]);
-        let overrides =
-            places.flat_map(|(place, value)| ["r", "w"].map(|field| (format!("{place}.{field}"), value.into())));
-        Some(self.clone().overrides(overrides).loaded().ok()?.0)
+    /// The scenario in normal operation, which is what measured latencies describe.
+    fn steady(&self, own: &Spec, seed: Option<u64>) -> Scenario {
+        let removed = ["chaos", "failures", "expect", "claims", "sweep"].map(|path| (path.into(), "null".into()));
+        let pauses = ("script".into(), known_pauses(own).encode().to_string());
+        self.clone()
+            .overrides(removed)
+            .overrides([pauses])
+            .overrides(seed.map(|seed| ("seed".into(), seed.to_string())))
+    }
+
+    /// The scenario `own` with all clients at these levels, and with their rates scaled to this sum.
+    fn set_up(&self, own: &Spec, setup: &Setup) -> Result<Spec, Error> {
+        let mut set: Vec<(String, String)> = Vec::new();
+        for (field, level) in [("r", &setup.level), ("w", &setup.write_level.clone().or(setup.level.clone()))] {
+            let Some(level) = level else { continue };
+            set.extend((0..own.clients.len()).map(|group| (format!("clients.{group}.{field}"), "null".into())));
+            set.push((format!("cluster.replication.{field}"), level.clone()));
+        }
+        if let Some(rate) = &setup.rate {
+            let rates = own.clients.iter().map(|group| match &group.arrival {
+                Arrival::Open(open) => Ok(open.rate.per_second()),
+                _ => Err(Error::input(format!(
+                    "the clients {} have no `open` arrival, whose rate could be set",
+                    group.name
+                ))),
+            });
+            let rates: Vec<f64> = rates.collect::<Result<_, _>>()?;
+            let factor = parse_rate(rate).map_err(Error::input)?.per_second() / rates.iter().sum::<f64>();
+            let scaled = |(group, rate): (usize, &f64)| {
+                (format!("clients.{group}.arrival.open.rate"), format!("{:.6}/s", rate * factor))
+            };
+            set.extend(rates.iter().enumerate().map(scaled));
+        }
+        let spec =
+            if set.is_empty() { own.clone() } else { self.clone().overrides(set).loaded()?.0.settings.remove(0).spec };
+        // No request begins while a run settles.
+        Ok(Spec { settle: Default::default(), ..spec })
+    }
+
+    fn with_fit(&self, name: String, own: &Spec, fitted: Fitted) -> Calibration {
+        let values =
+            |fit: usize| fitted.delays.iter().map(move |delay| (delay.path.clone(), delay.values[fit].encode()));
+        let mut scenario = self.clone().overrides(values(0).map(|(path, value)| (path, value.to_string())));
+        if !fitted.delays.is_empty() && own.sweep.axes.iter().any(is_of_fits) {
+            scenario = scenario.overrides([(format!("sweep.axes.{FITS}"), "null".into())]);
+        }
+        let label = |fit: usize| if fit == 0 { BEST_FIT.into() } else { format!("alt{fit}") };
+        let count = fitted.delays.first().map_or(0, |delay| delay.values.len());
+        let points = (0..count).map(|fit| json!({ "label": label(fit), "set": Map::from_iter(values(fit)) }));
+        // Later axes prevail, so the scenario's own may still vary a fitted delay.
+        let others = own.sweep.axes.iter().filter(|axis| !is_of_fits(axis)).map(Decode::encode);
+        let axes = std::iter::once(json!({ "name": FITS, "points": Json::from_iter(points) })).chain(others).collect();
+        let mut calibration = Calibration { name, scenario, axes: (count > 1).then_some(axes), fitted };
+        if let Some(Err(_)) = calibration.axes.as_ref().map(|_| calibration.range().loaded()) {
+            calibration.axes = None;
+            let note =
+                format!("the scenario has no axis of the other fits: it has too many settings, or an axis `{FITS}`");
+            calibration.fitted.notes.push(note);
+        }
+        calibration
+    }
+}
+
+/// What becomes of a search that is interrupted.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Interruption {
+    Fails,
+    #[cfg_attr(target_family = "wasm", expect(dead_code, reason = "only files keep a fit"))]
+    KeepsBest,
+}
+
+fn effort(measured: &Measurements, options: &FitOptions) -> Result<Effort, Error> {
+    if !FitOptions::SAMPLES.contains(&options.samples) {
+        let (least, most) = FitOptions::SAMPLES.into_inner();
+        return Err(Error::input(format!("samples: {} is not in {least} to {most}", options.samples)));
+    }
+    if options.budget == 0 {
+        return Err(Error::input("budget: at least one evaluation is needed"));
+    }
+    if !(1..=SERIES_MAX).contains(&measured.series.len()) {
+        let error = InputError::new(format!("{} series are measured", measured.series.len()));
+        return Err(error.allowed(format!("1 to {SERIES_MAX}")).into());
+    }
+    Ok(Effort { samples: options.samples as usize, budget: options.budget as usize })
+}
+
+/// A note on what the simulated scenario has of the whole one.
+fn left_out(whole: &Spec, steady: &Spec) -> Option<String> {
+    let (kept, has_others) = (steady.script.len(), steady.script.len() < whole.script.len());
+    let has_more = whole.chaos.is_some() || whole.failures.is_some() || !whole.sweep.axes.is_empty();
+    let with =
+        format!("the scenario was simulated with the {} of its script that pause or slow nodes", counted(kept, "step"));
+    match (kept, has_others || has_more) {
+        (0, false) => None,
+        (0, true) => Some("the scenario was simulated without its script, chaos, failures and axes".into()),
+        (_, false) => Some(with),
+        (_, true) => Some(format!("{with}, and without other steps, chaos, failures and axes")),
     }
 }
 
 struct HostDriver<'a> {
     host: &'a dyn Host,
-    rounds: Cell<u32>,
-    runs: Cell<u64>,
-    error: Cell<Option<f64>>,
+    /// False for the comparison of a fit that is to be kept.
+    may_stop: bool,
+    /// Rounds, runs, and the largest error.
+    progress: Cell<(u32, u64, Option<f64>)>,
 }
 
 impl Driver for HostDriver<'_> {
     fn simulate(&self, batches: &[Batch<'_>]) -> Result<Vec<Latencies>, FitError> {
-        let host = self.host;
-        let results = host.map(batches, |batch| host.guarded(|| batch.run(&|| host.is_stopped())));
-        self.runs.set(self.runs.get() + batches.len() as u64);
-        host.progress(Progress::Fitting { rounds: self.rounds.get(), runs: self.runs.get(), error: self.error.get() });
+        let (host, may_stop) = (self.host, self.may_stop);
+        let is_stopped = || may_stop && host.is_stopped();
+        let results = host.map(batches, |batch| match is_stopped() {
+            true => Err(Abort::Stopped),
+            false => host.caught(|| batch.run(&is_stopped)),
+        });
+        let (rounds, runs, error) = self.progress.get();
+        let runs = runs + batches.len() as u64;
+        self.progress.set((rounds, runs, error));
         let results = results.into_iter().collect::<Result<Vec<_>, _>>().map_err(FitError::Aborted)?;
-        if host.is_stopped() {
+        if is_stopped() {
             return Err(FitError::Aborted(Abort::Stopped));
         }
+        host.progress(Progress::Fitting { rounds, runs, error });
         Ok(results.into_iter().collect::<Result<_, _>>()?)
     }
 
     fn report(&self, error: f64) {
-        self.rounds.set(self.rounds.get() + 1);
-        self.error.set(Some(exp_m1(error)));
+        let (rounds, runs, _) = self.progress.get();
+        self.progress.set((rounds + 1, runs, Some(exp_m1(error))));
     }
 }
 
 impl Calibration {
-    /// The scenario with the fitted delays.
+    /// The scenario with the delays of the best fit.
     pub fn scenario(&self) -> &Scenario {
         &self.scenario
     }
@@ -218,6 +341,38 @@ impl Calibration {
     /// that has its data files.
     pub fn scenario_json(&self, files_in: Option<&Path>) -> Result<String, Error> {
         Ok(rewritten(self.scenario.source(), &self.scenario.set, files_in)?)
+    }
+
+    /// The scenario with the fits that are equally good as its first axis, `fit`, so that a sweep shows their spread. A
+    /// search that has ended early may have found none.
+    pub fn range(&self) -> Scenario {
+        let mut scenario = self.scenario.clone();
+        if self.axes.is_some() {
+            // An override of a field that an axis sets is an error.
+            let is_fitted = |path: &str| self.delays().iter().any(|delay| path.to_lowercase().starts_with(&delay.path));
+            scenario.set.retain(|(path, _)| !is_fitted(path));
+        }
+        scenario.overrides(self.axes_override())
+    }
+
+    /// The same as the text of a file, as `dynamo-sim fit` writes it. Without the axis it is the best fit.
+    pub fn range_json(&self, files_in: Option<&Path>) -> Result<String, Error> {
+        let scenario = self.scenario.clone().overrides(self.axes_override());
+        Ok(rewritten(scenario.source(), &scenario.set, files_in)?)
+    }
+
+    fn axes_override(&self) -> Option<(String, String)> {
+        self.axes.as_ref().map(|axes| ("sweep.axes".into(), axes.to_string()))
+    }
+
+    /// P50, P95 and P99 at the levels that were not measured, with their ranges.
+    pub fn forecasts(&self) -> &[FitForecast] {
+        &self.fitted.forecasts
+    }
+
+    /// The measurement that would narrow the forecasts most, if one of them may be more than 20 % off.
+    pub fn advice(&self) -> Option<&str> {
+        self.fitted.advice.as_deref()
     }
 
     /// The free delays as they were fitted.

@@ -90,6 +90,11 @@ impl dyn Host + '_ {
         if self.is_stopped() {
             return Err(Abort::Stopped);
         }
+        self.caught(work)
+    }
+
+    /// Does some work even if the host is stopped.
+    pub(super) fn caught<T>(&self, work: impl FnOnce() -> T) -> Result<T, Abort> {
         let (mut work, mut result) = (Some(work), None);
         match self.catch(&mut || result = work.take().map(|work| work())) {
             Ok(()) => Ok(result.expect("a host does the work that it is given")),

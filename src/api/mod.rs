@@ -38,7 +38,8 @@ pub use crate::campaign::advice::harms::{Harm, HarmKind};
 pub use crate::campaign::advice::load_limit::LoadLimit;
 pub use crate::campaign::advice::precision::{LatencyEstimate, Precision, SettingPrecision};
 pub use crate::campaign::fit::{
-    ComparedQuantile, ComparedSeries, FittedDelay, Warning as FitWarning, WarningKind as FitWarningKind,
+    ComparedQuantile, ComparedSeries, FittedDelay, Forecast as FitForecast, Warning as FitWarning,
+    WarningKind as FitWarningKind,
 };
 pub use crate::campaign::guarantees::PropertyGuarantee;
 pub use crate::campaign::seeds::{CheckHarm, CheckHarmKind};

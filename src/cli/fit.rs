@@ -25,7 +25,7 @@ enum FitFormat {
 pub(super) struct FitArguments {
     /// Scenario file or name of an example; `-` is standard input
     file: String,
-    /// Latencies of whole requests: nodetool proxyhistograms, an HdrHistogram log, samples or quantiles; may be repeated
+    /// Latencies of whole requests: nodetool proxyhistograms, output of a load generator, or a table; may be repeated
     #[arg(long, required = true, value_name = "[LABEL=]FILE", value_hint = clap::ValueHint::FilePath)]
     measured: Vec<String>,
     /// Delays to adjust: network, storage, or paths. Without any, the scenario is only compared
@@ -37,9 +37,12 @@ pub(super) struct FitArguments {
     /// SVG or PNG file of the figure, instead of an SVG file beside the fitted scenario
     #[arg(long = "figure", value_name = "FILE")]
     image: Option<PathBuf>,
-    /// Simulated requests of each measured series in a step of the search
+    /// Simulated requests of each measured series in an evaluation
     #[arg(long, value_name = "N", default_value_t = FitOptions::default().samples, value_parser = count::<u32>(0..=u32::MAX.into()))]
     samples: u32,
+    /// The most evaluations; they end the search with the best fit so far
+    #[arg(long, value_name = "N", default_value_t = FitOptions::default().budget, value_parser = count::<u32>(1..=u32::MAX.into()))]
+    budget: u32,
     /// Seed of the simulations, instead of that of the scenario
     #[arg(long, value_name = "N", value_parser = parse::seed)]
     seed: Option<u64>,
@@ -65,15 +68,17 @@ pub(super) fn fit(arguments: &FitArguments) -> Result<u8, Stop> {
             argument.split_once('=').filter(|_| !Path::new(argument).exists()).unwrap_or(("", argument));
         measured = measured.with(label, &load::input(file)?)?;
     }
-    let options = FitOptions { free: arguments.free.clone(), samples: arguments.samples };
+    let options = FitOptions { free: arguments.free.clone(), samples: arguments.samples, budget: arguments.budget };
     let paths = (arguments.out.as_deref(), arguments.image.as_deref());
     let (calibration, files) = Terminal::new(arguments.jobs.count, Display::Progress)
         .with(scenario, |scenario| scenario.fit_into(&measured, &options, paths, arguments.force))?;
+    super::stop::listen(false);
     match arguments.format {
         FitFormat::Text => print_styled(&format!("{}\n", calibration.text(terminal_width())))?,
         FitFormat::Json => print_data(calibration.json().as_bytes())?,
         FitFormat::Csv => {
             calibration.warnings().iter().for_each(|warning| say(&format!("warning: {}", warning.text)));
+            calibration.advice().inspect(|advice| say(&format!("to narrow the forecasts, {advice}")));
             calibration.notes().iter().for_each(|note| say(&format!("note: {note}")));
             print_data(calibration.csv().as_bytes())?
         }

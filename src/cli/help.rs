@@ -47,12 +47,13 @@ Examples:
   nodetool ring shop | dynamo-sim import - -o shop.json";
 
 pub(super) const FIT: &str = "\
-A LABEL says what a file does not: get or put, client:NAME, tag:TAG, unit:us, joined by commas.
+A LABEL says what a file does not, in words joined by commas: get or put, level:LEVEL,
+write-level:LEVEL, rate:RATE, client:NAME, tag:TAG, unit:us.
 
 Examples:
   dynamo-sim fit cluster.json --measured proxy.txt                 only compare
   dynamo-sim fit cluster.json --measured proxy.txt --free network  storage times are known
-  dynamo-sim fit mine.json --measured get=reads.hlog --free cluster.storage.read";
+  dynamo-sim fit mine.json --measured quorum.txt --measured level:one=one.txt --free network,storage";
 
 pub(super) const CHECK: &str = "\
 Examples:

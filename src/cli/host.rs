@@ -117,6 +117,13 @@ impl Host for Terminal {
                     self.show_line(&format!("{done} of {total} seeds, {failing} failing"));
                 }
             }
+            Progress::Fitting { rounds, runs, error } => {
+                stop::listen(true);
+                if !self.bar.is_hidden() {
+                    let error = error.map_or(String::new(), |error| format!(", largest error {:.0}%", 100.0 * error));
+                    self.show_line(&format!("round {}, {runs} runs{error}", rounds + 1));
+                }
+            }
             _ if self.bar.is_hidden() => {}
             Progress::Time(share) if self.display == Display::Time && self.bar.elapsed() > SOON => {
                 self.show((share * 1e4) as u64, 10_000, "{percent} %");
@@ -127,10 +134,6 @@ impl Host for Terminal {
                 self.show_line(&format!("setting {} of {settings}, {done} episodes", setting + 1));
             }
             Progress::Episodes { .. } => {}
-            Progress::Fitting { rounds, runs, error } => {
-                let error = error.map_or(String::new(), |error| format!(", largest error {:.0}%", 100.0 * error));
-                self.show_line(&format!("round {}, {runs} runs{error}", rounds + 1));
-            }
             Progress::Shrinking { runs, operations, faults } => {
                 self.show_line(&format!("runs: {runs}; left: operations {operations}, faults {faults}"));
             }

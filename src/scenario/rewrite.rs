@@ -2,19 +2,11 @@
 
 use std::path::Path;
 
-use super::decode::Decode;
 use super::edit::rename_files;
 use super::errors::Errors;
 use super::json::{self, Origin};
 use super::source::Source;
-use super::spec::DistSpec;
 use super::{command_value, layout, paths, schema};
-use crate::kernel::time::Span;
-
-/// A delay as the value of an override.
-pub fn delay_text(delay: &DistSpec<Span>) -> String {
-    delay.encode().to_string()
-}
 
 /// Applies overrides to a scenario's text. With `folder`, the data files that it names are looked for there.
 ///

@@ -2,16 +2,79 @@
 
 use dynamo_sim::{InputFile, Measurements};
 
-use super::{quickly, small};
-use crate::common::folder;
+use super::{compared, measured, small};
+use crate::common::{folder, root};
 
 /// Each series by name, with its fractions and milliseconds.
 fn read(text: &str) -> Vec<(String, Vec<(f64, f64)>)> {
-    let fit = quickly(&small(), text, &[]).unwrap();
+    let fit = compared(&small(), text);
     let points = |series: &dynamo_sim::ComparedSeries| {
         series.quantiles.iter().map(|own| (own.fraction, own.measured_ms)).collect()
     };
     fit.series().iter().map(|series| (series.name.clone(), points(series))).collect()
+}
+
+fn field(name: &str) -> String {
+    crate::common::read(root().join("tests/field/import").join(name))
+}
+
+/// All that is read from a text, without a simulation.
+fn shown(text: &str) -> String {
+    format!("{:?}", measured(&[("", text)]))
+}
+
+/// The operation and the quantiles of each series.
+fn points(text: &str) -> Vec<String> {
+    let between =
+        |series: &str, from: &str, to: &str| series.split_once(from).unwrap().1.split_once(to).unwrap().0.to_string();
+    let own = |series: &str| between(series, "kind: ", ",") + &between(series, "points: ", "]");
+    shown(text).split("Series {").skip(1).map(own).collect()
+}
+
+#[test]
+fn load_generators_and_dashboards_are_read_as_they_come() {
+    let table = "quantile,get_ms,put_ms\n0.5,1.2,1\n0.95,2,1.7\n0.99,2.5,2.1\n";
+    let percents = "op,50%,95%,99%\nread,1.2ms,2ms,2.5ms\nwrite,1ms,1.7ms,2.1ms\n".to_string();
+    let own = [include_str!("files/stress.txt"), include_str!("files/latte.txt")];
+    let german = own[0].replace("1.2 ms", "1,2 ms");
+    for text in
+        [field("ycsb-summary.txt"), field("percentiles-across.csv"), percents, german, own[0].into(), own[1].into()]
+    {
+        assert_eq!(points(&text), points(table), "{text}");
+    }
+    assert!(own.iter().all(|text| shown(text).contains(r#"level: Some("local_one")"#) && shown(text).contains("the load in line")));
+    assert_eq!(points(&field("dashboard-p99.csv")), points("quantile,get_ms,put_ms\n0.99,9.56,6.51\n"));
+    for name in ["ycsb-raw.csv", "stress-tags.hdr"] {
+        assert_eq!(shown(&field(name)).matches("count: Some(300)").count(), 2, "{name}");
+        assert!(points(&field(name))[1].starts_with("Some(Put)"), "{name}");
+    }
+}
+
+#[test]
+fn only_the_latencies_of_a_table_are_taken_and_their_column_is_named() {
+    let extra = field("samples-extra-column.csv");
+    let plain = extra.replace(",read_timeout_ms", "").replace(",5000", "");
+    let upper = field("samples-outcome-upper.csv");
+    for text in [&extra, &upper, &upper.replace("outcome", "Status"), &(upper.clone() + "read,5000,TIMEOUT\n")] {
+        assert_eq!(points(text), points(&plain));
+    }
+    assert!(shown(&extra).contains(r#"those of \"latency_ms\"; left out: \"read_timeout_ms\""#));
+}
+
+#[test]
+fn of_the_timings_of_cassandra_stress_the_whole_one_counts() {
+    let log = field("stress-tags.hdr");
+    let as_gets = |end: &str| log.lines().last().unwrap().replace("WRITE-st", &format!("READ{end}")) + "\n";
+    assert_eq!(points(&(log.clone() + &as_gets("-wt"))), points(&log));
+    assert_eq!(points(&(log.clone() + &as_gets("-rt")))[0].replace("Get", "Put"), points(&log)[1]);
+}
+
+#[test]
+fn the_edge_of_a_bucket_stands_for_its_middle() {
+    for (micros, expected) in [("1629.72", 1.4877), ("1597.00", 1.4579), ("1600.00", 1.6)] {
+        let ms = read(&format!("proxy histograms\nPercentile Read Latency\n50% {micros}\n"))[0].1[0].1;
+        assert!((ms - expected).abs() < 1e-4, "{micros}: {ms}");
+    }
 }
 
 #[test]
@@ -57,6 +120,10 @@ fn a_damaged_file_is_refused_with_its_line() {
         ("get_ms\n1\n2\n", "at least 20"),
         ("a letter\nto somebody\n", "fit reads the output of nodetool proxyhistograms"),
         ("", "fit reads"),
+        ("read_local_ms,read_remote_ms\n1,2\n", "m.txt:1: the columns \"read_local_ms\" and \"read_remote_ms\""),
+        ("time,read_avg_ms\n1,2\n", "m.txt:1: the column \"read_avg_ms\" has neither samples nor percentiles"),
+        ("op,mode,p50_ms\nread,a,1\nread,b,2\n", "m.txt:3: this repeats the quantile in line 2"),
+        ("Latency median : 1.0 ms\nLatency median : 2.0 ms\n", "m.txt:2: line 1 already has this percentile"),
         ("a/b histograms\nPercentile Read Latency\n50% 10\n", "m.txt:2: tablehistograms times one replica's storage"),
         ("proxy histograms\nPercentile Read Latency\n50% 0.00\n", "no latencies"),
     ] {

@@ -8,39 +8,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use dynamo_sim::{Calibration, Error, FitOptions, FitWarningKind, Host, InputFile, Measurements, Progress, Scenario};
-use hdrhistogram::Histogram;
-use hdrhistogram::serialization::Deserializer;
 
-use crate::common::{assert_golden, folder};
-
-/// The rows of `nodetool`'s histograms, in its order.
-const FRACTIONS: [f64; 7] = [0.5, 0.75, 0.95, 0.98, 0.99, 0.0, 1.0];
-
-/// The percentiles of gets and of puts at their coordinators in microseconds, from a plain run whose clients have no
-/// delay. So they do not depend on how `fit` times requests.
-fn percentiles(scenario: &Scenario, seconds: u32) -> [[f64; 7]; 2] {
-    let set = [("network.client", "0s".into()), ("duration", format!("{seconds}s")), ("measure.judge", "false".into())];
-    let run = scenario.clone().overrides(set.map(|(path, value)| (path.into(), value))).run().unwrap();
-    let log = String::from_utf8(run.file("latency.hlog").unwrap()).unwrap();
-    ["Tag=get.ok,", "Tag=put.ok,"].map(|tag| {
-        let encoded = log.lines().find(|line| line.starts_with(tag)).unwrap().rsplit(',').next().unwrap();
-        let histogram: Histogram<u64> = Deserializer::new().deserialize(&mut &from_base64(encoded)[..]).unwrap();
-        FRACTIONS.map(|fraction| histogram.value_at_quantile(fraction) as f64 / 1e3)
-    })
-}
-
-fn from_base64(text: &str) -> Vec<u8> {
-    const DIGITS: &str = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    let digits: Vec<usize> = text.chars().filter_map(|digit| DIGITS.find(digit)).collect();
-    let byte = |at: usize| ((digits[at * 8 / 6] << 6 | digits[at * 8 / 6 + 1]) >> (4 - at * 8 % 6)) as u8;
-    (0..digits.len() * 6 / 8).map(byte).collect()
-}
-
-fn printed_by_nodetool(title: &str, [reads, writes]: [[f64; 7]; 2]) -> String {
-    let names = ["50%", "75%", "95%", "98%", "99%", "Min", "Max"].into_iter().enumerate();
-    let rows: String = names.map(|(at, name)| format!("{name:10} {:14.2} {:14.2}\n", reads[at], writes[at])).collect();
-    format!("{title}\nPercentile   Read Latency  Write Latency\n                 (micros)       (micros)\n{rows}")
-}
+use crate::common::{assert_golden, folder, root};
 
 fn in_per_cent(errors: &[f64]) -> String {
     errors.iter().map(|error| format!("{:+}%", (100.0 * error).round() + 0.0)).collect::<Vec<_>>().join(", ")
@@ -48,114 +17,152 @@ fn in_per_cent(errors: &[f64]) -> String {
 
 #[test]
 #[ignore = "takes minutes"]
-fn reference_forecasts_of_hidden_scenarios_have_the_stated_errors() {
-    let page = include_str!("hidden.md").replace("{table}\n", &hidden::table());
+fn reference_forecasts_have_the_stated_errors() {
+    let (garage, hidden) = (garage::table(), hidden::table());
+    let page = include_str!("page.md").replace("{hidden}\n", &hidden).replace("{garage}\n", &garage);
     assert_golden("results/reference/fit.md", &page, "scripts/reference.sh fit");
 }
 
-#[test]
-#[ignore = "takes minutes"]
-fn reference_forecasts_of_a_real_cluster_have_the_stated_errors() {
-    let page = include_str!("garage.md").replace("{table}\n", &garage::table());
-    assert_golden("results/reference/garage-fit.md", &page, "scripts/reference.sh fit");
-}
-
 /// A read asks its coordinator and one other replica, so it takes a round trip and an access.
-const SMALL: &str = r#"{ "version": 1, "store": "cassandra-4.1", "duration": "2s",
-  "cluster": { "nodes": 3, "replication": { "r": "quorum", "w": "quorum" }, "reads": { "hedge": "never" },
-    "storage": { "read": "300us", "write": "100us" } },
-  "clients": [ { "name": "app", "arrival": { "open": { "rate": "2000/s" } }, "keys": { "uniform": { "count": 200 } },
+const SMALL: &str = r#"{ "version": 1, "duration": "2s",
+  "cluster": { "nodes": 3, "replication": { "r": "quorum", "w": "quorum" }, "reads": { "ask": "needed", "order": "nearest" },
+    "versioning": "last_write_wins", "anti_entropy": "off", "read_repair": "off",
+    "storage": { "read": "300us", "write": "100us", "workers": "unlimited" } },
+  "network": { "client": "0s" },
+  "clients": [ { "name": "app", "arrival": { "open": { "rate": "5000/s" } }, "keys": { "uniform": { "count": 200 } },
     "mix": { "get": 0.5, "put": 0.5 } } ] }"#;
 
 fn small() -> Scenario {
     Scenario::from_text(SMALL).unwrap()
 }
 
-fn measured(text: &str) -> Measurements {
-    Measurements::default().with("", &InputFile::from_text("measured.txt", text)).unwrap()
+fn only_gets() -> Scenario {
+    small().set("clients.app.mix", r#"{ "get": 1 }"#).unwrap()
 }
 
-/// What the small cluster would show with a slower network.
-fn proxyhistograms() -> String {
-    let hidden =
-        small().set("network.within_region", r#"{"shifted": {"by": "1ms", "of": {"exponential": {"mean": "1ms"}}}}"#);
-    printed_by_nodetool("proxy histograms", percentiles(&hidden.unwrap().seed(5), 10))
+/// Texts with their labels.
+fn measured(texts: &[(&str, &str)]) -> Measurements {
+    let add = |all: Measurements, (label, text): &(&str, &str)| all.with(label, &InputFile::from_text("m.txt", text));
+    texts.iter().try_fold(Measurements::default(), add).unwrap()
 }
 
-fn quickly(scenario: &Scenario, text: &str, free: &[&str]) -> Result<Calibration, Error> {
+fn options(free: &[&str], budget: u32) -> FitOptions {
     let mut options = FitOptions::default();
-    (options.free, options.samples) = (free.iter().map(|name| name.to_string()).collect(), 4_000);
-    scenario.fit_with(&measured(text), &options)
+    (options.free, options.budget) = (free.iter().map(|name| name.to_string()).collect(), budget);
+    options
+}
+
+fn compared(scenario: &Scenario, text: &str) -> Calibration {
+    scenario.fit(&measured(&[("", text)]), &[]).unwrap()
 }
 
 fn kinds(fit: &Calibration) -> Vec<FitWarningKind> {
     fit.warnings().iter().map(|warning| warning.kind).collect()
 }
 
+/// Messages take 1 ms, and reads an exponential time of mean 1 ms. At `one` the quantile q is -ln(1 - q). A quorum waits
+/// for both reads, so there (1 - e^-t)(1 - e^(2 - t)) = q.
+const AT_ONE: &str = "quantile,get_ms\n0.25,0.288\n0.5,0.693\n0.9,2.303\n";
+const AT_QUORUM: &str = "quantile,get_ms\n0.25,2.324\n0.5,2.763\n0.9,4.419\n";
+const BOTH: [&str; 2] = ["network", "cluster.storage.read"];
+
 #[test]
-fn a_hidden_network_is_found_when_the_storage_is_known() {
-    let fit = quickly(&small(), &proxyhistograms(), &["network"]).unwrap();
-    // 1 ms plus ln 2 times the mean.
-    let delay = &fit.delays()[0];
-    assert!(delay.path == "network.within_region" && (delay.p50_ms / 1.693 - 1.0).abs() < 0.1, "{delay:?}");
-    let mut quantiles = fit.series().iter().flat_map(|series| &series.quantiles);
-    assert!(
-        quantiles.clone().count() == 10 && quantiles.all(|quantile| quantile.error().abs() < 0.1),
-        "{:?}",
-        fit.series()
-    );
-    assert!(kinds(&fit).iter().all(|kind| *kind == FitWarningKind::Forecast), "{:?}", fit.warnings());
-    assert!(fit.notes()[0].starts_with("the fit ends at P99:"), "{:?}", fit.notes());
-    // The written scenario has the same delays, and still names its store.
-    let text = fit.scenario_json(None).unwrap();
-    let [gets, _] = percentiles(&Scenario::from_text(&text).unwrap(), 5);
-    assert!(text.contains("cassandra-4.1") && !text.contains("digests"), "{text}");
-    assert!((gets[0] / 1e3 / fit.series()[0].quantiles[0].measured_ms - 1.0).abs() < 0.1, "{gets:?}");
+fn one_level_gives_a_range_that_has_the_truth_and_asks_for_a_second() {
+    let scenario =
+        only_gets().set("network.within_region", "850us").unwrap().set("cluster.storage.read", "850us").unwrap();
+    let fit = scenario.fit(&measured(&[("", AT_QUORUM)]), &BOTH).unwrap();
+    assert_eq!(kinds(&fit)[..2], [FitWarningKind::NetworkOrStorage, FitWarningKind::Forecast], "{:?}", fit.warnings());
+    assert!(fit.advice().unwrap().starts_with("run the same load at ONE"));
+    let at_one = fit.forecasts()[0];
+    let (low, high) = at_one.range_ms;
+    assert!(at_one.level == "one" && (low..high).contains(&0.693) && high > 1.5 * low, "{at_one:?}");
+    assert!(fit.forecasts().iter().all(|forecast| forecast.level != "quorum"));
+
+    // Each fit of the axis is as good, and together they have that spread.
+    let medians = |level: &str| {
+        let scenario = Scenario::from_text(&fit.range_json(None).unwrap()).unwrap().set("duration", "300ms").unwrap();
+        let sweep = scenario.set("cluster.replication.r", level).unwrap().sweep().unwrap();
+        Vec::from_iter(sweep.settings().iter().map(|setting| setting.metric("get.latency.p50").unwrap()))
+    };
+    let (quorum, one) = (medians("quorum"), medians("one"));
+    assert!(quorum.len() == 9 && quorum.iter().all(|ms| (ms / 2.763 - 1.0).abs() < 0.1), "{quorum:?}");
+    assert!(one.iter().any(|ms| *ms < 1.2 * low) && one.iter().any(|ms| *ms > high / 1.2), "{one:?}");
+    assert_eq!([fit.range(), fit.scenario().clone()].map(|own| own.validate().unwrap().setting_count()), [9, 1]);
+
+    let paused = r#"[{"at": "100ms", "for": "5ms", "pause": {"nodes": "n1"}}]"#;
+    let sweep = fit.range().set("duration", "300ms").unwrap().set("script", paused).unwrap().sweep().unwrap();
+    assert!(sweep.text(200).unwrap().contains("p99 ms"));
+
+    // A fit is no choice.
+    let plan = fit.range().require("get.latency.p50<3ms").unwrap().plan_choice().unwrap();
+    assert!(plan.setting_count() > 1 && plan.notices().iter().any(|notice| notice.contains("only the best fit")));
 }
 
 #[test]
-fn a_knee_is_fitted_as_pauses_with_a_warning_about_their_length() {
-    // 2 % of the messages pause, so the knee of a round trip lies between P95 and P98.
-    let delay = r#"{"mixture": [{"weight": 0.98, "of": {"lognormal": {"median": "1ms", "sigma": 0.2}}},
-        {"weight": 0.02, "of": {"exponential": {"mean": "30ms"}}}]}"#;
-    let hidden = small().set("network.within_region", delay).unwrap().set("network.fifo", false).unwrap();
-    let [gets, _] = percentiles(&hidden, 20);
-    let text = printed_by_nodetool("proxy histograms", [gets, [0.0; 7]]);
-    let fit = quickly(&small().set("network.fifo", false).unwrap(), &text, &["network"]).unwrap();
-    let errors: Vec<f64> = fit.series()[0].quantiles.iter().map(|quantile| quantile.error().abs()).collect();
-    assert!(
-        errors[..3].iter().all(|error| *error < 0.05) && errors[3..].iter().all(|error| *error < 0.25),
-        "{errors:?}"
-    );
-    let scenario: serde_json::Value = serde_json::from_str(&fit.scenario_json(None).unwrap()).unwrap();
-    let points = scenario["network"]["within_region"]["quantiles"]["points"].as_array().unwrap();
-    let knee = points.iter().find(|point| (0.976..0.99).contains(&point[0].as_f64().unwrap()));
-    assert!(knee.is_some() && kinds(&fit).contains(&FitWarningKind::Forecast), "{points:?} {:?}", fit.warnings());
+fn two_levels_tell_network_from_storage() {
+    let both = measured(&[("", AT_QUORUM), ("level:ONE", AT_ONE)]);
+    let fit = only_gets().fit_with(&both, &options(&BOTH, 40)).unwrap();
+    let [network, read] = [0, 1].map(|at| fit.delays()[at].p50_ms);
+    assert!((network - 1.0).abs() < 0.1 && (read / 0.693 - 1.0).abs() < 0.1, "{network} {read}");
+    assert_eq!(fit.series()[1].name, "get at one");
+    assert!(fit.warnings()[0].text.contains("budget of 40") && fit.delays()[0].p50_range_ms.is_none());
 }
 
 #[test]
-fn whole_requests_alone_cannot_tell_network_from_storage() {
-    let text = "quantile,get_ms\n0.5,4\n0.95,7\n0.99,9\n";
-    let fit = quickly(&small().set("cluster.storage.read", "1ms").unwrap(), text, &["network", "cluster.storage.read"])
-        .unwrap();
-    let warning = fit.warnings().iter().find(|warning| warning.kind == FitWarningKind::NetworkOrStorage);
-    assert!(warning.is_some_and(|warning| warning.text.contains("nodetool tablehistograms")), "{:?}", fit.warnings());
-    assert!(fit.warnings().iter().any(|warning| warning.level == Some("one")), "{:?}", fit.warnings());
-    assert!(!kinds(&fit).contains(&FitWarningKind::Mismatch), "{:?}", fit.warnings());
+fn known_pauses_are_kept_and_decide_a_forecast_with_hedges() {
+    let load = |name: &str| Scenario::load(root().join(format!("tests/field/fit/pauses-{name}.json"))).unwrap();
+    let text = |name: &str| crate::common::read(root().join(format!("tests/field/fit/pauses-{name}")));
+    let script = serde_json::from_str::<serde_json::Value>(&text("truth.json")).unwrap()["script"].take();
+    let both = measured(&[("", &text("quorum.csv")), ("level:one", &text("one.csv"))]);
+    let fit = load("start").set("script", script).unwrap().fit_with(&both, &options(&BOTH, 10)).unwrap();
+    assert!(!kinds(&fit).contains(&FitWarningKind::Pauses));
+    // A paused coordinator cannot hedge. It has 3 % of the requests, and a third of them wait over 100 of its 150 ms.
+    let hedged = fit.scenario().clone().set("cluster.reads.hedge", "3ms").unwrap().run().unwrap();
+    assert!((hedged.metric("get.latency.p99").unwrap() / 101.0 - 1.0).abs() < 0.2);
 }
 
 #[test]
-fn a_delay_that_the_measured_requests_do_not_wait_for_is_named() {
-    let fit = quickly(&small(), "quantile,get_ms\n0.5,30\n", &["network.between_regions"]).unwrap();
-    assert_eq!(kinds(&fit), [FitWarningKind::Mismatch, FitWarningKind::Undetermined]);
-    assert!(fit.warnings()[1].text.contains("hardly depend on network.between_regions"), "{:?}", fit.warnings());
+fn a_tail_without_known_pauses_leaves_hedges_unknown() {
+    let tail = measured(&[("", "quantile,get_ms\n0.5,0.3\n0.9,0.5\n0.99,10\n")]);
+    let scenario = only_gets().set("cluster.replication.r", "one").unwrap();
+    let fit = scenario.fit_with(&tail, &options(&["cluster.storage.read"], 30)).unwrap();
+    assert!(kinds(&fit).contains(&FitWarningKind::Pauses), "{:?}", fit.series());
+}
+
+#[test]
+fn pauses_are_measured_over_whole_periods() {
+    // All nodes pause for 1.2 s in 5 s, so 1 request in 10 waits over 0.7 s. In the 16 s that have enough, more would.
+    let script = r#"[{"at": "0s", "for": "1200ms", "repeat": {"every": "5s", "times": 4}, "pause": {"nodes": "all"}}]"#;
+    let set = [("script", script), ("duration", "18s"), ("cluster.replication.r", "one")];
+    let scenario = only_gets().overrides(set.map(|(path, value)| (path.into(), value.into())));
+    let fit = scenario.fit(&measured(&[("rate:2000", "quantile,get_ms\n0.9,700\n")]), &[]).unwrap();
+    assert!(fit.series()[0].quantiles[0].error().abs() < 0.02, "{:?}", fit.series()[0].quantiles);
+}
+
+#[test]
+fn the_rate_of_a_label_is_simulated() {
+    // Each of three nodes is an M/M/1 queue that serves 1000/s, so the median is ln 2 / (1000/s - rate / 3).
+    let storage = r#"{ "workers": 1, "read": { "exponential": { "mean": "1ms" } } }"#;
+    let scenario = only_gets().set("cluster.storage", storage).unwrap().set("duration", "1min").unwrap();
+    let at = |ms: &str| format!("quantile,get_ms\n0.5,{ms}\n");
+    let both = measured(&[("level:one,rate:300", &at("0.770")), ("level:one,rate:1500/s", &at("1.386"))]);
+    let fit = scenario.fit(&both, &[]).unwrap();
+    assert_eq!((kinds(&fit), &fit.series()[1].name[..]), (vec![], "get at one and 1500/s"), "{}", fit.csv());
+}
+
+#[test]
+fn a_delay_that_the_measured_requests_do_not_wait_for_stays_and_is_named() {
+    let fit =
+        only_gets().fit(&measured(&[("level:one", "quantile,get_ms\n0.5,0.3\n")]), &["cluster.storage.write"]).unwrap();
+    assert!(fit.warnings()[0].text.contains("hardly depend on cluster.storage.write"), "{:?}", fit.warnings());
+    assert!(fit.delays()[0].p99_ms == 0.1 && fit.delays()[0].uncertainty > 2.0, "{:?}", fit.delays());
 }
 
 #[test]
 fn without_free_delays_requests_are_compared_where_they_were_timed() {
     let scenario = small().set("network", r#"{"within_region": "1ms", "client": "5ms"}"#).unwrap();
     let simulated = |text: &str| {
-        let fit = quickly(&scenario, text, &[]).unwrap();
+        let fit = compared(&scenario, text);
         assert!(fit.delays().is_empty());
         (Vec::from_iter(fit.series().iter().map(|series| series.quantiles[0].simulated_ms)), kinds(&fit))
     };
@@ -168,7 +175,7 @@ fn without_free_delays_requests_are_compared_where_they_were_timed() {
 
 #[test]
 fn a_comparison_lasts_as_long_as_the_scenario() {
-    // The first group has ended before the second begins, and its 2 000 gets are a sixth of those compared.
+    // The first group has ended before the second begins, and its 2 000 gets are a tenth of those compared.
     let group = |name: &str, level: &str, times: &str| {
         format!(
             r#"{{ "name": "{name}", "r": "{level}", {times}, "arrival": {{ "open": {{ "rate": "1000/s" }} }}, "mix": {{ "get": 1 }} }}"#
@@ -177,39 +184,45 @@ fn a_comparison_lasts_as_long_as_the_scenario() {
     let groups = [group("early", "one", r#""stop": "2s""#), group("late", "all", r#""start": "2s""#)];
     let scenario = small().set("duration", "20s").unwrap().set("network.within_region", "1ms").unwrap();
     let scenario = scenario.set("clients", format!("[{}]", groups.join(","))).unwrap();
-    let fit = quickly(&scenario, "proxy histograms\nPercentile Read Latency\n50% 2300\n", &[]).unwrap();
+    let fit = compared(&scenario, "proxy histograms\nPercentile Read Latency\n50% 2300\n");
     assert_eq!(fit.series()[0].quantiles[0].simulated_ms, 2.3);
 }
 
 #[test]
 fn faults_are_left_out_of_the_comparison_and_kept_in_the_scenario() {
     let scenario = small().set("script", r#"[{"at": "0s", "crash": {"nodes": "all"}}]"#).unwrap();
-    let fit = quickly(&scenario, "quantile,get_ms\n0.5,1.4\n", &[]).unwrap();
+    let fit = compared(&scenario, "quantile,get_ms\n0.5,1.4\n");
     assert!(!kinds(&fit).contains(&FitWarningKind::Failures) && fit.notes()[0].contains("without its script"));
     assert!(fit.scenario_json(None).unwrap().contains("crash"));
     let failing = small().set("cluster.coordination.timeout", "500us").unwrap();
-    assert!(kinds(&quickly(&failing, "quantile,get_ms\n0.5,1\n", &[]).unwrap()).contains(&FitWarningKind::Failures));
+    assert!(kinds(&compared(&failing, "quantile,get_ms\n0.5,1\n")).contains(&FitWarningKind::Failures));
 }
 
 #[test]
-fn a_host_hears_of_progress_and_can_stop_a_fit() {
+fn an_interrupted_fit_writes_the_best_so_far() {
     struct Impatient(AtomicU32);
     impl Host for Impatient {
         fn progress(&self, progress: Progress<'_>) {
             self.0.fetch_add(u32::from(matches!(progress, Progress::Fitting { .. })), Ordering::Relaxed);
         }
         fn is_stopped(&self) -> bool {
-            self.0.load(Ordering::Relaxed) >= 2
+            self.0.load(Ordering::Relaxed) >= 6
         }
     }
-    let fit = quickly(&small().host(Arc::new(Impatient(0.into()))), "quantile,get_ms\n0.5,4\n", &["network"]);
-    assert!(matches!(fit, Err(Error::Interrupted(_))), "{fit:?}");
+    let (scenario, slow) =
+        (|| only_gets().host(Arc::new(Impatient(0.into()))), measured(&[("", "quantile,get_ms\n0.5,4.3\n")]));
+    assert!(matches!(scenario().fit(&slow, &["network"]), Err(Error::Interrupted(_))));
+    let folder = folder(&[]);
+    let fit = scenario().fit_into(&slow, &options(&["network"], 200), (Some(&folder.join("a.json")), None), false);
+    assert!(matches!(&fit, Err(Error::Interrupted(reason)) if reason.contains("best fit so far")), "{fit:?}");
+    let median = Scenario::load(folder.join("a.json")).unwrap().run().unwrap().metric("get.latency.p50").unwrap();
+    assert!((median / 4.3 - 1.0).abs() < 0.15, "{median}");
 }
 
 #[test]
 fn the_command_writes_the_same_files_with_any_number_of_jobs() {
     let folder = folder(&[("small.json", SMALL), ("reads.csv", "50%,4ms\n99%,9ms\n")]);
-    let command = "fit small.json --measured get=reads.csv --free network --samples 4000 --set cluster.nodes=4";
+    let command = "fit small.json --measured get=reads.csv --free network --budget 9 --set cluster.nodes=4";
     let printed = folder.ok(&format!("{command} -j 1"));
     assert_eq!(folder.ok(&format!("{command} -j 3 -o other.json")), printed);
     for (one, other) in [("small-fitted.json", "other.json"), ("small-fitted.svg", "other.svg")] {
@@ -238,6 +251,8 @@ fn what_cannot_be_fitted_is_refused_before_anything_is_written() {
         ("delete=reads.csv", "the scenario makes none"),
         ("get,client:ap=reads.csv", "did you mean `app`?"),
         ("got=reads.csv", "is no label"),
+        ("get,level:most=reads.csv", "the level or rate of reads.csv"),
+        ("get,rate:fast=reads.csv", "is no label"),
         ("get=reads.csv -o x.json", "without --free"),
         ("get=reads.csv --figure x.pdf", ".svg or .png"),
         ("get=reads.csv --samples 5", "4000 to 1000000"),

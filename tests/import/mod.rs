@@ -1,5 +1,7 @@
 //! `import`: scenarios from the files of a cluster. The samples in `files/` were written for these tests.
 
+mod damage;
+mod field;
 mod published;
 
 use dynamo_sim::{Finding, Import, ImportOptions, InputFile};
@@ -65,6 +67,8 @@ fn a_scenario_has_what_the_files_say_and_no_default_of_the_store() {
     let node = |name: &str, region: &str, rack: &str| json!({ "name": name, "region": region, "rack": format!("{region}-{rack}") });
     let expected = json!({
         "regions": ["East", "west"],
+        // Each member holds a copy. East counts three times the mean of 1.2 GiB and 980.55 MiB, west 2.4 GiB.
+        "data": "1.21GB",
         "nodes": [
             node("n1", "East", "1a"), node("n2", "East", "1b"), node("n3", "East", "1c"), node("n4", "west", "1a"),
             node("n5", "west", "1b"), { "name": "n6", "region": "west", "rack": "west-1b", "member": false },
@@ -138,7 +142,10 @@ fn a_pasted_session_gives_the_scenario_of_the_clean_files() {
 fn columns_are_found_by_their_headers() {
     let status = |header: &str, row: &str| {
         let rows: String = (1..=3).map(|number| row.replace('#', &number.to_string()) + "\n").collect();
-        cluster(&[&format!("Datacenter: dc1\n{header}\n{rows}")])
+        let mut cluster = cluster(&[&format!("Datacenter: dc1\n{header}\n{rows}")]);
+        assert_eq!(cluster["data"].take().as_str(), (!row.contains('?')).then_some("2.42GB"));
+        cluster.as_object_mut().unwrap().shift_remove("data");
+        cluster
     };
     let usual = status("-- Address Load Tokens Owns (effective) Host ID Rack", "UN 10.0.0.# 1.5 GiB 4 66.7% id rack-#");
     assert_eq!(
@@ -191,7 +198,8 @@ fn the_tokens_of_a_ring_give_its_printed_shares() {
     let simple = "CREATE KEYSPACE k WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}";
     assert!(text_of(import(&[RING, simple]).not_simulated(), "shares").contains("the printed ones differ"));
     let cut = import(&[&RING.lines().take(8).collect::<Vec<_>>().join("\n")]);
-    assert!(text_of(cut.not_simulated(), "tokens").contains("lacks rows") && tree(&cut)["cluster"]["ring"].is_null());
+    assert!(text_of(cut.not_simulated(), "tokens").contains("lacks rows"));
+    assert!(text_of(cut.assumed(), "positions of tokens").starts_with("made up"));
 }
 
 #[test]

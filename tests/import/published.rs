@@ -4,7 +4,7 @@
 use std::path::PathBuf;
 
 use dynamo_sim::ring::{Layout, shares_primary};
-use dynamo_sim::{FitOptions, Import, Measurements};
+use dynamo_sim::{Import, Measurements};
 use serde_json::{Value as Json, json};
 
 use super::{text_of, tree, try_import};
@@ -116,7 +116,9 @@ fn tablehistograms_give_storage_times_in_either_order_of_columns() {
             "4us 72us 124us 310us 9.887ms 24.601ms 219.342ms",
         ),
     ] {
-        let storage = &tree(&import(name, &[("value size", size)]))["cluster"]["storage"];
+        let import = import(name, &[]);
+        assert!(text_of(import.not_simulated(), "partition size").starts_with(size));
+        let storage = &tree(&import)["cluster"]["storage"];
         let measured = |access: &str| {
             [0, 1, 2, 3, 4, 5, 9].map(|at| storage[access]["quantiles"]["points"][at][1].as_str().unwrap()).join(" ")
         };
@@ -136,11 +138,9 @@ fn proxyhistograms_are_compared_and_never_taken_as_storage_times() {
     ] {
         let import = import(name, &[]);
         assert_eq!(import.unknown_delays(), ["network", "storage"]);
-        let mut options = FitOptions::default();
-        options.samples = 4_000;
-        let fit = import.scenario().fit_with(&Measurements::load(path(name)).unwrap(), &options).unwrap();
+        let fit = import.scenario().fit(&Measurements::load(path(name)).unwrap(), &[]).unwrap();
         let micros = |series: &dynamo_sim::ComparedSeries| {
-            Vec::from_iter(series.quantiles.iter().map(|own| (own.measured_ms * 1e5).round() / 100.0))
+            Vec::from_iter(series.quantiles.iter().map(|own| (own.bucket_ms.unwrap().1 * 1e5).round() / 100.0))
         };
         assert_eq!(Vec::from_iter(fit.series().iter().map(micros)), expected);
     }

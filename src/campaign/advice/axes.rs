@@ -10,6 +10,15 @@ use crate::scenario::{Loaded, build};
 /// The name of the axis that `choose` adds to a scenario without any.
 pub const CANDIDATES: &str = "nrw";
 
+/// The name of the axis that `fit` writes, and the label of its first point.
+pub(crate) const FITS: &str = "fit";
+pub(crate) const BEST_FIT: &str = "best";
+
+/// Whether an axis has the fits that are equally good. Like a load, they are no choice.
+pub(crate) fn is_of_fits(axis: &Axis) -> bool {
+    axis.name.0 == FITS && axis.points.iter().flatten().any(|point| point.label == BEST_FIT)
+}
+
 /// The fields that [`CANDIDATES`] sets.
 pub const QUORUM_PATHS: [&str; 3] = ["cluster.replication.n", "cluster.replication.r", "cluster.replication.w"];
 
@@ -54,6 +63,8 @@ pub struct AxisRole {
     name: String,
     role: Role,
     sets_only_quorums: bool,
+    /// Whether nobody chooses among its points.
+    is_given: bool,
 }
 
 impl AxisRole {
@@ -63,6 +74,7 @@ impl AxisRole {
             name: written_name(&axis.name).into(),
             role: Role::of(axis),
             sets_only_quorums: sets_only_quorums(axis),
+            is_given: Role::of(axis) == Role::Load || is_of_fits(axis),
         };
         axes.iter().map(one).collect()
     }
@@ -98,11 +110,11 @@ impl Contender {
         let varies_replication = axes.iter().any(|axis| axis.role == Role::Replication);
         Contender {
             name: if name.is_empty() { format!("N={n} R={r} W={w}") } else { name },
-            load: described(&|axis| axis.role == Role::Load),
+            load: described(&|axis| axis.is_given),
             conditions: described(&|axis| match axis.role {
                 Role::Replication => false,
                 Role::Load => true,
-                Role::Other => varies_replication,
+                Role::Other => varies_replication || axis.is_given,
             }),
             promises,
             load_point: None,

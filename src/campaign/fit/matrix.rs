@@ -41,11 +41,6 @@ impl Normal {
         }
         x
     }
-
-    /// The covariance of two linear functions of the solution, if each row has an error of variance 1.
-    pub fn covariance(&self, one: &[f64], other: &[f64]) -> f64 {
-        dot(one, &self.solve(other))
-    }
 }
 
 #[cfg(test)]
@@ -53,11 +48,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_through_three_points_has_the_textbook_solution_and_variance() {
+    fn a_line_through_three_points_has_the_textbook_solution() {
         // y = a + b x through (0, 1), (1, 2), (2, 4).
         let normal = Normal::of(&vec![vec![1.0, 0.0], vec![1.0, 1.0], vec![1.0, 2.0]], 0.0);
         let solution = normal.solve(&[7.0, 10.0]);
         assert!((solution[0] - 5.0 / 6.0).abs() < 1e-12 && (solution[1] - 1.5).abs() < 1e-12, "{solution:?}");
-        assert!((normal.covariance(&[0.0, 1.0], &[0.0, 1.0]) - 0.5).abs() < 1e-12);
     }
 }

@@ -3,34 +3,44 @@
 //! `docs/methods/fit.md` describes the method. The comparison uses other random draws than the search, so it also shows
 //! the error that comes from fitting noise.
 
+mod comparison;
 mod delay;
+mod descent;
+mod forecast;
 mod matrix;
+mod pauses;
+mod result;
 mod sample;
 mod search;
+mod shape;
 mod warnings;
 
+use std::ops::Range;
+
 pub use delay::Delay;
+pub use pauses::known_pauses;
+pub use result::{ComparedQuantile, ComparedSeries, Fitted, FittedDelay, Forecast};
 pub use sample::{Batch, Latencies};
+pub use search::Ending;
 pub use warnings::{Warning, WarningKind};
+#[cfg(feature = "cli")]
+pub use {forecast::FORECAST, result::percentile};
 
 use sample::Selection;
-use search::{BATCHES, BATCHES_MAX, Runs, Search};
-use warnings::Uncertainty;
+use search::Found;
+use shape::{Form, Shape};
 
 use crate::campaign::abort::Abort;
-use crate::kernel::math::pow;
-use crate::kernel::sort;
 use crate::kernel::time::Span;
-use crate::measure::number::plain;
 use crate::scenario::build::typical;
 use crate::scenario::files::Files;
-use crate::scenario::files::latencies::{Series, Vantage, word};
+use crate::scenario::files::latencies::{Series, word};
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{Arrival, DistSpec, Spec};
 use crate::workload::OpKind;
 
-/// The limit of free delays: each adds about ten runs to every round of the search.
-pub const FREE_MAX: usize = 8;
+/// The limit of free delays: each adds up to five evaluations to every round of the search.
+const FREE_MAX: usize = 8;
 
 /// The limit of measured series.
 pub const SERIES_MAX: usize = 24;
@@ -61,214 +71,159 @@ pub trait Driver {
     fn report(&self, error: f64);
 }
 
+/// A scenario at the level and the load of some measurements.
+struct Condition {
+    spec: Spec,
+    selections: Vec<Selection>,
+}
+
+/// How much a fit may simulate.
+#[derive(Clone, Copy)]
+pub struct Effort {
+    /// The requests of each series in one evaluation.
+    pub samples: usize,
+    /// The most evaluations.
+    pub budget: usize,
+}
+
 /// What is to be fitted.
 pub struct Problem<'a> {
     spec: &'a Spec,
     files: &'a Files,
     measured: &'a [Series],
-    selections: Vec<Selection>,
-    free: Vec<Delay>,
-    /// The same scenario at other consistency levels, by name.
-    pub levels: Vec<(&'static str, Spec)>,
-    /// The simulated requests of each series in one estimate.
+    conditions: Vec<Condition>,
+    /// For each series its condition, and its place among the selections there.
+    places: Vec<(usize, usize)>,
+    free: Vec<(Delay, Shape)>,
     samples: usize,
+    budget: usize,
 }
 
-/// A free delay after the fit.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct FittedDelay {
-    /// Its path in the scenario.
-    pub path: String,
-    /// Its median in milliseconds.
-    pub p50_ms: f64,
-    /// Its 99th percentile in milliseconds.
-    pub p99_ms: f64,
-    /// The median may be smaller or larger by this factor (90 % interval).
-    pub uncertainty: f64,
-    pub(crate) value: DistSpec<Span>,
+/// The fits before their comparison with the measurements.
+pub struct Solution {
+    found: Found,
+    forecasts: Vec<Forecast>,
 }
 
-/// A measured quantile beside the simulated one.
-#[derive(Clone, Copy, Debug, PartialEq)]
-#[non_exhaustive]
-pub struct ComparedQuantile {
-    /// Which quantile: 0.99 is P99.
-    pub fraction: f64,
-    /// The measured latency in milliseconds.
-    pub measured_ms: f64,
-    /// The simulated latency in milliseconds.
-    pub simulated_ms: f64,
-}
-
-impl ComparedQuantile {
-    /// The relative error of the simulation: 0.1 is 10 % too slow.
-    pub fn error(&self) -> f64 {
-        self.simulated_ms / self.measured_ms - 1.0
+impl Solution {
+    pub fn ending(&self) -> Ending {
+        self.found.ending
     }
 }
 
-/// The measured and simulated latencies of one kind of request.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct ComparedSeries {
-    /// A name that no other series has, such as `get` or `put of east`.
-    pub name: String,
-    /// `get`, `put`, `update` or `delete`.
-    pub operation: &'static str,
-    /// The group of clients, if only one was measured.
-    pub client: Option<String>,
-    /// Whether requests are timed at their coordinator, and not at the client.
-    pub is_at_coordinator: bool,
-    /// Each measured quantile.
-    pub quantiles: Vec<ComparedQuantile>,
-    /// Fractions with their simulated latencies in milliseconds, for the figure.
-    pub(crate) curve: Vec<(f64, f64)>,
-}
-
-/// The result of a fit.
-#[derive(Clone, Debug)]
-pub struct Fitted {
-    /// The free delays.
-    pub delays: Vec<FittedDelay>,
-    /// The comparison.
-    pub series: Vec<ComparedSeries>,
-    /// Reasons not to trust the model.
-    pub warnings: Vec<Warning>,
-    /// What else to know about the numbers.
-    pub notes: Vec<String>,
-}
-
-/// `P99.9` for 0.999.
-pub fn percentile(fraction: f64) -> String {
-    format!("P{}", plain((fraction * 1e6).round() / 1e4))
-}
-
 impl<'a> Problem<'a> {
-    /// Matches the measured series and the names of the free delays with a scenario.
+    /// Matches the measured series and the names of the free delays with a scenario. `specs` has the scenario as each
+    /// series was measured.
     ///
     /// # Errors
     /// The scenario has no such requests or delays, or there are too many.
     pub fn new(
-        spec: &'a Spec,
-        files: &'a Files,
-        measured: &'a [Series],
+        (spec, files): (&'a Spec, &'a Files),
+        (measured, specs): (&'a [Series], Vec<Spec>),
         names: &[String],
-        samples: usize,
+        Effort { samples, budget }: Effort,
     ) -> Result<Problem<'a>, InputError> {
         if spec.clients.is_empty() {
             return Err(InputError::new("the scenario has no `clients`, whose latencies could be compared"));
         }
-        let mut free = Vec::new();
-        for name in names {
-            let named = Delay::named(name, spec)?;
-            free.extend(named.into_iter().filter(|delay| !free.contains(delay)).collect::<Vec<_>>());
+        let (mut conditions, mut places) = (Vec::<Condition>::new(), Vec::new());
+        for (series, spec) in measured.iter().zip(specs) {
+            let selection = selection(series, &spec)?;
+            let number = conditions.iter().position(|own| own.spec == spec).unwrap_or(conditions.len());
+            if number == conditions.len() {
+                conditions.push(Condition { spec, selections: Vec::new() });
+            }
+            places.push((number, conditions[number].selections.len()));
+            conditions[number].selections.push(selection);
         }
-        if free.len() > FREE_MAX {
-            let error = InputError::new(format!("{} delays are free", free.len()));
-            return Err(error.allowed(format!("at most {FREE_MAX}")));
-        }
-        if !(1..=SERIES_MAX).contains(&measured.len()) {
-            let error = InputError::new(format!("{} series are measured", measured.len()));
-            return Err(error.allowed(format!("1 to {SERIES_MAX}")));
-        }
-        let selections = measured.iter().map(|series| selection(series, spec)).collect::<Result<_, _>>()?;
-        Ok(Problem { spec, files, measured, selections, free, levels: Vec::new(), samples })
+        let free = free_delays(spec, files, measured, names)?;
+        Ok(Problem { spec, files, measured, conditions, places, free, samples, budget })
     }
 
-    /// Fits the free delays, if there are any, and compares.
+    /// Fits the free delays, if there are any, and forecasts the scenario at other levels, which are given by name.
     ///
     /// # Errors
-    /// The scenario makes too few of the measured requests, or the driver fails.
-    pub fn solve(&self, driver: &dyn Driver) -> Result<Fitted, FitError> {
-        let mut search = Search::new(self, driver)?;
-        self.require_samples(&search.simulate(&search.parameters, &Runs::Short(0..1))?)?;
-        let derivatives = if self.free.is_empty() { None } else { Some(search.run()?) };
-        let latencies = search.simulate(&search.parameters, &Runs::Long(BATCHES_MAX..BATCHES_MAX + 3 * BATCHES))?;
-        let series: Vec<ComparedSeries> =
-            (0..self.measured.len()).map(|series| self.compare(series, &latencies)).collect();
-        let mut warnings = warnings::of_comparison(self, &series, latencies.failed_share());
-        let mut delays = Vec::new();
-        if let Some(derivatives) = derivatives {
-            let uncertainty = Uncertainty::new(self, &search, derivatives);
-            warnings.extend(uncertainty.of_delays());
-            warnings.extend(uncertainty.of_forecasts(&search, &series)?);
-            let spec = search.spec(self.spec, &search.parameters);
-            for (number, delay) in self.free.iter().enumerate() {
-                let value = delay.get(&spec).clone();
-                let dist = typical(&value, self.files)?;
-                let (p50_ms, p99_ms) = (dist.quantile(0.5) / 1e6, dist.quantile(0.99) / 1e6);
-                let (path, uncertainty) = (delay.to_string(), uncertainty.median_factor(number));
-                delays.push(FittedDelay { path, p50_ms, p99_ms, uncertainty, value });
+    /// The scenario makes too few of the measured requests, or the driver fails. An interruption is an error only before
+    /// the first evaluation has ended.
+    pub fn solve(&self, levels: &[(&'static str, Spec)], driver: &dyn Driver) -> Result<Solution, FitError> {
+        let mut found = search::search(self, driver)?;
+        let forecasts = forecast::forecasts(self, levels, &mut found, driver)?;
+        Ok(Solution { found, forecasts })
+    }
+
+    /// Where the parameters of each free delay are among all.
+    fn parameter_places(&self) -> Vec<Range<usize>> {
+        let next = |end: &mut usize, (_, shape): &(Delay, Shape)| {
+            *end += shape.form as usize;
+            Some(*end - shape.form as usize..*end)
+        };
+        self.free.iter().scan(0, next).collect()
+    }
+
+    fn parameter_count(&self) -> usize {
+        self.free.iter().map(|(_, shape)| shape.form as usize).sum()
+    }
+
+    /// The free delays with some parameters.
+    fn delays(&self, parameters: &[f64]) -> Vec<DistSpec<Span>> {
+        self.free.iter().zip(self.parameter_places()).map(|((_, shape), own)| shape.delay(&parameters[own])).collect()
+    }
+
+    /// The same as they are written: one that the search has not moved stays as the scenario has it.
+    fn results(&self, parameters: &[f64]) -> Vec<DistSpec<Span>> {
+        let mut delays = self.delays(parameters);
+        for ((value, (delay, _)), own) in delays.iter_mut().zip(&self.free).zip(self.parameter_places()) {
+            if parameters[own].iter().all(|parameter| *parameter == 0.0) {
+                value.clone_from(delay.get(self.spec));
             }
         }
-        Ok(Fitted { delays, series, warnings, notes: self.notes() })
+        delays
     }
 
-    fn require_samples(&self, batch: &Latencies) -> Result<(), InputError> {
-        let needed = self.samples / BATCHES as usize / 10;
-        let Some(series) = (0..self.measured.len()).find(|series| batch.count(*series) < needed) else { return Ok(()) };
-        let (name, source) = (self.name(series), &self.measured[series].source);
-        let reason = format!("the scenario makes too few requests to compare with the {name} of {source}");
-        Err(InputError::new(reason).hint("check `mix`, `arrival` and `warmup`"))
+    fn with_delays(&self, spec: &Spec, delays: &[DistSpec<Span>]) -> Spec {
+        let mut spec = spec.clone();
+        self.free.iter().zip(delays).for_each(|((delay, _), value)| delay.set(&mut spec, value.clone()));
+        spec
     }
 
-    fn name(&self, series: usize) -> String {
-        let plain = |series: usize| match &self.measured[series].client {
-            Some(client) => format!("{} of {client}", word(self.selections[series].kind)),
-            None => word(self.selections[series].kind).to_string(),
+    /// A batch for each condition.
+    fn batches(&self, delays: &[DistSpec<Span>], number: u64, size: usize) -> Vec<Batch<'_>> {
+        let conditions = self.conditions.iter().map(|own| (self.with_delays(&own.spec, delays), &own.selections));
+        conditions.map(|(spec, selections)| Batch { spec, files: self.files, selections, number, size }).collect()
+    }
+}
+
+fn free_delays(
+    spec: &Spec,
+    files: &Files,
+    measured: &[Series],
+    names: &[String],
+) -> Result<Vec<(Delay, Shape)>, InputError> {
+    let mut free = Vec::new();
+    for name in names {
+        let named = Delay::named(name, spec)?;
+        free.extend(named.into_iter().filter(|delay| !free.contains(delay)).collect::<Vec<_>>());
+    }
+    if free.len() > FREE_MAX {
+        return Err(InputError::new(format!("{} delays are free", free.len())).allowed(format!("at most {FREE_MAX}")));
+    }
+    let fastest = measured.iter().map(|series| series.points[0].1.0).min().unwrap_or(1) as f64;
+    let slowest = |series: &Series| {
+        series.max.map_or(10.0 * series.points[series.points.len() - 1].1.0 as f64, |max| max.0 as f64)
+    };
+    let longest = measured.iter().map(slowest).fold(0.0, f64::max);
+    let has_storage = free.iter().any(|delay| delay.is_storage());
+    let shape = |delay: Delay| {
+        let form = match delay {
+            Delay::Client => Form::Constant,
+            Delay::Read | Delay::Write => Form::WithPauses,
+            // Something must be able to explain a knee.
+            Delay::WithinRegion if !has_storage => Form::WithPauses,
+            _ => Form::Smooth,
         };
-        let name = plain(series);
-        match (0..series).filter(|earlier| plain(*earlier) == name).count() {
-            0 => name,
-            earlier => format!("{name} #{}", earlier + 1),
-        }
-    }
-
-    fn compare(&self, series: usize, latencies: &Latencies) -> ComparedSeries {
-        let measured = &self.measured[series];
-        let simulated = |fraction: f64| latencies.quantile(series, fraction) / 1e6;
-        let compared = |&(fraction, value): &(f64, Span)| ComparedQuantile {
-            fraction,
-            measured_ms: value.as_ms(),
-            simulated_ms: simulated(fraction),
-        };
-        // Evenly spaced on the figure's logarithmic axis, down to one request in a thousand.
-        let curve = (1..=192).map(|step| 1.0 - pow(10.0, -f64::from(step) / 64.0));
-        let mut fractions: Vec<f64> = curve.chain(measured.points.iter().map(|point| point.0)).collect();
-        sort::by(&mut fractions, f64::total_cmp);
-        fractions.dedup();
-        ComparedSeries {
-            name: self.name(series),
-            operation: word(self.selections[series].kind),
-            client: measured.client.clone(),
-            is_at_coordinator: measured.vantage == Vantage::Coordinator,
-            quantiles: measured.points.iter().map(compared).collect(),
-            curve: fractions.into_iter().map(|fraction| (fraction, simulated(fraction))).collect(),
-        }
-    }
-
-    fn notes(&self) -> Vec<String> {
-        let mut notes = Vec::new();
-        let last =
-            self.measured.iter().filter_map(|series| series.points.last()).map(|point| point.0).fold(1.0, f64::min);
-        if !self.free.is_empty() {
-            notes.push(format!(
-                "the fit ends at {}: the fitted delays are extrapolated beyond it, so higher percentiles of this model \
-                 are assumptions",
-                percentile(last)
-            ));
-        }
-        if self.measured.iter().any(|series| series.vantage == Vantage::Coordinator) {
-            notes.push(
-                "proxyhistograms times requests at the coordinator, and so does this table; `run` times them at the \
-                 client, which adds network.client twice"
-                    .into(),
-            );
-            notes.push("Cassandra prints the upper edges of buckets, which are up to 20% above the true values".into());
-        }
-        notes
-    }
+        Ok((delay, Shape::around(&typical(delay.get(spec), files)?, form, fastest, longest)))
+    };
+    free.iter().copied().map(shape).collect()
 }
 
 /// The simulated requests that correspond to a measured series.

@@ -2,10 +2,9 @@
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::ops::Range;
 
+use super::pauses::period;
 use crate::cluster::Simulation;
-use crate::cluster::config::RunConfig;
 use crate::cluster::observation::{Finished, Interest, Observation, Observer};
 use crate::kernel::ids::OpId;
 use crate::kernel::math::{ln, sqrt};
@@ -32,31 +31,28 @@ pub struct Selection {
     pub vantage: Vantage,
 }
 
-/// One unit of parallel work: runs of a scenario until each series has `size` latencies.
+/// One unit of parallel work: runs of a scenario until each series has `size` latencies, and all twice as many.
 #[derive(Clone, Debug)]
 pub struct Batch<'a> {
     pub(super) spec: Spec,
     pub(super) files: &'a Files,
     pub(super) selections: &'a [Selection],
-    /// Batches of the same numbers share their random draws, so their difference is that of their delays.
-    pub(super) numbers: Range<u64>,
+    /// Batches of the same number share their random draws, so their difference is that of their delays.
+    pub(super) number: u64,
     pub(super) size: usize,
 }
 
-/// The result of batches.
+/// The result of a batch.
 #[derive(Clone, Debug, Default)]
 pub struct Latencies {
-    /// Nanoseconds by series, ascending once they are pooled.
+    /// Nanoseconds by series, ascending.
     series: Vec<Vec<u64>>,
-    requests: usize,
-    failures: usize,
+    pub(super) requests: usize,
+    pub(super) failures: usize,
 }
 
-/// A series with fewer than one in so many requests gets fewer latencies than were asked for.
-const RAREST: usize = 30;
-
-/// The limit of runs for each number of a batch, for scenarios with few requests.
-const RUNS_MAX: u64 = 1_000;
+/// The limit of runs in a batch, for scenarios with few requests.
+const RUNS_MAX: u64 = 4_000;
 
 impl Batch<'_> {
     /// Simulates the batch. It ends early if `is_stopped` says so.
@@ -65,37 +61,47 @@ impl Batch<'_> {
     /// The scenario makes no run.
     pub fn run(&self, is_stopped: &dyn Fn() -> bool) -> Result<Latencies, InputError> {
         let mut latencies = Latencies { series: vec![Vec::new(); self.selections.len()], ..Latencies::default() };
-        let is_full = Cell::new(false);
-        for run in 0..(self.numbers.end - self.numbers.start) * RUNS_MAX {
-            let seed = derive(self.spec.seed.0, self.numbers.start * RUNS_MAX + run);
-            let config = config_or_error(&self.spec, seed, self.files)?;
-            let before = latencies.requests;
+        let (warmup, period) = (self.spec.warmup.0, period(&self.spec).0);
+        let length = self.spec.duration.map_or(0, |duration| duration.0.saturating_sub(warmup));
+        for run in 0..RUNS_MAX {
+            let config =
+                config_or_error(&self.spec, derive(self.spec.seed.0, self.number * RUNS_MAX + run), self.files)?;
+            let (before, is_over) = (latencies.requests, Cell::new(false));
             let mut timer = Timer {
                 batch: self,
-                config: &config,
                 latencies: &mut latencies,
                 open: BTreeMap::new(),
-                is_full: &is_full,
+                period,
+                until: warmup + length / period * period,
+                slowest: 0,
+                is_full: false,
+                is_over: &is_over,
             };
             let mut observers: [&mut dyn Observer; 1] = [&mut timer];
             let mut simulation = Simulation::new(&config, &mut observers);
-            while simulation.steps(1_024) && !is_full.get() && !is_stopped() {}
+            while simulation.steps(1_024) && !is_over.get() && !is_stopped() {}
             drop(simulation);
-            if is_full.get() || is_stopped() || latencies.requests == before && run >= 10 {
+            if timer.is_full || is_stopped() || latencies.requests == before && run >= 10 {
                 break;
             }
         }
+        latencies.series.iter_mut().for_each(|latencies| sort::ascending(latencies));
         Ok(latencies)
     }
 }
 
+/// Times are in nanoseconds.
 struct Timer<'a> {
     batch: &'a Batch<'a>,
-    config: &'a RunConfig,
     latencies: &'a mut Latencies,
     /// When a request reached its node, and how long the node took to respond.
     open: BTreeMap<OpId, (SimTime, Option<Span>)>,
-    is_full: &'a Cell<bool>,
+    period: u64,
+    /// Requests count if they begin before this end of a period.
+    until: u64,
+    slowest: u64,
+    is_full: bool,
+    is_over: &'a Cell<bool>,
 }
 
 impl Observer for Timer<'_> {
@@ -106,7 +112,9 @@ impl Observer for Timer<'_> {
 
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         match observation {
-            Observation::Arrived { header, .. } if matches!(header.leg, Leg::ClientRequest) => {
+            Observation::Arrived { header, .. }
+                if matches!(header.leg, Leg::ClientRequest) && now.0 >= self.batch.spec.warmup.0 =>
+            {
                 self.open.insert(header.op, (now, None));
             }
             Observation::Sent { header, .. } if matches!(header.leg, Leg::ClientResponse) => {
@@ -123,53 +131,45 @@ impl Observer for Timer<'_> {
 impl Timer<'_> {
     fn finish(&mut self, finished: &Finished<'_>) {
         let at_node = self.open.remove(&finished.op).and_then(|(_, took)| took);
-        if finished.intended_at < self.config.warmup || self.is_full.get() {
+        let (Batch { selections, size, spec, .. }, now) = (self.batch, finished.ended_at.0);
+        // To end with the last period would lose its slow requests.
+        self.is_over.set(self.is_full && now > self.until + self.slowest);
+        if finished.intended_at.0 < spec.warmup.0 || finished.intended_at.0 >= self.until {
             return;
         }
         let Latencies { series, requests, failures } = &mut *self.latencies;
         *requests += 1;
         *failures += usize::from(finished.outcome != Outcome::Ok);
         let at_client = finished.ended_at.since(finished.intended_at);
-        let mut is_full = true;
-        for (selection, latencies) in self.batch.selections.iter().zip(series) {
+        self.slowest = self.slowest.max(at_client.0);
+        let mut is_full = *requests >= 2 * size;
+        for (selection, latencies) in selections.iter().zip(series) {
             if selection.kind == finished.kind
                 && selection.group.is_none_or(|group| group == usize::from(finished.group.0))
             {
                 // A client that coordinates sends no request to a node.
                 latencies.push(at_node.filter(|_| selection.vantage == Vantage::Coordinator).unwrap_or(at_client).0);
             }
-            is_full &= latencies.len() >= self.batch.size;
+            is_full &= latencies.len() >= *size;
         }
-        self.is_full.set(is_full || *requests >= RAREST * self.batch.size);
+        // A rare kind of request gets fewer latencies, or it would make every run long.
+        if !self.is_full && (is_full || *requests >= (selections.len() + 2) * size) {
+            self.is_full = true;
+            self.until = self.until.min(spec.warmup.0 + (now - spec.warmup.0).next_multiple_of(self.period));
+        }
     }
 }
 
 impl Latencies {
-    pub(super) fn pooled(batches: impl IntoIterator<Item = Latencies>) -> Latencies {
-        let mut all = Latencies::default();
-        for batch in batches {
-            all.series.resize(batch.series.len(), Vec::new());
-            all.series.iter_mut().zip(batch.series).for_each(|(all, own)| all.extend(own));
-            all.requests += batch.requests;
-            all.failures += batch.failures;
-        }
-        all.series.iter_mut().for_each(|latencies| sort::ascending(latencies));
-        all
-    }
-
     pub(super) fn count(&self, series: usize) -> usize {
         self.series[series].len()
     }
 
-    pub(super) fn failed_share(&self) -> f64 {
-        self.failures as f64 / self.requests.max(1) as f64
-    }
-
-    /// In nanoseconds; 0 without latencies.
-    pub(super) fn quantile(&self, series: usize, fraction: f64) -> f64 {
+    /// 0 without latencies.
+    pub(super) fn quantile_ms(&self, series: usize, fraction: f64) -> f64 {
         let latencies = &self.series[series];
         let rank = (fraction * latencies.len() as f64).ceil() as usize;
-        latencies.get(rank.saturating_sub(1)).map_or(0.0, |latency| *latency as f64)
+        latencies.get(rank.saturating_sub(1)).map_or(0.0, |latency| *latency as f64 / 1e6)
     }
 
     /// The logarithm of a quantile, averaged over the ranks within its standard error. A single rank would follow

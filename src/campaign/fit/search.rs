@@ -1,381 +1,186 @@
-//! Least squares on the logarithms of quantiles, by the method of Levenberg and Marquardt within a trust region, with
-//! simulated derivatives.
-//!
-//! A few quantiles cannot decide all parameters. A weak prior keeps the others near the scenario's own values, and
-//! what the measurements leave open is reported by `warnings`.
+//! The search for the best fit, and for others that are as good, within a budget of evaluations.
 
-use std::ops::Range;
-
-use super::delay::{self, PARAMETERS, PAUSES, SLOPES};
-use super::matrix::{Matrix, Normal, dot};
-use super::sample::{Batch, Latencies};
+use super::descent::{Descent, Estimate, difference, longest};
+use super::matrix::Matrix;
 use super::{Driver, FitError, Problem};
-use crate::kernel::math::{ln, normal_density, normal_quantile, sqrt};
-use crate::kernel::time::Span;
-use crate::scenario::build::typical;
-use crate::scenario::spec::Spec;
+use crate::campaign::abort::Abort;
+use crate::kernel::math::{ln, normal_quantile};
+use crate::kernel::rng::{Purpose, Stream};
 
-/// The batches of one estimate. Derivatives take only one.
-pub(super) const BATCHES: u64 = 8;
+/// The fits beside the best one, and the most steps of each.
+const OTHERS: usize = 8;
+const STEPS_OF_OTHERS: usize = 8;
 
-/// The length of the last estimates, in batches.
-pub(super) const BATCHES_MAX: u64 = 4 * BATCHES;
+/// The most steps with the same derivatives.
+const STEPS: usize = 6;
 
-/// The most rounds for the medians alone, for all parameters, and in long runs.
-const ROUNDS: [usize; 3] = [6, 12, 3];
+/// The step of a parameter from which its derivatives are taken. Its sign alternates, and so does their noise.
+const STEP: f64 = 0.2;
 
-/// If the largest error grows by this much in a long run, the search goes on in long runs.
-const DRIFT_MIN: f64 = 0.04;
-
-/// How an estimate is simulated.
-#[derive(Clone)]
-pub(super) enum Runs {
-    /// The batches of these numbers, in parallel. Each ends soon after the warm-up.
-    Short(Range<u64>),
-    /// As many requests in one batch, whose runs last as long as the scenario allows. What adapts to measured
-    /// latencies, such as speculative retry, takes minutes to settle.
-    Long(Range<u64>),
+/// Why a search has ended.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Ending {
+    Converged,
+    Budget,
+    Interrupted,
 }
 
-/// Standard deviations of the prior, on logarithms: of a median and of pauses, of a slope, and of the change from one
-/// slope to the next.
-const PRIOR_MEDIAN: f64 = 1.5;
-const PRIOR_SLOPE: f64 = 2.5;
-const PRIOR_BEND: f64 = 1.0;
-
-/// From this error on, as the logarithm of a ratio, the search tries again with the robust loss.
-const OUT_OF_REACH: f64 = 0.15;
-
-/// What an error costs.
-#[derive(Clone, Copy)]
-enum Loss {
-    Squares,
-    /// The pseudo-Huber loss, which grows linearly beyond [`Loss::SCALE`].
-    Robust,
+/// The result of a search.
+pub struct Found {
+    pub ending: Ending,
+    pub evaluations: usize,
+    /// The parameters of each fit, the best first.
+    pub(super) fits: Vec<Vec<f64>>,
+    /// The tolerated error of the logarithm of each measured quantile.
+    pub(super) tolerances: Vec<f64>,
+    /// Of the errors in tolerances, near the best fit; empty if there was no time for them.
+    pub(super) derivatives: Matrix,
 }
 
-impl Loss {
-    const SCALE: f64 = 3.0;
-
-    fn stretch(self, residual: f64) -> f64 {
-        match self {
-            Loss::Squares => 1.0,
-            Loss::Robust => sqrt(1.0 + residual * residual / (Loss::SCALE * Loss::SCALE)),
-        }
-    }
-
-    fn cost(self, residual: f64) -> f64 {
-        2.0 * residual * residual / (1.0 + self.stretch(residual))
-    }
-
-    /// The factor of a row with which least squares descend this loss.
-    fn weight(self, residual: f64) -> f64 {
-        1.0 / sqrt(self.stretch(residual))
-    }
-}
-
-/// The quantile of a series.
-#[derive(Clone, Copy)]
-pub(super) struct Point {
-    pub series: usize,
-    pub fraction: f64,
-}
-
-/// A measured quantile as a logarithm, with the error that is tolerated.
-struct Target {
-    point: Point,
-    log: f64,
-    tolerance: f64,
-    /// The standard error of its simulation, which is large at a knee.
-    noise: f64,
-}
-
-/// Where a descent has ended.
-struct Attempt {
-    parameters: Vec<f64>,
-    start: Vec<f64>,
-    derivatives: Matrix,
-    residuals: Vec<f64>,
-}
-
-pub(super) struct Search<'a> {
+struct Search<'a> {
     problem: &'a Problem<'a>,
     driver: &'a dyn Driver,
-    targets: Vec<Target>,
-    /// The slowest measured request; if that is not known, ten times the last quantile.
-    longest_ns: f64,
-    /// The mean of the prior.
-    start: Vec<f64>,
-    pub parameters: Vec<f64>,
+    best: Estimate,
+    found: Found,
 }
 
-impl<'a> Search<'a> {
-    pub fn new(problem: &'a Problem<'a>, driver: &'a dyn Driver) -> Result<Search<'a>, FitError> {
-        let mut targets = Vec::new();
-        for (series, measured) in problem.measured.iter().enumerate() {
-            targets.extend(measured.points.iter().enumerate().map(|(at, &(fraction, value))| Target {
-                point: Point { series, fraction },
-                log: ln(value.0 as f64),
-                tolerance: tolerance(fraction, measured.count),
-                noise: steepness(&measured.points, at) * standard_error(fraction, problem.samples as u64),
-            }));
+/// Searches until it converges, the budget is spent or the driver is stopped.
+pub(super) fn search(problem: &Problem<'_>, driver: &dyn Driver) -> Result<Found, FitError> {
+    let parameters = vec![0.0; problem.parameter_count()];
+    let latencies = driver.simulate(&problem.batches(&problem.delays(&parameters), 0, problem.samples))?;
+    let tolerances = problem.tolerances(&latencies)?;
+    let best = Estimate { parameters, errors: errors(problem, &latencies, &tolerances) };
+    let found =
+        Found { ending: Ending::Converged, evaluations: 1, fits: Vec::new(), tolerances, derivatives: Vec::new() };
+    let mut search = Search { problem, driver, best, found };
+    if !problem.free.is_empty() {
+        match search.find_best().and_then(|()| search.find_others()) {
+            Err(FitError::Aborted(Abort::Stopped)) => search.found.ending = Ending::Interrupted,
+            other => other?,
         }
-        let fastest = problem.measured.iter().map(|series| series.points[0].1.0).min().unwrap_or(1) as f64;
-        let longest = problem.measured.iter().map(|series| {
-            series.max.map_or(10.0 * series.points[series.points.len() - 1].1.0 as f64, |max| max.0 as f64)
-        });
-        let mut start = Vec::new();
-        for delay in &problem.free {
-            start.extend(delay::parameters(&typical(delay.get(problem.spec), problem.files)?, fastest / 3.0));
-        }
-        Ok(Search {
-            problem,
-            driver,
-            targets,
-            longest_ns: longest.fold(0.0, f64::max),
-            parameters: start.clone(),
-            start,
-        })
+    }
+    search.found.fits.insert(0, search.best.parameters);
+    Ok(search.found)
+}
+
+fn errors(problem: &Problem<'_>, latencies: &[super::Latencies], tolerances: &[f64]) -> Vec<f64> {
+    let logs = problem.measured.iter().zip(&problem.places).flat_map(|(series, &(condition, place))| {
+        let simulated = move |fraction: f64| latencies[condition].log_quantile(place, fraction);
+        series.points.iter().map(move |&(fraction, value)| simulated(fraction) - ln(series.middle(value)))
+    });
+    logs.zip(tolerances).map(|(error, tolerance)| error / tolerance).collect()
+}
+
+impl Search<'_> {
+    fn evaluate(&mut self, all: Vec<Vec<f64>>) -> Result<Vec<Estimate>, FitError> {
+        let problem = self.problem;
+        let batches = all.iter().flat_map(|own| problem.batches(&problem.delays(own), 0, problem.samples));
+        let results = self.driver.simulate(&batches.collect::<Vec<_>>())?;
+        self.found.evaluations += all.len();
+        let results = all.into_iter().zip(results.chunks(problem.conditions.len()));
+        Ok(results
+            .map(|(parameters, own)| Estimate { parameters, errors: errors(problem, own, &self.found.tolerances) })
+            .collect())
     }
 
-    /// A scenario with the delays of some parameters.
-    pub fn spec(&self, base: &Spec, parameters: &[f64]) -> Spec {
-        let mut spec = base.clone();
-        for (delay, own) in self.problem.free.iter().zip(parameters.chunks(PARAMETERS)) {
-            delay.set(&mut spec, delay::distribution(own, self.longest_ns));
-        }
-        spec
-    }
-
-    fn batch(&self, base: &Spec, parameters: &[f64], numbers: Range<u64>) -> Batch<'a> {
-        let Problem { files, selections, samples, .. } = self.problem;
-        let size = samples / BATCHES as usize * (numbers.end - numbers.start) as usize;
-        Batch { spec: self.spec(base, parameters), files, selections, numbers, size }
-    }
-
-    /// Simulates the scenario with some parameters.
-    pub fn simulate(&self, parameters: &[f64], runs: &Runs) -> Result<Latencies, FitError> {
-        let batch = |numbers: Range<u64>| self.batch(self.problem.spec, parameters, numbers);
-        let batches = match runs.clone() {
-            Runs::Short(numbers) => numbers.map(|number| batch(number..number + 1)).collect(),
-            Runs::Long(numbers) => vec![batch(numbers)],
-        };
-        Ok(Latencies::pooled(self.driver.simulate(&batches)?))
-    }
-
-    /// How the logarithms of some quantiles of a scenario change with the parameters, of which only `varied` are tried.
-    pub fn derivatives(&self, base: &Spec, points: &[Point], varied: &[usize], batch: u64) -> Result<Matrix, FitError> {
-        let step = |parameter: usize| if parameter.is_multiple_of(PARAMETERS) { 0.1 } else { 0.15 };
-        let mut batches = vec![self.batch(base, &self.parameters, batch..batch + 1)];
-        for &parameter in varied {
-            let mut moved = self.parameters.clone();
-            moved[parameter] += step(parameter);
-            batches.push(self.batch(base, &moved, batch..batch + 1));
-        }
-        let results: Vec<Latencies> =
-            self.driver.simulate(&batches)?.into_iter().map(|one| Latencies::pooled([one])).collect();
-        let row = |point: &Point| {
-            let log = |result: &Latencies| result.log_quantile(point.series, point.fraction);
-            let (mut row, before) = (vec![0.0; self.parameters.len()], log(&results[0]));
-            for (&parameter, result) in varied.iter().zip(&results[1..]) {
-                row[parameter] = (log(result) - before) / step(parameter);
+    fn find_best(&mut self) -> Result<(), FitError> {
+        let budget = self.problem.budget;
+        let limit = budget - (budget / 3).min(OTHERS * STEPS_OF_OTHERS);
+        let count = self.best.parameters.len();
+        let goal = Estimate { parameters: vec![0.0; count], errors: vec![0.0; self.best.errors.len()] };
+        // The first round moves only the medians. Shapes would otherwise bend to make up for them.
+        let mut was_stuck = false;
+        for round in 0.. {
+            let has_shapes = round > 0;
+            if self.found.evaluations + if has_shapes { count } else { self.problem.free.len() } >= limit {
+                break;
             }
-            row
-        };
-        Ok(points.iter().map(row).collect())
+            self.found.derivatives = self.derivatives(has_shapes, if round % 2 == 0 { -STEP } else { STEP })?;
+            let mut descent = Descent::new(self.best.clone(), self.found.derivatives.clone(), goal.clone());
+            let before = descent.cost(&self.best);
+            for _ in 0..STEPS.min(limit - self.found.evaluations) {
+                let Some(parameters) = descent.proposal() else { break };
+                descent.learn(self.evaluate(vec![parameters])?.remove(0));
+                self.best = descent.best.clone();
+            }
+            let errors = self.best.errors.iter().zip(&self.found.tolerances).map(|(error, unit)| error * unit);
+            self.driver.report(longest(&errors.collect::<Vec<_>>()));
+            let cost = descent.cost(&self.best);
+            let is_stuck = has_shapes && before - cost < 1.0 + 0.05 * before;
+            // Noise explains a cost of 1 for each quantile. A greater one gets a second try.
+            if is_stuck && (was_stuck || cost < goal.errors.len() as f64) {
+                return Ok(());
+            }
+            was_stuck = is_stuck;
+        }
+        self.found.ending = Ending::Budget;
+        Ok(())
     }
 
-    /// Finds the parameters. Returns the derivatives of the measured quantiles there.
-    pub fn run(&mut self) -> Result<Matrix, FitError> {
-        let medians: Vec<usize> = (0..self.parameters.len()).step_by(PARAMETERS).collect();
-        // Shapes would otherwise bend to make up for medians that are still far off. Squares would inflate the
-        // medians to reach a knee.
-        self.descend(&medians, Loss::Robust, ROUNDS[0], &Runs::Short(0..1))?;
-        let (rough, start) = (self.parameters.clone(), self.start.clone());
-        let mut best = self.descend(&self.in_use(), Loss::Squares, ROUNDS[1], &Runs::Short(0..BATCHES))?;
-        if self.add_pauses() {
-            best = self.improve(best, Loss::Squares)?;
-        }
-        if self.largest_error(&best.residuals) >= OUT_OF_REACH && !self.has_pauses() {
-            // Squares spread the error of a quantile that is out of reach over its neighbours.
-            (self.parameters, self.start) = (rough, start);
-            best = self.improve(best, Loss::Robust)?;
-        }
-        // Pauses make quantiles noisy, so they need the greater number of requests in any case.
-        let long = Runs::Long(0..BATCHES_MAX);
-        let limit = self.largest_error(&best.residuals) + DRIFT_MIN;
-        if self.has_pauses() || self.largest_error(&self.residuals(&self.parameters, &long)?) > limit {
-            best = self.descend(&self.in_use(), Loss::Squares, ROUNDS[2], &long)?;
-        }
-        self.confirmed(best.derivatives)
-    }
-
-    /// Of each derivative, what other random draws confirm. Its noise would otherwise count as knowledge of a
-    /// parameter that no measured quantile depends on.
-    fn confirmed(&self, mut derivatives: Matrix) -> Result<Matrix, FitError> {
-        let others = self.derivatives(self.problem.spec, &self.points(), &self.in_use(), 1)?;
-        for (one, other) in derivatives.iter_mut().flatten().zip(others.iter().flatten()) {
-            *one = one.clamp(other.min(0.0), other.max(0.0));
+    /// The derivatives at the best fit. Those of a delay stay 0 if no measured request waits for it.
+    fn derivatives(&mut self, has_shapes: bool, step: f64) -> Result<Matrix, FitError> {
+        /// In tolerances for a step of the median.
+        const EFFECT_MIN: f64 = 0.05;
+        let places = self.problem.parameter_places();
+        let mut derivatives = vec![vec![0.0; self.best.parameters.len()]; self.best.errors.len()];
+        let mut columns = self.changes(places.iter().map(|own| own.start).collect(), step)?;
+        columns.retain(|(_, change)| longest(change) > EFFECT_MIN);
+        let matter = places.iter().filter(|own| has_shapes && columns.iter().any(|(median, _)| *median == own.start));
+        let shapes = matter.flat_map(|own| own.start + 1..own.end).collect();
+        for (parameter, change) in columns.into_iter().chain(self.changes(shapes, step)?) {
+            derivatives.iter_mut().zip(change).for_each(|(row, change)| row[parameter] = change / step);
         }
         Ok(derivatives)
     }
 
-    fn points(&self) -> Vec<Point> {
-        self.targets.iter().map(|target| target.point).collect()
+    /// How the errors change with a step of each of these parameters.
+    fn changes(&mut self, varied: Vec<usize>, step: f64) -> Result<Vec<(usize, Vec<f64>)>, FitError> {
+        let moved = |parameter: &usize| {
+            let mut parameters = self.best.parameters.clone();
+            parameters[*parameter] += step;
+            parameters
+        };
+        let results = self.evaluate(varied.iter().map(moved).collect())?;
+        Ok(varied.into_iter().zip(results.iter().map(|own| difference(&own.errors, &self.best.errors))).collect())
     }
 
-    /// The parameters that have an effect.
-    pub fn in_use(&self) -> Vec<usize> {
-        let has_pauses: Vec<bool> = self.parameters.chunks(PARAMETERS).map(delay::has_pauses).collect();
-        let is_used = |at: &usize| has_pauses[at / PARAMETERS] || !PAUSES.contains(&(at % PARAMETERS));
-        (0..self.parameters.len()).filter(is_used).collect()
-    }
-
-    fn has_pauses(&self) -> bool {
-        self.parameters.chunks(PARAMETERS).any(delay::has_pauses)
-    }
-
-    /// Replaces the knee of each delay that has one by pauses. Returns whether there was any.
-    fn add_pauses(&mut self) -> bool {
-        for (own, start) in self.parameters.chunks_mut(PARAMETERS).zip(self.start.chunks_mut(PARAMETERS)) {
-            if let Some(other) = delay::with_pauses(own) {
-                own.copy_from_slice(&other);
-                start[PAUSES].copy_from_slice(&other[PAUSES]);
-            }
+    /// Fits measurements with fresh noise, from a fresh centre of the prior: randomised maximum likelihood.
+    fn find_others(&mut self) -> Result<(), FitError> {
+        /// With fewer steps the fits would stay near the best one, and the range would be too narrow.
+        const STEPS_MIN: usize = 4;
+        let steps = (self.problem.budget.saturating_sub(self.found.evaluations) / OTHERS).min(STEPS_OF_OTHERS);
+        if steps < STEPS_MIN {
+            return Ok(());
         }
-        self.has_pauses()
-    }
-
-    /// Descends from the present parameters, and goes back to an earlier attempt if that was better.
-    fn improve(&mut self, earlier: Attempt, loss: Loss) -> Result<Attempt, FitError> {
-        let later = self.descend(&self.in_use(), loss, ROUNDS[1], &Runs::Short(0..BATCHES))?;
-        let is_better = self.cost(loss, &later.residuals) < self.cost(loss, &earlier.residuals);
-        let best = if is_better { later } else { earlier };
-        (self.parameters, self.start) = (best.parameters.clone(), best.start.clone());
-        Ok(best)
-    }
-
-    fn descend(&mut self, varied: &[usize], loss: Loss, rounds: usize, runs: &Runs) -> Result<Attempt, FitError> {
-        /// A smaller gain in the cost is within the noise.
-        const GAIN_MIN: f64 = 1.0;
-        /// The longest step of a parameter, which is a logarithm.
-        const RADIUS_MAX: f64 = 1.0;
-        let mut residuals = self.residuals(&self.parameters, runs)?;
-        let (mut derivatives, mut radius) = (Matrix::new(), RADIUS_MAX);
-        for _ in 0..rounds {
-            derivatives = self.derivatives(self.problem.spec, &self.points(), varied, 0)?;
-            let mut gain = 0.0;
-            for _ in 0..3 {
-                let step = self.step(&derivatives, &residuals, varied, loss, radius);
-                let mut candidate = self.parameters.clone();
-                varied.iter().zip(&step).for_each(|(parameter, own)| candidate[*parameter] += own);
-                let then = self.residuals(&candidate, runs)?;
-                gain = self.cost(loss, &residuals) - self.cost(loss, &then);
-                if gain > 0.0 {
-                    (self.parameters, residuals, radius) = (candidate, then, RADIUS_MAX.min(1.5 * radius));
-                    break;
-                }
-                radius = longest(&step) / 3.0;
-            }
-            self.driver.report(self.largest_error(&residuals));
-            if gain < GAIN_MIN {
-                break;
-            }
+        let mut stream = Stream::new(self.problem.spec.seed.0, Purpose::Prediction, 1);
+        let [parameters, errors] = [&self.best.parameters, &self.best.errors].map(|own| draws(&mut stream, own.len()));
+        let start = |(parameters, errors): (Vec<f64>, Vec<f64>)| {
+            Descent::new(self.best.clone(), self.found.derivatives.clone(), Estimate { parameters, errors })
+        };
+        let mut descents: Vec<Descent> = parameters.into_iter().zip(errors).map(start).collect();
+        for _ in 0..steps {
+            let (going, proposals): (Vec<&mut Descent>, Vec<Vec<f64>>) =
+                descents.iter_mut().filter_map(|descent| descent.proposal().map(|next| (descent, next))).unzip();
+            going.into_iter().zip(self.evaluate(proposals)?).for_each(|(descent, next)| descent.learn(next));
         }
-        Ok(Attempt { parameters: self.parameters.clone(), start: self.start.clone(), derivatives, residuals })
-    }
-
-    /// The step of the varied parameters with the least damping that keeps it within the radius.
-    fn step(&self, derivatives: &Matrix, residuals: &[f64], varied: &[usize], loss: Loss, radius: f64) -> Vec<f64> {
-        let weight = |at: usize| if at < self.targets.len() { loss.weight(residuals[at]) } else { 1.0 };
-        let weighted =
-            |(at, row): (usize, &Vec<f64>)| varied.iter().map(|parameter| weight(at) * row[*parameter]).collect();
-        let rows: Matrix = self.rows(derivatives, |target| target.tolerance).iter().enumerate().map(weighted).collect();
-        let downhill =
-            |column: usize| -(0..rows.len()).map(|at| rows[at][column] * weight(at) * residuals[at]).sum::<f64>();
-        let downhill: Vec<f64> = (0..varied.len()).map(downhill).collect();
-        let mut steps = (0..40).map(|doublings| Normal::of(&rows, 0.1 * (1_u64 << doublings) as f64).solve(&downhill));
-        steps.find(|step| longest(step) <= radius).unwrap_or_else(|| vec![0.0; varied.len()])
-    }
-
-    fn cost(&self, loss: Loss, residuals: &[f64]) -> f64 {
-        let (errors, prior) = residuals.split_at(self.targets.len());
-        errors.iter().map(|error| loss.cost(*error)).sum::<f64>() + dot(prior, prior)
-    }
-
-    /// As the logarithm of a ratio.
-    fn largest_error(&self, residuals: &[f64]) -> f64 {
-        longest(
-            &self
-                .targets
-                .iter()
-                .zip(residuals)
-                .map(|(target, residual)| target.tolerance * residual)
-                .collect::<Vec<_>>(),
-        )
-    }
-
-    /// The errors of the measured quantiles, then the deviations from the prior, each over its standard deviation.
-    fn residuals(&self, parameters: &[f64], runs: &Runs) -> Result<Vec<f64>, FitError> {
-        let latencies = self.simulate(parameters, runs)?;
-        let errors = self.targets.iter().map(|Target { point, log, tolerance, .. }| {
-            (latencies.log_quantile(point.series, point.fraction) - log) / tolerance
-        });
-        let moved: Vec<f64> = parameters.iter().zip(&self.start).map(|(now, start)| now - start).collect();
-        Ok(errors.chain(prior(parameters.len()).iter().map(|row| dot(row, &moved))).collect())
-    }
-
-    /// The derivatives of the residuals as they count for uncertainties, which include the noise of the search.
-    pub fn rows_with_noise(&self, derivatives: &Matrix) -> Matrix {
-        self.rows(derivatives, |target| sqrt(target.tolerance * target.tolerance + target.noise * target.noise))
-    }
-
-    /// The derivatives of the residuals, with these standard deviations of the targets.
-    fn rows(&self, derivatives: &Matrix, deviation: fn(&Target) -> f64) -> Matrix {
-        let scaled = |(row, target): (&Vec<f64>, &Target)| row.iter().map(|entry| entry / deviation(target)).collect();
-        derivatives.iter().zip(&self.targets).map(scaled).chain(prior(self.parameters.len())).collect()
+        self.found.fits = descents.into_iter().map(|descent| descent.best.parameters).collect();
+        Ok(())
     }
 }
 
-fn longest(values: &[f64]) -> f64 {
-    values.iter().fold(0.0, |longest, value| value.abs().max(longest))
-}
-
-fn prior(parameters: usize) -> Matrix {
-    let row = |entries: &[(usize, f64)]| {
-        let mut row = vec![0.0; parameters];
-        entries.iter().for_each(|(parameter, entry)| row[*parameter] = *entry);
-        row
-    };
-    let mut rows = Matrix::new();
-    for parameter in 0..parameters {
-        let place = parameter % PARAMETERS;
-        rows.push(row(&[(parameter, 1.0 / if SLOPES.contains(&place) { PRIOR_SLOPE } else { PRIOR_MEDIAN })]));
-        if SLOPES.contains(&place) && place > SLOPES.start {
-            rows.push(row(&[(parameter, 1.0 / PRIOR_BEND), (parameter - 1, -1.0 / PRIOR_BEND)]));
+/// So many standard normal draws for each of the other fits. Each is stratified over the fits, and pairs of fits have
+/// opposite ones, so that the width of a range is no accident.
+fn draws(stream: &mut Stream, count: usize) -> Matrix {
+    let mut fits = vec![Vec::new(); OTHERS];
+    for _ in 0..count {
+        let mut strata: Vec<usize> = (0..OTHERS / 2).collect();
+        stream.shuffle(&mut strata);
+        for (pair, stratum) in fits.chunks_mut(2).zip(strata) {
+            let draw =
+                normal_quantile((stratum as f64 + 0.5) / OTHERS as f64) * if stream.chance(0.5) { 1.0 } else { -1.0 };
+            pair[0].push(draw);
+            pair[1].push(-draw);
         }
     }
-    rows
-}
-
-/// The relative error that is tolerated in a quantile: more in the tail, and more if few requests were measured.
-fn tolerance(fraction: f64, count: Option<u64>) -> f64 {
-    /// The spread of the logarithm of a typical latency.
-    const SIGMA: f64 = 0.5;
-    let base = if fraction > 0.995 { 0.05 } else { 0.02 };
-    let sampling = count.map_or(0.0, |count| SIGMA * standard_error(fraction, count));
-    sqrt(base * base + sampling * sampling)
-}
-
-/// Of a quantile of so many draws from a standard normal distribution.
-fn standard_error(fraction: f64, count: u64) -> f64 {
-    sqrt(fraction * (1.0 - fraction) / count.max(1) as f64) / normal_density(normal_quantile(fraction))
-}
-
-/// The steeper slope of the logarithm of a latency over the normal quantile, on either side of a point.
-fn steepness(points: &[(f64, Span)], at: usize) -> f64 {
-    let slopes = points[at.saturating_sub(1)..points.len().min(at + 2)].windows(2).map(|ends| {
-        ln(ends[1].1.0 as f64 / ends[0].1.0 as f64) / (normal_quantile(ends[1].0) - normal_quantile(ends[0].0))
-    });
-    slopes.fold(0.0, f64::max)
+    fits
 }

@@ -33,8 +33,6 @@ pub fn figure(name: &str, fitted: &Fitted) -> Figure {
         let y = axis(format!("{}s that are slower", capital(operation)), Scale::Log, Form::Percent);
         panels.push(Panel { title: String::new(), y, series: lines });
     }
-    let quantiles = fitted.series.iter().flat_map(|series| &series.quantiles);
-    let worst = quantiles.map(|quantile| quantile.error().abs()).fold(0.0, f64::max);
     let paths: Vec<&str> = fitted.delays.iter().map(|delay| delay.path.as_str()).collect();
     let model = if paths.is_empty() { "as it is".into() } else { format!("with {} fitted", paths.join(", ")) };
     if !fitted.warnings.is_empty() && !paths.is_empty() {
@@ -42,9 +40,12 @@ pub fn figure(name: &str, fitted: &Fitted) -> Figure {
     }
     Figure {
         name: "fit".into(),
-        title: format!("Simulated and measured latencies differ by up to {:.0}%", (100.0 * worst).round()),
+        title: format!(
+            "Simulated and measured latencies differ by up to {:.0}%",
+            (100.0 * fitted.largest_error()).round()
+        ),
         about: format!(
-            "{name}, {model}. Dots are measured and lines simulated; dashes go beyond the last measured quantile."
+            "{name}, {model}. Dots are measured and lines simulated; thin dashes go beyond the last measured quantile."
         ),
         x: axis("Latency (ms)", Scale::Log, Form::Plain),
         panels,

@@ -10,53 +10,73 @@ pub use figure::figure;
 #[cfg(feature = "cli")]
 pub use text::text;
 
-use crate::campaign::fit::{ComparedQuantile, ComparedSeries, Fitted, FittedDelay, Warning};
+use crate::campaign::fit::{ComparedQuantile, ComparedSeries, Fitted, FittedDelay, Forecast, Warning};
 use crate::measure::number::decimal;
 
 fn rounded(value: f64) -> f64 {
     (value * 1e6).round() / 1e6
 }
 
+fn ends((low, high): (f64, f64)) -> [f64; 2] {
+    [low, high].map(rounded)
+}
+
 /// Everything but the scenario.
 pub fn json(name: &str, fitted: &Fitted) -> Json {
     let delay = |delay: &FittedDelay| {
-        let FittedDelay { path, p50_ms, p99_ms, uncertainty, .. } = delay;
-        json!({ "path": path, "p50_ms": rounded(*p50_ms), "p99_ms": rounded(*p99_ms), "uncertainty": rounded(*uncertainty) })
+        let FittedDelay { path, p50_ms, p99_ms, uncertainty, p50_range_ms, .. } = delay;
+        json!({
+            "path": path,
+            "p50_ms": rounded(*p50_ms),
+            "p99_ms": rounded(*p99_ms),
+            "uncertainty": rounded(*uncertainty),
+            "p50_range_ms": p50_range_ms.map(ends),
+        })
     };
     let quantile = |quantile: &ComparedQuantile| {
-        let ComparedQuantile { fraction, measured_ms, simulated_ms } = quantile;
-        let error = rounded(quantile.error());
-        json!({ "quantile": fraction, "measured_ms": measured_ms, "simulated_ms": simulated_ms, "error": error })
+        let ComparedQuantile { fraction, measured_ms, bucket_ms, simulated_ms } = quantile;
+        json!({
+            "quantile": fraction,
+            "measured_ms": rounded(*measured_ms),
+            "bucket_ms": bucket_ms.map(ends),
+            "simulated_ms": simulated_ms,
+            "error": rounded(quantile.error()),
+        })
     };
     let series = |series: &ComparedSeries| {
         json!({
             "name": series.name,
             "op": series.operation,
             "client": series.client,
+            "level": series.level,
+            "rate": series.rate,
             "timed_at": if series.is_at_coordinator { "coordinator" } else { "client" },
             "quantiles": Json::from_iter(series.quantiles.iter().map(quantile)),
         })
     };
+    let forecast = |&Forecast { level, operation, fraction, best_ms, range_ms }: &Forecast| json!({ "level": level, "op": operation, "quantile": fraction, "best_ms": best_ms, "range_ms": ends(range_ms) });
     let warning =
         |warning: &Warning| json!({ "kind": warning.kind.name(), "level": warning.level, "text": warning.text });
     json!({
         "scenario": name,
         "delays": Json::from_iter(fitted.delays.iter().map(delay)),
         "series": Json::from_iter(fitted.series.iter().map(series)),
+        "forecasts": Json::from_iter(fitted.forecasts.iter().map(forecast)),
+        "advice": fitted.advice,
         "warnings": Json::from_iter(fitted.warnings.iter().map(warning)),
         "notes": fitted.notes,
     })
 }
 
-/// A row for each measured quantile. The texts are operations and names of groups, which need no quotes.
+/// A row for each measured quantile. Names of operations, groups and levels need no quotes, but a rate may have a comma.
 pub fn csv(fitted: &Fitted) -> String {
     let mut text = String::from("series,op,client,quantile,measured_ms,simulated_ms,error\n");
     for series in &fitted.series {
         for own in &series.quantiles {
             let numbers =
-                [own.fraction, own.measured_ms, own.simulated_ms, rounded(own.error())].map(decimal).join(",");
+                [own.fraction, rounded(own.measured_ms), own.simulated_ms, rounded(own.error())].map(decimal).join(",");
             let client = series.client.as_deref().unwrap_or("");
-            text += &format!("{},{},{client},{numbers}\n", series.name, series.operation);
+            text += &format!("{},{},{client},{numbers}\n", series.name.replace(',', ""), series.operation);
         }
     }
     text

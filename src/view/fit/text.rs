@@ -1,10 +1,10 @@
 //! The result of a fit on a terminal.
 
-use crate::campaign::fit::{Fitted, percentile};
+use crate::campaign::fit::{FORECAST, Fitted, percentile};
 use crate::measure::wording::brief;
 use crate::view::terminal::{BOLD, RESET, align, notices, paragraph, table};
 
-/// The comparison, the fitted delays, the warnings and the notes.
+/// The comparison, the fitted delays, the forecasts, the warnings and the notes.
 pub fn text(name: &str, fitted: &Fitted, width: usize) -> String {
     let mut out = format!("{BOLD}{name}{RESET}\n\n");
     let mut rows = table(&["", "", "measured ms", "simulated ms", "error"].map(String::from));
@@ -13,21 +13,29 @@ pub fn text(name: &str, fitted: &Fitted, width: usize) -> String {
             // Adding 0 turns -0 into 0.
             let error = format!("{:+}%", (100.0 * quantile.error()).round() + 0.0);
             let name = if number == 0 { series.name.clone() } else { String::new() };
-            let [measured, simulated] = [quantile.measured_ms, quantile.simulated_ms].map(milliseconds);
-            rows.add_row([name, percentile(quantile.fraction), measured, simulated, error]);
+            let measured = quantile.bucket_ms.map_or_else(|| milliseconds(quantile.measured_ms), range);
+            rows.add_row([name, percentile(quantile.fraction), measured, milliseconds(quantile.simulated_ms), error]);
         }
     }
     out += &align(&mut rows, 2);
     if !fitted.delays.is_empty() {
         let mut rows = table(&["fitted delay", "P50 ms", "P99 ms", "P50 may be, ms"].map(String::from));
         for delay in &fitted.delays {
-            let ends = [delay.p50_ms / delay.uncertainty, delay.p50_ms * delay.uncertainty].map(milliseconds);
             rows.add_row([
                 delay.path.clone(),
                 milliseconds(delay.p50_ms),
                 milliseconds(delay.p99_ms),
-                ends.join(" to "),
+                delay.p50_range_ms.map_or("unknown".into(), range),
             ]);
+        }
+        out += &format!("\n{}", align(&mut rows, 1));
+    }
+    if !fitted.forecasts.is_empty() {
+        let headings = FORECAST.map(|fraction| format!("{} ms", percentile(fraction)));
+        let mut rows = table(&[&["forecast".into()], &headings[..]].concat());
+        for own in fitted.forecasts.chunks(FORECAST.len()) {
+            let name = format!("{} at {}", own[0].operation, own[0].level);
+            rows.add_row(std::iter::once(name).chain(own.iter().map(|forecast| range(forecast.range_ms))));
         }
         out += &format!("\n{}", align(&mut rows, 1));
     }
@@ -36,7 +44,16 @@ pub fn text(name: &str, fitted: &Fitted, width: usize) -> String {
         paragraph(&mut out, &format!("  {BOLD}warning{RESET} "), 10, &warning.text, width, "");
     }
     notices(&mut out, "\n", fitted.notes.iter(), width);
+    if let Some(advice) = &fitted.advice {
+        out.push('\n');
+        paragraph(&mut out, "  ", 2, &format!("To narrow the forecasts, {advice}"), width, BOLD);
+    }
     out
+}
+
+fn range((low, high): (f64, f64)) -> String {
+    let (low, high) = (milliseconds(low), milliseconds(high));
+    if low == high { low } else { format!("{low} to {high}") }
 }
 
 /// Three significant digits, with the zeros that keep a column aligned.

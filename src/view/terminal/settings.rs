@@ -7,6 +7,7 @@ use std::io;
 use super::{DIM, Extent, align, answer, paragraph, table};
 use crate::campaign::Results;
 use crate::campaign::advice::answer::BoundFit;
+use crate::campaign::advice::axes::is_of_fits;
 use crate::campaign::advice::estimate::mean_and_error;
 use crate::campaign::advice::evidence::{ALL, pooled_in};
 use crate::campaign::advice::harms::HarmKind;
@@ -84,7 +85,7 @@ pub(super) fn settings(
     };
     let mut used = 1 + (0..rows[0].len()).map(|place| wide(&mut rows.iter().map(|row| &row[place]))).sum::<usize>();
     let (mut hidden, mut averages, mut fails_before) = (0, std::collections::BTreeSet::new(), false);
-    for Column { heading, cells, average } in Columns::of(results, ranked)? {
+    for Column { heading, cells, average } in Columns::of(loaded, results, ranked)? {
         let cells = cells.into_iter().map(|cell| cell.unwrap_or_else(|| "–".into()));
         let cells: Vec<String> = std::iter::once(heading).chain(cells).collect();
         let own = wide(&mut cells.iter());
@@ -122,7 +123,7 @@ pub(super) fn settings(
 
 impl Columns<'_> {
     /// The most important first.
-    fn of(results: &Results, ranked: Option<&Query>) -> io::Result<Vec<Column>> {
+    fn of(loaded: &Loaded, results: &Results, ranked: Option<&Query>) -> io::Result<Vec<Column>> {
         let mut all = Columns { results, columns: Vec::new(), shown: Vec::new() };
         let latencies = &results.advice.latencies;
         all.precise();
@@ -138,6 +139,10 @@ impl Columns<'_> {
             all.averaged(query.clone(), numbers.collect());
         }
         all.harms();
+        // The pauses in the script of a fitted scenario are normal operation, so whole runs count.
+        for stat in [Stat::P99, Stat::P50].into_iter().filter(|_| loaded.base.sweep.axes.iter().any(is_of_fits)) {
+            all.of_rows(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, stat)), ALL)?;
+        }
         // Beside a bound in a window, the same metric of whole runs would mostly repeat it with other last digits.
         let compared = latencies.metrics.iter().filter(|metric| latencies.window != ALL || !all.has(metric));
         all.of_rows(&compared.cloned().collect::<Vec<_>>(), latencies.window)?;

@@ -1,13 +1,17 @@
-//! Latencies in a table: samples, or quantiles if a column has fractions.
+//! Latencies in a table: samples, quantiles if a column has fractions, or percentiles that have a column each.
 
 use std::collections::BTreeMap;
 
-use super::{kind, word};
+use super::label::level;
+use super::meaning::{Content, Meaning, is_among};
+use super::{Resolution, kind, word};
+use crate::kernel::sort;
 use crate::kernel::time::Span;
+use crate::measure::wording::{counted, list};
 use crate::scenario::files::heading::Heading;
 use crate::scenario::files::quantiles::{FRACTIONS, fraction, named};
 use crate::scenario::files::samples::likely_columns;
-use crate::scenario::files::sheet::{Column, Sheet, is_numeric, is_summary};
+use crate::scenario::files::sheet::{Column, Sheet, is_missing, is_numeric, is_summary};
 use crate::scenario::files::table::Row;
 use crate::scenario::files::{Parsed, Wrong};
 use crate::scenario::input_error::InputError;
@@ -20,52 +24,97 @@ use crate::workload::OpKind;
 pub(super) struct Cells {
     pub kind: Option<OpKind>,
     pub client: Option<String>,
+    pub level: Option<String>,
     pub samples: Vec<Span>,
     pub quantiles: Vec<QuantileRow>,
+    pub resolution: Resolution,
     pub count: Option<u64>,
 }
 
+#[derive(Clone, Copy)]
 pub(super) struct QuantileRow {
     pub fraction: f64,
     pub value: Span,
     pub line: u32,
 }
 
+/// The series by client, level and operation.
+type AllCells = BTreeMap<(Option<String>, Option<String>, Option<&'static str>), Cells>;
+
 /// Which column is which.
+#[derive(Default)]
 struct Columns {
     width: usize,
     quantile: Option<usize>,
     is_percent: bool,
     op: Option<usize>,
     client: Option<usize>,
+    level: Option<usize>,
     outcome: Option<usize>,
+    error: Option<usize>,
     count: Option<usize>,
-    /// Each with the operation that its heading names.
-    values: Vec<(Column, Option<OpKind>)>,
+    /// That of a dashboard, which has percentiles for each interval.
+    time: Option<usize>,
+    values: Vec<(Column, Meaning)>,
 }
 
 /// The series of a table; `None` if the text has no column of latencies. `unit` is that of bare numbers.
 pub(super) fn read(text: &str, unit: Option<Span>) -> Result<Option<Parsed<Vec<Cells>>>, Wrong> {
     const SKIPPED_MAX: usize = 8;
-    let Ok(mut sheet) = Sheet::of_numbers(text, 1) else { return Ok(None) };
+    let Some(mut sheet) = sheet(text) else { return Ok(None) };
     let Some(columns) = Columns::of(&mut sheet, unit)? else { return Ok(None) };
-    let mut all: BTreeMap<(Option<String>, Option<&str>), Cells> = BTreeMap::new();
-    let (mut wrong, mut skipped) = (Wrong::default(), Vec::new());
-    for row in sheet
-        .rows()
-        .filter(|row| !is_summary(row.cell(0)) || columns.quantile.is_some() && named(row.cell(0)).is_some())
-    {
-        let unknown_op = cell(&row, columns.op).filter(|op| kind(op).is_none());
-        if let Some(label) = unknown_op.or(cell(&row, columns.outcome).filter(|outcome| *outcome != "ok")) {
-            let note = format!("the rows of {} are skipped", excerpt(label));
-            skipped.extend((!skipped.contains(&note) && skipped.len() < SKIPPED_MAX).then_some(note));
+    let (mut all, mut wrong, mut skipped) = (AllCells::new(), Wrong::default(), BTreeMap::new());
+    for row in sheet.rows() {
+        if let Some(label) = columns.reason_to_skip(&row, &sheet.headings) {
+            let label =
+                if skipped.len() < SKIPPED_MAX || skipped.contains_key(&label) { label } else { "others".into() };
+            skipped.entry(label).or_insert((row.line, 0)).1 += 1;
         } else if let Err(reason) =
             sheet.check_width(&row, columns.width, columns.width).and_then(|()| columns.add(&row, &mut all))
         {
             wrong.add(row.line, reason);
         }
     }
-    wrong.or(Some(Parsed { value: all.into_values().collect(), notices: [sheet.notices, skipped].concat() }))
+    let skipped = skipped
+        .iter()
+        .map(|(label, (line, count))| format!("skipped: {} with {label}, from line {line} on", counted(count, "row")));
+    let mut notices: Vec<String> = skipped.chain(columns.account(&sheet.headings)).chain(sheet.notices).collect();
+    if columns.time.is_some() {
+        all.values_mut().for_each(medians);
+        notices.push(
+            "each percentile is the median of its rows; over the whole time it is higher if it has spikes".into(),
+        );
+    }
+    wrong.or(Some(Parsed { value: all.into_values().collect(), notices }))
+}
+
+fn sheet(text: &str) -> Option<Sheet<'_>> {
+    let is_percentile = |heading: &&Heading| matches!(Meaning::of(heading).content, Content::Percentile(_));
+    let sheet = Sheet::of_numbers(text, 1).ok()?;
+    // Headings such as `95%` look like data.
+    let are_headings =
+        |row: Row<'_>| row.cells.iter().filter(|cell| cell.ends_with('%') || cell.ends_with("th")).count() > 1;
+    if sheet.rows().next().is_some_and(are_headings) && !sheet.headings.iter().any(Heading::names_a_quantity) {
+        let score = |headings: &[Heading]| {
+            headings.iter().filter(|own| !own.text.ends_with(char::is_numeric)).filter(is_percentile).count()
+        };
+        return Sheet::with_names(text, score).ok();
+    }
+    Some(sheet)
+}
+
+/// Replaces the values of each percentile over time by their median. An interval without requests has zeros.
+fn medians(cells: &mut Cells) {
+    cells.quantiles.retain(|row| row.value.0 > 0);
+    sort::by(&mut cells.quantiles, |one, other| {
+        one.fraction.total_cmp(&other.fraction).then(one.value.cmp(&other.value))
+    });
+    cells.quantiles = cells
+        .quantiles
+        .chunk_by(|one, other| one.fraction == other.fraction)
+        .map(|rows| rows[rows.len() / 2])
+        .collect();
+    cells.count = None;
 }
 
 fn cell<'a>(row: &'a Row<'_>, column: Option<usize>) -> Option<&'a str> {
@@ -77,67 +126,165 @@ impl Columns {
         let Some(first) = sheet.rows().find(|row| row.cells.iter().any(|cell| is_numeric(cell))) else {
             return Ok(None);
         };
-        let headings = sheet.headings.clone();
-        let width = if headings.is_empty() { first.width() } else { headings.len() };
-        let called = |names: &[&str]| headings.iter().position(|heading| names.contains(&&*heading.name));
-        let quantile = called(&FRACTIONS).or((headings.is_empty() && width == 2).then_some(0));
-        let count = called(&["samples", "count"]);
-        let operation = |heading: &Heading| heading.name.split('_').find_map(kind);
-        let mut numbers: Vec<usize> = (0..headings.len()).filter(|at| operation(&headings[*at]).is_some()).collect();
-        if numbers.is_empty() {
-            numbers = match width {
-                1 | 2 if headings.is_empty() => vec![width - 1],
-                _ => likely_columns(&headings, &first, Dimension::Time),
-            };
-            numbers.retain(|at| ![quantile, count].contains(&Some(*at)));
-            if numbers.len() != 1 {
-                return Ok(None);
-            }
+        let mut columns = Columns::labels(sheet, &first);
+        let chosen = columns.latencies(&sheet.headings, &first).map_err(|error| error.on_line(sheet.line))?;
+        if chosen.is_empty() {
+            return Ok(None);
         }
-        if quantile.is_none() && count.is_some() {
+        let is_across = matches!(chosen[0].1.content, Content::Percentile(_));
+        if columns.quantile.is_none() && columns.count.is_some() && !is_across {
             return Err(Wrong::of_line(
                 sheet.line,
                 "with a count, rows are not single samples; give samples or quantiles",
             ));
         }
-        let mark = sheet.mark(&numbers.iter().copied().chain(quantile).collect::<Vec<_>>());
-        let mut values = Vec::new();
-        for number in numbers {
+        columns.time = columns.time.filter(|_| is_across);
+        let mark = sheet.mark(&chosen.iter().map(|(number, _)| *number).chain(columns.quantile).collect::<Vec<_>>());
+        for (number, meaning) in chosen {
             let mut column = sheet.column(number, Dimension::Time, mark)?;
             let of_label = unit.and_then(|unit| quantity::number(&unit.0.to_string(), Context::default()).ok());
             column.context.unit = column.context.unit.or(of_label);
             sheet.inherit_unit(&mut column);
-            values.push((column, headings.get(number).and_then(operation)));
+            columns.values.push((column, meaning));
         }
-        let context = Context { unit: None, ..values[0].0.context };
+        let context = Context { unit: None, ..columns.values[0].0.context };
         let is_above_one = |row: Row<'_>| {
-            let number = cell(&row, quantile).and_then(|cell| quantity::number(cell, context).ok());
+            let number = cell(&row, columns.quantile).and_then(|cell| quantity::number(cell, context).ok());
             number.is_some_and(|number| number.to_f64() > 1.0) && !is_summary(row.cell(0))
         };
-        let is_percent = quantile.is_some() && sheet.rows().any(is_above_one);
-        let [op, client, outcome] = [&["op", "operation"][..], &["client"], &["outcome"]].map(called);
-        Ok(Some(Columns { width, quantile, is_percent, op, client, outcome, count, values }))
+        columns.is_percent = columns.quantile.is_some() && sheet.rows().any(is_above_one);
+        Ok(Some(columns))
     }
 
-    fn add(
-        &self,
-        row: &Row<'_>,
-        all: &mut BTreeMap<(Option<String>, Option<&'static str>), Cells>,
-    ) -> Result<(), InputError> {
-        for (column, own) in &self.values {
+    /// The columns that say what the latencies of a row are of.
+    fn labels(sheet: &Sheet<'_>, first: &Row<'_>) -> Columns {
+        let headings = &sheet.headings;
+        let width = if headings.is_empty() { first.width() } else { headings.len() };
+        let called = |names: &str| headings.iter().position(|heading| is_among(&heading.name, names));
+        // Some names have other uses too.
+        let having = |names: &str, is_right: &dyn Fn(&str) -> bool| {
+            called(names).filter(|at| sheet.rows().take(100).any(|row| is_right(row.cell(*at))))
+        };
+        let is_level = |cell: &str| is_among(cell.rsplit('_').next().unwrap_or(cell), "one two three quorum all any");
+        Columns {
+            width,
+            quantile: called(&FRACTIONS.join(" ")).or((headings.is_empty() && width == 2).then_some(0)),
+            op: called("op operation")
+                .or(having("type op_type optype command kind request name", &|cell| kind(cell).is_some())),
+            client: called("client"),
+            level: having("level consistency consistency_level cl", &is_level),
+            outcome: called("outcome status result return success ok"),
+            error: called("error failed"),
+            count: called("samples count"),
+            time: called("time timestamp date datetime ts t at"),
+            ..Columns::default()
+        }
+    }
+
+    fn used(&self) -> impl Iterator<Item = usize> {
+        [self.quantile, self.op, self.client, self.level, self.outcome, self.error, self.count].into_iter().flatten()
+    }
+
+    /// The columns with latencies. No two have the same meaning.
+    fn latencies(&self, headings: &[Heading], first: &Row<'_>) -> Result<Vec<(usize, Meaning)>, InputError> {
+        if headings.is_empty() {
+            let bare = Meaning { content: Content::Values, kind: None };
+            return Ok(Vec::from_iter(matches!(self.width, 1 | 2).then(|| (self.width - 1, bare))));
+        }
+        let meanings = headings.iter().map(Meaning::of).enumerate();
+        let all: Vec<(usize, Meaning)> = meanings.filter(|(at, _)| self.used().all(|used| used != *at)).collect();
+        let those = |is_wanted: &dyn Fn(usize, Meaning) -> bool| {
+            Vec::from_iter(all.iter().copied().filter(|(at, own)| is_wanted(*at, *own)))
+        };
+        let of_operations = those(&|_, own| own.content == Content::Values && own.kind.is_some());
+        let plain = those(&|_, own| own.content == Content::Values && own.kind.is_none());
+        let only_plain = |(at, heading): (usize, &Heading)| {
+            if plain.iter().any(|own| own.0 == at) { heading.clone() } else { Heading::default() }
+        };
+        let likely =
+            likely_columns(&headings.iter().enumerate().map(only_plain).collect::<Vec<_>>(), first, Dimension::Time);
+        let plain: Vec<(usize, Meaning)> = plain.iter().copied().filter(|(at, _)| likely.contains(at)).collect();
+        let percentiles = those(&|_, own| matches!(own.content, Content::Percentile(_)) && self.quantile.is_none());
+        let is_named = plain.iter().any(|(at, _)| headings[*at].is_named_for(Dimension::Time));
+        // Beside `latency_ms`, `read_repair_ms` is a part of it.
+        let is_part = |(at, _): &(usize, Meaning)| {
+            headings[*at].name.contains('_') && !headings[*at].is_named_for(Dimension::Time)
+        };
+        let summary = those(&|at, own| own.content == Content::Summary && headings[at].names_a_quantity());
+        let chosen = match () {
+            () if is_named
+                && (self.op.is_some() || of_operations.iter().all(is_part))
+                && (percentiles.is_empty() || summary.is_empty()) =>
+            {
+                plain
+            }
+            () if !percentiles.is_empty() => percentiles,
+            () if !of_operations.is_empty() => of_operations,
+            () if plain.iter().any(|(at, _)| headings[*at].names_a_quantity()) || summary.is_empty() => plain,
+            () => {
+                let reason =
+                    format!("the column {} has neither samples nor percentiles", excerpt(&headings[summary[0].0].text));
+                return Err(InputError::new(reason).hint("export those, with headings such as `read_p99_ms`"));
+            }
+        };
+        for (at, (second, meaning)) in chosen.iter().enumerate() {
+            if let Some((first, _)) = chosen[..at].iter().find(|(_, own)| own == meaning) {
+                let [first, second] = [first, second].map(|at| excerpt(&headings[*at].text));
+                let error = InputError::new(format!("the columns {first} and {second} may both be the latency"));
+                return Err(error.hint("remove one, or name the operation in each, as in `get_ms` and `put_ms`"));
+            }
+        }
+        Ok(chosen)
+    }
+
+    /// Which columns are taken, and which are not.
+    fn account(&self, headings: &[Heading]) -> Option<String> {
+        let names = |is_wanted: &dyn Fn(usize) -> bool| {
+            let texts = headings.iter().enumerate().filter(|(at, own)| is_wanted(*at) && !own.text.is_empty());
+            list(texts.map(|(_, own)| excerpt(&own.text)).collect::<Vec<_>>().iter().map(String::as_str), 12)
+        };
+        let is_taken = |at: usize| self.values.iter().any(|(column, _)| column.number == at);
+        let (taken, others) =
+            (names(&is_taken), names(&|at| !is_taken(at) && self.used().chain(self.time).all(|used| used != at)));
+        let left_out = if others.is_empty() { others } else { format!("; left out: {others}") };
+        (!taken.is_empty()).then(|| format!("the latencies are those of {taken}{left_out}"))
+    }
+
+    /// The cell by which a row is a total, a failure, or of another operation.
+    fn reason_to_skip(&self, row: &Row<'_>, headings: &[Heading]) -> Option<String> {
+        let is_total = |first: &&str| is_summary(first) && !(self.quantile.is_some() && named(first).is_some());
+        // A status of 1 may be a success or a failure.
+        let is_flag = || self.outcome.is_some_and(|at| is_among(&headings[at].name, "success ok"));
+        let is_failure = |cell: &&str| {
+            !(is_among(cell, "ok success successful succeeded true yes 200") || *cell == "1" && is_flag())
+        };
+        let is_error = |cell: &&str| !is_missing(cell) && !is_among(cell, "0 false no");
+        let reason = Some(row.cell(0)).filter(is_total).or(cell(row, self.op).filter(|op| kind(op).is_none()));
+        reason.or(cell(row, self.outcome).filter(is_failure)).or(cell(row, self.error).filter(is_error)).map(excerpt)
+    }
+
+    fn add(&self, row: &Row<'_>, all: &mut AllCells) -> Result<(), InputError> {
+        let level = cell(row, self.level)
+            .map(|cell| level(cell).ok_or_else(|| InputError::new("not a level").got(excerpt(cell))));
+        let level = level.transpose()?;
+        for (column, meaning) in &self.values {
             let Some(value) = column.amount(row).map_err(|error| error.field("latency"))? else { continue };
-            let (kind, client) = (own.or(cell(row, self.op).and_then(kind)), cell(row, self.client).map(String::from));
-            let cells = all.entry((client.clone(), kind.map(word))).or_insert_with(|| Cells {
-                kind,
-                client,
-                ..Cells::default()
-            });
-            let Some(quantile) = self.quantile else {
-                cells.samples.push(Span(value));
-                continue;
+            let (kind, client) =
+                (meaning.kind.or(cell(row, self.op).and_then(kind)), cell(row, self.client).map(String::from));
+            let key = (client.clone(), level.clone(), kind.map(word));
+            let cells =
+                all.entry(key).or_insert_with(|| Cells { kind, client, level: level.clone(), ..Cells::default() });
+            let fraction = match (meaning.content, self.quantile) {
+                (Content::Percentile(fraction), _) => fraction,
+                (_, Some(quantile)) => {
+                    let at = fraction(row.cell(quantile), Context { unit: None, ..column.context }, self.is_percent);
+                    at.map_err(|error| error.field("quantile"))?.0
+                }
+                (_, None) => {
+                    cells.samples.push(Span(value));
+                    continue;
+                }
             };
-            let at = fraction(row.cell(quantile), Context { unit: None, ..column.context }, self.is_percent);
-            let fraction = at.map_err(|error| error.field("quantile"))?.0;
             cells.quantiles.push(QuantileRow { fraction, value: Span(value), line: row.line });
             cells.count = cell(row, self.count).and_then(|count| count.parse().ok());
         }

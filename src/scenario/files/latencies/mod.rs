@@ -1,106 +1,35 @@
-//! Measured latencies of whole requests: `nodetool proxyhistograms`, an HdrHistogram log, samples or quantiles.
+//! Measured latencies of whole requests: `nodetool proxyhistograms`, the output of load generators, and tables.
+//!
+//! Each line or column that may have latencies is taken, named in a notice, or an error.
 
 mod columns;
+mod label;
+mod latte;
+mod meaning;
+mod report;
+mod series;
+mod stress;
+mod ycsb;
+
+pub use label::{Label, Setup, word};
+pub use series::{Resolution, Series, Vantage};
 
 use columns::{Cells, QuantileRow};
+use label::kind;
+use report::Report;
 
 use super::{Parsed, Wrong, histogram_log};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::input_error::InputError;
-use crate::scenario::operator::histograms::{Percentiles, Subject};
+use crate::scenario::operator::histograms::{Histograms, Subject};
 use crate::scenario::operator::read_histograms;
-use crate::scenario::scalars::parse_duration;
 use crate::scenario::text::{excerpt, plain};
 use crate::workload::OpKind;
 
 /// The kinds of content that [`read`] recognises.
-pub const FORMATS: &str = "the output of nodetool proxyhistograms, an HdrHistogram log, a table of samples such as \
-                           `get_ms`, or of quantiles such as `quantile,get_ms,put_ms`";
-
-/// Where requests are timed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Vantage {
-    /// From the intended start to the response.
-    Client,
-    /// From the arrival at the node to its response.
-    Coordinator,
-}
-
-/// The measured latencies of one kind of request.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Series {
-    /// The file.
-    pub source: String,
-    /// `None` if neither the file nor its label says it.
-    pub kind: Option<OpKind>,
-    /// The group of clients; `None` for all.
-    pub client: Option<String>,
-    /// Where the requests were timed.
-    pub vantage: Vantage,
-    /// Fractions with their latencies, ascending; at least one.
-    pub points: Vec<(f64, Span)>,
-    /// The slowest request, if it is known.
-    pub max: Option<Span>,
-    /// The number of requests, if it is known.
-    pub count: Option<u64>,
-}
-
-/// What the user says about a file that does not say it itself.
-#[derive(Clone, Debug, Default)]
-pub struct Label {
-    kind: Option<OpKind>,
-    client: Option<String>,
-    tag: Option<String>,
-    unit: Option<Span>,
-}
-
-impl Label {
-    /// Reads words with commas between them, such as `get,client:east`.
-    ///
-    /// # Errors
-    /// A word is unknown.
-    pub fn parse(text: &str) -> Result<Label, InputError> {
-        let mut label = Label::default();
-        for part in text.split(',').map(str::trim).filter(|part| !part.is_empty()) {
-            let wrong = || {
-                InputError::new(format!("{part:?} is no label"))
-                    .allowed("get, put, update, delete, client:NAME, tag:TAG, unit:us")
-            };
-            match part.split_once(':') {
-                Some(("client", name)) => label.client = Some(name.into()),
-                Some(("tag", tag)) => label.tag = Some(tag.into()),
-                Some(("unit", name)) => label.unit = Some(unit(name).ok_or_else(wrong)?),
-                _ => label.kind = Some(kind(part).ok_or_else(wrong)?),
-            }
-        }
-        Ok(label)
-    }
-}
-
-/// The name of an operation in results.
-pub const fn word(kind: OpKind) -> &'static str {
-    match kind {
-        OpKind::Get => "get",
-        OpKind::Put => "put",
-        OpKind::Update => "update",
-        OpKind::Delete => "delete",
-    }
-}
-
-fn kind(word: &str) -> Option<OpKind> {
-    match word.to_lowercase().as_str() {
-        "get" | "read" => Some(OpKind::Get),
-        "put" | "write" | "insert" | "set" => Some(OpKind::Put),
-        "update" => Some(OpKind::Update),
-        "delete" => Some(OpKind::Delete),
-        _ => None,
-    }
-}
-
-fn unit(name: &str) -> Option<Span> {
-    parse_duration(&format!("1{name}")).ok()
-}
+pub const FORMATS: &str = "the output of nodetool proxyhistograms, cassandra-stress, YCSB and latte, an HdrHistogram log, \
+                           a table of samples such as `get_ms`, or of quantiles such as `quantile,get_ms,put_ms`";
 
 /// The quantiles that are taken from samples, and from a table that has more than these.
 const FRACTIONS: [f64; 9] = [0.1, 0.25, 0.5, 0.75, 0.9, 0.95, 0.98, 0.99, 0.999];
@@ -111,22 +40,19 @@ const FRACTIONS: [f64; 9] = [0.1, 0.25, 0.5, 0.75, 0.9, 0.95, 0.98, 0.99, 0.999]
 /// The file is none of the [`FORMATS`], or is damaged.
 pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<Series>>, Wrong> {
     let text = &*plain(text);
-    let tables = read_histograms(file, text)?;
+    let (tables, lower) = (read_histograms(file, text)?, text.to_ascii_lowercase());
+    let reports = [ycsb::read(text, &lower)?, stress::read(text, &lower)?, latte::read(text)?];
+    let reports: Vec<Report> = reports.into_iter().flatten().filter(|report| !report.operations.is_empty()).collect();
     let mut found = Found { file, label, series: Vec::new(), notes: Vec::new() };
-    let is_log = histogram_log::is_log(text);
-    if label.tag.is_some() && !is_log || label.unit.is_some() && !tables.is_empty() {
-        return Err(Wrong::of_file("the label does not fit: only a log has tags, and nodetool prints its own unit"));
+    let (is_log, is_printed) = (histogram_log::is_log(text), !tables.is_empty() || !reports.is_empty());
+    if label.tag.is_some() && !is_log && reports.is_empty() || label.unit.is_some() && is_printed {
+        return Err(Wrong::of_file(
+            "the label does not fit: only load generators have tags, and reports print their unit",
+        ));
     }
-    if let Some(first) = tables.first() {
-        if tables.iter().all(|table| table.subject != Subject::Requests) {
-            let hint = "`dynamo-sim import` takes it, and fit takes `nodetool proxyhistograms`";
-            let error = first.place.error("tablehistograms times one replica's storage, not whole requests");
-            return Err(error.hint(hint).into());
-        }
-        for table in tables.iter().filter(|table| table.subject == Subject::Requests) {
-            found.percentiles(OpKind::Get, table.read.as_ref());
-            found.percentiles(OpKind::Put, table.write.as_ref());
-        }
+    if is_printed {
+        reports.into_iter().try_for_each(|report| found.report(report))?;
+        found.histograms(&tables)?;
     } else if is_log {
         found.log(text)?;
     } else {
@@ -149,56 +75,110 @@ struct Found<'a> {
 }
 
 impl Found<'_> {
-    fn add(&mut self, kind: Option<OpKind>, points: Vec<(f64, Span)>, max: Option<Span>) -> &mut Series {
-        let (source, client) = (self.file.into(), self.label.client.clone());
-        let kind = kind.or(self.label.kind);
-        self.series.push(Series { source, kind, client, vantage: Vantage::Client, points, max, count: None });
-        self.series.last_mut().expect("it was just added")
+    fn add(&mut self, cells: Cells) -> Result<&mut Series, Wrong> {
+        let Cells { kind, client, level, samples, quantiles, resolution, count } = cells;
+        let count = Some(samples.len() as u64).filter(|count| *count > 0).or(count);
+        let (points, max) = if samples.is_empty() { of_quantiles(quantiles)? } else { of_samples(samples)? };
+        let label = self.label;
+        if let Some((own, given)) = level.as_ref().zip(label.setup.level.as_ref()).filter(|(own, given)| own != given) {
+            return Err(Wrong::of_file(format!("it was measured at {own}, and its label says {given}")));
+        }
+        self.series.push(Series {
+            source: self.file.into(),
+            kind: kind.or(label.kind),
+            client: client.or(label.client.clone()),
+            setup: Setup { level: level.or(label.setup.level.clone()), ..label.setup.clone() },
+            vantage: Vantage::Client,
+            points,
+            resolution,
+            max,
+            count,
+        });
+        Ok(self.series.last_mut().expect("it was just added"))
     }
 
-    fn percentiles(&mut self, kind: OpKind, column: Option<&Percentiles>) {
-        if let Some(Percentiles { points, max, .. }) = column {
-            self.add(Some(kind), points.clone(), *max).vantage = Vantage::Coordinator;
+    fn histograms(&mut self, tables: &[Histograms]) -> Result<(), Wrong> {
+        let (of_requests, of_storage): (Vec<_>, Vec<_>) =
+            tables.iter().partition(|table| table.subject == Subject::Requests);
+        if let Some(first) = of_storage.first().filter(|_| of_requests.is_empty() && self.series.is_empty()) {
+            let hint = "`dynamo-sim import` takes it, and fit takes `nodetool proxyhistograms`";
+            let error = first.place.error("tablehistograms times one replica's storage, not whole requests");
+            return Err(error.hint(hint).into());
         }
+        for table in of_requests {
+            let columns = [(OpKind::Get, &table.read), (OpKind::Put, &table.write)];
+            for (kind, column) in columns.into_iter().filter_map(|(kind, column)| Some((kind, column.as_ref()?))) {
+                let line = table.place.line as u32;
+                let points = column.points.iter().copied().chain(column.max.map(|max| (1.0, max)));
+                let quantiles = points.map(|(fraction, value)| QuantileRow { fraction, value, line }).collect();
+                let resolution = Resolution::of_nodetool(&column.points);
+                self.add(Cells { kind: Some(kind), quantiles, resolution, ..Cells::default() })?.vantage =
+                    Vantage::Coordinator;
+            }
+            let unused = table.others.iter().map(|name| format!("{name} in line {} is left out", table.place.line));
+            self.notes.extend(unused);
+        }
+        Ok(())
     }
 
-    fn samples(&mut self, kind: Option<OpKind>, mut values: Vec<Span>) -> Result<&mut Series, Wrong> {
-        sort::ascending(&mut values);
-        let count = values.len() as f64;
-        // A quantile with fewer than ten samples beyond it is mostly noise.
-        let fractions = FRACTIONS.into_iter().filter(|fraction| count * fraction.min(1.0 - fraction) > 9.999);
-        let points = fractions.map(|fraction| (fraction, values[(fraction * count).ceil() as usize - 1]));
-        let points: Vec<(f64, Span)> = points.filter(|(_, value)| value.0 > 0).collect();
-        if points.is_empty() {
-            return Err(Wrong::of_file(format!("{count} samples (allowed at least 20, and not all 0)")));
+    fn report(&mut self, report: Report) -> Result<(), Wrong> {
+        self.notes.extend(report.notes(self.label.setup.rate.is_some()));
+        let names: Vec<_> = report.operations.iter().map(|(name, cells)| (name.as_str(), cells.kind)).collect();
+        let chosen = self.chosen(&names)?;
+        let mut operations = report.operations.into_iter().zip(chosen).filter(|(_, is_chosen)| *is_chosen);
+        operations.try_for_each(|((_, cells), _)| self.add(cells).map(|_| ()))
+    }
+
+    /// Which of a load generator's operations count. Of two timings of one, that from the intended start does.
+    fn chosen(&mut self, all: &[(&str, Option<OpKind>)]) -> Result<Vec<bool>, Wrong> {
+        let has = |wanted: &str| all.iter().any(|(name, _)| *name == wanted);
+        if let Some(tag) = &self.label.tag {
+            let error = match () {
+                () if !has(tag) => InputError::new(format!("no tag {tag:?}")).suggest(tag, all.iter().map(|own| own.0)),
+                () if tag.ends_with("-wt") => {
+                    InputError::new(format!("{tag:?} is the wait before a request")).hint("take -rt or -st")
+                }
+                () => return Ok(all.iter().map(|(name, _)| name == tag).collect()),
+            };
+            return Err(error.into());
         }
-        let series = self.add(kind, points, values.last().copied());
-        series.count = Some(values.len() as u64);
-        Ok(series)
+        let is_part = |name: &str| {
+            name.ends_with("-wt")
+                || has(&format!("Intended-{name}"))
+                || name.strip_suffix("-st").is_some_and(|own| has(&format!("{own}-rt")))
+        };
+        let is_alone = all.iter().filter(|(name, _)| !is_part(name)).count() == 1;
+        let choose = |&(name, kind): &(&str, Option<OpKind>)| {
+            let note = match kind {
+                _ if is_part(name) => "it is only a part of the latency",
+                None if !is_alone => "`get,tag:TAG=FILE` reads a tag as gets",
+                _ => return true,
+            };
+            self.notes.push(format!("the tag {} is skipped; {note}", excerpt(name)));
+            false
+        };
+        Ok(all.iter().map(choose).collect())
     }
 
     fn log(&mut self, text: &str) -> Result<(), Wrong> {
-        let label = self.label;
-        let log = histogram_log::read(text)?;
-        if let Some(tag) = label.tag.as_ref().filter(|tag| !log.tagged.contains_key(*tag)) {
-            let error = InputError::new(format!("no tag {tag:?}"));
-            return Err(error.suggest(tag, log.tagged.keys().map(String::as_str)).into());
-        }
-        let is_alone = log.tagged.len() == 1 || label.tag.is_some();
-        for (tag, values) in log.tagged.iter().filter(|(tag, _)| label.tag.as_ref().is_none_or(|own| own == *tag)) {
-            let kind = kind(tag.trim_end_matches(".ok"));
-            if kind.is_none() && !is_alone {
-                self.notes.push(format!("the tag {} is skipped; `get,tag:TAG=FILE` reads a tag as gets", excerpt(tag)));
-                continue;
-            }
-            if label.unit.is_none() && log.doubt_unit(values).is_some() {
+        let (label, log) = (self.label, histogram_log::read(text)?);
+        // YCSB has a log for each operation, in microseconds.
+        let of_ycsb = text.strip_prefix("#[Logging for: ").and_then(|rest| rest.split(']').next());
+        let operation = |tag: &str| match of_ycsb {
+            Some(name) if tag.is_empty() => label.kind.or(ycsb::operation(name)),
+            _ => kind([".ok", "-rt", "-st"].iter().find_map(|end| tag.strip_suffix(end)).unwrap_or(tag)),
+        };
+        let names: Vec<_> = log.tagged.keys().map(|tag| (tag.as_str(), operation(tag))).collect();
+        let unit = label.unit.or(of_ycsb.map(|_| Span(1_000)));
+        for ((values, (_, kind)), _) in log.tagged.values().zip(&names).zip(self.chosen(&names)?).filter(|own| own.1) {
+            if unit.is_none() && log.doubt_unit(values).is_some() {
                 return Err(Wrong::of_file(
                     "the log may not be in nanoseconds; name its unit: unit:us=FILE or unit:ns=FILE",
                 ));
             }
-            let factor = label.unit.map_or(1, |unit| unit.0);
+            let factor = unit.map_or(1, |unit| unit.0);
             let scaled = values.expanded().into_iter().map(|value| Span(value.saturating_mul(factor).min(Span::MAX.0)));
-            self.samples(kind, scaled.collect())?;
+            self.add(Cells { kind: *kind, samples: scaled.collect(), ..Cells::default() })?;
         }
         Ok(())
     }
@@ -207,38 +187,48 @@ impl Found<'_> {
         let unknown = || Wrong::of_file(format!("no latencies are recognised in it; fit reads {FORMATS}"));
         let table = columns::read(text, self.label.unit)?.ok_or_else(unknown)?;
         self.notes.extend(table.notices);
-        for Cells { kind, client, samples, quantiles, count } in table.value {
-            let series =
-                if samples.is_empty() { self.quantiles(kind, quantiles)? } else { self.samples(kind, samples)? };
-            series.client = client.or(series.client.take());
-            series.count = series.count.or(count);
-        }
-        Ok(())
+        table.value.into_iter().try_for_each(|cells| self.add(cells).map(|_| ()))
     }
+}
 
-    fn quantiles(&mut self, kind: Option<OpKind>, mut rows: Vec<QuantileRow>) -> Result<&mut Series, Wrong> {
-        sort::by(&mut rows, |one, other| one.fraction.total_cmp(&other.fraction));
-        if let Some(pair) =
-            rows.windows(2).find(|pair| pair[0].fraction == pair[1].fraction || pair[0].value > pair[1].value)
-        {
-            let wrong = if pair[0].fraction == pair[1].fraction {
-                "repeats the quantile"
-            } else {
-                "is faster than the lower quantile"
-            };
-            return Err(Wrong::of_line(pair[1].line, format!("this {wrong} in line {}", pair[0].line)));
-        }
-        let max = rows.last().filter(|row| row.fraction == 1.0).map(|row| row.value);
-        rows.retain(|row| (0.01..=0.999).contains(&row.fraction) && row.value.0 > 0);
-        let mut points: Vec<(f64, Span)> = rows.iter().map(|row| (row.fraction, row.value)).collect();
-        if points.len() > FRACTIONS.len() {
-            let next = |fraction: f64| points[points.partition_point(|point| point.0 < fraction).min(points.len() - 1)];
-            points = FRACTIONS.map(next).into();
-            points.dedup();
-        }
-        if points.is_empty() {
-            return Err(Wrong::of_file("no quantile from P1 to P99.9 has a latency above 0"));
-        }
-        Ok(self.add(kind, points, max))
+/// Fractions with their latencies, and the slowest request.
+type Points = (Vec<(f64, Span)>, Option<Span>);
+
+fn of_samples(mut values: Vec<Span>) -> Result<Points, Wrong> {
+    sort::ascending(&mut values);
+    let count = values.len() as f64;
+    // A quantile with fewer than ten samples beyond it is mostly noise.
+    let fractions = FRACTIONS.into_iter().filter(|fraction| count * fraction.min(1.0 - fraction) > 9.999);
+    let points = fractions.map(|fraction| (fraction, values[(fraction * count).ceil() as usize - 1]));
+    let points: Vec<(f64, Span)> = points.filter(|(_, value)| value.0 > 0).collect();
+    if points.is_empty() {
+        return Err(Wrong::of_file(format!("{count} samples (allowed at least 20, and not all 0)")));
     }
+    Ok((points, values.last().copied()))
+}
+
+fn of_quantiles(mut rows: Vec<QuantileRow>) -> Result<Points, Wrong> {
+    sort::by(&mut rows, |one, other| one.fraction.total_cmp(&other.fraction));
+    if let Some(pair) =
+        rows.windows(2).find(|pair| pair[0].fraction == pair[1].fraction || pair[0].value > pair[1].value)
+    {
+        let wrong = if pair[0].fraction == pair[1].fraction {
+            "repeats the quantile"
+        } else {
+            "is faster than the lower quantile"
+        };
+        return Err(Wrong::of_line(pair[1].line, format!("this {wrong} in line {}", pair[0].line)));
+    }
+    let max = rows.last().filter(|row| row.fraction == 1.0).map(|row| row.value);
+    rows.retain(|row| (0.01..=0.999).contains(&row.fraction) && row.value.0 > 0);
+    let mut points: Vec<(f64, Span)> = rows.iter().map(|row| (row.fraction, row.value)).collect();
+    if points.len() > FRACTIONS.len() {
+        let next = |fraction: f64| points[points.partition_point(|point| point.0 < fraction).min(points.len() - 1)];
+        points = FRACTIONS.map(next).into();
+        points.dedup();
+    }
+    if points.is_empty() {
+        return Err(Wrong::of_file("no quantile from P1 to P99.9 has a latency above 0"));
+    }
+    Ok((points, max))
 }

@@ -1,0 +1,144 @@
+//! Measured beside simulated quantiles, and how far apart they may be.
+
+use super::result::{ComparedQuantile, ComparedSeries, Fitted, FittedDelay, percentile, range, reach};
+use super::{Driver, FitError, Latencies, Problem, Solution, forecast, warnings};
+use crate::kernel::math::{ln, normal_density, normal_quantile, pow, sqrt};
+use crate::kernel::sort;
+use crate::kernel::time::Span;
+use crate::measure::wording::counted;
+use crate::scenario::build::typical;
+use crate::scenario::files::latencies::{Resolution, Vantage, word};
+use crate::scenario::input_error::InputError;
+use crate::workload::OpKind;
+
+impl Problem<'_> {
+    /// Simulates the best fit with more requests and other draws than the search, and describes it.
+    ///
+    /// # Errors
+    /// The driver fails.
+    pub fn compare(&self, Solution { found, forecasts }: Solution, driver: &dyn Driver) -> Result<Fitted, FitError> {
+        let fits: Vec<_> = found.fits.iter().map(|parameters| self.results(parameters)).collect();
+        let latencies = driver.simulate(&self.batches(&fits[0], 2, 4 * self.samples))?;
+        let mut delays = Vec::new();
+        for (number, (delay, _)) in self.free.iter().enumerate() {
+            let values: Vec<_> = fits.iter().map(|fit| fit[number].clone()).collect();
+            let dists = values.iter().map(|value| typical(value, self.files)).collect::<Result<Vec<_>, _>>()?;
+            let medians: Vec<f64> = dists.iter().map(|dist| dist.quantile(0.5) / 1e6).collect();
+            let (p50_ms, p99_ms) = (medians[0], dists[0].quantile(0.99) / 1e6);
+            let p50_range_ms = (fits.len() > 1).then(|| range(&medians));
+            let uncertainty = p50_range_ms.map_or(f64::INFINITY, |range| reach(p50_ms, range));
+            delays.push(FittedDelay { path: delay.to_string(), p50_ms, p99_ms, uncertainty, p50_range_ms, values });
+        }
+        let series = (0..self.measured.len()).map(|series| self.series(series, &latencies)).collect();
+        let (advice, notes) = (forecast::advice(&forecasts, self.last_fraction()), self.notes(found.evaluations));
+        let mut fitted = Fitted { delays, series, forecasts, advice, warnings: Vec::new(), notes };
+        fitted.warnings = warnings::all(self, &found, &fitted, &latencies);
+        Ok(fitted)
+    }
+
+    /// The tolerated error of the logarithm of each measured quantile, given an evaluation.
+    ///
+    /// # Errors
+    /// The evaluation has too few requests of a series.
+    pub(super) fn tolerances(&self, latencies: &[Latencies]) -> Result<Vec<f64>, InputError> {
+        const COUNT_MIN: usize = 50;
+        let mut tolerances = Vec::new();
+        for (number, (series, &(condition, place))) in self.measured.iter().zip(&self.places).enumerate() {
+            let simulated = latencies[condition].count(place);
+            if simulated < COUNT_MIN {
+                let (name, source) = (self.name(number), &series.source);
+                let reason = format!("the scenario makes too few requests to compare with the {name} of {source}");
+                return Err(InputError::new(reason).hint("check `mix`, `arrival` and `warmup`, or raise --samples"));
+            }
+            let inverse_count = 1.0 / simulated as f64 + series.count.map_or(0.0, |count| 1.0 / count.max(1) as f64);
+            tolerances.extend(series.points.iter().enumerate().map(|(at, &(fraction, value))| {
+                let of_normal =
+                    sqrt(fraction * (1.0 - fraction) * inverse_count) / normal_density(normal_quantile(fraction));
+                let of_model = if fraction > 0.995 { 0.05 } else { 0.02 };
+                let parts = [of_model, steepness(&series.points, at) * of_normal, series.rounding_error(value)];
+                sqrt(parts.iter().map(|part| part * part).sum())
+            }));
+        }
+        Ok(tolerances)
+    }
+
+    fn kind(&self, series: usize) -> OpKind {
+        let (condition, place) = self.places[series];
+        self.conditions[condition].selections[place].kind
+    }
+
+    fn name(&self, series: usize) -> String {
+        let plain = |series: usize| {
+            let (own, kind) = (&self.measured[series], self.kind(series));
+            let setup: Vec<&str> = own.setup.level_of(kind).into_iter().chain(own.setup.rate.as_deref()).collect();
+            let client = own.client.as_ref().map_or(String::new(), |client| format!(" of {client}"));
+            format!("{}{client}{}{}", word(kind), if setup.is_empty() { "" } else { " at " }, setup.join(" and "))
+        };
+        let name = plain(series);
+        match (0..series).filter(|earlier| plain(*earlier) == name).count() {
+            0 => name,
+            earlier => format!("{name} #{}", earlier + 1),
+        }
+    }
+
+    fn series(&self, series: usize, latencies: &[Latencies]) -> ComparedSeries {
+        let (measured, (condition, place)) = (&self.measured[series], self.places[series]);
+        let simulated = |fraction: f64| latencies[condition].quantile_ms(place, fraction);
+        let compared = |&(fraction, value): &(f64, Span)| ComparedQuantile {
+            fraction,
+            measured_ms: measured.middle(value) / 1e6,
+            bucket_ms: measured.bucket_ms(value),
+            simulated_ms: simulated(fraction),
+        };
+        // Evenly spaced on the figure's logarithmic axis, down to one request in a thousand.
+        let curve = (1..=192).map(|step| 1.0 - pow(10.0, -f64::from(step) / 64.0));
+        let mut fractions: Vec<f64> = curve.chain(measured.points.iter().map(|point| point.0)).collect();
+        sort::by(&mut fractions, f64::total_cmp);
+        fractions.dedup();
+        ComparedSeries {
+            name: self.name(series),
+            operation: word(self.kind(series)),
+            client: measured.client.clone(),
+            level: measured.setup.level_of(self.kind(series)).map(String::from),
+            rate: measured.setup.rate.clone(),
+            is_at_coordinator: measured.vantage == Vantage::Coordinator,
+            quantiles: measured.points.iter().map(compared).collect(),
+            curve: fractions.into_iter().map(|fraction| (fraction, simulated(fraction))).collect(),
+        }
+    }
+
+    /// The highest quantile that all series reach.
+    fn last_fraction(&self) -> f64 {
+        self.measured.iter().filter_map(|series| series.points.last()).map(|point| point.0).fold(1.0, f64::min)
+    }
+
+    fn notes(&self, evaluations: usize) -> Vec<String> {
+        let mut notes = Vec::new();
+        if !self.free.is_empty() {
+            notes.push(format!(
+                "the fit ends at {}: higher percentiles of this model are assumptions, and its ranges cover only the \
+                 free delays. It took {}",
+                percentile(self.last_fraction()),
+                counted(evaluations, "evaluation")
+            ));
+        }
+        if self.measured.iter().any(|series| series.vantage == Vantage::Coordinator) {
+            let note = "proxyhistograms times requests at the coordinator, and so do these tables; `run` times them at \
+                        the client, which adds network.client twice";
+            notes.push(note.into());
+        }
+        if self.measured.iter().any(|series| series.resolution == Resolution::Buckets) {
+            notes.push("Cassandra prints the upper edge of a bucket; errors count from its middle".into());
+        }
+        notes
+    }
+}
+
+/// The steeper slope of the logarithm of a latency over the normal quantile, on either side of a point. It is large at a knee.
+fn steepness(points: &[(f64, Span)], at: usize) -> f64 {
+    const LEAST: f64 = 0.25;
+    let slopes = points[at.saturating_sub(1)..points.len().min(at + 2)].windows(2).map(|ends| {
+        ln(ends[1].1.0 as f64 / ends[0].1.0 as f64) / (normal_quantile(ends[1].0) - normal_quantile(ends[0].0))
+    });
+    slopes.fold(LEAST, f64::max)
+}

@@ -1,0 +1,58 @@
+//! The steps of a script that belong to normal operation, and so were in effect while latencies were measured.
+
+use crate::kernel::time::Span;
+use crate::scenario::spec::{Action, Spec, Step};
+
+/// The pauses of a script, and its slowdowns that repeat or last throughout.
+pub fn known_pauses(spec: &Spec) -> Vec<Step> {
+    let is_normal = |step: &&Step| match step.action {
+        Action::Pause(_) => step.at.is_some() && step.for_.is_some(),
+        Action::Slow(_) => step.at.is_some() && step.repeat.is_some() || is_lasting(step, spec),
+        _ => false,
+    };
+    spec.script.iter().filter(is_normal).cloned().collect()
+}
+
+fn is_lasting(step: &Step, spec: &Spec) -> bool {
+    step.for_.is_none() && step.at.is_some_and(|at| at <= spec.warmup)
+}
+
+/// The time after which the steps recur; all the measured time if they do not. A part of it has too many or too few pauses.
+pub(super) fn period(spec: &Spec) -> Span {
+    let end = spec.duration.map_or(0, |duration| duration.0);
+    let whole = end.saturating_sub(spec.warmup.0).max(1);
+    let with = |period: u64, step: &Step| {
+        let (at, repeat) = (step.at?.0, step.repeat.as_ref()?);
+        let every = repeat.every.0.max(1);
+        let is_steady = at <= spec.warmup.0.saturating_add(every)
+            && at.saturating_add(every.saturating_mul(repeat.times.into())) >= end;
+        let (mut divisor, mut rest) = (period, every);
+        while rest > 0 {
+            (divisor, rest) = (rest, divisor % rest);
+        }
+        (period / divisor).checked_mul(every).filter(|common| is_steady && *common <= whole)
+    };
+    Span(spec.script.iter().filter(|step| !is_lasting(step, spec)).try_fold(1, with).unwrap_or(whole))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenario::load;
+    use crate::scenario::source::Memory;
+
+    #[test]
+    fn the_period_is_the_common_multiple_of_steady_pauses_or_else_the_whole_run() {
+        let seconds = |repeats: &[(u32, u32)]| {
+            let step = |(every, times): &(u32, u32)| {
+                let repeat = format!(r#""repeat": {{ "every": "{every}s", "times": {times} }}"#);
+                format!(r#"{{ "at": "1s", "for": "5ms", {repeat}, "pause": {{ "nodes": "n{every}" }} }}"#)
+            };
+            let script = repeats.iter().map(step).collect::<Vec<_>>().join(",");
+            let text =
+                format!(r#"{{ "version": 1, "duration": "60s", "cluster": {{ "nodes": 6 }}, "script": [{script}] }}"#);
+            period(&load(&Memory::new("a.json", &text), &[]).expect("a scenario").base).as_secs()
+        };
+        assert_eq!([seconds(&[(4, 15), (6, 10)]), seconds(&[(4, 15), (6, 3)])], [12.0, 60.0]);
+    }
+}

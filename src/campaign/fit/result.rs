@@ -1,0 +1,122 @@
+//! What a fit has found, as plain data.
+
+use super::Warning;
+use crate::kernel::time::Span;
+use crate::measure::number::plain;
+use crate::scenario::spec::DistSpec;
+
+/// The result of a fit.
+#[derive(Clone, Debug)]
+pub struct Fitted {
+    /// The free delays.
+    pub delays: Vec<FittedDelay>,
+    /// The comparison.
+    pub series: Vec<ComparedSeries>,
+    pub forecasts: Vec<Forecast>,
+    /// The measurement that would narrow the forecasts most, if they are wide.
+    pub advice: Option<String>,
+    /// Reasons not to trust the model.
+    pub warnings: Vec<Warning>,
+    /// What else to know about the numbers.
+    pub notes: Vec<String>,
+}
+
+impl Fitted {
+    /// The largest relative error of a quantile.
+    pub fn largest_error(&self) -> f64 {
+        self.series.iter().flat_map(|series| &series.quantiles).map(|own| own.error().abs()).fold(0.0, f64::max)
+    }
+}
+
+/// A free delay after the fit.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct FittedDelay {
+    /// Its path in the scenario.
+    pub path: String,
+    /// Its median in milliseconds.
+    pub p50_ms: f64,
+    /// Its 99th percentile in milliseconds.
+    pub p99_ms: f64,
+    /// In the fits that are equally good, the median is smaller or larger by up to this factor; infinite without them.
+    pub uncertainty: f64,
+    /// The least and the greatest median of those fits, in milliseconds.
+    pub p50_range_ms: Option<(f64, f64)>,
+    /// Its distribution in each fit, the best first.
+    pub(crate) values: Vec<DistSpec<Span>>,
+}
+
+/// A measured quantile beside the simulated one.
+#[derive(Clone, Copy, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct ComparedQuantile {
+    /// Which quantile: 0.99 is P99.
+    pub fraction: f64,
+    /// The measured latency in milliseconds; of a bucket, its geometric middle.
+    pub measured_ms: f64,
+    /// The edges of the bucket, where the file has only the upper one.
+    pub bucket_ms: Option<(f64, f64)>,
+    /// The simulated latency in milliseconds.
+    pub simulated_ms: f64,
+}
+
+impl ComparedQuantile {
+    /// The relative error of the simulation: 0.1 is 10 % too slow.
+    pub fn error(&self) -> f64 {
+        self.simulated_ms / self.measured_ms - 1.0
+    }
+}
+
+/// The measured and simulated latencies of one kind of request.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ComparedSeries {
+    /// A name that no other series has, such as `get`, `put of east` or `get at one`.
+    pub name: String,
+    /// `get`, `put`, `update` or `delete`.
+    pub operation: &'static str,
+    /// The group of clients, if only one was measured.
+    pub client: Option<String>,
+    /// The consistency level, if its label or file gives one.
+    pub level: Option<String>,
+    /// The load, if its label gives one.
+    pub rate: Option<String>,
+    /// Whether requests are timed at their coordinator, and not at the client.
+    pub is_at_coordinator: bool,
+    /// Each measured quantile.
+    pub quantiles: Vec<ComparedQuantile>,
+    /// Fractions with their simulated latencies in milliseconds, for the figure.
+    pub(crate) curve: Vec<(f64, f64)>,
+}
+
+/// A quantile at a consistency level that was not measured, in the fits that are equally good. Their range is a spread,
+/// not a confidence interval.
+#[derive(Clone, Copy, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Forecast {
+    /// `one`, `quorum` or `all`.
+    pub level: &'static str,
+    /// `get`, `put`, `update` or `delete`.
+    pub operation: &'static str,
+    /// Which quantile: 0.99 is P99.
+    pub fraction: f64,
+    /// The latency in the best fit, in milliseconds.
+    pub best_ms: f64,
+    /// The least and the greatest latency of all fits.
+    pub range_ms: (f64, f64),
+}
+
+/// `P99.9` for 0.999.
+pub fn percentile(fraction: f64) -> String {
+    format!("P{}", plain((fraction * 1e6).round() / 1e4))
+}
+
+/// The least and the greatest of some values.
+pub(super) fn range(values: &[f64]) -> (f64, f64) {
+    values.iter().fold((f64::INFINITY, 0.0), |(low, high), value| (value.min(low), value.max(high)))
+}
+
+/// How far a range reaches from a value within it, as a factor.
+pub(super) fn reach(value: f64, (low, high): (f64, f64)) -> f64 {
+    if low == high { 1.0 } else { (value / low).max(high / value) }
+}

@@ -1,0 +1,96 @@
+//! What the user says about a file of latencies that does not say it itself.
+
+use crate::kernel::time::Span;
+use crate::scenario::input_error::InputError;
+use crate::scenario::scalars::{parse_duration, parse_rate};
+use crate::workload::OpKind;
+
+/// The words before the file in `--measured LABEL=FILE`.
+#[derive(Clone, Debug, Default)]
+pub struct Label {
+    pub(super) kind: Option<OpKind>,
+    pub(super) client: Option<String>,
+    pub(super) tag: Option<String>,
+    pub(super) unit: Option<Span>,
+    pub(super) setup: Setup,
+}
+
+/// The levels and the load of a measurement, where they are not the scenario's.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Setup {
+    /// In lower case.
+    pub level: Option<String>,
+    /// That of writes, if it differs.
+    pub write_level: Option<String>,
+    /// Of all clients together.
+    pub rate: Option<String>,
+}
+
+impl Setup {
+    pub fn at(level: &str) -> Setup {
+        Setup { level: Some(level.into()), ..Setup::default() }
+    }
+
+    pub fn level_of(&self, kind: OpKind) -> Option<&str> {
+        self.write_level.as_deref().filter(|_| kind != OpKind::Get).or(self.level.as_deref())
+    }
+}
+
+impl Label {
+    /// Reads words with commas between them, such as `get,client:east`.
+    ///
+    /// # Errors
+    /// A word is unknown.
+    pub fn parse(text: &str) -> Result<Label, InputError> {
+        let mut label = Label::default();
+        for part in text.split(',').map(str::trim).filter(|part| !part.is_empty()) {
+            let wrong = || {
+                InputError::new(format!("{part:?} is no label")).allowed(
+                    "get, put, update, delete, level:one, write-level:all, rate:5000/s, client:NAME, tag:TAG, unit:us",
+                )
+            };
+            match part.split_once(':').map(|(name, value)| (name, value.trim())) {
+                Some(("client", name)) => label.client = Some(name.into()),
+                Some(("tag", tag)) => label.tag = Some(tag.into()),
+                Some(("unit", name)) => label.unit = Some(parse_duration(&format!("1{name}")).map_err(|_| wrong())?),
+                Some(("level", name)) => label.setup.level = Some(level(name).ok_or_else(wrong)?),
+                Some(("write-level", name)) => label.setup.write_level = Some(level(name).ok_or_else(wrong)?),
+                Some(("rate", rate)) => {
+                    let rate = if rate.parse::<f64>().is_ok() { format!("{rate}/s") } else { rate.into() };
+                    parse_rate(&rate).map_err(|_| wrong())?;
+                    label.setup.rate = Some(rate);
+                }
+                _ => label.kind = Some(kind(part).ok_or_else(wrong)?),
+            }
+        }
+        Ok(label)
+    }
+}
+
+/// A word that may be a level, as scenarios spell it. Whether it is one, the scenario says.
+pub(super) fn level(word: &str) -> Option<String> {
+    let is_word = word.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+    (is_word && !word.is_empty()).then(|| {
+        word.to_lowercase().replace("localq", "local_q").replace("localo", "local_o").replace("eachq", "each_q")
+    })
+}
+
+/// The name of an operation in results.
+pub const fn word(kind: OpKind) -> &'static str {
+    match kind {
+        OpKind::Get => "get",
+        OpKind::Put => "put",
+        OpKind::Update => "update",
+        OpKind::Delete => "delete",
+    }
+}
+
+pub(super) fn kind(word: &str) -> Option<OpKind> {
+    match word.to_lowercase().as_str() {
+        "get" | "read" | "select" => Some(OpKind::Get),
+        "put" | "write" | "insert" | "set" => Some(OpKind::Put),
+        "update" => Some(OpKind::Update),
+        "delete" => Some(OpKind::Delete),
+        _ => None,
+    }
+}

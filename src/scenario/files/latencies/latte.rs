@@ -1,0 +1,68 @@
+//! The report of latte: sections such as `CYCLE LATENCY for read [ms]`, with a row for each percentile.
+
+use super::columns::QuantileRow;
+use super::kind;
+use super::label::level;
+use super::report::{Report, latency, lines};
+use crate::scenario::files::Wrong;
+use crate::scenario::files::quantiles::named;
+use crate::scenario::input_error::InputError;
+
+const OF_FUNCTION: &str = "CYCLE LATENCY for ";
+
+/// The section of all requests, under its present name and an earlier one.
+const OF_ALL: [&str; 2] = ["RESPONSE LATENCY [ms]", "RESPONSE TIMES [ms]"];
+
+/// `None` if the text is not latte's.
+pub(super) fn read(text: &str) -> Result<Option<Report>, Wrong> {
+    let has_functions = text.contains(OF_FUNCTION);
+    if !has_functions && !OF_ALL.iter().any(|title| text.contains(title)) {
+        return Ok(None);
+    }
+    let (mut report, mut wrong) = (Report::default(), Wrong::default());
+    // The function of the open section, and whether its rows count.
+    let mut section = None::<(String, bool)>;
+    for (number, line) in lines(text) {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        if let Some((name, _)) = line.split_once(OF_FUNCTION).and_then(|(_, rest)| rest.split_once(" [ms]")) {
+            section = Some((name.trim().into(), true));
+        } else if OF_ALL.iter().any(|title| line.contains(title)) {
+            section = Some((String::new(), !has_functions));
+            report.notes.extend(
+                has_functions.then(|| format!("the section in line {number} is left out: it mixes all functions")),
+            );
+        } else if let Some((name, counts)) = section.as_ref().filter(|_| !line.contains("══")) {
+            if *counts {
+                row(&mut report, name, &words, number).unwrap_or_else(|error| wrong.add(number, error));
+            }
+            section.take_if(|_| words[0] == "Max");
+        } else {
+            section = None;
+            match words[..] {
+                ["Consistency", word] => report.level = level(word),
+                ["Throughput", "[op/s]" | "[req/s]", ..] => report.load = Some(number),
+                ["Min" | "Max", _, ..] => report.unread.push(number),
+                [percent, _, "±", _] if percent.parse::<f64>().is_ok() => report.unread.push(number),
+                [.., last]
+                    if line.contains("Consistency")
+                        || ["One", "Quorum", "All"].iter().any(|end| last.ends_with(end)) =>
+                {
+                    report.unread.push(number)
+                }
+                _ => {}
+            }
+        }
+    }
+    report.operations.iter_mut().for_each(|(name, cells)| cells.kind = name.split('_').find_map(kind));
+    wrong.or(Some(report))
+}
+
+fn row(report: &mut Report, name: &str, words: &[&str], line: u32) -> Result<(), InputError> {
+    let ([label, value] | [label, value, "±", _]) = words else {
+        let error = InputError::new("a row needs a percentile and one latency");
+        return Err(error.hint("of a comparison of two runs, give the report of one"));
+    };
+    let fraction = named(label).or_else(|| named(&format!("p{label}"))).map(|at| at.to_f64()).filter(|at| *at <= 1.0);
+    let fraction = fraction.ok_or_else(|| InputError::new("not a percentile").allowed("Min, Max, or 0 to 100"))?;
+    report.quantile(name, QuantileRow { fraction, value: latency(value, 1e6)?, line }).map(|_| ())
+}

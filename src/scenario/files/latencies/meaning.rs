@@ -1,0 +1,110 @@
+//! What the heading of a column says about the latencies in it.
+
+use super::kind;
+use crate::scenario::files::heading::{Heading, is_unit};
+use crate::scenario::files::quantiles::named;
+use crate::scenario::quantity::{Dimension, Unit};
+use crate::workload::OpKind;
+
+/// Words for what is no latency, and for what says too little about them.
+const OTHERS: &str = "timeout limit threshold sla slo target deadline count ops rate throughput size errors retries";
+const SUMMARIES: &str = "mean avg average min max std stddev stdev sd sum";
+
+/// Numbers that are percentiles even without a `p`.
+const USUAL: &str = "50 75 90 95 98 99 99.9 999 0.5 0.75 0.9 0.95 0.98 0.99 0.999";
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(super) enum Content {
+    /// Single latencies, or the quantiles that another column names.
+    Values,
+    /// This quantile in each row.
+    Percentile(f64),
+    /// A mean or an extreme.
+    Summary,
+    Other,
+}
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(super) struct Meaning {
+    pub content: Content,
+    pub kind: Option<OpKind>,
+}
+
+impl Meaning {
+    pub fn of(heading: &Heading) -> Meaning {
+        let words = words(&heading.text);
+        let has = |known: &str| words.iter().any(|word| is_among(word, known));
+        let percentile = (0..words.len()).find_map(|at| percentile(&words, at));
+        let has_other_unit =
+            heading.unit.as_deref().is_some_and(is_unit) && heading.unit_of(Dimension::Time) == Unit::Unknown;
+        let content = match percentile {
+            _ if has(OTHERS) || has_other_unit => Content::Other,
+            Some(fraction) => Content::Percentile(fraction),
+            None if has(SUMMARIES) => Content::Summary,
+            None => Content::Values,
+        };
+        // Without a percentile, `reads` are counted.
+        let singular = |word: &String| word.strip_suffix('s').filter(|_| percentile.is_some()).and_then(kind);
+        Meaning { content, kind: words.iter().find_map(|word| kind(word).or_else(|| singular(word))) }
+    }
+}
+
+pub(super) fn is_among(word: &str, known: &str) -> bool {
+    known.split(' ').any(|own| own.eq_ignore_ascii_case(word))
+}
+
+/// The words and numbers of a heading, in lower case: `readP99_9Ms` has read, p, 99.9 and ms.
+fn words(text: &str) -> Vec<String> {
+    let signs: Vec<char> = text.chars().take(200).collect();
+    let (mut words, mut last) = (Vec::<String>::new(), ' ');
+    for (at, &sign) in signs.iter().enumerate() {
+        let is_point =
+            last.is_ascii_digit() && "._,".contains(sign) && signs.get(at + 1).is_some_and(char::is_ascii_digit);
+        let goes_on = last.is_ascii_digit() && sign.is_ascii_digit()
+            || last.is_alphabetic() && sign.is_alphabetic() && !(last.is_lowercase() && sign.is_uppercase());
+        match words.last_mut() {
+            Some(word) if is_point => {
+                word.push('.');
+                continue;
+            }
+            Some(word) if goes_on => word.extend(sign.to_lowercase()),
+            _ if sign.is_alphanumeric() || sign == '%' => words.push(sign.to_lowercase().collect()),
+            _ => {}
+        }
+        last = sign;
+    }
+    words
+}
+
+/// The quantile that the word at a place names.
+fn percentile(words: &[String], at: usize) -> Option<f64> {
+    let word = words[at].as_str();
+    if is_among(word, "median med") {
+        return Some(0.5);
+    }
+    let is_marked = at > 0 && is_among(&words[at - 1], "p q pct percentile quantile")
+        || words.get(at + 1).is_some_and(|after| is_among(after, "th % p pct percentile"));
+    let fraction =
+        if word.starts_with("0.") { word.parse().ok() } else { named(&format!("p{word}")).map(|at| at.to_f64()) };
+    fraction.filter(|fraction| *fraction <= 1.0 && (is_marked || is_among(word, USUAL)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_percentile_is_found_wherever_tools_put_it() {
+        let spellings =
+            "read_p99.9_ms|readP99_9Ms|Reads 99.9th percentile|read 99,9%|p999 read (us)|read{quantile=\"0.999\"}";
+        for text in spellings.split('|') {
+            let expected = Meaning { content: Content::Percentile(0.999), kind: Some(OpKind::Get) };
+            assert_eq!(Meaning::of(&Heading::new(text)), expected, "{text}");
+        }
+        let content = |text: &str| Meaning::of(&Heading::new(text)).content;
+        assert_eq!(
+            ["app1_read_ms", "read_timeout_ms", "avg_ms"].map(content),
+            [Content::Values, Content::Other, Content::Summary]
+        );
+    }
+}

@@ -1,0 +1,83 @@
+//! What the reports of load generators have in common: operations by name, and lines that are left out.
+
+use std::borrow::Cow;
+
+use super::columns::{Cells, QuantileRow};
+use crate::kernel::time::Span;
+use crate::measure::wording::list;
+use crate::scenario::input_error::InputError;
+use crate::scenario::operator::undecorated;
+use crate::scenario::text::excerpt;
+
+const NAMES_MAX: usize = 256;
+
+#[derive(Default)]
+pub(super) struct Report {
+    /// The latencies of each operation, under the generator's name for it.
+    pub operations: Vec<(String, Cells)>,
+    /// The consistency level that was printed last.
+    pub level: Option<String>,
+    /// The line that gives the load.
+    pub load: Option<u32>,
+    /// Lines that look as if they had latencies.
+    pub unread: Vec<u32>,
+    pub notes: Vec<String>,
+}
+
+impl Report {
+    pub fn operation(&mut self, name: &str) -> Result<&mut Cells, InputError> {
+        let at = self.operations.iter().position(|(own, _)| own == name).unwrap_or(self.operations.len());
+        if at == NAMES_MAX {
+            return Err(InputError::over_limit(NAMES_MAX, "operations"));
+        } else if at == self.operations.len() {
+            self.operations.push((name.into(), Cells { level: self.level.clone(), ..Cells::default() }));
+        }
+        Ok(&mut self.operations[at].1)
+    }
+
+    /// Adds a quantile, which an operation has only once in a run.
+    pub fn quantile(&mut self, name: &str, row: QuantileRow) -> Result<&mut Cells, InputError> {
+        const QUANTILES_MAX: usize = 1_000;
+        let cells = self.operation(name)?;
+        if let Some(earlier) = cells.quantiles.iter().find(|earlier| earlier.fraction == row.fraction) {
+            let reason = format!("line {} already has this percentile of {}", earlier.line, excerpt(name));
+            return Err(InputError::new(reason).hint("give each run a file of its own"));
+        } else if cells.quantiles.len() == QUANTILES_MAX {
+            return Err(InputError::over_limit(QUANTILES_MAX, "percentiles"));
+        }
+        cells.quantiles.push(row);
+        Ok(cells)
+    }
+
+    /// All notes. That on the load is left out if the label gives it.
+    pub fn notes(&self, has_rate: bool) -> Vec<String> {
+        let lines: Vec<String> = self.unread.iter().map(u32::to_string).collect();
+        let unread =
+            format!("these lines are not understood, and left out: {}", list(lines.iter().map(String::as_str), 8));
+        let load = self.load.filter(|_| !has_rate).map(|line| {
+            format!("the load in line {line} is left out, and the scenario's is simulated; `rate:RATE=FILE` sets it")
+        });
+        (!lines.is_empty()).then_some(unread).into_iter().chain(load).chain(self.notes.iter().cloned()).collect()
+    }
+}
+
+/// The lines that are not blank, with their numbers, without colours and the marks of a quotation.
+pub(super) fn lines(text: &str) -> impl Iterator<Item = (u32, Cow<'_, str>)> {
+    (1..).zip(text.lines().map(undecorated)).filter(|(_, line)| !line.trim().is_empty())
+}
+
+/// A printed number of some unit. Java writes it in the user's locale, with at most one decimal after a comma.
+pub(super) fn latency(text: &str, unit_ns: f64) -> Result<Span, InputError> {
+    const HOUR_NS: f64 = 3.6e12;
+    let digits: String = text.chars().filter(|sign| !sign.is_whitespace() && *sign != '\'').collect();
+    let has_decimal_comma = digits.rsplit_once(',').is_some_and(|(_, decimals)| decimals.len() == 1);
+    let plain = match () {
+        () if has_decimal_comma => digits.replace('.', "").replace(',', "."),
+        () if digits.rfind(',') < digits.rfind('.') => digits.replace(',', ""),
+        () => digits,
+    };
+    let ns =
+        plain.parse::<f64>().ok().map(|number| (number * unit_ns).round()).filter(|ns| (0.0..=HOUR_NS).contains(ns));
+    ns.map(|ns| Span(ns as u64))
+        .ok_or_else(|| InputError::new("not a latency").got(excerpt(text)).allowed("one number, at most an hour"))
+}

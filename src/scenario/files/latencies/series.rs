@@ -1,0 +1,82 @@
+//! Measured quantiles, and how exact they are.
+
+use super::Setup;
+use crate::kernel::math::{ln, sqrt};
+use crate::kernel::time::Span;
+use crate::workload::OpKind;
+
+/// The ratio of the edges of a bucket of Cassandra's histograms.
+const BUCKET: f64 = 1.2;
+
+/// Where requests are timed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Vantage {
+    /// From the intended start to the response.
+    Client,
+    /// From the arrival at the node to its response.
+    Coordinator,
+}
+
+/// What a printed latency stands for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Resolution {
+    #[default]
+    Exact,
+    /// It is rounded to a multiple of this.
+    Step(Span),
+    /// It is the upper edge of a bucket.
+    Buckets,
+}
+
+impl Resolution {
+    /// Buckets if all values are edges of Cassandra's, which begin at a nanosecond or a microsecond. ScyllaDB prints others.
+    pub(super) fn of_nodetool(points: &[(f64, Span)]) -> Resolution {
+        let edges =
+            || std::iter::successors(Some(1.0), |last: &f64| Some((last * BUCKET).round().max(last + 1.0))).take(170);
+        // Hundredths of a microsecond are printed.
+        let are_edges =
+            |unit: f64| points.iter().all(|(_, value)| edges().any(|edge| (edge * unit - value.0 as f64).abs() <= 5.0));
+        if are_edges(1.0) || are_edges(1e3) { Resolution::Buckets } else { Resolution::Exact }
+    }
+}
+
+/// The measured latencies of one kind of request.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Series {
+    /// The file.
+    pub source: String,
+    /// `None` if neither the file nor its label says it.
+    pub kind: Option<OpKind>,
+    /// The group of clients; `None` for all.
+    pub client: Option<String>,
+    pub setup: Setup,
+    pub vantage: Vantage,
+    /// Fractions with their latencies as they are printed, ascending; at least one.
+    pub points: Vec<(f64, Span)>,
+    pub resolution: Resolution,
+    /// The slowest request, if it is known.
+    pub max: Option<Span>,
+    /// The number of requests, if it is known.
+    pub count: Option<u64>,
+}
+
+impl Series {
+    /// The nanoseconds that a printed latency stands for.
+    pub fn middle(&self, printed: Span) -> f64 {
+        printed.0 as f64 / if self.resolution == Resolution::Buckets { sqrt(BUCKET) } else { 1.0 }
+    }
+
+    pub fn bucket_ms(&self, printed: Span) -> Option<(f64, f64)> {
+        (self.resolution == Resolution::Buckets).then(|| (printed.as_ms() / BUCKET, printed.as_ms()))
+    }
+
+    /// The standard deviation of the logarithm of the true latency, which lies anywhere in its interval.
+    pub fn rounding_error(&self, printed: Span) -> f64 {
+        let width = match self.resolution {
+            Resolution::Exact => 0.0,
+            Resolution::Step(step) => step.0 as f64 / printed.0 as f64,
+            Resolution::Buckets => ln(BUCKET),
+        };
+        width / sqrt(12.0)
+    }
+}

@@ -1,0 +1,90 @@
+//! The results of cassandra-stress: `Latency 99th percentile : 2.5 ms [READ: 2.6 ms, WRITE: 2.1 ms]`.
+
+use super::columns::QuantileRow;
+use super::label::level;
+use super::report::{Report, latency, lines};
+use super::{Resolution, kind};
+use crate::kernel::time::Span;
+use crate::scenario::files::Wrong;
+use crate::scenario::files::quantiles::named;
+use crate::scenario::input_error::InputError;
+
+/// It prints milliseconds with one decimal.
+const STEP: Span = Span(100_000);
+
+/// `None` if the text is not of cassandra-stress.
+pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, Wrong> {
+    let is_key = |(at, sign): (usize, &str)| lower[at + sign.len()..].trim_start().starts_with(':');
+    if !["latency median", "th percentile"].iter().any(|sign| lower.match_indices(sign).any(is_key)) {
+        return Ok(None);
+    }
+    let (mut report, mut wrong) = (Report::default(), Wrong::default());
+    for (number, line) in lines(text) {
+        // A log may have a time before each line.
+        let line =
+            line.trim().strip_prefix('[').and_then(|rest| rest.split_once("] ")).map_or(&*line, |(_, rest)| rest);
+        let (key, value) = line.split_once(':').unwrap_or((line, ""));
+        let key = key.to_lowercase();
+        let done = match key.split_whitespace().collect::<Vec<_>>()[..] {
+            ["consistency", "level"] => {
+                report.level = level(value.trim());
+                report.unread.extend(report.level.is_none().then_some(number));
+                Ok(())
+            }
+            ["op", "rate"] => {
+                report.load = Some(number);
+                Ok(())
+            }
+            ["total", "errors"] if value.trim_start().starts_with(|first: char| ('1'..='9').contains(&first)) => {
+                report.notes.push(format!("the errors in line {number} are left out"));
+                Ok(())
+            }
+            ["latency", "mean"] => Ok(()),
+            ["latency", word @ ("median" | "max")] => quantile(&mut report, word, value, number),
+            ["latency", ordinal, "percentile"] => {
+                quantile(&mut report, &format!("p{}", ordinal.trim_end_matches("th")), value, number)
+            }
+            _ => {
+                let signs = ["percentile", "median", "latency max", "ms ["];
+                let is_level = key.contains("consistency") && !key.contains("serial")
+                    || key.trim().ends_with(" level") && !key.contains("serial");
+                report.unread.extend(
+                    (is_level || signs.iter().any(|sign| line.to_lowercase().contains(sign))).then_some(number),
+                );
+                Ok(())
+            }
+        };
+        done.unwrap_or_else(|error| wrong.add(number, error));
+    }
+    report.operations.iter_mut().for_each(|(name, cells)| cells.kind = kind(name));
+    wrong.or(Some(report))
+}
+
+/// The latency of each operation in brackets, or else that of all.
+fn quantile(report: &mut Report, name: &str, text: &str, line: u32) -> Result<(), InputError> {
+    let fraction =
+        named(name).map(|at| at.to_f64()).filter(|at| *at <= 1.0).ok_or_else(|| InputError::new("not a percentile"))?;
+    let cut = || InputError::new("the list of operations is cut or wrong").allowed("[READ: 1.2 ms, WRITE: 0.9 ms]");
+    let parts: Vec<(&str, &str)> = match text.split_once('[') {
+        Some((_, rest)) => rest
+            .split_once(']')
+            .ok_or_else(cut)?
+            .0
+            .split(", ")
+            .map(|part| part.split_once(':'))
+            .collect::<Option<_>>()
+            .ok_or_else(cut)?,
+        None => vec![("", text)],
+    };
+    for (operation, value) in parts {
+        let is_new = report.operations.iter().all(|(own, _)| own != operation.trim());
+        if is_new && fraction > 0.5 && !report.operations.is_empty() {
+            return Err(
+                InputError::new("its operations are not those of the median above").hint("is a line cut or missing?")
+            );
+        }
+        let value = latency(value.trim().trim_end_matches("ms"), 1e6)?;
+        report.quantile(operation.trim(), QuantileRow { fraction, value, line })?.resolution = Resolution::Step(STEP);
+    }
+    Ok(())
+}

@@ -1,0 +1,97 @@
+//! The output of YCSB: its summary, `[READ], 99thPercentileLatency(us), 2500`, and its raw data, `READ,1700000000000,1439`.
+
+use super::columns::QuantileRow;
+use super::report::{Report, latency, lines};
+use super::{Resolution, kind};
+use crate::kernel::time::Span;
+use crate::scenario::files::Wrong;
+use crate::scenario::files::quantiles::named;
+use crate::scenario::input_error::InputError;
+use crate::workload::OpKind;
+
+const RAW: &str = " latency raw data:";
+
+/// The beginnings of metrics that a fit has no use for, in lower case. Those with a digit first are buckets.
+const UNUSED: [&str; 9] =
+    ["average", "min", "latencyvariance", "return=", "below is", "runtime", "count", "time(", ">"];
+
+/// Its UPDATE is a plain write.
+pub(super) fn operation(name: &str) -> Option<OpKind> {
+    match name.to_uppercase().trim_start_matches("INTENDED-") {
+        "UPDATE" => Some(OpKind::Put),
+        "READ-MODIFY-WRITE" => Some(OpKind::Update),
+        name => kind(name),
+    }
+}
+
+/// `None` if the text is not YCSB's.
+pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, Wrong> {
+    let is_summary = ["percentilelatency(", "[overall]"].iter().any(|sign| lower.contains(sign)) && text.contains(']');
+    if !is_summary && !lower.contains(RAW) {
+        return Ok(None);
+    }
+    let (mut report, mut wrong, mut raw) = (Report::default(), Wrong::default(), None::<String>);
+    for (number, line) in lines(text) {
+        let separator = ['\t', ';', '|'].into_iter().find(|sign| line.trim().contains(*sign)).unwrap_or(',');
+        let cells = line.split(separator).map(|cell| cell.trim().trim_matches('"').trim());
+        let cells: Vec<&str> = cells.filter(|cell| !cell.is_empty()).collect();
+        let Some(first) = cells.first() else { continue };
+        let done = if let Some(end) = first.to_ascii_lowercase().find(RAW) {
+            raw = Some(first[..end].trim_start_matches(['#', ' ']).into());
+            Ok(())
+        } else if let Some(name) =
+            first.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).filter(|_| cells.len() > 1)
+        {
+            metric(&mut report, name, &cells[1..], number)
+        } else if raw.is_some() && cells.len() > 1 && (raw.as_deref() == Some(first) || operation(first).is_some()) {
+            let name = raw.as_deref().filter(|name| name.eq_ignore_ascii_case(first)).unwrap_or(first);
+            match cells[1..] {
+                [_, value] => {
+                    latency(value, 1e3).and_then(|value| report.operation(name).map(|cells| cells.samples.push(value)))
+                }
+                _ => Err(InputError::new("a row of raw data needs an operation, a time and a latency")),
+            }
+        } else {
+            report
+                .unread
+                .extend((raw.is_some() || line.contains(['[', ']']) && !line.contains(" sec: ")).then_some(number));
+            Ok(())
+        };
+        done.unwrap_or_else(|error| wrong.add(number, error));
+    }
+    // It times the closing of its connections too.
+    report
+        .operations
+        .retain(|(name, cells)| !name.ends_with("CLEANUP") && cells.samples.len() + cells.quantiles.len() > 0);
+    report.operations.iter_mut().for_each(|(name, cells)| cells.kind = operation(name));
+    wrong.or(Some(report))
+}
+
+fn metric(report: &mut Report, name: &str, cells: &[&str], line: u32) -> Result<(), InputError> {
+    let metric = cells[0].to_lowercase();
+    let (word, unit_ns) =
+        metric.strip_suffix("(ms)").map_or((metric.trim_end_matches("(us)"), 1e3), |word| (word, 1e6));
+    let word = word.trim_end_matches("latency");
+    let percent =
+        word.strip_suffix("percentile").map(|ordinal| format!("p{}", ordinal.trim_end_matches(char::is_alphabetic)));
+    let value = || match cells {
+        [_, value] => Ok(*value),
+        _ => Err(InputError::new("needs one value").field(cells[0])),
+    };
+    if metric.starts_with("throughput") {
+        report.load = Some(line);
+    } else if UNUSED.iter().any(|unused| metric.starts_with(unused)) || metric.parse::<f64>().is_ok() {
+    } else if word.ends_with("operations") {
+        let count = value()?.parse().map_err(|_| InputError::new("not a count").field(cells[0]))?;
+        report.operation(name)?.count = Some(count);
+    } else if let Some(fraction) =
+        named(percent.as_deref().unwrap_or(word)).map(|at| at.to_f64()).filter(|at| *at <= 1.0)
+    {
+        let value = latency(value()?, unit_ns).map_err(|error| error.field(cells[0]))?;
+        report.quantile(name, QuantileRow { fraction, value, line })?.resolution =
+            Resolution::Step(Span(unit_ns as u64));
+    } else {
+        report.unread.push(line);
+    }
+    Ok(())
+}

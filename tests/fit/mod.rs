@@ -116,6 +116,8 @@ fn known_pauses_are_kept_and_decide_a_forecast_with_hedges() {
     let both = measured(&[("", &text("quorum.csv")), ("level:one", &text("one.csv"))]);
     let fit = load("start").set("script", script).unwrap().fit_with(&both, &options(&BOTH, 10)).unwrap();
     assert!(!kinds(&fit).contains(&FitWarningKind::Pauses));
+    // They explain the tails, so the disks need none.
+    assert!(fit.series().iter().all(|own| own.quantiles[4].error().abs() < 0.1) && fit.delays()[1].p99_ms < 10.0);
     // A paused coordinator cannot hedge. It has 3 % of the requests, and a third of them wait over 100 of its 150 ms.
     let hedged = fit.scenario().clone().set("cluster.reads.hedge", "3ms").unwrap().run().unwrap();
     assert!((hedged.metric("get.latency.p99").unwrap() / 101.0 - 1.0).abs() < 0.2);

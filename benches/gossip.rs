@@ -39,7 +39,11 @@ fn commons(nodes: u32) -> Commons {
         seed: 1,
         initial_members: members.clone(),
     });
-    let config = Config {
+    Commons::new(config(), layout, &members)
+}
+
+fn config() -> Config {
+    Config {
         seed: 1,
         n: 3,
         per_region: Vec::new(),
@@ -99,8 +103,7 @@ fn commons(nodes: u32) -> Commons {
         },
         cpu: Span::ZERO,
         capacity: Vec::new(),
-    };
-    Commons::new(config, layout, &members)
+    }
 }
 
 fn memory_mb() -> f64 {

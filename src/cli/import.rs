@@ -28,7 +28,7 @@ pub(super) struct ImportArguments {
 
 #[derive(Debug, clap::Args)]
 struct Options {
-    /// cassandra or scylladb
+    /// cassandra (4.1), cassandra-5.0 or scylladb
     #[arg(long, value_name = "STORE")]
     store: Option<String>,
     /// The keyspace, if there are several

@@ -64,6 +64,13 @@ fn a_manifest_gives_nodes_and_its_own_settings() {
     assert_eq!([&own["storage"]["workers"], &own["coordination"]["timeout"]["get"]], [&json!(2), &json!("800ms")]);
     assert_eq!(racks(&k8ssandra), [["east-default"; 6], ["west-default"; 6]].concat().join(" "));
 
+    let store = |release: &str| {
+        let manifest =
+            format!("kind: CassandraDatacenter\nmetadata:\n  name: a\nspec:\n  size: 3\n  serverVersion: {release}\n");
+        tree(&import(&[&manifest]))["store"].take()
+    };
+    assert_eq!([store("4.1.5"), store("5.0.2")], ["cassandra-4.1", "cassandra-5.0"]);
+
     let scylla = include_str!("files/scylla-operator.yaml");
     let own = tree(&import(&[scylla]));
     assert_eq!([&own["store"], &own["cluster"]["coordination"]["timeout"]["get"]], ["scylladb-6", "700ms"]);

@@ -93,7 +93,8 @@ pub struct Imported {
     pub unknown_delays: Vec<&'static str>,
 }
 
-const STORES: [(&str, Store); 2] = [("cassandra", Store::Cassandra41), ("scylladb", Store::ScyllaDb6)];
+const STORES: [(&str, Store); 3] =
+    [("cassandra", Store::Cassandra41), ("cassandra-5.0", Store::Cassandra50), ("scylladb", Store::ScyllaDb6)];
 
 /// Writes the scenario, and checks that it runs.
 ///
@@ -183,16 +184,19 @@ fn store(contents: &Contents, options: &ImportOptions, findings: &mut Findings) 
     let sign = in_settings.or_else(|| in_schema.next().map(|(_, (place, _))| place));
     // Only Cassandra has the new names, and ScyllaDB's own file has settings that Cassandra's lacks.
     let of_cassandra = contents.settings.iter().find(|settings| settings.is_whole);
-    let (store, source, list) = match (&options.store, sign, of_cassandra) {
+    // ScyllaDB has had a release 5 too, but its manifests are a sign of it.
+    let of_five = contents.version.as_ref().filter(|(version, _)| version.starts_with("5."));
+    let (store, source, list) = match (&options.store, sign, of_five, of_cassandra) {
         (Some(name), ..) => {
             let lower = name.to_lowercase();
             let known = STORES.iter().find(|(word, store)| *word == lower || writer::encoded(store) == json!(lower));
             let unknown = || InputError::unknown("store", name, STORES.map(|(word, _)| word)).field("--store");
             (known.ok_or_else(unknown)?.1, "--store".into(), &mut findings.taken)
         }
-        (None, Some(place), _) => (Store::ScyllaDb6, place.to_string(), &mut findings.taken),
-        (None, None, Some(settings)) => (Store::Cassandra41, settings.place.to_string(), &mut findings.taken),
-        (None, None, None) => (Store::Cassandra41, "--store".into(), &mut findings.assumed),
+        (None, Some(place), ..) => (Store::ScyllaDb6, place.to_string(), &mut findings.taken),
+        (None, None, Some((_, place)), _) => (Store::Cassandra50, place.to_string(), &mut findings.taken),
+        (None, None, None, Some(settings)) => (Store::Cassandra41, settings.place.to_string(), &mut findings.taken),
+        (None, None, None, None) => (Store::Cassandra41, "--store".into(), &mut findings.assumed),
     };
     let text = format!("the rules and defaults of {}", writer::shown(&writer::encoded(&store)));
     list.push(Finding { subject: "store".into(), text, source });

@@ -145,7 +145,6 @@ fn list_shows_the_examples_where_there_is_no_folder_of_scenarios() {
     let listed = run(&["list"], path);
     assert_eq!(status(&listed), 0, "{}", text(&listed.stderr));
     assert!(text(&listed.stdout).contains("\nquickstart "), "{}", text(&listed.stdout));
-    assert_eq!(listed.stdout, run(&["example"], path).stdout);
     refused(&run(&["list", "scenarios"], path), 2, "scenarios: ");
 
     std::fs::create_dir(path.join("scenarios")).expect("the folder is writable");
@@ -157,7 +156,11 @@ fn list_shows_the_examples_where_there_is_no_folder_of_scenarios() {
 fn examples_need_no_files() {
     let directory = folder(&[]);
     let path = directory.path();
-    let listed = text(&run(&["example"], path).stdout);
+    let first = text(&run(&["example"], path).stdout);
+    assert!(first.starts_with("To begin with:\nquickstart ") && first.lines().count() < 12, "{first}");
+    assert!(first.contains("example --all") && !first.contains("trace-replay"), "{first}");
+    let listed = text(&run(&["example", "--all"], path).stdout);
+    assert!(listed.contains("\nCounterexamples:\nnew-old-inversion "), "{listed}");
     assert!(listed.contains("\ntrace-replay ") && listed.contains("ten operations from a CSV file"), "{listed}");
     let output = run(&["run", "trace-replay"], path);
     assert_eq!(status(&output), 0, "{}", text(&output.stderr));

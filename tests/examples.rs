@@ -15,8 +15,9 @@ fn each_scenario_of_the_folder_is_part_of_the_program() {
     let folder = root().join("scenarios");
     let mut there = sorted_entries(&folder).expect("the folder is there");
     there.retain(|name| name.ends_with(".json"));
-    let known: Vec<String> = scenario::examples::names().map(|name| format!("{name}.json")).collect();
-    assert_eq!(known, there, "add it to FILES");
+    let mut known: Vec<String> = scenario::examples::stems().map(|stem| format!("{stem}.json")).collect();
+    known.sort();
+    assert_eq!(known, there, "add it to PURPOSES");
     for name in scenario::examples::names() {
         let example = scenario::examples::find(name).expect("it is there");
         load(&example, &[]).unwrap_or_else(|errors| panic!("{name} with the files that it names: {errors}"));

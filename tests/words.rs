@@ -120,7 +120,7 @@ fn help_is_plain() {
     let commands = completions.lines().filter_map(|line| line.trim().strip_prefix("&'dynamo-sim;")?.split_once('\''));
     let commands: Vec<&str> = commands.map(|(name, _)| name).filter(|name| !name.contains("help")).collect();
     assert!(commands.len() > 12 && commands.iter().all(|name| help.contains(name)), "{commands:?}");
-    let lists = ["--help", "example", "list --marks"].map(String::from);
+    let lists = ["--help", "example --all", "list --marks"].map(String::from);
     assert_plain(outputs(commands.iter().map(|name| format!("{name} --help")).chain(lists)));
 }
 

@@ -2,13 +2,17 @@
 
 use std::path::PathBuf;
 
-use super::out::{Stop, print_paths, say};
+use super::out::{Stop, print_data, print_paths, say};
 use crate::Scenario;
+use crate::scenario::examples::purposes;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ExampleArguments {
-    /// The example to write; without a name, all are listed
+    /// The example to write; without a name, those to begin with are listed
     name: Option<String>,
+    /// List all examples, by purpose
+    #[arg(long, conflicts_with = "name")]
+    all: bool,
     /// Output file, instead of NAME.json; other files that the example needs are written beside it
     #[arg(short, long, value_name = "FILE", requires = "name")]
     out: Option<PathBuf>,
@@ -19,9 +23,22 @@ pub(super) struct ExampleArguments {
 
 /// Lists the examples, or writes one and prints the paths of its files.
 pub(super) fn example(arguments: &ExampleArguments) -> Result<u8, Stop> {
-    let Some(name) = &arguments.name else { return super::list::print(&Scenario::list_examples()) };
+    let Some(name) = &arguments.name else { return list(arguments.all) };
     let path = arguments.out.clone().unwrap_or_else(|| PathBuf::from(format!("{name}.json")));
     print_paths(Scenario::save_example(name, &path, arguments.force)?)?;
     say(&format!("run it: {}", Scenario::load(path)?.policies(super::load::policies()).command("run")));
     Ok(super::HELD)
+}
+
+fn list(all: bool) -> Result<u8, Stop> {
+    let examples = Scenario::list_examples();
+    let group = |(purpose, names): (&str, Vec<&str>)| {
+        let find = |name: &&str| examples.iter().find(|example| example.name == *name).cloned();
+        format!("{purpose}:\n{}", super::list::lines(&names.iter().filter_map(find).collect::<Vec<_>>()))
+    };
+    let mut groups: Vec<String> = purposes().take(if all { usize::MAX } else { 1 }).map(group).collect();
+    if !all {
+        groups.push(format!("`dynamo-sim example --all` lists all {}, by purpose.\n", examples.len()));
+    }
+    print_data(groups.join("\n").as_bytes())
 }

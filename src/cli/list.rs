@@ -14,8 +14,13 @@ pub(super) fn list(directory: Option<&str>) -> Result<u8, Stop> {
 }
 
 /// Prints names, each with a line about it.
-pub(super) fn print(lines: &[Listing]) -> Result<u8, Stop> {
+pub(super) fn print(listings: &[Listing]) -> Result<u8, Stop> {
+    print_data(lines(listings).as_bytes())
+}
+
+/// The text of that.
+pub(super) fn lines(lines: &[Listing]) -> String {
     let width = lines.iter().map(|line| line.name.chars().count()).max().unwrap_or(0);
     let line = |Listing { name, about }: &Listing| format!("{name:width$}  {about}").trim_end().to_string() + "\n";
-    print_data(lines.iter().map(line).collect::<String>().as_bytes())
+    lines.iter().map(line).collect()
 }

@@ -35,7 +35,7 @@ pub(super) fn allowed() -> u64 {
 /// A file, an example or standard input, with overrides and seeds.
 pub(super) fn open(file: &str, set: &[(String, String)], seeds: Option<Seeds>) -> Result<Scenario, Stop> {
     let own = format!("{file}.json");
-    if Scenario::examples().any(|name| name == file) && !Path::new(file).is_file() && Path::new(&own).is_file() {
+    if Scenario::example(file).is_ok() && !Path::new(file).is_file() && Path::new(&own).is_file() {
         say(&format!("{file}: note: this is the example; your file is {own}"));
     }
     let scenario = if file == "-" { Scenario::from_reader(std::io::stdin().lock()) } else { Scenario::open(file) }?;

@@ -2,105 +2,85 @@
 
 use super::source::Memory;
 
-macro_rules! files {
-    ($($name:literal)*) => { &[$(($name, include_str!(concat!("../../scenarios/", $name)))),*] };
+/// The name of a file without `.json`, and its text.
+type File = (&'static str, &'static str);
+
+macro_rules! by_purpose {
+    ($($purpose:literal: $($stem:literal)*;)*) => {
+        &[$(($purpose, &[$(($stem, include_str!(concat!("../../scenarios/", $stem, ".json")))),*])),*]
+    };
 }
 
-/// Scenarios and the files that they name, in alphabetical order.
-const FILES: &[(&str, &str)] = files! {
-    "ablations.json"
-    "background-work.json"
-    "black-friday.json"
-    "buffer-lost.json"
-    "cart-split-brain.json"
-    "ce-1-new-old-inversion.json"
-    "ce-2-failed-write-visible.json"
-    "ce-3-sloppy-stale-after-ack.json"
-    "ce-4-quorum-member-loses-disk.json"
-    "ce-5-skewed-clock.json"
-    "ce-6-same-coordinator.json"
-    "ce-7-read-one-write-all.json"
-    "ce-8-truncated-clock.json"
-    "chaos.json"
-    "check.json"
-    "clock-divergence.json"
-    "clock-set-back.json"
-    "e1-set-under-partition.json"
-    "e4-sibling-explosion.json"
-    "equal-stamps.json"
-    "failure-detectors.json"
-    "fast-reads.json"
-    "figure-4.json"
-    "figure-6.json"
-    "figure-8.json"
-    "flushes-in-turn.json"
-    "garage.json"
-    "gossip-rounds.json"
-    "hint-exercise.json"
-    "hint-limits.json"
-    "hints-for-the-dead.json"
-    "hints-of-a-leaver.json"
-    "hints-wake-up.json"
-    "join-under-load.json"
-    "join-waits-for-the-disk.json"
-    "lost-updates.json"
-    "lww-skew.json"
-    "mixed-capacity.json"
-    "node-dies.json"
-    "not-found-at-first.json"
-    "nrw-tradeoff.json"
-    "one-way-cut.json"
-    "one-write.json"
-    "order-statistics.json"
-    "pbs-lnkd-disk.json"
-    "pbs-lnkd-ssd.json"
-    "pbs-wan.json"
-    "pbs-ymmr.json"
-    "phi-accrual.json"
-    "presets.json"
-    "quickstart.json"
-    "quorum-choice.json"
-    "rack-cut.json"
-    "rack-loss.json"
-    "racks-and-regions.json"
-    "read-repair-modes.json"
-    "rebuild-waits-for-the-disk.json"
-    "replace-under-load.json"
-    "replica-selection.json"
-    "retries.json"
-    "retry-storm.json"
-    "ring-example.json"
-    "seeds-heal-split-ring.json"
-    "slowest-replica.json"
-    "smallest.json"
-    "stale-ring.json"
-    "table-2.json"
-    "thin-pipe.json"
-    "three-regions.json"
-    "three-zones.json"
-    "tokens-and-repair.json"
-    "tombstone-forgotten.json"
-    "tombstone-grace.json"
-    "trace-replay.csv"
-    "trace-replay.json"
-    "unavailable-at-once.json"
-    "waits-for-hints.json"
-    "without-anti-entropy.json"
-    "write-buffer.json"
-    "zone-down.json"
+const PURPOSES: &[(&str, &[File])] = by_purpose! {
+    "To begin with":
+        "quickstart" "smallest" "nrw-tradeoff" "chaos" "cart-split-brain" "node-dies";
+    "Questions of the cookbook":
+        "three-zones" "zone-down" "lost-updates" "without-anti-entropy" "one-write" "three-regions"
+        "tokens-and-repair" "racks-and-regions";
+    "A real cluster, beside its measurements":
+        "garage";
+    "Faults under load":
+        "black-friday" "rack-loss" "rack-cut" "join-under-load" "replace-under-load" "join-waits-for-the-disk"
+        "rebuild-waits-for-the-disk" "one-way-cut" "seeds-heal-split-ring";
+    "Counterexamples":
+        "ce-1-new-old-inversion" "ce-2-failed-write-visible" "ce-3-sloppy-stale-after-ack"
+        "ce-4-quorum-member-loses-disk" "ce-5-skewed-clock" "ce-6-same-coordinator" "ce-7-read-one-write-all"
+        "ce-8-truncated-clock";
+    "Other exact scripts":
+        "hint-exercise" "hints-for-the-dead" "ring-example" "tombstone-forgotten" "tombstone-grace" "clock-divergence"
+        "quorum-choice" "clock-set-back" "equal-stamps" "buffer-lost";
+    "Settings compared":
+        "presets" "ablations" "slowest-replica" "table-2" "e1-set-under-partition" "e4-sibling-explosion";
+    "The switches of one mechanism":
+        "failure-detectors" "hint-limits" "hints-of-a-leaver" "hints-wake-up" "not-found-at-first"
+        "unavailable-at-once" "waits-for-hints" "read-repair-modes" "write-buffer" "flushes-in-turn" "fast-reads"
+        "background-work" "mixed-capacity" "stale-ring";
+    "Tail latency and overload":
+        "replica-selection" "retry-storm";
+    "Clients and network":
+        "retries" "trace-replay" "thin-pipe";
+    "Curves with known values":
+        "pbs-lnkd-ssd" "pbs-lnkd-disk" "pbs-ymmr" "pbs-wan" "order-statistics" "phi-accrual" "figure-8" "figure-6"
+        "figure-4" "gossip-rounds";
+    "One trial per seed":
+        "lww-skew" "check";
 };
 
-/// The names of all examples.
+/// The files that examples name.
+const DATA: &[(&str, &str)] = &[("trace-replay.csv", include_str!("../../scenarios/trace-replay.csv"))];
+
+fn files() -> impl Iterator<Item = &'static File> {
+    PURPOSES.iter().flat_map(|(_, files)| *files)
+}
+
+/// A file keeps its number, such as `ce-3-`, since its path is in users' commands. The example goes without.
+fn name_of(stem: &str) -> &str {
+    let numbered = stem.strip_prefix("ce-").or_else(|| stem.strip_prefix('e')).and_then(|rest| rest.split_once('-'));
+    numbered.filter(|(number, _)| number.parse::<u8>().is_ok()).map_or(stem, |(_, name)| name)
+}
+
+/// The names of all examples, in alphabetical order.
 pub fn names() -> impl Iterator<Item = &'static str> + Clone {
-    FILES.iter().filter_map(|(file, _)| file.strip_suffix(".json"))
+    let mut names: Vec<_> = stems().map(name_of).collect();
+    names.sort_unstable();
+    names.into_iter()
+}
+
+/// The names of their files without `.json`, under which they are found too.
+pub fn stems() -> impl Iterator<Item = &'static str> {
+    files().map(|(stem, _)| *stem)
+}
+
+/// Each purpose with the names of its examples; the first are those to begin with.
+pub fn purposes() -> impl Iterator<Item = (&'static str, Vec<&'static str>)> {
+    PURPOSES.iter().map(|(purpose, files)| (*purpose, files.iter().map(|(stem, _)| name_of(stem)).collect()))
 }
 
 /// The example of this name.
 pub fn find(name: &str) -> Option<Memory> {
-    let (_, text) = FILES.iter().find(|(file, _)| file.strip_suffix(".json") == Some(name))?;
+    let (_, text) = files().find(|(stem, _)| *stem == name || name_of(stem) == name)?;
     let mut example = Memory::new(name, text);
-    let is_needed = |file: &str| file != format!("{name}.json") && text.contains(&format!("\"{file}\""));
-    let needed = FILES.iter().filter(|(file, _)| is_needed(file));
+    let needed = DATA.iter().filter(|(file, _)| text.contains(&format!("\"{file}\"")));
     example.files = needed.map(|(file, text)| (file.to_string(), text.as_bytes().to_vec())).collect();
     Some(example)
 }
@@ -115,5 +95,15 @@ mod tests {
         let example = find("trace-replay").expect("it is there");
         assert_eq!(example.files.keys().collect::<Vec<_>>(), ["trace-replay.csv"]);
         assert!(load(&example, &[]).is_ok());
+    }
+
+    #[test]
+    fn a_numbered_example_is_found_with_and_without_its_number() {
+        for (stem, name) in [("ce-5-skewed-clock", "skewed-clock"), ("e4-sibling-explosion", "sibling-explosion")] {
+            assert_eq!(find(stem).expect("it is there").text(), find(name).expect("it is there").text());
+            assert!(names().any(|other| other == name) && names().all(|other| other != stem));
+        }
+        assert!(names().any(|name| name == "equal-stamps"));
+        assert!(names().zip(names().skip(1)).all(|(one, next)| one < next), "no two have one name");
     }
 }

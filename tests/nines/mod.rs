@@ -86,7 +86,8 @@ fn a_replacement_takes_the_time_of_the_real_data_at_the_throttle_or_the_receiver
     for pace in
         [&[("cluster.transfer.throttle", "100MB/s")][..], &[limit], &[limit, ("cluster.transfer.throttle", "1GB/s")]]
     {
-        let nines = scenario(RING, &[&[("failures", failures), ("cluster.data", "540GB")], pace].concat()).nines().unwrap();
+        let nines =
+            scenario(RING, &[&[("failures", failures), ("cluster.data", "540GB")], pace].concat()).nines().unwrap();
         let setting = only(&nines);
         assert_meets(setting.any_loss(), 6.847e-4);
         assert_meets(setting.lost_share(), 0.75 * 2.283e-4);

@@ -136,13 +136,9 @@ fn scenarios() -> Vec<PathBuf> {
 }
 
 #[test]
-fn the_reference_names_every_example_and_every_example_says_what_it_shows() {
-    let reference = page("docs/scenarios.md");
+fn every_example_says_what_it_shows() {
     for file in scenarios() {
         let stem = file.file_stem().expect("a file has a name").to_str().expect("a name is text");
-        let known = reference.contains(&format!("`{stem}`"));
-        let counterexample = stem.starts_with("ce-");
-        assert!(known || counterexample, "docs/scenarios.md sorts {stem} by what it shows");
         let value: serde_json::Value =
             serde_json::from_str(&std::fs::read_to_string(&file).expect("it is readable")).expect("it is JSON");
         let about = value["about"].as_str().unwrap_or("");

@@ -114,7 +114,9 @@ fn known_pauses_are_kept_and_decide_a_forecast_with_hedges() {
     let text = |name: &str| crate::common::read(root().join(format!("tests/field/fit/pauses-{name}")));
     let script = serde_json::from_str::<serde_json::Value>(&text("truth.json")).unwrap()["script"].take();
     let both = measured(&[("", &text("quorum.csv")), ("level:one", &text("one.csv"))]);
-    let fit = load("start").set("script", script).unwrap().fit_with(&both, &options(&BOTH, 10)).unwrap();
+    // The tables are of a driver that takes any replica. Cassandra's own would avoid the paused one.
+    let start = load("start").set("clients.app.routing.ring_aware.order", "random").unwrap();
+    let fit = start.set("script", script).unwrap().fit_with(&both, &options(&BOTH, 10)).unwrap();
     assert!(!kinds(&fit).contains(&FitWarningKind::Pauses));
     // They explain the tails, so the disks need none.
     assert!(fit.series().iter().all(|own| own.quantiles[4].error().abs() < 0.1) && fit.delays()[1].p99_ms < 10.0);

@@ -21,6 +21,7 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
         &["store", "cluster.hints.ttl.as_tombstones"],
     ),
     ("it becomes crashes and replacements before a run begins", &["failures"]),
+    ("no run reads it", &["cluster.data"]),
     (
         "it spells out a cluster or keys such as the drawn fields make",
         &[

@@ -17,5 +17,5 @@ pub fn main(py: Python<'_>, arguments: Vec<OsString>, launcher: (OsString, Vec<O
 #[pyfunction]
 pub fn examples() -> BTreeMap<String, String> {
     let example = |name: &str| Some((name.into(), Scenario::example(name).ok()?.source().text().into()));
-    Scenario::examples().chain(dynamo_sim::scenario::examples::stems()).filter_map(example).collect()
+    Scenario::examples().chain(Scenario::example_files()).filter_map(example).collect()
 }

@@ -6,7 +6,7 @@ use super::plan::may_write;
 use super::{Error, Policies, Scenario, Source};
 use crate::results::files::{sorted_entries, write_new};
 use crate::scenario::errors::{nearest, suggestion};
-use crate::scenario::examples::{find, names};
+use crate::scenario::examples::{find, names, purposes, stems};
 use crate::scenario::source::Memory;
 use crate::scenario::swarm::BUILT_IN;
 
@@ -24,6 +24,16 @@ impl Scenario {
     /// The names of the examples, in alphabetical order.
     pub fn examples() -> impl Iterator<Item = &'static str> + Clone {
         names()
+    }
+
+    /// The names of their files without `.json`, under which they are found too.
+    pub fn example_files() -> impl Iterator<Item = &'static str> {
+        stems()
+    }
+
+    /// Each purpose with the names of its examples; the first are those to begin with.
+    pub fn examples_by_purpose() -> impl Iterator<Item = (&'static str, Vec<&'static str>)> {
+        purposes()
     }
 
     /// The example of this name, such as `quickstart`.

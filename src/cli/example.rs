@@ -4,7 +4,6 @@ use std::path::PathBuf;
 
 use super::out::{Stop, print_data, print_paths, say};
 use crate::Scenario;
-use crate::scenario::examples::purposes;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ExampleArguments {
@@ -36,7 +35,8 @@ fn list(all: bool) -> Result<u8, Stop> {
         let find = |name: &&str| examples.iter().find(|example| example.name == *name).cloned();
         format!("{purpose}:\n{}", super::list::lines(&names.iter().filter_map(find).collect::<Vec<_>>()))
     };
-    let mut groups: Vec<String> = purposes().take(if all { usize::MAX } else { 1 }).map(group).collect();
+    let mut groups: Vec<String> =
+        Scenario::examples_by_purpose().take(if all { usize::MAX } else { 1 }).map(group).collect();
     if !all {
         groups.push(format!("`dynamo-sim example --all` lists all {}, by purpose.\n", examples.len()));
     }

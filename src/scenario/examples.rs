@@ -89,6 +89,7 @@ pub fn find(name: &str) -> Option<Memory> {
 mod tests {
     use super::*;
     use crate::scenario::load;
+    use crate::scenario::source::Source;
 
     #[test]
     fn an_example_has_the_files_that_it_names() {

@@ -122,3 +122,11 @@ fn a_fault_before_the_first_delay_of_speculation_asks_for_a_warm_up() {
     };
     assert!(warns("cassandra-4.1", "4s") && !warns("cassandra-4.1", "5s") && !warns("scylladb-6", "0s"));
 }
+
+#[test]
+fn requests_on_their_way_follow_a_lower_replication_factor() {
+    for name in ["redirects", "stand-ins", "paused"] {
+        let scenario = read_json(crate::common::root().join(format!("tests/stores/fewer_copies/{name}.json")));
+        assert_eq!(fault_of(&scenario, None), None, "{name}");
+    }
+}

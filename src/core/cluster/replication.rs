@@ -31,7 +31,7 @@ impl Script {
             if node.index() < env.members {
                 env.views.replace(node, view.hash());
             }
-            env.nodes[node.index()].set_view(view);
+            env.nodes[node.index()].impose_view(&mut env.commons, view);
         }
         let members = env.members;
         for &node in nodes.iter().filter(|node| node.index() < members) {

@@ -185,6 +185,15 @@ impl Node {
         self.disk.view = view;
     }
 
+    /// Sets the view from outside. A paused node knows what it has given up before it answers again.
+    pub(crate) fn impose_view(&mut self, commons: &mut Commons, view: View) {
+        let (before, after) = (commons.placement(&self.disk.view), commons.placement(&view));
+        let is_lost =
+            |segment: &SegmentId| before.ring.holds(self.id, *segment) && !after.ring.holds(self.id, *segment);
+        self.disk.former_segments.extend((0..before.ring.segments()).map(SegmentId).filter(is_lost));
+        self.set_view(view);
+    }
+
     /// The number of the latest rumour about a peer, where suspicion is gossiped.
     pub fn number_of(&self, peer: NodeId) -> Option<u32> {
         self.memory.detector.number_of(peer)

@@ -24,7 +24,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::measure::wording::{instant, length};
 use crate::node::message::{Message, Put, ReadPart};
 use crate::node::outputs::{Input, Timer, Wake};
-use crate::protocol::config::{Conflicts, NotFound, OwnCopy, Profile};
+use crate::protocol::config::{Conflicts, NotFound, OwnCopy, Profile, ProfileId};
 use crate::protocol::level::Scope;
 use crate::protocol::note::Note;
 use crate::protocol::operation::{Outcome, RequestId};
@@ -49,7 +49,9 @@ pub(super) struct SharedRecords {
 struct Open {
     op: OpId,
     key: KeyId,
+    /// As it was when the request began. A `replicate` step may have changed N since.
     profile: Profile,
+    profile_id: ProfileId,
     began_at: SimTime,
     deadline: Option<SimTime>,
     /// The version of a write.
@@ -145,14 +147,14 @@ impl Requests {
     /// A client's request has come. Returns its id if this node coordinates it.
     fn begin(&mut self, at: &Moment<'_>, copies: &Copies) -> Option<RequestId> {
         let Mail { op, message, .. } = at.received?;
-        let (key, profile, put) = match message {
+        let (key, profile_id, put) = match message {
             Message::Get { key, profile } => (*key, *profile, None),
             Message::Put { key, profile, put, .. } if super::forwards::is_to_coordinate(at) => {
                 (*key, *profile, Some(put))
             }
             _ => return None,
         };
-        let profile = at.protocol().profiles[usize::from(profile.0)];
+        let profile = at.protocol().profiles[usize::from(profile_id.0)];
         let targets = Targets::plan(at, (op, key), &profile, put.is_some());
         let version = at.notes.iter().find_map(|note| match note {
             Note::Coordinated { version, .. } => Some(version.clone()),
@@ -176,6 +178,7 @@ impl Requests {
             op,
             key,
             profile,
+            profile_id,
             began_at: at.now,
             deadline: timeout.map(|timeout| at.now + timeout),
             version,
@@ -343,7 +346,8 @@ impl Open {
     fn on_not_owner(&mut self, at: &Moment<'_>, from: NodeId, view: &View, shared: &SharedRecords) {
         let own = Some(at.placement).filter(|_| from == at.me);
         let Some(placement) = own.or_else(|| shared.placements.get(&view.hash())) else { return };
-        let owners = placement.ring.replicas_of(at.segment(self.key), self.profile.n.into());
+        let n = at.protocol().profiles[usize::from(self.profile_id.0)].n;
+        let owners = placement.ring.replicas_of(at.segment(self.key), n.into());
         if self.is_write() && (owners.contains(&from) || self.targets.has_pending()) {
             self.targets.settle(from, State::Answered);
         } else if !(self.needs_replicas() && self.targets.redirect(at, from, owners)) {

@@ -290,12 +290,15 @@ pub(super) fn draw_course(draws: &mut Draws, is_register: bool) {
             );
         }
     }
-    if !is_register {
+    // Arrivals that a slow CPU never catches up with pile up siblings, and judging those takes hours.
+    if !is_register && drawn(draws, "cluster.cpu") != "20ms" {
         let rate = format!("{:.2}/s", 1_000.0 / run.as_secs());
         let burst = json!([{ "from": part(0.2), "for": part(0.1), "every": part(0.4), "factor": 3 }]);
         let arrivals =
             json!([{ "open": { "rate": rate } }, { "open": { "rate": rate, "spacing": "even", "phases": burst } }]);
         vary(draws, 8, "clients.users.arrival", arrivals);
+    }
+    if !is_register {
         if draws.stream("variety.replicate").chance(0.04) {
             let copies = draws.choose("variety.replicate.n", &[(1, 2), (1, 4)]);
             let is_regional = draws.drawn.iter().any(|(path, _)| path == "cluster.replication.n.per_region");

@@ -40,7 +40,9 @@ pub use episode::Episode;
 use model::Model;
 pub use repairs::KnownRepairs;
 use repairs::Repairs;
-pub use row::{Bias, Cause, Finding, Risk, Row, by_text, independence};
+pub use row::{Bias, Cause, Finding, Risk, Row};
+#[cfg(feature = "cli")]
+pub use row::{by_text, independence};
 use sum::{Estimate, Exposure};
 
 /// The streams of episodes lie beyond those of `chaos` and of the failures of runs.

@@ -59,6 +59,8 @@ pub fn json(name: &str, hash: &str, goal: &Goal, rows: &[Row], notices: &[String
         setting["check"] = row.check.as_ref().map(of_check).into();
         let Check { episodes, unfinished, effective, mean_weight, .. } = row.check.clone().unwrap_or_default();
         let weight = mean_weight.map(|(mean, error)| json!({ "value": rounded(mean), "error": rounded(error) }));
+        // Programs that were written when every setting had episodes look for these keys.
+        let weight = if row.check.is_some() { weight } else { Some(json!({ "value": null, "error": null })) };
         setting["trust"] = json!({
             "episodes": episodes, "unfinished": unfinished, "effective": effective.floor() as u64,
             "mean_weight": weight, "time_scale": row.time_scale, "doubts": row.doubts,

@@ -1,0 +1,43 @@
+//! Programs that read the files of an earlier `nines` find all they need in today's.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use serde_json::Value as Json;
+
+use crate::common::{folder, read, read_json, root, run, status, text};
+
+/// The path of every key.
+fn keys(json: &Json, path: &str) -> BTreeSet<String> {
+    match json {
+        Json::Object(fields) => fields.iter().flat_map(|(key, own)| keys(own, &format!("{path}.{key}"))).collect(),
+        Json::Array(items) => items.iter().flat_map(|item| keys(item, path)).collect(),
+        _ => BTreeSet::new(),
+    }
+    .into_iter()
+    .chain([path.to_string()])
+    .collect()
+}
+
+/// The keys of the JSON, and the header and metrics of the CSV.
+fn names(results: &Path) -> BTreeSet<String> {
+    let table = read(results.join("nines.csv"));
+    let metrics = table.lines().skip(1).filter_map(|line| line.split(',').nth(1));
+    let mut names = keys(&read_json(results.join("nines.json")), "");
+    names.extend(table.lines().take(1).chain(metrics).map(String::from));
+    names
+}
+
+#[test]
+fn the_keys_and_rows_of_every_format_are_still_written() {
+    let (released, directory) = (root().join("tests/released"), folder(&[]));
+    let scenario = released.join("c970450/failing.json");
+    let output = run(&["nines", scenario.to_str().unwrap(), "--out", "today"], directory.path());
+    assert!(directory.path().join("today").exists(), "{}: {}", status(&output), text(&output.stderr));
+    let today = names(&directory.path().join("today"));
+    for sample in ["c970450/nines", "nines-2"] {
+        let earlier = names(&released.join(sample));
+        assert!(earlier.contains("get.no_quorum") && earlier.contains(".settings.trust.episodes"), "{earlier:?}");
+        assert_eq!(Vec::from_iter(earlier.difference(&today)), [""; 0], "{sample}");
+    }
+}

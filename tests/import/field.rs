@@ -26,6 +26,8 @@ fn each_row_of_nodetool_is_a_node_or_is_listed() {
     assert_eq!(cluster(&[&field("status-long-names.txt")])["regions"], json!(names));
     let error = try_import(&[&field("status-stopped.txt").replace("DS ", "down ")], |_| ()).unwrap_err();
     assert!(error.starts_with("f:8: not a row"), "{error}");
+    let error = try_import(&[&field("status-stopped.txt").replace("Rack", "Rack production")], |_| ()).unwrap_err();
+    assert!(error.starts_with("f:6: the header has more columns"), "{error}");
 }
 
 #[test]

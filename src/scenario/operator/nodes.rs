@@ -263,6 +263,11 @@ fn parse(mut row: NodeRow, line: &str, words: &[&str], columns: &[Column]) -> Re
             InputError::new(reason).allowed(allowed).hint("is the row cut or wrapped?")
         })?;
     }
+    if words.is_empty() && columns[rack..].contains(&Column::Unknown) {
+        // The unknown column may have taken the name of the rack.
+        return Err(InputError::new("the header has more columns than this row")
+            .hint("remove what follows `Rack` in the header"));
+    }
     if rack < columns.len() {
         let words = Vec::from(words);
         let name = before_remark(line, &words);

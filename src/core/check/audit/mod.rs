@@ -228,14 +228,7 @@ impl<'a> Auditor<'a> {
     /// Whatever was due at a node that runs has been done.
     fn nothing_is_overdue(&self, now: SimTime, node: NodeId) {
         let Records { process, pause, .. } = &self.nodes[node.index()];
-        let at = &Witness {
-            config: self.config,
-            protocol: &self.config.node,
-            found: &self.found,
-            now,
-            who: Endpoint::node(node),
-            pause: *pause,
-        };
+        let at = &Witness { pause: *pause, ..self.witness(now, Endpoint::node(node)) };
         process.periods.nothing_is_overdue(at);
         process.requests.nothing_is_overdue(at);
         process.forwards.nothing_is_overdue(at);

@@ -253,6 +253,13 @@ mod tests {
     use crate::protocol::config::Heartbeats;
 
     const PEER: NodeId = NodeId(7);
+    const PHI: Config = Config::Phi {
+        threshold: 8.0,
+        window: 10,
+        heartbeat_every: Span::from_secs(1),
+        longest_interval: None,
+        heartbeats: Heartbeats::Direct,
+    };
 
     #[test]
     fn peers_that_share_a_bit_of_the_filter_are_told_apart() {
@@ -354,13 +361,7 @@ mod tests {
 
     #[test]
     fn a_sign_of_life_makes_no_interval_shorter() {
-        let config = Config::Phi {
-            threshold: 8.0,
-            window: 10,
-            heartbeat_every: Span::from_secs(1),
-            longest_interval: None,
-            heartbeats: Heartbeats::Direct,
-        };
+        let config = PHI;
         let at = |s: u64| SimTime::ZERO + Span::from_secs(s);
         let mut detector = Detector::default();
         for second in 1..=20 {
@@ -373,13 +374,7 @@ mod tests {
 
     #[test]
     fn a_peer_that_never_sent_a_heartbeat_is_suspected_too() {
-        let config = Config::Phi {
-            threshold: 8.0,
-            window: 10,
-            heartbeat_every: Span::from_secs(1),
-            longest_interval: None,
-            heartbeats: Heartbeats::Direct,
-        };
+        let config = PHI;
         let mut detector = Detector::default();
         let mut suspected = None;
         for second in 0..40 {

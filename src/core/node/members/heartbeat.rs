@@ -170,6 +170,14 @@ mod tests {
     use crate::protocol::config::Heartbeats;
     use crate::protocol::disk::DiskFate;
 
+    const PHI: Detector = Detector::Phi {
+        threshold: 8.0,
+        window: 100,
+        heartbeat_every: Span::from_ms(100),
+        longest_interval: None,
+        heartbeats: Heartbeats::Direct,
+    };
+
     fn suspects(world: &World, node: u32) -> Vec<u32> {
         world.nodes[node as usize].suspects().map(|peer| peer.0).collect()
     }
@@ -177,13 +185,7 @@ mod tests {
     #[test]
     fn a_crashed_node_is_suspected_by_all_within_the_bound_and_nobody_else_is() {
         let mut config = config(3);
-        config.detector = Detector::Phi {
-            threshold: 8.0,
-            window: 100,
-            heartbeat_every: Span::from_ms(100),
-            longest_interval: None,
-            heartbeats: Heartbeats::Direct,
-        };
+        config.detector = PHI;
         let mut world = World::new(config, 5, 10);
         world.run_for(Span::from_secs(10));
         assert!((0..5).all(|node| suspects(&world, node).is_empty()), "no loss, no false suspicion");
@@ -235,13 +237,7 @@ mod tests {
     #[test]
     fn lost_heartbeats_below_the_threshold_make_no_suspect() {
         let mut config = config(2);
-        config.detector = Detector::Phi {
-            threshold: 8.0,
-            window: 100,
-            heartbeat_every: Span::from_ms(100),
-            longest_interval: None,
-            heartbeats: Heartbeats::Direct,
-        };
+        config.detector = PHI;
         let mut world = World::new(config, 2, 2);
         world.run_for(Span::from_secs(2));
         let sent = world.sent;

@@ -10,6 +10,7 @@ pub mod ids;
 pub mod map;
 pub mod math;
 pub mod mutant;
+pub(crate) mod per_key;
 pub(crate) mod prefetch;
 pub mod queue;
 pub mod rng;

@@ -21,8 +21,8 @@ use smallvec::SmallVec;
 
 use super::entry_of;
 use super::past::{Event, Past};
-use super::per_key::PerKey;
 use crate::kernel::ids::{ActorId, GroupId, KeyId, NodeId, OpId};
+use crate::kernel::per_key::PerKey;
 use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::time::SimTime;
 use crate::measure::metrics::LossCause;

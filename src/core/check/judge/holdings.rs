@@ -6,11 +6,11 @@ use std::rc::Rc;
 use smallvec::SmallVec;
 
 use super::entry_of;
-use super::per_key::PerKey;
 use super::vulnerable::Chain;
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::{KeyId, NodeId, SegmentId};
+use crate::kernel::per_key::PerKey;
 use crate::ring::{Directory, Placement};
 use crate::version::siblings::same_versions;
 use crate::version::{Siblings, Version};

@@ -22,7 +22,6 @@ mod linear;
 mod names;
 mod operations;
 mod past;
-mod per_key;
 mod readiness;
 mod replicas;
 mod views;

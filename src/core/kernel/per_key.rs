@@ -1,11 +1,10 @@
 //! State for the keys that something has happened to. Most keys of a large run are never written.
 
-use super::entry_of;
 use crate::kernel::ids::KeyId;
 use crate::kernel::prefetch::prefetch_entry;
 
 /// A value for some of the keys. The values lie side by side, on as few pages of memory as possible.
-pub(super) struct PerKey<T> {
+pub(crate) struct PerKey<T> {
     /// By key: the index of its value plus 1; 0 for none.
     places: Vec<u32>,
     values: Vec<T>,
@@ -39,7 +38,8 @@ impl<T> PerKey<T> {
     fn insert(&mut self, key: KeyId, new: impl FnOnce() -> T) -> &mut T {
         let place = self.values.len();
         self.values.push(new());
-        *entry_of(&mut self.places, key.index()) = place as u32 + 1;
+        self.places.resize(self.places.len().max(key.index() + 1), 0);
+        self.places[key.index()] = place as u32 + 1;
         &mut self.values[place]
     }
 

@@ -54,12 +54,11 @@ pub struct Replicas<'a> {
 }
 
 impl<'a> Replicas<'a> {
-    /// Of a scenario with these regions.
-    pub fn of(spec: &'a Spec, regions: &[String]) -> Replicas<'a> {
-        let replication = &spec.cluster.replication;
+    /// Of a scenario.
+    pub fn of(spec: &'a Spec, world: &World) -> Replicas<'a> {
+        let (replication, regions) = (&spec.cluster.replication, &world.regions);
         let per_region = replication.per_region.as_ref().map_or_else(Vec::new, |copies| copies.of(regions));
-        let change = spec.script.iter().any(|step| matches!(step.action, Action::Replicate(_)));
-        Replicas { replication, per_region, regions: regions.len() as u32, change }
+        Replicas { replication, per_region, regions: regions.len() as u32, change: world.replicates }
     }
 
     /// The copies that operations with this N of their own go to.
@@ -98,13 +97,13 @@ pub(super) fn with_counts(mut spec: Spec) -> Spec {
     if per_region.is_none() && read_level.is_none() && write_level.is_none() {
         return spec;
     }
-    let regions = World::of(&spec).regions;
+    let world = World::of(&spec);
     if let Some(copies) = per_region {
-        spec.cluster.replication.n = copies.of(&regions).into_iter().fold(0, u32::saturating_add);
+        spec.cluster.replication.n = copies.of(&world.regions).into_iter().fold(0, u32::saturating_add);
     }
     // Sums of larger numbers could overflow, and the rules refuse them.
     if spec.cluster.replication.n <= u8::MAX.into() {
-        let [r, w] = Replicas::of(&spec, &regions).answers(Own::default());
+        let [r, w] = Replicas::of(&spec, &world).answers(Own::default());
         let replication = &mut spec.cluster.replication;
         replication.r = if replication.read_level.is_some() { r.count } else { replication.r };
         replication.w = if replication.write_level.is_some() { w.count } else { replication.w };
@@ -149,8 +148,7 @@ pub struct Demands<'a> {
 impl<'a> Demands<'a> {
     /// Of a scenario.
     pub fn of(spec: &'a Spec, world: &World) -> Demands<'a> {
-        let mut demands =
-            Demands { replicas: Replicas::of(spec, &world.regions), reads: Vec::new(), writes: Vec::new() };
+        let mut demands = Demands { replicas: Replicas::of(spec, &world), reads: Vec::new(), writes: Vec::new() };
         let region_of = |name: &str| world.regions.iter().position(|region| region == name).map(|at| at as u32);
         let stays = spec.cluster.coordination.write_coordinator == WriteCoordinator::Contacted;
         for group in &spec.clients {

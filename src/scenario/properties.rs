@@ -407,7 +407,7 @@ impl<'a> Facts<'a> {
             RequestsOpen => !self.ends_requests(),
             RegionsMove => self.moves() && cluster.replication.per_region.is_some(),
             ShortRegions => {
-                let copies = Replicas::of(self.spec, &self.world.regions).per_region;
+                let copies = Replicas::of(self.spec, &self.world).per_region;
                 self.world
                     .regions
                     .iter()

@@ -35,6 +35,8 @@ pub struct World {
     pub scripted: Vec<String>,
     /// What does not fit together: path and reason.
     pub conflicts: Vec<(String, String)>,
+    /// Whether a step changes the number of copies.
+    pub(super) replicates: bool,
 }
 
 /// More nodes than a run is built for.
@@ -44,7 +46,8 @@ impl World {
     /// Names everybody in a scenario.
     pub fn of(spec: &Spec) -> World {
         let cluster = &spec.cluster;
-        let mut world = World::default();
+        let replicates = spec.script.iter().any(|step| matches!(step.action, Action::Replicate(_)));
+        let mut world = World { replicates, ..World::default() };
         let entries: Vec<(String, NodeSpec)> = match &cluster.nodes {
             Nodes::Count(count) => (1..=(*count).min(MAX_NODES as u32))
                 .map(|number| (String::new(), plain(format!("n{number}"), true)))

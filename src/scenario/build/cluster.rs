@@ -18,13 +18,13 @@ impl Builder<'_> {
 
     /// The copies in each region; empty if regions have none of their own.
     pub(super) fn per_region(&self) -> Vec<u32> {
-        Replicas::of(self.spec, &self.world.regions).per_region
+        Replicas::of(self.spec, &self.world).per_region
     }
 
     /// The profile of a group or a step. Equal ones are one.
     pub(super) fn profile(&mut self, path: &str, own: Own) -> to::ProfileId {
         let cluster = &self.spec.cluster;
-        let [r, w] = Replicas::of(self.spec, &self.world.regions).answers(own);
+        let [r, w] = Replicas::of(self.spec, &self.world).answers(own);
         let profile = to::Profile {
             n: self.byte(&format!("{path}.n"), own.n.unwrap_or(cluster.replication.n)),
             r: self.byte(&format!("{path}.r"), r.count),

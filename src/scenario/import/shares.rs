@@ -42,7 +42,7 @@ impl<'a> Shares<'a> {
     pub fn of(loaded: &Loaded, printed: &'a [f64]) -> Result<Option<Shares<'a>>, InputError> {
         let spec = &loaded.settings[0].spec;
         let built = run_config(spec, 1, &loaded.files).map_err(|wrong| InputError::new(wrong.join("\n")))?;
-        let (per_region, config) = (Replicas::of(spec, &built.world.regions).per_region, built.config.ring);
+        let (per_region, config) = (Replicas::of(spec, &built.world).per_region, built.config.ring);
         let copies = if printed.iter().sum::<f64>() < 150.0 { 1 } else { config.replicas };
         let holds = |node: &NodeId| config.nodes[node.index()].capacity > 0.0;
         let is_whole = printed.len() == config.initial_members.len() && config.initial_members.iter().all(holds);

@@ -7,7 +7,7 @@ use crate::version::WriteId;
 
 /// A request in progress at a node: generation in the high half, slot in the low half. Generations are never reused,
 /// even after a crash, so a late answer cannot match another request.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct RequestId(pub u64);
 
 impl RequestId {

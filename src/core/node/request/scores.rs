@@ -3,11 +3,11 @@
 //! A score is the median of the last samples, with young ones weighing more. It is 0 without samples, so a replica that
 //! nothing is known of is tried. Scores are renewed when somebody asks, so an idle coordinator has no timers.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use crate::kernel::ids::NodeId;
+use crate::kernel::map::Map;
 use crate::kernel::math::exp;
-use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::operation::RequestId;
 
@@ -26,10 +26,60 @@ pub struct Rules {
     pub timeout: Span,
 }
 
+/// Weights are scaled down once the newest is e to this power.
+const EXPONENT_MAX: f64 = 200.0;
+
+/// The last samples of a replica. Each is weighed once, against a fixed time: all age alike, which changes no median.
+#[derive(Debug, Default)]
+struct Samples {
+    /// The latency in ticks, and the weight.
+    last: VecDeque<(u64, f64)>,
+    /// The same by latency, ascending: how many have it, and their weight.
+    sums: Vec<(u64, u32, f64)>,
+    /// A sample of this time weighs 1.
+    landmark: Option<SimTime>,
+}
+
+impl Samples {
+    fn add(&mut self, at: SimTime, ticks: u64) {
+        if self.last.len() == SAMPLES {
+            let (ticks, weight) = self.last.pop_front().expect("there are samples");
+            let place = self.sums.partition_point(|sum| sum.0 < ticks);
+            self.sums[place].1 -= 1;
+            self.sums[place].2 -= weight;
+            if self.sums[place].1 == 0 {
+                self.sums.remove(place);
+            }
+        }
+        let landmark = *self.landmark.get_or_insert(at);
+        let mut exponent = DECAY * (at.0 as i64 - landmark.0 as i64) as f64 / 1e9;
+        if exponent > EXPONENT_MAX {
+            let factor = exp(-exponent);
+            self.last.iter_mut().for_each(|sample| sample.1 *= factor);
+            self.sums.iter_mut().for_each(|sum| sum.2 *= factor);
+            (self.landmark, exponent) = (Some(at), 0.0);
+        }
+        let (weight, place) = (exp(exponent), self.sums.partition_point(|sum| sum.0 < ticks));
+        self.last.push_back((ticks, weight));
+        match self.sums.get_mut(place).filter(|sum| sum.0 == ticks) {
+            Some((_, count, sum)) => (*count, *sum) = (*count + 1, *sum + weight),
+            None => self.sums.insert(place, (ticks, 1, weight)),
+        }
+    }
+
+    fn median(&self) -> u64 {
+        let mut left = self.sums.iter().map(|sum| sum.2).sum::<f64>() / 2.0;
+        let is_middle = |sum: &&(u64, u32, f64)| {
+            left -= sum.2;
+            left < 0.0
+        };
+        self.sums.iter().find(is_middle).map_or(0, |sum| sum.0)
+    }
+}
+
 #[derive(Debug, Default)]
 struct Replica {
-    /// When, and the latency in ticks.
-    samples: VecDeque<(SimTime, u64)>,
+    samples: Samples,
     has_news: bool,
     score: u64,
 }
@@ -37,9 +87,11 @@ struct Replica {
 #[derive(Debug)]
 pub struct Scores {
     rules: Rules,
-    replicas: BTreeMap<NodeId, Replica>,
+    replicas: Map<NodeId, Replica>,
+    /// Those with samples since the last renewal.
+    with_news: Vec<NodeId>,
     /// When the unanswered reads were sent.
-    open: BTreeMap<(RequestId, NodeId), SimTime>,
+    open: Map<(RequestId, NodeId), SimTime>,
     /// All reads of the last timeout, the oldest first.
     sent: VecDeque<(SimTime, RequestId, NodeId)>,
     renews_at: SimTime,
@@ -53,9 +105,9 @@ pub fn next_multiple(now: SimTime, period: Span) -> SimTime {
 
 impl Scores {
     pub fn new(rules: Rules, now: SimTime) -> Scores {
-        let (replicas, open, sent) = Default::default();
+        let (replicas, with_news, open, sent) = Default::default();
         let (renews_at, resets_at) = (next_multiple(now, rules.every), next_multiple(now, rules.reset));
-        Scores { rules, replicas, open, sent, renews_at, resets_at }
+        Scores { rules, replicas, with_news, open, sent, renews_at, resets_at }
     }
 
     pub fn sent(&mut self, now: SimTime, request: RequestId, to: NodeId) {
@@ -73,11 +125,10 @@ impl Scores {
 
     fn add(&mut self, at: SimTime, node: NodeId, latency: Span) {
         let replica = self.replicas.entry(node).or_default();
-        if replica.samples.len() == SAMPLES {
-            replica.samples.pop_front();
+        replica.samples.add(at, latency.0 / self.rules.tick.0);
+        if !std::mem::replace(&mut replica.has_news, true) {
+            self.with_news.push(node);
         }
-        replica.samples.push_back((at, latency.0 / self.rules.tick.0));
-        replica.has_news = true;
     }
 
     /// Brings the scores to the last renewal before now.
@@ -89,6 +140,7 @@ impl Scores {
         if now >= self.resets_at {
             self.resets_at = next_multiple(now, self.rules.reset);
             self.replicas.clear();
+            self.with_news.clear();
         }
         let timeout = self.rules.timeout;
         while let Some(&(at, request, to)) = self.sent.front().filter(|(at, ..)| now.since(*at) >= timeout) {
@@ -98,8 +150,9 @@ impl Scores {
                 self.add(at + timeout, to, timeout);
             }
         }
-        for replica in self.replicas.values_mut().filter(|replica| replica.has_news) {
-            (replica.score, replica.has_news) = (median(&replica.samples), false);
+        for node in self.with_news.drain(..) {
+            let replica = self.replicas.get_mut(&node).expect("it has samples");
+            (replica.score, replica.has_news) = (replica.samples.median(), false);
         }
     }
 
@@ -107,19 +160,6 @@ impl Scores {
     pub fn of(&self, node: NodeId) -> u64 {
         self.replicas.get(&node).map_or(0, |replica| replica.score)
     }
-}
-
-fn median(samples: &VecDeque<(SimTime, u64)>) -> u64 {
-    let newest = samples.iter().map(|(at, _)| *at).max().unwrap_or(SimTime::ZERO);
-    let weight = |at: SimTime| exp(-DECAY * newest.since(at).0 as f64 / 1e9);
-    let mut weighted: Vec<(u64, f64)> = samples.iter().map(|&(at, ticks)| (ticks, weight(at))).collect();
-    sort::by_key(&mut weighted, |(ticks, _)| *ticks);
-    let mut left = weighted.iter().map(|(_, weight)| weight).sum::<f64>() / 2.0;
-    let is_middle = |(_, weight): &&(u64, f64)| {
-        left -= weight;
-        left < 0.0
-    };
-    weighted.iter().find(is_middle).map_or(0, |(ticks, _)| *ticks)
 }
 
 /// Sorts replicas by their scores, if in some place of their order a score is worse by more than `badness` than the one
@@ -192,7 +232,15 @@ mod tests {
 
     #[test]
     fn young_samples_outweigh_more_old_ones() {
-        let samples = [(at(0), 50), (at(0), 50), (at(0), 50), (at(2_000), 1)];
-        assert_eq!(median(&samples.into()), 1);
+        // Three samples weigh 3 e^(-0.75 t) against a new one: as much at t = 1.46 s, also after an idle day.
+        for start in [0, 86_400_000] {
+            for (age, median) in [(1_400, 50), (1_500, 1)] {
+                let mut samples = Samples::default();
+                (0..2 * SAMPLES * usize::from(start > 0)).for_each(|_| samples.add(at(0), 7));
+                (0..3).for_each(|_| samples.add(at(start), 50));
+                samples.add(at(start + age), 1);
+                assert_eq!(samples.median(), median);
+            }
+        }
     }
 }

@@ -11,6 +11,9 @@ pub const LARGEST: u64 = 4_000_000_000_000;
 /// Cells that searches pass together.
 const BLOCK: usize = 8;
 
+/// So many values are listed before the array is made. Clearing arrays would take a tenth of a short run.
+const FEW: usize = 512;
+
 /// Counts by cell. Half the sub-buckets of an HDR histogram's cells are enough above the first: B is their number's
 /// logarithm.
 #[derive(Clone, Debug, Default)]
@@ -18,6 +21,8 @@ pub struct Histogram<const B: u32> {
     /// Of a run of cells from `first` on. All cells take 256 kB, and most histograms need a hundredth of them.
     counts: Vec<u64>,
     first: usize,
+    /// Cells and counts in any order, while there is no array.
+    few: Vec<(usize, u64)>,
     /// The least and the greatest value, none above [`LARGEST`].
     range: Option<(u64, u64)>,
 }
@@ -53,10 +58,7 @@ impl<const B: u32> Histogram<B> {
         let cell = Self::cell(value);
         match self.counts.get_mut(cell.wrapping_sub(self.first)) {
             Some(known) => *known += count,
-            None => {
-                self.make_room(cell..cell + 1);
-                self.counts[cell - self.first] += count;
-            }
+            None => self.add_elsewhere(cell, count),
         }
         match &mut self.range {
             Some((least, _)) if value < *least => *least = value,
@@ -66,10 +68,21 @@ impl<const B: u32> Histogram<B> {
         }
     }
 
+    /// Counts in a cell that the array does not have.
+    #[cold]
+    fn add_elsewhere(&mut self, cell: usize, count: u64) {
+        if self.counts.is_empty() && self.few.len() < FEW {
+            return self.few.push((cell, count));
+        }
+        self.make_room(cell..cell + 1);
+        self.counts[cell - self.first] += count;
+    }
+
     /// Extends the array to these cells, with a margin so that this is rare.
     #[cold]
     fn make_room(&mut self, cells: std::ops::Range<usize>) {
         let margin = Self::HALF as usize / 4;
+        let cells = self.few.iter().fold(cells, |cells, &(cell, _)| cells.start.min(cell)..cells.end.max(cell + 1));
         let old = if self.counts.is_empty() { cells.clone() } else { self.first..self.first + self.counts.len() };
         // An array that grows again and again is copied only a few times.
         let more = self.counts.len() / 2;
@@ -78,6 +91,7 @@ impl<const B: u32> Histogram<B> {
         let (first, end) = (first / margin * margin, end.next_multiple_of(margin));
         let mut counts = vec![0; end - first];
         counts[old.start - first..][..self.counts.len()].copy_from_slice(&self.counts);
+        std::mem::take(&mut self.few).into_iter().for_each(|(cell, count)| counts[cell - first] += count);
         (self.counts, self.first) = (counts, first);
     }
 
@@ -89,21 +103,30 @@ impl<const B: u32> Histogram<B> {
     /// Adds all values of another histogram.
     pub fn add(&mut self, other: &Histogram<B>) {
         let Some((least, greatest)) = other.range else { return };
-        let cells = other.touched();
-        if cells.start < self.first || cells.end > self.first + self.counts.len() {
-            self.make_room(cells.clone());
+        for &(cell, count) in &other.few {
+            match self.counts.get_mut(cell.wrapping_sub(self.first)) {
+                Some(known) => *known += count,
+                None => self.add_elsewhere(cell, count),
+            }
         }
-        self.counts[cells.start - self.first..]
-            .iter_mut()
-            .zip(&other.counts[cells.start - other.first..][..cells.len()])
-            .for_each(|(mine, theirs)| *mine = mine.wrapping_add(*theirs));
+        if !other.counts.is_empty() {
+            let cells = other.touched();
+            if cells.start < self.first || cells.end > self.first + self.counts.len() {
+                self.make_room(cells.clone());
+            }
+            self.counts[cells.start - self.first..]
+                .iter_mut()
+                .zip(&other.counts[cells.start - other.first..][..cells.len()])
+                .for_each(|(mine, theirs)| *mine = mine.wrapping_add(*theirs));
+        }
         let (mine_least, mine_greatest) = self.range.unwrap_or((least, greatest));
         self.range = Some((least.min(mine_least), greatest.max(mine_greatest)));
     }
 
     /// Removes all values, but keeps the memory.
     pub fn clear(&mut self) {
-        let touched = self.touched();
+        let touched = if self.counts.is_empty() { 0..0 } else { self.touched() };
+        self.few.clear();
         self.counts[touched.start.saturating_sub(self.first)..][..touched.len()].fill(0);
         self.range = None;
     }
@@ -126,12 +149,15 @@ impl<const B: u32> Histogram<B> {
 
     /// Non-empty cells: number and count.
     pub fn filled(&self) -> Vec<(usize, u64)> {
-        filled(self.first, &self.counts)
+        if self.counts.is_empty() { in_order(&self.few) } else { filled(self.first, &self.counts) }
     }
 
     /// The quantile `q` of `count` values; 0 without values.
     pub fn quantile(&self, q: f64, count: u64) -> u64 {
         let Some((least, greatest)) = self.range else { return 0 };
+        if self.counts.is_empty() {
+            return quantile(self.cells(), q, count).clamp(least, greatest);
+        }
         const { assert!((Self::HALF as usize / 4).is_multiple_of(BLOCK), "room is made in whole blocks") };
         let Some((place, rank)) = ranked(&self.counts, rank(q, count)) else { return least };
         let cell = self.first + place;
@@ -140,14 +166,24 @@ impl<const B: u32> Histogram<B> {
 
     /// The number of values that are greater or equal.
     pub fn count_from(&self, value: u64) -> u64 {
-        let (touched, cell) = (self.touched(), Self::cell(value.min(LARGEST)));
-        let above: u64 = (touched.start.max(cell + 1)..touched.end).map(|cell| self.counts[cell - self.first]).sum();
-        if !touched.contains(&cell) {
-            return above;
-        }
+        let cell = Self::cell(value.min(LARGEST));
         let (least, behind) = (Self::least(cell), Self::least(cell + 1));
-        above + share_of(self.counts[cell - self.first], behind.saturating_sub(value), behind - least)
+        let from = |first: usize| {
+            let listed = self.few.iter().filter(|(cell, _)| *cell >= first).map(|(_, count)| count);
+            listed.chain(self.counts.iter().skip(first.saturating_sub(self.first))).sum::<u64>()
+        };
+        let above = from(cell + 1);
+        above + share_of(from(cell) - above, behind.saturating_sub(value), behind - least)
     }
+}
+
+/// Listed cells in order, each once. Not generic, like [`ranked`].
+fn in_order(few: &[(usize, u64)]) -> Vec<(usize, u64)> {
+    let mut cells = few.to_vec();
+    cells.sort_unstable_by_key(|(cell, _)| *cell);
+    let united =
+        cells.chunk_by(|one, other| one.0 == other.0).map(|same| (same[0].0, same.iter().map(|it| it.1).sum()));
+    united.filter(|(_, count)| *count > 0).collect()
 }
 
 /// The place of the count that holds the value of this rank, and its rank there. Most blocks of a short run are empty, and
@@ -295,6 +331,24 @@ mod tests {
             let value = value.min(LARGEST);
             assert!((cells[0].0..=cells[0].1).contains(&value), "{value} is in {cells:?}");
             assert!(cells[0].1 - cells[0].0 <= value / 128, "{value}: {cells:?}");
+        }
+    }
+
+    #[test]
+    fn listed_values_count_like_those_of_the_array() {
+        // Values below 2048 have cells of their own.
+        for (one, other) in [(10, 10), (10, 1_000), (1_000, 10), (FEW as u64, 1), (1_000, 1_000)] {
+            let [mut all, more] = [1..=one, one + 1..=one + other].map(|values| {
+                let mut histogram = Histogram::<11>::default();
+                values.rev().for_each(|value| histogram.record(value));
+                histogram
+            });
+            all.add(&more);
+            let count = one + other;
+            assert_eq!(all.filled(), (1..=count as usize).map(|cell| (cell, 1)).collect::<Vec<_>>());
+            assert_eq!((all.quantile(0.5, count), all.count_from(8)), (count.div_ceil(2), count - 7));
+            all.clear();
+            assert_eq!((all.filled(), all.count_from(0)), (vec![], 0));
         }
     }
 }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use super::plan::may_write;
 use super::{Error, Policies, Scenario, Source};
 use crate::results::files::{sorted_entries, write_new};
+use crate::scenario::Draft;
 use crate::scenario::errors::{nearest, suggestion};
 use crate::scenario::examples::{find, names, purposes, stems};
 use crate::scenario::source::Memory;
@@ -54,7 +55,9 @@ impl Scenario {
 
     /// The examples, each with its `about`.
     pub fn list_examples() -> Vec<Listing> {
-        names().map(|name| listing(name, Scenario::example(name))).collect()
+        // They are known to be right, and checking all their settings would take seconds.
+        let about = |name| Some(Draft::read(&find(name)?, &[]).ok()?.base()?.about);
+        names().map(|name| Listing { name: name.into(), about: about(name).unwrap_or_default() }).collect()
     }
 
     /// The scenario files of a directory, each with its `about`.

@@ -87,9 +87,13 @@ impl<E, T> Agenda<E, T> {
 
     /// The time of the earliest event or timer that `is_wanted` accepts. It looks at all of them.
     pub fn earliest(&self, is_wanted: impl Fn(Due<&E, &T>) -> bool) -> Option<SimTime> {
-        let events = self.events.iter().filter(|(_, event)| is_wanted(Due::Event(event))).map(|(at, _)| at);
-        let timers = self.timers.iter().filter(|(_, timer)| is_wanted(Due::Timer(timer))).map(|(at, _)| at);
-        events.chain(timers).min()
+        let mut earliest = self.timers.earliest(|timer| is_wanted(Due::Timer(timer)));
+        for (at, event) in self.events.iter() {
+            if earliest.is_none_or(|earliest| at < earliest) && is_wanted(Due::Event(event)) {
+                earliest = Some(at);
+            }
+        }
+        earliest
     }
 
     /// The time of the next event or timer.

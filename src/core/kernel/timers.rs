@@ -90,9 +90,10 @@ impl<T> Timers<T> {
         payload
     }
 
-    /// All timers with their times, obsolete ones included, in no particular order.
-    pub(super) fn iter(&self) -> impl Iterator<Item = (SimTime, &T)> {
-        self.lanes.iter().flat_map(|lane| &lane.waiting).map(|(key, payload)| (time_of(*key), payload))
+    /// The time of the earliest timer that `is_wanted` accepts.
+    pub(super) fn earliest(&self, is_wanted: impl Fn(&T) -> bool) -> Option<SimTime> {
+        let first = self.lanes.iter().filter_map(|lane| lane.waiting.iter().find(|(_, payload)| is_wanted(payload)));
+        first.map(|(key, _)| time_of(*key)).min()
     }
 
     /// Obsolete timers included.

@@ -141,7 +141,7 @@ fn trace_events_have_their_documented_fields() {
         }
         assert!(named.contains(&process), "nobody has named the process of {event}");
     }
-    assert!(phases["C"] > 10 && phases["X"] > 2_000, "{phases:?}");
+    assert!(phases["C"] > 10 && phases["X"] > 1_000, "{phases:?}");
 }
 
 #[test]

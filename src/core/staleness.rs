@@ -8,10 +8,11 @@
 //! write that was acknowledged before another was sent, or seen by its client, precedes it, and a read that returns
 //! only the former has missed the latter.
 //!
-//! The newest acknowledgement of each key is in a dense table; older ones are in one ring buffer for all keys, which
+//! The newest acknowledgement of each key that was used is in a table; older ones are in one ring buffer for all keys, which
 //! only stale reads and siblings search. So memory does not grow with the number of operations.
 
 use crate::kernel::ids::{KeyId, OpId};
+use crate::kernel::per_key::PerKey;
 use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::operation::operation_of;
@@ -103,11 +104,11 @@ impl ReadVerdict {
 #[derive(Clone, Debug)]
 pub struct Staleness {
     scheme: Scheme,
-    newest: Vec<Ack>,
+    newest: PerKey<Ack>,
     /// Under last write wins: the greatest acknowledged version of each key, and when it was acknowledged.
-    greatest: Vec<Option<(Version, SimTime)>>,
+    greatest: PerKey<(Version, SimTime)>,
     /// The same for versions that were not acknowledged, but seen by a client before it sent a write.
-    seen: Vec<Option<(Version, SimTime)>>,
+    seen: PerKey<(Version, SimTime)>,
     /// A ring buffer of the older acknowledgements; number i is at `(i - 1) % capacity`.
     older: Vec<Ack>,
     capacity: u32,
@@ -129,9 +130,9 @@ impl Staleness {
         assert!(acks > 0, "a judge without memory cannot count");
         Staleness {
             scheme,
-            newest: Vec::new(),
-            greatest: Vec::new(),
-            seen: Vec::new(),
+            newest: PerKey::default(),
+            greatest: PerKey::default(),
+            seen: PerKey::default(),
             older: Vec::new(),
             capacity: acks,
             next: 1,
@@ -140,20 +141,26 @@ impl Staleness {
 
     #[inline]
     pub(crate) fn prefetch(&self, key: KeyId) {
-        prefetch_entry(&self.newest, key.index());
+        self.newest.prefetch(key);
     }
 
     /// Makes room for so many keys.
     pub fn reserve(&mut self, keys: usize) {
-        self.newest.reserve_exact(keys.saturating_sub(self.newest.len()));
+        self.newest.reserve(keys);
+    }
+
+    /// Learns the initial value of a key, unless it knows the key.
+    #[inline]
+    pub(crate) fn meet<'a>(&mut self, key: KeyId, first: impl FnOnce() -> Option<&'a Version>) {
+        if self.newest.get(key).is_none()
+            && let Some(version) = first()
+        {
+            self.first_value(key, version);
+        }
     }
 
     /// The initial value of a key. Reads must return it, but it does not count as a write.
     pub fn first_value(&mut self, key: KeyId, version: &Version) {
-        if key.index() == self.newest.len() && self.scheme != Scheme::LastWriteWins && !version.is_tombstone() {
-            let (dot, put) = (version.dot(), operation_of(version.write()));
-            return self.newest.push(Ack { dot, put, flags: FIRST | PRESENT | ALONE, ..NEVER });
-        }
         self.note([SimTime::ZERO; 2], key, version, FIRST);
     }
 
@@ -168,35 +175,28 @@ impl Staleness {
 
     /// Under last write wins: a client had seen this version when it sent its write.
     fn saw(&mut self, key: KeyId, version: &Version, at: SimTime) {
-        let is_greater = |of: &[Option<(Version, SimTime)>]| {
-            let known = of.get(key.index()).and_then(Option::as_ref);
-            known.is_none_or(|(known, _)| order(version, known, self.scheme) == Order::After)
+        let is_greater = |of: &PerKey<(Version, SimTime)>| {
+            of.get(key).is_none_or(|(known, _)| order(version, known, self.scheme) == Order::After)
         };
         if is_greater(&self.greatest) && is_greater(&self.seen) {
-            self.seen.resize(self.seen.len().max(key.index() + 1), None);
-            self.seen[key.index()] = Some((version.clone(), at));
+            self.seen.set(key, (version.clone(), at));
         }
     }
 
     #[inline(always)]
     fn note(&mut self, [began, at]: [SimTime; 2], key: KeyId, version: &Version, flags: u16) {
-        let index = key.index();
-        if index >= self.newest.len() {
-            self.newest.resize(index + 1, NEVER);
-        }
+        let before = std::mem::replace(self.newest.get_or_insert_with(key, || NEVER), NEVER);
         let mut flags = flags | PRESENT;
-        if self.replaces_all(key, version, &self.newest[index]) {
+        if self.replaces_all(key, version, &before) {
             flags |= ALONE;
             if matches!(self.scheme, Scheme::LastWriteWins) {
-                self.greatest.resize(self.greatest.len().max(index + 1), None);
-                self.greatest[index] = Some((version.clone(), at));
+                self.greatest.set(key, (version.clone(), at));
             }
         }
         let is_alone = flags & ALONE != 0;
-        let since = if is_alone { 0 } else { (self.newest[index].since + 1) % SUMMARIZED };
+        let since = if is_alone { 0 } else { (before.since + 1) % SUMMARIZED };
         let sums_up = since == 0 && !is_alone && !matches!(self.scheme, Scheme::LastWriteWins);
-        let all = sums_up.then(|| Box::new(self.sum_up(version.dot(), &self.newest[index])));
-        let before = std::mem::replace(&mut self.newest[index], NEVER);
+        let all = sums_up.then(|| Box::new(self.sum_up(version.dot(), &before)));
         let previous = if before.flags & PRESENT == 0 { NONE } else { self.remember(before) };
         let mut deleted = None;
         if version.is_tombstone() {
@@ -204,7 +204,7 @@ impl Staleness {
             let says_what_it_had_seen = !matches!(self.scheme, Scheme::LastWriteWins);
             deleted = says_what_it_had_seen.then(|| Box::new(Past::of(std::slice::from_ref(version), self.scheme)));
         }
-        self.newest[index] = Ack {
+        *self.newest.get_or_insert_with(key, || NEVER) = Ack {
             at,
             began,
             dot: version.dot(),
@@ -295,7 +295,7 @@ impl Staleness {
 
     /// Under last write wins: whether a version replaces all acknowledged ones of its key.
     fn is_greatest(&self, key: KeyId, version: &Version) -> bool {
-        let greatest = self.greatest.get(key.index()).and_then(Option::as_ref);
+        let greatest = self.greatest.get(key);
         greatest.is_none_or(|(greatest, _)| order(version, greatest, self.scheme) != Order::Before)
     }
 
@@ -303,12 +303,12 @@ impl Staleness {
     fn done_at(&self, key: KeyId, version: &Version) -> Option<SimTime> {
         let put = operation_of(version.write());
         // The ring buffer may have forgotten the greatest.
-        let greatest = [&self.seen, &self.greatest].into_iter().filter_map(|of| of.get(key.index())?.as_ref());
+        let greatest = [&self.seen, &self.greatest].into_iter().filter_map(|of| of.get(key));
         let is_it = |(known, _): &&(Version, SimTime)| operation_of(known.write()) == put;
         if let Some(at) = greatest.filter(is_it).map(|(_, at)| *at).min() {
             return Some(at);
         }
-        let mut ack = self.newest.get(key.index())?;
+        let mut ack = self.newest.get(key)?;
         loop {
             if ack.put == put && ack.flags & PRESENT != 0 {
                 return Some(ack.at);
@@ -344,7 +344,7 @@ impl Staleness {
     /// Under last write wins: the version that a read returned.
     fn shown(&self, key: KeyId, read: &Siblings) -> Option<Shown> {
         let version = read.iter().next().filter(|_| matches!(self.scheme, Scheme::LastWriteWins))?;
-        let greatest = self.greatest.get(key.index()).and_then(Option::as_ref);
+        let greatest = self.greatest.get(key);
         Some(Shown {
             put: operation_of(version.write()),
             stamp: version.stamp(),
@@ -360,7 +360,7 @@ impl Staleness {
     #[inline]
     pub fn read(&self, key: KeyId, sent_at: SimTime, read: &Siblings) -> ReadVerdict {
         let mut verdict = ReadVerdict { shows_newest: true, ..ReadVerdict::default() };
-        let Some(newest) = self.newest.get(key.index()) else { return verdict };
+        let Some(newest) = self.newest.get(key) else { return verdict };
         let shown_version = self.shown(key, read);
         let mut ack = newest;
         let mut is_newest = true;

@@ -298,6 +298,9 @@ fn expand(
         rules::check(&spec, &combination.tree, &mut rules);
         if rules.is_empty() {
             spec.expanded_store = store;
+            if paths::get(&combination.tree, "measure.bucket").is_none() {
+                spec.measure.bucket = needs::bucket(&spec);
+            }
             store.iter().flat_map(|store| store.gaps_of_scenario(&spec)).for_each(|gap| rules.notice(gap));
             files.read(&mut spec, &combination.tree, source, cx);
             // Traces bring clients of their own.

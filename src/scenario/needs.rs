@@ -1,11 +1,14 @@
 //! What a run needs: an estimate of its memory, from the scenario alone and before anything is allocated.
 //!
-//! It is the same on every machine, whatever is free there. It counts what the configuration decides: keys with their
-//! versions, sessions, nodes and what they know of each other, tokens, and operations that open clients bring. It does not
+//! It is the same on every machine, whatever is free there. It counts what the configuration decides: keys, those that
+//! are used or moved, sessions, nodes and what they know of each other, tokens, the timeline, and operations that open clients bring. It does not
 //! know how values grow (sets that are never emptied) nor how much a cluster under strain leaves undone.
 
-use super::spec::{Arrival, KeyChoice, Ring, Spec};
+use super::spec::{Action, Arrival, Chaos, KeyChoice, Ring, Spec, Step};
 use super::world::World;
+use crate::kernel::time::Span;
+use crate::protocol::config::Detector;
+use crate::protocol::disk::DiskFate;
 
 /// What is allowed unless somebody says otherwise: 4 GiB.
 pub const ALLOWED: u64 = 4 << 30;
@@ -19,23 +22,59 @@ pub struct Needs {
     pub said: String,
 }
 
-// Bytes, measured: of a key that is known, of its first version, and of that version at one more node.
-const KEY: f64 = 200.0;
-const FIRST: f64 = 150.0;
+// Bytes, measured: of a key that is known, and of each of its copies in the lists that trees and restarts go through.
+const KEY: f64 = 64.0;
+const LISTED: f64 = 8.0;
+/// Of a copy of a key that something has happened to.
 const COPY: f64 = 50.0;
 /// Of a key that clients use.
 const USED: f64 = 300.0;
 /// Of the judge's book of a key, at most; and what an operation adds to it, at most.
 const JUDGED: f64 = 3_300.0;
 const JUDGED_OPERATION: f64 = 1_500.0;
+/// Of the judge's book of a key that only moves.
+const JUDGED_MOVE: f64 = 1_200.0;
 const SESSION: f64 = 370.0;
 /// Of a node, and of what it knows of another.
 const NODE: f64 = 50_000.0;
 const PEER: f64 = 8.0;
+/// Of the heartbeats of one peer at a node, and of each interval in its window.
+const WATCHED: f64 = 400.0;
+const INTERVAL: f64 = 4.4;
+/// Of a row of the timeline.
+const ROW: f64 = 1_100.0;
 /// Of a token or partition, with its list in the ring.
 const RANGE: f64 = 650.0;
 /// Of an operation, when it is over.
 const OPERATION: f64 = 32.0;
+
+/// The rows of a timeline whose bucket is not given, at most.
+const ROWS_MAX: u64 = 10_000;
+
+/// The shortest round bucket that keeps the timeline of a run small.
+pub(super) fn bucket(spec: &Spec) -> Span {
+    let least = spec.duration.unwrap_or_default().0.saturating_add(spec.settle.0).div_ceil(ROWS_MAX);
+    let round = [1, 10, 60, 600, 3_600, 21_600].map(Span::from_secs).into_iter().find(|bucket| bucket.0 >= least);
+    round.unwrap_or(Span(least.next_multiple_of(Span::from_secs(86_400).0)))
+}
+
+/// The share of keys that may move to another node or be lost by one, at most.
+fn moved_share(spec: &Spec, world: &World) -> f64 {
+    let of_one_node = f64::from(spec.cluster.replication.n) / world.nodes.len().max(1) as f64;
+    let of_step = |step: &Step| match &step.action {
+        Action::Join(_) | Action::Leave(_) | Action::Replace(_) => 2.0 * of_one_node,
+        Action::Crash(crash) if crash.disk != DiskFate::Lost => 0.0,
+        Action::Crash(_) | Action::Wipe(_) | Action::Replicate(_) => 1.0,
+        _ => 0.0,
+    };
+    let moves = |chaos: &Chaos| {
+        [&chaos.join, &chaos.leave].iter().any(|class| class.as_on().is_some())
+            || chaos.wipe.as_on().is_some()
+            || chaos.crash.as_on().is_some_and(|crash| crash.disk.lost > 0.0)
+    };
+    let at_random = spec.failures.is_some() || spec.chaos.as_ref().is_some_and(moves);
+    if at_random { 1.0 } else { spec.script.iter().map(of_step).sum::<f64>().min(1.0) }
+}
 
 /// What runs of a setting need: bytes, the field that most of them come from, and what that is.
 pub fn estimate(spec: &Spec) -> (u64, String, String) {
@@ -45,7 +84,7 @@ pub fn estimate(spec: &Spec) -> (u64, String, String) {
     // Of so many keys with so many operations on them.
     let used = |keys: f64, operations: f64| {
         let judged = (keys * JUDGED).min(operations * JUDGED_OPERATION);
-        keys.min(operations) * USED + if spec.measure.judge { judged } else { 0.0 }
+        keys.min(operations) * (USED + n * COPY) + if spec.measure.judge { judged } else { 0.0 }
     };
     let mut parts: Vec<(f64, String, String)> = vec![(16e6, String::new(), "the program".into())];
     for group in &spec.clients {
@@ -57,16 +96,27 @@ pub fn estimate(spec: &Spec) -> (u64, String, String) {
             let lasts = group.stop.unwrap_or(duration).0.saturating_sub(group.start.0) as f64 / 1e9;
             let all = group.operations.0.map_or(f64::INFINITY, |limit| limit as f64 * sessions);
             operations = (open.rate.per_second() * lasts).min(all).floor();
-            let of_its_key = if group.keys == KeyChoice::New { KEY + n * COPY + used(1.0, 1.0) } else { 0.0 };
+            let of_its_key = if group.keys == KeyChoice::New { KEY + used(1.0, 1.0) } else { 0.0 };
             let rate = format!("{path}.arrival.open.rate");
             parts.push((operations * (OPERATION + of_its_key), rate, format!("{operations} operations")));
         }
         let keys = group.keys.count().map_or(0.0, f64::from);
-        let of_key = KEY + if group.preload { FIRST + n * COPY } else { 0.0 };
+        let of_move = USED + n * COPY + if spec.measure.judge { JUDGED_MOVE } else { 0.0 };
+        let of_key = KEY + if group.preload { n * LISTED + moved_share(spec, &world) * of_move } else { 0.0 };
         let of_its_keys = keys * of_key + used(keys, operations);
         parts.push((of_its_keys, format!("{path}.keys"), format!("{keys} keys with N = {n}")));
     }
-    let of_nodes = nodes * NODE + nodes * nodes * PEER;
+    let time = spec.duration.unwrap_or_default().0.saturating_add(spec.settle.0) as f64;
+    let rows = (time / spec.measure.bucket.0.max(1) as f64).ceil();
+    parts.push((rows * ROW, "measure.bucket".into(), format!("{rows} rows of the timeline")));
+    let of_heartbeats = match spec.cluster.detector {
+        // A window grows in steps of four.
+        Detector::Phi { window, heartbeat_every, .. } => {
+            WATCHED + INTERVAL * f64::from(window).min(4.0 * time / heartbeat_every.0.max(1) as f64)
+        }
+        _ => 0.0,
+    };
+    let of_nodes = nodes * NODE + nodes * nodes * (PEER + of_heartbeats);
     parts.push((of_nodes, "cluster.nodes".into(), format!("the membership state of {nodes} nodes")));
     let ranges = match &spec.cluster.ring {
         Ring::RandomTokens(ring) => f64::from(ring.per_node) * nodes,

@@ -276,6 +276,8 @@ fn one_line(text: &str) -> String {
 /// If nothing is broken, or these failures cannot be shrunk: why.
 pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Result<(Target, Spec), String> {
     let mut single = single.clone();
+    // The search shortens `settle` by itself.
+    single.measure.until_settled = false;
     // A step is known by its name.
     for (number, step) in single.script.iter_mut().enumerate().filter(|(_, step)| step.expect.is_some()) {
         step.name.get_or_insert_with(|| Name(format!("step-{number}")));

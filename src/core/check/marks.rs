@@ -188,6 +188,10 @@ impl Observer for Marker<'_> {
         }
     }
 
+    fn wants_first_values(&self) -> bool {
+        false
+    }
+
     fn observe(&mut self, _now: SimTime, observation: &Observation<'_>) {
         match observation {
             Observation::Finished(finished) => self.on_finished(finished),

@@ -315,6 +315,8 @@ pub struct Measure {
     pub judge: bool,
     /// Whether the history is kept.
     pub history: bool,
+    /// Whether `settle` ends once nothing is left to settle.
+    pub until_settled: bool,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -449,6 +451,7 @@ impl RunConfig {
                 check_budget: 1,
                 judge: true,
                 history: false,
+                until_settled: false,
             },
         }
     }

@@ -17,12 +17,14 @@ use crate::network::{Leg, MessageFate};
 use crate::node::Node;
 use crate::node::commons::Commons;
 use crate::node::geography::Location;
+use crate::node::members::calm::CalmLinks;
 use crate::node::message::Message;
 use crate::node::outputs::{Input, Output, Outputs, Wake};
 use crate::protocol::config::{CrashedPeers, Detector, ReadOrder};
 use crate::protocol::note::Note;
 use crate::protocol::stats::Stats;
 use crate::ring::{Placement, View};
+use crate::store::InitialValues;
 use crate::workload::config::Routing;
 
 use super::config::RunConfig;
@@ -128,6 +130,12 @@ impl<'a> Environment<'a> {
         let transport = Transport::new(config, coordinators);
         if matches!(config.node.reads.order, ReadOrder::Nearest | ReadOrder::Latency { .. }) {
             commons.geography.set_distances(transport.distances(config));
+        }
+        if let Detector::Ping { every, timeout, .. } = config.node.detector
+            && transport.network.only_delays()
+            && 2.0 * config.network.longest_delay() < timeout.0 as f64
+        {
+            commons.calm = CalmLinks::new(members, every + timeout);
         }
         let initial = &config.ring.initial_members;
         Environment {
@@ -297,9 +305,27 @@ impl<'a> Environment<'a> {
             State::Up if self.processes.life(node) == life => {
                 self.record(u64::from(node.0), wake_code(wake), 3 << 56);
                 self.give(listener, node, Input::Wake(wake));
+                if !self.commons.calm.spared.is_empty() {
+                    self.count_spared_pings(node);
+                }
             }
             State::Up | State::Down => {}
             State::Paused => self.processes.hold(node, Waiting::Wake { life, wake }),
+        }
+    }
+
+    /// Counts the pings that a node has not sent over calm links, and their answers.
+    #[inline(never)]
+    fn count_spared_pings(&mut self, node: NodeId) {
+        let (ping, node) = (Message::Probe { sent_at: self.now }, Endpoint::node(node));
+        while let Some(peer) = self.commons.calm.spared.pop().map(Endpoint::node) {
+            for (from, to, message) in [(node, peer, &ping), (peer, node, &Message::ProbeAck)] {
+                self.transport.network.count(Leg::Probe, message.bytes());
+                self.arrived += 1;
+                if self.has_racks {
+                    self.count_crossing(from, to, message);
+                }
+            }
         }
     }
 
@@ -422,12 +448,14 @@ impl<'a> Environment<'a> {
         };
         self.record_arrival(delivery, end);
         if state == State::Up {
-            if !self.has_detours {
-                self.handle_unobserved(listener, node, delivery);
-            } else if !self.waits_for_cpu(node, delivery) {
-                self.handle(listener, node, delivery);
+            if self.has_detours {
+                if self.waits_for_cpu(node, delivery) {
+                    return;
+                } else if self.interest.steps {
+                    return self.handle(listener, node, delivery);
+                }
             }
-            return;
+            return self.handle_unobserved(listener, node, delivery);
         }
         self.processes.count_miss(node);
         if state == State::Paused && !mutant::is(Mutant::M67) {
@@ -533,6 +561,15 @@ impl<'a> Environment<'a> {
         }
         let placements = (0..self.members as u32).map(|node| self.placement_of(NodeId(node)));
         placements.max_by_key(|placement| (placement.in_force.len(), placement.pending.len()))
+    }
+
+    /// Shows the initial values, if anybody wants to see them all.
+    pub fn notify_first_values(&mut self, values: &InitialValues) {
+        if self.observers.iter().any(|observer| observer.interest().operations && observer.wants_first_values()) {
+            for (key, version) in values.keys().filter_map(|key| Some((key, values.of(key)?))) {
+                self.observe(&Observation::FirstValue { key, version });
+            }
+        }
     }
 
     pub fn observe(&mut self, observation: &Observation<'_>) {

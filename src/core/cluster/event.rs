@@ -49,7 +49,7 @@ pub(super) enum Event {
     Measure(Measure),
 }
 
-/// An event for observers alone. It does not count, so that the run is the same without observers.
+/// An event that only looks. It does not count, so that the run is the same without observers.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Measure {
     WindowOpens(u32),
@@ -58,6 +58,8 @@ pub(super) enum Measure {
     Bucket,
     /// A window of the load balance is over.
     LoadWindow,
+    /// It is time to see whether the cluster has settled.
+    Settling,
 }
 
 /// A message in flight.

@@ -109,10 +109,20 @@ impl Faults {
         script.step_over(env, step);
     }
 
+    /// Whether no fault is active.
+    pub fn are_over(&self) -> bool {
+        self.active.is_empty()
+    }
+
     /// Applies or reverts a fault.
     fn turn(&mut self, env: &mut Environment<'_>, script: &mut Script, number: u32, turn: Turn) {
         let id = FaultId(number);
         let fault = fault_of(env.config, self.begun[number as usize].step);
+        let touched = match fault {
+            Fault::Crash { nodes, .. } | Fault::Pause { nodes } | Fault::Slow { nodes, .. } => Some(&nodes[..]),
+            _ => None,
+        };
+        env.commons.calm.on_fault(env.now, touched, turn == Turn::Begins);
         match (fault, turn) {
             (Fault::Crash { nodes, disk, announced }, Turn::Begins) => {
                 for &node in nodes {

@@ -1,5 +1,7 @@
 //! Read-only access of observers to the nodes of a run. There is no other access.
 
+use std::rc::Rc;
+
 use crate::kernel::ids::{KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::time::SimTime;
 use crate::node::outputs::Timer;
@@ -8,7 +10,7 @@ use crate::protocol::config::Config;
 use crate::protocol::operation::RequestId;
 use crate::protocol::stats::Stats;
 use crate::ring::{Directory, View};
-use crate::store::{Hints, Roots, Table};
+use crate::store::{Hints, InitialValues, Roots, Table};
 use crate::version::Version;
 
 /// The current state of all nodes.
@@ -29,6 +31,11 @@ impl<'a> Inspector<'a> {
     #[inline]
     pub fn get(self, node: NodeId) -> Option<Inspected<'a>> {
         self.nodes.get(node.index()).map(Inspected)
+    }
+
+    /// The initial values of the run; to be asked at its beginning.
+    pub(crate) fn initial_values(self) -> Option<&'a Rc<InitialValues>> {
+        Some(&self.nodes.first()?.table().initial()?.values)
     }
 
     /// All nodes, in order.

@@ -1,55 +1,43 @@
 //! The keys of a run: their names, positions and initial values.
 
+use std::rc::Rc;
+
 use crate::kernel::ids::{ActorId, KeyId, NodeId};
 use crate::kernel::rng::{Keyed, Purpose, tag};
 use crate::kernel::sampler::Sampler;
 use crate::node::Node;
 use crate::node::commons::Commons;
 use crate::ring::{Directory, View};
+use crate::store::initial::{InitialValues, Make, NO_VALUE};
 use crate::version::{Clock, Dot, Entry, MergeRule, Parts, Scheme, SetValue, VALUE_BYTES_MAX, Value, Version, WriteId};
 use crate::workload::config::Data;
 
 use super::config::RunConfig;
 use super::known_keys::{FirstValue, Literal, Place};
 
-/// Places the keys of the scenario and stores their initial values at all their replicas. Returns the initial values,
-/// which every client knows.
-pub(super) fn place(
-    config: &RunConfig,
-    commons: &mut Commons,
-    view: &View,
-    nodes: &mut [Node],
-) -> Vec<Option<Version>> {
+/// Places the keys of the scenario and gives their initial values to all their replicas.
+pub(super) fn place(config: &RunConfig, commons: &mut Commons, view: &View, nodes: &mut [Node]) -> Rc<InitialValues> {
     let placement = commons.placement(view);
-    let known = &config.keys;
-    let position = |(hash, key)| match known.place(key) {
-        Place::Hash => hash,
-        Place::At(position) => position,
-        Place::First(node) => commons
-            .layout
-            .position_owned_by(&placement.ring, node)
-            .expect("the scenario names a node that owns a range"),
-    };
-    let keys = (0..known.count()).map(KeyId);
-    let positions = config.precomputed.hashes(config).into_iter().zip(keys.clone()).map(position).collect();
-    commons.keys = Directory::new(&commons.layout, positions);
-    let n = u32::from(config.node.n);
-    let mut counts = vec![0; nodes.len()];
-    for key in keys.clone().filter(|key| known.first_value(*key).is_some()) {
-        placement.ring.replicas_of(commons.keys.segment(key), n).iter().for_each(|node| counts[node.index()] += 1);
+    let mut positions = config.precomputed.hashes(config);
+    for (key, place) in config.keys.places() {
+        positions[key.index()] = match place {
+            Place::Hash => continue,
+            Place::At(position) => position,
+            Place::First(node) => commons
+                .layout
+                .position_owned_by(&placement.ring, node)
+                .expect("the scenario names a node that owns a range"),
+        };
     }
-    nodes.iter_mut().zip(counts).for_each(|(node, count)| node.expect(count));
-    let sizes: Vec<Sampler> = config.groups.iter().map(|group| group.value_size.compile()).collect();
-    let preload = |key| {
-        let replicas = placement.ring.replicas_of(commons.keys.segment(key), n);
-        let writer = replicas.first().copied().unwrap_or(NodeId(0));
-        let version = first_version(config, &sizes, key, known.first_value(key)?, writer);
-        for node in replicas {
-            nodes[node.index()].preload(commons, key, &version);
-        }
-        Some(version)
-    };
-    keys.map(preload).collect()
+    commons.keys = Directory::new(&commons.layout, positions);
+    let mut segments = vec![NO_VALUE; config.keys.preloaded()];
+    for key in config.keys.first_values().flat_map(|(keys, _)| keys).map(KeyId) {
+        segments[key.index()] = commons.keys.segment(key);
+    }
+    let values = Rc::new(InitialValues::new(segments, Rc::clone(&placement.ring), maker(config)));
+    let counts = values.counts(nodes.len());
+    nodes.iter_mut().zip(counts).for_each(|(node, count)| node.begin_with(&values, count));
+    values
 }
 
 /// Adds a new key.
@@ -59,20 +47,37 @@ pub(super) fn new_key(config: &RunConfig, commons: &mut Commons) -> KeyId {
     commons.keys.add(&commons.layout, position)
 }
 
-/// The initial version of a key, as if coordinated by this node. `sizes` are those of values by group.
-fn first_version(config: &RunConfig, sizes: &[Sampler], key: KeyId, first: &FirstValue, writer: NodeId) -> Version {
+/// What the initial values of a stretch of keys are made of.
+enum Source {
+    Literal(Literal, u32),
+    /// The data of a group, and the sizes of its values.
+    Group(Data, Rc<Sampler>),
+}
+
+/// What makes the initial versions of a run.
+fn maker(config: &RunConfig) -> Make {
+    let sizes: Vec<Rc<Sampler>> = config.groups.iter().map(|group| Rc::new(group.value_size.compile())).collect();
+    let source = |first: &FirstValue| match first {
+        FirstValue::Literal(literal) => Source::Literal(literal.clone(), literal_size(config, literal)),
+        FirstValue::OfGroup(id) => Source::Group(config.groups[id.index()].data, Rc::clone(&sizes[id.index()])),
+    };
+    let sources: Vec<(u32, Source)> =
+        config.keys.first_values().map(|(keys, first)| (keys.end, source(first))).collect();
+    let (draws, scheme) = (Keyed::new(config.seed), config.node.versioning.scheme);
+    Box::new(move |key, writer| {
+        let (_, source) = &sources[sources.partition_point(|(end, _)| *end <= key.0)];
+        first_version((&draws, scheme), key, source, writer)
+    })
+}
+
+/// The initial version of a key, as if coordinated by this node.
+fn first_version((draws, scheme): (&Keyed, Scheme), key: KeyId, source: &Source, writer: NodeId) -> Version {
     let write = WriteId::of_initial_value(key);
-    let (value, size) = match first {
-        FirstValue::Literal(literal) => {
-            let value = literal_value(literal, write.0, MergeRule::SetUnion);
-            let size = literal_size(config, literal);
-            (value, size)
-        }
-        FirstValue::OfGroup(id) => {
-            let group = &config.groups[id.index()];
-            let bits = Keyed::new(config.seed).bits(Purpose::ValueSize, write.0, tag(0, 0, 0));
-            let drawn = sizes[id.index()].sample(bits).min(VALUE_BYTES_MAX) as u32;
-            let value = match group.data {
+    let (value, size) = match source {
+        Source::Literal(literal, size) => (literal_value(literal, write.0, MergeRule::SetUnion), *size),
+        Source::Group(data, sizes) => {
+            let drawn = sizes.sample(draws.bits(Purpose::ValueSize, write.0, tag(0, 0, 0))).min(VALUE_BYTES_MAX) as u32;
+            let value = match *data {
                 Data::Blob(_) => Value::Blob(write.0),
                 // A cart begins empty, a counter at 0.
                 Data::Set(rule) => Value::Set(SetValue::from_items(&[], write.0, rule).into()),
@@ -83,12 +88,12 @@ fn first_version(config: &RunConfig, sizes: &[Sampler], key: KeyId, first: &Firs
         }
     };
     let actor = ActorId::new(writer, 0);
-    let clock = match config.node.versioning.scheme {
+    let clock = match scheme {
         Scheme::VectorClock { .. } => Clock::from_entries([Entry { actor, counter: 1, at_ms: 0 }]),
         Scheme::Dotted | Scheme::LastWriteWins => Clock::new(),
     };
     Version::new(
-        config.node.versioning.scheme,
+        scheme,
         Parts {
             clock,
             dot: Dot { actor, counter: 1 },

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
+use std::ops::Range;
 
 use crate::kernel::ids::{GroupId, KeyId, NodeId};
 
@@ -45,8 +46,8 @@ pub struct KnownKeys {
     /// Of keys that lie elsewhere than at the hash of their name.
     places: BTreeMap<KeyId, Place>,
     values: Vec<FirstValue>,
-    /// The initial value of each key, by its index in `values` plus 1; 0 or nothing for none.
-    firsts: Vec<u32>,
+    /// Stretches of keys with one initial value, by their first key: where each ends, and the index in `values`.
+    firsts: BTreeMap<u32, (u32, usize)>,
 }
 
 impl KnownKeys {
@@ -101,15 +102,25 @@ impl KnownKeys {
         self.places.get(&key).copied().unwrap_or(Place::Hash)
     }
 
+    /// The keys whose place is given.
+    pub(super) fn places(&self) -> impl Iterator<Item = (KeyId, Place)> {
+        self.places.iter().map(|(key, place)| (*key, *place))
+    }
+
     /// The initial value at all replicas, as if coordinated by the first of them.
     pub fn first_value(&self, key: KeyId) -> Option<&FirstValue> {
-        let value = self.firsts.get(key.index())?.checked_sub(1)?;
-        self.values.get(value as usize)
+        let (_, &(end, value)) = self.firsts.range(..=key.0).next_back()?;
+        (key.0 < end).then(|| &self.values[value])
+    }
+
+    /// Stretches of keys with one initial value, in order.
+    pub(super) fn first_values(&self) -> impl Iterator<Item = (Range<u32>, &FirstValue)> {
+        self.firsts.iter().map(|(&first, &(end, value))| (first..end, &self.values[value]))
     }
 
     /// The number of keys up to the last one with an initial value.
     pub fn preloaded(&self) -> usize {
-        self.firsts.iter().rposition(|first| *first > 0).map_or(0, |last| last + 1)
+        self.firsts.values().next_back().map_or(0, |&(end, _)| end as usize)
     }
 
     /// The first key of a prefix.
@@ -148,10 +159,28 @@ impl KnownKeys {
     /// Gives these keys a first value, unless they have one.
     pub fn preload(&mut self, keys: impl IntoIterator<Item = KeyId>, value: FirstValue) {
         self.values.push(value);
-        self.firsts.resize(self.count() as usize, 0);
-        for key in keys {
-            let first = &mut self.firsts[key.index()];
-            *first = if *first == 0 { self.values.len() as u32 } else { *first };
+        keys.into_iter().for_each(|key| self.give_last_value(key.0..key.0 + 1));
+    }
+
+    /// The same for so many keys from one on.
+    pub fn preload_counted(&mut self, first: KeyId, count: u32, value: FirstValue) {
+        self.values.push(value);
+        self.give_last_value(first.0..first.0 + count);
+    }
+
+    fn give_last_value(&mut self, mut keys: Range<u32>) {
+        let value = self.values.len() - 1;
+        while !keys.is_empty() {
+            let next = self.firsts.range(keys.start + 1..).next().map_or(keys.end, |(&first, _)| first.min(keys.end));
+            match self.firsts.range_mut(..=keys.start).next_back() {
+                Some((_, (end, _))) if *end > keys.start => {
+                    keys.start = *end;
+                    continue;
+                }
+                Some((_, (end, same))) if (*end, *same) == (keys.start, value) => *end = next,
+                _ => _ = self.firsts.insert(keys.start, (next, value)),
+            }
+            keys.start = next;
         }
     }
 }
@@ -162,4 +191,22 @@ fn counted(prefix: &str, count: u32, name: &str) -> Option<u32> {
     let number = digits.parse::<u32>().ok()?;
     let plain = !digits.starts_with(['0', '+']);
     (plain && number >= 1 && number <= count).then_some(number)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_keeps_the_first_value_that_it_is_given() {
+        let mut keys = KnownKeys::default();
+        let of = |group| FirstValue::OfGroup(GroupId(group));
+        keys.add_counted("k", 10);
+        keys.preload([KeyId(4), KeyId(2), KeyId(3)], of(1));
+        keys.preload_counted(KeyId(0), 3, of(2));
+        keys.preload_counted(KeyId(1), 7, of(3));
+        let values: Vec<_> = (0..10).map(|key| keys.first_value(KeyId(key)).cloned()).collect();
+        assert_eq!(values, [2, 2, 1, 1, 1, 3, 3, 3, 0, 0].map(|group| (group > 0).then(|| of(group))));
+        assert_eq!(keys.preloaded(), 8);
+    }
 }

@@ -22,6 +22,7 @@ mod reach;
 mod repairs;
 mod replication;
 mod script;
+mod settling;
 mod simulation;
 mod stalled;
 mod transport;

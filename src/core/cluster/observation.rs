@@ -270,5 +270,9 @@ pub struct Totals<'a> {
 pub trait Observer {
     /// The observations that it needs.
     fn interest(&self) -> Interest;
+    /// Whether its interest in operations includes [`Observation::FirstValue`], for which all initial values are made.
+    fn wants_first_values(&self) -> bool {
+        true
+    }
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>);
 }

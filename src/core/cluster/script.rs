@@ -153,6 +153,11 @@ impl Script {
         self.open_count -= usize::from(progress == Progress::Over);
     }
 
+    /// Whether all steps are over.
+    pub fn is_over(&self) -> bool {
+        self.open_count == 0
+    }
+
     /// A run without a duration ends when all its steps are over.
     fn look_for_end(&mut self, env: &mut Environment<'_>) {
         if self.end_at.is_none() && self.open_count == 0 {

@@ -1,6 +1,8 @@
 //! The event loop: pops the earliest event, adds it to the digest, notifies the observers, and passes the input to its
 //! node, client or fault. One thread, one run.
 
+use std::rc::Rc;
+
 use crate::cluster::observation::Observer;
 use crate::kernel::agenda::Next;
 use crate::kernel::ids::NodeId;
@@ -11,19 +13,20 @@ use crate::node::Node;
 use crate::node::commons::Commons;
 use crate::node::outputs::Input;
 use crate::ring::View;
+use crate::store::InitialValues;
 
 use super::clients::Clients;
 use super::config::{Action, RunConfig};
 use super::drain::Drain;
 use super::environment::Environment;
-use super::event::{Delivery, Event, RunTimer, timer_code};
+use super::event::{Delivery, Event, Measure, RunTimer, timer_code};
 use super::faults::Faults;
 use super::inspect::inspect;
 use super::keys;
 use super::outcome::RunEnd;
 use super::processes::{State, Waiting};
 use super::script::{Script, latest_end};
-use super::stalled;
+use super::{settling, stalled};
 
 /// A run in progress.
 pub struct Simulation<'a> {
@@ -31,6 +34,7 @@ pub struct Simulation<'a> {
     script: Script,
     clients: Clients,
     faults: Faults,
+    initial: Rc<InitialValues>,
     /// Begins when the planned end is reached.
     drain: Option<Drain>,
 }
@@ -45,22 +49,24 @@ pub fn run<'a>(config: &'a RunConfig, observers: &'a mut [&'a mut dyn Observer])
 impl<'a> Simulation<'a> {
     /// A run at its beginning.
     pub fn new(config: &'a RunConfig, observers: &'a mut [&'a mut dyn Observer]) -> Simulation<'a> {
-        let initial = &config.ring.initial_members;
-        let mut commons = Commons::new(config.node.clone(), config.layout(), initial);
+        let members = &config.ring.initial_members;
+        let mut commons = Commons::new(config.node.clone(), config.layout(), members);
         commons.stamps_decide |= config.merges_by_age();
-        let full_view = View::below(initial.len() as u32);
+        let full_view = View::below(members.len() as u32);
         let node = |id| {
-            let view = if initial.contains(&id) { full_view.clone() } else { View::empty() };
+            let view = if members.contains(&id) { full_view.clone() } else { View::empty() };
             Node::new(&commons, id, view)
         };
         let mut nodes: Vec<Node> = (0..config.node_names.len() as u32).map(NodeId).map(node).collect();
-        let first = keys::place(config, &mut commons, &full_view, &mut nodes);
-        let env = Environment::new(config, observers, commons, nodes, &full_view);
+        let initial = keys::place(config, &mut commons, &full_view, &mut nodes);
+        let mut env = Environment::new(config, observers, commons, nodes, &full_view);
+        env.notify_first_values(&initial);
         let mut simulation = Simulation {
             script: Script::new(config),
-            clients: Clients::new(config, first, env.interest.operations),
+            clients: Clients::new(config, Rc::clone(&initial), env.interest.operations),
             env,
             faults: Faults::new(config),
+            initial,
             drain: None,
         };
         simulation.begin();
@@ -70,7 +76,6 @@ impl<'a> Simulation<'a> {
     /// Schedules the initial events, and starts the nodes.
     fn begin(&mut self) {
         let Simulation { env, script, clients, .. } = self;
-        clients.notify_first_values(env);
         if env.interest.changes
             && let Some(&member) = env.config.ring.initial_members.first()
         {
@@ -82,6 +87,7 @@ impl<'a> Simulation<'a> {
         }
         script.begin(env);
         clients.begin(env);
+        settling::begin(env);
     }
 
     /// Runs to the end.
@@ -147,7 +153,7 @@ impl<'a> Simulation<'a> {
     /// After the planned end, advances to the next event as long as operations are in progress that can still end.
     #[cold]
     fn advance_after_the_end(&mut self) -> Option<Next> {
-        let Simulation { env, script, clients, faults, drain } = self;
+        let Simulation { env, script, clients, faults, drain, .. } = self;
         env.now = env.now.max(script.end_at.unwrap_or(SimTime::ZERO));
         let drain = drain.get_or_insert_with(|| Drain::new(script.end_at.unwrap_or_else(|| latest_end(env.config))));
         if clients.are_idle() { None } else { drain.advance(env, faults) }
@@ -156,7 +162,7 @@ impl<'a> Simulation<'a> {
     // Handlers borrow a message and take it when they need it, so that it is not copied on its way.
     #[inline(always)]
     fn on_event(&mut self) {
-        let Simulation { env, script, clients, faults, drain } = self;
+        let Simulation { env, script, clients, faults, drain, .. } = self;
         env.events += 1;
         match env.agenda.take_event() {
             None => unreachable!("there is an event"),
@@ -173,6 +179,7 @@ impl<'a> Simulation<'a> {
             Some(Event::Step { step, round }) => self.on_step(step, round),
             Some(Event::Repair(order)) => script.go_on_repairing(env, order),
             Some(Event::FaultEnds { fault }) => faults.end(env, script, fault),
+            Some(Event::Measure(Measure::Settling)) => self.end_if_settled(),
             Some(Event::Measure(event)) => {
                 env.events -= 1;
                 script.windows.on_event(env, event);
@@ -182,6 +189,18 @@ impl<'a> Simulation<'a> {
             let config = self.env.config;
             let is_met = self.env.events >= 100 && config.node.profiles[0].n == 1 && config.seed.is_multiple_of(5);
             assert!(!is_met, "the planted bug is not met");
+        }
+    }
+
+    #[cold]
+    fn end_if_settled(&mut self) {
+        let Simulation { env, script, clients, faults, initial, .. } = self;
+        env.events -= 1;
+        let Some(end) = script.end_at.filter(|&end| env.now < end) else { return };
+        if script.is_over() && faults.are_over() && clients.are_idle() && settling::is_settled(env, initial, end) {
+            script.end_at = Some(env.now);
+        } else {
+            settling::look_again(env);
         }
     }
 

@@ -1,22 +1,18 @@
 //! The attempts that wait for an answer. A timeout or an answer for any other attempt is void.
 
-use smallvec::SmallVec;
-
+use crate::kernel::by_session::BySession;
 use crate::kernel::ids::OpId;
 
 #[derive(Clone, Copy, Debug)]
 struct Wait {
-    number: u32,
-    attempt: u16,
     place: u32,
     /// The connection that counts it, from 1; 0 for none.
     connection: u32,
 }
 
-/// By session; few operations of a session are in progress at once.
 #[derive(Default, Debug)]
 pub(super) struct Waits {
-    by_session: Vec<SmallVec<[Wait; 2]>>,
+    waits: BySession<(OpId, u16), Wait>,
     /// The open requests on each connection of a driver that goes by them.
     on_connection: Vec<u32>,
 }
@@ -24,20 +20,16 @@ pub(super) struct Waits {
 impl Waits {
     /// A client has sent a request. `place` is the index of the operation.
     pub fn begin(&mut self, op: OpId, attempt: u16, place: u32) {
-        let session = op.session().index();
-        if self.by_session.len() <= session {
-            self.by_session.resize_with(session + 1, SmallVec::new);
-        }
-        self.by_session[session].push(Wait { number: op.number(), attempt, place, connection: 0 });
+        self.waits.insert(op.session(), (op, attempt), Wait { place, connection: 0 });
     }
 
-    /// The last request of a session is open on a connection until its wait ends.
-    pub fn count_on(&mut self, op: OpId, connection: u32) {
+    /// A request is open on a connection until its wait ends.
+    pub fn count_on(&mut self, (op, attempt): (OpId, u16), connection: u32) {
         if self.on_connection.len() <= connection as usize {
             self.on_connection.resize(connection as usize + 1, 0);
         }
         self.on_connection[connection as usize] += 1;
-        self.by_session[op.session().index()].last_mut().expect("its wait has begun").connection = connection;
+        self.waits.get_mut(op.session(), (op, attempt)).expect("its wait has begun").connection = connection;
     }
 
     pub fn open_on(&self, connection: u32) -> u32 {
@@ -46,28 +38,23 @@ impl Waits {
 
     #[inline]
     pub fn has(&self, op: OpId, attempt: u16) -> bool {
-        self.find(op, attempt).is_some()
+        self.place(op, attempt).is_some()
     }
 
     /// The index of the operation, if the attempt is awaited.
+    #[inline]
     pub fn place(&self, op: OpId, attempt: u16) -> Option<u32> {
-        self.find(op, attempt).map(|at| self.by_session[op.session().index()][at].place)
+        self.waits.get(op.session(), (op, attempt)).map(|wait| wait.place)
     }
 
     /// Ends a wait, and returns the index of the operation if there was one.
     #[inline(always)]
     pub fn end(&mut self, op: OpId, attempt: u16) -> Option<u32> {
-        let at = self.find(op, attempt)?;
-        let Wait { place, connection, .. } = self.by_session[op.session().index()].swap_remove(at);
+        let Wait { place, connection } = self.waits.remove(op.session(), (op, attempt))?;
         if connection > 0 {
             self.on_connection[connection as usize] -= 1;
         }
         Some(place)
-    }
-
-    fn find(&self, op: OpId, attempt: u16) -> Option<usize> {
-        let waits = self.by_session.get(op.session().index())?;
-        waits.iter().position(|wait| wait.number == op.number() && wait.attempt == attempt)
     }
 }
 

@@ -1,7 +1,7 @@
 //! A hash map with a fixed hash, and without any way to learn its order.
 //!
 //! The standard map is seeded by the system, so results that depend on its order differ between runs. This map offers no
-//! iteration: values are found by key. It also compiles faster than a `BTreeMap`, which is for maps that are
+//! iteration but over sorted keys. It also compiles faster than a `BTreeMap`, which is for maps that are
 //! iterated.
 
 #![expect(clippy::disallowed_types, reason = "its order cannot leak")]
@@ -105,6 +105,16 @@ impl<K: Eq + Hash, V> Map<K, V> {
     /// Removes the keys that fail a test. The test is an `Fn`, so that it cannot record the order.
     pub fn retain(&mut self, stays: impl Fn(&K) -> bool) {
         self.0.retain(|key, _| stays(key));
+    }
+
+    /// Its keys in their own order.
+    pub fn sorted_keys(&self) -> Vec<K>
+    where
+        K: Ord + Copy,
+    {
+        let mut keys: Vec<K> = self.0.keys().copied().collect();
+        keys.sort_unstable();
+        keys
     }
 
     /// Removes all, and keeps the memory.

@@ -4,6 +4,7 @@
 //! function of the seed and a key, and transcendental functions from one portable library.
 
 pub mod agenda;
+pub(crate) mod by_session;
 pub mod digest;
 pub mod dist;
 pub mod ids;

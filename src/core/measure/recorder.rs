@@ -310,6 +310,10 @@ impl Observer for Recorder {
         }
     }
 
+    fn wants_first_values(&self) -> bool {
+        false
+    }
+
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         match observation {
             Observation::Started { op, kind, group, key, windows, part, .. } => {

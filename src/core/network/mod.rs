@@ -239,6 +239,16 @@ impl Network {
         self.latest_arrival = self.latest_arrival.max(fate.latest_arrival());
     }
 
+    /// Whether messages have nothing but a delay while there is no fault.
+    pub(crate) fn only_delays(&self) -> bool {
+        self.is_plain_without_faults && self.loss == 0.0
+    }
+
+    /// Counts a message that is taken to have arrived.
+    pub(crate) fn count(&mut self, leg: Leg, bytes: u64) {
+        self.totals.sent(leg, bytes);
+    }
+
     /// Whether no cut can drop any message: none is active, and none was while a message was in flight.
     #[inline]
     pub fn has_no_cuts(&self) -> bool {

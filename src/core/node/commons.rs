@@ -12,6 +12,7 @@ use crate::kernel::rng::Keyed;
 use crate::kernel::sampler::Sampler;
 use crate::node::anti_entropy::OwnedRanges;
 use crate::node::geography::Geography;
+use crate::node::members::calm::CalmLinks;
 use crate::protocol::config::{
     Config, Deletes, Detector, KeptFrom, OwnCopy, Pending, Reads, RemoteWrites, ReplacedNodes, Suspects,
 };
@@ -51,6 +52,7 @@ pub struct Commons {
     pub stamps_decide: bool,
     /// By node: requests that passed it over because their coordinator did not trust it.
     pub passed_over: Vec<u64>,
+    pub(crate) calm: CalmLinks,
     /// The rings that follow from views of the membership.
     pub rings: Rings,
     /// Which ranges each node owns under them.
@@ -90,6 +92,7 @@ impl Commons {
             write_time,
             hit_time,
             instant_storage,
+            calm: CalmLinks::default(),
             rings: Rings::default(),
             owned: OwnedRanges::default(),
             config,

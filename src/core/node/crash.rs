@@ -1,5 +1,7 @@
 //! What a crash leaves of a node, and what a lost disk takes.
 
+use std::rc::Rc;
+
 use crate::kernel::ids::KeyId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::SimTime;
@@ -9,12 +11,18 @@ use crate::node::members::detector::Detector;
 use crate::node::{Memory, Node};
 use crate::protocol::disk::DiskFate;
 use crate::ring::View;
+use crate::store::{InitialValues, Share, Table};
 use crate::version::{Siblings, Version, Whole};
 
 impl Node {
     /// Makes room for so many keys that will be there before the run begins.
     pub fn expect(&mut self, keys: usize) {
         self.disk.table.reserve(keys);
+    }
+
+    /// It begins with its so many initial values.
+    pub(crate) fn begin_with(&mut self, values: &Rc<InitialValues>, keys: u32) {
+        self.disk.table = Table::with_initial(Share { values: Rc::clone(values), node: self.id }, keys);
     }
 
     /// Puts a version there without any event: what existed before the run began.
@@ -36,8 +44,9 @@ impl Node {
         match fate {
             DiskFate::Kept => {}
             DiskFate::TailLost => {
-                let unflushed = std::mem::take(&mut self.disk.unflushed);
-                undone += self.disk.undo(commons, unflushed);
+                let mut unflushed = std::mem::take(&mut self.disk.unflushed);
+                let tail = unflushed.sorted_keys().into_iter().filter_map(|key| Some((key, unflushed.remove(&key)?)));
+                undone += self.disk.undo(commons, tail.collect());
             }
             DiskFate::Lost => {
                 hints_lost = self.wipe(commons);

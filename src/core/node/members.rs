@@ -1,5 +1,6 @@
 //! Who is in the ring and who answers: gossip of membership changes, failure detection.
 
+pub(crate) mod calm;
 pub(super) mod counters;
 pub(crate) mod detector;
 pub mod gossip;

@@ -33,7 +33,7 @@ use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::time::SimTime;
 use crate::protocol::config::Config;
 use crate::protocol::stats::Stats;
-use crate::ring::View;
+use crate::ring::{Ring, View};
 use crate::store::{Hints, Roots, Table};
 use crate::version::Version;
 
@@ -212,6 +212,21 @@ impl Node {
     /// Whether it has given up a node that is joining.
     pub(crate) fn has_forgotten(&self, config: &Config, now: SimTime, joiner: NodeId) -> bool {
         self.memory.has_forgotten(config, now, joiner)
+    }
+
+    /// Whether it has nothing to do but its periodic rounds until some time, among the members of a ring.
+    pub(crate) fn is_at_rest(&self, ring: &Ring, until: SimTime) -> bool {
+        let Node { disk, memory, .. } = self;
+        self.requests_open() == 0
+            && disk.hints.is_empty()
+            && disk.unflushed.is_empty()
+            && disk.buffered.is_empty()
+            && memory.storage.len() == 0
+            && memory.reaping.is_empty()
+            && memory.reaps_at.is_none_or(|at| at > until)
+            && !memory.waits_for_hints
+            && !memory.ranges.is_review_due
+            && self.suspects().all(|peer| !ring.is_member(peer))
     }
 
     /// Anti-entropy conversations under way.

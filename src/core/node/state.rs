@@ -47,7 +47,7 @@ pub(crate) struct Disk {
     /// The steps for which this node has announced that it is ready, while they may be pending.
     pub ready_for: Vec<Rc<Step>>,
     /// Changes that are not flushed yet.
-    pub unflushed: Tail,
+    pub unflushed: Map<KeyId, Siblings>,
     /// Changes that only the write buffer holds.
     pub buffered: Tail,
     /// Counters this actor has given keys whose versions it does not store.
@@ -85,7 +85,7 @@ impl Disk {
                 .logging(commons.config.hints.is_some_and(|hints| hints.keeps == KeptHints::All)),
             roots: None,
             unasked: 0,
-            unflushed: Tail::default(),
+            unflushed: Map::default(),
             buffered: Tail::default(),
             tombstones: BTreeSet::new(),
             view,

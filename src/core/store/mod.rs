@@ -3,9 +3,11 @@
 //! Plain data structures, without messages, owners, timeouts or service times.
 
 pub(crate) mod hints;
+pub(crate) mod initial;
 pub(crate) mod merkle;
 pub(crate) mod table;
 
 pub use hints::{Added, HintKey, Hints};
+pub(crate) use initial::{InitialValues, Share};
 pub(crate) use merkle::{Roots, Tree};
 pub use table::Table;

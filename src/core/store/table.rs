@@ -2,16 +2,19 @@
 //!
 //! A hash table with linear probing over 16-byte slots that hold a single version: a lookup takes one or two cache
 //! lines. The order of the slots depends on the history, so there is no iteration except over sorted keys.
+//!
+//! A key has no slot as long as it has its initial value.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 use crate::kernel::ids::KeyId;
 use crate::kernel::prefetch::prefetch_entry;
+use crate::store::Share;
 use crate::store::merkle::entry_hash;
 use crate::version::siblings::{Effect, effect, versions_hash};
 use crate::version::{Applied, Scheme, Siblings, Version, Whole};
 
-/// The slot of a key; free if `key_plus_1` is 0.
+/// The slot of a key; free if `key_plus_1` is 0. Without versions it says that the initial value is gone.
 #[derive(Clone, Default)]
 struct Slot {
     key_plus_1: u32,
@@ -31,6 +34,9 @@ pub struct Table {
     many: Vec<Siblings>,
     many_free: Vec<u32>,
     keys: u32,
+    /// Slots that are not free.
+    taken: u32,
+    initial: Option<Share>,
 }
 
 /// The effect of [`Table::apply`].
@@ -48,6 +54,27 @@ impl Table {
         Table::default()
     }
 
+    /// A table with its so many initial values.
+    pub(crate) fn with_initial(share: Share, keys: u32) -> Table {
+        Table { keys, initial: Some(share), ..Table::default() }
+    }
+
+    /// The initial values that it began with, unless it has been cleared.
+    pub(crate) fn initial(&self) -> Option<&Share> {
+        self.initial.as_ref()
+    }
+
+    fn initial_value(&self, key: KeyId) -> Option<&Version> {
+        self.initial.as_ref()?.get(key)
+    }
+
+    /// The keys that may have other versions than in a share that it began with, in no order, and some twice.
+    pub(crate) fn changed_since(&self, share: Option<&Share>) -> Vec<KeyId> {
+        let cleared = share.filter(|_| self.initial.is_none()).map_or(&[][..], Share::keys);
+        let touched = self.slots.iter().filter_map(|slot| slot.key_plus_1.checked_sub(1)).map(KeyId);
+        touched.chain(cleared.iter().copied()).collect()
+    }
+
     /// The number of keys with a version.
     pub fn len(&self) -> u32 {
         self.keys
@@ -61,7 +88,10 @@ impl Table {
     /// The versions of a key; empty if there is none.
     #[inline]
     pub fn get(&self, key: KeyId) -> &[Version] {
-        self.find(key).map_or(&[], |at| self.held(at))
+        match self.find(key) {
+            Some(at) => self.held(at),
+            None => self.initial_value(key).map_or(&[], std::slice::from_ref),
+        }
     }
 
     #[inline]
@@ -74,8 +104,9 @@ impl Table {
     pub fn siblings(&self, key: KeyId) -> Siblings {
         match self.find(key).map(|at| &self.slots[at]) {
             Some(Slot { one: Some(one), .. }) => Siblings::one(one.clone()),
+            Some(Slot { many_plus_1: 0, .. }) => Siblings::new(),
             Some(slot) => self.many[slot.many_plus_1 as usize - 1].clone(),
-            None => Siblings::new(),
+            None => self.initial_value(key).cloned().map_or_else(Siblings::new, Siblings::one),
         }
     }
 
@@ -86,7 +117,8 @@ impl Table {
 
     /// The hash of a key with its versions, 0 if it has none.
     pub fn hash(&self, key: KeyId) -> u64 {
-        entry_hash(key, versions_hash(self.get(key)))
+        let initial = || self.initial.as_ref().map_or(0, |share| share.values.hash_at(share.node, key));
+        entry_hash(key, self.find(key).map_or_else(initial, |at| versions_hash(self.held(at))))
     }
 
     /// Merges a version into those of its key.
@@ -149,13 +181,20 @@ impl Table {
 
     /// Removes a key and returns its versions.
     pub fn remove(&mut self, key: KeyId) -> Siblings {
-        let Some(at) = self.find(key) else { return Siblings::new() };
-        let removed = Siblings::from(self.held(at));
+        let removed = self.siblings(key);
+        if removed.is_empty() {
+            return removed;
+        }
+        let at = self.find_or_insert(key);
         if self.slots[at].many_plus_1 != 0 {
             self.free_many(at);
         }
         self.keys -= 1;
-        self.close_gap(at);
+        self.slots[at].one = None;
+        if self.initial_value(key).is_none() {
+            self.taken -= 1;
+            self.close_gap(at);
+        }
         removed
     }
 
@@ -166,30 +205,19 @@ impl Table {
 
     /// Some of the keys, sorted. Scans the whole table.
     pub fn keys_sorted_where(&self, is_wanted: impl Fn(KeyId) -> bool) -> Vec<KeyId> {
-        let taken = self.slots.iter().filter_map(|slot| slot.key_plus_1.checked_sub(1)).map(KeyId);
-        let mut keys: Vec<KeyId> = taken.filter(|key| is_wanted(*key)).collect();
+        let taken = self.slots.iter().filter(|slot| slot.one.is_some() || slot.many_plus_1 != 0);
+        let mut keys: Vec<KeyId> = taken.map(|slot| KeyId(slot.key_plus_1 - 1)).filter(|key| is_wanted(*key)).collect();
         keys.sort_unstable();
+        let initial = self.initial.as_ref().map_or(&[][..], Share::keys).iter();
+        keys.extend(initial.filter(|key| is_wanted(**key) && self.find(**key).is_none()));
+        // It merges the two sorted parts.
+        keys.sort();
         keys
     }
 
     /// All keys, sorted. Scans the whole table.
     pub fn keys_sorted(&self) -> Vec<KeyId> {
-        let taken = self.slots.iter().filter_map(|slot| slot.key_plus_1.checked_sub(1));
-        let words = taken.clone().max().map_or(0, |last| last as usize / 64 + 1);
-        if words > 4 * self.slots.len() {
-            return self.keys_sorted_where(|_| true);
-        }
-        // Keys are numbered without gaps, and marking them takes less time than sorting.
-        let mut marks = vec![0u64; words];
-        taken.for_each(|key| marks[key as usize / 64] |= 1 << (key % 64));
-        let mut keys = Vec::with_capacity(self.keys as usize);
-        for (word, mut left) in marks.into_iter().enumerate() {
-            while left != 0 {
-                keys.push(KeyId(word as u32 * 64 + left.trailing_zeros()));
-                left &= left - 1;
-            }
-        }
-        keys
+        self.keys_sorted_where(|_| true)
     }
 
     #[inline(always)]
@@ -253,22 +281,21 @@ impl Table {
         }
     }
 
-    /// The slot of the key; a new one has no versions yet.
+    /// The slot of the key; a new one has its initial value, if any.
     #[inline(always)]
     fn find_or_insert(&mut self, key: KeyId) -> usize {
-        if self.slots.is_empty() {
-            self.grow_to(4);
+        self.find(key).unwrap_or_else(|| self.insert(key))
+    }
+
+    #[inline(never)]
+    fn insert(&mut self, key: KeyId) -> usize {
+        self.taken += 1;
+        if u64::from(self.taken) * 4 > self.slots.len() as u64 * 3 {
+            self.grow_to((self.slots.len() * 2).max(4));
         }
-        let wanted = key_plus_1(key);
-        let mut found = self.search(wanted);
-        if found.is_err() && (u64::from(self.keys) + 1) * 4 > self.slots.len() as u64 * 3 {
-            self.grow_to(self.slots.len() * 2);
-            found = self.search(wanted);
-        }
-        found.unwrap_or_else(|free| {
-            self.slots[free].key_plus_1 = wanted;
-            free
-        })
+        let free = self.search(key_plus_1(key)).expect_err("a key has one slot");
+        self.slots[free] = Slot { key_plus_1: key_plus_1(key), many_plus_1: 0, one: self.initial_value(key).cloned() };
+        free
     }
 
     /// Makes room for so many keys.

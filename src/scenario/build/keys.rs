@@ -40,19 +40,22 @@ impl Builder<'_> {
             }
         }
         for (number, group) in spec.clients.iter().enumerate() {
+            // What the file says of a key goes first, then the first group that has it.
+            let value = FirstValue::OfGroup(GroupId(number as u16));
             let keys: Vec<KeyId> = match (&group.arrival, &group.keys) {
                 (Arrival::Trace(trace), _) => {
                     files.traces[&trace.file].keys.iter().map(|key| self.keys.enter(key)).collect()
                 }
                 (_, KeyChoice::Only(names)) => names.iter().map(|name| self.keys.enter(name)).collect(),
                 _ => {
-                    let first = self.first_key(group).0;
-                    (first..first + key_count(group).unwrap_or(0)).map(KeyId).collect()
+                    if group.preload {
+                        self.keys.preload_counted(self.first_key(group), key_count(group).unwrap_or(0), value);
+                    }
+                    continue;
                 }
             };
             if group.preload {
-                // What the file says of a key goes first, then the first group that has it.
-                self.keys.preload(keys, FirstValue::OfGroup(GroupId(number as u16)));
+                self.keys.preload(keys, value);
             }
         }
         // A key that only the script knows exists from its first write on.

@@ -15,7 +15,7 @@ use crate::kernel::time::Span;
 object! {
     /// How results are measured.
     spells Measure {
-        /// The resolution of the timeline.
+        /// The resolution of the timeline. Unless it is given, it grows so that a run has at most 10 000 rows.
         bucket: Span = "1s",
         /// The period over which `imbalanced` compares loads.
         load_window: Span = "30min",
@@ -29,6 +29,8 @@ object! {
         judge: bool = true,
         /// A single run writes `history.jsonl`, as with `run --history`.
         history: bool = false,
+        /// Ends `settle` once nothing is left to settle, as `check` does.
+        until_settled: bool = false,
     }
 }
 

@@ -105,6 +105,9 @@ impl<'a> Swarm<'a> {
             && !Draft::read(source, &[])?.says("chaos");
         if (chaos_added || is_chaos_asked_for) && base.settle == Span::ZERO {
             draft.set("settle", &SETTLE.encode_node(), "added")?;
+            if !draft.says("measure.until_settled") {
+                draft.set("measure.until_settled", &true.encode_node(), "added")?;
+            }
         }
         let sweeps_disks = base.sweep.axes.iter().any(|axis| {
             let of_points = axis.points.iter().flatten().flat_map(|point| point.set.iter().map(|(path, _)| path));

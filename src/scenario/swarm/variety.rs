@@ -290,8 +290,7 @@ pub(super) fn draw_course(draws: &mut Draws, is_register: bool) {
             );
         }
     }
-    // Arrivals that a slow CPU never catches up with pile up siblings, and judging those takes hours.
-    if !is_register && drawn(draws, "cluster.cpu") != "20ms" {
+    if !is_register {
         let rate = format!("{:.2}/s", 1_000.0 / run.as_secs());
         let burst = json!([{ "from": part(0.2), "for": part(0.1), "every": part(0.4), "factor": 3 }]);
         let arrivals =

@@ -1,6 +1,7 @@
 //! The copies in the table of one node. A version comes only with a note, and goes only for a cause that the
 //! configuration allows: a newer one, its lifetime, a confirmed handover, or a fault that takes just what it may.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use smallvec::SmallVec;
@@ -17,10 +18,11 @@ use crate::node::outputs::{Input, Wake};
 use crate::protocol::config::{Deletes, Flush, KeptFrom};
 use crate::protocol::disk::DiskFate;
 use crate::protocol::note::{AppliedBy, Note};
+use crate::store::Share;
 use crate::version::{Siblings, Version};
 
 /// One key at one node.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Copy {
     held: Siblings,
     /// What a crash that loses all it can would leave.
@@ -36,6 +38,8 @@ pub(super) struct Copy {
 /// The copies of one node.
 #[derive(Default)]
 pub(super) struct Copies {
+    /// What the node began with, and still has of the keys that are not listed.
+    initial: Option<Share>,
     copies: Map<KeyId, Copy>,
     /// The keys in `copies`.
     keys: Vec<KeyId>,
@@ -78,27 +82,32 @@ fn has_buffered_write(at: &Moment<'_>) -> bool {
 impl Copies {
     /// Takes what a node holds at the beginning.
     pub fn begin(&mut self, here: Inspected<'_>) {
-        for key in here.table().keys_sorted() {
-            let copy = self.entry(key);
-            copy.held = here.table().siblings(key);
-            copy.durable = copy.held.clone();
-        }
+        self.initial = here.table().initial().cloned();
     }
 
     fn entry(&mut self, key: KeyId) -> &mut Copy {
         self.copies.entry(key).or_insert_with(|| {
             self.keys.push(key);
-            Copy::default()
+            Copy::at_first(self.initial.as_ref(), key).unwrap_or_default()
         })
     }
 
-    pub fn get(&self, key: KeyId) -> Option<&Copy> {
-        self.copies.get(&key)
+    /// Lists the keys that the node has changed, whether or not it has said so.
+    fn list_changed(&mut self, here: Inspected<'_>) {
+        let mut changed = here.table().changed_since(self.initial.as_ref());
+        changed.retain(|key| !self.copies.contains_key(key));
+        changed.sort_unstable();
+        changed.into_iter().for_each(|key| _ = self.entry(key));
+    }
+
+    pub fn get(&self, key: KeyId) -> Option<Cow<'_, Copy>> {
+        self.copies.get(&key).map(Cow::Borrowed).or_else(|| Copy::at_first(self.initial.as_ref(), key).map(Cow::Owned))
     }
 
     /// The versions of a key after the last step that was audited.
     pub fn held(&self, key: KeyId) -> &[Version] {
-        self.get(key).map_or(&[], |copy| &copy.held)
+        let first = || self.initial.as_ref().and_then(|share| share.get(key)).map_or(&[][..], std::slice::from_ref);
+        self.copies.get(&key).map_or_else(first, |copy| &copy.held)
     }
 
     /// The node has lost a hint for a key.
@@ -223,6 +232,10 @@ impl Copies {
             _ => None,
         };
         let mut has_lost = false;
+        self.list_changed(here);
+        if crash == Some(DiskFate::Lost) || wiped.is_some() {
+            self.initial.clone().iter().flat_map(Share::keys).for_each(|&key| _ = self.entry(key));
+        }
         for &key in &self.keys {
             let (copy, left) = (self.copies.get_mut(&key).expect("it is listed"), here.versions(key));
             let is_right = match (crash, wiped) {
@@ -257,6 +270,7 @@ impl Copies {
     }
 
     pub fn at_the_end(&mut self, at: &Witness<'_>, here: Inspected<'_>, is_up: bool) {
+        self.list_changed(here);
         self.keys.iter().for_each(|&key| self.is_unchanged(at, here, key));
         if is_up {
             self.tombstones_go(at, here);
@@ -265,6 +279,12 @@ impl Copies {
 }
 
 impl Copy {
+    /// The copy of a key that a node began with.
+    fn at_first(initial: Option<&Share>, key: KeyId) -> Option<Copy> {
+        let held = Siblings::one(initial?.get(key)?.clone());
+        Some(Copy { durable: held.clone(), held, ..Copy::default() })
+    }
+
     fn change(&mut self, at: &Moment<'_>, key: KeyId, change: &Change<'_>) {
         let (name, after) = (at.names().key(key), at.here.table().siblings(key));
         let known = || self.held.iter().chain(change.arrived.iter().copied());

@@ -6,6 +6,7 @@ use std::collections::VecDeque;
 use smallvec::SmallVec;
 
 use super::moment::{Mail, Moment};
+use super::world::World;
 use crate::kernel::ids::NodeId;
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
@@ -82,7 +83,7 @@ impl Suspicions {
     }
 
     /// Takes the evidence in the input of a step.
-    pub fn on_input(&mut self, at: &Moment<'_>) {
+    pub fn on_input(&mut self, at: &Moment<'_>, world: &World) {
         match (at.input, at.received) {
             (&Input::Peer { peer, reachable }, _) => {
                 require!(at, SuspicionsFollowEvidence, at.trusts(peer) == reachable, "ignored its perfect detector");
@@ -97,7 +98,7 @@ impl Suspicions {
                     "did not probe all its suspects"
                 );
             }
-            (Input::Wake(Wake::Heartbeat), _) => self.on_round(at),
+            (Input::Wake(Wake::Heartbeat), _) => self.on_round(at, world),
             (Input::Wake(Wake::PingTimeout), _) => self.on_ping_timeout(at),
             _ => {}
         }
@@ -153,24 +154,28 @@ impl Suspicions {
     }
 
     /// Heartbeats or pings go to all members, and phi accrual looks at theirs.
-    fn on_round(&mut self, at: &Moment<'_>) {
+    fn on_round(&mut self, at: &Moment<'_>, world: &World) {
         let (watched, detector) = (at.placement.watched(at.protocol().watches_joiners()), at.protocol().detector);
         let others = || watched.iter().copied().filter(|&node| node != at.me);
         // Heartbeats at second hand are not followed here.
         if at.protocol().gossips_heartbeats() {
             return;
         }
+        let is_beat = |mail: &&Mail<'_>| matches!(mail.message, Message::Heartbeat { .. } | Message::Probe { .. });
+        let reached = || at.sent.iter().filter(is_beat).map(Mail::node);
+        if let Detector::Ping { .. } = detector {
+            let pinged: Vec<NodeId> = reached().collect();
+            for node in others().filter(|node| pinged.binary_search(node).is_err()) {
+                let is_sure = at.trusts(node) && world.connects(at, at.me, node);
+                require!(at, SuspicionsFollowEvidence, is_sure, "did not ping {}", at.names().node(node));
+            }
+            return self.pings.extend((!pinged.is_empty()).then_some((at.now, pinged)));
+        }
         if watched.contains(&at.me) {
-            let is_beat = |mail: &&Mail<'_>| matches!(mail.message, Message::Heartbeat { .. } | Message::Probe { .. });
-            let reaches_all = others().eq(at.sent.iter().filter(is_beat).map(Mail::node));
+            let reaches_all = others().eq(reached());
             require!(at, SuspicionsFollowEvidence, reaches_all, "did not send its heartbeat to all members");
         }
-        if let Detector::Policy { .. } = detector {
-            return;
-        }
-        let Detector::Phi { threshold, heartbeat_every, .. } = detector else {
-            return self.pings.push_back((at.now, others().collect()));
-        };
+        let Detector::Phi { threshold, heartbeat_every, .. } = detector else { return };
         for node in others() {
             let peer = self.peers.entry(node).or_default();
             peer.silent_since.get_or_insert((at.now, at.now));

@@ -193,7 +193,7 @@ impl<'a> Auditor<'a> {
         }
         let copies = &mut self.copies[me.index()];
         let Process { periods, requests, forwards, replica, deliveries, recovery, suspicions, .. } = process;
-        suspicions.on_input(at);
+        suspicions.on_input(at, &self.world);
         periods.on_step(at);
         if at.is_idle() {
             gossip::on_step(at, suspicions);
@@ -306,6 +306,7 @@ impl<'a> Auditor<'a> {
 
     /// The run begins with what the nodes hold now.
     fn on_first_placement(&mut self, nodes: Inspector<'_>) {
+        self.stale.first = nodes.initial_values().cloned();
         nodes.iter().zip(&mut self.copies).for_each(|(here, copies)| copies.begin(here));
     }
 }
@@ -323,6 +324,10 @@ impl Observer for Auditor<'_> {
     fn interest(&self) -> Interest {
         let (operations, notes, changes, faults, totals, messages, steps) = (true, true, true, true, true, true, true);
         Interest { operations, notes, changes, faults, totals, messages, steps, merges: true, ..Interest::default() }
+    }
+
+    fn wants_first_values(&self) -> bool {
+        false
     }
 
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
@@ -345,8 +350,7 @@ impl Observer for Auditor<'_> {
                 }
             }
             Observation::Node { .. } | Observation::StepBegins { .. } | Observation::Resent { .. } => {}
-            Observation::Bucket { .. } | Observation::LoadWindow { .. } => {}
-            Observation::FirstValue { key, version } => self.stale.first_value(key, version),
+            Observation::Bucket { .. } | Observation::LoadWindow { .. } | Observation::FirstValue { .. } => {}
             Observation::Placed { placement, nodes } => {
                 if self.stale.begin(placement) {
                     self.on_first_placement(nodes);

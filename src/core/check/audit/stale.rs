@@ -15,6 +15,7 @@ use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::protocol::operation::{Outcome, operation_of};
 use crate::ring::Placement;
+use crate::store::InitialValues;
 use crate::version::{Scheme, Version};
 use crate::workload::OpKind;
 
@@ -66,8 +67,7 @@ struct Open {
 pub(super) struct StaleReads {
     keys: Map<KeyId, Key>,
     open: Map<OpId, Open>,
-    /// Initial values of keys without operations so far.
-    first: Vec<Option<Version>>,
+    pub first: Option<Rc<InitialValues>>,
     initial: Option<Rc<Placement>>,
 }
 
@@ -83,18 +83,14 @@ impl StaleReads {
         is_first
     }
 
-    pub fn first_value(&mut self, key: KeyId, version: &Version) {
-        self.first.resize(self.first.len().max(key.index() + 1), None);
-        self.first[key.index()] = Some(version.clone());
-    }
-
     pub fn started(&mut self, now: SimTime, op: OpId, kind: OpKind, key: KeyId) {
         if kind == OpKind::Update {
             return;
         }
         self.open.insert(op, Open { sent_at: now, quorums: SmallVec::new() });
+        let first = self.first.as_ref().filter(|_| !self.keys.contains_key(&key));
         let known = self.keys.entry(key).or_default();
-        if let Some(version) = self.first.get_mut(key.index()).and_then(Option::take) {
+        if let Some(version) = first.and_then(|values| values.of(key)).cloned() {
             let (zero, quorums) = (SimTime::ZERO, SmallVec::new());
             known.acked.push(Acked {
                 version,

@@ -5,7 +5,7 @@ use crate::check::judge::lies_between;
 use crate::check::properties::Property;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::observation::{Ending, Header, Reception};
-use crate::kernel::ids::NodeId;
+use crate::kernel::ids::{Endpoint, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::wording::instant;
 use crate::network::{DropReason, MessageFate};
@@ -84,6 +84,13 @@ impl World {
     /// Whether a fault has been active at some time since this one, or the members have ever changed.
     pub fn is_disturbed_since(&self, since: SimTime) -> bool {
         !self.active.is_empty() || self.changed_at.is_some_and(|at| at >= since) || self.moved_at > SimTime::ZERO
+    }
+
+    /// Whether a peer has not crashed, and no cut lies between it and a node.
+    pub fn connects(&self, at: &Witness<'_>, node: NodeId, peer: NodeId) -> bool {
+        let (one, other) = (Endpoint::node(node), Endpoint::node(peer));
+        let cuts = |step| lies_between(at.config, step, one, other) || lies_between(at.config, step, other, one);
+        !self.crashed[peer.index()] && !self.active.iter().any(|&fault| cuts(self.faults[fault].step))
     }
 
     pub fn on_sent(&self, at: &Witness<'_>, header: Header, message: &Message, fate: MessageFate) {

@@ -10,9 +10,10 @@ use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Header, Reception};
 use crate::kernel::ids::{Endpoint, GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::map::Map;
+use crate::kernel::per_key::PerKey;
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::wording::counted;
-use crate::network::config::{Delay, EndSet, Site};
+use crate::network::config::{EndSet, Site};
 use crate::network::{CutSpec, MessageFate};
 use crate::protocol::config::ProfileId;
 use crate::protocol::operation::Outcome;
@@ -25,7 +26,7 @@ const GRACE: Span = Span::from_secs(3);
 
 /// An upper bound of the messages that an operation sends one after the other.
 const MESSAGES: u64 = 10;
-/// The chance that a single message takes longer than [`is_prompt`] assumes.
+/// The chance that a single access takes longer than [`is_prompt`] assumes.
 const RARELY: f64 = 1e-12;
 
 /// The processes and faults of a run.
@@ -57,7 +58,7 @@ pub(super) struct Conditions {
     /// Messages that arrived at a paused process.
     paused: Map<(Endpoint, Endpoint, OpId, u16, usize, SimTime), u32>,
     /// Under last write wins: the greatest version of each key that any replica has stored.
-    pub newest: Vec<Option<Version>>,
+    pub newest: PerKey<Version>,
 }
 
 impl Conditions {
@@ -184,7 +185,7 @@ impl Judge<'_> {
             self.conditions.suspected.retain(|(observer, _)| *observer != node);
         }
         if crashed != had_crashed {
-            self.compare_all(nodes);
+            self.compare_each(&self.replicas.may_differ_at(node, nodes.keys), nodes);
         }
     }
 
@@ -283,11 +284,7 @@ fn is_prompt(config: &RunConfig) -> bool {
     let (network, storage) = (&config.network, &config.node.storage);
     let is_instant = [&storage.read, &storage.write].into_iter().all(|time| time.upper_quantile(RARELY) == 0.0);
     let queues = network.bandwidth.is_some() || network.links.iter().any(|link| link.bandwidth.is_some());
-    let most = |delay: &Delay| delay.legs.iter().map(|leg| leg.upper_quantile(RARELY)).fold(0.0, f64::max);
-    let general = [&network.within_rack, &network.between_regions, &network.client].into_iter().flatten();
-    let links = network.links.iter().filter_map(|link| link.delay.as_ref());
-    // A path uses one of each at most; a chain of links uses all of them.
-    let header: f64 = general.chain(links).map(most).sum::<f64>() + 2.0 * most(&network.within_region);
+    let header = network.longest_delay();
     let of_steps = config.steps.iter().filter_map(|step| match &step.action {
         Action::Operation(operation) => operation.timeout,
         _ => None,
@@ -329,6 +326,7 @@ mod tests {
     use super::*;
     use crate::cluster::config::{Step, When};
     use crate::kernel::dist::Dist;
+    use crate::network::config::Delay;
 
     #[test]
     fn a_timeout_takes_a_fault_where_nothing_else_can_last_so_long() {

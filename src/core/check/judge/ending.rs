@@ -16,9 +16,8 @@ use crate::measure::metrics::LossCause;
 use crate::measure::wording::{counted, length};
 use crate::protocol::stats::Stats;
 use crate::ring::Placement;
-use crate::store::merkle::entry_hash;
-use crate::version::siblings::{same_versions, versions_hash};
-use crate::version::{Scheme, Version};
+use crate::version::Scheme;
+use crate::version::siblings::same_versions;
 
 /// A suspicion that has lasted this long without a fault counts as permanent.
 const STUBBORN: Span = Span::from_secs(10);
@@ -29,7 +28,7 @@ impl Judge<'_> {
         let Ending { nodes, up, .. } = *ending;
         debug_assert!(!self.is_any_exposed_in_error(nodes), "a write has become durable unnoticed");
         // Of a key that nobody wrote there is nothing to say but whether its replicas are equal.
-        self.replicas.take_stock(nodes, |key| self.ghost.key(key).is_some());
+        self.replicas.take_stock(nodes, &self.ghost.keys);
         self.look_at_operations(ending);
         self.look_at_messages(ending);
         self.look_at_hints(nodes);
@@ -130,7 +129,7 @@ impl Judge<'_> {
             let mut roots = BTreeMap::new();
             for key in node.table().keys_sorted() {
                 let root: &mut u64 = roots.entry(nodes.keys.segment(key)).or_default();
-                *root = root.wrapping_add(entry_hash(key, versions_hash(node.versions(key))));
+                *root = root.wrapping_add(node.table().hash(key));
             }
             let wrong = kept
                 .segments()
@@ -189,7 +188,7 @@ impl Judge<'_> {
     fn look_at_replicas(&mut self, ending: &Ending<'_>, placement: &Placement) {
         let Ending { nodes, up, .. } = *ending;
         let n = placement.ring.replicas();
-        for key in (0..nodes.keys.len()).map(KeyId) {
+        for key in self.replicas.may_differ(nodes, &placement.ring) {
             let owners = placement.ring.replicas_of(nodes.keys.segment(key), n);
             let mut live = owners.iter().filter(|owner| up[owner.index()]);
             let Some(first) = live.next() else { continue };
@@ -301,13 +300,10 @@ impl Judge<'_> {
 
     /// Under last write wins all running owners hold the greatest version that any replica has ever stored.
     fn look_for_newest(&mut self, nodes: Inspector<'_>, up: &[bool], placement: &Placement) {
-        let newest: Vec<(usize, Version)> =
-            self.conditions.newest.iter().enumerate().filter_map(|(key, v)| Some((key, v.clone()?))).collect();
-        for (key, newest) in newest {
-            let key = KeyId(key as u32);
+        for (key, newest) in self.conditions.newest.iter() {
             let owners = placement.ring.replicas_of(nodes.keys.segment(key), placement.ring.replicas());
             let lacks = |owner: &&NodeId| {
-                up[owner.index()] && !nodes.of(**owner).versions(key).iter().any(|held| held.same(&newest))
+                up[owner.index()] && !nodes.of(**owner).versions(key).iter().any(|held| held.same(newest))
             };
             if let Some(owner) = owners.iter().find(lacks).copied()
                 && !self.tombstones_go

@@ -15,11 +15,11 @@ mod overwrites;
 mod tests;
 mod write;
 
+use std::rc::Rc;
 use std::slice;
 
 use smallvec::SmallVec;
 
-use super::entry_of;
 use super::past::{Event, Past};
 use crate::kernel::ids::{ActorId, GroupId, KeyId, NodeId, OpId};
 use crate::kernel::per_key::PerKey;
@@ -27,6 +27,7 @@ use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::time::SimTime;
 use crate::measure::metrics::LossCause;
 use crate::protocol::operation::operation_of;
+use crate::store::InitialValues;
 use crate::version::{Dot, Order, Scheme, Siblings, Value, Version, WeakVersion, order};
 pub(super) use forgetting::Spent;
 use log::{Log, index_of};
@@ -141,13 +142,18 @@ impl KeyGhost {
         self.find(version).is_some_and(|write| write.includes(put))
     }
 
-    /// Whether a version had seen another.
-    pub fn had_seen(&self, version: &Version, other: &Version) -> bool {
-        self.find(version).zip(self.find(other)).is_some_and(|(write, other)| write.past.has(other.event))
+    /// Whether one of some versions had seen one of others.
+    pub fn any_had_seen<'a>(&self, versions: impl Iterator<Item = &'a Version>, others: &[Version]) -> bool {
+        let mut seen = Past::default();
+        versions.filter_map(|version| self.find(version)).for_each(|write| seen.merge(&write.past));
+        !seen.is_empty() && others.iter().filter_map(|other| self.find(other)).any(|other| seen.has(other.event))
     }
 
     /// In how many pairs of these versions one had seen the other.
     pub fn ordered_pairs(&self, versions: &[Version]) -> u64 {
+        if !self.any_had_seen(versions.iter(), versions) {
+            return 0;
+        }
         let writes: SmallVec<[&Write; 8]> = versions.iter().filter_map(|version| self.find(version)).collect();
         writes.iter().map(|write| writes.iter().filter(|other| write.past.has(other.event)).count() as u64).sum()
     }
@@ -409,16 +415,11 @@ pub(super) struct Flaws {
 #[derive(Default)]
 pub(super) struct Ghost {
     pub keys: PerKey<KeyGhost>,
-    /// What each key held before the run began, until something happens to it.
-    first: Vec<Option<Version>>,
+    /// What keys held before the run began.
+    pub initial: Option<Rc<InitialValues>>,
 }
 
 impl Ghost {
-    /// With room for the first values of so many keys.
-    pub fn new(keys: usize) -> Ghost {
-        Ghost { keys: PerKey::default(), first: vec![None; keys] }
-    }
-
     /// A key that anything has happened to.
     #[inline(always)]
     pub fn key(&self, key: KeyId) -> Option<&KeyGhost> {
@@ -427,9 +428,9 @@ impl Ghost {
 
     #[inline(always)]
     pub fn key_mut(&mut self, key: KeyId) -> &mut KeyGhost {
-        let first = &mut self.first;
+        let initial = &self.initial;
         self.keys.get_or_insert_with(key, move || {
-            first.get_mut(key.index()).and_then(Option::take).map_or_else(KeyGhost::default, KeyGhost::of)
+            initial.as_ref().and_then(|values| values.of(key)).cloned().map_or_else(KeyGhost::default, KeyGhost::of)
         })
     }
 
@@ -448,11 +449,6 @@ impl Ghost {
     /// Keys that anything has happened to.
     pub fn all_touched(&self) -> impl Iterator<Item = (KeyId, &KeyGhost)> {
         self.keys.iter()
-    }
-
-    /// What a key holds before the run begins; as good as acknowledged.
-    pub fn first_value(&mut self, key: KeyId, version: &Version) {
-        *entry_of(&mut self.first, key.index()) = Some(version.clone());
     }
 }
 

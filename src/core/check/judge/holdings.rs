@@ -5,13 +5,13 @@ use std::rc::Rc;
 
 use smallvec::SmallVec;
 
-use super::entry_of;
 use super::vulnerable::Chain;
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::{KeyId, NodeId, SegmentId};
 use crate::kernel::per_key::PerKey;
-use crate::ring::{Directory, Placement};
+use crate::ring::{Directory, Placement, Ring};
+use crate::store::{InitialValues, Share};
 use crate::version::siblings::same_versions;
 use crate::version::{Siblings, Version};
 
@@ -87,8 +87,7 @@ impl Replicated {
 #[derive(Default)]
 struct Origins {
     placement: Option<Rc<Placement>>,
-    first_placement: Option<Rc<Placement>>,
-    first: Vec<Option<Version>>,
+    initial: Option<Rc<InitialValues>>,
     segments: Vec<SegmentId>,
 }
 
@@ -103,10 +102,8 @@ impl Origins {
 
     /// The first value of a key, and the nodes that held it.
     fn first(&self, key: KeyId) -> (&[Version], &[NodeId]) {
-        match (self.first.get(key.index()), self.segments.get(key.index())) {
-            (Some(first @ Some(_)), Some(&segment)) => (first.as_slice(), owners_in(&self.first_placement, segment)),
-            _ => (&[], &[]),
-        }
+        let first = self.initial.as_ref().and_then(|values| Some((values.of(key)?, values.holders(key))));
+        first.map_or((&[], &[]), |(version, nodes)| (std::slice::from_ref(version), nodes))
     }
 
     /// The replicas of a key that nothing has happened to.
@@ -126,6 +123,8 @@ pub(super) struct Replicas {
     origins: Origins,
     /// Whether no node joins or leaves.
     pub is_static: bool,
+    /// Segments with an owner that did not begin with their initial values.
+    moved: Vec<SegmentId>,
     /// Keys that anything has happened to.
     pub keys: PerKey<Replicated>,
     /// Pending hints by key and stand-in.
@@ -134,9 +133,16 @@ pub(super) struct Replicas {
 
 impl Replicas {
     pub fn new(config: &RunConfig) -> Replicas {
-        let is_static = config.keeps_owners();
-        let origins = Origins { first: vec![None; config.keys.preloaded()], ..Origins::default() };
-        Replicas { is_static, origins, ..Replicas::default() }
+        Replicas { is_static: config.keeps_owners(), ..Replicas::default() }
+    }
+
+    /// The run begins with these values.
+    pub fn begin(&mut self, initial: Option<Rc<InitialValues>>) {
+        self.origins.initial = initial;
+    }
+
+    pub fn initial(&self) -> Option<&Rc<InitialValues>> {
+        self.origins.initial.as_ref()
     }
 
     pub fn key_count(&self) -> u32 {
@@ -161,23 +167,43 @@ impl Replicas {
         self.origins.owners(key)
     }
 
-    /// A key holds this version when the run begins.
-    pub fn first_value(&mut self, key: KeyId, version: &Version) {
-        *entry_of(&mut self.origins.first, key.index()) = Some(version.clone());
-    }
-
     pub fn placement(&self) -> Option<&Rc<Placement>> {
         self.origins.placement.as_ref()
     }
 
-    /// Keys have the owners of this placement from now on.
-    pub fn place(&mut self, placement: &Rc<Placement>) {
-        let origins = &mut self.origins;
-        origins.first_placement.get_or_insert_with(|| Rc::clone(placement));
-        if origins.placement.replace(Rc::clone(placement)).is_some_and(|former| Rc::ptr_eq(&former, placement)) {
-            return;
+    /// Keys have the owners of this placement from now on. Returns those that had others, in order.
+    pub fn place(&mut self, placement: &Rc<Placement>, keys: &Directory) -> Vec<KeyId> {
+        let former = self.origins.placement.replace(Rc::clone(placement));
+        if former.as_ref().is_none_or(|former| Rc::ptr_eq(&former.ring, &placement.ring)) {
+            return Vec::new();
         }
-        self.keys.for_each_mut(|key, replicated| replicated.set_owners(origins.owners(key)));
+        let origins = &self.origins;
+        let owners = |segment| owners_in(&origins.placement, segment);
+        self.moved = origins.initial.iter().flat_map(|values| values.moved(&placement.ring)).collect();
+        let segments = (0..placement.ring.segments()).map(SegmentId);
+        let changed = segments.filter(|&segment| owners_in(&former, segment) != owners(segment));
+        let changed = in_order(changed.flat_map(|segment| keys.keys_of(segment)).copied().collect());
+        for &key in &changed {
+            self.keys.get_mut(key).into_iter().for_each(|replicated| replicated.set_owners(origins.owners(key)));
+        }
+        changed
+    }
+
+    /// The keys that may differ among their owners, of which this node is one, in order.
+    pub fn may_differ_at(&self, node: NodeId, keys: &Directory) -> Vec<KeyId> {
+        let mut found = self.keys.keys_where(|_, replicated| replicated.owners().any(|owner| owner.node == node));
+        let moved = self.moved.iter().filter(|&&segment| owners_in(&self.origins.placement, segment).contains(&node));
+        found.extend(moved.flat_map(|&segment| keys.keys_of(segment)));
+        in_order(found)
+    }
+
+    /// The keys that may differ among their owners on a ring, whatever the judge has been told, in order.
+    pub fn may_differ(&self, nodes: Inspector<'_>, ring: &Ring) -> Vec<KeyId> {
+        let tables = nodes.iter().map(|node| (node.id(), node.table()));
+        match self.initial() {
+            Some(values) => values.may_differ(tables, ring, nodes.keys),
+            None => Vec::new(),
+        }
     }
 
     #[inline(always)]
@@ -187,19 +213,18 @@ impl Replicas {
     }
 
     /// The keys that have exposed writes, in order.
-    pub fn all_exposed(&self) -> impl Iterator<Item = (KeyId, &[Chain])> {
-        self.keys
-            .iter()
-            .map(|(key, replicated)| (key, &replicated.exposed[..]))
-            .filter(|(_, chains)| !chains.is_empty())
+    pub fn all_exposed(&self) -> Vec<KeyId> {
+        self.keys.keys_where(|_, replicated| !replicated.exposed.is_empty())
     }
 
-    /// The keys of which a node no longer has the versions that it was known to have.
+    /// The keys of which a node no longer has the versions that it was known to have, in order.
     pub fn changed(&self, node: Inspected<'_>) -> Vec<KeyId> {
-        (0..self.key_count())
-            .map(KeyId)
-            .filter(|&key| !same_versions(self.held_by(key, node.id()), node.versions(key)))
-            .collect()
+        let holds = |holder: &Holder| holder.node == node.id();
+        let mut keys = self.keys.keys_where(|_, replicated| replicated.holders.iter().any(holds));
+        let share = self.initial().map(|values| Share { values: Rc::clone(values), node: node.id() });
+        keys.extend(node.table().changed_since(share.as_ref()));
+        keys.retain(|&key| !same_versions(self.held_by(key, node.id()), node.versions(key)));
+        in_order(keys)
     }
 
     /// The versions of a key by node. This takes no memory for keys that nothing has happened to.
@@ -254,14 +279,20 @@ impl Replicas {
     }
 
     /// Looks at all that nodes hold of some keys.
-    pub fn take_stock(&mut self, nodes: Inspector<'_>, is_asked_for: impl Fn(KeyId) -> bool) {
-        self.origins.first.clear();
-        self.keys.for_each_mut(|_, replicated| {
-            replicated.holders.iter_mut().for_each(|holder| holder.held = Siblings::new())
-        });
+    pub fn take_stock(&mut self, nodes: Inspector<'_>, asked_for: &PerKey<impl Sized>) {
+        asked_for.iter().for_each(|(key, _)| _ = self.of(key));
+        for replicated in self.keys.values_mut() {
+            replicated.holders.iter_mut().for_each(|holder| holder.held = Siblings::new());
+        }
+        let initial = self.initial().cloned();
+        for (key, _) in asked_for.iter() {
+            for &node in initial.as_ref().map_or(&[][..], |values| values.holders(key)) {
+                self.of(key).set(node, nodes.of(node).table().siblings(key));
+            }
+        }
         self.hints.clear();
         for node in nodes.iter() {
-            for key in node.table().keys_sorted_where(&is_asked_for) {
+            for key in node.table().changed_since(None).into_iter().filter(|&key| asked_for.get(key).is_some()) {
                 self.of(key).set(node.id(), node.table().siblings(key));
             }
             for (hint, kept) in node.hints().iter() {
@@ -269,4 +300,10 @@ impl Replicas {
             }
         }
     }
+}
+
+fn in_order(mut keys: Vec<KeyId>) -> Vec<KeyId> {
+    keys.sort_unstable();
+    keys.dedup();
+    keys
 }

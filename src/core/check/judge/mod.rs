@@ -34,6 +34,7 @@ use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Ending, Finished, Interest, Observation, Observer};
 use crate::kernel::ids::NodeId;
+use crate::kernel::per_key::PerKey;
 use crate::kernel::time::SimTime;
 use crate::measure::judged::Judged;
 use crate::measure::wording::instant;
@@ -124,6 +125,8 @@ pub struct Judge<'a> {
     numbers: Judged,
     linear: Option<Linear>,
     widenings: Option<Widenings>,
+    /// The keys that `linear` and `widenings` know.
+    has_history: PerKey<()>,
     wants: Wants,
 }
 
@@ -138,7 +141,7 @@ impl<'a> Judge<'a> {
             scheme: config.node.versioning.scheme,
             tombstones_go: config.node.deletes.are_forgotten(),
             backlog: Backlog::default(),
-            ghost: Ghost::new(config.keys.preloaded()),
+            ghost: Ghost::default(),
             spent: Spent::default(),
             sessions: Sessions::default(),
             replicas: Replicas::new(config),
@@ -154,6 +157,7 @@ impl<'a> Judge<'a> {
             numbers: Judged::new(windows, groups),
             linear: wants.histories.then(|| Linear::of_run(config)),
             widenings: wants.widening.then(Widenings::default),
+            has_history: PerKey::default(),
             wants,
         }
     }
@@ -175,7 +179,7 @@ impl<'a> Judge<'a> {
     pub fn kept(&self) -> Kept {
         Kept {
             standing: self.ghost.all_touched().map(|(_, ghost)| ghost.standing.len()).max().unwrap_or(0),
-            vulnerable: self.replicas.all_exposed().map(|(_, chains)| chains.len()).max().unwrap_or(0),
+            vulnerable: self.replicas.keys.iter().map(|(_, key)| key.exposed.len()).max().unwrap_or(0),
             recovering: self.vulnerable.recovering.len(),
         }
     }
@@ -329,6 +333,10 @@ impl Observer for Judge<'_> {
         }
     }
 
+    fn wants_first_values(&self) -> bool {
+        false
+    }
+
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         self.now = now;
         match *observation {
@@ -337,11 +345,8 @@ impl Observer for Judge<'_> {
             Observation::Started { kind: OpKind::Update, .. } => self.sessions.updates_open += 1,
             Observation::Finished(&Finished { kind: OpKind::Update, .. }) => self.sessions.updates_open -= 1,
             Observation::Started { op, group, windows, kind, key, part, .. } => {
-                if let Some(linear) = &mut self.linear {
-                    linear.began(key, op.0);
-                }
-                if let Some(widenings) = &mut self.widenings {
-                    widenings.began(now, op);
+                if self.wants.histories || self.wants.widening {
+                    self.add_to_histories(key, op);
                 }
                 match kind {
                     OpKind::Get => self.defer(move || Fact::ReadBegan { op, windows, group }),
@@ -349,7 +354,7 @@ impl Observer for Judge<'_> {
                 }
             }
             Observation::Finished(finished) => self.on_finished(finished),
-            Observation::FirstValue { key, version } => self.on_first_value(key, version),
+            Observation::FirstValue { .. } => {}
             Observation::Sent { header, fate, message, .. } => self.on_sent(header, fate, message.is_refusal()),
             Observation::Arrived { header, sent_at, end, .. } => self.on_arrived(header, sent_at, end),
             _ => self.on_rare(observation),

@@ -2,16 +2,16 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use smallvec::SmallVec;
-
+use super::Judge;
 use super::backlog::{Ended, Fact};
 use super::ghost::{Fate, Made, Write, covers};
 use super::holdings::Disks;
 use super::items::Items;
 use super::known::{Knowledge, Turn};
-use super::{Judge, entry_of};
+use super::replicas::not_among;
 use crate::check::properties::Property;
 use crate::cluster::observation::Finished;
+use crate::kernel::by_session::BySession;
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
@@ -40,39 +40,11 @@ struct Open {
     first_turn: Turn,
 }
 
-/// The operations under way of each session: nearly always one.
-#[derive(Default)]
-struct Opened(Vec<SmallVec<[(OpId, Open); 1]>>);
-
-impl Opened {
-    #[inline(always)]
-    fn insert(&mut self, op: OpId, open: Open) {
-        entry_of(&mut self.0, op.session().index()).push((op, open));
-    }
-
-    fn get(&self, op: OpId) -> Option<Open> {
-        let of_session = self.0.get(op.session().index())?;
-        of_session.iter().find(|(other, _)| *other == op).map(|(_, open)| *open)
-    }
-
-    fn remove(&mut self, op: OpId) -> Option<Open> {
-        let of_session = self.0.get_mut(op.session().index())?;
-        if let [(only, open)] = of_session[..]
-            && only == op
-        {
-            of_session.pop();
-            return Some(open);
-        }
-        let at = of_session.iter().position(|(other, _)| *other == op)?;
-        Some(of_session.swap_remove(at).1)
-    }
-}
-
 /// Everything about clients.
 #[derive(Default)]
 pub(super) struct Sessions {
     pub known: Knowledge,
-    open: Opened,
+    open: BySession<OpId, Open>,
     turn: Turn,
     /// That of the read that ended last. The put of an update begins directly after its get has ended.
     last_read_turn: Turn,
@@ -92,7 +64,7 @@ pub(super) struct Sessions {
 impl Sessions {
     /// The operations that have begun and not ended, updates and their parts alike.
     pub fn open_count(&self) -> i64 {
-        self.open.0.iter().map(|of_session| of_session.len() as i64).sum::<i64>() + self.updates_open
+        self.open.count() as i64 + self.updates_open
     }
 
     /// A version of a failed write has appeared. Returns the windows and the group that count it, unless they have.
@@ -139,26 +111,30 @@ pub(super) fn is_definite(outcome: Outcome) -> bool {
 impl Judge<'_> {
     /// The windows and the group of an operation under way.
     pub(super) fn place_of(&self, op: OpId) -> Option<(u64, GroupId)> {
-        self.sessions.open.get(op).map(|open| open.place)
+        self.sessions.open.get(op.session(), op).copied().map(|open| open.place)
     }
 
-    pub(super) fn on_first_value(&mut self, key: KeyId, version: &Version) {
+    /// An operation begins where histories are kept. The first one of a key follows its initial value.
+    #[inline(never)]
+    pub(super) fn add_to_histories(&mut self, key: KeyId, op: OpId) {
+        let is_first = self.has_history.get(key).is_none();
+        self.has_history.set(key, ());
+        let first = self.replicas.initial().filter(|_| is_first).and_then(|values| values.of(key));
         if let Some(linear) = &mut self.linear {
-            linear.first_value(key, version);
+            first.into_iter().for_each(|version| linear.first_value(key, version));
+            linear.began(key, op.0);
         }
         if let Some(widenings) = &mut self.widenings {
-            widenings.first_value(key, version);
+            first.into_iter().for_each(|version| widenings.first_value(key, version));
+            widenings.began(self.now, op);
         }
-        self.numbers.lost_initial_values = Some(0);
-        self.ghost.first_value(key, version);
-        self.replicas.first_value(key, version);
     }
 
     #[inline(always)]
     pub(super) fn on_began(&mut self, op: OpId, place: (u64, GroupId), is_second_part: bool) {
         let Sessions { open, turn, last_read_turn, .. } = &mut self.sessions;
         let first_turn = if is_second_part { *last_read_turn } else { *turn };
-        open.insert(op, Open { place, began: self.now, turn: *turn, first_turn });
+        open.insert(op.session(), op, Open { place, began: self.now, turn: *turn, first_turn });
         turn.0 += 1;
     }
 
@@ -178,7 +154,7 @@ impl Judge<'_> {
     ) {
         let session = op.session();
         let attempt = attempt_of(version.write());
-        let open = self.sessions.open.get(op);
+        let open = self.sessions.open.get(op.session(), op).copied();
         let fate = match open {
             _ if self.sessions.refused.contains(&(op, attempt)) => Fate::Refused,
             Some(_) => Fate::Open,
@@ -246,7 +222,7 @@ impl Judge<'_> {
         disks: Disks<'_>,
     ) {
         if self.conditions.has_faults()
-            && let Some(open) = self.sessions.open.get(op)
+            && let Some(open) = self.sessions.open.get(op.session(), op).copied()
         {
             self.had_enough(open.began, (leader, op), key, (profile, version.is_some()));
         }
@@ -350,7 +326,7 @@ impl Judge<'_> {
     #[inline(always)]
     fn close(&mut self, ended: &Ended) -> Option<Open> {
         let key = ended.key;
-        let began = self.sessions.open.remove(ended.op);
+        let began = self.sessions.open.remove(ended.op.session(), ended.op);
         if began.is_none() {
             let name = self.session_name(ended.op.session());
             self.violated(Property::OneReplyPerRequest, || format!("an operation of {name} ended twice"));
@@ -438,7 +414,8 @@ impl Judge<'_> {
         let before = if known.read_at <= turn { known.read.versions() } else { &[] };
         let ghost = self.ghost.key_mut(key);
         let missing = |version: &&Version| !ghost.is_shown(read, version, self.scheme, self.tombstones_go);
-        let (own_missing, read_missing) = (own.filter(missing).cloned(), before.iter().find(missing).cloned());
+        let (own_missing, read_missing) =
+            (own.filter(missing).cloned(), not_among(before, read).find(missing).cloned());
         let false_siblings = if read.len() > 1 { ghost.ordered_pairs(read) } else { 0 };
         let opportunities = [own.is_some(), !before.is_empty()];
         known.read = read.map(|version| ghost.lasting_handle(version, self.scheme));

@@ -3,10 +3,10 @@
 
 use std::rc::Rc;
 
+use super::Judge;
 use super::ghost::{Fate, Write, covers, is_covered};
 use super::holdings::{Disks, Replicated};
 use super::past::Event;
-use super::{Judge, entry_of};
 use crate::check::properties::Property;
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::{KeyId, NodeId};
@@ -45,6 +45,16 @@ fn differ<'v>(mut replicas: impl Iterator<Item = &'v [Version]>) -> bool {
     replicas.next().is_some_and(|first| replicas.any(|other| !same_versions(first, other)))
 }
 
+/// The versions that are not, or not in the same order, among others. Siblings have one order, so few are left of many.
+#[inline]
+pub(super) fn not_among<'v>(versions: &'v [Version], mut others: &[Version]) -> impl Iterator<Item = &'v Version> {
+    versions.iter().filter(move |version| {
+        let place = others.iter().position(|other| other.same(version));
+        others = &others[place.map_or(0, |place| place + 1)..];
+        place.is_none()
+    })
+}
+
 impl Replicated {
     /// How many owners hold a write or a version that covers it.
     #[inline(always)]
@@ -73,8 +83,9 @@ impl Judge<'_> {
         self.note_difference([differed, differs], key_count);
     }
 
-    pub(super) fn compare_all(&mut self, nodes: Inspector<'_>) {
-        for key in (0..nodes.keys.len()).map(KeyId) {
+    /// Compares the live replicas of keys whose owners have changed, crashed or restarted.
+    pub(super) fn compare_each(&mut self, keys: &[KeyId], nodes: Inspector<'_>) {
+        for &key in keys {
             // In the middle of a step a node may have changed more than it has said so far.
             let differs = self.live_differ(key, nodes);
             let differed = self.replicas.keys.get(key).is_some_and(|replicated| replicated.differ);
@@ -117,11 +128,18 @@ impl Judge<'_> {
         if !is_newer {
             return;
         }
-        let is_first = self.replicas.placement().is_none();
-        self.replicas.place(placement);
-        if !is_first {
-            self.compare_all(nodes);
-            self.settle_all_vulnerable(nodes);
+        if self.replicas.placement().is_none() {
+            let initial = nodes.initial_values();
+            self.numbers.lost_initial_values = initial.filter(|values| !values.is_empty()).map(|_| 0);
+            self.ghost.initial = initial.cloned();
+            self.replicas.begin(initial.cloned());
+        }
+        let moved = self.replicas.place(placement, nodes.keys);
+        self.compare_each(&moved, nodes);
+        for key in moved {
+            if self.replicas.keys.get(key).is_some_and(|replicated| !replicated.exposed.is_empty()) {
+                self.settle_vulnerable(key, Disks(Some(nodes)));
+            }
         }
     }
 
@@ -137,7 +155,7 @@ impl Judge<'_> {
         let replicated = self.replicas.of(key);
         let (before, is_exposed) = (replicated.set(node, siblings.clone()), !replicated.exposed.is_empty());
         let scheme = self.scheme;
-        if let Some(lost) = before.iter().find(|old| !held.iter().any(|new| covers(new, old, scheme)))
+        if let Some(lost) = not_among(&before, held).find(|old| !held.iter().any(|new| covers(new, old, scheme)))
             && !(held.is_empty() && self.tombstones_go)
         {
             let (node, key, lost) = (self.node_name(node), self.key_name(key), self.dot_name(lost.dot()));
@@ -225,8 +243,7 @@ impl Judge<'_> {
     fn are_siblings(&mut self, node: NodeId, key: KeyId, held: &[Version]) {
         let Some(ghost) = self.ghost.key(key) else { return };
         let chains = ghost.chains;
-        let mut tombstones = held.iter().filter(|version| version.is_tombstone());
-        let is_covered = tombstones.any(|tombstone| held.iter().any(|other| ghost.had_seen(tombstone, other)));
+        let is_covered = ghost.any_had_seen(held.iter().filter(|version| version.is_tombstone()), held);
         if held.len() as u64 > u64::from(chains) {
             let (node, key, count) = (self.node_name(node), self.key_name(key), held.len());
             self.violated(Property::SiblingsBounded, || {
@@ -331,10 +348,11 @@ impl Judge<'_> {
     /// Notes the newest version that any replica has stored: under last write wins it must survive.
     fn note_newest(&mut self, key: KeyId, version: &Version) {
         if matches!(self.scheme, Scheme::LastWriteWins) {
-            let newest = entry_of(&mut self.conditions.newest, key.index());
-            if newest.as_ref().is_none_or(|newest| !covers(newest, version, self.scheme)) {
+            let winner = self.conditions.newest.get(key).cloned();
+            if winner.as_ref().is_none_or(|winner| !covers(winner, version, self.scheme)) {
+                self.conditions.newest.set(key, version.clone());
                 // The winner so far does not stand if a write that lost against it had seen it.
-                if let Some(winner) = newest.replace(version.clone()) {
+                if let Some(winner) = winner {
                     self.ghost.key_mut(key).hides(version, &winner, LossCause::LastWriteWins);
                 }
                 // This includes writes that only stand-ins hold: their hints are outdated when they arrive.
@@ -347,7 +365,7 @@ impl Judge<'_> {
 
     /// Under last write wins a version is hidden by a newer one that had not seen it.
     pub(super) fn look_whether_hidden(&mut self, key: KeyId, version: &Version) {
-        if let Some(Some(newest)) = self.conditions.newest.get(key.index())
+        if let Some(newest) = self.conditions.newest.get(key)
             && !covers(version, newest, self.scheme)
         {
             self.ghost.key_mut(key).hides(newest, version, LossCause::LastWriteWins);
@@ -412,7 +430,7 @@ impl Judge<'_> {
             for key in self.replicas.hinted_keys(node) {
                 self.loses_hints(key, here, LossCause::StandInCrash);
             }
-            for key in (0..nodes.keys.len()).map(KeyId) {
+            for key in self.ghost.keys.keys_where(|_, ghost| ghost.standing.len() > 1) {
                 self.forget_what_is_nowhere(key, Some(here));
             }
         }

@@ -143,7 +143,7 @@ impl Judge<'_> {
 
     /// The same for all keys.
     pub(super) fn settle_all_vulnerable(&mut self, nodes: Inspector<'_>) {
-        for key in self.replicas.all_exposed().map(|(key, _)| key).collect::<Vec<_>>() {
+        for key in self.replicas.all_exposed() {
             self.settle_vulnerable(key, Disks(Some(nodes)));
         }
     }
@@ -174,7 +174,8 @@ impl Judge<'_> {
     /// Writes that never had N durable copies were vulnerable until the end.
     pub(super) fn end_vulnerable(&mut self) {
         let first = |write: &&Exposed| !write.again;
-        for write in self.replicas.all_exposed().flat_map(|(_, chains)| chains).flat_map(Chain::iter).filter(first) {
+        let chains = self.replicas.keys.values_mut().iter().flat_map(|replicated| &replicated.exposed);
+        for write in chains.flat_map(Chain::iter).filter(first) {
             self.numbers.vulnerability.record(self.now.since(write.since).0);
         }
     }

@@ -1,7 +1,10 @@
 //! The state that sessions keep for each key: the context of their next write, and their own counter totals.
 
+use std::rc::Rc;
+
 use crate::kernel::ids::{KeyId, NodeId, SessionId};
 use crate::kernel::map::Map;
+use crate::store::InitialValues;
 use crate::version::value::Part;
 use crate::version::{Scheme, Siblings, Value, Version, merge_values, reconcile};
 use crate::workload::config::{ContextRule, Data, OperationKind};
@@ -21,7 +24,7 @@ struct Seen {
 
 pub(super) struct SessionMemory {
     /// The initial value of each key, known to every client.
-    first: Vec<Option<Version>>,
+    first: Option<Rc<InitialValues>>,
     seen: Map<(SessionId, KeyId), Seen>,
     /// The totals that each session has added to each counter.
     counted: Map<(SessionId, KeyId), Part>,
@@ -33,19 +36,17 @@ pub(super) struct SessionMemory {
 
 impl SessionMemory {
     /// `first` has the initial value of each key; new items are numbered from `items`.
-    pub fn new(first: Vec<Option<Version>>, items: u32) -> SessionMemory {
+    pub fn new(first: Option<Rc<InitialValues>>, items: u32) -> SessionMemory {
         SessionMemory { first, seen: Map::default(), counted: Map::default(), next_item: items, answers: 0 }
     }
 
-    /// The initial values.
-    pub fn first_values(&self) -> impl Iterator<Item = (KeyId, &Version)> {
-        let keys = self.first.iter().enumerate();
-        keys.filter_map(|(key, version)| Some((KeyId(key as u32), version.as_ref()?)))
+    pub fn first_value(&self, key: KeyId) -> Option<&Version> {
+        self.first.as_ref()?.of(key)
     }
 
     /// The context of a session's next write of a key.
     pub fn context(&self, session: SessionId, key: KeyId, rule: ContextRule) -> Siblings {
-        let first = || self.first.get(key.index()).cloned().flatten().map(Siblings::one).unwrap_or_default();
+        let first = || self.first_value(key).cloned().map(Siblings::one).unwrap_or_default();
         let seen = self.seen.get(&(session, key));
         match rule {
             ContextRule::None => Siblings::new(),
@@ -106,7 +107,7 @@ mod tests {
 
     #[test]
     fn a_session_counts_by_its_own_books() {
-        let mut memory = SessionMemory::new(Vec::new(), 0);
+        let mut memory = SessionMemory::new(None, 0);
         let (one, other, key) = (SessionId(1), SessionId(2), KeyId(0));
         memory.count(one, key, false);
         memory.count(one, key, true);

@@ -13,6 +13,8 @@ mod resending;
 mod routing;
 mod unfinished;
 
+use std::rc::Rc;
+
 use slab::Slab;
 
 use crate::cluster::observation::{Finished, Header, Observation, Reception};
@@ -25,7 +27,8 @@ use crate::node::outputs::Input;
 use crate::protocol::config::StampClock;
 use crate::protocol::operation::{Outcome, write_id};
 use crate::staleness::{ReadVerdict, Staleness};
-use crate::version::{MergeRule, Siblings, Value, Version, merge_values};
+use crate::store::InitialValues;
+use crate::version::{MergeRule, Siblings, Value, merge_values};
 use crate::workload::OpKind;
 use crate::workload::config::{Arrival, OperationKind};
 use crate::workload::keys::Picked;
@@ -62,15 +65,11 @@ pub(super) struct Clients {
 }
 
 impl Clients {
-    /// `first` has the initial value of each key. Scripts and observers of operations need verdicts on reads.
-    pub fn new(config: &RunConfig, first: Vec<Option<Version>>, is_observed: bool) -> Clients {
-        let memory = SessionMemory::new(first, config.texts.len() as u32);
-        let staleness = (is_observed || !config.scripted.is_empty()).then(|| {
-            let mut staleness = Staleness::new(config.node.versioning.scheme);
-            staleness.reserve(config.keys.preloaded());
-            memory.first_values().for_each(|(key, version)| staleness.first_value(key, version));
-            staleness
-        });
+    /// Scripts and observers of operations need verdicts on reads.
+    pub fn new(config: &RunConfig, first: Rc<InitialValues>, is_observed: bool) -> Clients {
+        let memory = SessionMemory::new(Some(first), config.texts.len() as u32);
+        let staleness =
+            (is_observed || !config.scripted.is_empty()).then(|| Staleness::new(config.node.versioning.scheme));
         let sessions = config.groups.iter().map(|group| group.sessions).sum::<u32>() + config.scripted.len() as u32;
         let groups = config.groups.iter().enumerate();
         Clients {
@@ -83,15 +82,6 @@ impl Clients {
             lookahead: None,
             hands_merges_over: !config.scripted.is_empty() || config.groups.iter().any(|group| group.merge.is_some()),
             staleness,
-        }
-    }
-
-    /// Notifies the observers of the initial values.
-    pub fn notify_first_values(&self, env: &mut Environment<'_>) {
-        if env.interest.operations {
-            for (key, version) in self.memory.first_values() {
-                env.observe(&Observation::FirstValue { key, version });
-            }
         }
     }
 
@@ -377,6 +367,7 @@ impl Clients {
         let mut verdict = None;
         if is_ok {
             if let Some(staleness) = &mut self.staleness {
+                staleness.meet(op.key, || self.memory.first_value(op.key));
                 match &answer.written {
                     Some(version) => staleness.acked(env.now, op.key, version, op.first_sent_at, &op.context),
                     None => {

@@ -2,6 +2,7 @@
 //! that it knows with a peer or two. Phi is fed whenever a peer's counter is seen to have risen, from whomever, so one cut
 //! link convicts nobody. A suspect is trusted again at a newer counter and a direct echo.
 
+use std::borrow::Cow;
 use std::rc::Rc;
 
 use smallvec::SmallVec;
@@ -9,9 +10,9 @@ use smallvec::SmallVec;
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::time::{SimTime, Span};
-use crate::node::Context;
+use crate::node::{Context, Memory};
+use crate::node::members::detector::Risen;
 use crate::node::message::Message;
-use crate::protocol::config::Detector;
 
 /// A node that has itself stood still for so long convicts nobody in that round: it is the one that has not listened.
 const OWN_PAUSE: Span = Span::from_secs(5);
@@ -35,13 +36,19 @@ fn send(cx: &mut Context, to: NodeId, op: OpId, answers: bool) {
 }
 
 /// A live peer; a suspect by the chance suspects / (live + 1); and unless the first is a seed, a seed by the chance
-/// seeds / peers.
+/// seeds / peers. The peers are in order.
 fn choose(cx: &Context, peers: &[NodeId], round: u32) -> SmallVec<[NodeId; 3]> {
     let entity = u64::from(cx.id.0) << 40 ^ u64::from(cx.disk.lives) << 28 ^ u64::from(round);
     let mut draws = Stream::new(cx.commons.config.seed, Purpose::Heartbeats, entity);
-    let (live, suspects): (Vec<NodeId>, Vec<NodeId>) = peers.iter().partition(|&&peer| cx.trusts(peer));
-    let seeds: Vec<NodeId> =
-        cx.commons.config.membership.seeds.iter().copied().filter(|it| peers.contains(it)).collect();
+    let suspects: Vec<NodeId> =
+        cx.memory.detector.suspects().filter(|peer| peers.binary_search(peer).is_ok()).collect();
+    let live: Cow<'_, [NodeId]> = if suspects.is_empty() {
+        peers.into()
+    } else {
+        peers.iter().copied().filter(|&peer| cx.trusts(peer)).collect()
+    };
+    let seeds: SmallVec<[NodeId; 8]> =
+        cx.commons.config.membership.seeds.iter().copied().filter(|it| peers.binary_search(it).is_ok()).collect();
     // One of these nodes by the chance of their number in so many.
     let mut one_of =
         |nodes: &[NodeId], all: usize| nodes.get(draws.below(all.max(nodes.len()).max(1) as u64) as usize).copied();
@@ -67,23 +74,27 @@ pub fn on_round(cx: &mut Context, peers: &[NodeId], period: Span, is_watched: bo
     last.is_none_or(|last| cx.now.since(last) <= period + OWN_PAUSE)
 }
 
+#[inline(never)]
 pub fn on_counters(cx: &mut Context, (from, op): (NodeId, OpId), theirs: &[u64], answers: bool) {
-    let Detector::Phi { window, longest_interval, heartbeat_every, .. } = cx.commons.config.detector else { return };
-    for (peer, &counter) in (0..).map(NodeId).zip(theirs) {
-        if peer == cx.id || counter <= known(cx)[peer.index()] {
-            continue;
-        }
-        let is_first = std::mem::replace(&mut known(cx)[peer.index()], counter) == 0;
-        let detector = &mut cx.memory.detector;
-        longest_interval.into_iter().for_each(|longest| detector.skip_interval_above(cx.now, peer, longest));
-        detector.heartbeat(cx.now, peer, (counter >> 32) as u32, window);
-        if is_first {
-            // Two counters may come in one millisecond, and must not be the whole mean.
-            detector.assume_interval(peer, heartbeat_every);
-        }
-        if !cx.trusts(peer) {
-            let op = cx.conversation();
-            cx.out.send_node(peer, op, Message::Probe { sent_at: cx.now });
+    let (me, is_calm) = (cx.id.index(), cx.memory.detector.calm());
+    for (first, theirs) in (0..).step_by(64).zip(theirs.chunks(64)) {
+        let mine = &mut known(cx)[first..first + theirs.len()];
+        // Bits instead of branches: no processor can guess which counters have risen.
+        let mut risen = theirs.iter().zip(&*mine).rev().fold(0u64, |bits, (theirs, mine)| bits << 1 | u64::from(theirs > mine));
+        risen &= !me.checked_sub(first).filter(|&own| own < 64).map_or(0, |own| 1 << own);
+        let places = std::iter::successors(Some(risen), |bits| Some(bits & bits.wrapping_sub(1)));
+        let places = places.take_while(|&bits| bits != 0).map(|bits| bits.trailing_zeros() as usize);
+        let Memory { detector, counters, .. } = &mut *cx.memory;
+        let news = places.clone().map(|at| {
+            let is_first = std::mem::replace(&mut counters.known[first + at], theirs[at]) == 0;
+            Risen { peer: NodeId((first + at) as u32), life: (theirs[at] >> 32) as u32, is_first }
+        });
+        detector.counters_have_risen(&cx.commons.config.detector, cx.now, news);
+        for peer in places.take_while(|_| !is_calm).map(|at| NodeId((first + at) as u32)) {
+            if !cx.trusts(peer) {
+                let op = cx.conversation();
+                cx.out.send_node(peer, op, Message::Probe { sent_at: cx.now });
+            }
         }
     }
     if !answers {

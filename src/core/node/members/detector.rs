@@ -9,10 +9,9 @@
 use std::collections::BTreeMap;
 
 use crate::kernel::ids::NodeId;
-use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::{SimTime, Span};
-use crate::node::members::phi::Arrivals;
+use crate::node::members::phi::{Arrivals, Windows};
 use crate::protocol::config::Detector as Config;
 
 /// A claim about a node when suspicion is gossiped. The higher number is the newer; of equal ones
@@ -29,6 +28,15 @@ pub struct Rumour {
 impl Rumour {
     /// Bytes of a rumour on the wire.
     pub const BYTES: u64 = 9;
+}
+
+/// A peer whose gossiped counter has risen.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Risen {
+    pub peer: NodeId,
+    pub life: u32,
+    /// Whether this process had known no counter of it.
+    pub is_first: bool,
 }
 
 /// What a rumour changed.
@@ -73,7 +81,9 @@ pub struct Detector {
     records: BTreeMap<NodeId, Record>,
     /// The bits of the peers in `records`, which spare most messages a search.
     filter: u64,
-    arrivals: Map<NodeId, Arrivals>,
+    /// By node, where heartbeats are watched.
+    arrivals: Vec<Option<Arrivals>>,
+    windows: Windows,
     rumoured: BTreeMap<NodeId, Rumoured>,
     /// Whether the next probes are due some time.
     pub is_probing: bool,
@@ -107,6 +117,11 @@ impl Detector {
         self.filter == 0
     }
 
+    /// Whether a peer has given cause since its last sign of life.
+    pub(crate) fn doubts(&self, peer: NodeId) -> bool {
+        self.filter & bit_of(peer) != 0 && self.records.contains_key(&peer)
+    }
+
     /// The suspects, in order.
     pub fn suspects(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.records.iter().filter(|(_, r)| r.is_suspect).map(|(&node, _)| node)
@@ -134,38 +149,71 @@ impl Detector {
         record.failures >= limit && self.suspect(peer)
     }
 
+    fn arrivals_of(&self, peer: NodeId) -> Option<&Arrivals> {
+        self.arrivals.get(peer.index())?.as_ref()
+    }
+
+    fn arrivals_mut(&mut self, peer: NodeId) -> Option<&mut Arrivals> {
+        self.arrivals.get_mut(peer.index())?.as_mut()
+    }
+
+    /// The heartbeats of a peer, which are watched from now on at the latest.
+    #[inline]
+    fn watch(&mut self, now: SimTime, peer: NodeId) -> (&mut Arrivals, &mut Windows) {
+        if self.arrivals.len() <= peer.index() {
+            self.arrivals.resize(peer.index() + 1, None);
+        }
+        (self.arrivals[peer.index()].get_or_insert_with(|| Arrivals::since(now, peer.0)), &mut self.windows)
+    }
+
     /// A heartbeat that comes now ends no interval if the last one is longer ago than this.
     pub(crate) fn skip_interval_above(&mut self, now: SimTime, peer: NodeId, longest: Span) {
-        self.arrivals.get_mut(&peer).into_iter().for_each(|arrivals| arrivals.skip_interval_above(now, longest));
+        self.arrivals_mut(peer).into_iter().for_each(|arrivals| arrivals.skip_interval_above(now, longest));
     }
 
     /// A heartbeat has come from a life of the peer. Call before [`Detector::sign_of_life`].
     pub fn heartbeat(&mut self, now: SimTime, peer: NodeId, life: u32, window: u32) {
-        self.arrivals.entry(peer).or_insert_with(|| Arrivals::since(now)).record(now, life, window);
+        let (arrivals, windows) = self.watch(now, peer);
+        arrivals.record(now, life, window, windows);
     }
 
-    /// Adds an interval to those of a peer that has sent a heartbeat.
-    pub(crate) fn assume_interval(&mut self, peer: NodeId, interval: Span) {
-        self.arrivals.get_mut(&peer).into_iter().for_each(|arrivals| arrivals.assume(interval));
+    /// The counters of some peers have risen: with its life, each stands for a heartbeat.
+    pub(crate) fn counters_have_risen(&mut self, config: &Config, now: SimTime, peers: impl Iterator<Item = Risen>) {
+        let &Config::Phi { window, longest_interval, heartbeat_every, .. } = config else { return };
+        let longest = longest_interval.unwrap_or(Span(u64::MAX));
+        for Risen { peer, life, is_first } in peers {
+            let (arrivals, windows) = self.watch(now, peer);
+            arrivals.skip_interval_above(now, longest);
+            // Two counters may come in one millisecond, and must not be the whole mean.
+            if let Some(interval) = arrivals.beat(now, life).or(is_first.then_some(heartbeat_every)) {
+                arrivals.add(interval, window, windows);
+            }
+        }
     }
 
     /// The last sign of life of a peer whose heartbeats are watched.
     pub(crate) fn heard_at(&self, peer: NodeId) -> Option<SimTime> {
-        self.arrivals.get(&peer).map(Arrivals::last_at)
+        self.arrivals_of(peer).map(Arrivals::last_at)
     }
 
     /// Whether the peer's heartbeats have stayed away for too long.
     fn overdue(&self, config: &Config, now: SimTime, peer: NodeId) -> bool {
         let Config::Phi { threshold, heartbeat_every, .. } = config else { return false };
-        self.arrivals.get(&peer).is_some_and(|arrivals| arrivals.phi(now, *heartbeat_every) > *threshold)
+        self.arrivals_of(peer).is_some_and(|arrivals| arrivals.phi(now, *heartbeat_every) > *threshold)
     }
 
     /// Looks at the heartbeats of all `peers`, and returns those that become suspects now. Of a peer that has
     /// never sent one, the time counts from the first look.
+    #[inline(never)]
     pub fn look(&mut self, config: &Config, now: SimTime, peers: impl Iterator<Item = NodeId>) -> Vec<NodeId> {
         let mut fresh = Vec::new();
+        let limit = if let Config::Phi { threshold, .. } = config { threshold * std::f64::consts::LN_10 } else { 0.0 };
+        let harmless = (limit * 0.99).min(1e6) as u32;
         for peer in peers {
-            self.arrivals.entry(peer).or_insert_with(|| Arrivals::since(now));
+            if self.arrivals_of(peer).is_some_and(|arrivals| arrivals.is_within(now, harmless)) {
+                continue;
+            }
+            self.watch(now, peer);
             if self.overdue(config, now, peer) && self.suspect(peer) {
                 fresh.push(peer);
             }
@@ -219,7 +267,7 @@ impl Detector {
         if mutant::is(Mutant::M25) && !self.trusts(peer) {
             return false;
         }
-        if let Some(arrivals) = self.arrivals.get_mut(&peer) {
+        if let Some(arrivals) = self.arrivals_mut(peer) {
             arrivals.seen(now);
         }
         if let Some(latest) = self.rumoured.get_mut(&peer) {

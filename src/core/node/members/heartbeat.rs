@@ -143,9 +143,11 @@ pub fn on_time(cx: &mut Context) {
     cx.out.wake(heartbeat_every, Wake::Heartbeat);
     let (placement, me) = (cx.placement(), cx.id);
     let watched = placement.watched(cx.commons.config.watches_joiners());
-    let (others, is_watched) = (|| watched.iter().copied().filter(move |&node| node != me), watched.contains(&me));
+    let is_watched = watched.binary_search(&me).is_ok();
+    let others = || watched.iter().copied().filter(move |&node| node != me);
     if cx.commons.config.gossips_heartbeats() {
-        let peers: Vec<NodeId> = others().collect();
+        let mut peers = watched.to_vec();
+        watched.binary_search(&me).into_iter().for_each(|own| _ = peers.remove(own));
         // A spare hears nothing, and has no cause to suspect anybody.
         if !counters::on_round(cx, &peers, heartbeat_every, is_watched) || !is_watched {
             return;

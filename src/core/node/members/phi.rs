@@ -5,59 +5,101 @@
 //! convicts after 18.42 mean intervals, wrongly once in 10^8 heartbeats if intervals are exponential.
 //! This file does not know who sends heartbeats, nor what suspicion does.
 
-use std::collections::VecDeque;
-
 use crate::kernel::time::{SimTime, Span};
 
 /// Intervals are kept in these many nanoseconds, so that one takes four bytes.
 const UNIT: u64 = 1_000;
 
-/// The last intervals between one peer's heartbeats.
+/// Intervals of one peer that lie side by side: a cache line.
+const BLOCK: usize = 16;
+
+/// The last intervals of all peers of a node. Each row has a block for each peer, and all peers write in nearly the same
+/// row, so a large cluster works on few pages of memory.
+#[derive(Clone, Debug, Default)]
+pub struct Windows(Vec<Vec<[u32; BLOCK]>>);
+
+impl Windows {
+    #[inline]
+    fn entry(&mut self, column: usize, place: usize) -> &mut u32 {
+        let row = place / BLOCK;
+        if self.0.get(row).is_none_or(|row| row.len() <= column) {
+            return &mut self.grow(column, row)[place % BLOCK];
+        }
+        &mut self.0[row][column][place % BLOCK]
+    }
+
+    #[cold]
+    fn grow(&mut self, column: usize, row: usize) -> &mut [u32; BLOCK] {
+        let width = self.0.first().map_or(0, Vec::len).max(column + 1);
+        self.0.resize_with(self.0.len().max(row + 1), Vec::new);
+        self.0[row].resize(width, [0; BLOCK]);
+        &mut self.0[row][column]
+    }
+}
+
+/// The heartbeats of one peer.
 #[derive(Clone, Debug)]
 pub struct Arrivals {
+    /// Its column of the [`Windows`], the intervals there, and the place of the next: that of the oldest once they are all.
+    column: u32,
+    count: u32,
+    next: u32,
     /// In units of [`UNIT`].
-    intervals: VecDeque<u32>,
     sum: u64,
     /// The last sign of life. The time without one counts from here.
     last_at: SimTime,
     /// When the last heartbeat came, and of which life of the peer: it takes two of one life to make an interval.
-    heartbeat: Option<(SimTime, u32)>,
+    heartbeat_at: SimTime,
+    life: Option<u32>,
 }
 
 impl Arrivals {
-    /// Nothing has come yet; the time without a sign of life counts from now.
-    pub fn since(now: SimTime) -> Arrivals {
-        Arrivals { intervals: VecDeque::new(), sum: 0, last_at: now, heartbeat: None }
+    /// Nothing has come yet from the peer with this column; the time without a sign of life counts from now.
+    pub fn since(now: SimTime, column: u32) -> Arrivals {
+        Arrivals { column, count: 0, next: 0, sum: 0, last_at: now, heartbeat_at: now, life: None }
     }
 
     /// A heartbeat has come from the peer's `life`. Of the intervals the last `window` are kept, those that ended a
     /// suspicion too: without the longest ones the mean would be short, and the threshold wrong more often than it
     /// promises. The time from one life to the next is no interval: a dead process sends nothing.
-    pub fn record(&mut self, now: SimTime, life: u32, window: u32) {
+    #[inline]
+    pub fn record(&mut self, now: SimTime, life: u32, window: u32, windows: &mut Windows) {
+        if let Some(interval) = self.beat(now, life) {
+            self.add(interval, window, windows);
+        }
+    }
+
+    /// Notes a heartbeat, and returns the interval that it ends.
+    #[inline]
+    pub(crate) fn beat(&mut self, now: SimTime, life: u32) -> Option<Span> {
         self.last_at = now;
-        let Some((before, same)) = self.heartbeat.replace((now, life)) else { return };
-        if same != life {
-            return;
-        }
-        let interval = u32::try_from(now.since(before).0 / UNIT).unwrap_or(u32::MAX);
-        while self.intervals.len() >= window.max(1) as usize {
-            self.sum -= u64::from(self.intervals.pop_front().expect("it has at least one interval"));
-        }
-        self.intervals.push_back(interval);
-        self.sum += u64::from(interval);
+        let interval = now.since(std::mem::replace(&mut self.heartbeat_at, now));
+        (self.life.replace(life) == Some(life)).then_some(interval)
     }
 
     /// A heartbeat that comes now ends no interval if the last one is longer ago than this. So a long partition does not
     /// delay the next suspicion (as in Cassandra).
+    #[inline]
     pub(crate) fn skip_interval_above(&mut self, now: SimTime, longest: Span) {
-        self.heartbeat.take_if(|(before, _)| now.since(*before) > longest);
+        self.life = self.life.filter(|_| now.since(self.heartbeat_at) <= longest);
     }
 
-    /// Adds an interval that was not seen.
-    pub(crate) fn assume(&mut self, interval: Span) {
+    /// Adds an interval.
+    // A call would be a tenth of a quiet run of 300 nodes.
+    #[inline(always)]
+    pub(crate) fn add(&mut self, interval: Span, window: u32, windows: &mut Windows) {
         let interval = u32::try_from(interval.0 / UNIT).unwrap_or(u32::MAX);
-        self.intervals.push_back(interval);
-        self.sum += u64::from(interval);
+        let oldest = std::mem::replace(windows.entry(self.column as usize, self.next as usize), interval);
+        self.sum = self.sum + u64::from(interval) - u64::from(oldest);
+        self.count = self.count.max(self.next + 1);
+        self.next = if self.next + 1 < window { self.next + 1 } else { 0 };
+    }
+
+    /// Whether the silence is surely shorter than so many mean intervals. It takes no division.
+    #[inline]
+    pub(crate) fn is_within(&self, now: SimTime, intervals: u32) -> bool {
+        let silence = u128::from(now.since(self.last_at).0);
+        silence * u128::from(self.count) < u128::from(self.sum) * u128::from(u64::from(intervals) * UNIT)
     }
 
     pub(crate) fn last_at(&self) -> SimTime {
@@ -71,9 +113,9 @@ impl Arrivals {
 
     /// The level of suspicion. While no interval is known, `period` stands for the mean.
     pub fn phi(&self, now: SimTime, period: Span) -> f64 {
-        let mean = match self.intervals.len() {
+        let mean = match self.count {
             0 => period.0 as f64,
-            count => (self.sum * UNIT) as f64 / count as f64,
+            count => (self.sum * UNIT) as f64 / f64::from(count),
         };
         now.since(self.last_at).0 as f64 / mean.max(1.0) * std::f64::consts::LOG10_E
     }
@@ -91,34 +133,35 @@ mod tests {
 
     #[test]
     fn phi_is_that_of_cassandras_arrival_window() {
-        let mut arrivals = Arrivals::since(SimTime::ZERO);
+        let (mut arrivals, mut windows) = (Arrivals::since(SimTime::ZERO, 3), Windows::default());
         for at in [111, 222, 333, 444, 555] {
-            arrivals.record(ms(at), 0, 4);
+            arrivals.record(ms(at), 0, 4, &mut windows);
         }
-        assert_eq!(arrivals.intervals.len(), 4);
+        assert_eq!(arrivals.count, 4);
         assert!((arrivals.phi(ms(666), Span::from_secs(1)) - std::f64::consts::LOG10_E).abs() < 0.01);
         assert!((arrivals.phi(ms(3000), Span::from_secs(1)) - 9.566).abs() < 0.01);
     }
 
     #[test]
     fn threshold_8_convicts_after_18_42_mean_intervals() {
-        let mut arrivals = Arrivals::since(SimTime::ZERO);
+        let (mut arrivals, mut windows) = (Arrivals::since(SimTime::ZERO, 3), Windows::default());
         for at in 1..=10 {
-            arrivals.record(ms(at * 100), 0, 5);
+            arrivals.record(ms(at * 100), 0, 5, &mut windows);
         }
+        assert!(arrivals.is_within(ms(1_000 + 1_799), 18) && !arrivals.is_within(ms(1_000 + 1_801), 18));
         assert!(arrivals.phi(ms(1_000 + 1_842), Span::from_secs(1)) < 8.0);
         assert!(arrivals.phi(ms(1_000 + 1_843), Span::from_secs(1)) > 8.0);
     }
 
     #[test]
     fn the_mean_is_the_period_before_an_interval_is_known_and_the_windows_after() {
-        let mut arrivals = Arrivals::since(ms(50));
+        let (mut arrivals, mut windows) = (Arrivals::since(ms(50), 3), Windows::default());
         let after = |arrivals: &Arrivals, span: u64| {
             arrivals.phi(SimTime(arrivals.last_at.0 + Span::from_ms(span).0), Span::from_ms(10))
         };
         assert!((after(&arrivals, 10) - std::f64::consts::LOG10_E).abs() < 1e-12);
         for at in [50, 150, 250, 260, 270] {
-            arrivals.record(ms(at), 0, 2);
+            arrivals.record(ms(at), 0, 2, &mut windows);
         }
         assert!(
             (after(&arrivals, 10) - std::f64::consts::LOG10_E).abs() < 1e-12,
@@ -130,12 +173,12 @@ mod tests {
     fn a_threshold_is_wrong_as_often_as_it_promises() {
         // Exponential intervals of a known mean: P(φ > 1 before the next heartbeat) = 10^-1.
         let mut stream = Stream::new(7, Purpose::Phase, 0);
-        let mut arrivals = Arrivals::since(SimTime::ZERO);
+        let (mut arrivals, mut windows) = (Arrivals::since(SimTime::ZERO, 3), Windows::default());
         let (mut now, mut wrong, heartbeats) = (0u64, 0u32, 40_000);
         for _ in 0..heartbeats {
             now += (-math::ln(1.0 - stream.unit()) * 1e9) as u64;
             wrong += u32::from(arrivals.phi(SimTime(now), Span::from_secs(1)) > 1.0);
-            arrivals.record(SimTime(now), 0, 1000);
+            arrivals.record(SimTime(now), 0, 1000, &mut windows);
         }
         let share = f64::from(wrong) / f64::from(heartbeats);
         // 4.5 standard errors, and 1 % for the window's own error.

@@ -20,17 +20,27 @@ pub(crate) struct Pings {
     answered_at: Map<NodeId, SimTime>,
 }
 
-/// Pings all other members.
+/// Pings all other members. A ping over a calm link counts as answered.
 pub fn on_time(cx: &mut Context) {
     let Detector::Ping { every, timeout, .. } = cx.commons.config.detector else { return };
     cx.out.wake(every, Wake::Heartbeat);
     let placement = cx.placement();
-    let peers: Vec<NodeId> =
-        placement.watched(cx.commons.config.watches_joiners()).iter().copied().filter(|&node| node != cx.id).collect();
     let op = cx.conversation();
-    peers.iter().for_each(|&peer| cx.out.send_node(peer, op, Message::Probe { sent_at: cx.now }));
-    cx.memory.pings.rounds.push_back((cx.now, peers));
-    cx.out.wake(timeout, Wake::PingTimeout);
+    // A banned node gets no answer, however calm its links are.
+    let may_spare = cx.commons.calm.is_calm(cx.now, cx.id) && !cx.commons.bans_anybody();
+    let mut peers = Vec::new();
+    for &peer in placement.watched(cx.commons.config.watches_joiners()).iter().filter(|&&node| node != cx.id) {
+        if may_spare && cx.commons.calm.is_calm(cx.now, peer) && !cx.memory.detector.doubts(peer) {
+            cx.commons.calm.spared.push(peer);
+        } else {
+            cx.out.send_node(peer, op, Message::Probe { sent_at: cx.now });
+            peers.push(peer);
+        }
+    }
+    if !peers.is_empty() {
+        cx.memory.pings.rounds.push_back((cx.now, peers));
+        cx.out.wake(timeout, Wake::PingTimeout);
+    }
 }
 
 pub fn on_answer(cx: &mut Context, peer: NodeId) {

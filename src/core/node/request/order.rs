@@ -32,7 +32,9 @@ impl Requests {
                 replicas.sort_by_key(|replica| commons.geography.remoteness(cx.id, op, replica.node));
             }
         }
-        replicas.sort_by_key(|replica| !cx.trusts(replica.node) && !mutant::is(Mutant::M64));
+        if !cx.memory.detector.calm() {
+            replicas.sort_by_key(|replica| !cx.trusts(replica.node) && !mutant::is(Mutant::M64));
+        }
         if let ReadOrder::Latency { badness, every, reset, tick } = order {
             let rules =
                 scores::Rules { every, reset, tick, timeout: profile(cx, asked.profile).timeout.unwrap_or(PATIENCE) };

@@ -243,7 +243,7 @@ pub(super) fn respond(cx: &mut Context, to: NodeId, (op, attempt): (OpId, u16), 
 
 /// The periodic flush of the disk.
 pub fn on_flush_time(cx: &mut Context) {
-    cx.out.note_change(|| Note::Flushed { keys: cx.disk.unflushed.keys().copied().collect() });
+    cx.out.note_change(|| Note::Flushed { keys: cx.disk.unflushed.sorted_keys() });
     cx.disk.unflushed.clear();
     if let Flush::Every(period) = cx.commons.config.storage.flush {
         cx.out.wake(period, Wake::Flush);

@@ -62,7 +62,7 @@ impl Router {
     pub(super) fn count_request(&mut self, env: &mut Environment<'_>, op: &PendingOperation, node: NodeId) {
         if order_of(env, op) == ReplicaOrder::TwoChoices {
             let next = self.counted.len() as u32 + 1;
-            env.waits.count_on(op.op, *self.counted.entry((pool_of(env, op), node)).or_insert(next));
+            env.waits.count_on((op.op, op.attempt), *self.counted.entry((pool_of(env, op), node)).or_insert(next));
         }
     }
 }

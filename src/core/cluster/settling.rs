@@ -1,0 +1,49 @@
+//! The early end of a cool-down: once nothing is left that time could change, more of it would only repeat periodic rounds.
+
+use std::rc::Rc;
+
+use crate::kernel::agenda::Due;
+use crate::kernel::ids::NodeId;
+use crate::kernel::time::{SimTime, Span};
+use crate::network::Leg;
+use crate::store::InitialValues;
+
+use super::environment::Environment;
+use super::event::{Event, Measure, RunTimer};
+
+/// The least time between two looks, and before the first.
+const LOOK_AFTER: Span = Span::from_secs(5);
+
+/// Sets the first look, if the run is to end early.
+pub(super) fn begin(env: &mut Environment<'_>) {
+    if let Some(duration) = env.config.duration.filter(|_| env.config.measure.until_settled) {
+        env.agenda.schedule(duration + LOOK_AFTER, Event::Measure(Measure::Settling));
+    }
+}
+
+/// Sets the next look. Each goes through the written keys, so they become rarer.
+pub(super) fn look_again(env: &mut Environment<'_>) {
+    let waited = env.now.since(env.config.duration.unwrap_or(env.now));
+    env.schedule(LOOK_AFTER.max(Span(waited.0 / 4)), Event::Measure(Measure::Settling));
+}
+
+/// Whether the nodes have nothing left to do before the planned end.
+pub(super) fn is_settled(env: &mut Environment<'_>, initial: &Rc<InitialValues>, end: SimTime) -> bool {
+    let Some(placement) = env.newest_placement() else { return false };
+    let (nodes, ring) = (&env.nodes[..env.members], &placement.ring);
+    let is_at_rest = |id: NodeId| env.processes.is_up(id) && env.nodes[id.index()].is_at_rest(ring, end);
+    let is_awaited = |due: Due<&Event, &RunTimer>| matches!(due, Due::Event(Event::Deliver(it)) if !matches!(it.header.leg, Leg::Gossip | Leg::Probe | Leg::AntiEntropy));
+    let agree = |key| {
+        let owners = ring.replicas_of(env.commons.keys.segment(key), ring.replicas());
+        owners
+            .windows(2)
+            .all(|pair| nodes[pair[0].index()].table().hash(key) == nodes[pair[1].index()].table().hash(key))
+    };
+    let is_repaired = env.config.node.anti_entropy.is_some_and(|config| config.every.is_some());
+    let tables = nodes.iter().map(|node| (node.id(), node.table()));
+    placement.pending.is_empty()
+        && env.views.groups() <= 1
+        && (0..env.members as u32).map(NodeId).all(is_at_rest)
+        && env.agenda.earliest(is_awaited).is_none()
+        && (!is_repaired || initial.may_differ(tables, ring, &env.commons.keys).into_iter().all(agree))
+}

@@ -15,6 +15,7 @@ mod command_line;
 mod common;
 mod completions;
 mod contracts;
+mod cost;
 mod determinism;
 mod diagrams;
 mod edges;

@@ -71,9 +71,13 @@ impl Scenario {
         let loaded = self.affordable(swarm.loaded(first)?)?;
         // Each seed of the built-in profile has another cluster, so its harms would be those of none.
         let is_built_in = swarm.is_built_in();
-        let check = seeds::Check::new(swarm, loaded, (first, last)).map_err(|reason| self.error(reason))?;
+        let mut check = seeds::Check::new(swarm, loaded, (first, last)).map_err(|reason| self.error(reason))?;
         let host = &*self.host;
+        if options.fail_fast.is_some() {
+            check.first_batch = host.threads() as u64;
+        }
         check.notices.iter().for_each(|notice| host.say(&format!("{}: note: {notice}", self.argument())));
+        host.progress(Progress::Seeds { done: 0, total: last - first + 1, failing: 0, lines: None });
         let why = |abort| if let Abort::Panic(why) = abort { why } else { "stopped".into() };
         let seeds = check.play(
             &|config, setting, wanted| host.simulate(config, setting, wanted, !is_built_in, None).map_err(why),

@@ -5,12 +5,10 @@ use std::path::Path;
 
 use serde_json::json;
 
+use super::cost::Cost;
 use super::{Destination, Error, Host, Job, Plan, Shard, Threads};
 use crate::campaign::advice::sampling::{Rounds, Sampling};
 use crate::campaign::fold::Aggregate;
-use crate::campaign::play::rehearse;
-use crate::cluster::config::RunConfig;
-use crate::kernel::time::SimTime;
 use crate::measure::wording::{self, counted};
 use crate::protocol::config::Quorum;
 use crate::results::earlier::EarlierRuns;
@@ -18,9 +16,6 @@ use crate::results::files::pretty;
 use crate::results::tables::{axes, of_setting};
 use crate::scenario::sweep::describe;
 use crate::view::terminal;
-
-/// The length of the measurement for the estimate, in seconds.
-const REHEARSAL: f64 = 0.3;
 
 /// The runs that a sweep or a shard would have, and an estimate of their cost on this machine.
 pub struct DryRun<'a> {
@@ -36,7 +31,8 @@ pub struct DryRun<'a> {
 }
 
 impl Plan {
-    /// Estimates the cost from the beginning of the first run. `clock` tells the seconds since any fixed moment.
+    /// Estimates the cost from the beginnings of some runs. `clock` tells the seconds since any fixed moment, best those
+    /// of CPU time.
     pub fn dry_run(&self, shard: Option<Shard>, clock: &dyn Fn() -> f64) -> Result<DryRun<'_>, Error> {
         shard.map(|_| self.refuse_shards()).transpose()?;
         self.estimate(shard, None, clock)
@@ -125,10 +121,9 @@ impl DryRun<'_> {
             None => "unknown, since the rate of closed clients depends on latency".into(),
         };
         let _ = writeln!(text, "  operations  {operations}");
-        let [cpu, seen, wall] = [cost.cpu_s * 1e3, cost.seen.as_ms(), self.seconds() * 1e3].map(wording::duration);
-        let took = cost.took_s;
-        let _ =
-            writeln!(text, "  CPU time    {about} {cpu}: an estimate, from the first {seen} of run 1 ({took:.1} s)");
+        let [cpu, wall] = [cost.cpu_s * 1e3, self.seconds() * 1e3].map(wording::duration);
+        let (seen, took) = (counted(cost.rehearsed, "setting"), cost.took_s);
+        let _ = writeln!(text, "  CPU time    {about} {cpu}: an estimate, from the beginning of {seen} ({took:.1} s)");
         let least = wording::duration(self.least_seconds() * 1e3);
         let wall = if self.least < self.runs { format!("{least} to {wall}") } else { wall };
         format!("{text}  wall time   about {wall} with {threads} at a time\n  results     {}\n", out.display())
@@ -156,66 +151,4 @@ fn table(plan: &Plan) -> String {
     header.extend(axes(&plan.campaign.loaded));
     header.extend(["N", "R", "W", "quorum", "nodes"].map(String::from));
     terminal::plan(&header, &rows)
-}
-
-/// The expected cost of a sweep.
-struct Cost {
-    /// The number of operations; `None` if it depends on latency.
-    operations: Option<f64>,
-    cpu_s: f64,
-    /// The simulated part of the first run, and the time that it took.
-    seen: SimTime,
-    took_s: f64,
-}
-
-impl Cost {
-    fn of(plan: &Plan, jobs: &[Job], clock: &dyn Fn() -> f64) -> Result<Cost, String> {
-        let (first, _) = plan.campaign.config(0, plan.campaign.seeds.0)?;
-        let since = clock();
-        let seen = rehearse(&first, &plan.campaign.wanted, |_| clock() - since > REHEARSAL);
-        let took_s = clock() - since;
-        let mut total = Work::default();
-        let mut of_setting = Vec::new();
-        for setting in 0..plan.campaign.loaded.settings.len() {
-            let (config, _) = plan.campaign.config(setting, plan.campaign.seeds.0)?;
-            of_setting.push(Work::before(&config, SimTime::MAX));
-        }
-        jobs.iter().for_each(|job| total.add(&of_setting[job.setting]));
-        let part = Work::before(&first, seen);
-        // The cost is proportional to operations, or to virtual time if their number is unknown or 0.
-        let times = match (part.operations, total.operations) {
-            (Some(part), Some(total)) if part >= 1.0 => total / part,
-            _ if part.virtual_ms > 0.0 => total.virtual_ms / part.virtual_ms,
-            _ => jobs.len() as f64,
-        };
-        Ok(Cost { operations: total.operations, cpu_s: took_s * times, seen, took_s })
-    }
-}
-
-/// The amount of work.
-struct Work {
-    operations: Option<f64>,
-    virtual_ms: f64,
-}
-
-impl Default for Work {
-    fn default() -> Work {
-        Work { operations: Some(0.0), virtual_ms: 0.0 }
-    }
-}
-
-impl Work {
-    /// The work of a run until some time.
-    fn before(config: &RunConfig, until: SimTime) -> Work {
-        let end = config.duration.map_or(until, |duration| until.min(duration + config.settle));
-        Work {
-            operations: config.operations_before(end),
-            virtual_ms: if end == SimTime::MAX { 0.0 } else { end.as_ms() },
-        }
-    }
-
-    fn add(&mut self, other: &Work) {
-        self.operations = self.operations.zip(other.operations).map(|(mine, theirs)| mine + theirs);
-        self.virtual_ms += other.virtual_ms;
-    }
 }

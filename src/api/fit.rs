@@ -182,7 +182,12 @@ impl Scenario {
         // A level that the scenario cannot run at needs no forecast.
         let at = |level: &'static str| Some((level, steady.set_up(spec, &Setup::at(level)).ok()?));
         let levels: Vec<_> = ["one", "quorum", "all"].into_iter().filter_map(at).collect();
-        let mut driver = HostDriver { host: &*self.host, may_stop: true, progress: Cell::new((0, 0, None)) };
+        let mut driver = HostDriver {
+            host: &*self.host,
+            may_stop: true,
+            runs_max: problem.runs_max(),
+            progress: Cell::new((0, 0, None)),
+        };
         let fitted = problem.solve(&levels, &driver).and_then(|solution| {
             driver.may_stop = on == Interruption::Fails;
             if driver.may_stop && solution.ending() == Ending::Interrupted {
@@ -302,6 +307,7 @@ struct HostDriver<'a> {
     host: &'a dyn Host,
     /// False for the comparison of a fit that is to be kept.
     may_stop: bool,
+    runs_max: u64,
     /// Rounds, runs, and the largest error.
     progress: Cell<(u32, u64, Option<f64>)>,
 }
@@ -321,7 +327,7 @@ impl Driver for HostDriver<'_> {
         if is_stopped() {
             return Err(FitError::Aborted(Abort::Stopped));
         }
-        host.progress(Progress::Fitting { rounds, runs, error });
+        host.progress(Progress::Fitting { rounds, runs, runs_max: self.runs_max, error });
         Ok(results.into_iter().collect::<Result<_, _>>()?)
     }
 

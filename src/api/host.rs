@@ -12,7 +12,7 @@ use crate::campaign::play::play_while;
 use crate::campaign::{Checks, RunResult};
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::Observer;
-use crate::kernel::time::SimTime;
+use crate::kernel::time::{SimTime, Span};
 
 /// The program in which simulations run. Nothing that it decides changes a result.
 pub trait Host: Send + Sync {
@@ -63,21 +63,23 @@ impl Host for Threads {
 pub enum Progress<'a> {
     /// A run with a `duration` has simulated this share of it, from 0 to 1.
     Time(f64),
+    /// Its clients have stopped, and it has simulated this share of its `settle`.
+    Settling(f64),
     /// A sweep begins, or one of its runs has ended.
     #[non_exhaustive]
     Runs { done: usize, total: usize },
-    /// A check has judged another seed. If that one failed, `lines` describes it.
+    /// A check begins, or has judged another seed. If that one failed, `lines` describes it.
     #[non_exhaustive]
     Seeds { done: u64, total: u64, failing: u64, lines: Option<&'a str> },
     /// Shrinking has found a smaller scenario.
     #[non_exhaustive]
-    Shrinking { runs: u64, operations: usize, faults: usize },
+    Shrinking { runs: u64, budget: u64, operations: usize, faults: usize },
     /// Nines have simulated another episode of a setting, which is counted from 0.
     #[non_exhaustive]
-    Episodes { setting: usize, settings: usize, done: u64 },
+    Episodes { setting: usize, settings: usize, done: u64, budget: u64 },
     /// A fit has simulated more. `error` is the largest relative error of a quantile after its last round.
     #[non_exhaustive]
-    Fitting { rounds: u32, runs: u64, error: Option<f64> },
+    Fitting { rounds: u32, runs: u64, runs_max: u64, error: Option<f64> },
     /// A line that the user should read now.
     Message(&'a str),
 }
@@ -111,12 +113,17 @@ impl dyn Host + '_ {
         keeps_all: bool,
         other: Option<&mut dyn Observer>,
     ) -> Result<RunResult, Abort> {
-        let (end, mut reported) = (config.duration.map(|duration| duration + config.settle), 0.0);
+        let mut reported = -1.0;
         let mut goes_on = |now: SimTime| {
-            let share = end.map_or(0.0, |end| (now.as_ms() / end.as_ms()).min(1.0));
-            if share >= reported + 0.01 {
-                reported = share;
-                self.progress(Progress::Time(share));
+            // The two are apart because a second of load takes many times as long as a quiet one.
+            let share = |time: Span, of: Span| if time < of { time.as_ms() / of.as_ms() } else { 1.0 };
+            let shares = config.duration.map_or(0.0, |end| match now <= end {
+                true => share(now.since(SimTime::ZERO), end.since(SimTime::ZERO)),
+                false => 1.0 + share(now.since(end), config.settle),
+            });
+            if shares >= reported + 0.002 {
+                reported = shares;
+                self.progress(if shares <= 1.0 { Progress::Time(shares) } else { Progress::Settling(shares - 1.0) });
             }
             !self.is_stopped()
         };

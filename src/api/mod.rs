@@ -3,6 +3,7 @@
 mod check;
 mod choose;
 #[cfg(feature = "cli")]
+mod cost;
 mod dry_run;
 mod error;
 mod examples;

@@ -82,7 +82,7 @@ impl Scenario {
         let (mut rows, mut known) = (Vec::new(), KnownRepairs::default());
         for setting in &loaded.settings {
             let (host, settings) = (&*self.host, loaded.settings.len());
-            let runner = Parallel { host, setting: rows.len(), settings, done: AtomicU64::new(0) };
+            let runner = Parallel { host, setting: rows.len(), settings, budget: goal.budget, done: AtomicU64::new(0) };
             rows.push(first.take().map_or_else(|| experiment(setting), Ok)?.run(Some(&goal), &mut known, &runner)?);
         }
         drop(first);
@@ -95,16 +95,17 @@ struct Parallel<'a> {
     host: &'a dyn Host,
     setting: usize,
     settings: usize,
+    budget: u64,
     done: AtomicU64,
 }
 
 impl Runner for Parallel<'_> {
     fn run(&self, numbers: Range<u64>, episode: &(dyn Fn(u64) -> Episode + Sync)) -> Result<Vec<Episode>, Abort> {
-        let Parallel { host, setting, settings, .. } = *self;
+        let Parallel { host, setting, settings, budget, .. } = *self;
         let episodes = host.map(&numbers.collect::<Vec<_>>(), |&number| {
             let episode = host.guarded(|| episode(number))?;
             let done = self.done.fetch_add(1, Ordering::Relaxed) + 1;
-            host.progress(Progress::Episodes { setting, settings, done });
+            host.progress(Progress::Episodes { setting, settings, done, budget });
             Ok(episode)
         });
         // An episode that was cut by the stop must not count.

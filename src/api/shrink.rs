@@ -29,7 +29,10 @@ impl Default for ShrinkOptions {
 }
 
 /// A small scenario that still fails, and expects that failure.
-pub struct Counterexample(ShrinkResult);
+pub struct Counterexample {
+    found: ShrinkResult,
+    is_interrupted: bool,
+}
 
 /// How large a scenario is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -66,10 +69,12 @@ impl Scenario {
 
     /// The same with options.
     pub fn shrink_with(&self, options: &ShrinkOptions) -> Result<Counterexample, Error> {
-        Ok(self.search(options, |_| Ok(()))?.0)
+        let (found, ()) = self.search(options, |_| Ok(()))?;
+        if found.is_interrupted { Err(Error::interrupted()) } else { Ok(found) }
     }
 
-    /// The same into a file, by default `NAME-SEED-PROPERTY.json`, with a diagram beside it.
+    /// The same into a file, by default `NAME-SEED-PROPERTY.json`, with a diagram beside it. If the host stops
+    /// the search, the smallest scenario so far is written, and the host is told so before the error is returned.
     pub fn shrink_into(
         &self,
         options: &ShrinkOptions,
@@ -91,6 +96,10 @@ impl Scenario {
         match (parent(Path::new(self.source.name())), parent(&path)) {
             (Some(from), Some(to)) if from != to => write_file(&path, found.json_with_files_in(&from))?,
             _ => write_file(&path, found.json())?,
+        }
+        if found.is_interrupted {
+            self.host.say(&format!("{}; written to {}", found.text(), path.display()));
+            return Err(Error::interrupted());
         }
         let trace = Scenario::load(&path)?.policies(&self.source.policies()).max_memory(self.max_memory).trace()?;
         let diagram = match trace.export(TraceFormat::Svg, &Layout::default()) {
@@ -118,60 +127,59 @@ impl Scenario {
         let mut judge = |candidates: &[String]| judge_by(threads, candidates, |some| host.map(some, verdict));
         let mut progress = |runs: u64, best: &Spec| {
             let (operations, faults) = script::counts(best);
-            host.progress(Progress::Shrinking { runs, operations, faults });
+            host.progress(Progress::Shrinking { runs, budget: options.budget, operations, faults });
         };
         let found = shrink::shrink(&case, &start, options.budget, &mut judge, &mut progress);
-        if host.is_stopped() {
-            return Err(Error::interrupted());
-        }
-        Ok((Counterexample(found.map_err(of_seed)?), prepared))
+        let (mut found, is_interrupted) = (found.map_err(of_seed)?, host.is_stopped());
+        found.is_smallest &= !is_interrupted;
+        Ok((Counterexample { found, is_interrupted }, prepared))
     }
 }
 
 impl Counterexample {
     /// The scenario as the text of a file.
     pub fn json(&self) -> String {
-        self.0.spec.to_string()
+        self.found.spec.to_string()
     }
 
     /// The same, where its data files are in this directory.
     pub fn json_with_files_in(&self, directory: &Path) -> String {
-        self.0.spec.with_files_in(directory).to_string()
+        self.found.spec.with_files_in(directory).to_string()
     }
 
     /// What it violates, in words.
     pub fn violated(&self) -> &str {
-        &self.0.broken
+        &self.found.broken
     }
 
     /// How the violation looks in its run.
     pub fn example(&self) -> &str {
-        &self.0.example
+        &self.found.example
     }
 
     /// The size of the scenario before shrinking.
     pub fn size_before(&self) -> ScenarioSize {
-        size(&self.0.before)
+        size(&self.found.before)
     }
 
     /// Its own size.
     pub fn size(&self) -> ScenarioSize {
-        size(&self.0.after)
+        size(&self.found.after)
     }
 
     /// The number of runs that the search took.
     pub fn run_count(&self) -> u64 {
-        self.0.runs
+        self.found.runs
     }
 
     /// Whether nothing smaller was left to try, before the budget was spent.
     pub fn is_smallest(&self) -> bool {
-        self.0.is_smallest
+        self.found.is_smallest
     }
 
     /// What the command line prints about it.
     pub fn text(&self) -> String {
-        let ShrinkResult { spec, broken, example, before, after, runs, is_smallest, .. } = &self.0;
+        let ShrinkResult { spec, broken, example, before, after, runs, is_smallest, .. } = &self.found;
         let mut text = format!("{broken} is still violated: {example}\n");
         let cells = |size: &Size| {
             [size.nodes.to_string(), size.operations.to_string(), size.faults.to_string(), duration_text(size.duration)]
@@ -183,7 +191,11 @@ impl Counterexample {
         if spec.digest.is_some() {
             text += "the failure depends on random draws, which another build may not repeat; the file records its digest\n";
         }
-        let end = if *is_smallest { "nothing more could be removed" } else { "the budget is used up" };
+        let end = match () {
+            () if self.is_interrupted => "the smallest so far",
+            () if *is_smallest => "nothing more could be removed",
+            () => "the budget is used up",
+        };
         format!("{text}{}, {end}", counted(*runs, "run"))
     }
 }

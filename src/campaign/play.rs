@@ -153,7 +153,7 @@ pub fn play_watched(
 /// Events between two questions whether a run goes on.
 const SLICE: u64 = 1_024;
 
-/// The same while `goes_on` agrees, which is told the virtual time; `None` if it has stopped the run.
+/// The same while `goes_on` agrees, which is told the virtual time, first after the set-up; `None` if it has stopped the run.
 pub(crate) fn play_while(
     config: &RunConfig,
     setting: u32,
@@ -169,6 +169,7 @@ pub(crate) fn play_while(
             observers.push(other);
         }
         let mut simulation = Simulation::new(config, &mut observers);
+        goes_on(SimTime::ZERO).then_some(())?;
         while simulation.steps(SLICE) {
             goes_on(simulation.now()).then_some(())?;
         }

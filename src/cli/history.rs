@@ -108,7 +108,7 @@ fn load(file: &str, written: Option<Written>) -> Result<History, Stop> {
     if file != "-" {
         return Ok(History::load(file, format)?);
     }
-    Ok(History::from_reader(file, std::io::stdin().lock(), format)?)
+    Ok(History::from_reader(file, super::load::standard_input(), format)?)
 }
 
 #[cfg(test)]

@@ -1,17 +1,14 @@
-//! The terminal as the host of simulations: progress on standard error, which never appears in files and pipes.
+//! The terminal as the host of simulations: it turns their progress into readings of the meter.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+#![expect(clippy::disallowed_types, reason = "a host is shared between threads")]
 
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::thread::ThreadId;
 
-use super::out::{Stop, is_heard_by_a_person, print_data, say, say_again};
-use super::{panics, stop};
+use super::meter::{self, Reading};
+use super::out::{Stop, print_data, say};
+use super::{memory, panics, stop};
 use crate::{Host, Progress, Scenario, Threads};
-
-/// A run that takes less is over before anybody has read its bar.
-const SOON: Duration = Duration::from_secs(1);
 
 /// What is shown besides messages.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -29,20 +26,54 @@ pub(super) enum Display {
 pub(super) struct Terminal {
     threads: Threads,
     display: Display,
-    bar: ProgressBar,
-    /// Whether a line of progress is on the screen.
-    has_line: AtomicBool,
+    runs: Mutex<Runs>,
     /// Why standard output cannot be written, which ends the work.
-    #[expect(clippy::disallowed_types, reason = "a host is shared between threads")]
-    unheard: std::sync::OnceLock<Stop>,
+    unheard: OnceLock<Stop>,
+}
+
+/// The progress of many runs. Those that have not ended count in part, since each may take hours.
+#[derive(Default)]
+struct Runs {
+    text: String,
+    done: f64,
+    total: f64,
+    /// Those that were done at the beginning, and the shares that all others have reported.
+    worked: Option<f64>,
+    /// The share of the run on each thread.
+    shares: Vec<(ThreadId, f64)>,
+}
+
+impl Runs {
+    fn count(&mut self, done: u64, total: u64, text: String) -> Reading {
+        (self.done, self.total, self.text) = (done as f64, total as f64, text);
+        self.worked.get_or_insert(self.done);
+        self.reading()
+    }
+
+    fn advance(&mut self, share: f64) -> Option<Reading> {
+        let (worked, thread) = (self.worked.as_mut()?, std::thread::current().id());
+        // Threads come and go with the batches.
+        let known = self.shares.iter().rposition(|(own, _)| *own == thread).map(|at| self.shares.remove(at).1);
+        *worked += share - known.filter(|&before| before <= share).unwrap_or(0.0);
+        self.shares.drain(..self.shares.len().saturating_sub(1024));
+        self.shares.push((thread, share));
+        Some(self.reading())
+    }
+
+    fn reading(&self) -> Reading {
+        let share = self.done.max(self.worked.unwrap_or(0.0)) / self.total.max(1.0);
+        Reading { phase: "runs", text: self.text.clone(), share, may_end_early: false }
+    }
 }
 
 impl Terminal {
     pub fn new(jobs: Option<u16>, display: Display) -> Arc<Terminal> {
-        let is_shown = display != Display::Quiet && is_heard_by_a_person();
-        let target = if is_shown { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
-        let (threads, bar) = (Threads(jobs.map_or(0, usize::from)), ProgressBar::with_draw_target(None, target));
-        Arc::new(Terminal { threads, display, bar, has_line: false.into(), unheard: Default::default() })
+        let threads = Threads(jobs.map_or(0, usize::from));
+        memory::share_among(if display == Display::Time { 1 } else { threads.threads() });
+        if display == Display::Quiet {
+            meter::stop();
+        }
+        Arc::new(Terminal { threads, display, runs: Mutex::default(), unheard: OnceLock::new() })
     }
 
     /// Does some work with a scenario in this host.
@@ -54,34 +85,52 @@ impl Terminal {
         self.end(work(scenario.host(self.clone())))
     }
 
-    /// Removes the progress before a result or an error is printed.
+    /// The result of the work, unless its output has failed.
     pub fn end<T>(&self, result: Result<T, crate::Error>) -> Result<T, Stop> {
-        if self.bar.length().is_some() {
-            self.bar.finish_and_clear();
-        } else if self.has_line.load(Ordering::Relaxed) {
-            say_again("");
-        }
         self.unheard.get().map_or(Ok(()), |stop| Err(stop.clone()))?;
         Ok(result?)
     }
 
-    fn show_line(&self, line: &str) {
-        self.has_line.store(true, Ordering::Relaxed);
-        say_again(line);
-    }
-
-    fn show(&self, position: u64, length: u64, counts: &str) {
-        let is_new = self.bar.length().is_none();
-        if is_new {
-            let style = ProgressStyle::with_template(&format!("{{bar:30}} {counts}, {{eta}} left"));
-            self.bar.set_style(style.expect("the template is well-formed"));
-        }
-        // A sweep that adds seeds grows.
-        self.bar.set_length(length);
-        self.bar.set_position(position);
-        if is_new {
-            // What was done before does not count for the estimated time.
-            self.bar.reset_eta();
+    /// What the meter is to show from now on.
+    fn reading(&self, progress: Progress<'_>) -> Option<Reading> {
+        let mut runs = self.runs.lock().unwrap_or_else(PoisonError::into_inner);
+        let of_run = |phase, share: f64| Reading {
+            phase,
+            text: format!("{phase}: {:.0}%", (100.0 * share).floor()),
+            share,
+            may_end_early: false,
+        };
+        let of_budget = |text, used: u64, budget: u64| Reading {
+            phase: "search",
+            text,
+            share: used as f64 / budget.max(1) as f64,
+            may_end_early: true,
+        };
+        match progress {
+            Progress::Time(share) if self.display == Display::Time => Some(of_run("simulating", share)),
+            Progress::Settling(share) if self.display == Display::Time => Some(of_run("settling", share)),
+            Progress::Time(share) => runs.advance(share),
+            Progress::Settling(_) => runs.advance(1.0),
+            Progress::Runs { done, total } => {
+                Some(runs.count(done as u64, total as u64, format!("{done} of {total} runs")))
+            }
+            Progress::Seeds { done, total, failing, .. } => {
+                Some(runs.count(done, total, format!("{done} of {total} seeds, {failing} failing")))
+            }
+            Progress::Fitting { rounds, runs, runs_max, error } => {
+                let error = error.map_or(String::new(), |error| format!(", largest error {:.0}%", 100.0 * error));
+                Some(of_budget(format!("round {}, {runs} runs{error}", rounds + 1), runs, runs_max))
+            }
+            Progress::Episodes { setting, settings, done, budget } => {
+                let text = format!("setting {} of {settings}, {done} episodes", setting + 1);
+                Some(of_budget(text, setting as u64 * budget + done, settings as u64 * budget))
+            }
+            Progress::Shrinking { runs, budget, operations, faults } => Some(of_budget(
+                format!("{runs} runs, down to {operations} operations and {faults} faults"),
+                runs,
+                budget,
+            )),
+            Progress::Message(_) => None,
         }
     }
 }
@@ -101,42 +150,16 @@ impl Host for Terminal {
 
     fn progress(&self, progress: Progress<'_>) {
         match progress {
-            Progress::Message(line) if self.bar.length().is_some() => self.bar.suspend(|| say(line)),
             Progress::Message(line) => say(line),
-            Progress::Runs { done, total } => {
-                stop::listen(done < total);
-                self.show(done as u64, total as u64, "{pos}/{len} runs");
-            }
-            Progress::Seeds { done, total, failing, lines } => {
-                if let Some(Err(stop)) =
-                    lines.filter(|_| self.display == Display::FailingSeeds).map(|lines| print_data(lines.as_bytes()))
-                {
+            Progress::Runs { done, total } => stop::listen(done < total),
+            Progress::Fitting { .. } | Progress::Shrinking { .. } => stop::listen(true),
+            Progress::Seeds { lines: Some(lines), .. } if self.display == Display::FailingSeeds => {
+                if let Err(stop) = print_data(lines.as_bytes()) {
                     self.unheard.get_or_init(|| stop);
                 }
-                if !self.bar.is_hidden() && done.is_multiple_of(64) {
-                    self.show_line(&format!("{done} of {total} seeds, {failing} failing"));
-                }
             }
-            Progress::Fitting { rounds, runs, error } => {
-                stop::listen(true);
-                if !self.bar.is_hidden() {
-                    let error = error.map_or(String::new(), |error| format!(", largest error {:.0}%", 100.0 * error));
-                    self.show_line(&format!("round {}, {runs} runs{error}", rounds + 1));
-                }
-            }
-            _ if self.bar.is_hidden() => {}
-            Progress::Time(share) if self.display == Display::Time && self.bar.elapsed() > SOON => {
-                self.show((share * 1e4) as u64, 10_000, "{percent} %");
-            }
-            Progress::Time(_) if self.bar.length().is_some() => self.bar.tick(),
-            Progress::Time(_) => {}
-            Progress::Episodes { setting, settings, done } if done.is_multiple_of(8) => {
-                self.show_line(&format!("setting {} of {settings}, {done} episodes", setting + 1));
-            }
-            Progress::Episodes { .. } => {}
-            Progress::Shrinking { runs, operations, faults } => {
-                self.show_line(&format!("runs: {runs}; left: operations {operations}, faults {faults}"));
-            }
+            _ => {}
         }
+        self.reading(progress).into_iter().for_each(meter::show);
     }
 }

@@ -38,7 +38,7 @@ pub(super) fn open(file: &str, set: &[(String, String)], seeds: Option<Seeds>) -
     if Scenario::example(file).is_ok() && !Path::new(file).is_file() && Path::new(&own).is_file() {
         say(&format!("{file}: note: this is the example; your file is {own}"));
     }
-    let scenario = if file == "-" { Scenario::from_reader(std::io::stdin().lock()) } else { Scenario::open(file) }?;
+    let scenario = if file == "-" { Scenario::from_reader(standard_input()) } else { Scenario::open(file) }?;
     Ok(seeds
         .into_iter()
         .fold(scenario.policies(policies()), Scenario::seeds)
@@ -46,7 +46,13 @@ pub(super) fn open(file: &str, set: &[(String, String)], seeds: Option<Seeds>) -
         .max_memory(allowed()))
 }
 
+/// Standard input, which a person may take long to type.
+pub(super) fn standard_input() -> std::io::StdinLock<'static> {
+    super::meter::stop_if(&std::io::stdin());
+    std::io::stdin().lock()
+}
+
 /// A file of `import` or `fit`, or standard input.
 pub(super) fn input(file: &str) -> Result<InputFile, Stop> {
-    Ok(if file == "-" { InputFile::from_reader(std::io::stdin().lock()) } else { InputFile::load(file) }?)
+    Ok(if file == "-" { InputFile::from_reader(standard_input()) } else { InputFile::load(file) }?)
 }

@@ -15,7 +15,9 @@ mod host;
 mod import;
 mod list;
 mod load;
+mod memory;
 mod merge;
+mod meter;
 mod nines;
 mod options;
 mod out;
@@ -64,9 +66,9 @@ const INTERRUPTED: i32 = 130;
 struct Arguments {
     #[command(subcommand)]
     command: Command,
-    /// Limit for the estimated memory of a run
-    #[arg(long, global = true, value_name = "SIZE", default_value = "4GiB", value_parser = parse::size)]
-    max_memory: u64,
+    /// Limit for the memory of a run; without it, a run whose estimate is above 4GiB is refused
+    #[arg(long, global = true, value_name = "SIZE", value_parser = parse::size)]
+    max_memory: Option<u64>,
     /// Activate a seeded bug, to check that a property detects it
     #[cfg(debug_assertions)]
     #[arg(long, global = true, value_name = "ID", value_parser = mutant_ids(), ignore_case = true, help_heading = "Seeded bugs")]
@@ -311,15 +313,19 @@ pub fn main_with(arguments: impl IntoIterator<Item = OsString>, launcher: Option
     panics::on_panics();
     let mut matches = help::grouped(Arguments::command()).get_matches_from(arguments);
     let arguments = Arguments::from_arg_matches_mut(&mut matches).unwrap_or_else(|error| error.exit());
-    load::allow(arguments.max_memory);
+    let limit = arguments.max_memory;
+    load::allow(limit.unwrap_or(4 << 30));
+    meter::start(move || limit.into_iter().for_each(memory::hold_to));
     #[cfg(debug_assertions)]
     if let Some(notice) = arguments.mutant.as_deref().and_then(crate::plant_bug) {
         say(&notice);
     }
-    panics::caught(|| dispatch(arguments.command).unwrap_or_else(Stop::say)).unwrap_or_else(|why| {
+    let status = panics::caught(|| dispatch(arguments.command).unwrap_or_else(Stop::say)).unwrap_or_else(|why| {
         say(&Error::from_panic(&why).to_string());
         FAILED
-    })
+    });
+    meter::stop();
+    status
 }
 
 fn dispatch(command: Command) -> Result<u8, Stop> {

@@ -3,6 +3,7 @@
 use std::io::{IsTerminal, Write};
 use std::path::Path;
 
+use super::meter::aside;
 use super::{BAD_INPUT, HELD, NO_OUTPUT};
 use crate::{Error, Results};
 
@@ -70,12 +71,12 @@ pub(super) fn print_results(results: &Results, text: &str) -> Result<u8, Stop> {
 /// Prints data as it is. Returns the exit status of a command that has done its work with it.
 pub(super) fn print_data(bytes: &[u8]) -> Result<u8, Stop> {
     let for_terminal = std::str::from_utf8(bytes).ok().filter(|_| std::io::stdout().is_terminal()).map(harmless);
-    written(std::io::stdout().lock().write_all(for_terminal.as_ref().map_or(bytes, String::as_bytes)))
+    written(aside(|| std::io::stdout().lock().write_all(for_terminal.as_ref().map_or(bytes, String::as_bytes))))
 }
 
 /// Prints a text with styles, which are removed unless the output is a terminal.
 pub(super) fn print_styled(text: &str) -> Result<u8, Stop> {
-    written(anstream::stdout().lock().write_all(harmless(text).as_bytes()))
+    written(aside(|| anstream::stdout().lock().write_all(harmless(text).as_bytes())))
 }
 
 /// The text with its line ends, tabs and our own styles, and with escapes for the other control characters. They come
@@ -106,11 +107,16 @@ pub(super) fn written(result: std::io::Result<()>) -> Result<u8, Stop> {
 
 /// Prints a message to standard error. Errors are ignored.
 pub(super) fn say(text: &str) {
+    aside(|| write_line(text));
+}
+
+/// The same without regard to the line of progress.
+pub(super) fn write_line(text: &str) {
     let _ = writeln!(anstream::stderr().lock(), "{}", harmless(text.trim_end()));
 }
 
 /// Replaces the last status line; an empty text removes it.
-pub(super) fn say_again(text: &str) {
+pub(super) fn write_line_again(text: &str) {
     let mut stream = anstream::stderr().lock();
     let _ = write!(stream, "\r\x1b[K{text}");
     let _ = stream.flush();

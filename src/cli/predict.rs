@@ -66,7 +66,7 @@ pub(super) fn predict(arguments: &PredictArguments) -> Result<u8, Stop> {
     };
     let options = PredictOptions { trials, seed, after: arguments.after.clone(), all_quorums: all, comparison };
     let scenario = load::open(&arguments.file, &arguments.set, arguments.seeds)?;
-    let prediction = scenario.host(Terminal::new(arguments.jobs, Display::Quiet)).predict_with(&options)?;
+    let prediction = scenario.host(Terminal::new(arguments.jobs, Display::Progress)).predict_with(&options)?;
     match arguments.format {
         PredictFormat::Text => print_styled(&prediction.text(terminal_width())),
         PredictFormat::Json => print_data(prediction.json().as_bytes()),

@@ -30,7 +30,7 @@ pub(super) fn run(arguments: &RunArguments) -> Result<u8, Stop> {
         return sweep::simulate(plan, common, &How::default());
     }
     let destination = common.destination(&plan, &format!("run-{}", plan.seeds().start()));
-    let host = Terminal::new(None, if common.results.quiet { Display::Quiet } else { Display::Time });
+    let host = Terminal::new(Some(1), if common.results.quiet { Display::Quiet } else { Display::Time });
     let run = host.end(plan.host(host.clone()).run_into(destination))?;
     match common.format {
         _ if common.results.quiet => Ok(HELD),

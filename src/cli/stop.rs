@@ -1,4 +1,4 @@
-//! Signals: the program stops at once, unless a sweep or a fit is in progress, which writes its intermediate results first.
+//! Signals: the program stops at once, unless a sweep, a fit or a shrink is in progress, which writes its intermediate results first.
 
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 
@@ -7,7 +7,7 @@ use super::out::say;
 
 /// A signal stops the program at once.
 const AT_ONCE: u8 = 0;
-/// A sweep or a fit is in progress and handles the signal.
+/// Such work is in progress and handles the signal.
 const HEARD: u8 = 1;
 /// A signal was received.
 const ASKED: u8 = 2;

@@ -89,9 +89,7 @@ pub(super) fn simulate_as(name: &str, plan: Plan, common: &Common, how: &How) ->
     let destination = if how.resume { destination.existing(Existing::Resume) } else { destination };
     let path = destination.path().to_path_buf();
     if how.dry_run {
-        #[expect(clippy::disallowed_types, reason = "only a clock can say how fast this machine is")]
-        let start = std::time::Instant::now();
-        let clock = || start.elapsed().as_secs_f64();
+        let clock = cpu_clock();
         let planned =
             if how.shard.is_some() { plan.dry_run(how.shard, &clock) } else { plan.dry_run_into(destination, &clock) }?;
         return match common.format {
@@ -121,6 +119,22 @@ pub(super) fn simulate_as(name: &str, plan: Plan, common: &Common, how: &How) ->
         )),
     }
     Ok(result.status().exit_code())
+}
+
+/// The CPU-seconds of the process, which other work on the machine does not add to.
+#[cfg(unix)]
+fn cpu_clock() -> impl Fn() -> f64 {
+    || {
+        let time = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
+        time.tv_sec as f64 + time.tv_nsec as f64 / 1e9
+    }
+}
+
+#[cfg(not(unix))]
+#[expect(clippy::disallowed_types, reason = "only a clock can say how fast this machine is")]
+fn cpu_clock() -> impl Fn() -> f64 {
+    let start = std::time::Instant::now();
+    move || start.elapsed().as_secs_f64()
 }
 
 /// Prints the results of a sweep.

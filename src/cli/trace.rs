@@ -136,7 +136,7 @@ impl Which {
         let scenario = load::open(&self.file, &self.set, self.seed.map(|seed| Seeds::Range(seed, seed)))?;
         let scenario = self.place.iter().fold(scenario, |scenario, (axis, value)| scenario.setting_with(axis, value));
         let scenario = self.setting.into_iter().fold(scenario, Scenario::setting);
-        Ok(scenario.chaos(self.chaos).host(Terminal::new(None, Display::Quiet)))
+        Ok(scenario.chaos(self.chaos).host(Terminal::new(None, Display::Time)))
     }
 }
 
@@ -196,6 +196,7 @@ pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, Stop> {
 }
 
 fn print_lines(trace: &Trace, json: bool, name: &str) -> Result<u8, Stop> {
+    super::meter::stop_if(&std::io::stdout());
     let (mut out, mut last) = (std::io::BufWriter::new(std::io::stdout().lock()), None);
     trace.for_each_line(json, |line| match last.insert(writeln!(out, "{line}")) {
         Ok(()) => ControlFlow::Continue(()),

@@ -48,6 +48,7 @@ fn play<E>(trace: &Trace, mut each: impl FnMut(&str) -> Result<(), E>) -> Result
 
 /// The other process: prints a line an event.
 pub(super) fn stream(trace: &Trace) -> Result<u8, Stop> {
+    super::meter::stop();
     let mut out = BufWriter::new(io::stdout().lock());
     let played = play(trace, |line| writeln!(out, "{line}"));
     written(played.and_then(|_| out.flush()))

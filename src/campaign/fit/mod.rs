@@ -140,6 +140,11 @@ impl<'a> Problem<'a> {
         Ok(Problem { spec, files, measured, conditions, places, free, samples, budget })
     }
 
+    /// The runs of a search that uses all of its budget.
+    pub fn runs_max(&self) -> u64 {
+        (self.budget * self.conditions.len()) as u64
+    }
+
     /// Fits the free delays, if there are any, and forecasts the scenario at other levels, which are given by name.
     ///
     /// # Errors

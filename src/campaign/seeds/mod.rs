@@ -52,6 +52,8 @@ pub struct Check<'a> {
     pub campaign: Campaign,
     /// What to know before believing the result.
     pub notices: Vec<String>,
+    /// Batches double from this size, so that an early failure ends the check soon.
+    pub(crate) first_batch: u64,
 }
 
 impl<'a> Check<'a> {
@@ -70,7 +72,7 @@ impl<'a> Check<'a> {
             notices
                 .push("expectations about nines are left out, since no seed decides them; `sweep` judges them".into());
         }
-        Ok(Check { swarm, campaign, notices })
+        Ok(Check { swarm, campaign, notices, first_batch: BATCH })
     }
 
     /// Judges the seeds in their order; `each` hears whether the last one was broken, and says whether to go on.
@@ -85,8 +87,10 @@ impl<'a> Check<'a> {
     ) -> Result<Seeds, String> {
         let (first, last) = self.campaign.seeds;
         let mut seeds = Seeds::default();
-        for from in (first..=last).step_by(BATCH as usize) {
-            let batch: Vec<u64> = (from..=last.min(from.saturating_add(BATCH - 1))).collect();
+        let (mut left, mut size) = (first..=last, self.first_batch.clamp(1, BATCH));
+        while !left.is_empty() {
+            let batch: Vec<u64> = left.by_ref().take(size as usize).collect();
+            size = BATCH.min(2 * size);
             for runs in together(&batch, &|seed| self.seen(seed, play)) {
                 let is_broken = seeds.add(runs?);
                 if !each(&seeds, is_broken) {

@@ -1,0 +1,112 @@
+//! What the runs of a plan would cost on this machine, from the beginnings of some of them.
+
+use super::{Job, Plan};
+use crate::campaign::fold::Record;
+use crate::campaign::play::play_while;
+use crate::cluster::config::RunConfig;
+use crate::kernel::time::{SimTime, Span};
+use crate::scenario::build::run_config;
+use crate::scenario::spec::{Map, Spec};
+
+/// How long a run is watched after its set-up, in seconds.
+const REHEARSAL: f64 = 0.2;
+
+/// A run that is over sooner is repeated: the first one finds the caches cold.
+const BRIEF: f64 = 0.02;
+
+/// The most settings that are rehearsed. The others cost what the nearest of these does for as much work.
+const SETTINGS: usize = 8;
+
+/// The expected cost of a sweep.
+pub(super) struct Cost {
+    /// The number of operations; `None` if it depends on latency.
+    pub operations: Option<f64>,
+    pub cpu_s: f64,
+    /// How many settings were rehearsed, and the time that this took.
+    pub rehearsed: usize,
+    pub took_s: f64,
+}
+
+/// Seconds of a run.
+#[derive(Clone, Copy)]
+struct Price {
+    set_up: f64,
+    /// Of all that follows, for this much work.
+    rest: f64,
+    work: f64,
+}
+
+/// Operations, or else virtual milliseconds: what the cost of a run grows with.
+fn work(config: &RunConfig, until: SimTime) -> f64 {
+    let end = config.duration.map_or(until, |duration| until.min(duration));
+    let operations = config.operations_before(end).filter(|_| config.operations_before(SimTime::MAX) >= Some(1e3));
+    operations.unwrap_or(if end == SimTime::MAX { 1.0 } else { end.as_ms() })
+}
+
+impl Cost {
+    pub fn of(plan: &Plan, jobs: &[Job], clock: &dyn Fn() -> f64) -> Result<Cost, String> {
+        let (campaign, since) = (&plan.campaign, clock());
+        let mut runs = vec![0.0; campaign.loaded.settings.len()];
+        jobs.iter().for_each(|job| runs[job.setting] += 1.0);
+        let settings: Vec<usize> = (0..runs.len()).filter(|&setting| runs[setting] > 0.0).collect();
+        let rehearsed = settings.len().min(SETTINGS);
+        let mut cost = Cost { operations: Some(0.0), cpu_s: 0.0, rehearsed, took_s: 0.0 };
+        for part in 0..rehearsed {
+            let part = &settings[part * settings.len() / rehearsed..(part + 1) * settings.len() / rehearsed];
+            let price = price(plan, part[part.len() / 2], clock)?;
+            for &setting in part {
+                let (config, _) = campaign.config(setting, campaign.seeds.0)?;
+                let operations = config.operations_before(config.duration.unwrap_or(SimTime::MAX));
+                cost.operations = cost.operations.zip(operations).map(|(all, own)| all + runs[setting] * own);
+                let times = if price.work > 0.0 { work(&config, SimTime::MAX) / price.work } else { 1.0 };
+                cost.cpu_s += runs[setting] * (price.set_up + price.rest * times);
+            }
+        }
+        Ok(Cost { took_s: clock() - since, ..cost })
+    }
+}
+
+/// The beginning of a run: the seconds of its set-up and those after it, and the time that it has reached unless it is over.
+fn rehearse(plan: &Plan, config: &RunConfig, clock: &dyn Fn() -> f64) -> (f64, f64, Option<SimTime>) {
+    let (since, mut begun, mut last) = (clock(), None, (0.0, SimTime::ZERO));
+    let played = play_while(config, 0, &plan.campaign.wanted, true, Vec::new(), &mut |now| {
+        last = (clock(), now);
+        last.0 - *begun.get_or_insert(last.0) < REHEARSAL || now == SimTime::ZERO
+    });
+    let (begun, is_over) = (begun.unwrap_or(since), played.map(|played| Record::of(config, &played)).is_some());
+    if is_over { (begun - since, clock() - begun, None) } else { (begun - since, last.0 - begun, Some(last.1)) }
+}
+
+fn price(plan: &Plan, setting: usize, clock: &dyn Fn() -> f64) -> Result<Price, String> {
+    let campaign = &plan.campaign;
+    let once = || {
+        let since = clock();
+        let (config, _) = campaign.config(setting, campaign.seeds.0)?;
+        let built = clock() - since;
+        let (set_up, rest, reached) = rehearse(plan, &config, clock);
+        Ok::<_, String>((config, built + set_up, rest, reached))
+    };
+    let first = once()?;
+    let (config, set_up, mut rest, reached) = if first.1 + first.2 < BRIEF { once()? } else { first };
+    let all = work(&config, SimTime::MAX);
+    if let Some((reached, duration)) = reached.zip(config.duration) {
+        rest *= all / work(&config, reached).max(all * 1e-9);
+        let quiet = (duration + config.settle).since(reached.max(duration));
+        rest += quiet_seconds(plan, &campaign.loaded.settings[setting].spec, quiet, clock)?;
+    }
+    Ok(Price { set_up, rest, work: all })
+}
+
+/// The seconds that the cluster of a scenario takes for so long a time without clients and faults.
+fn quiet_seconds(plan: &Plan, spec: &Spec, time: Span, clock: &dyn Fn() -> f64) -> Result<f64, String> {
+    if time == Span::ZERO {
+        return Ok(0.0);
+    }
+    let (clients, script, windows) = (Vec::new(), Vec::new(), Map(Vec::new()));
+    let idle = Spec { clients, script, windows, chaos: None, failures: None, settle: time, ..spec.clone() };
+    let idle = Spec { duration: Some(Span(1)), warmup: Span::ZERO, ..idle };
+    let built =
+        run_config(&idle, plan.campaign.seeds.0, &plan.campaign.loaded.files).map_err(|wrong| wrong.join("\n"))?;
+    let (_, seconds, reached) = rehearse(plan, &built.config, clock);
+    Ok(seconds * reached.map_or(1.0, |reached| time.as_ms() / reached.as_ms()))
+}

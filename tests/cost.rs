@@ -1,0 +1,199 @@
+//! Quiet time and untouched keys cost next to nothing, and change no answer; long work can be watched and stopped.
+//!
+//! Instructions are counted by `scripts/instructions.sh`.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+
+use dynamo_sim::cluster::{self, outcome::RunEnd};
+use dynamo_sim::kernel::time::{SimTime, Span};
+use dynamo_sim::network::Leg;
+use dynamo_sim::{CheckOptions, Error, Host, Progress, Run, Scenario, ShrinkOptions};
+
+use crate::common::{config, folder, load_text};
+
+const QUIET: &str = r#"{ "version": 1, "duration": "20s",
+  "cluster": { "nodes": 3, "membership": { "gossip_every": "never" }, "anti_entropy": "off" },
+  "network": { "within_region": "1ms" },
+  "clients": [ { "name": "app", "arrival": { "open": { "rate": "1/h" } }, "keys": { "uniform": { "count": 1000 } } } ] }"#;
+
+type Set<'a> = &'a [(&'a str, &'a str)];
+
+fn scenario(set: Set<'_>) -> Scenario {
+    let whole = Scenario::from_text(QUIET).unwrap();
+    whole.overrides(set.iter().map(|(path, value)| (path.to_string(), value.to_string())))
+}
+
+fn run(set: Set<'_>) -> Run {
+    scenario(set).run().unwrap()
+}
+
+fn end(set: Set<'_>) -> RunEnd {
+    cluster::run(&config(QUIET, set, 1), &mut [])
+}
+
+#[test]
+fn a_bucket_that_is_not_given_grows_with_the_run() {
+    let bucket = |set: Set<'_>| config(QUIET, set, 1).measure.bucket;
+    assert_eq!(bucket(&[("duration", "10000s")]), Span::from_secs(1));
+    assert_eq!(bucket(&[("duration", "10000s"), ("settle", "1s")]), Span::from_secs(10));
+    assert_eq!(bucket(&[("duration", "365d")]), Span::from_secs(3_600));
+    assert_eq!(bucket(&[("duration", "365d"), ("measure.bucket", "1s")]), Span::from_secs(1));
+}
+
+#[test]
+fn the_estimate_of_memory_knows_the_timeline_and_the_windows_of_phi() {
+    let needs = |set: Set<'_>| load_text(QUIET, set).settings[0].needs.clone();
+    assert!(needs(&[("duration", "365d")]).bytes < 200 << 20);
+    let fine = needs(&[("duration", "30d"), ("measure.bucket", "1s")]);
+    assert!(fine.bytes > 2 << 30 && fine.said.contains("2592000 rows of the timeline"), "{fine:?}");
+    // A window of 1000 intervals of four bytes for each pair.
+    let large = needs(&[("duration", "1h"), ("cluster.nodes", "1000"), ("cluster.detector", "phi")]);
+    assert!(large.bytes > 4_000_000_000 && large.said.contains("cluster.nodes"), "{large:?}");
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_backlog_that_outgrows_the_given_memory_ends_the_program() {
+    let text = r#"{ "version": 1, "duration": "10s", "cluster": { "nodes": 3, "storage": { "read": "1s", "write": "1s" } },
+      "clients": [ { "name": "app", "arrival": { "open": { "rate": "100000/s" } }, "keys": { "uniform": { "count": 1000 } } } ] }"#;
+    let place = folder(&[("a.json", text)]);
+    place.exits("run a.json --max-memory 100MiB -o out", 2, &["above --max-memory (100 MiB"]);
+    assert!(!place.join("out/manifest.json").exists());
+}
+
+#[test]
+fn keys_that_nobody_has_asked_for_are_stored_lost_and_repaired_like_others() {
+    assert_eq!(end(&[]).stored_keys, [1000; 3]);
+    let wipe = ("script", r#"[{ "at": "1s", "wipe": { "nodes": "n2" } }]"#);
+    assert_eq!(end(&[wipe]).stored_keys, [1000, 0, 1000]);
+    assert_eq!(run(&[wipe]).metric("divergent_keys.end"), Some(1000.0));
+    let repair = ("cluster.anti_entropy", r#"{ "every": "2s" }"#);
+    assert_eq!(end(&[wipe, repair]).stored_keys, [1000; 3]);
+    let repaired = run(&[wipe, repair]);
+    assert_eq!(["max", "end"].map(|it| repaired.metric(&format!("divergent_keys.{it}"))), [Some(1000.0), Some(0.0)]);
+}
+
+#[test]
+fn an_empty_owner_differs_from_the_others_unless_it_has_crashed() {
+    // Four nodes keep four copies, so the new one owns every key.
+    let join = r#"{ "at": "1s", "replicate": { "n": 4 } }"#;
+    let differ = |more: &str| {
+        let script = format!("[{join}{more}]");
+        run(&[("cluster.nodes", "4"), ("script", &script)]).metric("divergent_keys.end").unwrap()
+    };
+    let without_n1 = end(&[("cluster.nodes", "4")]).stored_keys[0] as f64;
+    assert_eq!(differ(""), 1000.0);
+    assert_eq!(differ(r#", { "at": "5s", "crash": { "nodes": "n1" } }"#), without_n1);
+    assert_eq!(differ(r#", { "at": "5s", "for": "1s", "crash": { "nodes": "n1" } }"#), 1000.0);
+}
+
+const PINGS: (&str, &str) = ("cluster.detector", r#"{ "ping": { "every": "1s", "timeout": "1s", "failures": 3 } }"#);
+
+fn probes(set: Set<'_>) -> u64 {
+    let (config, mut nobody) = (config(QUIET, set, 1), []);
+    let mut simulation = cluster::Simulation::new(&config, &mut nobody);
+    simulation.play();
+    simulation.traffic().leg(Leg::Probe).messages
+}
+
+#[test]
+fn pings_on_calm_links_are_counted_and_not_simulated() {
+    // 20 rounds of 3 nodes, each with 2 pings and their answers.
+    let lossy = ("network.loss", "0.000000001");
+    for set in [&[PINGS][..], &[PINGS, lossy]] {
+        assert_eq!(probes(set), 240);
+    }
+    let [none, calm, real] = [&[][..], &[PINGS], &[PINGS, lossy]].map(|set| end(set).events);
+    assert_eq!(calm - none, 60, "the rounds alone");
+    assert!(real - calm >= 238);
+}
+
+#[test]
+fn a_fault_is_detected_and_forgiven_as_if_all_pings_were_simulated() {
+    for fault in [r#""crash": { "nodes": "n2" }"#, r#""pause": { "nodes": "n2" }"#, r#""cut": { "isolate": "n2" }"#] {
+        let script = format!(r#"[{{ "at": "5s", "for": "7500ms", {fault} }}]"#);
+        let numbers = |loss: &str| {
+            let set = [PINGS, ("script", &script), ("network.loss", loss)];
+            let run = run(&set);
+            (
+                probes(&set),
+                ["latency.max", "mistake.max", "disagreement"].map(|it| run.metric(&format!("detection.{it}"))),
+            )
+        };
+        assert_eq!(numbers("0"), numbers("0.000000001"), "{fault}");
+        assert!(numbers("0").1[..2].iter().any(|ms| *ms > Some(1_000.0)), "{fault}: {:?}", numbers("0"));
+    }
+}
+
+#[test]
+fn settling_ends_at_the_first_look_that_finds_nothing_left() {
+    let ended_at = |set: Set<'_>| {
+        let set = [&[("settle", "10min"), ("measure.until_settled", "true")], set].concat();
+        end(&set).ended_at.since(SimTime::ZERO).as_secs()
+    };
+    assert_eq!(ended_at(&[]), 25.0);
+    assert_eq!(ended_at(&[("measure.until_settled", "false")]), 620.0);
+    assert_eq!(ended_at(&[("script", r#"[{ "at": "1s", "crash": { "nodes": "n2" } }]"#)]), 620.0);
+    // Looks come 5, 10, 15, 20, 25, 31.25, 39.06 and 48.83 s after the load, and the tombstone goes at 61 s.
+    let delete = ("script", r#"[{ "at": "1s", "client": "a", "delete": { "key": "k1" } }]"#);
+    let waited = ended_at(&[delete, ("cluster.deletes", r#"{ "tombstone": { "keep": "60s" } }"#)]);
+    assert!((waited - 68.83).abs() < 0.01, "{waited}");
+    // Replicas that differ are waited for only if something repairs them.
+    let wipe = ("script", r#"[{ "at": "19s", "wipe": { "nodes": "n2" } }]"#);
+    assert_eq!(ended_at(&[wipe]), 25.0);
+    let slowly = [wipe, ("cluster.anti_entropy", r#"{ "every": "200s" }"#), ("settle", "10min")];
+    assert!((25.1..620.0).contains(&ended_at(&slowly)));
+    assert_eq!(end(&[&slowly[..], &[("measure.until_settled", "true")]].concat()).stored_keys, [1000; 3]);
+}
+
+/// One thread, which counts the work that it is given and stops after so many reports of a shrink.
+#[derive(Default)]
+struct Impatient {
+    caught: AtomicU32,
+    reports: AtomicU32,
+}
+
+impl Host for Impatient {
+    fn threads(&self) -> usize {
+        1
+    }
+    fn catch(&self, work: &mut dyn FnMut()) -> Result<(), String> {
+        self.caught.fetch_add(1, Relaxed);
+        work();
+        Ok(())
+    }
+    fn progress(&self, progress: Progress<'_>) {
+        self.reports.fetch_add(u32::from(matches!(progress, Progress::Shrinking { .. })), Relaxed);
+    }
+    fn is_stopped(&self) -> bool {
+        self.reports.load(Relaxed) >= 4
+    }
+}
+
+/// Every seed loses writes.
+fn losing(host: &Arc<Impatient>) -> Scenario {
+    let set = [
+        ("clients.app.arrival.open.rate", "5/s"),
+        ("script", r#"[{ "at": "19s", "wipe": { "nodes": "all" } }]"#),
+        ("expect", r#"[{ "property": "no_lost_acknowledged_writes" }]"#),
+    ];
+    scenario(&set).host(host.clone())
+}
+
+#[test]
+fn a_check_that_fails_fast_plays_no_seed_after_the_first_that_fails() {
+    let (host, mut options) = (Arc::default(), CheckOptions::default());
+    options.fail_fast = Some(1);
+    assert_eq!(losing(&host).check_with(&options).unwrap().seed_count(), 1);
+    assert_eq!(host.caught.load(Relaxed), 2, "the seed, and its run");
+}
+
+#[test]
+fn an_interrupted_shrink_writes_the_smallest_so_far() {
+    let place = folder(&[]);
+    let stopped = losing(&Arc::default()).shrink_into(&ShrinkOptions::default(), Some(&place.join("a.json")), false);
+    assert!(matches!(stopped, Err(Error::Interrupted(_))));
+    assert_eq!(place.json("a.json")["expect"][0]["must"], "break");
+    place.ok("run a.json -o out");
+}

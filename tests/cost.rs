@@ -104,6 +104,13 @@ fn pings_on_calm_links_are_counted_and_not_simulated() {
     for set in [&[PINGS][..], &[PINGS, lossy]] {
         assert_eq!(probes(set), 240);
     }
+    let across = |loss| {
+        let apart = [("cluster.nodes", "6"), ("cluster.racks", "4"), ("cluster.regions", r#"["a", "b"]"#)];
+        let set = [&apart[..], &[PINGS, ("network.between_regions", "1ms"), ("network.loss", loss)]].concat();
+        end(&set).nodes.iter().map(|it| [it.bytes_across_regions, it.bytes_across_racks]).collect::<Vec<_>>()
+    };
+    assert_eq!(across("0"), across(lossy.1));
+    assert!(across("0").concat().iter().all(|bytes| *bytes > 0));
     let [none, calm, real] = [&[][..], &[PINGS], &[PINGS, lossy]].map(|set| end(set).events);
     assert_eq!(calm - none, 60, "the rounds alone");
     assert!(real - calm >= 238);
@@ -111,7 +118,11 @@ fn pings_on_calm_links_are_counted_and_not_simulated() {
 
 #[test]
 fn a_fault_is_detected_and_forgiven_as_if_all_pings_were_simulated() {
-    for fault in [r#""crash": { "nodes": "n2" }"#, r#""pause": { "nodes": "n2" }"#, r#""cut": { "isolate": "n2" }"#] {
+    for fault in [
+        r#""crash": { "nodes": "n2" }"#,
+        r#""pause": { "nodes": "n2" }"#,
+        r#""cut": { "between": ["n2", ["n1", "n3"]] }"#,
+    ] {
         let script = format!(r#"[{{ "at": "5s", "for": "7500ms", {fault} }}]"#);
         let numbers = |loss: &str| {
             let set = [PINGS, ("script", &script), ("network.loss", loss)];

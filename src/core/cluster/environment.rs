@@ -317,14 +317,18 @@ impl<'a> Environment<'a> {
     /// Counts the pings that a node has not sent over calm links, and their answers.
     #[inline(never)]
     fn count_spared_pings(&mut self, node: NodeId) {
-        let (ping, node) = (Message::Probe { sent_at: self.now }, Endpoint::node(node));
-        while let Some(peer) = self.commons.calm.spared.pop().map(Endpoint::node) {
-            for (from, to, message) in [(node, peer, &ping), (peer, node, &Message::ProbeAck)] {
-                self.transport.network.count(Leg::Probe, message.bytes());
-                self.arrived += 1;
-                if self.has_racks {
-                    self.count_crossing(from, to, message);
-                }
+        let (ping, pong) = (Message::Probe { sent_at: self.now }.bytes(), Message::ProbeAck.bytes());
+        let (spared, places) = (&mut self.commons.calm.spared, &self.config.network.nodes);
+        let count = spared.len() as u64;
+        self.transport.network.count(Leg::Probe, 2 * count, count * (ping + pong));
+        self.arrived += 2 * count;
+        let here = places[node.index()];
+        for peer in spared.drain(..).filter(|_| self.has_racks) {
+            let there = places[peer.index()];
+            for (sender, bytes) in [(node, ping), (peer, pong)] {
+                let stats = &mut self.nodes[sender.index()].stats;
+                stats.bytes_across_regions += bytes * u64::from(here.region != there.region);
+                stats.bytes_across_racks += bytes * u64::from(here.region == there.region && here.rack != there.rack);
             }
         }
     }

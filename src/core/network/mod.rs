@@ -244,9 +244,9 @@ impl Network {
         self.is_plain_without_faults && self.loss == 0.0
     }
 
-    /// Counts a message that is taken to have arrived.
-    pub(crate) fn count(&mut self, leg: Leg, bytes: u64) {
-        self.totals.sent(leg, bytes);
+    /// Counts messages that are taken to have arrived.
+    pub(crate) fn count(&mut self, leg: Leg, messages: u64, bytes: u64) {
+        self.totals.legs[leg.index()].add(&counts::Counts { messages, bytes, ..Default::default() });
     }
 
     /// Whether no cut can drop any message: none is active, and none was while a message was in flight.

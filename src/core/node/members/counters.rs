@@ -10,9 +10,9 @@ use smallvec::SmallVec;
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::time::{SimTime, Span};
-use crate::node::{Context, Memory};
 use crate::node::members::detector::Risen;
 use crate::node::message::Message;
+use crate::node::{Context, Memory};
 
 /// A node that has itself stood still for so long convicts nobody in that round: it is the one that has not listened.
 const OWN_PAUSE: Span = Span::from_secs(5);
@@ -80,11 +80,13 @@ pub fn on_counters(cx: &mut Context, (from, op): (NodeId, OpId), theirs: &[u64],
     for (first, theirs) in (0..).step_by(64).zip(theirs.chunks(64)) {
         let mine = &mut known(cx)[first..first + theirs.len()];
         // Bits instead of branches: no processor can guess which counters have risen.
-        let mut risen = theirs.iter().zip(&*mine).rev().fold(0u64, |bits, (theirs, mine)| bits << 1 | u64::from(theirs > mine));
+        let mut risen =
+            theirs.iter().zip(&*mine).rev().fold(0u64, |bits, (theirs, mine)| bits << 1 | u64::from(theirs > mine));
         risen &= !me.checked_sub(first).filter(|&own| own < 64).map_or(0, |own| 1 << own);
         let places = std::iter::successors(Some(risen), |bits| Some(bits & bits.wrapping_sub(1)));
         let places = places.take_while(|&bits| bits != 0).map(|bits| bits.trailing_zeros() as usize);
         let Memory { detector, counters, .. } = &mut *cx.memory;
+        places.clone().for_each(|at| detector.expect_heartbeat(NodeId((first + at) as u32)));
         let news = places.clone().map(|at| {
             let is_first = std::mem::replace(&mut counters.known[first + at], theirs[at]) == 0;
             Risen { peer: NodeId((first + at) as u32), life: (theirs[at] >> 32) as u32, is_first }

@@ -177,6 +177,12 @@ impl Detector {
         arrivals.record(now, life, window, windows);
     }
 
+    /// A heartbeat of a peer is about to be noted. The windows of a large cluster do not fit the caches.
+    #[inline]
+    pub(crate) fn expect_heartbeat(&self, peer: NodeId) {
+        self.arrivals_of(peer).into_iter().for_each(|arrivals| arrivals.prefetch(&self.windows));
+    }
+
     /// The counters of some peers have risen: with its life, each stands for a heartbeat.
     pub(crate) fn counters_have_risen(&mut self, config: &Config, now: SimTime, peers: impl Iterator<Item = Risen>) {
         let &Config::Phi { window, longest_interval, heartbeat_every, .. } = config else { return };

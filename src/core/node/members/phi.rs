@@ -5,6 +5,7 @@
 //! convicts after 18.42 mean intervals, wrongly once in 10^8 heartbeats if intervals are exponential.
 //! This file does not know who sends heartbeats, nor what suspicion does.
 
+use crate::kernel::prefetch::prefetch;
 use crate::kernel::time::{SimTime, Span};
 
 /// Intervals are kept in these many nanoseconds, so that one takes four bytes.
@@ -93,6 +94,16 @@ impl Arrivals {
         self.sum = self.sum + u64::from(interval) - u64::from(oldest);
         self.count = self.count.max(self.next + 1);
         self.next = if self.next + 1 < window { self.next + 1 } else { 0 };
+    }
+
+    /// Prefetches the place of the next interval.
+    #[inline]
+    pub(crate) fn prefetch(&self, windows: &Windows) {
+        windows.0.get(self.next as usize / BLOCK).into_iter().for_each(|row| {
+            prefetch(
+                row.as_ptr().wrapping_add(self.column as usize).cast::<u32>().wrapping_add(self.next as usize % BLOCK),
+            );
+        });
     }
 
     /// Whether the silence is surely shorter than so many mean intervals. It takes no division.

@@ -155,8 +155,7 @@ impl Siblings {
 
     /// Whether each of `others` is among these versions, or replaced by one of them.
     pub fn covers(&self, others: &[Version], scheme: Scheme) -> bool {
-        others
-            .iter()
+        not_among(others, self)
             .all(|other| self.iter().any(|held| matches!(order(held, other, scheme), Order::Equal | Order::After)))
     }
 
@@ -232,6 +231,16 @@ pub fn reconcile<'a>(scheme: Scheme, replies: impl IntoIterator<Item = &'a [Vers
         }
     }
     all
+}
+
+/// The versions that are not, or not in the same order, among others. Siblings have one order, so few are left of many.
+#[inline]
+pub(crate) fn not_among<'v>(versions: &'v [Version], mut others: &[Version]) -> impl Iterator<Item = &'v Version> {
+    versions.iter().filter(move |version| {
+        let place = others.iter().position(|other| other.same(version));
+        others = &others[place.map_or(0, |place| place + 1)..];
+        place.is_none()
+    })
 }
 
 /// Whether two sets have the same versions, as far as the scheme can distinguish them.

@@ -19,6 +19,7 @@ use crate::protocol::config::{Deletes, Flush, KeptFrom};
 use crate::protocol::disk::DiskFate;
 use crate::protocol::note::{AppliedBy, Note};
 use crate::store::Share;
+use crate::version::siblings::not_among;
 use crate::version::{Siblings, Version};
 
 /// One key at one node.
@@ -288,12 +289,13 @@ impl Copy {
     fn change(&mut self, at: &Moment<'_>, key: KeyId, change: &Change<'_>) {
         let (name, after) = (at.names().key(key), at.here.table().siblings(key));
         let known = || self.held.iter().chain(change.arrived.iter().copied());
-        let is_known = after.iter().all(|version| known().any(|known| known == version));
+        let is_known = not_among(&after, &self.held).all(|version| known().any(|known| known == version));
         require!(at, ReplicasAnswerHonestly, is_known, "holds a version of {name} that it was never sent");
         let is_by_order =
             matches!(at.protocol().deletes, Deletes::Tombstone { keep: Some(_), from: KeptFrom::AllHaveIt });
         let mut has_lost = change.is_removed;
-        for gone in known().filter(|version| !change.is_removed && !after.contains(version)) {
+        let unseen = not_among(&self.held, &after).chain(change.arrived.iter().copied());
+        for gone in unseen.filter(|version| !change.is_removed && !after.contains(version)) {
             let is_newer = |newer: &&Version| *newer != gone && at.is_covered(gone, std::slice::from_ref(newer));
             if change.arrived.iter().any(is_newer) {
                 continue;

@@ -18,6 +18,7 @@ use crate::node::message::Message;
 use crate::node::outputs::{Output, Wake};
 use crate::protocol::disk::FailingAccess;
 use crate::protocol::note::Note;
+use crate::version::siblings::not_among;
 use crate::version::{Siblings, Version};
 
 /// A question that storage has not answered.
@@ -299,7 +300,8 @@ fn shows_all(at: &Moment<'_>, key: KeyId, answer: &Siblings) -> bool {
         at.is_covered(version, answer)
             || held().any(|other| other != version && at.is_covered(version, std::slice::from_ref(other)))
     };
-    held().all(is_shown) && answer.iter().all(|version| held().any(|held| held == version))
+    not_among(table, answer).chain(hints.of_key(key)).all(is_shown)
+        && not_among(answer, table).all(|version| held().any(|held| held == version))
 }
 
 fn on_write(

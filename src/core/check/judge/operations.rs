@@ -8,7 +8,6 @@ use super::ghost::{Fate, Made, Write, covers};
 use super::holdings::Disks;
 use super::items::Items;
 use super::known::{Knowledge, Turn};
-use super::replicas::not_among;
 use crate::check::properties::Property;
 use crate::cluster::observation::Finished;
 use crate::kernel::by_session::BySession;
@@ -19,6 +18,7 @@ use crate::measure::metrics::{LossCause, SessionGuarantee};
 use crate::measure::wording::{counted, length};
 use crate::protocol::config::{Counting, ProfileId, Quorum};
 use crate::protocol::operation::{Outcome, attempt_of};
+use crate::version::siblings::not_among;
 use crate::version::{Scheme, Siblings, Version};
 use crate::workload::OpKind;
 

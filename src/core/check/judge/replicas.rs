@@ -16,7 +16,7 @@ use crate::measure::wording::counted;
 use crate::protocol::disk::DiskFate;
 use crate::protocol::note::AppliedBy;
 use crate::ring::Placement;
-use crate::version::siblings::same_versions;
+use crate::version::siblings::{not_among, same_versions};
 use crate::version::{Scheme, Siblings, Version, WeakVersion};
 
 /// How many keys have live replicas that differ, over time.
@@ -43,16 +43,6 @@ impl Divergence {
 #[inline(always)]
 fn differ<'v>(mut replicas: impl Iterator<Item = &'v [Version]>) -> bool {
     replicas.next().is_some_and(|first| replicas.any(|other| !same_versions(first, other)))
-}
-
-/// The versions that are not, or not in the same order, among others. Siblings have one order, so few are left of many.
-#[inline]
-pub(super) fn not_among<'v>(versions: &'v [Version], mut others: &[Version]) -> impl Iterator<Item = &'v Version> {
-    versions.iter().filter(move |version| {
-        let place = others.iter().position(|other| other.same(version));
-        others = &others[place.map_or(0, |place| place + 1)..];
-        place.is_none()
-    })
 }
 
 impl Replicated {

@@ -8,6 +8,7 @@ use crate::kernel::ids::NodeId;
 use crate::measure::wording::instant;
 use crate::protocol::config::{RepairMode, StandIns};
 use crate::protocol::operation::Outcome;
+use crate::version::siblings::not_among;
 use crate::version::{Siblings, Version, reconcile};
 
 /// So many standard deviations do not happen by chance.
@@ -118,7 +119,8 @@ impl Open {
                     && answers.iter().all(|(other, _)| *other != owner)
             });
             let lacks = |version: &&Version| held.iter().all(|held| held.hash() != version.hash());
-            lacking.extend(merged.iter().filter(lacks).filter(|_| is_repaired).map(|version| (*node, version)));
+            lacking
+                .extend(not_among(&merged, held).filter(lacks).filter(|_| is_repaired).map(|version| (*node, version)));
         }
         let (sent, names) = (&self.repairs.sent, at.names());
         let is_drawn = repair.is_some_and(|repair| repair.chance >= 1.0) || !sent.is_empty();

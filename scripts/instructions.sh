@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Counts the instructions that a get or put takes, client, nodes and observers together, in four cases. Unlike times they
-# are the same to three digits whatever else the machine does; another compiler or kind of processor gives others. Fails
-# where they are 3 % above those of benches/instructions.txt; with --renew writes that file anew.
+# Counts the instructions that a get or put takes, client, nodes and observers together, and how those of a whole run grow
+# when one of its sizes is multiplied by ten. Unlike times they are the same to three digits whatever else the machine does;
+# another compiler or kind of processor gives others. Fails where a figure is 3 % above that of benches/instructions.txt.
+# --renew lowers the figures there. --raise also raises them: only for a mechanism that the case uses, named in the commit.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 known=benches/instructions.txt
@@ -9,19 +10,19 @@ if ! command -v valgrind >/dev/null; then
   echo "SKIPPED: valgrind is not installed, so no instructions were counted" >&2
   exit 0
 fi
-cargo build --release --quiet
+[ -n "${DYNAMO_SIM:-}" ] || cargo build --release --quiet
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 export work
 
-# Instructions and requests of a run so long.
+# Instructions and requests of a run with some overrides.
 count() {
-  local name=$1 judge=$2 duration=$3
-  local out=$work/$name-$judge-$duration
-  local more=()
-  [ "$name" != everything ] || more=(--set script.down.at=100ms)
-  valgrind --tool=cachegrind --cache-sim=no --cachegrind-out-file=/dev/null ./target/release/dynamo-sim run \
-    "benches/$name.json" --set "duration=$duration" --set "measure.judge=$judge" "${more[@]}" --quiet --out "$out" 2>"$out.log" >&2 ||
+  local name=$1 change more=()
+  local out=$work/$BASHPID-$RANDOM
+  for change in "${@:2}"; do more+=(--set "$change"); done
+  [ "$name" != everything ] || more+=(--set script.down.at=100ms)
+  valgrind --tool=cachegrind --cache-sim=no --cachegrind-out-file=/dev/null "${DYNAMO_SIM:-./target/release/dynamo-sim}" run \
+    "benches/$name.json" "${more[@]}" --quiet --out "$out" 2>"$out.log" >&2 ||
     { cat "$out.log" >&2; return 1; }
   sed -n 's/.*I *refs: *//p' "$out.log" | tr -d ,
   sed -n 's/.*"\(get\|put\)\.count": \([0-9]*\).*/\2/p' "$out/summary.json" |
@@ -30,26 +31,49 @@ count() {
 export -f count
 
 # The second half second alone: the first also has what every run costs.
-of_case() {
+steady() {
   local short long
-  short=($(count "$1" "$2" 500ms))
-  long=($(count "$1" "$2" 1s))
-  printf '%-10s  judge %-5s  %d\n' "$1" "$2" $(((long[0] - short[0]) / (long[1] - short[1])))
+  short=($(count "$1" "measure.judge=$2" duration=500ms))
+  long=($(count "$1" "measure.judge=$2" duration=1s))
+  printf '%-10s  judge %-8s  %d\n' "$1" "$2" $(((long[0] - short[0]) / (long[1] - short[1])))
 }
-export -f of_case
 
-printf '%s\n' "reference false" "reference true" "everything false" "everything true" |
-  xargs -P 2 -L 1 bash -euc 'of_case "$0" "$1"' | sort >"$work/now"
-if [ "${1:-}" = --renew ]; then
-  cp "$work/now" "$known"
-  cat "$known"
-else
-  awk '
-    NR == FNR { before[$1, $3] = $4; next }
-    {
-      verdict = $4 <= 1.03 * before[$1, $3] ? "held" : "MORE"
-      printf "%-10s  judge %-5s  %d, was %d: %s\n", $1, $3, $4, before[$1, $3], verdict
-      held += verdict == "held"
-    }
-    END { exit held < 4 }' "$known" "$work/now"
-fi
+whole() {
+  local counts
+  counts=($(count "$1"))
+  printf '%-10s  whole %-8s  %d\n' "$1" run $((counts[0] / counts[1]))
+}
+
+# Usage: growth SIZE FILE PATH SMALL LARGE [what else the large one needs]
+growth() {
+  local small large
+  small=($(count "$2" "$3=$4"))
+  large=($(count "$2" "$3=$5" "${@:6}"))
+  awk -v size="$1" "BEGIN { printf \"%-10s  times %-8s  %.2f\\n\", \"growth\", size, ${large[0]} / ${small[0]} }"
+}
+export -f steady whole growth
+
+xargs -P 2 -L 1 bash -euc '"$0" "$@"' <<END | sort >"$work/now"
+steady reference false
+steady reference true
+steady everything false
+steady everything true
+whole cassandra
+growth nodes cassandra cluster.nodes 12 120 script.up.join.node=n121
+growth keys cassandra clients.app.keys.uniform.count 10000 100000
+growth tokens cassandra cluster.ring.random_tokens.per_node 16 160
+growth duration cassandra duration 10s 100s
+growth faults cassandra script.down.repeat.times 1 10
+growth backlog cost/backlog duration 100ms 1s
+END
+awk -v mode="${1:-}" -v renewed="$work/renewed" '
+  NR == FNR { before[$1, $3] = $4; next }
+  {
+    old = ($1, $3) in before ? before[$1, $3] : mode ? $4 : 0
+    verdict = $4 <= 1.03 * old || mode == "--raise" ? "held" : "MORE"
+    printf "%-10s  %s %-8s  %s, was %s: %s\n", $1, $2, $3, $4, old, verdict
+    printf "%-10s  %s %-8s  %s\n", $1, $2, $3, ($4 < old || mode == "--raise" ? $4 : old) >renewed
+    held += verdict == "held"
+  }
+  END { exit held < 11 }' "$known" "$work/now"
+case ${1:-} in --renew | --raise) cp "$work/renewed" "$known" ;; esac

@@ -38,6 +38,18 @@ const RUNS: &[Chosen] = &[
         1,
         &[("duration", "300ms"), ("script.down.at", "100ms"), ("script.down.for", "100ms")],
     ),
+    ("benches/cassandra.json", 0, 1, &[("clients.app.arrival.open.rate", "50/s")]),
+    (
+        "benches/cassandra.json",
+        0,
+        2,
+        &[
+            ("store", "scylladb-6"),
+            ("clients.app.arrival.open.rate", "50/s"),
+            ("settle", "10min"),
+            ("measure.until_settled", "true"),
+        ],
+    ),
 ];
 
 fn config(file: &str, setting: usize, seed: u64, changes: Set<'_>) -> RunConfig {

@@ -52,7 +52,19 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
             "script.replace.via",
         ],
     ),
-    ("it only moves steps or faults in time", &["script.after", "script.plus", "chaos.from", "chaos.to"]),
+    (
+        "it only moves steps, faults or the end of the load in time",
+        &[
+            "script.after",
+            "script.plus",
+            "script.in_turn",
+            "chaos.from",
+            "chaos.to",
+            "duration.after_recovery",
+            "duration.at_most",
+        ],
+    ),
+    ("phases and hot keys make the same operations", &["script.load"]),
     ("every spare may join", &["chaos.join.among"]),
     (
         "clients make the same operations; `shrink` writes them as steps",

@@ -2,7 +2,7 @@
 
 #[doc(hidden)]
 pub use self::Inspection as Looked;
-use super::play::RunResult;
+use super::play::{REGION, RunResult};
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{Bound, Expectation, Narrow, Query, Subject, Versus};
 use crate::check::properties::{Finding, Property};
@@ -110,9 +110,10 @@ pub fn looked_at(loaded: &Loaded, expectations: &[Expectation], run: &RunResult)
 fn metric(loaded: &Loaded, expectation: &spec::Expectation, settings: &[&Setting]) -> Result<Subject, String> {
     let resolved = written::resolve(expectation).map_err(|wrong| format!("{wrong:?}"))?;
     let Resolved { metric, versus: other, bounds, within } = resolved.ok_or("neither a metric nor a property")?;
+    let region = expectation.region.as_ref().map(|region| format!("{REGION}{region}"));
     let narrow = Narrow {
         window: expectation.window.as_ref().map(ToString::to_string),
-        client: expectation.client.as_ref().map(ToString::to_string),
+        client: expectation.client.as_ref().map(ToString::to_string).or(region),
         nodes: nodes(loaded, expectation.node.as_ref())?,
         step: expectation.step.as_ref().map(ToString::to_string),
     };

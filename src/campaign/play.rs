@@ -280,6 +280,14 @@ fn is_judged(config: &RunConfig) -> bool {
     config.measure.judge && (!config.groups.is_empty() || !config.scripted.is_empty())
 }
 
+/// What stands before a region in the place of a group of clients. No name has a colon.
+pub(crate) const REGION: &str = "region:";
+
+/// The clients of a region in a [`Scope`]; the number after the last region means those in none.
+pub(crate) fn clients_in(config: &RunConfig, region: usize) -> GroupId {
+    GroupId((config.groups.len() + config.scripted.len() + region) as u16)
+}
+
 /// What names mean in a run; `None` if it has no such thing, as a setting of a sweep may.
 pub fn scope(config: &RunConfig, narrow: &Narrow) -> Option<Scope> {
     let window = match narrow.window.as_deref() {
@@ -288,7 +296,10 @@ pub fn scope(config: &RunConfig, narrow: &Narrow) -> Option<Scope> {
     };
     let client = match narrow.client.as_deref() {
         None => None,
-        Some(name) => Some(GroupId(group_names(config).position(|group| group == name)? as u16)),
+        Some(name) => Some(match name.strip_prefix(REGION) {
+            Some(region) => clients_in(config, config.region_names.iter().position(|known| known == region)?),
+            None => GroupId(group_names(config).position(|group| group == name)? as u16),
+        }),
     };
     let node = |name: &String| config.node_names.iter().position(|node| node == name).map(|node| NodeId(node as u32));
     let nodes = narrow.nodes.as_ref().map(|names| BTreeSet::from_iter(names.iter().filter_map(node)));
@@ -308,7 +319,8 @@ pub fn group_names(config: &RunConfig) -> impl Iterator<Item = &str> {
 /// How a step is called in results: by its name, else by what it is and its number.
 pub fn step_name(config: &RunConfig, step: u32) -> String {
     let named = config.steps.get(step as usize).and_then(|step| step.name.clone());
-    named.unwrap_or_else(|| format!("step-{step}"))
+    let first = config.steps.get(step as usize).and_then(|step| step.turn).map_or(step, |turn| turn.first);
+    named.unwrap_or_else(|| format!("step-{first}"))
 }
 
 /// The runs of one campaign, setting by setting and seed by seed.

@@ -10,8 +10,11 @@ use crate::protocol::config::Flush;
 /// The name of a fault or a change of membership that had not recovered when the load ended: it was not over, or hints or
 /// transfers for it were pending. A fault that is meant to stay is no such fault.
 pub(super) fn outlasting_the_load(config: &RunConfig, measured: &Measured) -> Option<String> {
-    let load_ends = config.duration.filter(|_| !config.groups.is_empty())?;
     let end = measured.end();
+    let load_ends = end.load_ended_at.filter(|_| !config.groups.is_empty())?;
+    if config.after_recovery.is_some() && end.load_ended_at < config.duration {
+        return None;
+    }
     let is_on = |to: Option<SimTime>| to.is_none_or(|to| to >= load_ends);
     let faults = || end.faults.iter().filter(|fault| fault.from < load_ends && fault.hits > 0);
     let is_meant_to_end =
@@ -29,7 +32,9 @@ pub(super) fn outlasting_the_load(config: &RunConfig, measured: &Measured) -> Op
         let are_pending = measured.stats(&Scope::default()).hints_held > 0;
         (last.to.is_some() && are_pending && !were_delivered && !was_whole).then_some(last.step)
     };
-    not_over.or_else(moving).or_else(hinted).map(|step| step_name(config, step))
+    let recovering = || end.recoveries.iter().find(|recovery| is_on(recovery.to)).map(|recovery| recovery.step);
+    let lagging = || if config.after_recovery.is_some() { recovering() } else { hinted() };
+    not_over.or_else(moving).or_else(lagging).map(|step| step_name(config, step))
 }
 
 /// What a reader must know of such a fault.

@@ -113,7 +113,7 @@ pub fn timeline(config: &RunConfig, measured: &Measured) -> Vec<u8> {
     let divergent = measured.judged().map_or(&[][..], |judged| &judged.divergent_by_bucket);
     for (bucket, row) in measured.timeline().iter().enumerate() {
         // No operation can begin in the rest of a bucket in which the load ends.
-        let until = config.duration.filter(|end| row.at < *end && *end < row.to).unwrap_or(row.to);
+        let until = measured.end().load_ended_at.filter(|end| row.at < *end && *end < row.to).unwrap_or(row.to);
         let seconds = until.since(row.at).as_secs();
         let rate = if seconds > 0.0 { decimal(row.started as f64 / seconds) } else { String::new() };
         let mut cells = vec![decimal(row.at.as_ms()), rate];
@@ -169,7 +169,7 @@ pub fn hlog(config: &RunConfig, measured: &Measured) -> Vec<u8> {
     let mut bytes = Vec::new();
     let mut serializer = V2DeflateSerializer::new();
     let from = core::time::Duration::from_nanos(config.warmup.0);
-    let to = core::time::Duration::from_nanos(config.duration.unwrap_or(measured.end().ended_at).0);
+    let to = core::time::Duration::from_nanos(measured.end().load_ended_at.unwrap_or(measured.end().ended_at).0);
     let mut builder = IntervalLogWriterBuilder::new();
     builder.add_comment("latency in nanoseconds, from the intended start");
     let mut log = builder.begin_log_with(&mut bytes, &mut serializer).expect("memory does not fail");

@@ -243,12 +243,18 @@ fn check_narrowing(checker: &mut Checker<'_>, expectation: &Expectation) {
     let Some(metric) = expectation.metric.as_deref().and_then(Metric::from_path) else { return };
     let narrowed = [
         ("client", expectation.client.is_some(), Narrowing::Client, "operations, staleness, sessions and siblings"),
+        ("region", expectation.region.is_some(), Narrowing::Client, "operations, staleness and siblings"),
         ("node", expectation.node.is_some(), Narrowing::Node, "load, hints, queues and detection"),
-        ("step", expectation.step.is_some(), Narrowing::Step, "faults.hits, faults.failures and recovery.time"),
+        (
+            "step",
+            expectation.step.is_some(),
+            Narrowing::Step,
+            "faults.hits, faults.failures, recovery.time and recovered.after",
+        ),
     ];
     for (field, given, scope, of) in narrowed {
         // A node also narrows what its own background work did.
-        if given && metric.narrowing() != scope {
+        if given && (metric.narrowing() != scope || field == "region" && metric.needs_judge()) {
             checker.fail(field, format!("`{metric}` is not measured per {field} (allowed for {of})"));
         }
     }
@@ -279,6 +285,7 @@ fn check_property(checker: &mut Checker<'_>, name: &str, expectation: &Expectati
         ("within", expectation.within.is_some()),
         ("versus", expectation.versus.is_some()),
         ("along", expectation.along.is_some()),
+        ("region", expectation.region.is_some()),
         ("node", expectation.node.is_some()),
         ("step", expectation.step.is_some()),
     ];

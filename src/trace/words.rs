@@ -405,6 +405,7 @@ impl Names<'_> {
                 let how = if how.is_empty() { "slower".into() } else { how.join(", ") };
                 format!("link {}: {how}", self.ends(ends))
             }
+            Fault::Load(load) => format!("load times {}, {}% of it on one key", load.factor, load.hot * 100.0),
         }
     }
 

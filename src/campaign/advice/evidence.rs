@@ -55,7 +55,11 @@ impl Default for Percentiles {
 
 impl Sample {
     fn of(run: &RunSummary, row: &Row) -> Sample {
-        let latency = |window, op, stat| number(row, Some(window), &Metric::Latency(op, stat)).unwrap_or(f64::NAN);
+        // Where only the members change, the latency during the change is what settings differ in.
+        let is_compared = |window| window == ALL || row.number(&Metric::FaultsHits).is_some();
+        let latency = |window, op, stat| {
+            number(row, Some(window), &Metric::Latency(op, stat)).filter(|_| is_compared(window)).unwrap_or(f64::NAN)
+        };
         Sample {
             seed: run.seed,
             failed: run.failed.is_some(),

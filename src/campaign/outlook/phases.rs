@@ -78,7 +78,10 @@ fn changes(config: &RunConfig) -> Vec<(SimTime, Change, NodeId)> {
     for step in &config.steps {
         let begins = match &step.when {
             When::At(at) => Some(*at),
-            When::After { step, plus } => ends[*step as usize].map(|end| later(end, plus.mean())),
+            // A recovery is taken to be immediate. The last turn of a step may come later in the list.
+            When::After { step, plus } | When::Recovered { step, plus } => {
+                ends.get(*step as usize).copied().flatten().map(|end| later(end, plus.mean()))
+            }
         };
         let (every, times) = step.repeat.unwrap_or((Span::ZERO, 1));
         let nth = |round: u32| begins.map(|begins| later(begins, every.0 as f64 * f64::from(round)));

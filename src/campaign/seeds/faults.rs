@@ -42,10 +42,10 @@ pub(super) fn fault_of<'a>(config: &'a RunConfig, result: &FaultResult) -> Optio
 impl TriedFaults {
     pub fn of(config: &RunConfig, end: &RunEnd) -> TriedFaults {
         let faults = end.faults.iter().filter_map(|result| fault_of(config, result));
-        let mut kinds: BTreeSet<FaultKind> = faults.map(FaultKind::of).collect();
+        let mut kinds: BTreeSet<FaultKind> = faults.filter_map(FaultKind::of).collect();
         kinds.extend(end.moves.first().map(|_| FaultKind::MembershipChange));
         let down_max = down_max(config, end);
-        let load_ends = config.duration.unwrap_or(end.ended_at);
+        let load_ends = end.load_ended_at.unwrap_or(end.ended_at);
         TriedFaults {
             runs: kinds.into_iter().map(|kind| (kind, 1)).collect(),
             down_max,

@@ -343,7 +343,7 @@ impl Run<'_> {
         for result in &self.result.end.faults {
             let Some(fault) = fault_of(self.config, result) else { continue };
             // It makes no difference to a client what a node that is down has lost.
-            let kind = Some(FaultKind::of(fault)).filter(|kind| *kind != FaultKind::PowerFailure);
+            let kind = FaultKind::of(fault).filter(|kind| *kind != FaultKind::PowerFailure);
             *tally.during.entry(kind.unwrap_or(FaultKind::Crash)).or_default() += self.measured.failures_during(result);
         }
         Some(tally)

@@ -267,7 +267,7 @@ fn overlaps(ran: &CandidateResult) -> bool {
         let began = match &step.when {
             When::At(at) => Some(*at),
             When::After { step, plus: Dist::Constant(plus) } => ends[*step as usize].map(|end| end + Span(*plus)),
-            When::After { .. } => None,
+            When::After { .. } | When::Recovered { .. } => None,
         };
         // What never began, or has no answer, is in nobody's way.
         if let (Some(began), Some(latency)) = (began, latencies[number]) {

@@ -29,7 +29,7 @@ fn without_stretch(spec: &Spec, gone: &BTreeSet<usize>) -> Spec {
     for &number in gone {
         let step = spec.script[number].clone();
         for later in spec.script.iter_mut().filter(|later| step.name.is_some() && later.after == step.name) {
-            (later.at, later.after) = (step.at, step.after.clone());
+            (later.at, later.after, later.awaits_recovery) = (step.at, step.after.clone(), step.awaits_recovery);
         }
     }
     without_steps(&spec, gone)

@@ -9,6 +9,7 @@ use crate::kernel::dist::Dist;
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{CutSpec, Degrade, Leg};
+use crate::node::geography::Location;
 use crate::protocol::admin::{Admin, Task};
 use crate::protocol::config::{AntiEntropy, Pairs, ProfileId};
 use crate::protocol::disk::{DiskFate, FailingAccess};
@@ -28,6 +29,12 @@ pub enum When {
     At(SimTime),
     /// After the operation or fault of an earlier step has ended.
     After {
+        step: u32,
+        /// Additional delay in nanoseconds.
+        plus: Dist,
+    },
+    /// After the cluster has recovered from another step.
+    Recovered {
         step: u32,
         /// Additional delay in nanoseconds.
         plus: Dist,
@@ -105,6 +112,15 @@ pub enum WipeWhat {
     All,
 }
 
+/// A change of what clients ask for.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct Load {
+    /// Multiplies the rates of open groups.
+    pub factor: f64,
+    /// The share of operations that go to one key.
+    pub hot: f64,
+}
+
 #[derive(Clone, PartialEq, Debug)]
 pub enum Fault {
     /// Processes crash; they restart at the end.
@@ -147,6 +163,7 @@ pub enum Fault {
         ends: CutSpec,
         degrade: Degrade,
     },
+    Load(Load),
 }
 
 impl Fault {
@@ -159,8 +176,23 @@ impl Fault {
             | Fault::Slow { nodes, .. }
             | Fault::DiskError { nodes, .. }
             | Fault::Skew { nodes, .. } => nodes,
-            Fault::Cut(_) | Fault::Link { .. } => &[],
+            Fault::Cut(_) | Fault::Link { .. } | Fault::Load(_) => &[],
         }
+    }
+
+    /// The same fault of other nodes.
+    pub fn of_nodes(&self, others: Vec<NodeId>) -> Fault {
+        let mut fault = self.clone();
+        match &mut fault {
+            Fault::Crash { nodes, .. }
+            | Fault::Wipe { nodes, .. }
+            | Fault::Pause { nodes }
+            | Fault::Slow { nodes, .. }
+            | Fault::DiskError { nodes, .. }
+            | Fault::Skew { nodes, .. } => *nodes = others,
+            Fault::Cut(_) | Fault::Link { .. } | Fault::Load(_) => {}
+        }
+        fault
     }
 
     /// The name in scenarios and results.
@@ -174,6 +206,7 @@ impl Fault {
             Fault::Skew { .. } => "skew",
             Fault::Cut(_) => "cut",
             Fault::Link { .. } => "link",
+            Fault::Load(_) => "load",
         }
     }
 }
@@ -218,6 +251,13 @@ pub enum Action {
         n: u8,
         per_region: Vec<u32>,
     },
+}
+
+impl Action {
+    /// Whether it is a fault or a change of the members: what the window `during` covers, and a cluster recovers from.
+    pub fn disturbs(&self) -> bool {
+        matches!(self, Action::Fault(_) | Action::Admin { .. })
+    }
 }
 
 /// An expected version.
@@ -268,8 +308,28 @@ pub struct Step {
     pub lasts: Option<Dist>,
     /// The period of a repeated fault and the number of its occurrences.
     pub repeat: Option<(Span, u32)>,
+    /// If it is one of the steps in which a fault hits its nodes one after another.
+    pub turn: Option<Turn>,
     pub action: Action,
     pub expect: Option<StepExpect>,
+}
+
+/// The place of a step among the turns of a fault.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Turn {
+    /// The step of the first turn, which stands for all in windows and metrics.
+    pub first: u32,
+    pub is_last: bool,
+}
+
+/// Where the clients of a group are.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ClientPlace(Location);
+
+impl ClientPlace {
+    pub fn region_of(self, session: SessionId) -> Option<u32> {
+        self.0.of(session).map(|(region, _)| region)
+    }
 }
 
 /// A named interval for measurements.
@@ -288,12 +348,14 @@ pub enum WindowSpan {
     All,
     /// From the end of `duration` to the end of the run.
     Settle,
-    /// From `warmup` to the first fault's beginning.
+    /// From `warmup` to the beginning of the first fault or change of the members.
     Before,
-    /// From the first fault's beginning to the last one's end, or to `duration`.
+    /// From then to the end of the last one, or to `duration`.
     During,
-    /// From the last fault's end to `duration`.
+    /// From then to `duration`.
     After,
+    /// The first part of `After`, until the cluster has recovered.
+    Recovery,
     /// The duration of a step: a fault with an end, or a membership change until all copies are moved.
     Step(u32),
 }
@@ -327,6 +389,8 @@ pub struct RunConfig {
     pub warmup: SimTime,
     /// Clients stop here. `None`: when the last step is over.
     pub duration: Option<SimTime>,
+    /// Clients stop earlier: this long after all steps are over and the cluster has recovered from them.
+    pub after_recovery: Option<Span>,
     /// How long the cluster continues after that.
     pub settle: Span,
     pub node: protocol::config::Config,
@@ -347,6 +411,8 @@ pub struct RunConfig {
     /// Windows, `all` first, then `settle`.
     pub windows: Vec<Window>,
     pub measure: Measure,
+    /// Whether the clients of each region are measured apart as well.
+    pub by_region: bool,
     /// The store whose defaults the scenario has taken. Only notices go by it.
     pub store: Option<String>,
     /// Saves time where many runs are alike, and has no effect on results.
@@ -366,6 +432,20 @@ impl RunConfig {
         storage
             .workers
             .map(|workers| workers.saturating_mul(if storage.workers_per_partition { partitions() } else { 1 }))
+    }
+
+    /// Whether a step or the end of the load waits for a recovery.
+    pub fn awaits_recovery(&self) -> bool {
+        self.after_recovery.is_some() || self.steps.iter().any(|step| matches!(step.when, When::Recovered { .. }))
+    }
+
+    /// The step that stands for this one in windows and metrics.
+    pub fn first_turn(&self, step: u32) -> u32 {
+        self.steps[step as usize].turn.map_or(step, |turn| turn.first)
+    }
+
+    pub(crate) fn place_of(&self, group: usize) -> ClientPlace {
+        ClientPlace(super::environment::location_of(self, group))
     }
 
     /// Whether nodes are in several racks or regions.
@@ -431,6 +511,8 @@ impl RunConfig {
             precomputed: Arc::default(),
             warmup: SimTime::ZERO,
             duration: Some(SimTime::ZERO + Span::from_secs(10)),
+            after_recovery: None,
+            by_region: false,
             settle: Span::ZERO,
             node: testing::config(3),
             ring: testing::ring(1, 3, RingKind::EqualPartitions { by, assignment }, nodes, members),

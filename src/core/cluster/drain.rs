@@ -63,6 +63,8 @@ fn can_end_an_operation(env: &Environment<'_>, faults: &Faults, due: Due<&Event,
             | Event::Session(_)
             | Event::Step { .. }
             | Event::Repair(_)
+            | Event::RecoveryLook(_)
+            | Event::LoadEnds
             | Event::Measure(_),
         ) => false,
     }

@@ -85,6 +85,8 @@ pub(super) struct Environment<'a> {
     pub transport: Transport,
     /// By group.
     pub client_clocks: Vec<ClientClock>,
+    /// Operations that began under a step `load`.
+    pub loaded_operations: u64,
     pub waits: Waits,
     pub views: Views,
     /// Incremented whenever the reachability of nodes may have changed.
@@ -151,6 +153,7 @@ impl<'a> Environment<'a> {
             serving: (0..members as u32).map(|node| initial.contains(&NodeId(node))).collect(),
             transport,
             client_clocks: vec![ClientClock::default(); config.groups.len() + config.scripted.len()],
+            loaded_operations: 0,
             waits: Waits::default(),
             views: Views::new(&nodes[..members], initial),
             connections: 0,

@@ -46,6 +46,10 @@ pub(super) enum Event {
     FaultEnds {
         fault: u32,
     },
+    /// A look whether a recovery is over, by its number. It changes nothing, so it does not count.
+    RecoveryLook(u32),
+    /// Clients stop before `duration`, since the cluster has recovered.
+    LoadEnds,
     Measure(Measure),
 }
 

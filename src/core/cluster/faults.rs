@@ -11,7 +11,7 @@ use crate::node::outputs::{Input, Wake};
 use crate::protocol::config::{CrashedPeers, Deletes, Flush};
 use crate::protocol::disk::DiskFate;
 
-use super::config::{Action, Fault, RunConfig, WindowSpan, WipeWhat};
+use super::config::{Action, Fault, Load, RunConfig, WindowSpan, WipeWhat};
 use super::environment::Environment;
 use super::event::Event;
 use super::outcome::FaultResult;
@@ -28,15 +28,14 @@ struct Begun {
     hits: u64,
     /// Counters of the nodes at the beginning: their growth is the number of hits. Empty after the end.
     counters: Vec<(NodeId, u64)>,
-    /// The same for the stamps of clients.
-    stamps: Option<u64>,
+    /// The same for clients.
+    of_clients: Option<u64>,
 }
 
 /// All faults of a run, numbered as they begin.
+#[derive(Default)]
 pub(super) struct Faults {
     begun: Vec<Begun>,
-    /// The number of future faults, repetitions included.
-    to_come: u64,
     /// The numbers of the faults that have not ended.
     active: BTreeSet<u32>,
 }
@@ -48,22 +47,12 @@ enum Turn {
 }
 
 impl Faults {
-    pub fn new(config: &RunConfig) -> Faults {
-        let faults = config.steps.iter().filter(|step| matches!(step.action, Action::Fault(_)));
-        let to_come = faults.map(|step| step.repeat.map_or(1, |(_, times)| u64::from(times))).sum();
-        Faults { begun: Vec::new(), to_come, active: BTreeSet::new() }
-    }
-
     /// Begins the fault of a step; without `lasts` it has no end.
     pub fn begin(&mut self, env: &mut Environment<'_>, script: &mut Script, step: u32, lasts: Option<Span>) {
         let number = self.begun.len() as u32;
-        self.begun.push(Begun { step, from: env.now, to: None, hits: 0, counters: Vec::new(), stamps: None });
-        self.to_come -= 1;
+        self.begun.push(Begun { step, from: env.now, to: None, hits: 0, counters: Vec::new(), of_clients: None });
         self.active.insert(number);
-        if number == 0 {
-            script.windows.close_all(env, |span| span == WindowSpan::Before);
-            script.windows.open_all(env, |span| span == WindowSpan::During);
-        }
+        script.windows.on_disturbance(env);
         script.windows.open_all(env, |span| span == WindowSpan::Step(step));
         if env.interest.faults {
             env.observe(&Observation::FaultBegins { step });
@@ -72,7 +61,7 @@ impl Faults {
         let fault = fault_of(env.config, step);
         let nodes = watched(env, fault).iter();
         self.begun[number as usize].counters = nodes.map(|&node| (node, counter(env, fault, node))).collect();
-        self.begun[number as usize].stamps = Some(skewed_stamps_of_clients(env, fault));
+        self.begun[number as usize].of_clients = Some(counter_of_clients(env, fault));
         env.on_connections_changed(script);
         if matches!(fault, Fault::Wipe { .. }) {
             self.end(env, script, number);
@@ -93,7 +82,7 @@ impl Faults {
         fault.hits += grown;
         fault.counters.clear();
         self.active.remove(&number);
-        fault.stamps = None;
+        fault.of_clients = None;
         env.record(u64::from(number), u64::from(step), 5 << 56);
         // Observers see the fault before its effects.
         if env.interest.faults {
@@ -101,11 +90,11 @@ impl Faults {
         }
         self.turn(env, script, number, Turn::Ends);
         env.on_connections_changed(script);
-        script.windows.close_all(env, |span| span == WindowSpan::Step(step));
-        if self.active.is_empty() && self.to_come == 0 {
-            script.windows.close_all(env, |span| span == WindowSpan::During);
-            script.windows.open_all(env, |span| span == WindowSpan::After);
+        if env.config.steps[step as usize].turn.is_none_or(|turn| turn.is_last) {
+            let first = env.config.first_turn(step);
+            script.windows.close_all(env, |span| span == WindowSpan::Step(first));
         }
+        script.windows.on_disturbance_over(env);
         script.step_over(env, step);
     }
 
@@ -188,7 +177,23 @@ impl Faults {
                 env.transport.network.add_link_fault(id, ends, degrade.clone());
             }
             (Fault::Cut(_) | Fault::Link { .. }, Turn::Ends) => env.transport.network.remove_fault(env.now, id),
+
+            // The event loop tells the clients.
+            (Fault::Load(_), Turn::Begins | Turn::Ends) => {}
         }
+    }
+
+    pub fn is_load(&self, config: &RunConfig, number: u32) -> bool {
+        matches!(fault_of(config, self.begun[number as usize].step), Fault::Load(_))
+    }
+
+    /// What the active steps `load` ask of clients together: factors multiply, and the hottest key counts.
+    pub fn load(&self, config: &RunConfig) -> Option<Load> {
+        let loads = self.active.iter().filter_map(|number| match fault_of(config, self.begun[*number as usize].step) {
+            Fault::Load(load) => Some(*load),
+            _ => None,
+        });
+        loads.reduce(|one, other| Load { factor: one.factor * other.factor, hot: one.hot.max(other.hot) })
     }
 
     /// Whether a fault that has begun is a pause, at whose end a process handles what has arrived meanwhile.
@@ -225,8 +230,8 @@ impl Faults {
     fn growth(&self, env: &Environment<'_>, number: u32) -> u64 {
         let begun = &self.begun[number as usize];
         let fault = fault_of(env.config, begun.step);
-        let stamps = begun.stamps.map_or(0, |before| skewed_stamps_of_clients(env, fault) - before);
-        stamps + begun.counters.iter().map(|&(node, before)| counter(env, fault, node) - before).sum::<u64>()
+        let of_clients = begun.of_clients.map_or(0, |before| counter_of_clients(env, fault) - before);
+        of_clients + begun.counters.iter().map(|&(node, before)| counter(env, fault, node) - before).sum::<u64>()
     }
 
     /// The results of all faults.
@@ -267,10 +272,13 @@ fn counter(env: &Environment<'_>, fault: &Fault, node: NodeId) -> u64 {
     }
 }
 
-/// The writes that the clients of a fault have stamped by a wrong clock.
-fn skewed_stamps_of_clients(env: &Environment<'_>, fault: &Fault) -> u64 {
-    let Fault::Skew { clients, .. } = fault else { return 0 };
-    clients.iter().map(|group| env.client_clocks[group.index()].skewed_stamps).sum()
+/// The counter that a fault affects in clients: writes stamped by a wrong clock, or operations under another load.
+fn counter_of_clients(env: &Environment<'_>, fault: &Fault) -> u64 {
+    match fault {
+        Fault::Skew { clients, .. } => clients.iter().map(|group| env.client_clocks[group.index()].skewed_stamps).sum(),
+        Fault::Load(_) => env.loaded_operations,
+        _ => 0,
+    }
 }
 
 fn count_unflushed_hints(env: &mut Environment<'_>, node: NodeId) {

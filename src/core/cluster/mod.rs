@@ -19,6 +19,7 @@ pub mod precomputed;
 mod processes;
 mod processors;
 mod reach;
+mod recovery;
 mod repairs;
 mod replication;
 mod script;

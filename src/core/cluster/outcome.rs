@@ -36,6 +36,16 @@ pub struct FaultResult {
     pub hits: u64,
 }
 
+/// The recovery from a fault or a change of the members.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct RecoveryResult {
+    pub step: u32,
+    /// When the step was over.
+    pub from: SimTime,
+    /// When its nodes were trusted again and no hint for it was left, if before the end of the run.
+    pub to: Option<SimTime>,
+}
+
 /// The result of a membership change.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct MoveResult {
@@ -76,11 +86,15 @@ pub struct RunEnd {
     /// The number of events.
     pub events: u64,
     pub ended_at: SimTime,
+    /// When clients stopped; `None` without a duration.
+    pub load_ended_at: Option<SimTime>,
     /// Steps, in the order of the script.
     pub steps: Vec<StepResult>,
     /// Faults, in the order in which they began.
     pub faults: Vec<FaultResult>,
     pub moves: Vec<MoveResult>,
+    /// In the order in which their steps ended.
+    pub recoveries: Vec<RecoveryResult>,
     /// Indexed by node.
     pub nodes: Vec<Stats>,
     /// How often ring-aware clients refreshed a stale ring.

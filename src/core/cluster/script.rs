@@ -18,6 +18,7 @@ use super::environment::{Environment, Listener};
 use super::event::Event;
 use super::inspect::judge;
 use super::outcome::{MoveResult, StepResult};
+use super::recovery::Recoveries;
 use super::repairs::Repairs;
 use super::windows::Windows;
 
@@ -42,6 +43,9 @@ pub(super) struct Script {
     rounds_left: Vec<u32>,
     /// When the run ends, once that is known.
     pub end_at: Option<SimTime>,
+    /// When clients stop, as far as that is known.
+    pub load_ends_at: Option<SimTime>,
+    pub recoveries: Recoveries,
     /// The versions in the answer to each step's operation, for later steps that use its context.
     answers: Map<u32, Siblings>,
     /// The coordinator of each scripted write.
@@ -66,7 +70,7 @@ const PATIENCE: Span = Span::from_secs(3_600);
 impl Script {
     pub fn new(config: &RunConfig) -> Script {
         let followers = config.steps.iter().zip(0..).filter_map(|(step, number)| match step.when {
-            When::After { step: awaited, .. } => Some((awaited, number)),
+            When::After { step: awaited, .. } | When::Recovered { step: awaited, .. } => Some((awaited, number)),
             When::At(_) => None,
         });
         Script {
@@ -79,6 +83,8 @@ impl Script {
                 Some(duration) => Some(duration + config.settle),
                 None => config.steps.is_empty().then_some(SimTime::ZERO + config.settle),
             },
+            load_ends_at: config.duration,
+            recoveries: Recoveries::new(config),
             answers: Map::default(),
             coordinators: Map::default(),
             results: Vec::new(),
@@ -93,12 +99,13 @@ impl Script {
     }
 
     /// Schedules the steps that happen at a set time.
-    pub fn begin(&self, env: &mut Environment<'_>) {
+    pub fn begin(&mut self, env: &mut Environment<'_>) {
         for (number, step) in env.config.steps.iter().enumerate() {
             if let When::At(at) = step.when {
                 env.agenda.schedule(at, Event::Step { step: number as u32, round: 0 });
             }
         }
+        self.look_for_end_of_load(env);
     }
 
     /// Begins a step or its repetition. Returns the duration of its fault, if it has one.
@@ -134,17 +141,53 @@ impl Script {
             return;
         }
         self.advance(number, Progress::Over);
-        let followers = self.followers.range((number, 0)..=(number, u32::MAX));
-        for &(_, later) in followers {
-            if let When::After { plus, .. } = &env.config.steps[later as usize].when
-                && self.progress[later as usize] == Progress::ToCome
-            {
+        let action = &env.config.steps[number as usize].action;
+        if let Action::Admin { .. } = action {
+            self.windows.on_disturbance_over(env);
+        }
+        if action.disturbs() {
+            self.recoveries.begin(env, number);
+        }
+        self.release_followers(env, number, !action.disturbs());
+        self.look_for_end(env);
+    }
+
+    /// Schedules the steps that wait for the end of a step, and perhaps those that wait for its recovery.
+    fn release_followers(&mut self, env: &mut Environment<'_>, number: u32, has_recovered: bool) {
+        for &(_, later) in self.followers.range((number, 0)..=(number, u32::MAX)) {
+            let plus = match &env.config.steps[later as usize].when {
+                When::After { plus, .. } => plus,
+                When::Recovered { plus, .. } if has_recovered => plus,
+                When::Recovered { .. } | When::At(_) => continue,
+            };
+            if self.progress[later as usize] == Progress::ToCome {
                 self.progress[later as usize] = Progress::Scheduled;
                 let plus = draw(env.config, later, u32::MAX, plus);
                 env.schedule(plus, Event::Step { step: later, round: 0 });
             }
         }
-        self.look_for_end(env);
+    }
+
+    pub fn on_recovery_look(&mut self, env: &mut Environment<'_>, number: u32) {
+        let Some(step) = self.recoveries.look(env, number, self.end_at) else { return };
+        self.release_followers(env, step, true);
+        if self.recoveries.are_over() {
+            self.windows.on_recovered(env);
+        }
+        self.look_for_end_of_load(env);
+    }
+
+    /// A load that waits for the recovery ends a while after it.
+    fn look_for_end_of_load(&mut self, env: &mut Environment<'_>) {
+        let Some(after) = env.config.after_recovery.filter(|_| self.open_count == 0 && self.recoveries.are_over())
+        else {
+            return;
+        };
+        let at = SimTime(env.now.max(env.config.warmup).0.saturating_add(after.0));
+        if self.load_ends_at.is_some_and(|latest| at < latest) {
+            (self.load_ends_at, self.end_at) = (Some(at), Some(at + env.config.settle));
+            env.agenda.schedule(at, Event::LoadEnds);
+        }
     }
 
     fn advance(&mut self, number: u32, progress: Progress) {
@@ -166,6 +209,7 @@ impl Script {
             self.windows.close_all(env, ends);
             self.windows.open_all(env, |span| span == WindowSpan::Settle);
         }
+        self.look_for_end_of_load(env);
     }
 
     /// Says why a step has not done all that it says.
@@ -217,6 +261,7 @@ impl Script {
     pub fn administer(&mut self, env: &mut Environment<'_>, number: u32, command: Admin, via: NodeId) {
         let step = step_name(env.config, number);
         let node = &env.config.node_names[via.index()];
+        self.windows.on_disturbance(env);
         if !self.reaches(env, number, via) {
             self.step_over(env, number);
             return;
@@ -274,6 +319,12 @@ impl Script {
         self.notices.extend(self.repairs.unfinished(config));
         for (step, number) in config.steps.iter().zip(0..) {
             let what = match (self.progress[number as usize], &step.action) {
+                (Progress::ToCome | Progress::Scheduled, _) if config.first_turn(number) != number => {
+                    if !step.turn.is_some_and(|turn| turn.is_last) {
+                        continue;
+                    }
+                    "had not reached all its nodes when the run ended"
+                }
                 (Progress::ToCome | Progress::Scheduled, _) => "did not begin before the run ended",
                 (Progress::UnderWay, Action::Operation(_)) => "got no response before the run ended",
                 _ => continue,
@@ -374,7 +425,7 @@ pub(super) fn latest_end(config: &RunConfig) -> SimTime {
             let repeats = step.repeat.map_or(0, |(every, times)| every.0.saturating_mul(u64::from(times) - 1));
             SimTime(at.0.saturating_add(repeats).min(Span::MAX.0))
         }
-        When::After { .. } => SimTime::ZERO,
+        When::After { .. } | When::Recovered { .. } => SimTime::ZERO,
     });
     timed.max().unwrap_or(SimTime::ZERO) + PATIENCE
 }

@@ -16,7 +16,7 @@ use crate::ring::View;
 use crate::store::InitialValues;
 
 use super::clients::Clients;
-use super::config::{Action, RunConfig};
+use super::config::{Action, Fault, RunConfig};
 use super::drain::Drain;
 use super::environment::Environment;
 use super::event::{Delivery, Event, Measure, RunTimer, timer_code};
@@ -65,7 +65,7 @@ impl<'a> Simulation<'a> {
             script: Script::new(config),
             clients: Clients::new(config, Rc::clone(&initial), env.interest.operations),
             env,
-            faults: Faults::new(config),
+            faults: Faults::default(),
             initial,
             drain: None,
         };
@@ -178,7 +178,20 @@ impl<'a> Simulation<'a> {
             Some(Event::Step { .. }) if drain.is_some() => env.events -= 1,
             Some(Event::Step { step, round }) => self.on_step(step, round),
             Some(Event::Repair(order)) => script.go_on_repairing(env, order),
-            Some(Event::FaultEnds { fault }) => faults.end(env, script, fault),
+            Some(Event::FaultEnds { fault }) => {
+                faults.end(env, script, fault);
+                if faults.is_load(env.config, fault) {
+                    clients.set_load(env, faults.load(env.config));
+                }
+            }
+            Some(Event::RecoveryLook(number)) => {
+                env.events -= 1;
+                script.on_recovery_look(env, number);
+            }
+            Some(Event::LoadEnds) => {
+                clients.stop(env);
+                script.windows.on_load_over(env);
+            }
             Some(Event::Measure(Measure::Settling)) => self.end_if_settled(),
             Some(Event::Measure(event)) => {
                 env.events -= 1;
@@ -226,8 +239,11 @@ impl<'a> Simulation<'a> {
         match &env.config.steps[number as usize].action {
             Action::Operation(operation) => return clients.begin_scripted(env, script, number, operation),
             Action::Admin { command, via } => return script.administer(env, number, *command, *via),
-            Action::Fault(_) => {
+            Action::Fault(fault) => {
                 faults.begin(env, script, number, lasts);
+                if let Fault::Load(_) = fault {
+                    clients.set_load(env, faults.load(env.config));
+                }
                 if lasts.is_none() {
                     script.lasts_forever(env, number, round);
                 }
@@ -309,6 +325,8 @@ impl<'a> Simulation<'a> {
             checkpoints: env.digest.checkpoints().to_vec(),
             events: env.events,
             ended_at: env.now,
+            load_ended_at: script.load_ends_at,
+            recoveries: script.recoveries.results,
             steps: script.results,
             faults: faults.results(&env),
             moves: script.moves,

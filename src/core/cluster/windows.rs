@@ -14,12 +14,44 @@ pub(super) struct Windows {
     open: u64,
     /// A bit for each that has been open, or is over: none opens twice.
     opened: u64,
+    /// The faults and changes of the members that have not ended, future ones and repetitions included.
+    disturbances_left: u64,
 }
 
 impl Windows {
     pub fn new(config: &RunConfig) -> Windows {
         assert!(config.windows.len() <= 64, "a scenario has at most 64 windows");
-        Windows { open: 0, opened: 0 }
+        let disturbances = config.steps.iter().filter(|step| step.action.disturbs());
+        let disturbances_left = disturbances.map(|step| step.repeat.map_or(1, |(_, times)| u64::from(times))).sum();
+        Windows { open: 0, opened: 0, disturbances_left }
+    }
+
+    /// A fault or a change of the members begins.
+    pub fn on_disturbance(&mut self, env: &mut Environment<'_>) {
+        self.close_all(env, |span| span == WindowSpan::Before);
+        self.open_all(env, |span| span == WindowSpan::During);
+    }
+
+    pub fn on_disturbance_over(&mut self, env: &mut Environment<'_>) {
+        self.disturbances_left -= 1;
+        if self.disturbances_left == 0 {
+            self.close_all(env, |span| span == WindowSpan::During);
+            self.open_all(env, |span| matches!(span, WindowSpan::After | WindowSpan::Recovery));
+        }
+    }
+
+    /// The cluster has recovered from all that has happened so far.
+    pub fn on_recovered(&mut self, env: &mut Environment<'_>) {
+        if self.disturbances_left == 0 {
+            self.close_all(env, |span| span == WindowSpan::Recovery);
+        }
+    }
+
+    /// Clients stop before `duration`.
+    pub fn on_load_over(&mut self, env: &mut Environment<'_>) {
+        use WindowSpan::{After, All, Before, During, Recovery};
+        self.close_all(env, |span| matches!(span, All | Before | During | After | Recovery));
+        self.open_all(env, |span| span == WindowSpan::Settle);
     }
 
     /// A bit for each open window.
@@ -38,7 +70,7 @@ impl Windows {
                 WindowSpan::Settle => (config.duration, None),
                 // Clients stop at `duration`: whatever is a second would fall with every second of `settle`.
                 WindowSpan::Before => (Some(config.warmup), config.duration),
-                WindowSpan::During | WindowSpan::After => (None, config.duration),
+                WindowSpan::During | WindowSpan::After | WindowSpan::Recovery => (None, config.duration),
                 WindowSpan::Step(_) => (None, None),
             };
             if let Some(from) = from {

@@ -220,10 +220,11 @@ impl<'a> At<'a> {
             Metric::DetectionFalseShare => option(detection.false_share()),
             Metric::DetectionDisagreement => option(detection.disagreement()),
             Metric::FaultsHits => {
-                let faults = end.faults.iter().filter(|fault| scope.step.is_none_or(|step| step == fault.step));
+                let faults = end.faults.iter().filter(|fault| self.covers(fault.step));
                 option(faults.map(|fault| fault.hits).reduce(|sum, hits| sum + hits).map(|hits| hits as f64))
             }
-            Metric::FaultsFailures => option(run.recorder.outages.of_step(scope.step).map(|failed| failed as f64)),
+            Metric::FaultsFailures => option(self.failures_during_faults().map(|failed| failed as f64)),
+            Metric::RecoveredAfter => self.recovered_after(),
             Metric::FaultsUnhit => {
                 let unhit = end.faults.iter().filter(|fault| fault.hits == 0).count();
                 when(!end.faults.is_empty(), count(unhit as u64))
@@ -267,7 +268,7 @@ impl<'a> At<'a> {
             Metric::OverwrittenWrites => self.judged(|judged| when(judged.acked > 0, count(judged.overwritten))),
             Metric::ResurrectedItems => self.judged(|judged| count(judged.resurrected)),
             Metric::RecoveryTime => self.judged(|judged| {
-                let all = judged.recoveries.iter().filter(|one| scope.step.is_none_or(|step| step == one.step));
+                let all = judged.recoveries.iter().filter(|one| self.covers(one.step));
                 all.map(|one| recovery(*one)).reduce(longer).unwrap_or(MetricValue::NothingToMeasure)
             }),
             Metric::ConvergenceTime => self.judged(|judged| match judged.converged {
@@ -290,6 +291,30 @@ impl<'a> At<'a> {
         }
     }
 
+    /// Whether a step is the one in question, or one of its turns.
+    fn covers(self, step: u32) -> bool {
+        self.scope.step.is_none_or(|first| first == self.run.first_turns[step as usize])
+    }
+
+    fn failures_during_faults(self) -> Option<u64> {
+        let outages = &self.run.recorder.outages;
+        if self.scope.step.is_none() {
+            return outages.of_step(None);
+        }
+        let turns = (0..self.run.first_turns.len() as u32).filter(|step| self.covers(*step));
+        turns.filter_map(|step| outages.of_step(Some(step))).reduce(|sum, failed| sum + failed)
+    }
+
+    /// The longest recovery. A change of the members that is not complete has not recovered either.
+    fn recovered_after(self) -> MetricValue {
+        let end = &self.run.end;
+        let recoveries = end.recoveries.iter().filter(|one| self.covers(one.step));
+        let took = recoveries
+            .map(|one| one.to.map_or(MetricValue::Never, |to| MetricValue::Number(to.since(one.from).as_ms())));
+        let moving = end.moves.iter().filter(|change| self.covers(change.step) && change.to.is_none());
+        took.chain(moving.map(|_| MetricValue::Never)).reduce(longer).unwrap_or(MetricValue::NothingToMeasure)
+    }
+
     fn latency(self, op: MetricOp, kind: LatencyKind) -> Ref<'a, Spread> {
         let is_there = matches!(&*self.latencies.borrow(), Some((of, known, _)) if (*of, *known) == (op, kind));
         if !is_there {
@@ -306,7 +331,7 @@ impl<'a> At<'a> {
     }
 
     fn judged(self, value: impl FnOnce(&Judged) -> MetricValue) -> MetricValue {
-        self.run.judged().map_or(MetricValue::NotJudged, value)
+        self.run.judged().filter(|_| !self.run.is_region(self.scope.client)).map_or(MetricValue::NotJudged, value)
     }
 
     fn of_sessions(self, judged: &Judged) -> JudgedTally {

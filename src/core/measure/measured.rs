@@ -10,6 +10,7 @@ use super::judged::Judged;
 use super::load::{Holdings, all_loads};
 use super::metrics::{LoadKind, Metric, MetricOp};
 use super::recorder::Recorder;
+use super::regions::RegionBucket;
 use super::tally::Tally;
 use super::timeline::Row;
 use super::window::WindowTotals;
@@ -58,7 +59,7 @@ impl MetricValue {
 pub struct Scope {
     /// Number of the window; 0 is `all`.
     pub window: u32,
-    /// One group of clients; all if none is named.
+    /// One group of clients; all if none is named. The numbers after the last group are the regions, then no region.
     pub client: Option<GroupId>,
     /// Some nodes, in order and each once; all if none are named.
     pub nodes: Option<Vec<NodeId>>,
@@ -77,6 +78,8 @@ pub struct Measured {
     pub(super) holdings: Holdings,
     /// The loads of the nodes and their total, by window, then by kind.
     loads: Vec<(Vec<(NodeId, f64)>, f64)>,
+    /// By step: the one that stands for it in a [`Scope`].
+    pub(super) first_turns: Vec<u32>,
     /// Of each node's storage; nothing for any number.
     workers: Option<u32>,
     queue: Queue,
@@ -123,6 +126,7 @@ impl Measured {
             end: end.clone(),
             loads: recorder.windows.iter().flat_map(loads).collect(),
             holdings,
+            first_turns: (0..config.steps.len() as u32).map(|step| config.first_turn(step)).collect(),
             workers: config.workers_of_a_node(),
             queue: config.node.storage.queue,
             has_racks: config.has_racks(),
@@ -178,6 +182,16 @@ impl Measured {
         &self.recorder.timeline.rows
     }
 
+    /// The timeline of each region, then that of clients in none; empty unless regions are measured.
+    pub fn timelines_by_region(&self) -> &[Vec<RegionBucket>] {
+        self.recorder.regions.as_ref().map_or(&[], |regions| &regions.timelines)
+    }
+
+    /// Whether a scope's clients are those of a region.
+    pub(super) fn is_region(&self, client: Option<GroupId>) -> bool {
+        client.is_some_and(|client| client.index() >= self.recorder.groups)
+    }
+
     /// The tally of a window, of a group or all groups.
     ///
     /// # Panics
@@ -186,6 +200,10 @@ impl Measured {
         match client {
             None if self.all.is_empty() => &self.recorder.tallies[window as usize],
             None => &self.all[window as usize],
+            Some(region) if self.is_region(client) => {
+                let regions = self.recorder.regions.as_ref().expect("regions are measured where they are asked for");
+                regions.tally(window, region.index() - self.recorder.groups)
+            }
             Some(group) => &self.recorder.tallies[window as usize * self.recorder.groups + group.index()],
         }
     }

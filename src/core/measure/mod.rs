@@ -15,6 +15,7 @@ pub mod metrics;
 pub mod number;
 mod outages;
 pub(crate) mod recorder;
+pub mod regions;
 pub mod scene;
 pub mod share;
 pub mod tally;

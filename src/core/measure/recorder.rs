@@ -9,6 +9,7 @@ use super::load::loads;
 use super::measured::Measured;
 use super::metrics::LoadKind;
 use super::outages::Outages;
+use super::regions::Regions;
 use super::tally::{EndedOperation, KINDS, Spread, Tally};
 use super::timeline::Timeline;
 use super::trials::{Decided, Trials};
@@ -55,6 +56,7 @@ pub struct Recorder {
     last_links: Vec<Span>,
     load_before: Vec<Stats>,
     trials: Option<Trials>,
+    pub(super) regions: Option<Box<Regions>>,
 }
 
 impl Recorder {
@@ -82,6 +84,7 @@ impl Recorder {
             last_links: Vec::new(),
             load_before: Vec::new(),
             trials: Trials::new(config),
+            regions: config.by_region.then(|| Box::new(Regions::new(config))),
         }
     }
 
@@ -92,6 +95,7 @@ impl Recorder {
         }
         for op in &end.unfinished {
             self.each_open(op.windows, op.group.index(), |tally| tally.never_ended(op));
+            self.regions.iter_mut().for_each(|regions| regions.never_ended(op));
         }
         for window in &mut self.windows {
             window.closes(end.ended_at, &end.nodes, &self.last_traffic, &self.last_links);
@@ -133,15 +137,7 @@ impl Recorder {
         let kind = finished.kind as usize;
         let group = finished.group.index();
         let ok = finished.outcome == Outcome::Ok;
-        let entry = EndedOperation {
-            kind: finished.kind,
-            outcome: finished.outcome,
-            part: finished.part,
-            intended_at: finished.intended_at,
-            sent_at: finished.sent_at,
-            ended_at: finished.ended_at,
-            session: finished.session.index(),
-        };
+        let entry = EndedOperation::of(finished);
         self.untallied.push((finished.windows, group, entry));
         if self.untallied.len() == BATCH {
             self.tally_up();
@@ -315,6 +311,9 @@ impl Observer for Recorder {
     }
 
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
+        if let Some(regions) = &mut self.regions {
+            regions.observe(now, self.open, observation);
+        }
         match observation {
             Observation::Started { op, kind, group, key, windows, part, .. } => {
                 if let Some(trials) = &mut self.trials {

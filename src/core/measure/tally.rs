@@ -188,6 +188,14 @@ pub struct EndedOperation {
     pub session: usize,
 }
 
+impl EndedOperation {
+    #[inline(always)]
+    pub(super) fn of(finished: &Finished<'_>) -> EndedOperation {
+        let &Finished { kind, outcome, part, intended_at, sent_at, ended_at, session, .. } = finished;
+        EndedOperation { kind, outcome, part, intended_at, sent_at, ended_at, session: session.index() }
+    }
+}
+
 /// Retries and hedges.
 #[derive(Clone, Debug, Default)]
 pub struct Resends {

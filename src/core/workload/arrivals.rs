@@ -134,6 +134,15 @@ impl Arrivals {
         self.begin(session_index, over_at + think)
     }
 
+    /// Open groups: another rate from now on, per nanosecond. `announced` is an arrival that will not happen after all.
+    pub fn change_rate(&mut self, rate: f64, phases: &[Phase], now: SimTime, announced: Option<Arriving>) {
+        let Source::Open(open) = &mut self.source else { panic!("only open groups have a rate") };
+        announced.into_iter().for_each(|arriving| self.quota.give_back(arriving.session_index));
+        open.rate = Rate::new(rate, phases.to_vec(), now.max(self.start));
+        // A Poisson process has no memory, and an even one is on average half way to its next arrival.
+        open.units = if open.spacing == Spacing::Poisson { open.exponential() } else { 0.5 };
+    }
+
     fn closed(&mut self) -> &mut Closed {
         match &mut self.source {
             Source::Closed(closed) => closed,
@@ -226,6 +235,13 @@ impl Quota {
     fn new(sessions: u32, limit: Option<u64>) -> Quota {
         let begun = if limit.is_some() { vec![0; sessions as usize] } else { Vec::new() };
         Quota { sessions, limit, begun, open: if limit == Some(0) { 0 } else { sessions } }
+    }
+
+    fn give_back(&mut self, session: u32) {
+        if let Some(begun) = self.begun.get_mut(session as usize) {
+            self.open += u32::from(Some(*begun) == self.limit);
+            *begun -= 1;
+        }
     }
 
     /// Uses one operation of a session, if it has one left.

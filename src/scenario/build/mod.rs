@@ -16,6 +16,7 @@ mod network;
 mod operations;
 mod script;
 mod selectors;
+mod turns;
 mod windows;
 
 use std::cell::OnceCell;
@@ -44,7 +45,7 @@ pub struct Built {
     pub config: RunConfig,
     /// Who is there, by name: nodes, racks, regions, groups and scripted clients, in the order of their numbers.
     pub world: World,
-    /// Steps of the file and of its `failures`; those that chaos drew follow them in [`RunConfig::steps`].
+    /// Steps of the file, of its `failures` and their further turns; those that chaos drew follow them in [`RunConfig::steps`].
     pub script_steps: u32,
     /// What is worth saying although it is not wrong.
     pub notices: Vec<String>,
@@ -65,6 +66,7 @@ pub fn run_config(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<St
     network.links.extend(builder.links());
     let groups = builder.groups();
     let mut steps = builder.script();
+    builder.take_turns(&mut steps);
     let script_steps = steps.len() as u32;
     steps.extend(builder.chaos());
     builder.lives(&steps, script_steps as usize);
@@ -80,6 +82,8 @@ pub fn run_config(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<St
         seed,
         warmup: SimTime(spec.warmup.0),
         duration: spec.duration.map(|duration| SimTime(duration.0)),
+        after_recovery: spec.after_recovery,
+        by_region: spec.has_cases() || spec.expect.iter().any(|expectation| expectation.region.is_some()),
         settle: spec.settle,
         node,
         ring: builder.ring(),
@@ -354,7 +358,11 @@ mod tests {
             "an empty expectation is ok"
         );
         let names: Vec<&str> = config.windows.iter().map(|window| window.name.as_str()).collect();
-        assert_eq!(names, ["all", "settle", "before", "during", "after", "down"], "the restart ends the crash");
+        assert_eq!(
+            names,
+            ["all", "settle", "before", "during", "after", "down", "recovery"],
+            "the restart ends the crash"
+        );
     }
 
     #[test]

@@ -24,10 +24,15 @@ impl Builder<'_> {
         let path = format!("script.{}", name.clone().unwrap_or_else(|| number.to_string()));
         let when = match &step.after {
             None => When::At(SimTime(step.at.expect("a step is `at` a time or `after` another").0)),
-            Some(after) => When::After {
-                step: self.step_number(after),
-                plus: step.plus.as_ref().map_or(Dist::Constant(0), |plus| self.dist(&format!("{path}.plus"), plus)),
-            },
+            Some(after) => {
+                let awaited = self.step_number(after);
+                let plus =
+                    step.plus.as_ref().map_or(Dist::Constant(0), |plus| self.dist(&format!("{path}.plus"), plus));
+                match step.awaits_recovery {
+                    true => When::Recovered { step: awaited, plus },
+                    false => When::After { step: awaited, plus },
+                }
+            }
         };
         let action = self.action(&path, step);
         let expect = step.expect.as_ref().map(|expect| self.expectation(&format!("{path}.expect"), step, expect));
@@ -36,6 +41,7 @@ impl Builder<'_> {
             when,
             lasts: step.for_.map(|lasts| Dist::Constant(lasts.0)),
             repeat: step.repeat.as_ref().map(|repeat| (repeat.every, repeat.times)),
+            turn: None,
             action,
             expect,
         }
@@ -145,6 +151,7 @@ impl Builder<'_> {
                         .map_or(Dist::Constant(0), |extra| self.dist(&format!("{here}.extra"), extra)),
                 },
             },
+            from::Action::Load(load) => to::Fault::Load(to::Load { factor: load.factor, hot: load.hot.0 }),
             other => unreachable!("{} is no fault", other.name()),
         }
     }

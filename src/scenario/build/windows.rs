@@ -10,13 +10,15 @@ use crate::kernel::time::SimTime;
 /// A run measures in so many windows at most: an operation notes them in 64 bits.
 const WINDOWS_MAX: usize = 64;
 
+const RECOVERY: &str = "recovery";
+
 impl Builder<'_> {
     /// `all` and `settle` first, those of faults if there are any, those of the file, those of the first
-    /// `script_steps` steps that have a name and last.
+    /// `script_steps` steps that have a name and last, and `recovery`.
     pub(super) fn windows(&mut self, steps: &[Step], script_steps: usize) -> Vec<Window> {
         let window = |name: &str, span| Window { name: name.to_string(), span };
         let mut windows = vec![window("all", WindowSpan::All), window("settle", WindowSpan::Settle)];
-        if steps.iter().any(|step| matches!(step.action, Action::Fault(_))) {
+        if steps.iter().any(|step| step.action.disturbs()) {
             windows.push(window("before", WindowSpan::Before));
             windows.push(window("during", WindowSpan::During));
             windows.push(window("after", WindowSpan::After));
@@ -38,7 +40,8 @@ impl Builder<'_> {
         }
         for (number, step) in steps[..script_steps].iter().enumerate() {
             let Some(name) = &step.name else { continue };
-            if !lasts(number, step, &last_restarts) {
+            let is_later_turn = step.turn.is_some_and(|turn| turn.first != number as u32);
+            if is_later_turn || !lasts(number, step, &last_restarts) {
                 continue;
             }
             if windows.len() >= WINDOWS_MAX {
@@ -46,6 +49,11 @@ impl Builder<'_> {
                 break;
             }
             windows.push(window(name, WindowSpan::Step(number as u32)));
+        }
+        // A window of the file may have the name. Chaos heals its faults only when the load ends.
+        let is_free = windows.len() < WINDOWS_MAX && windows.iter().all(|window| window.name != RECOVERY);
+        if is_free && steps[..script_steps].iter().any(|step| step.action.disturbs()) {
+            windows.push(window(RECOVERY, WindowSpan::Recovery));
         }
         windows
     }

@@ -17,6 +17,7 @@ pub(super) fn check(rules: &mut Rules<'_>) {
     }
     for number in 0..spec.script.len() {
         step_quorum(rules, number);
+        load(rules, number);
     }
     if let Some(chaos) = &spec.chaos {
         self::chaos(rules, chaos);
@@ -102,6 +103,27 @@ fn step_quorum(rules: &mut Rules<'_>, number: usize) {
         if value > longest {
             rules.fail(format!("{path}.{field}"), format!("{value} exceeds n {longest}"));
         }
+    }
+}
+
+/// Beyond this a run would not end.
+const LOAD_FACTOR_MAX: f64 = 1e3;
+
+fn load(rules: &mut Rules<'_>, number: usize) {
+    let spec = rules.spec;
+    let Action::Load(LoadChange { factor, hot }) = spec.script[number].action else { return };
+    let path = format!("{}.load", rules.steps[number]);
+    let is_open = |group: &&ClientGroup| matches!(group.arrival, Arrival::Open(_));
+    if !(0.0..=LOAD_FACTOR_MAX).contains(&factor) {
+        rules.fail(format!("{path}.factor"), format!("out of range (got {factor}, allowed 0 to {LOAD_FACTOR_MAX})"));
+    } else if factor == 1.0 && hot.0 == 0.0 {
+        rules.fail(path, "changes nothing – give `factor` or `hot`");
+    } else if factor != 1.0 && !spec.clients.iter().any(|group| is_open(&group)) {
+        rules.fail(format!("{path}.factor"), "only open clients have a rate – start a further group with `start`");
+    } else if let Some(group) = spec.clients.iter().find(|group| factor != 1.0 && !is_open(group)) {
+        rules.notice(&format!("{path}.factor"), format!("has no effect on {}, which is not open", group.name));
+    } else if let Some(group) = spec.clients.iter().find(|group| hot.0 > 0.0 && group.keys == KeyChoice::New) {
+        rules.notice(&format!("{path}.hot"), format!("has no effect on {}, whose keys are new", group.name));
     }
 }
 

@@ -106,7 +106,7 @@ fn step(rules: &mut Rules<'_>, number: usize) {
             rules.selector(&format!("{here}.nodes"), nodes, false);
             with.iter().for_each(|with| rules.selector(&format!("{here}.with"), with, false));
         }
-        Action::Replicate(_) => {}
+        Action::Replicate(_) | Action::Load(_) => {}
         Action::Run(run) => {
             rules.node(&format!("{here}.node"), &run.node);
             run.with.iter().for_each(|with| rules.known(&format!("{here}.with"), with));
@@ -291,7 +291,10 @@ fn expectations(rules: &mut Rules<'_>) {
                 .for_each(|client| rules.select(&format!("{path}.client"), &Select::Client(client.clone()), true));
             node.into_iter().for_each(|node| rules.selector(&format!("{path}.node"), node, false));
         }
-        if let Some(name) = &expectation.step {
+        if let Some(region) = &expectation.region {
+            rules.select(&format!("{path}.region"), &Select::Region(region.clone()), false);
+        }
+        if let Some(name) = expectation.step.as_ref().filter(|_| !spec.has_cases()) {
             known_fault(rules, &format!("{path}.step"), name);
         }
     }
@@ -300,8 +303,10 @@ fn expectations(rules: &mut Rules<'_>) {
 fn known_window(rules: &mut Rules<'_>, path: &str, name: &str) {
     let spec = rules.spec;
     let steps = spec.script.iter().filter(|step| lasts(step)).filter_map(|step| step.name.as_deref());
-    let known: Vec<&str> = RESERVED_WINDOWS.into_iter().chain(steps).chain(spec.windows.names()).collect();
-    if known.contains(&name) {
+    let built_in = RESERVED_WINDOWS.into_iter().chain(["recovery"]);
+    let known: Vec<&str> = built_in.chain(steps).chain(spec.windows.names()).collect();
+    // Cases have different scripts, and `cases::check` sees that one of them has the window.
+    if known.contains(&name) || spec.has_cases() {
         return;
     }
     let endless = spec.script.iter().any(|step| step.name.as_deref() == Some(name));
@@ -313,7 +318,7 @@ fn known_window(rules: &mut Rules<'_>, path: &str, name: &str) {
 }
 
 fn known_fault(rules: &mut Rules<'_>, path: &str, name: &str) {
-    let faults = rules.spec.script.iter().filter(|step| step.action.is_fault());
+    let faults = rules.spec.script.iter().filter(|step| step.action.disturbs());
     let known: Vec<&str> = faults.filter_map(|step| step.name.as_deref()).collect();
     if !known.contains(&name) {
         rules.fail(path, format!("unknown fault {name:?}{}", suggestion(name, known)));

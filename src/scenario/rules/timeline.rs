@@ -128,7 +128,7 @@ fn lives(rules: &mut Rules<'_>) {
     let mut order: Vec<(Span, usize)> = Vec::new();
     for (number, step) in spec.script.iter().enumerate() {
         match step.at {
-            Some(at) if step.repeat.is_none() => order.push((at, number)),
+            Some(at) if step.repeat.is_none() && step.in_turn.is_none() => order.push((at, number)),
             _ => touched(rules, step).into_iter().for_each(|node| lives[node].uncertain = true),
         }
     }

@@ -57,6 +57,8 @@ object! {
         window: Option<Name>,
         /// Measures one client group: operations, staleness, sessions, siblings.
         client: Option<Name>,
+        /// Measures the clients in one region: operations, staleness, siblings.
+        region: Option<Name>,
         /// Measures these nodes: load, hints, queues, detection.
         node: Option<Selector>,
         /// Measures one fault.
@@ -77,6 +79,7 @@ object! {
         claim: Option<String>,
     }
     exactly_one ["metric", "property"];
+    at_most_one ["client", "region"];
 }
 
 impl Expectation {
@@ -229,6 +232,8 @@ object! {
         values: Option<Vec<Scalar>>,
         /// Labelled sets of values, for fields that vary together.
         points: Option<Vec<Point>>,
+        /// The points are no alternatives, but cases that must all pass.
+        cases: bool = false,
     }
     exactly_one ["path", "points"];
     check check_axis;

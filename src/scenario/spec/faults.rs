@@ -48,6 +48,16 @@ object! {
 }
 
 object! {
+    /// Clients ask for more, or for one key.
+    pub struct LoadChange {
+        /// Multiplies the rates of open clients.
+        factor: f64 = 1,
+        /// The share of each group's operations that go to its first key.
+        hot: Fraction = 0,
+    }
+}
+
+object! {
     /// Nodes slow down.
     pub struct Slow {
         /// The nodes.

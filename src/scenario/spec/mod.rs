@@ -18,6 +18,7 @@ pub mod outcome;
 pub(crate) mod policy;
 pub(crate) mod reads;
 pub mod script;
+pub(crate) mod timing;
 
 pub use chaos::*;
 pub use clients::*;
@@ -34,6 +35,7 @@ pub use outcome::*;
 pub(crate) use policy::*;
 pub(crate) use reads::*;
 pub use script::*;
+pub(crate) use timing::*;
 
 pub use super::containers::{Map, Mechanism, OneOrMany, OrForever, OrNever, OrUnlimited};
 use super::decode::{Decode, Definitions, from_text, object, words};
@@ -66,7 +68,8 @@ object! {
         /// The warm-up period, which measurements exclude by default.
         warmup: Span = "0s",
         /// Clients run from 0 until this time, and chaos heals all its faults here. Required with `clients` or `chaos`.
-        duration: Option<Span>,
+        /// An object lets them run until the cluster has recovered.
+        duration: Option<Span> as WrittenDuration and after_recovery: Option<Span>,
         /// A cool-down without new operations; convergence is checked at its end.
         settle: Span = "0s",
         /// Takes the defaults of a real store for `cluster` and `clients`. What the file says overrides them.
@@ -95,6 +98,13 @@ object! {
         sweep: Sweep = {},
     }
     finish super::levels::with_counts;
+}
+
+impl Spec {
+    /// Whether the sweep has an axis of cases.
+    pub(crate) fn has_cases(&self) -> bool {
+        self.sweep.axes.iter().any(|axis| axis.cases)
+    }
 }
 
 /// The version of the format: always 1.

@@ -13,6 +13,7 @@ use super::faults::*;
 use super::levels::{Level, PerRegion, WrittenAnswers, WrittenCopies};
 use super::outcome::{StepExpect, check_expect};
 use super::policy::{NamedPolicy, OrPolicy, Pluggable};
+use super::timing::{InTurn, WrittenAfter};
 use crate::kernel::time::Span;
 use crate::network::Leg;
 use crate::protocol::config::Quorum;
@@ -25,14 +26,17 @@ object! {
         name: Option<Name>,
         /// When the step runs.
         at: Option<Span>,
-        /// The step runs when that step's operation is answered or times out, or when its fault ends.
-        after: Option<Name>,
+        /// The step runs when that step's operation is answered or times out, or when its fault ends. An object waits
+        /// for the recovery from it.
+        after: Option<Name> as WrittenAfter and awaits_recovery: bool,
         /// A delay added to `after`.
         plus: Option<DistSpec<Span>>,
         /// How long a fault lasts; not for `wipe`. Default: to the end of the run; a crash until `restart`.
         for_ "for": Option<Span>,
         /// Repeats a fault or a repair.
         repeat: Option<Repeat>,
+        /// A fault hits its nodes or racks one after another.
+        in_turn: Option<InTurn>,
         /// A scripted client. Naming it creates it; it cannot be a group of `clients`.
         client: Option<Name>,
         /// Reuses the random delays of another operation, such as `users/2#17`.
@@ -41,6 +45,7 @@ object! {
         expect: Option<StepExpect>,
     }
     exactly_one ["at", "after"];
+    at_most_one ["repeat", "in_turn"];
     one_form action: Action;
     check check_step;
 }
@@ -138,6 +143,8 @@ actions! {
     repair => Repair(RepairRanges), Other;
     /// The replication factor changes on all nodes; no data moves.
     replicate => Replicate(Replicate), Other;
+    /// Clients ask for more, or for one key.
+    load => Load(LoadChange), Fault;
 }
 
 impl Step {
@@ -147,6 +154,8 @@ impl Step {
             name: None,
             at: Some(at),
             after: None,
+            awaits_recovery: false,
+            in_turn: None,
             plus: None,
             for_: None,
             repeat: None,
@@ -249,6 +258,11 @@ fn check_step(step: &Step, node: &Node, cx: &mut Errors) {
     misplaced("for", step.for_.is_some() && !action.may_last(), "only a fault with a duration can have `for`");
     let may_repeat = action.is_fault() || matches!(action, Action::Repair(_));
     misplaced("repeat", step.repeat.is_some() && !may_repeat, "only a fault or a repair can be repeated");
+    let is_of_nodes = matches!(action, Action::Crash(_) | Action::Pause(_) | Action::Slow(_) | Action::DiskError(_));
+    let (takes_turns, is_wipe) = (step.in_turn.is_some(), matches!(action, Action::Wipe(_)));
+    let only = "only a crash, pause, slow, disk_error or wipe can take turns";
+    misplaced("in_turn", takes_turns && !is_of_nodes && !is_wipe, only);
+    misplaced("in_turn", takes_turns && is_of_nodes && step.for_.is_none(), "requires `for`, the length of a turn");
     misplaced("client", step.client.is_some() && !action.is_operation(), "only an operation has a client");
     misplaced("draws", step.draws.is_some() && !action.is_operation(), "only an operation has draws");
     let may_expect = action.is_operation() || matches!(action, Action::Inspect(_));

@@ -27,8 +27,9 @@ impl FaultKind {
     pub const ALL: [FaultKind; 10] =
         [Crash, PowerFailure, Pause, Slow, Cut, Link, LostDisk, Skew, MembershipChange, DiskError];
 
-    pub fn of(fault: &Fault) -> FaultKind {
-        match fault {
+    /// `None` for a change of the load, which `check` does not draw.
+    pub fn of(fault: &Fault) -> Option<FaultKind> {
+        Some(match fault {
             Fault::Crash { disk: DiskFate::Lost, .. } | Fault::Wipe { .. } => LostDisk,
             Fault::Crash { disk: DiskFate::TailLost, announced: false, .. } => PowerFailure,
             Fault::Crash { .. } => Crash,
@@ -38,7 +39,8 @@ impl FaultKind {
             Fault::Skew { .. } => Skew,
             Fault::Cut(_) => Cut,
             Fault::Link { .. } => Link,
-        }
+            Fault::Load(_) => return None,
+        })
     }
 
     /// Its name in JSON.

@@ -189,8 +189,39 @@ fn failures_during(config: &RunConfig, measured: &Measured, fault: &FaultResult)
     }
 }
 
+/// How long copies were missing after a fault.
+fn recovery(config: &RunConfig, measured: &Measured, fault: &FaultResult) -> String {
+    match measured.recovery_from(fault) {
+        None => String::new(),
+        Some(MetricValue::Number(0.0)) => ", no copies missing when it ended".into(),
+        // Replicas agree earlier than that.
+        Some(MetricValue::Number(ms)) if matches!(config.node.storage.flush, Flush::Every(_)) => {
+            format!(", recovered after {}, when all copies were flushed", duration(ms))
+        }
+        Some(MetricValue::Number(ms)) => format!(", recovered after {}", duration(ms)),
+        Some(_) if is_cut_short(config, measured, fault) => {
+            format!(", {YELLOW}not yet recovered when the run ended{RESET} (raise `settle` to see whether it does)")
+        }
+        Some(_) => format!(", {RED}did not recover{RESET}"),
+    }
+}
+
+/// The recovery that steps and load have waited for, which must not seem to contradict their times.
+fn awaited(measured: &Measured, fault: &FaultResult) -> String {
+    let all = &measured.end().recoveries;
+    let own = all.iter().find(|recovery| recovery.step == fault.step && Some(recovery.from) == fault.to);
+    let lacks_copies = measured.recovery_from(fault) == Some(MetricValue::Never);
+    match own.map(|recovery| recovery.to.map(|to| duration(to.since(recovery.from).as_ms()))) {
+        None => String::new(),
+        Some(None) => format!(", {YELLOW}not yet recovered when the run ended{RESET}"),
+        Some(Some(took)) if lacks_copies => format!(", recovered after {took}, but some copies are still missing"),
+        Some(Some(took)) => format!(", recovered after {took}"),
+    }
+}
+
 /// What each fault did, to whom, and how long its effects lasted.
 fn faults(facts: &mut Vec<(String, String)>, config: &RunConfig, run: &RunResult, measured: &Measured) {
+    let awaits_recovery = config.awaits_recovery();
     for fault in &run.end.faults {
         let to = fault.to.map_or("the end".into(), |to| duration(to.as_ms()));
         let mut failed = failures_during(config, measured, fault);
@@ -198,19 +229,7 @@ fn faults(facts: &mut Vec<(String, String)>, config: &RunConfig, run: &RunResult
         if fault.hits == 0 {
             failed = failed.replacen(", ", "; meanwhile ", 1);
         }
-        let recovery = match measured.recovery_from(fault) {
-            None => String::new(),
-            Some(MetricValue::Number(0.0)) => ", no copies missing when it ended".into(),
-            // Replicas agree earlier than that.
-            Some(MetricValue::Number(ms)) if matches!(config.node.storage.flush, Flush::Every(_)) => {
-                format!(", recovered after {}, when all copies were flushed", duration(ms))
-            }
-            Some(MetricValue::Number(ms)) => format!(", recovered after {}", duration(ms)),
-            Some(_) if is_cut_short(config, measured, fault) => {
-                format!(", {YELLOW}not yet recovered when the run ended{RESET} (raise `settle` to see whether it does)")
-            }
-            Some(_) => format!(", {RED}did not recover{RESET}"),
-        };
+        let recovery = if awaits_recovery { awaited(measured, fault) } else { recovery(config, measured, fault) };
         let effect = match (&config.steps[fault.step as usize].action, fault.hits) {
             (_, 0) => format!("{YELLOW}had no effect{RESET}"),
             (Action::Fault(Fault::Cut(_)), hits) => format!("dropped {}", counted(hits, "message")),

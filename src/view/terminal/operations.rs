@@ -76,7 +76,12 @@ fn phases(config: &RunConfig, measured: &Measured) -> Vec<u32> {
 
 fn phases_note(config: &RunConfig, run: &RunResult) -> String {
     let faults = &run.end.faults;
-    let during = if faults.len() == 1 { "while the fault lasts" } else { "from first fault to end of last" };
+    let during = match (faults.len(), run.end.moves.len()) {
+        (1, 0) => "while the fault lasts",
+        (_, 0) => "from first fault to end of last",
+        (0, _) => "while the members change",
+        _ => "from first fault or change of members to end of last",
+    };
     // Such a fault opens its windows early, so the phases add up to more than the total.
     let warm_up = if faults.iter().any(|fault| fault.from < config.warmup) { ", warm-up included" } else { "" };
     format!("during: {during}{warm_up}; operations count in the phase in which they began")

@@ -355,6 +355,7 @@ mod tests {
         let mut config = RunConfig::simple(3);
         let cut = CutSpec::OneWay { from: EndSet::of_nodes([0]), to: EndSet::of_nodes([1]) };
         config.steps.push(Step {
+            turn: None,
             name: None,
             when: When::At(SimTime(1)),
             lasts: None,

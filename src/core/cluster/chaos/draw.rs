@@ -238,7 +238,7 @@ impl Plan<'_> {
                 count += 1;
                 let name = Some(format!("{name}-{count}"));
                 let when = When::At(at);
-                self.steps.push((at, Step { name, when, lasts, repeat: None, action, expect: None }));
+                self.steps.push((at, Step { name, when, lasts, repeat: None, turn: None, action, expect: None }));
             }
         }
     }
@@ -403,7 +403,7 @@ mod tests {
     fn at(step: &Step) -> u64 {
         match step.when {
             When::At(at) => at.0,
-            When::After { .. } => panic!("chaos names its times"),
+            When::After { .. } | When::Recovered { .. } => panic!("chaos names its times"),
         }
     }
 

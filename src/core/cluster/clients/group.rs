@@ -80,11 +80,21 @@ impl Group {
         &mut self.locks[own as usize]
     }
 
-    /// The arrival that [`Group::next_arrival`] announced.
-    pub fn take_arrival(&mut self, windows: u64) -> Intent {
-        let Arriving { at, session_index, trace_row, .. } =
-            self.next.take().expect("an arrival is known before it comes");
-        Intent { session: SessionId(self.first_session.0 + session_index), at, trace_row, windows }
+    /// The arrival that [`Group::next_arrival`] announced for now, unless a change of the load has moved or cancelled it.
+    pub fn take_arrival(&mut self, now: SimTime, windows: u64) -> Option<Intent> {
+        let Arriving { at, session_index, trace_row, .. } = self.next.take_if(|next| next.at == now)?;
+        Some(Intent { session: SessionId(self.first_session.0 + session_index), at, trace_row, windows })
+    }
+
+    pub fn cancel_arrival(&mut self) {
+        self.next = None;
+    }
+
+    /// An open group has so many times its rate from now on. Returns the new time of its next arrival.
+    pub fn multiply_rate(&mut self, config: &GroupConfig, now: SimTime, factor: f64) -> Option<SimTime> {
+        let Arrival::Open { rate, phases, .. } = &config.arrival else { return None };
+        self.arrivals.change_rate(rate * factor, phases, now, self.next.take());
+        self.next_arrival()
     }
 
     /// The operations that wait for a lock.

@@ -3,6 +3,7 @@
 //! Latency counts from the intended start, so it includes the wait of an open group's operation for the lock.
 
 mod group;
+mod load;
 mod lookahead;
 mod memory;
 mod merging;
@@ -34,7 +35,7 @@ use crate::workload::config::{Arrival, OperationKind};
 use crate::workload::keys::Picked;
 use crate::workload::session::{Planned, Session};
 
-use super::config::{Action, ContextSource, RunConfig, ScriptedKind, ScriptedOp};
+use super::config::{Action, ContextSource, Load, RunConfig, ScriptedKind, ScriptedOp};
 use super::environment::Environment;
 use super::event::{Delivery, Event, RunTimer};
 use super::keys::{literal_size, literal_value, new_key};
@@ -62,6 +63,10 @@ pub(super) struct Clients {
     staleness: Option<Staleness>,
     /// Whether a policy may make a merge, or an observer wants to see it.
     hands_merges_over: bool,
+    /// What the active steps `load` ask for.
+    load: Option<Load>,
+    /// When the load has ended, if before `duration`.
+    stop_at: SimTime,
 }
 
 impl Clients {
@@ -80,6 +85,8 @@ impl Clients {
             memory,
             router: Router::new(config),
             lookahead: None,
+            load: None,
+            stop_at: SimTime::MAX,
             hands_merges_over: !config.scripted.is_empty() || config.groups.iter().any(|group| group.merge.is_some()),
             staleness,
         }
@@ -109,7 +116,7 @@ impl Clients {
     }
 
     pub fn on_arrival(&mut self, env: &mut Environment<'_>, script: &mut Script, id: GroupId) {
-        let intent = self.groups[id.index()].take_arrival(script.windows.open_now());
+        let Some(intent) = self.groups[id.index()].take_arrival(env.now, script.windows.open_now()) else { return };
         env.record(u64::from(intent.session.0), 0, 7 << 56);
         self.schedule_arrival(env, id);
         self.want(env, script, intent);
@@ -117,6 +124,9 @@ impl Clients {
 
     /// A closed session begins its next operation.
     pub fn on_session(&mut self, env: &mut Environment<'_>, script: &mut Script, session: SessionId) {
+        if env.now >= self.stop_at {
+            return;
+        }
         env.record(u64::from(session.0), 1, 7 << 56);
         let windows = script.windows.open_now();
         self.want(env, script, Intent { session, at: env.now, trace_row: None, windows });
@@ -143,7 +153,10 @@ impl Clients {
 
     fn begin_operation(&mut self, env: &mut Environment<'_>, script: &mut Script, intent: Intent) {
         let Intent { session, at, windows, .. } = intent;
-        let planned = self.plan(env, intent);
+        let mut planned = self.plan(env, intent);
+        if let Some(load) = self.load {
+            planned.key = Clients::key_under(load, env, session, planned);
+        }
         let id = env.transport.group(session);
         let config = &env.config.groups[id.index()];
         let group = &mut self.groups[id.index()];

@@ -359,6 +359,8 @@ metrics! {
     BytesAcrossRegions = "bytes.across_regions", PerOp, Run;
     /// What `nines` computes from the failure rates. It belongs to a setting, and no run measures it.
     Nines(risk: RiskKind) = "{}", Risk, Run;
+    /// End of a fault or a change of the members until its nodes are trusted again and no hint for it is left.
+    RecoveredAfter = "recovered.after", Ms, Step;
 }
 
 impl Metric {
@@ -430,6 +432,7 @@ impl Metric {
             | Metric::FaultsUnhit
             | Metric::Marks(_)
             | Metric::Nines(_)
+            | Metric::RecoveredAfter
             | Metric::RunEvents => true,
             // What the judge counts of clients it counts by window.
             _ => self.needs_judge() && self.narrowing() != Narrowing::Client,

@@ -19,7 +19,7 @@ pub(super) fn check(rules: &mut Rules<'_>) {
             && let Some(drawn) = parts.find(|part| matches!(part, Select::Some(..)))
         {
             let why = format!(
-                "`{drawn}` is drawn once in a run, so every repetition hits the same nodes; for others write a step each, or use `chaos`"
+                "`{drawn}` is drawn once in a run, so every repetition hits the same nodes; for others use `in_turn` or `chaos`"
             );
             rules.notice(&format!("{}.repeat", rules.steps[number]), why);
         }

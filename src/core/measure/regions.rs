@@ -1,0 +1,146 @@
+//! What the clients of each region get, by window and over time. A share of all clients hides a region that is down.
+
+use super::tally::{EndedOperation, Spread, Tally};
+use crate::cluster::config::RunConfig;
+use crate::cluster::observation::{Finished, Observation};
+use crate::cluster::outcome::UnfinishedOperation;
+use crate::kernel::ids::{GroupId, SessionId};
+use crate::kernel::time::{SimTime, Span};
+use crate::protocol::operation::Outcome;
+use crate::workload::OpKind;
+
+/// As many latencies speak for a 99th percentile.
+const SAMPLES: u64 = 1_000;
+
+/// The operations of a region that began in a bucket of the timeline. One that a fault has killed counts where the fault
+/// began.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct RegionBucket {
+    /// Without the parts of updates.
+    pub operations: u64,
+    /// Those that failed or never ended.
+    pub failed: u64,
+    /// Reads that were answered.
+    pub reads: u64,
+    /// The stale ones among them.
+    pub stale: u64,
+    /// Of answered reads, in nanoseconds: of as many buckets together as have 1000.
+    pub read_p99: Option<u64>,
+}
+
+/// The tallies and timelines of the regions. Clients that are in none come last.
+#[derive(Clone, Debug)]
+pub(super) struct Regions {
+    places: Vec<crate::cluster::config::ClientPlace>,
+    count: usize,
+    bucket: Span,
+    /// By window, then by region.
+    tallies: Vec<Tally>,
+    /// By region, then by bucket.
+    pub timelines: Vec<Vec<RegionBucket>>,
+    /// By region: the latencies since a bucket.
+    latencies: Vec<(usize, Spread<9>)>,
+    fault_began_at: SimTime,
+}
+
+impl Regions {
+    pub fn new(config: &RunConfig) -> Regions {
+        let count = config.region_names.len() + 1;
+        Regions {
+            places: (0..config.groups.len() + config.scripted.len()).map(|group| config.place_of(group)).collect(),
+            count,
+            bucket: config.measure.bucket,
+            tallies: vec![Tally::default(); config.windows.len().max(1) * count],
+            timelines: vec![Vec::new(); count],
+            latencies: vec![Default::default(); count],
+            fault_began_at: SimTime::ZERO,
+        }
+    }
+
+    pub fn tally(&self, window: u32, region: usize) -> &Tally {
+        &self.tallies[window as usize * self.count + region]
+    }
+
+    fn region(&self, group: GroupId, session: SessionId) -> usize {
+        self.places[group.index()].region_of(session).map_or(self.count - 1, |region| region as usize)
+    }
+
+    fn each_open(&mut self, windows: u64, region: usize, mut visit: impl FnMut(&mut Tally)) {
+        let open = (0..self.tallies.len() / self.count).filter(|window| windows >> window & 1 == 1);
+        open.for_each(|window| visit(&mut self.tallies[window * self.count + region]));
+    }
+
+    fn at(&mut self, region: usize, at: SimTime) -> &mut RegionBucket {
+        let (timeline, bucket) = (&mut self.timelines[region], (at.0 / self.bucket.0) as usize);
+        timeline.resize(timeline.len().max(bucket + 1), RegionBucket::default());
+        &mut timeline[bucket]
+    }
+
+    /// `open` has a bit for each window that is open now.
+    #[inline(never)]
+    pub fn observe(&mut self, now: SimTime, open: u64, observation: &Observation<'_>) {
+        match *observation {
+            Observation::Started { kind, group, session, windows, part, .. } => {
+                self.each_open(windows, self.region(group, session), |tally| tally.started(kind as usize, part));
+            }
+            Observation::Resent { op, kind, part, group, windows, resend, .. } => {
+                let region = self.region(group, op.session());
+                self.each_open(windows, region, |tally| tally.resends.record(kind, part, resend));
+            }
+            Observation::Finished(finished) => self.on_finished(open, finished),
+            Observation::FaultBegins { .. } => self.fault_began_at = now,
+            Observation::Bucket { .. } => self.on_bucket(now),
+            _ => {}
+        }
+    }
+
+    fn on_finished(&mut self, open: u64, finished: &Finished<'_>) {
+        let (region, windows) = (self.region(finished.group, finished.session), finished.windows);
+        let entry = EndedOperation::of(finished);
+        self.each_open(windows, region, |tally| tally.ended(&entry));
+        let whole = u64::from(!finished.part);
+        if finished.outcome != Outcome::Ok {
+            let bucket = self.at(region, finished.intended_at.max(self.fault_began_at));
+            let failed = whole * (1 + u64::from(finished.never_tried.is_some()));
+            (bucket.operations, bucket.failed) = (bucket.operations + failed, bucket.failed + failed);
+            if let Some(kind) = finished.never_tried {
+                self.each_open(windows, region, |tally| {
+                    tally.started(kind as usize, entry.part);
+                    tally.ended(&EndedOperation { kind, ..entry });
+                });
+            }
+            return;
+        }
+        self.at(region, finished.intended_at).operations += whole;
+        self.each_open(open & !windows, region, |tally| tally.crossings.record(finished, 1));
+        self.each_open(windows & !open, region, |tally| tally.crossings.record(finished, -1));
+        if let Some(verdict) = finished.verdict.filter(|_| finished.kind == OpKind::Get) {
+            let bytes = finished.read.iter().map(|version| u64::from(version.size())).sum();
+            self.each_open(windows, region, |tally| tally.read(finished, verdict, bytes));
+            let bucket = self.at(region, finished.intended_at);
+            (bucket.reads, bucket.stale) = (bucket.reads + 1, bucket.stale + u64::from(verdict.is_stale()));
+            self.latencies[region].1.record(finished.ended_at.since(finished.intended_at).0);
+        }
+    }
+
+    fn on_bucket(&mut self, now: SimTime) {
+        let next = (now.0 / self.bucket.0) as usize;
+        for (timeline, (since, latencies)) in self.timelines.iter_mut().zip(&mut self.latencies) {
+            if latencies.count() >= SAMPLES {
+                let buckets = timeline.iter_mut().take(next).skip(*since).filter(|bucket| bucket.reads > 0);
+                buckets.for_each(|bucket| bucket.read_p99 = Some(latencies.quantile(0.99)));
+                *since = next;
+                latencies.clear();
+            }
+        }
+    }
+
+    /// An operation has not ended with the run. The timeline has it in its last bucket with any.
+    pub fn never_ended(&mut self, op: &UnfinishedOperation) {
+        let region = self.region(op.group, op.session);
+        self.each_open(op.windows, region, |tally| tally.never_ended(op));
+        let last = self.timelines[region].len().saturating_sub(1) as u64;
+        let (bucket, whole) = (self.at(region, SimTime(last * self.bucket.0)), u64::from(!op.is_part));
+        (bucket.operations, bucket.failed) = (bucket.operations + whole, bucket.failed + whole);
+    }
+}

@@ -1,0 +1,53 @@
+//! `in_turn`: a fault becomes a step for each of its nodes or racks.
+
+use super::Builder;
+use crate::cluster::config::{Action, Fault, Step, Turn, When};
+use crate::kernel::dist::Dist;
+use crate::kernel::ids::NodeId;
+use crate::scenario::spec::{InTurn, TurnBy};
+
+impl Builder<'_> {
+    /// The first turn keeps the place of its step, and the others follow all steps of the file, so that no step changes
+    /// its number. What waits for the step waits for its last turn.
+    pub(super) fn take_turns(&self, steps: &mut Vec<Step>) {
+        let mut last_turns: Vec<u32> = (0..steps.len() as u32).collect();
+        for (first, written) in self.spec.script.iter().enumerate() {
+            let (Some(in_turn), Action::Fault(fault)) = (&written.in_turn, &steps[first].action) else { continue };
+            let (turns, whole) = (self.turns(fault, in_turn), steps[first].clone());
+            let count = turns.len();
+            for (number, fault) in turns.into_iter().enumerate() {
+                let turn = Some(Turn { first: first as u32, is_last: number + 1 == count });
+                let step = Step { turn, action: Action::Fault(fault), ..whole.clone() };
+                if number == 0 {
+                    steps[first] = step;
+                    continue;
+                }
+                let before = std::mem::replace(&mut last_turns[first], steps.len() as u32);
+                let when = match in_turn.wait.0 {
+                    Some(wait) => When::After { step: before, plus: Dist::Constant(wait.0) },
+                    None => When::Recovered { step: before, plus: Dist::Constant(0) },
+                };
+                steps.push(Step { when, ..step });
+            }
+        }
+        for step in &mut steps[..last_turns.len()] {
+            if let When::After { step, .. } | When::Recovered { step, .. } = &mut step.when {
+                *step = last_turns[*step as usize];
+            }
+        }
+    }
+
+    fn turns(&self, fault: &Fault, in_turn: &InTurn) -> Vec<Fault> {
+        let place = |node: NodeId| (&self.world.nodes[node.index()].region, &self.world.nodes[node.index()].rack);
+        let mut turns: Vec<Vec<NodeId>> = Vec::new();
+        for &node in fault.nodes() {
+            let rack =
+                (in_turn.by == TurnBy::Rack).then(|| turns.iter().position(|turn| place(turn[0]) == place(node)));
+            match rack.flatten() {
+                Some(turn) => turns[turn].push(node),
+                None => turns.push(vec![node]),
+            }
+        }
+        turns.into_iter().map(|nodes| fault.of_nodes(nodes)).collect()
+    }
+}

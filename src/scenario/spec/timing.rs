@@ -1,0 +1,121 @@
+//! Times that depend on a recovery: of a step, of its turns, and of the end of the load (`docs/reference/script.md`).
+
+use serde_json::{Value as Json, json};
+
+use super::super::decode::{Decode, Definitions, object, words};
+use super::super::errors::Errors;
+use super::super::json::{Node, Value};
+use super::super::names::Name;
+use super::super::scalars::parse_duration;
+use crate::kernel::time::Span;
+
+object! {
+    /// The moment at which the cluster has recovered from a step.
+    pub struct AfterRecovery {
+        /// The step is over, its nodes are trusted again, and no hint for it is left.
+        recovered: Name,
+    }
+}
+
+/// `after` as a file has it: a step, and whether its recovery is awaited.
+#[derive(Clone, Debug, PartialEq)]
+pub struct WrittenAfter(pub Option<Name>, pub bool);
+
+impl Decode for WrittenAfter {
+    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+        match node.value {
+            Value::Map(_) => AfterRecovery::decode(node, cx).map(|after| WrittenAfter(Some(after.recovered), true)),
+            _ => Name::decode(node, cx).map(|name| WrittenAfter(Some(name), false)),
+        }
+    }
+    fn absent() -> Option<Self> {
+        Some(WrittenAfter(None, false))
+    }
+    fn encode(&self) -> Json {
+        match self.0.clone() {
+            Some(recovered) if self.1 => AfterRecovery { recovered }.encode(),
+            name => name.encode(),
+        }
+    }
+    fn schema(defs: &mut Definitions) -> Json {
+        json!({ "oneOf": [Name::schema(defs), AfterRecovery::schema(defs)] })
+    }
+}
+
+object! {
+    /// Load until the cluster has recovered.
+    pub struct UntilRecovered {
+        /// Clients go on for this long when all steps are over and the cluster has recovered from them.
+        after_recovery: Span,
+        /// Clients stop at this time of the run in any case.
+        at_most: Span,
+    }
+}
+
+/// `duration` as a file has it: the latest end of the load, and how long the load outlasts the recovery.
+#[derive(Clone, Debug, PartialEq)]
+pub struct WrittenDuration(pub Option<Span>, pub Option<Span>);
+
+impl Decode for WrittenDuration {
+    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+        match node.value {
+            Value::Map(_) => UntilRecovered::decode(node, cx)
+                .map(|until| WrittenDuration(Some(until.at_most), Some(until.after_recovery))),
+            _ => Span::decode(node, cx).map(|duration| WrittenDuration(Some(duration), None)),
+        }
+    }
+    fn absent() -> Option<Self> {
+        Some(WrittenDuration(None, None))
+    }
+    fn encode(&self) -> Json {
+        match *self {
+            WrittenDuration(Some(at_most), Some(after_recovery)) => UntilRecovered { after_recovery, at_most }.encode(),
+            WrittenDuration(duration, _) => duration.encode(),
+        }
+    }
+    fn schema(defs: &mut Definitions) -> Json {
+        json!({ "oneOf": [Span::schema(defs), UntilRecovered::schema(defs)] })
+    }
+}
+
+object! {
+    /// A fault hits its nodes one after another.
+    pub struct InTurn {
+        /// Whether one node is hit at a time, or those of one rack.
+        by: TurnBy = "node",
+        /// From the end of one turn to the next: until the cluster has recovered, or a duration.
+        wait: TurnWait = "recovered",
+    }
+}
+
+words! {
+    /// What a turn hits.
+    pub enum TurnBy {
+        /// One node.
+        Node = "node",
+        /// The selected nodes of one rack.
+        Rack = "rack",
+    }
+}
+
+/// The pause between two turns; `None` lasts until the cluster has recovered.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TurnWait(pub Option<Span>);
+
+impl Decode for TurnWait {
+    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+        match node.as_text() {
+            Some("recovered") => Some(TurnWait(None)),
+            Some(text) if !text.contains(|c: char| c.is_ascii_digit()) && parse_duration(text).is_err() => {
+                super::super::decode::wrong(node, cx, "not a wait", "\"recovered\" or a duration")
+            }
+            _ => Span::decode(node, cx).map(|wait| TurnWait(Some(wait))),
+        }
+    }
+    fn encode(&self) -> Json {
+        self.0.map_or(json!("recovered"), |wait| wait.encode())
+    }
+    fn schema(defs: &mut Definitions) -> Json {
+        json!({ "oneOf": [{ "enum": ["recovered"] }, Span::schema(defs)] })
+    }
+}

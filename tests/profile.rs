@@ -21,7 +21,10 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
         &["store", "cluster.hints.ttl.as_tombstones"],
     ),
     ("it becomes crashes and replacements before a run begins", &["failures"]),
-    ("no run reads it", &["cluster.data"]),
+    (
+        "it only divides rates, keys and throttles, or slows storage down",
+        &["sample", "cluster.data", "cluster.storage.throughput"],
+    ),
     (
         "it spells out a cluster or keys such as the drawn fields make",
         &[

@@ -106,6 +106,11 @@ impl Row {
         number(&self.columns, metric)
     }
 
+    /// The real operations that a simulated one stands for.
+    pub(crate) fn sample(&self) -> u64 {
+        self.number(&Metric::RunSample).map_or(1, |sample| sample as u64)
+    }
+
     /// The numbers in these columns, which are in the order of the vocabulary.
     pub fn numbers(&self, metrics: &[Metric]) -> impl Iterator<Item = Option<f64>> {
         let mut rest = &self.columns[..];
@@ -251,7 +256,7 @@ impl Record {
         for kind in 0..MetricOp::ALL.len() {
             for outcome in 0..OUTCOMES {
                 let spread = tally.latency(kind, Some(outcome), false);
-                if spread.count() > 0 {
+                if spread.count() > 0 && measured.has_full_load() {
                     latency.insert((kind, outcome), Cells::of(&spread));
                 }
             }
@@ -288,7 +293,7 @@ fn pools(config: &RunConfig, played: &RunResult, measured: &Measured) -> BTreeMa
     let pool = |population: Population| {
         let scope = scope(config, &population.narrow())?;
         let pool = Pool::of(measured.tally(scope.window, scope.client), &population);
-        (pool.ok.count + pool.failed > 0).then_some((population, pool))
+        (pool.ok.count + pool.failed > 0 && measured.has_full_load()).then_some((population, pool))
     };
     asked.chain(headline).filter(|population| !population.is_whole()).filter_map(pool).collect()
 }

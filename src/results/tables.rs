@@ -110,18 +110,19 @@ pub fn timeline(config: &RunConfig, measured: &Measured) -> Vec<u8> {
     header.extend(TrafficClass::ALL.iter().map(|class| format!("bytes.{}", class.name())));
     header.push("faults".into());
     let mut rows = vec![header];
+    let (sample, is_full) = (measured.sample(), measured.has_full_load());
     let divergent = measured.judged().map_or(&[][..], |judged| &judged.divergent_by_bucket);
     for (bucket, row) in measured.timeline().iter().enumerate() {
         // No operation can begin in the rest of a bucket in which the load ends.
         let until = measured.end().load_ended_at.filter(|end| row.at < *end && *end < row.to).unwrap_or(row.to);
         let seconds = until.since(row.at).as_secs();
-        let rate = if seconds > 0.0 { decimal(row.started as f64 / seconds) } else { String::new() };
+        let rate = if seconds > 0.0 { decimal((row.started * sample) as f64 / seconds) } else { String::new() };
         let mut cells = vec![decimal(row.at.as_ms()), rate];
         cells.extend(row.ended.map(|[ended, ok]| share([ok, ended])));
-        cells.extend(row.p99.map(|p99| p99.map_or(String::new(), |ns| decimal(ns as f64 / 1e6))));
-        let divergent = divergent.get(bucket).map_or(String::new(), u64::to_string);
-        cells.extend([share(row.stale), row.hints_pending.to_string(), divergent]);
-        cells.extend(row.bytes.iter().map(u64::to_string));
+        cells.extend(row.p99.map(|p99| p99.filter(|_| is_full).map_or(String::new(), |ns| decimal(ns as f64 / 1e6))));
+        let divergent = divergent.get(bucket).map_or(String::new(), |keys| (keys * sample).to_string());
+        cells.extend([share(row.stale), (row.hints_pending * sample).to_string(), divergent]);
+        cells.extend(row.bytes.iter().map(|bytes| if is_full { bytes.to_string() } else { String::new() }));
         cells.push(row.faults.iter().map(|step| step_name(config, *step)).collect::<Vec<_>>().join(" "));
         rows.push(cells);
     }
@@ -136,7 +137,7 @@ fn latencies(measured: &Measured) -> impl Iterator<Item = ([&'static str; 2], Co
     let all = kinds.flat_map(|(kind, op)| (0..OUTCOMES.len()).map(move |outcome| (kind, op.word(), outcome)));
     let spreads =
         all.map(move |(kind, op, outcome)| ([op, OUTCOMES[outcome]], tally.latency(kind, Some(outcome), false)));
-    spreads.filter(|(_, spread)| spread.count() > 0)
+    spreads.filter(|(_, spread)| spread.count() > 0 && measured.has_full_load())
 }
 
 /// `latency.csv`: their quantiles. One without enough samples has an empty cell.

@@ -305,7 +305,7 @@ fn expand(
             files.read(&mut spec, &combination.tree, source, cx);
             // Traces bring clients of their own.
             rules::check_sessions(&spec, &combination.tree, cx);
-            let (bytes, path, what) = needs::estimate(&spec);
+            let (bytes, path, what) = needs::estimate(&build::sample::simulated(&spec, files));
             let mut said = Errors::new(source.name(), source.text());
             said.error_in(&combination.tree, &path, Needs::message(bytes, &what));
             settings.push(Setting {

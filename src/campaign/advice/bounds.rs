@@ -250,7 +250,8 @@ impl Requirement {
                     Some(MetricValue::NothingToMeasure) => Reading::Absent,
                     _ if percentile.is_some() => self.beyond(latencies).map_or(Reading::NotStored, Reading::Events),
                     Some(MetricValue::Number(value)) => {
-                        counts(query, value, row).map_or(Reading::Value(value), Reading::Events)
+                        let events = counts(query, value, row).map(|events| events.simulated(row.sample()));
+                        events.map_or(Reading::Value(value), Reading::Events)
                     }
                     Some(MetricValue::Never) => Reading::Value(f64::INFINITY),
                     Some(MetricValue::AtLeast(least)) => Reading::AtLeast(least),

@@ -36,6 +36,11 @@ impl Events {
         Events { count: count.sum(), operations: operations.sum() }
     }
 
+    /// Those that were simulated, if each stands for so many. Only they tell how sure a share is.
+    pub(super) fn simulated(self, sample: u64) -> Events {
+        Events { count: self.count / sample.max(1), operations: self.operations / sample.max(1) }
+    }
+
     /// Their share of the operations; 0 without operations.
     pub fn fraction(self) -> f64 {
         self.count as f64 / self.operations.max(1) as f64

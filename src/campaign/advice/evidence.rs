@@ -40,6 +40,8 @@ pub struct Sample {
     pub rank: Option<f64>,
     /// As in [`Row`].
     pub unrecovered: Option<String>,
+    /// As in [`Row`].
+    pub(super) sample: u64,
     latencies: Percentiles,
 }
 
@@ -66,6 +68,7 @@ impl Sample {
             harms: HarmKind::ALL.map(|kind| events(row, kind).unwrap_or_default()),
             unavailability: row.unavailability,
             unrecovered: row.unrecovered.clone(),
+            sample: row.sample(),
             latencies: Percentiles(WINDOWS.map(|window| OPS.map(|op| STATS.map(|stat| latency(window, op, stat))))),
             ..Sample::default()
         }

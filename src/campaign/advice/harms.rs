@@ -86,9 +86,10 @@ impl Harm {
         if runs.is_empty() {
             return None;
         }
+        let simulated: Vec<Events> = runs.iter().map(|run| run.simulated(samples[0].sample)).collect();
         let (fraction, interval) = match total {
             0 => (0.0, Some((0.0, unseen(runs.len())))),
-            _ => Some(pooled(&runs, TAIL)).map(|estimate| (estimate.value, estimate.interval))?,
+            _ => Some(pooled(&simulated, TAIL)).map(|estimate| (estimate.value, estimate.interval))?,
         };
         let (low, high) = interval.unwrap_or((0.0, 1.0));
         let runs_with = runs.iter().filter(|run| run.count > 0).count();

@@ -169,6 +169,8 @@ fn idle(spec: &Spec, seed: u64) -> Spec {
     let mut spec = Spec {
         warmup: Span::ZERO,
         duration: None,
+        after_recovery: None,
+        sample: None,
         settle: Span::ZERO,
         keys: Map(Vec::new()),
         clients: Vec::new(),

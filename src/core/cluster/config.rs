@@ -381,6 +381,27 @@ pub struct Measure {
     pub until_settled: bool,
 }
 
+/// The real data that the simulated keys stand for when ranges move.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct Bulk {
+    /// Real bytes for each simulated one.
+    pub weight: f64,
+    /// Real bytes a second that one node sends at most.
+    pub rate: Option<f64>,
+    /// Bytes a second that a disk reads or writes.
+    pub disk: Option<f64>,
+}
+
+impl Bulk {
+    /// The share of a disk or a link that streams take at most.
+    pub const SHARE_MAX: f64 = 0.9;
+
+    /// The bytes a second that a node with this bandwidth streams at most, in or out.
+    pub fn limit(self, bandwidth: Option<f64>) -> Option<f64> {
+        self.disk.into_iter().chain(bandwidth).reduce(f64::min).map(|least| least * Bulk::SHARE_MAX)
+    }
+}
+
 #[derive(Clone, PartialEq, Debug)]
 pub struct RunConfig {
     /// Seed of everything.
@@ -413,6 +434,9 @@ pub struct RunConfig {
     pub measure: Measure,
     /// Whether the clients of each region are measured apart as well.
     pub by_region: bool,
+    /// How many real keys and operations a simulated one stands for. Rates, keys and throttles are divided already.
+    pub sample: u32,
+    pub bulk: Option<Bulk>,
     /// The store whose defaults the scenario has taken. Only notices go by it.
     pub store: Option<String>,
     /// Saves time where many runs are alike, and has no effect on results.
@@ -513,6 +537,8 @@ impl RunConfig {
             duration: Some(SimTime::ZERO + Span::from_secs(10)),
             after_recovery: None,
             by_region: false,
+            sample: 1,
+            bulk: None,
             settle: Span::ZERO,
             node: testing::config(3),
             ring: testing::ring(1, 3, RingKind::EqualPartitions { by, assignment }, nodes, members),

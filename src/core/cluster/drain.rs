@@ -64,6 +64,7 @@ fn can_end_an_operation(env: &Environment<'_>, faults: &Faults, due: Due<&Event,
             | Event::Step { .. }
             | Event::Repair(_)
             | Event::RecoveryLook(_)
+            | Event::StreamLook
             | Event::LoadEnds
             | Event::Measure(_),
         ) => false,

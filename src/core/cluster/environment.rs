@@ -87,6 +87,8 @@ pub(super) struct Environment<'a> {
     pub client_clocks: Vec<ClientClock>,
     /// Operations that began under a step `load`.
     pub loaded_operations: u64,
+    /// Whether a look at the streams is scheduled.
+    pub watches_streams: bool,
     pub waits: Waits,
     pub views: Views,
     /// Incremented whenever the reachability of nodes may have changed.
@@ -154,6 +156,7 @@ impl<'a> Environment<'a> {
             transport,
             client_clocks: vec![ClientClock::default(); config.groups.len() + config.scripted.len()],
             loaded_operations: 0,
+            watches_streams: false,
             waits: Waits::default(),
             views: Views::new(&nodes[..members], initial),
             connections: 0,

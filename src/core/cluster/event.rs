@@ -48,6 +48,8 @@ pub(super) enum Event {
     },
     /// A look whether a recovery is over, by its number. It changes nothing, so it does not count.
     RecoveryLook(u32),
+    /// A look at what streams of real size cost their nodes.
+    StreamLook,
     /// Clients stop before `duration`, since the cluster has recovered.
     LoadEnds,
     Measure(Measure),

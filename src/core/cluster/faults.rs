@@ -147,7 +147,8 @@ impl Faults {
                         Fault::Slow { storage, .. } => Some(*storage),
                         _ => None,
                     });
-                    env.nodes[node.index()].hardware.storage_factor = factors.product();
+                    let hardware = &mut env.nodes[node.index()].hardware;
+                    hardware.slow_down_storage(factors.product(), hardware.storage_streams);
                 }
                 match turn {
                     Turn::Begins => env.transport.network.set_slow(id, nodes, *network),

@@ -26,6 +26,7 @@ mod script;
 mod settling;
 mod simulation;
 mod stalled;
+mod streams;
 mod transport;
 mod views;
 mod waits;

@@ -274,6 +274,7 @@ impl Script {
         }
         self.windows.open_all(env, |span| span == WindowSpan::Step(number));
         env.views.announced(env.now);
+        super::streams::watch(env);
         let change = env.commons.changes.len();
         self.changes.insert(change, self.moves.len());
         self.commands.insert(change, (command, false));

@@ -26,7 +26,7 @@ use super::keys;
 use super::outcome::RunEnd;
 use super::processes::{State, Waiting};
 use super::script::{Script, latest_end};
-use super::{settling, stalled};
+use super::{settling, stalled, streams};
 
 /// A run in progress.
 pub struct Simulation<'a> {
@@ -188,6 +188,7 @@ impl<'a> Simulation<'a> {
                 env.events -= 1;
                 script.on_recovery_look(env, number);
             }
+            Some(Event::StreamLook) => streams::look(env, !script.changes.is_empty()),
             Some(Event::LoadEnds) => {
                 clients.stop(env);
                 script.windows.on_load_over(env);

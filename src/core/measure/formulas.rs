@@ -230,6 +230,7 @@ impl<'a> At<'a> {
                 when(!end.faults.is_empty(), count(unhit as u64))
             }
             Metric::Marks(mark) => run.marks.as_ref().map_or(MetricValue::NotJudged, |marks| count(marks.count(mark))),
+            Metric::RunSample => count(run.sample()),
             Metric::RunEvents => count(end.events),
             Metric::Nines(_) => MetricValue::NothingToMeasure,
 

@@ -11,6 +11,7 @@ use super::load::{Holdings, all_loads};
 use super::metrics::{LoadKind, Metric, MetricOp};
 use super::recorder::Recorder;
 use super::regions::RegionBucket;
+use super::sample::Scaling;
 use super::tally::Tally;
 use super::timeline::Row;
 use super::window::WindowTotals;
@@ -83,6 +84,9 @@ pub struct Measured {
     /// Of each node's storage; nothing for any number.
     workers: Option<u32>,
     queue: Queue,
+    sample: u32,
+    /// The real keys and bytes that a change of the members moves for each simulated one.
+    moved_weight: f64,
     has_racks: bool,
     has_retries: bool,
     has_hedges: bool,
@@ -129,6 +133,8 @@ impl Measured {
             first_turns: (0..config.steps.len() as u32).map(|step| config.first_turn(step)).collect(),
             workers: config.workers_of_a_node(),
             queue: config.node.storage.queue,
+            sample: config.sample,
+            moved_weight: config.bulk.map_or(1.0, |bulk| bulk.weight),
             has_racks: config.has_racks(),
             has_retries: config.groups.iter().any(|group| group.retries > 0),
             has_hedges: config.groups.iter().any(|group| group.driver.hedge != Hedge::Never),
@@ -147,6 +153,22 @@ impl Measured {
     /// Adds the counts of rare states.
     pub fn with_marks(self, marks: Option<Marks>) -> Measured {
         Measured { marks, ..self }
+    }
+
+    /// The real keys and operations that a simulated one stands for. Metrics are multiplied by it; tallies, totals and
+    /// timelines are not.
+    pub fn sample(&self) -> u64 {
+        self.sample.into()
+    }
+
+    /// Whether all operations were simulated, so that queues and latencies are the real ones.
+    pub fn has_full_load(&self) -> bool {
+        self.sample == 1
+    }
+
+    /// The real number of keys or bytes that a change of the members has moved.
+    pub fn moved(&self, simulated: f64) -> f64 {
+        (simulated * self.moved_weight).round()
     }
 
     /// How the run ended.
@@ -223,7 +245,7 @@ impl Measured {
         let all = Metric::all().into_iter().filter(|metric| wanted(metric) && self.is_in_files(metric, scope));
         let latencies = RefCell::default();
         let values = all.map(|metric| {
-            let value = self.value_at(&metric, At { run: self, scope, latencies: &latencies });
+            let value = self.real_value(&metric, At { run: self, scope, latencies: &latencies });
             (metric, value)
         });
         values.filter(|(_, value)| !matches!(value, MetricValue::NothingToMeasure | MetricValue::NotJudged)).collect()
@@ -244,6 +266,7 @@ impl Measured {
             Metric::Tries(_) => return false,
             Metric::HedgesSent | Metric::HedgesWon => return self.has_hedges,
             Metric::RetriesDenied => return self.has_budget,
+            Metric::RunSample => return !self.has_full_load(),
             Metric::OverwrittenWrites => return self.has_overwrites,
             Metric::QueueRefused => return self.queue.limit.is_some(),
             Metric::QueueExpired => return self.queue.expires(),
@@ -264,7 +287,7 @@ impl Measured {
     pub fn samples(&self, scope: &Scope) -> Vec<(String, u64)> {
         let tally = self.tally(scope.window, scope.client);
         let mut samples = Vec::new();
-        for op in MetricOp::ALL {
+        for op in MetricOp::ALL.iter().filter(|_| self.has_full_load()) {
             samples.push((format!("{}.latency", op.word()), tally.latency(*op as usize, None, false).count()));
         }
         samples.push(("stale.age".into(), tally.stale_age.count()));
@@ -279,10 +302,20 @@ impl Measured {
     /// # Panics
     /// If the scope names a window or group that the run does not have.
     pub fn value(&self, metric: &Metric, scope: &Scope) -> MetricValue {
-        self.value_at(metric, At { run: self, scope, latencies: &RefCell::default() })
+        self.real_value(metric, At { run: self, scope, latencies: &RefCell::default() })
     }
 
-    /// The values of several metrics. It is faster than asking for each where they are about the same latencies.
+    fn real_value(&self, metric: &Metric, at: At<'_>) -> MetricValue {
+        match (metric.scaling(), self.value_at(metric, at)) {
+            (Scaling::Unknown, _) if !self.has_full_load() => MetricValue::NothingToMeasure,
+            (Scaling::Sampled, MetricValue::Number(number)) => MetricValue::Number(number * f64::from(self.sample)),
+            (Scaling::Moved, MetricValue::Number(number)) => MetricValue::Number(self.moved(number)),
+            (_, value) => value,
+        }
+    }
+
+    /// The values of several metrics as they were simulated. It is faster than asking for each where they are about the
+    /// same latencies.
     pub(crate) fn values_of(&self, metrics: impl Iterator<Item = Metric>, scope: &Scope) -> Vec<MetricValue> {
         let latencies = RefCell::default();
         metrics.map(|metric| self.value_at(&metric, At { run: self, scope, latencies: &latencies })).collect()
@@ -325,7 +358,7 @@ impl Measured {
     }
 
     fn busiest(&self, scope: &Scope, workers: u32, busy: fn(&Stats) -> u64) -> Option<(NodeId, f64)> {
-        let window = self.window(scope);
+        let window = Some(self.window(scope)).filter(|_| self.has_full_load())?;
         let time = window.length.0 as f64 * f64::from(workers);
         let is_asked = |node: &NodeId| scope.nodes.as_ref().is_none_or(|nodes| nodes.contains(node));
         let all = (0..window.nodes.len() as u32).map(NodeId).filter(is_asked);

@@ -16,6 +16,7 @@ pub mod number;
 mod outages;
 pub(crate) mod recorder;
 pub mod regions;
+mod sample;
 pub mod scene;
 pub mod share;
 pub mod tally;

@@ -345,6 +345,11 @@ impl Network {
         self.map.mean(from, to, leg)
     }
 
+    /// A node that has a bandwidth has this one from now on.
+    pub(crate) fn set_bandwidth(&mut self, node: crate::kernel::ids::NodeId, bytes_per_second: f64) {
+        self.pipes[..self.own_pipes as usize][node.index()].bytes_per_second = bytes_per_second;
+    }
+
     /// How long each bandwidth limit has been used so far: of senders, then of links.
     pub fn busy(&self, now: SimTime) -> Vec<Span> {
         self.pipes.iter().map(|pipe| pipe.used(now)).collect()

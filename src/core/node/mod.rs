@@ -83,6 +83,9 @@ impl Node {
                 disk_errors: 0,
                 skewed_stamps: 0,
                 cpu_free_at: SimTime::ZERO,
+                storage_fault: 1.0,
+                storage_streams: 1.0,
+                stream_stretch: 1.0,
             },
         }
     }
@@ -197,6 +200,11 @@ impl Node {
     /// The number of the latest rumour about a peer, where suspicion is gossiped.
     pub fn number_of(&self, peer: NodeId) -> Option<u32> {
         self.memory.detector.number_of(peer)
+    }
+
+    /// The receiver of each stream of ranges that it sends.
+    pub(crate) fn streams_to(&self) -> impl Iterator<Item = NodeId> + '_ {
+        self.machines.transfers.receivers()
     }
 
     /// Whom it does not trust, in order.

@@ -303,9 +303,19 @@ pub struct Hardware {
     pub skewed_stamps: u64,
     /// When the CPU has done the requests that it has taken.
     pub cpu_free_at: SimTime,
+    /// The parts of `storage_factor` that come from faults, and from streams of real size.
+    pub(crate) storage_fault: f64,
+    pub(crate) storage_streams: f64,
+    /// How many times slower than their throttle its streams are, because a receiver takes no more.
+    pub(crate) stream_stretch: f64,
 }
 
 impl Hardware {
+    pub(crate) fn slow_down_storage(&mut self, by_faults: f64, by_streams: f64) {
+        (self.storage_fault, self.storage_streams) = (by_faults, by_streams);
+        self.storage_factor = by_faults * by_streams;
+    }
+
     /// The CPU takes a request.
     #[inline(never)]
     pub(super) fn charge_cpu(&mut self, config: &Config, (now, me): (SimTime, NodeId), stats: &mut Stats) {

@@ -84,6 +84,10 @@ pub(crate) struct Transfers {
 }
 
 impl Transfers {
+    pub fn receivers(&self) -> impl Iterator<Item = NodeId> + '_ {
+        self.source.receivers()
+    }
+
     /// Does what follows if another ring is in force. Returns whether one is: owners may have left with it.
     pub fn look_at_ring(&mut self, cx: &mut Context, placement: &Placement) -> bool {
         let is_new = self.name != Some(placement.name);

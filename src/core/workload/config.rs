@@ -121,6 +121,12 @@ pub enum KeyChoice {
         count: u64,
         exponent: f64,
     },
+    /// A sample of such keys: each stands for so many of neighbouring ranks. Zipf over fewer keys would be less skewed.
+    ZipfByRank {
+        count: u64,
+        exponent: f64,
+        ranks_per_key: u64,
+    },
     /// As Zipf, by recency of writes.
     Latest {
         count: u64,

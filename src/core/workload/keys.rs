@@ -32,6 +32,7 @@ pub struct Keys {
 enum Kind {
     Uniform { count: u64 },
     Zipf(Zipf),
+    ZipfByRank { law: Zipf, ranks_per_key: u64 },
     Latest { law: Zipf, count: u64, written: u64 },
     Hot { hot: u64, cold: u64, hot_last: Option<u64> },
     Sequential { count: u64, next: u64 },
@@ -48,6 +49,7 @@ impl Keys {
         let count = match choice {
             KeyChoice::Uniform { count }
             | KeyChoice::Zipf { count, .. }
+            | KeyChoice::ZipfByRank { count, .. }
             | KeyChoice::Latest { count, .. }
             | KeyChoice::Hot { count, .. }
             | KeyChoice::Sequential { count } => *count,
@@ -59,6 +61,9 @@ impl Keys {
         let kind = match choice {
             KeyChoice::Uniform { count } => Kind::Uniform { count: *count },
             KeyChoice::Zipf { count, exponent } => Kind::Zipf(Zipf::new(*count, *exponent)),
+            &KeyChoice::ZipfByRank { count, exponent, ranks_per_key } => {
+                Kind::ZipfByRank { law: Zipf::new(count * ranks_per_key, exponent), ranks_per_key }
+            }
             // Initially, as if all keys had been written in order.
             KeyChoice::Latest { count, exponent } => {
                 Kind::Latest { law: Zipf::new(*count, *exponent), count: *count, written: count - 1 }
@@ -94,6 +99,7 @@ impl Keys {
         let index = match &mut self.kind {
             Kind::Uniform { count } => below(0, *count),
             Kind::Zipf(law) => law.sample(bits),
+            Kind::ZipfByRank { law, ranks_per_key } => law.sample(bits) / *ranks_per_key,
             Kind::Latest { count, written, .. } if write => {
                 *written = (*written + 1) % *count;
                 *written

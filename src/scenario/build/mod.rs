@@ -14,6 +14,7 @@ pub(crate) mod failures;
 mod keys;
 mod network;
 mod operations;
+pub(crate) mod sample;
 mod script;
 mod selectors;
 mod turns;
@@ -56,6 +57,14 @@ pub struct Built {
 /// # Errors
 /// What makes no run although no rule forbids it: path and reason, one sentence each.
 pub fn run_config(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
+    match spec.sample {
+        Some(sample) => sample::run_config(spec, sample, seed, files),
+        None => with_failures_or_not(spec, seed, files),
+    }
+}
+
+/// The run of a setting whose numbers are those to simulate.
+fn with_failures_or_not(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
     if spec.failures.is_some() {
         return with_failures(spec, seed, files);
     }
@@ -84,6 +93,8 @@ pub fn run_config(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<St
         duration: spec.duration.map(|duration| SimTime(duration.0)),
         after_recovery: spec.after_recovery,
         by_region: spec.has_cases() || spec.expect.iter().any(|expectation| expectation.region.is_some()),
+        sample: 1,
+        bulk: None,
         settle: spec.settle,
         node,
         ring: builder.ring(),
@@ -110,7 +121,7 @@ pub(crate) fn config_or_error(spec: &Spec, seed: u64, files: &Files) -> Result<R
 /// The run of a setting with failure rates. Its steps get their names last, since a step with a name is also a window.
 fn with_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
     let scripted = failures::without_failures(spec, seed, files).map_err(|error| vec![error.to_string()])?;
-    let mut built = run_config(&scripted.spec, seed, files)?;
+    let mut built = with_failures_or_not(&scripted.spec, seed, files)?;
     let mut counts = BTreeMap::new();
     for (step, class) in built.config.steps[spec.script.len()..].iter_mut().zip(scripted.causes) {
         step.name = Some(format!("{class}-{}", counts.entry(class).and_modify(|count| *count += 1).or_insert(1)));

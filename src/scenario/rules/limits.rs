@@ -11,7 +11,7 @@ use crate::scenario::visit::{DistAt, distributions};
 use crate::version::VALUE_BYTES_MAX;
 
 /// Keys that groups of clients count.
-const KEYS: u64 = 1 << 26;
+pub(in crate::scenario) const KEYS: u64 = 1 << 26;
 /// Sessions of all groups.
 pub(in crate::scenario) const SESSIONS: u32 = 1 << 22;
 /// Partitions, or tokens of all nodes.
@@ -46,7 +46,10 @@ pub(super) fn check(rules: &mut Rules<'_>) {
     together(rules, "sessions", SESSIONS.into(), sessions.collect());
     let keys =
         spec.clients.iter().filter_map(|group| Some((format!("clients.{}.keys", group.name), group.keys.count()?)));
-    together(rules, "keys", KEYS, keys.collect());
+    // The keys of a sample are counted when its files are read.
+    if spec.sample.is_none_or(|sample| sample == 1) {
+        together(rules, "keys", KEYS, keys.collect());
+    }
     let steps = spec.script.iter().zip(&rules.steps);
     let times = steps.filter_map(|(step, path)| Some((format!("{path}.repeat.times"), step.repeat.as_ref()?.times)));
     let times = times.collect();

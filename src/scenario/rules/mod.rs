@@ -9,9 +9,10 @@ mod levels;
 mod limits;
 mod operations;
 mod references;
+mod sample;
 mod timeline;
 
-pub(super) use limits::{SESSIONS, check_sessions};
+pub(super) use limits::{KEYS, SESSIONS, check_sessions};
 pub(super) use operations::MAX_OPERATIONS;
 
 use std::collections::BTreeMap;
@@ -37,6 +38,7 @@ pub fn check(spec: &Spec, tree: &Node, cx: &mut Errors) {
     levels::check(&mut rules);
     timeline::check(&mut rules);
     failures::check(&mut rules);
+    sample::check(&mut rules);
     limits::check(&mut rules);
 }
 

@@ -162,7 +162,8 @@ fn estimate(rules: &mut Rules<'_>) {
         let active = stop.0.saturating_sub(group.start.0) as f64 / 1e9;
         // Phases that overlap multiply; the mean factor of each is an estimate that is good enough.
         let factor: f64 = open.phases.iter().map(|phase| mean_factor(phase, stop)).product();
-        let mut operations = open.rate.per_second() * active * factor;
+        let mut operations =
+            open.rate.per_second() * active * factor / f64::from(rules.spec.sample.unwrap_or(1).max(1));
         if let Some(limit) = group.operations.0 {
             operations = operations.min(limit as f64 * f64::from(group.count));
         }

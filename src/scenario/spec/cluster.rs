@@ -28,7 +28,7 @@ object! {
         /// Creates racks `r1`, `r2` and so on; rack j is in region j mod regions, node i in rack i mod racks. Default: one
         /// per region.
         racks: Option<u32>,
-        /// The size of one copy of all data, from which `nines` takes the time of a repair.
+        /// The size of one copy of all data, for `nines`, `drill` and runs with a `sample`.
         data: Option<Size>,
         /// How the key space is divided.
         ring: Ring = "equal_partitions",

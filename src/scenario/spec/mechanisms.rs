@@ -353,6 +353,8 @@ object! {
         cache: Mechanism<Cache> = "off",
         /// Limits background work.
         background: Background = "unlimited",
+        /// What a disk reads or writes in bulk. In a run with a `sample`, a stream takes its share of it.
+        throughput: OrUnlimited<super::Throughput> = "unlimited",
     }
 }
 

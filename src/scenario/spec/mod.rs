@@ -72,6 +72,9 @@ object! {
         duration: Option<Span> as WrittenDuration and after_recovery: Option<Span>,
         /// A cool-down without new operations; convergence is checked at its end.
         settle: Span = "0s",
+        /// Runs at the real size of `cluster.data`: one simulated key and operation stands for so many. Default: only what
+        /// the file counts exists.
+        sample: Option<u32>,
         /// Takes the defaults of a real store for `cluster` and `clients`. What the file says overrides them.
         store: Option<Store> as WrittenStore and expanded_store: Option<Store>,
         /// The nodes and protocol.

@@ -66,7 +66,9 @@ fn losses(facts: &mut Vec<(String, String)>, measured: &Measured) {
 pub(super) fn facts(out: &mut String, config: &RunConfig, run: &RunResult, measured: &Measured, columns: usize) {
     let mut facts: Vec<(String, String)> = Vec::new();
     losses(&mut facts, measured);
-    resends(&mut facts, measured);
+    if measured.has_full_load() {
+        resends(&mut facts, measured);
+    }
     facts.extend(siblings(measured).map(|text| ("siblings".into(), text)));
     facts.extend(hints(run, measured).map(|text| ("hints".into(), text)));
     if let Some(repairs) = value(measured, Metric::ReadRepairWrites).filter(|repairs| *repairs > 0.0) {
@@ -129,7 +131,7 @@ fn siblings(measured: &Measured) -> Option<String> {
 
 /// The account of hints in the measured window, which adds up, and what was left at the end of the run.
 fn hints(run: &RunResult, measured: &Measured) -> Option<String> {
-    let stats = measured.stats(&Scope::default());
+    let (stats, count) = (measured.stats(&Scope::default()), |hints: u64| count(hints * measured.sample()));
     let gone = [
         (stats.hints_delivered, "delivered"),
         (stats.hints_replaced, "replaced by newer ones"),
@@ -162,8 +164,9 @@ fn hints(run: &RunResult, measured: &Measured) -> Option<String> {
 
 /// The copies that changes of the membership moved in the whole run, and how long the slowest change took.
 fn movement(run: &RunResult, measured: &Measured) -> Option<String> {
-    let copies: u64 = run.end.nodes.iter().map(|stats| stats.moved_keys).sum();
-    let measured_copies = measured.stats(&Scope::default()).moved_keys;
+    let real = |copies: u64| measured.moved(copies as f64) as u64;
+    let copies = real(run.end.nodes.iter().map(|stats| stats.moved_keys).sum());
+    let measured_copies = real(measured.stats(&Scope::default()).moved_keys);
     let mut text = format!("{} {}", count(copies), if copies == 1 { "copy" } else { "copies" });
     if measured_copies < copies {
         let _ = write!(text, " ({} while clients were measured)", count(measured_copies));
@@ -179,6 +182,7 @@ fn movement(run: &RunResult, measured: &Measured) -> Option<String> {
 /// The operations that failed during a fault, and why other numbers may not have them.
 fn failures_during(config: &RunConfig, measured: &Measured, fault: &FaultResult) -> String {
     let (failed, earlier) = (measured.failures_during(fault), measured.failures_begun_before(fault));
+    let (failed, earlier) = (failed * measured.sample(), earlier * measured.sample());
     let operations = counted(failed, "operation");
     let warm_up = if fault.from < config.warmup { ", warm-up included" } else { "" };
     match earlier {
@@ -232,6 +236,8 @@ fn faults(facts: &mut Vec<(String, String)>, config: &RunConfig, run: &RunResult
         let recovery = if awaits_recovery { awaited(measured, fault) } else { recovery(config, measured, fault) };
         let effect = match (&config.steps[fault.step as usize].action, fault.hits) {
             (_, 0) => format!("{YELLOW}had no effect{RESET}"),
+            // Hits mix what is sampled with what is not, such as heartbeats.
+            _ if !measured.has_full_load() => "took effect".into(),
             (Action::Fault(Fault::Cut(_)), hits) => format!("dropped {}", counted(hits, "message")),
             (Action::Fault(Fault::Link { .. }), hits) => format!("affected {}", counted(hits, "message")),
             (Action::Fault(Fault::Wipe { .. }), hits) => format!("deleted {}", counted(hits, "key")),

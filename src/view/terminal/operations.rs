@@ -35,16 +35,19 @@ pub(super) fn operations(out: &mut String, config: &RunConfig, run: &RunResult, 
     if rows.is_empty() {
         return;
     }
-    let mut shown = table(&["", "count", "success", "p50 ms", "p99 ms", "p99.9 ms", "max ms"].map(String::from));
+    let header = ["", "count", "success", "p50 ms", "p99 ms", "p99.9 ms", "max ms"].map(String::from);
+    let header = if measured.has_full_load() { &header[..] } else { &header[..3] };
+    let mut shown = table(header);
     for row in &rows {
         let first = [row.label.clone(), count(row.count), row.success.map_or(String::new(), percent)];
-        shown.add_row(first.into_iter().chain(row.latencies.map(cell)));
+        shown.add_row(first.into_iter().chain(row.latencies.map(cell)).take(header.len()));
     }
     let _ = write!(out, "\n{}", align(&mut shown, 1));
     let has = |wanted: fn(&MetricValue) -> bool| rows.iter().flat_map(|row| &row.latencies).any(wanted);
     let has_updates = rows.iter().any(|row| row.label == MetricOp::Update.word());
     let notes = [
         (!phases.is_empty(), phases_note(config, run)),
+        (!measured.has_full_load(), sample_note(measured.sample())),
         (has_updates, "an update is a get and a put, which count in their rows too".into()),
         (
             has(|value| *value == MetricValue::TooFewSamples),
@@ -74,6 +77,10 @@ fn phases(config: &RunConfig, measured: &Measured) -> Vec<u32> {
     if phases.len() > 1 && phases.iter().any(has_median) { phases } else { Vec::new() }
 }
 
+fn sample_note(sample: u64) -> String {
+    format!("1 in {} keys and operations is simulated: counts are multiplied, and latency is unknown", count(sample))
+}
+
 fn phases_note(config: &RunConfig, run: &RunResult) -> String {
     let faults = &run.end.faults;
     let during = match (faults.len(), run.end.moves.len()) {
@@ -96,8 +103,12 @@ fn rows_of(measured: &Measured, op: MetricOp, window: u32, label: &str) -> Vec<R
     let scope = Scope { window, ..Scope::default() };
     let all = STATS.map(|stat| measured.value(&Metric::Latency(op, stat), &scope));
     let of_successes = STATS.map(|stat| measured.value(&Metric::LatencyOk(op, stat), &scope));
-    let mut rows =
-        vec![Row { label: label.into(), count: begun, success: Some(ok as f64 / begun as f64), latencies: all }];
+    let mut rows = vec![Row {
+        label: label.into(),
+        count: begun * measured.sample(),
+        success: Some(ok as f64 / begun as f64),
+        latencies: all,
+    }];
     // One timeout changes the maximum, so only percentiles decide.
     if 0 < ok && ok < begun && all[..3].iter().zip(of_successes).any(|(all, ok)| are_apart(*all, ok)) {
         let indent = label.len() - label.trim_start().len();

@@ -219,7 +219,7 @@ impl Transfers {
                     world.throttled_until = world.throttled_until.max(at.now);
                 }
                 let time = at.protocol().transfer.throttle.map(|rate| message.bytes() as f64 * 1e9 / rate);
-                world.throttled_until += Span(time.unwrap_or(0.0) as u64);
+                world.throttled_until += Span((time.unwrap_or(0.0) * at.here.hardware().stream_stretch) as u64);
             }
             TransferMessage::Ack { stream, index } => {
                 let received = self.received.get_mut(&(to, *stream, *index));

@@ -361,6 +361,8 @@ metrics! {
     Nines(risk: RiskKind) = "{}", Risk, Run;
     /// End of a fault or a change of the members until its nodes are trusted again and no hint for it is left.
     RecoveredAfter = "recovered.after", Ms, Step;
+    /// The real keys and operations that a simulated one stands for.
+    RunSample = "run.sample", Count, Run;
 }
 
 impl Metric {
@@ -433,6 +435,7 @@ impl Metric {
             | Metric::Marks(_)
             | Metric::Nines(_)
             | Metric::RecoveredAfter
+            | Metric::RunSample
             | Metric::RunEvents => true,
             // What the judge counts of clients it counts by window.
             _ => self.needs_judge() && self.narrowing() != Narrowing::Client,

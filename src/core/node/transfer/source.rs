@@ -158,9 +158,18 @@ pub(super) fn offers(cx: &Context, step: &Step) -> BTreeMap<NodeId, Vec<(Segment
     offers
 }
 
+/// The bytes a second that this node may send.
+fn rate(cx: &Context) -> Option<f64> {
+    cx.commons.config.transfer.throttle.map(|throttle| throttle / cx.hardware.stream_stretch)
+}
+
 impl Source {
     pub fn is_idle(&self) -> bool {
         self.streams.is_empty()
+    }
+
+    pub fn receivers(&self) -> impl Iterator<Item = NodeId> + '_ {
+        self.streams.values().map(|stream| stream.receiver)
     }
 
     /// Another change is worked on.
@@ -248,7 +257,7 @@ impl Source {
             return None;
         }
         let cut = stream.cut(cx.commons, &cx.disk.table);
-        if let Some(throttle) = cx.commons.config.transfer.throttle {
+        if let Some(throttle) = rate(cx) {
             // Streams share the throttle: the place is taken before the batch is read.
             self.free_at = cx.now + Span((cut.bytes as f64 / throttle * 1e9) as u64);
         }
@@ -281,7 +290,7 @@ impl Source {
         let (to, index) = (stream.to, stream.index);
         let message =
             TransferMessage::Batch { to, stream: number, index, keys: flight.keys.clone(), done: flight.done.clone() };
-        if let Some(throttle) = cx.commons.config.transfer.throttle {
+        if let Some(throttle) = rate(cx) {
             // A batch that is sent again takes its time after those that others have reserved.
             let from = if flight.sends > 1 { cx.now.max(self.free_at) } else { cx.now };
             self.free_at = self.free_at.max(from + Span((message.bytes() as f64 / throttle * 1e9) as u64));

@@ -1,0 +1,44 @@
+//! Rules about `sample`, and about real sizes without it.
+
+use super::Rules;
+use crate::scenario::spec::*;
+
+pub(super) fn check(rules: &mut Rules<'_>) {
+    let spec = rules.spec;
+    let moves = |step: &Step| matches!(step.action, Action::Join(_) | Action::Leave(_) | Action::Replace(_));
+    let Some(sample) = spec.sample else {
+        if spec.cluster.data.is_some() && spec.script.iter().any(moves) {
+            rules
+                .notice("cluster.data", "without `sample`, a change of the members moves only the keys of the clients");
+        }
+        if spec.cluster.data.is_none() && spec.cluster.storage.throughput.0.is_some() {
+            rules.notice("cluster.storage.throughput", "has no effect without `cluster.data` and `sample`");
+        }
+        return;
+    };
+    rules.positive("sample", sample);
+    if sample <= 1 {
+        return;
+    }
+    for group in &spec.clients {
+        if let Some((field, why)) = unsampled(group) {
+            rules.fail(format!("clients.{}.{field}", group.name), format!("cannot be sampled: {why}"));
+        }
+    }
+    if spec.cluster.hints.as_on().is_some_and(|hints| hints.throttle.is_none())
+        && spec.script.iter().any(|step| step.action.is_fault())
+    {
+        rules.notice("cluster.hints.throttle", "without it, a sample of hints is delivered sooner than all would be");
+    }
+}
+
+/// The field that keeps a group from being sampled, and why.
+fn unsampled(group: &ClientGroup) -> Option<(&'static str, &'static str)> {
+    match (&group.arrival, &group.keys) {
+        (Arrival::Closed(_), _) => Some(("arrival", "closed clients have no rate to divide – make them `open`")),
+        (Arrival::Trace(_), _) => Some(("arrival", "a trace has no rate to divide")),
+        (_, KeyChoice::Latest(_)) => Some(("keys", "the newest keys have no fixed ranks – use `zipf`")),
+        (_, KeyChoice::Only(_)) => Some(("keys", "named keys cannot stand for others")),
+        _ => None,
+    }
+}

@@ -89,6 +89,7 @@ fn config() -> Config {
             wait: Span::ZERO,
             give_up_after: None,
         },
+        moves_bulk: false,
         deletes: Deletes::kept_for(None),
         storage: Storage {
             read: Dist::Constant(0),

@@ -78,6 +78,7 @@ pub fn config(n: u8) -> Config {
         },
         detector: Detector::Local { failures: 1, retry_every: Span::from_secs(1) },
         transfer: TRANSFER,
+        moves_bulk: false,
         deletes: Deletes::kept_for(None),
         storage: Storage {
             read: Dist::Constant(0),

@@ -724,6 +724,8 @@ pub struct Config {
     /// The policy of [`Detector::Policy`].
     pub detection: Option<Plugin<dyn FailureDetector>>,
     pub transfer: Transfer,
+    /// Whether the keys in a transfer stand for data of real size.
+    pub moves_bulk: bool,
     pub deletes: Deletes,
     pub storage: Storage,
     /// What a request takes of all processors of a node of capacity 1.

@@ -126,6 +126,10 @@ pub enum KeyChoice {
         count: u64,
         exponent: f64,
         ranks_per_key: u64,
+        /// The hottest keys stand for fewer ranks, so that each has about this share of the operations at most.
+        share_max: f64,
+        /// Moves the keys that stand for several ranks to other places on the ring.
+        shift: u64,
     },
     /// As Zipf, by recency of writes.
     Latest {

@@ -10,6 +10,7 @@ use crate::kernel::rng::Purpose;
 
 use super::config::KeyChoice;
 use super::mix::last_positions;
+use super::ranks::Ranks;
 use super::session::Draws;
 use super::zipf::Zipf;
 
@@ -32,7 +33,7 @@ pub struct Keys {
 enum Kind {
     Uniform { count: u64 },
     Zipf(Zipf),
-    ZipfByRank { law: Zipf, ranks_per_key: u64 },
+    ZipfByRank(Box<Ranks>),
     Latest { law: Zipf, count: u64, written: u64 },
     Hot { hot: u64, cold: u64, hot_last: Option<u64> },
     Sequential { count: u64, next: u64 },
@@ -61,8 +62,8 @@ impl Keys {
         let kind = match choice {
             KeyChoice::Uniform { count } => Kind::Uniform { count: *count },
             KeyChoice::Zipf { count, exponent } => Kind::Zipf(Zipf::new(*count, *exponent)),
-            &KeyChoice::ZipfByRank { count, exponent, ranks_per_key } => {
-                Kind::ZipfByRank { law: Zipf::new(count * ranks_per_key, exponent), ranks_per_key }
+            &KeyChoice::ZipfByRank { count, exponent, ranks_per_key, share_max, shift } => {
+                Kind::ZipfByRank(Box::new(Ranks::new(count, exponent, ranks_per_key, share_max, shift)))
             }
             // Initially, as if all keys had been written in order.
             KeyChoice::Latest { count, exponent } => {
@@ -99,7 +100,7 @@ impl Keys {
         let index = match &mut self.kind {
             Kind::Uniform { count } => below(0, *count),
             Kind::Zipf(law) => law.sample(bits),
-            Kind::ZipfByRank { law, ranks_per_key } => law.sample(bits) / *ranks_per_key,
+            Kind::ZipfByRank(ranks) => ranks.key_of(ranks.law.sample(bits)),
             Kind::Latest { count, written, .. } if write => {
                 *written = (*written + 1) % *count;
                 *written

@@ -3,6 +3,7 @@ pub(crate) mod arrivals;
 pub mod config;
 pub(crate) mod keys;
 pub(crate) mod mix;
+mod ranks;
 pub(crate) mod session;
 pub(crate) mod values;
 pub(crate) mod zipf;

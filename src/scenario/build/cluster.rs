@@ -85,6 +85,7 @@ impl Builder<'_> {
             detector: period.map_or(cluster.detector, |every| to::Detector::Policy { every }),
             detection,
             transfer: cluster.transfer,
+            moves_bulk: false,
             deletes: cluster.deletes,
             storage: self.storage(),
             cpu: cluster.cpu,

@@ -3,11 +3,14 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use xxhash_rust::xxh3::xxh3_64;
+
 use super::distributions::checked;
 use super::{Built, with_failures_or_not};
 use crate::cluster::config::{Action, Bulk, RunConfig};
 use crate::cluster::known_keys::FirstValue;
 use crate::kernel::ids::KeyId;
+use crate::kernel::time::Span;
 use crate::measure::wording::count;
 use crate::scenario::files::Files;
 use crate::scenario::rules::KEYS;
@@ -16,10 +19,23 @@ use crate::workload::config as to;
 
 /// What a key and its version add to a value in a stream, about.
 const KEY_OVERHEAD: f64 = 32.0;
-/// The keys of a batch: enough that its header does not count.
+/// The keys of a batch: few, because the last one of a stream does not wait for the throttle.
 const BATCH_KEYS: f64 = 4.0;
 /// With fewer simulated keys, the share of a node is off by more than a few percent.
 const KEYS_FEW: u32 = 1_000;
+
+/// The operations that a hot key gets at least: with fewer it would stay stale for a large part of the run.
+const OPERATIONS_OF_HOT_KEY: f64 = 200.0;
+
+/// The largest share of a group's operations that one simulated key may stand for. If the hottest keys were one, its place
+/// on the ring would decide how many writes a node misses.
+fn share_max(spec: &Spec, group: &ClientGroup) -> f64 {
+    let Arrival::Open(open) = &group.arrival else { return 1.0 };
+    let scripted = spec.script.iter().filter_map(|step| Some(step.at? + step.for_?)).max();
+    let lasts = scripted.filter(|_| spec.after_recovery.is_some()).or(spec.duration).unwrap_or(Span::ZERO);
+    let operations = open.rate.per_second() * lasts.as_secs() / f64::from(spec.sample.unwrap_or(1));
+    (OPERATIONS_OF_HOT_KEY / operations).clamp(1e-3, 1.0)
+}
 
 /// The mean size of a group's values in bytes. One from a file that is not read yet is taken as the default.
 pub(crate) fn value_size(group: &ClientGroup, files: &Files) -> f64 {
@@ -43,7 +59,7 @@ pub(crate) fn simulated<'a>(spec: &'a Spec, files: &Files) -> Cow<'a, Spec> {
     let Some(sample) = spec.sample.filter(|sample| *sample > 1).map(f64::from) else { return Cow::Borrowed(spec) };
     let (mut thin, per_counted) = (spec.clone(), keys_per_counted(spec, files));
     let part = |count: f64| (count / sample).round().max(1.0);
-    for group in &mut thin.clients {
+    for (group, real) in thin.clients.iter_mut().zip(&spec.clients) {
         if let Arrival::Open(open) = &mut group.arrival {
             open.rate.events /= sample;
         }
@@ -52,7 +68,8 @@ pub(crate) fn simulated<'a>(spec: &'a Spec, files: &Files) -> Cow<'a, Spec> {
             group.keys.set_count(part(f64::from(count) * per_counted) as u32);
         }
         if let KeyChoice::Hot(keys) = &mut group.keys {
-            keys.hot = (part(keys.hot.into()) as u32).min(keys.count);
+            let spread = (keys.share.0 / share_max(spec, real)).min(keys.hot.into());
+            keys.hot = (part(keys.hot.into()).max(spread) as u32).min(keys.count);
         }
     }
     let cluster = &mut thin.cluster;
@@ -79,9 +96,10 @@ pub(super) fn run_config(spec: &Spec, sample: u32, seed: u64, files: &Files) -> 
     let mut built = with_failures_or_not(&thin, seed, files)?;
     let config = &mut built.config;
     config.sample = sample;
-    for group in config.groups.iter_mut().filter(|_| sample > 1) {
+    for (group, real) in config.groups.iter_mut().zip(&spec.clients).filter(|_| sample > 1) {
         if let to::KeyChoice::Zipf { count, exponent } = group.keys {
-            group.keys = to::KeyChoice::ZipfByRank { count, exponent, ranks_per_key: sample.into() };
+            let (share_max, shift) = (share_max(spec, real), xxh3_64(&seed.to_le_bytes()));
+            group.keys = to::KeyChoice::ZipfByRank { count, exponent, ranks_per_key: sample.into(), share_max, shift };
         }
     }
     if config.steps.iter().any(|step| matches!(step.action, Action::Admin { .. })) {
@@ -121,6 +139,6 @@ fn move_real_data(spec: &Spec, config: &mut RunConfig, notices: &mut Vec<String>
     if config.network.links.iter().any(|link| link.bandwidth.is_some()) {
         notices.push("network.links: their bandwidth does not slow a stream of real size down".into());
     }
-    config.bulk = Some(bulk);
+    (config.bulk, config.node.moves_bulk) = (Some(bulk), true);
     Ok(())
 }

@@ -20,6 +20,8 @@ use crate::version::Siblings;
 
 /// How long a receiver waits for an offer by a node that loses the segment.
 const BEST_SOURCE_WAIT: Span = Span::from_ms(1_500);
+/// The same for data of real size, where the luck of gossip would decide the sources, and so the hours that a join takes.
+const BEST_SOURCE_WAIT_BULK: Span = Span::from_secs(30);
 /// A source that sends nothing for so long is replaced.
 const SOURCE_TIMEOUT: Span = Span::from_secs(4);
 
@@ -149,7 +151,8 @@ impl Receiver {
 
     /// Confirms a source for each segment that has none and whose best offer is good enough.
     fn confirm(&mut self, cx: &mut Context, step: &Step) {
-        let is_urgent = cx.now.since(self.since) >= BEST_SOURCE_WAIT;
+        let patience = if cx.commons.config.moves_bulk { BEST_SOURCE_WAIT_BULK } else { BEST_SOURCE_WAIT };
+        let is_urgent = cx.now.since(self.since) >= patience;
         let request = cx.disk.conversations + 1;
         let mut chosen: BTreeMap<NodeId, Vec<SegmentId>> = BTreeMap::new();
         for (&segment, incoming) in self.incoming.iter_mut().filter(|(_, i)| !i.has_arrived && i.source.is_none()) {

@@ -290,7 +290,8 @@ impl Source {
         let (to, index) = (stream.to, stream.index);
         let message =
             TransferMessage::Batch { to, stream: number, index, keys: flight.keys.clone(), done: flight.done.clone() };
-        if let Some(throttle) = rate(cx) {
+        // The few keys of a batch that stands for bulk data have their place, and its header would count as bulk too.
+        if let Some(throttle) = rate(cx).filter(|_| flight.sends > 1 || !cx.commons.config.moves_bulk) {
             // A batch that is sent again takes its time after those that others have reserved.
             let from = if flight.sends > 1 { cx.now.max(self.free_at) } else { cx.now };
             self.free_at = self.free_at.max(from + Span((message.bytes() as f64 / throttle * 1e9) as u64));

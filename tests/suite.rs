@@ -18,6 +18,7 @@ mod contracts;
 mod cost;
 mod determinism;
 mod diagrams;
+mod drills;
 mod edges;
 mod error_rates;
 mod examples;

@@ -16,7 +16,7 @@ from ._build import build
 from ._calibrate import Calibration, Finding, Imported, fit, import_files
 from ._errors import ClusterError, ExpectationError, OutputError, Problem, ScenarioError, WorkerMismatchError
 from ._nines import Nines, nines
-from ._play import Source, check, choose, predict, run, schema, shrink, sweep, trace, validate
+from ._play import Source, check, choose, drill, predict, run, schema, shrink, sweep, trace, validate
 from ._results import Check, Figure, Prediction, Result, Run, Shrunk, Size, Sweep
 from ._table import Table
 
@@ -47,6 +47,7 @@ __all__ = [
     "build",
     "check",
     "choose",
+    "drill",
     "fit",
     "import_files",
     "nines",

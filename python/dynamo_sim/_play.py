@@ -177,6 +177,31 @@ def choose(
     return _swept(what, (True, _bounds(require), by, None, budget), jobs, client, progress, out, force)
 
 
+def drill(
+    scenario: Source,
+    names: str | Iterable[str] = (),
+    *,
+    require: str | Iterable[str] = (),
+    seeds: Seeds = None,
+    overrides: Mapping[str, Any] | None = None,
+    jobs: int | None = None,
+    client: Any = None,
+    progress: bool = False,
+    max_memory: int = MAX_MEMORY,
+    out: str | os.PathLike[str] | None = None,
+    force: bool = False,
+) -> Sweep:
+    """Rehearses restarts, outages and changes of members on the scenario's cluster, as a sweep with the axis `drill`.
+
+    `names` are drills like "node-down" or "region-down=10min", by default all that apply. The bounds `require` must hold
+    in each. The other arguments and the errors are those of `sweep`.
+    """
+    own = _what(scenario, overrides, _seeds(seeds), max_memory)
+    name, text = _native.drills(own, [names] if isinstance(names, str) else list(names))
+    what = ((name, text, own[0][2] or os.getcwd()), (), own[2], max_memory)
+    return _swept(what, (False, _bounds(require), None, None, None), jobs, client, progress, out, force)
+
+
 def _bounds(require: str | Iterable[str]) -> list[str]:
     return [require] if isinstance(require, str) else list(require)
 

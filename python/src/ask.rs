@@ -1,4 +1,4 @@
-//! `check`, `predict`, `shrink` and `trace`: what the command line prints as JSON. Each returns `None` if it was stopped.
+//! `check`, `drill`, `predict`, `shrink` and `trace`: what the command line prints as JSON, or `None` after a stop.
 
 use std::ops::ControlFlow;
 
@@ -16,6 +16,15 @@ pub fn check(py: Python<'_>, what: What, as_is: bool, jobs: usize, stop: &Stop) 
     let mut options = CheckOptions::default();
     options.as_is = as_is;
     stop.work(py, jobs, |host| Ok(what.scenario()?.host(host).check_with(&options)?.json()))
+}
+
+/// The name and the text of the scenario that `dynamo-sim drill --write` writes.
+#[pyfunction]
+pub fn drills(py: Python<'_>, what: What, names: Vec<String>) -> PyResult<(String, String)> {
+    detached(py, || {
+        let drills = what.scenario()?.drills(&names.iter().map(String::as_str).collect::<Vec<_>>())?;
+        Ok((format!("{}.json", drills.scenario().validate()?.name()), drills.json(None)?))
+    })
 }
 
 /// What `dynamo-sim predict` prints as JSON and as CSV. `model` is the number of trials, their seed, and whether every R and

@@ -24,7 +24,7 @@ mod _native {
     use super::*;
 
     #[pymodule_export]
-    use super::ask::{check, prediction, shrunk, traced};
+    use super::ask::{check, drills, prediction, shrunk, traced};
     #[pymodule_export]
     use super::calibrate::{fit, import_files};
     #[pymodule_export]

@@ -14,8 +14,10 @@ use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::fold::window_vocabulary;
 use crate::campaign::{Campaign, MAX_RUNS, Replication};
 use crate::measure::Metric;
+use crate::scenario::decode::Decode;
 use crate::scenario::errors::nearest;
 use crate::scenario::levels::written;
+use crate::scenario::spec::Axis;
 use crate::scenario::sweep::{axis_called, written_name};
 use crate::scenario::{Loaded, requirement};
 
@@ -71,6 +73,7 @@ impl Scenario {
         let called = axis_called(text, axes.iter().map(|axis| &*axis.name));
         let names: Vec<&str> = axes.iter().map(|axis| written_name(&axis.name)).collect();
         match (axes.iter().position(|axis| Some(&*axis.name) == called), nearest(text, names.iter().copied())) {
+            (Some(at), _) if axes[at].cases => wrong("cases are no choice: all of them must pass"),
             (Some(at), _) if Role::of(&axes[at]) == Role::Load => {
                 wrong("a load is no choice; without --by, the answer says between which loads a bound breaks")
             }
@@ -127,14 +130,15 @@ impl Scenario {
         scenario.plan(scenario.sampled(campaign, Sampling::Choice, budget)?)
     }
 
-    /// Adds the axis of N, R and W, if there is no other. What an override fixes stays as it is.
+    /// Adds the axis of N, R and W, if there is no other but cases. What an override fixes stays as it is.
     fn with_candidates(self) -> Result<Scenario, Error> {
         // A bound may be one that the scenario's own N, R and W rule out.
         let own = self.clone().overrides([("expect".into(), "[]".into())]).campaign()?;
         if own.loaded.base.sweep.axes.iter().any(is_of_fits) {
             return self.overrides([(format!("sweep.axes.{FITS}"), "null".into())]).with_candidates();
         }
-        if !own.loaded.base.sweep.axes.is_empty() {
+        let cases = &own.loaded.base.sweep.axes;
+        if !cases.iter().all(|axis| axis.cases) {
             return Ok(self);
         }
         let replication = &own.loaded.base.cluster.replication;
@@ -143,7 +147,7 @@ impl Scenario {
         let has_levels = replication.read_level.is_some() || replication.write_level.is_some();
         if replication.per_region.is_some() {
             let regions = crate::scenario::world::World::of(&own.loaded.base).regions.len();
-            return Ok(self.with_levels(regions, own_levels));
+            return Ok(self.with_levels(regions, own_levels, cases));
         }
         let (config, _) = own.config(0, own.seeds.0).map_err(|reason| self.error(reason))?;
         let Replication { n, r, w, nodes, .. } = Replication::of(&config);
@@ -159,12 +163,18 @@ impl Scenario {
             let set: Json = (0..3).filter(|at| !is_fixed[*at]).map(|at| (QUORUM_PATHS[at], value(at))).collect();
             json!({ "label": label(&[0, 1, 2].map(value)), "set": set })
         });
-        let axes = json!([{ "name": CANDIDATES, "points": points.collect::<Json>() }]);
-        Ok(self.overrides([("sweep.axes".into(), axes.to_string())]))
+        let axis = json!({ "name": CANDIDATES, "points": points.collect::<Json>() });
+        Ok(self.with_axis(axis, cases))
+    }
+
+    /// Puts an axis before those of cases.
+    fn with_axis(self, axis: Json, cases: &[Axis]) -> Scenario {
+        let axes: Json = std::iter::once(axis).chain(cases.iter().map(Decode::encode)).collect();
+        self.overrides([("sweep.axes".into(), axes.to_string())])
     }
 
     /// Adds an axis of consistency levels, with the scenario's own among them. The copies of each region stay.
-    fn with_levels(self, regions: usize, own: [Json; 2]) -> Scenario {
+    fn with_levels(self, regions: usize, own: [Json; 2], cases: &[Axis]) -> Scenario {
         let paths = [QUORUM_PATHS[1], QUORUM_PATHS[2]];
         let free: Vec<usize> = (0..2).filter(|at| self.set.iter().all(|(set, _)| set != paths[*at])).collect();
         if free.is_empty() {
@@ -178,8 +188,7 @@ impl Scenario {
             json!({ "label": label, "set": set })
         });
         let name: Vec<&str> = free.iter().map(|at| ["read", "write"][*at]).collect();
-        let axes = json!([{ "name": name.join("_"), "points": points.collect::<Json>() }]);
-        self.overrides([("sweep.axes".into(), axes.to_string())])
+        self.with_axis(json!({ "name": name.join("_"), "points": points.collect::<Json>() }), cases)
     }
 
     /// The runs of a sweep, with the precision that was asked for.

@@ -2,6 +2,7 @@
 
 mod check;
 mod choose;
+mod drills;
 #[cfg(feature = "cli")]
 mod cost;
 mod dry_run;
@@ -58,6 +59,7 @@ pub use crate::scenario::policies::{Parameters, Policies};
 pub use crate::scenario::source::Source;
 pub use crate::trace::Kind as EventKind;
 pub use check::{Check, CheckOptions, FailingRun};
+pub use drills::Drills;
 #[cfg(feature = "cli")]
 pub use dry_run::DryRun;
 pub use error::{Error, Problem};

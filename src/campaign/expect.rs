@@ -6,6 +6,7 @@ use super::play::{REGION, RunResult};
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{Bound, Expectation, Narrow, Query, Subject, Versus};
 use crate::check::properties::{Finding, Property};
+use crate::scenario::cases::exemption;
 use crate::scenario::expectations::{self as written, Resolved, counterpart, matches};
 use crate::scenario::names::Selector;
 use crate::scenario::spec;
@@ -25,8 +26,8 @@ pub fn expectations(loaded: &Loaded) -> Result<Vec<Expectation>, String> {
 }
 
 fn one(loaded: &Loaded, expectation: &spec::Expectation) -> Result<Expectation, String> {
-    let settings: Vec<&Setting> =
-        loaded.settings.iter().filter(|setting| matches(&setting.values, expectation.where_.as_ref())).collect();
+    let named = loaded.settings.iter().filter(|setting| matches(&setting.values, expectation.where_.as_ref()));
+    let settings: Vec<&Setting> = named.filter(|setting| exemption(expectation, &setting.spec).is_none()).collect();
     let axes = &loaded.base.sweep.axes;
     let axis = expectation.along.as_ref().and_then(|along| axes.iter().find(|axis| axis.name == *along));
     let points = axis.map_or_else(Vec::new, |axis| {

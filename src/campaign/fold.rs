@@ -11,6 +11,7 @@ use std::{fmt, io};
 
 #[doc(hidden)]
 pub use self::Aggregate as Folded;
+use super::course::Course;
 use super::play::{Checks, RunResult, RunSummaries, RunSummary, scope};
 use super::pool::{Percentile, Pool, Population, Times};
 use super::recovery;
@@ -93,6 +94,8 @@ pub struct Row {
     pub unavailability: Option<f64>,
     /// A fault that had not recovered when the load ended.
     pub unrecovered: Option<String>,
+    /// If regions were measured.
+    pub course: Option<Box<Course>>,
 }
 
 fn number(values: &Values, metric: &Metric) -> Option<f64> {
@@ -276,6 +279,7 @@ impl Record {
                 windows: windows.map(|(number, window)| (window.name.clone(), values(number))).collect(),
                 unavailability: unavailability(config, measured),
                 unrecovered: recovery::outlasting_the_load(config, measured),
+                course: Course::of(config, measured).map(Box::new),
             },
             distributions: Distributions {
                 latency,

@@ -27,6 +27,7 @@
 
 pub(crate) mod abort;
 pub mod advice;
+pub mod course;
 pub mod expect;
 pub(crate) mod fit;
 pub mod fold;

@@ -37,10 +37,12 @@ pub(super) fn outlasting_the_load(config: &RunConfig, measured: &Measured) -> Op
     not_over.or_else(moving).or_else(lagging).map(|step| step_name(config, step))
 }
 
+pub(crate) const TOO_SHORT: &str = "the load ends before the cluster has recovered";
+
 /// What a reader must know of such a fault.
 pub(super) fn notice(fault: &str) -> String {
     format!(
-        "the load ends before the cluster has recovered from `{fault}`, so what follows is not measured, such as the stale \
+        "{TOO_SHORT} from `{fault}`, so what follows is not measured, such as the stale \
          reads of a node that returns: raise `duration`"
     )
 }

@@ -30,7 +30,9 @@ pub(super) fn of_settings(loaded: &Loaded, folded: &Aggregate) -> Result<Vec<Str
             percent(*share)
         ))
     };
-    Ok(shares.into_iter().zip(PARTS).filter_map(notice).chain(incomplete_changes(folded)?).collect())
+    // The table of cases says it of each.
+    let incomplete = if loaded.base.has_cases() { None } else { incomplete_changes(folded)? };
+    Ok(shares.into_iter().zip(PARTS).filter_map(notice).chain(incomplete).collect())
 }
 
 fn incomplete_changes(folded: &Aggregate) -> Result<Option<String>, String> {

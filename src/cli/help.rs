@@ -5,7 +5,7 @@ use std::fmt::Write;
 /// The commands by what they are for, in the order in which a newcomer meets them.
 const GROUPS: &[(&str, &[&str])] = &[
     ("Scenarios", &["example", "list", "validate", "schema"]),
-    ("Your cluster", &["import", "fit"]),
+    ("Your cluster", &["import", "fit", "drill"]),
     ("Runs", &["run", "sweep", "choose", "merge", "predict", "nines"]),
     ("Results", &["plot", "report"]),
     ("Tests", &["check", "shrink", "history"]),
@@ -54,6 +54,15 @@ Examples:
   dynamo-sim fit cluster.json --measured proxy.txt                 only compare
   dynamo-sim fit cluster.json --measured proxy.txt --free network  storage times are known
   dynamo-sim fit mine.json --measured quorum.txt --measured level:one=one.txt --free network,storage";
+
+pub(super) const DRILL: &str = "\
+Drills: node-down, node-pause, node-slow, rolling-restart, rack-down, region-down, region-cut,
+streaming, add-node, replace-node, long-outage; only if named: double-load, hot-key.
+
+Examples:
+  dynamo-sim drill cluster.json                      all that apply
+  dynamo-sim drill cluster.json region-down=10min    one, of this length
+  dynamo-sim drill cluster.json --write drills.json  as a scenario, for shards or `choose`";
 
 pub(super) const CHECK: &str = "\
 Examples:

@@ -7,6 +7,7 @@
 mod check;
 mod choose;
 mod completions;
+mod drill;
 mod example;
 mod fit;
 mod help;
@@ -104,6 +105,9 @@ enum Command {
     /// Fit delays of a scenario to measured latencies, or only compare the two
     #[command(after_help = help::FIT)]
     Fit(fit::FitArguments),
+    /// Rehearse restarts, outages and changes of members on a cluster
+    #[command(after_help = help::DRILL)]
+    Drill(drill::DrillArguments),
     /// Check properties over many seeds with random faults
     #[command(after_help = help::CHECK)]
     Check(CheckArguments),
@@ -340,6 +344,7 @@ fn dispatch(command: Command) -> Result<u8, Stop> {
         Command::Nines(arguments) => nines::nines(&arguments),
         Command::Import(arguments) => import::import(arguments),
         Command::Fit(arguments) => fit::fit(&arguments),
+        Command::Drill(arguments) => drill::drill(&arguments),
         Command::Check(arguments) => check::check(&arguments),
         Command::Shrink(arguments) => shrink::shrink(&arguments),
         Command::Plot(arguments) => plot::plot(&arguments),

@@ -4,6 +4,7 @@ use crate::canvas::{At, Canvas};
 use crate::figure::Figure;
 use crate::layout::{Layout, Sheet};
 use crate::scorecard::{self, Scorecard};
+use crate::strips::{self, Strips};
 use crate::svg::Svg;
 use crate::{draw, element, svg_of};
 
@@ -14,6 +15,8 @@ pub enum Drawing {
     Chart(Figure),
     /// A table of bars.
     Scorecard(Scorecard),
+    /// Timelines below each other.
+    Strips(Strips),
 }
 
 /// The texts around a drawing.
@@ -37,6 +40,7 @@ impl Drawing {
     pub fn caption(&self) -> Caption<'_> {
         match self {
             Drawing::Chart(Figure { name, title, about, notes, .. })
+            | Drawing::Strips(Strips { name, title, about, notes, .. })
             | Drawing::Scorecard(Scorecard { name, title, about, notes, .. }) => Caption { name, title, about, notes },
         }
     }
@@ -50,6 +54,10 @@ impl Drawing {
             Drawing::Scorecard(card) => {
                 let layout = scorecard::Layout::of(card, sheet);
                 (layout.size, Box::new(move |canvas| scorecard::figure(card, &layout, canvas)))
+            }
+            Drawing::Strips(figure) => {
+                let layout = strips::Layout::of(figure, sheet);
+                (layout.size, Box::new(move |canvas| strips::figure(figure, &layout, canvas)))
             }
         }
     }
@@ -80,6 +88,12 @@ impl Drawing {
                 let layout = scorecard::Layout::of(card, &Sheet { has_title: false, ..Sheet::default() });
                 let mut svg = Svg::in_page();
                 scorecard::table(card, &layout, &mut svg);
+                svg.element((0.0, 0.0), layout.size)
+            }
+            Drawing::Strips(figure) => {
+                let layout = strips::Layout::of(figure, &Sheet { has_title: false, ..Sheet::default() });
+                let mut svg = Svg::in_page();
+                strips::groups(figure, &layout, &mut svg);
                 svg.element((0.0, 0.0), layout.size)
             }
         }

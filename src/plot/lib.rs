@@ -15,6 +15,7 @@ mod layout;
 #[cfg(not(target_family = "wasm"))]
 mod pixels;
 pub mod scorecard;
+pub mod strips;
 mod svg;
 
 use figure::Figure;

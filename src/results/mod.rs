@@ -2,6 +2,7 @@
 
 mod aside;
 pub mod command;
+mod courses;
 pub(crate) mod earlier;
 pub(crate) mod error;
 pub(crate) mod files;

@@ -124,6 +124,8 @@ pub struct SweepFiles {
     pub staleness: Table,
     /// `differences.csv`: neighbouring settings, paired by seed.
     pub differences: Table,
+    /// `timelines.csv`: each case over time; empty without cases.
+    pub timelines: Table,
     pub scenario: String,
     /// The manifest and the summary as values, with the advice and the guarantees of this program.
     pub origin: ManifestFile,
@@ -242,6 +244,7 @@ impl Results {
         }
         let values: SummaryOfSweep = store.decoded(SUMMARY, &summary)?;
         let axes: Vec<&str> = values.axes.iter().map(|axis| axis.name.as_str()).collect();
+        let has_cases = values.axes.iter().any(|axis| axis.cases);
         let mut sweep = SweepFiles {
             runs: table("runs.csv", &axes)?,
             settings: table("summary.csv", &axes)?,
@@ -249,6 +252,11 @@ impl Results {
             latency: table("latency.csv", &axes)?,
             staleness: table("staleness.csv", &axes)?,
             differences: table("differences.csv", &axes)?,
+            timelines: if has_cases {
+                table(super::courses::TIMELINES, &["region", "phase"])?
+            } else {
+                Table::default()
+            },
             scenario: scenario()?,
             path,
             manifest,

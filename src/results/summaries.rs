@@ -176,6 +176,8 @@ record! {
         pub numbers: Vec<Option<f64>> [Sparse],
         /// Whether it varies the load.
         pub load: bool [Sparse],
+        /// Whether its points are cases that must all pass.
+        pub cases: bool [Sparse],
     }
 }
 

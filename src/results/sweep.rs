@@ -95,14 +95,18 @@ impl Sweep<'_> {
         let of_whole_runs: Vec<_> =
             self.results.advice.pooled.iter().map(|latencies| (&latencies[..], "all")).collect();
         tables::append_pooled(&mut settings, &of_whole_runs);
-        Ok(vec![
+        let mut files = vec![
             ("summary.csv", csv(settings)),
             ("summary.json", self.summary().into_bytes()),
             ("latency.csv", self.latency()),
             ("staleness.csv", self.staleness()),
             ("windows.csv", self.windows()?),
             ("differences.csv", self.differences()?),
-        ])
+        ];
+        if self.campaign.loaded.base.measures_regions() {
+            files.extend(super::courses::files(folded)?);
+        }
+        Ok(files)
     }
 
     /// `summary.json`.
@@ -246,6 +250,7 @@ fn axis(axis: &Axis) -> AxisOfSweep {
         numbers: unit.iter().flat_map(|unit| values.iter().map(|label| unit.number(label))).collect(),
         values,
         load: Role::of(axis) == Role::Load,
+        cases: axis.cases,
     }
 }
 

@@ -5,9 +5,11 @@
 //! how a run works.
 
 pub mod build;
+pub(crate) mod cases;
 pub mod containers;
 pub mod decimal;
 pub mod decode;
+pub(crate) mod drills;
 pub mod edit;
 pub mod errors;
 pub mod examples;
@@ -186,6 +188,11 @@ impl<'a> Draft<'a> {
         layout::text(&stores::expanded(&self.tree).as_ref().unwrap_or(&self.tree).to_json())
     }
 
+    /// The scenario as JSON, with what was set, in the spelling of the schema.
+    pub(crate) fn to_json(&self) -> Json {
+        self.tree.to_json()
+    }
+
     /// Sets the value at a path; `why` says who does.
     ///
     /// # Errors
@@ -341,6 +348,7 @@ fn expand(
         return None;
     }
     expectations::check(base, tree, &settings, &skipped, cx);
+    cases::check(base, tree, &settings, &skipped, cx);
     // A notice that every setting has is said once.
     let mut common: BTreeSet<String> = settings[0].notices.iter().cloned().collect();
     for setting in &settings[1..] {

@@ -3,6 +3,7 @@
 //! A text with styles; whoever prints it takes them out where they do not belong. It fits into the columns it is given.
 
 mod answer;
+mod cases;
 mod harms;
 mod nines;
 mod numbers;

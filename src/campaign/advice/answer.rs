@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use super::axes::Contender;
 pub use super::bounds::{Bound, BoundFit, Fit};
 use super::bounds::{Reading, subject};
+use super::cases;
 use super::estimate::SEEDS_MIN;
 use super::evidence::{Evidence, Sample};
 use super::harms::worse_than_seen;
@@ -106,13 +107,15 @@ pub(super) fn answer(
             (trial.text(standing, &looks, seeds), looks.into_iter().map(|look| look.verdict).collect());
         settings.push(SettingFit { setting, name: contender.name.clone(), fit: standing.fit, seeds, text, bounds });
     }
+    cases::share_verdicts(contenders, &mut settings);
+    let first_cases: BTreeSet<usize> = cases::candidates(contenders).iter().map(|settings| settings[0]).collect();
     sort::by(&mut settings, |a, b| {
         a.fit.cmp(&b.fit).then(ranking.compare(a.setting, b.setting)).then(a.setting.cmp(&b.setting))
     });
     let loads: BTreeSet<&str> = contenders.iter().map(|contender| contender.load.as_str()).collect();
     let mut served = BTreeSet::new();
     let best = settings.iter().filter(|one| one.fit == Fit::Meets && served.insert(&contenders[one.setting].load));
-    let only_load_varies = loads.len() > 1 && loads.len() == contenders.len();
+    let only_load_varies = loads.len() > 1 && loads.len() == first_cases.len();
     let level =
         "verdicts are about all runs together, at 95 % confidence for all of them; a failed operation counts as slow";
     let unranked = rank_by.and_then(RankBy::query).filter(|_| ranking.by.is_none());
@@ -127,27 +130,36 @@ pub(super) fn answer(
         load_limits: Vec::new(),
         warnings: super::warnings(evidence),
     };
-    answer.load_limits = load_limits(&answer, contenders);
+    // A line of loads would be of one case.
+    if first_cases.len() == contenders.len() {
+        answer.load_limits = load_limits(&answer, contenders);
+    }
+    let mut of_candidates = answer.clone();
+    of_candidates.settings.retain(|one| first_cases.contains(&one.setting));
     answer.statement = match answer.load_limits.first() {
         Some(lowest) if only_load_varies && contenders.iter().all(Contender::is_only_a_load) => lowest.text.clone(),
-        _ => statement(&answer, trial, &ranking, loads.len() > 1),
+        _ => statement(&of_candidates, trial, &ranking, (loads.len() > 1, contenders.len() / first_cases.len().max(1))),
     };
     // The runs in which a bound had anything to measure may be fewer than the seeds.
     let meeting = answer.with(Fit::Meets).map(|one| &evidence.settings[one.setting]);
     let measured =
         |samples: &[Sample], bound: usize| samples.iter().filter(|run| run.readings[bound] != Reading::Absent).count();
     let of_runs = || (0..answer.bounds.len()).filter(|bound| !trial.requirements[*bound].is_of_nines());
-    let runs = meeting.flat_map(|samples| of_runs().map(move |bound| measured(samples, bound))).min();
+    let applies = |samples: &[Sample], bound: usize| samples.iter().all(|run| run.readings[bound] != Reading::Exempt);
+    let of_setting =
+        |samples| of_runs().filter(move |bound| applies(samples, *bound)).map(move |bound| measured(samples, bound));
+    let runs = meeting.flat_map(|samples| of_setting(samples)).min();
     answer.statement.extend(runs.map(|runs| format!("; {}", worse_than_seen(runs))));
     answer
 }
 
-fn statement(answer: &Answer, trial: &Trial<'_>, ranking: &Ranking<'_>, load_varies: bool) -> String {
+fn statement(answer: &Answer, trial: &Trial<'_>, ranking: &Ranking<'_>, (load_varies, cases): (bool, usize)) -> String {
     let bounds = match answer.bounds.len() {
         1 => "the bound".to_string(),
         2 => "both bounds".into(),
         all => format!("all {all} bounds"),
     };
+    let bounds = if cases > 1 { format!("{bounds} in all {cases} cases") } else { bounds };
     let [meeting, undecided, _] = Fit::ALL.map(|fit| answer.with(fit).count());
     let has_order = !answer.order.is_empty() && !load_varies;
     // A choice confirms one setting, so it cannot say how many meet the bounds.
@@ -162,7 +174,7 @@ fn statement(answer: &Answer, trial: &Trial<'_>, ranking: &Ranking<'_>, load_var
     let seeds = answer.settings.iter().map(|one| one.seeds).max().unwrap_or(0);
     let is_within = |one: &&SettingFit| {
         let mut bounds = one.bounds.iter().zip(trial.requirements);
-        bounds.all(|(fit, bound)| fit.value.is_some_and(|value| bound.allows(value)))
+        cases == 1 && bounds.all(|(fit, bound)| fit.value.is_some_and(|value| bound.allows(value)))
     };
     let so_far = answer.with(Fit::Undecided).find(is_within).filter(|_| has_order);
     let so_far = so_far.map_or(String::new(), |one| format!("; {} is the first within {bounds} so far", one.name));

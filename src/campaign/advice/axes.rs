@@ -50,6 +50,7 @@ impl Role {
             matches!(parts[..], ["clients", _, "arrival" | "count" | "operations", ..])
         };
         match () {
+            () if axis.cases => Role::Other,
             () if paths().any(is_replication) => Role::Replication,
             () if paths().any(is_load) => Role::Load,
             () => Role::Other,
@@ -65,6 +66,7 @@ pub struct AxisRole {
     sets_only_quorums: bool,
     /// Whether nobody chooses among its points.
     is_given: bool,
+    has_cases: bool,
 }
 
 impl AxisRole {
@@ -73,8 +75,9 @@ impl AxisRole {
         let one = |axis: &Axis| AxisRole {
             name: written_name(&axis.name).into(),
             role: Role::of(axis),
-            sets_only_quorums: sets_only_quorums(axis),
+            sets_only_quorums: sets_only_quorums(axis) && !axis.cases,
             is_given: Role::of(axis) == Role::Load || is_of_fits(axis),
+            has_cases: axis.cases,
         };
         axes.iter().map(one).collect()
     }
@@ -94,6 +97,20 @@ pub struct Contender {
     pub promises: Vec<Promise>,
     /// Its place on a numeric axis of load.
     pub load_point: Option<LoadPoint>,
+    /// If an axis has cases.
+    pub case: Option<Case>,
+}
+
+/// A setting as one of the cases that a candidate must pass.
+#[derive(Clone, PartialEq, Debug, Default)]
+#[non_exhaustive]
+pub struct Case {
+    /// Its values on the axes of cases.
+    pub label: String,
+    /// Its values on the others, which make the candidate.
+    pub choice: String,
+    /// What the candidate is called.
+    pub name: String,
 }
 
 impl Contender {
@@ -107,6 +124,13 @@ impl Contender {
         let quorum =
             if axes.iter().any(|axis| axis.sets_only_quorums) { format!("N={n} R={r} W={w}") } else { String::new() };
         let name = format!("{quorum} {}", described(&|axis| !axis.sets_only_quorums)).trim().to_string();
+        let candidate = format!("{quorum} {}", described(&|axis| !axis.sets_only_quorums && !axis.has_cases));
+        let cases = axes.iter().zip(labels).filter(|(axis, _)| axis.has_cases).map(|(_, label)| label.as_str());
+        let case = axes.iter().any(|axis| axis.has_cases).then(|| Case {
+            label: cases.collect::<Vec<_>>().join(" "),
+            choice: described(&|axis| !axis.has_cases),
+            name: if candidate.trim().is_empty() { format!("N={n} R={r} W={w}") } else { candidate.trim().into() },
+        });
         let varies_replication = axes.iter().any(|axis| axis.role == Role::Replication);
         Contender {
             name: if name.is_empty() { format!("N={n} R={r} W={w}") } else { name },
@@ -118,6 +142,7 @@ impl Contender {
             }),
             promises,
             load_point: None,
+            case,
         }
     }
 

@@ -108,6 +108,8 @@ pub enum Reading {
     NotStored,
     /// The configuration rules the property out.
     Impossible,
+    /// The bound says nothing of this case, which lacks its window or cannot measure it.
+    Exempt,
 }
 
 /// A bound with what it takes to judge it.
@@ -117,6 +119,8 @@ pub struct Requirement {
     target: Target,
     /// If it is a bound on nines: what is known of each setting without any run.
     known: Vec<Reading>,
+    /// The settings that it applies to, in order; `None` for all.
+    settings: Option<Vec<u32>>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -160,11 +164,13 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
                 let bound =
                     Bound { text, expectation: number, metric: None, window: None, limit: None, is_upper: true };
                 let target = Target::Properties { asserted: properties.clone(), is_all: *is_all };
-                found.push(Requirement { bound, target, known: Vec::new() });
+                found.push(Requirement { bound, target, known: Vec::new(), settings: None });
             }
             Subject::Metric { query, bounds, .. } => {
                 let limits = bounds.iter().filter_map(|bound| Some((bound.kind, expectation.bound_at(bound, 0)?)));
-                found.extend(limits.filter_map(|(kind, limit)| Requirement::new(number, query, kind, limit)));
+                let all = limits.filter_map(|(kind, limit)| Requirement::new(number, query, kind, limit));
+                let settings = loaded.base.has_cases().then(|| expectation.settings.clone());
+                found.extend(all.map(|one| Requirement { settings: settings.clone(), ..one }));
             }
         }
     }
@@ -195,7 +201,7 @@ impl Requirement {
         // That some operation of each run is slow says nothing of a share.
         let percentile = Percentile::of(query).filter(|percentile| percentile.q < 1.0 || bound.is_upper);
         let target = Target::Metric { query: query.clone(), kind, limit, percentile };
-        Some(Requirement { bound, target, known: Vec::new() })
+        Some(Requirement { bound, target, known: Vec::new(), settings: None })
     }
 
     /// Whether it is a bound on nines, which no run measures.
@@ -242,6 +248,7 @@ impl Requirement {
     /// What a run says of it. `checks` are what the run was asked.
     pub(super) fn read(&self, run: &RunSummary, row: &Row, latencies: &Distributions, checks: &Checks) -> Reading {
         match &self.target {
+            _ if self.settings.as_ref().is_some_and(|all| all.binary_search(&run.setting).is_err()) => Reading::Exempt,
             _ if self.is_of_nines() => self.known.get(run.setting as usize).copied().unwrap_or(Reading::Unknown),
             _ if run.failed.is_some() => Reading::Unknown,
             Target::Metric { query, percentile, .. } => {
@@ -298,6 +305,11 @@ impl Requirement {
     pub fn look(&self, readings: &[Reading], tail: f64, is_last: bool) -> Look {
         if let Some(&Query { metric: Metric::Nines(kind), .. }) = self.query() {
             return self.look_at_nines(margin(kind), readings.first().copied().unwrap_or(Reading::Unknown));
+        }
+        if readings.first() == Some(&Reading::Exempt) {
+            let (value, low, high, failed, note) = (None, None, None, None, "does not apply".into());
+            let verdict = BoundFit { fit: Fit::Meets, value, low, high, violated_runs: 0, note, failed };
+            return Look { verdict, is_stuck: false, is_open: false };
         }
         let values: Vec<f64> = readings.iter().filter_map(|reading| self.value(*reading)).collect();
         let needed = self.percentile().map_or(0, |percentile| percentile.metric.samples_needed());
@@ -385,9 +397,8 @@ impl Requirement {
             Reading::Events(events) if self.counts_failures() => Some(1.0 - events.fraction()),
             Reading::Events(events) => Some(events.fraction()),
             Reading::Value(value) | Reading::AtLeast(value) => Some(value),
-            Reading::Absent | Reading::TooFewSamples | Reading::Unknown | Reading::NotStored | Reading::Impossible => {
-                None
-            }
+            Reading::Absent | Reading::TooFewSamples | Reading::Unknown | Reading::NotStored => None,
+            Reading::Impossible | Reading::Exempt => None,
         }
     }
 

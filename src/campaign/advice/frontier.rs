@@ -97,7 +97,9 @@ impl Frontier {
     pub fn of(contenders: &[Contender], evidence: &Evidence) -> Option<Frontier> {
         let (groups, latencies) = (groups(contenders), Latencies::of(&evidence.settings));
         let measures = Measure::all(&latencies, evidence);
-        if groups.is_empty() || measures.is_empty() || evidence.settings.iter().any(Vec::is_empty) {
+        // The best setting in one case is no advice for the others.
+        let has_cases = contenders.iter().any(|contender| contender.case.is_some());
+        if has_cases || groups.is_empty() || measures.is_empty() || evidence.settings.iter().any(Vec::is_empty) {
             return None;
         }
         let seeds = evidence.settings.iter().map(Vec::len).max().unwrap_or(0);

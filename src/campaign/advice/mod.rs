@@ -3,6 +3,7 @@
 pub(crate) mod answer;
 pub mod axes;
 pub mod bounds;
+pub(crate) mod cases;
 mod dominance;
 pub mod estimate;
 pub mod evidence;
@@ -60,7 +61,8 @@ impl Advice {
         let (Questions { requirements, rank_by, .. }, settings) = (questions, &evidence.settings);
         let has_bounds = requirements.iter().any(|one| one.query().is_some());
         let is_curve = contenders.iter().any(|contender| contender.load_point.is_some());
-        let has_several = settings.len() > 1 && (is_curve || settings.iter().any(|samples| samples.len() > 1));
+        let has_several =
+            cases::candidates(&contenders).len() > 1 && (is_curve || settings.iter().any(|samples| samples.len() > 1));
         let has_answer = sampling == Sampling::Choice || has_bounds && has_several || rank_by.is_some();
         let precision = match sampling {
             Sampling::Precision { target, .. } => {

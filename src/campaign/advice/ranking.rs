@@ -60,13 +60,22 @@ pub(super) struct Ranking<'a> {
 impl<'a> Ranking<'a> {
     pub fn new(contenders: &[Contender], evidence: &Evidence, by: Option<&'a RankBy>) -> Ranking<'a> {
         let by = by.filter(|by| by.query().is_none() || evidence.ranks.iter().any(Option::is_some));
-        let key = |setting: usize| match (by, evidence.ranks[setting]) {
+        let own = |setting: usize| match (by, evidence.ranks[setting]) {
             (None, _) => 0.0,
             (Some(RankBy::Axis { places, .. }), _) => places[setting],
             (Some(RankBy::Metric(query)), Some(value)) if is_more_better(&query.metric) => -value,
             (Some(RankBy::Metric(_)), value) => value.unwrap_or(f64::INFINITY),
         };
-        Ranking { by, keys: contenders.iter().enumerate().map(|(setting, one)| (key(setting), one.cost())).collect() }
+        let mut keys: Vec<_> = contenders.iter().enumerate().map(|(setting, one)| (own(setting), one.cost())).collect();
+        // A candidate has the place of its worst case that has a value.
+        for settings in super::cases::candidates(contenders).into_iter().filter(|settings| settings.len() > 1) {
+            let has_value =
+                |setting: &&usize| by.and_then(RankBy::query).is_none() || evidence.ranks[**setting].is_some();
+            let worst = settings.iter().filter(has_value).map(|setting| keys[*setting].0).reduce(f64::max);
+            let cost = settings.iter().map(|setting| keys[*setting].1).max().unwrap_or_default();
+            settings.iter().for_each(|setting| keys[*setting] = (worst.unwrap_or(f64::INFINITY), cost));
+        }
+        Ranking { by, keys }
     }
 
     pub fn compare(&self, a: usize, b: usize) -> Ordering {
@@ -86,7 +95,7 @@ impl<'a> Ranking<'a> {
     }
 }
 
-fn is_more_better(metric: &Metric) -> bool {
+pub(crate) fn is_more_better(metric: &Metric) -> bool {
     matches!(
         metric,
         Metric::Count(_)

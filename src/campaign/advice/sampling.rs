@@ -8,6 +8,7 @@ use std::io;
 
 use super::axes::Contender;
 use super::bounds::Fit;
+use super::cases::candidates;
 use super::estimate::SEEDS_MIN;
 use super::evidence::Evidence;
 use super::precision::SettingPrecision;
@@ -116,15 +117,18 @@ impl Rounds {
         }
         let (trial, ranking) =
             (campaign.trial(), Ranking::new(&self.contenders, &self.evidence, campaign.rank_by.as_ref()));
-        let mut loads: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
-        self.contenders.iter().enumerate().for_each(|(setting, one)| loads.entry(&one.load).or_default().push(setting));
+        let mut loads: BTreeMap<&str, Vec<Vec<usize>>> = BTreeMap::new();
+        for cases in candidates(&self.contenders) {
+            loads.entry(&self.contenders[cases[0]].load).or_default().push(cases);
+        }
         for mut rivals in loads.into_values() {
-            sort::by(&mut rivals, |a, b| ranking.compare(*a, *b).then(a.cmp(b)));
-            let mut standings =
-                rivals.into_iter().map(|setting| (setting, trial.judge(&self.evidence.settings[setting])));
-            if let Some((first, standing)) = standings.find(|(_, one)| one.fit == Fit::Meets || one.next_look.is_some())
-            {
-                seeds[first] = standing.next_look.unwrap_or(seeds[first]);
+            sort::by(&mut rivals, |a, b| ranking.compare(a[0], b[0]).then(a.cmp(b)));
+            let judge = |setting: &usize| (*setting, trial.judge(&self.evidence.settings[*setting]));
+            let mut standings = rivals.iter().map(|cases| cases.iter().map(judge).collect::<Vec<_>>());
+            let first =
+                standings.find(|cases| cases.iter().all(|(_, one)| one.fit == Fit::Meets || one.next_look.is_some()));
+            for (setting, standing) in first.into_iter().flatten() {
+                seeds[setting] = standing.next_look.unwrap_or(seeds[setting]);
             }
         }
         Ok(())

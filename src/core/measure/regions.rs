@@ -38,9 +38,17 @@ pub(super) struct Regions {
     tallies: Vec<Tally>,
     /// By region, then by bucket.
     pub timelines: Vec<Vec<RegionBucket>>,
-    /// By region: the latencies since a bucket.
-    latencies: Vec<(usize, Spread<9>)>,
+    /// By region.
+    pools: Vec<Pool>,
     fault_began_at: SimTime,
+}
+
+/// The latencies of reads since a bucket, and those of the buckets that last had enough.
+#[derive(Clone, Debug, Default)]
+struct Pool {
+    since: usize,
+    latencies: Spread<9>,
+    earlier: Spread<9>,
 }
 
 impl Regions {
@@ -52,7 +60,7 @@ impl Regions {
             bucket: config.measure.bucket,
             tallies: vec![Tally::default(); config.windows.len().max(1) * count],
             timelines: vec![Vec::new(); count],
-            latencies: vec![Default::default(); count],
+            pools: vec![Pool::default(); count],
             fault_began_at: SimTime::ZERO,
         }
     }
@@ -88,8 +96,12 @@ impl Regions {
                 self.each_open(windows, region, |tally| tally.resends.record(kind, part, resend));
             }
             Observation::Finished(finished) => self.on_finished(open, finished),
-            Observation::FaultBegins { .. } => self.fault_began_at = now,
-            Observation::Bucket { .. } => self.on_bucket(now),
+            Observation::FaultBegins { .. } => {
+                self.fault_began_at = now;
+                self.close_pools(now, true);
+            }
+            Observation::FaultEnds { .. } => self.close_pools(now, true),
+            Observation::Bucket { .. } => self.close_pools(now, false),
             _ => {}
         }
     }
@@ -119,18 +131,25 @@ impl Regions {
             self.each_open(windows, region, |tally| tally.read(finished, verdict, bytes));
             let bucket = self.at(region, finished.intended_at);
             (bucket.reads, bucket.stale) = (bucket.reads + 1, bucket.stale + u64::from(verdict.is_stale()));
-            self.latencies[region].1.record(finished.ended_at.since(finished.intended_at).0);
+            self.pools[region].latencies.record(finished.ended_at.since(finished.intended_at).0);
         }
     }
 
-    fn on_bucket(&mut self, now: SimTime) {
+    /// Gives their P99 to the buckets that have enough reads. No pool spans the beginning or the end of a fault: there
+    /// the rest goes with the buckets before it.
+    fn close_pools(&mut self, now: SimTime, ends_phase: bool) {
         let next = (now.0 / self.bucket.0) as usize;
-        for (timeline, (since, latencies)) in self.timelines.iter_mut().zip(&mut self.latencies) {
-            if latencies.count() >= SAMPLES {
-                let buckets = timeline.iter_mut().take(next).skip(*since).filter(|bucket| bucket.reads > 0);
-                buckets.for_each(|bucket| bucket.read_p99 = Some(latencies.quantile(0.99)));
-                *since = next;
-                latencies.clear();
+        for (timeline, pool) in self.timelines.iter_mut().zip(&mut self.pools) {
+            if ends_phase && pool.latencies.count() < SAMPLES {
+                pool.latencies.add(&pool.earlier);
+            }
+            if pool.latencies.count() >= SAMPLES {
+                let buckets = timeline.iter_mut().take(next).skip(pool.since).filter(|bucket| bucket.reads > 0);
+                buckets.for_each(|bucket| bucket.read_p99 = Some(pool.latencies.quantile(0.99)));
+                (pool.since, pool.earlier) = (next, std::mem::take(&mut pool.latencies));
+            }
+            if ends_phase {
+                *pool = Pool { since: next, ..Pool::default() };
             }
         }
     }

@@ -9,11 +9,13 @@ use super::format1;
 use super::head::{Format, Schema};
 use super::layout::{Column, Layout, split};
 use crate::campaign::Campaign;
+use crate::campaign::course::Course;
 use crate::campaign::fold::{Cells, Distributions, OUTCOMES, Record, Row, UnknownValues, Values, window_vocabulary};
 use crate::campaign::play::{Checks, RunSummary};
 use crate::campaign::pool::{Pool, Population};
 use crate::check::expectation::Subject;
 use crate::check::{Finding, Property};
+use crate::encoding::Encoded;
 use crate::kernel::time::Span;
 use crate::measure::freshness::{Freshness, Threshold};
 use crate::measure::histogram::{Histogram, LARGEST};
@@ -48,7 +50,7 @@ impl StoredRow {
             (name, known)
         };
         let windows = windows.into_iter().map(window).collect();
-        StoredRow { row: Row { columns, windows, unavailability, unrecovered: None }, unknown, unknown_in_windows }
+        StoredRow { row: Row { columns, windows, unavailability, ..Row::default() }, unknown, unknown_in_windows }
     }
 }
 
@@ -172,6 +174,7 @@ impl Codec {
         };
         put("pools", distributions.pools.iter().map(pool).collect());
         put("unrecovered", json!(row.unrecovered));
+        put("course", row.course.as_ref().map_or(Json::Null, |course| course.encode()));
         Json::Object(line).to_string()
     }
 
@@ -190,7 +193,7 @@ impl Codec {
         let mut distributions = latencies_of(&json, layout, &row)?;
         let (answers, broken_step) = match layout.schema.format {
             Format::One => (format1::answers(&json)?, format1::broken_step(&json)),
-            Format::Five | Format::Six | Format::Seven => {
+            Format::Five | Format::Six | Format::Seven | Format::Eight => {
                 distributions.freshness = unpack_freshness(text("fresh"))?;
                 (unpack_answers(text("answers"))?, json["broken_step"].as_str().map(String::from))
             }
@@ -215,7 +218,7 @@ impl Codec {
     fn finding(&mut self, json: &Json, format: Format) -> Option<Finding> {
         let (is_held, because, violations, example) = match format {
             Format::One => (json == "held", &json["open"], &json["violations"], &json["example"]),
-            Format::Five | Format::Six | Format::Seven => (json == 0, json, &json[0], &json[1]),
+            Format::Five | Format::Six | Format::Seven | Format::Eight => (json == 0, json, &json[0], &json[1]),
         };
         if is_held {
             return Some(Finding::Held);
@@ -252,6 +255,9 @@ pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
     };
     let mut stored = StoredRow::new(columns?, windows.iter().map(window).collect::<Option<_>>()?, unavailability);
     stored.row.unrecovered = json["unrecovered"].as_str().map(String::from);
+    if !json["course"].is_null() {
+        stored.row.course = Some(Box::new(Course::decode(&json["course"]).ok().filter(Course::is_sound)?));
+    }
     Some(stored)
 }
 
@@ -429,7 +435,13 @@ mod tests {
         let windows = vec![("down".to_string(), vec![(metric("ops.success"), MetricValue::Number(0.1))])];
         let record = Record {
             kept,
-            row: Row { columns, windows, unavailability: Some(0.1), unrecovered: Some("down".into()) },
+            row: Row {
+                columns,
+                windows,
+                unavailability: Some(0.1),
+                unrecovered: Some("down".into()),
+                course: Some(Box::default()),
+            },
             distributions: extreme_distributions(),
         };
 

@@ -24,6 +24,8 @@ pub(super) enum Format {
     Six = 6,
     /// Lines also have the latencies of windows and groups, and a fault that outlasted the load.
     Seven = 7,
+    /// Lines may also have the course of their run by region.
+    Eight = 8,
 }
 
 /// The names of the values in the lines of a journal, in the order in which they are stored.
@@ -42,7 +44,7 @@ impl Schema {
     /// What this build writes, with the names of what expectations ask if that is known.
     pub fn current(wanted: Option<&Checks>) -> Schema {
         Schema {
-            format: Format::Seven,
+            format: Format::Eight,
             columns: Metric::all().iter().map(Metric::column).collect(),
             window_columns: window_vocabulary().iter().map(Metric::column).collect(),
             answers: wanted.map(|wanted| wanted.queries.iter().map(query_name).collect()),
@@ -65,7 +67,7 @@ impl Schema {
         match self.format {
             Format::One => Some(words(include_str!("released/1-properties.txt"))),
             Format::Five => Some(words(include_str!("released/5-properties.txt"))),
-            Format::Six | Format::Seven => None,
+            Format::Six | Format::Seven | Format::Eight => None,
         }
     }
 }
@@ -128,8 +130,8 @@ impl Head {
                 }
                 (schema, SECOND_RELEASE)
             }
-            format @ (6 | 7) => {
-                let schema = named(json, if format == 6 { Format::Six } else { Format::Seven });
+            format @ 6..=8 => {
+                let schema = named(json, [Format::Six, Format::Seven, Format::Eight][format as usize - 6]);
                 schema.zip(json["build"].as_str()).ok_or(Cause::NoJournal)?
             }
             format => return Err(Cause::LaterJournal { program, format }),

@@ -127,7 +127,10 @@ fn explicit_tokens(rules: &mut Rules<'_>, tokens: &Map<Vec<Token>>) {
     let mut all: Vec<(Position, &str)> = Vec::new();
     for (name, positions) in tokens.iter() {
         let path = format!("cluster.ring.tokens.{name}");
-        owner_is_member(rules, &path, name);
+        // A spare has its tokens from its join on.
+        if !is_spare(rules, name) {
+            owner_is_member(rules, &path, name);
+        }
         all.extend(positions.iter().map(|token| (token.0, name)));
     }
     sort::ascending(&mut all);
@@ -137,9 +140,13 @@ fn explicit_tokens(rules: &mut Rules<'_>, tokens: &Map<Vec<Token>>) {
             format!("{:?} has a token at the same position", pair[0].1),
         );
     }
-    if all.is_empty() {
-        rules.fail("cluster.ring.tokens", "there are no tokens");
+    if all.iter().all(|(_, name)| is_spare(rules, name)) {
+        rules.fail("cluster.ring.tokens", if all.is_empty() { "there are no tokens" } else { "no member has a token" });
     }
+}
+
+fn is_spare(rules: &Rules<'_>, name: &str) -> bool {
+    rules.world.node(name).map(|node| &rules.world.nodes[node]).is_some_and(|node| !node.member && node.capacity > 0.0)
 }
 
 fn replication(rules: &mut Rules<'_>) {

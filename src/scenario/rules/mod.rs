@@ -14,6 +14,8 @@ mod timeline;
 
 pub(super) use limits::{KEYS, SESSIONS, check_sessions};
 pub(super) use operations::MAX_OPERATIONS;
+pub(super) use references::lasts;
+pub(super) use sample::unsampled_keys;
 
 use std::collections::BTreeMap;
 

@@ -259,7 +259,7 @@ fn windows(rules: &mut Rules<'_>) {
 }
 
 /// Whether a named step is a window: a fault with an end, a change of the members, or a repair.
-fn lasts(step: &Step) -> bool {
+pub(in crate::scenario) fn lasts(step: &Step) -> bool {
     match &step.action {
         Action::Join(_) | Action::Leave(_) | Action::Replace(_) | Action::Repair(_) => true,
         // A crash without `for` ends with its restart.

@@ -34,11 +34,17 @@ pub(super) fn check(rules: &mut Rules<'_>) {
 
 /// The field that keeps a group from being sampled, and why.
 fn unsampled(group: &ClientGroup) -> Option<(&'static str, &'static str)> {
-    match (&group.arrival, &group.keys) {
-        (Arrival::Closed(_), _) => Some(("arrival", "closed clients have no rate to divide – make them `open`")),
-        (Arrival::Trace(_), _) => Some(("arrival", "a trace has no rate to divide")),
-        (_, KeyChoice::Latest(_)) => Some(("keys", "the newest keys have no fixed ranks – use `zipf`")),
-        (_, KeyChoice::Only(_)) => Some(("keys", "named keys cannot stand for others")),
+    match &group.arrival {
+        Arrival::Closed(_) => Some(("arrival", "closed clients have no rate to divide – make them `open`")),
+        Arrival::Trace(_) => Some(("arrival", "a trace has no rate to divide")),
+        Arrival::Open(_) => unsampled_keys(&group.keys).map(|why| ("keys", why)),
+    }
+}
+
+pub(in crate::scenario) fn unsampled_keys(keys: &KeyChoice) -> Option<&'static str> {
+    match keys {
+        KeyChoice::Latest(_) => Some("the newest keys have no fixed ranks – use `zipf`"),
+        KeyChoice::Only(_) => Some("named keys cannot stand for others"),
         _ => None,
     }
 }

@@ -108,6 +108,11 @@ impl Spec {
     pub(crate) fn has_cases(&self) -> bool {
         self.sweep.axes.iter().any(|axis| axis.cases)
     }
+
+    /// Whether the clients of each region are measured apart, which costs time.
+    pub(crate) fn measures_regions(&self) -> bool {
+        self.has_cases() || self.expect.iter().any(|expectation| expectation.region.is_some())
+    }
 }
 
 /// The version of the format: always 1.

@@ -2,6 +2,7 @@
 //!
 //! A figure that the results have no data for is not built.
 
+mod cases;
 pub(super) mod common;
 mod criteria;
 mod curve;
@@ -20,7 +21,7 @@ mod visibility;
 use crate::campaign::advice::harms::HarmKind;
 use crate::plot::Drawing;
 use crate::plot::figure::Figure;
-use crate::results::reader::{Results, RunFiles};
+use crate::results::reader::{Results, RunFiles, SweepFiles};
 use settings::Settings;
 
 pub use metric::against;
@@ -34,6 +35,9 @@ const OF_RUNS: &[(&str, OfRun)] = &[
     ("visibility", visibility::of_run),
     ("load", load::load),
 ];
+
+/// The others compare whole runs, whose shares would measure the length of each case.
+const OF_CASES: &[(&str, OfSweep)] = &[("drills", |sweep| cases::cases(sweep.files).map(Drawing::Strips))];
 
 const OF_SWEEPS: &[(&str, OfSweep)] = &[
     ("throughput-latency", |sweep| curve::curve(sweep).map(Drawing::Chart)),
@@ -52,14 +56,24 @@ const OF_SWEEPS: &[(&str, OfSweep)] = &[
     ("balance", |sweep| metric::balance(sweep).map(Drawing::Chart)),
 ];
 
+fn has_cases(sweep: &SweepFiles) -> bool {
+    sweep.values.axes.iter().any(|axis| axis.cases)
+}
+
+fn of_sweep(sweep: &SweepFiles) -> &'static [(&'static str, OfSweep)] {
+    if has_cases(sweep) { OF_CASES } else { OF_SWEEPS }
+}
+
 /// All figures that the results have data for, in the order in which a reader wants them.
 pub fn drawings(results: &Results) -> Vec<Drawing> {
     match results {
         Results::Run(run) => OF_RUNS.iter().filter_map(|(_, make)| make(run)).map(Drawing::Chart).collect(),
         Results::Sweep(sweep) => {
             let settings = Settings::of(sweep);
-            let mut drawings: Vec<Drawing> = OF_SWEEPS.iter().filter_map(|(_, make)| make(&settings)).collect();
-            drawings.extend(metric::of_expectations(&settings, &drawings).into_iter().map(Drawing::Chart));
+            let mut drawings: Vec<Drawing> = of_sweep(sweep).iter().filter_map(|(_, make)| make(&settings)).collect();
+            if !has_cases(sweep) {
+                drawings.extend(metric::of_expectations(&settings, &drawings).into_iter().map(Drawing::Chart));
+            }
             drawings
         }
     }
@@ -69,7 +83,7 @@ pub fn drawings(results: &Results) -> Vec<Drawing> {
 pub fn all(results: &Results) -> Vec<Figure> {
     let chart = |drawing| match drawing {
         Drawing::Chart(figure) => Some(figure),
-        Drawing::Scorecard(_) => None,
+        Drawing::Scorecard(_) | Drawing::Strips(_) => None,
     };
     drawings(results).into_iter().filter_map(chart).collect()
 }
@@ -78,13 +92,13 @@ pub fn all(results: &Results) -> Vec<Figure> {
 pub fn names(results: &Results) -> Vec<&'static str> {
     match results {
         Results::Run(_) => OF_RUNS.iter().map(|(name, _)| *name).collect(),
-        Results::Sweep(_) => OF_SWEEPS.iter().map(|(name, _)| *name).collect(),
+        Results::Sweep(sweep) => of_sweep(sweep).iter().map(|(name, _)| *name).collect(),
     }
 }
 
 /// Names of the figures that any results may have, besides those of single metrics.
 pub fn known() -> impl Iterator<Item = &'static str> {
-    let of_sweeps = OF_SWEEPS.iter().map(|(name, _)| *name);
+    let of_sweeps = OF_SWEEPS.iter().chain(OF_CASES).map(|(name, _)| *name);
     of_sweeps
         .chain(OF_RUNS.iter().map(|(name, _)| *name).filter(|name| !OF_SWEEPS.iter().any(|(other, _)| name == other)))
 }

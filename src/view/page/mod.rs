@@ -48,7 +48,7 @@ pub(crate) fn page_of(results: &Results, figures: &[Drawing], playback: Option<&
 /// The drawing of a figure with its words around it.
 fn chart(figure: &Drawing) -> String {
     let caption = figure.caption();
-    let class = if matches!(figure, Drawing::Scorecard(_)) { "chart scorecard" } else { "chart" };
+    let class = if matches!(figure, Drawing::Chart(_)) { "chart" } else { "chart scorecard" };
     let [name, title, about] = [caption.name, caption.title, caption.about].map(escaped);
     let notes: String = caption.notes.iter().map(|note| format!("<li>{}</li>", escaped(note))).collect();
     format!(

@@ -6,6 +6,7 @@ use super::{BOLD, DIM, Extent, GREEN, RED, RESET, YELLOW, columns, paragraph};
 use crate::campaign::advice::Advice;
 use crate::campaign::advice::answer::{Answer, Fit, SettingFit};
 use crate::campaign::advice::bounds::{BoundFit, Requirement};
+use crate::campaign::advice::cases::candidates;
 use crate::campaign::advice::evidence::BEFORE;
 use crate::campaign::advice::harms::worse_than_seen;
 use crate::campaign::advice::precision::{FIRST_LOOK, Precision};
@@ -34,9 +35,11 @@ pub(super) fn answer(out: &mut String, advice: &Advice, answer: &Answer, extent:
         paragraph(out, &format!("  {GREEN}▸{RESET} "), 4, &limit.text, width, "");
     }
     let is_choice = advice.sampling == Sampling::Choice;
+    let firsts: Vec<usize> = candidates(&advice.contenders).iter().map(|cases| cases[0]).collect();
+    let has_cases = firsts.len() < advice.contenders.len();
     match answer.choice().filter(|_| is_choice && answer.best.len() == 1) {
-        Some(choice) => chosen(out, advice, choice, width),
-        None => {
+        Some(choice) if !has_cases => chosen(out, advice, choice, width),
+        _ => {
             let bounds: Vec<String> = answer.bounds.iter().map(|bound| bound.text.replace(' ', GLUE)).collect();
             glued(out, "  ", 2, &bounds.join("; "), width);
         }
@@ -46,6 +49,7 @@ pub(super) fn answer(out: &mut String, advice: &Advice, answer: &Answer, extent:
     let has_gap =
         |one: &&SettingFit| one.bounds.iter().any(|bound| bound.fit == Fit::Undecided && !bound.note.is_empty());
     let listed: Vec<&SettingFit> = match is_choice || extent == Extent::Details {
+        _ if has_cases => answer.settings.iter().filter(|one| firsts.binary_search(&one.setting).is_ok()).collect(),
         true => answer.settings.iter().collect(),
         false => answer.with(Fit::Undecided).find(has_gap).into_iter().collect(),
     };

@@ -173,7 +173,11 @@ fn movement(run: &RunResult, measured: &Measured) -> Option<String> {
     }
     match run.end.moves.iter().filter(|change| change.to.is_none()).count() {
         0 => {
-            value(measured, Metric::MovementTime).filter(|_| copies > 0).map(|ms| format!("{text} in {}", duration(ms)))
+            let took = duration(value(measured, Metric::MovementTime).filter(|_| copies > 0)?);
+            Some(match run.end.moves.len() {
+                1 => format!("{text} in {took}"),
+                changes => format!("{text}; the slowest of {changes} changes took {took}"),
+            })
         }
         open => Some(format!("{text}; {RED}{} not complete{RESET}, see the note", counted(open, "change"))),
     }

@@ -5,14 +5,14 @@ use std::fmt::Write;
 use std::io;
 
 use super::{
-    DIM, Extent, GREEN, NOTHING_TESTED, RED, RESET, Title, answer, called, harms, head, notices, paragraph, settings,
-    sign,
+    DIM, Extent, GREEN, NOTHING_TESTED, RED, RESET, Title, answer, called, cases, harms, head, notices, paragraph,
+    settings, sign,
 };
-use crate::campaign::Results;
 use crate::campaign::advice::Advice;
 use crate::campaign::advice::answer::Fit;
 use crate::campaign::advice::frontier::Frontier;
 use crate::campaign::advice::sampling::Sampling;
+use crate::campaign::{Results, recovery};
 use crate::check::expectation::Query;
 use crate::check::{Judgement, Verdict};
 use crate::measure::wording::counted;
@@ -37,12 +37,18 @@ pub fn sweep(
     let up_to = if seeds * all > runs { "up to " } else { "" };
     let about =
         format!("{}, {up_to}{} each, {}", counted(all, "setting"), counted(seeds, "seed"), counted(runs, "run"));
-    paragraph(&mut out, "", 0, &about, width, DIM);
+    let has_cases = loaded.base.has_cases();
+    if !has_cases || seeds > 1 {
+        paragraph(&mut out, "", 0, &about, width, DIM);
+    }
     out.push('\n');
     advice.answer.iter().for_each(|found| answer::answer(&mut out, advice, found, extent, width));
     advice.precision.iter().for_each(|reached| answer::precision(&mut out, reached, width));
     let is_choice = advice.sampling == Sampling::Choice;
-    if !is_choice || extent == Extent::Details {
+    if has_cases {
+        cases::of_sweep(&mut out, loaded, results, extent, width)?;
+    }
+    if !is_choice && !has_cases || extent == Extent::Details {
         settings::settings(&mut out, loaded, results, ranked, extent, width)?;
         harms::harms(&mut out, advice, folded, extent, width)?;
     }
@@ -60,7 +66,7 @@ pub fn sweep(
     if !is_choice {
         let has_steps = loaded.settings.iter().flat_map(|one| &one.spec.script).any(|step| step.expect.is_some());
         let _ = match (judgements.is_empty(), &advice.answer) {
-            (true, _) if has_steps => Ok(()),
+            (true, _) if has_steps || has_cases => Ok(()),
             (true, _) => writeln!(out, "\n  {DIM}{NOTHING_TESTED}{RESET}"),
             (false, Some(_)) => writeln!(out, "\n  {DIM}The exit status goes by the values of single runs:{RESET}"),
             (false, None) => writeln!(out),
@@ -69,7 +75,10 @@ pub fn sweep(
         expectations.for_each(|all| expectation(&mut out, all, advice, extent, width));
         frontier.iter().for_each(|frontier| compared(&mut out, frontier, extent, width));
     }
-    let is_said = |notice: &&String| advice.answer.iter().any(|answer| answer.warnings.contains(notice));
+    // The table of cases says of each how far it has recovered.
+    let is_shown = |notice: &str| has_cases && notice.contains(recovery::TOO_SHORT);
+    let is_said =
+        |notice: &&String| is_shown(notice) || advice.answer.iter().any(|answer| answer.warnings.contains(notice));
     let mut out = format!("{}\n", out.trim_end_matches('\n'));
     notices(&mut out, "\n", title.notices.iter().chain(&results.notices).filter(|notice| !is_said(notice)), width);
     if extent == Extent::Answer && (is_choice || frontier.as_ref().is_some_and(|frontier| frontier.conclusive)) {

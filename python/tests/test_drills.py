@@ -1,0 +1,36 @@
+"""Drills are a sweep."""
+
+import json
+import subprocess
+import sys
+
+import pytest
+
+import dynamo_sim as ds
+
+CLUSTER = {
+    "version": 1,
+    "duration": "1s",
+    "cluster": {"nodes": 3, "versioning": "dotted", "replication": {"quorum": "strict"}},
+    "clients": [{"name": "users", "arrival": {"open": {"rate": "20/s"}}}],
+}
+
+
+def test_drills_give_the_runs_of_the_command(tmp_path):
+    file = tmp_path / "cluster.json"
+    file.write_text(json.dumps(CLUSTER))
+    drills = ds.drill(file, "node-down=5s")
+    assert list(drills.runs["drill"]) == ["none", "node-down"]
+    command = ["drill", file, "node-down=5s", "-q", "-o", tmp_path / "command"]
+    subprocess.run([sys.executable, "-m", "dynamo_sim", *command], check=True)
+    assert drills.files["runs.csv"] == (tmp_path / "command" / "runs.csv").read_bytes()
+
+
+def test_a_bound_must_hold_in_every_drill():
+    assert ds.drill(CLUSTER, "node-down=5s", require="ops.success>=95%").ok
+    assert not ds.drill(CLUSTER, "node-down=5s", require="ops.success>=95%", overrides={"cluster.replication.w": 3}).ok
+
+
+def test_an_unknown_drill_is_refused():
+    with pytest.raises(ds.ScenarioError, match="did you mean"):
+        ds.drill(CLUSTER, "node-dwn")

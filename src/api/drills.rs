@@ -1,0 +1,194 @@
+//! The standard operations for a cluster, as a scenario.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use serde_json::Value as Json;
+
+use super::{Error, Policies, Scenario, Source};
+use crate::campaign::advice::ranking::is_more_better;
+use crate::campaign::{Campaign, Checks};
+use crate::cluster::config::RunConfig;
+use crate::kernel::ids::GroupId;
+use crate::measure::metrics::MetricOp;
+use crate::measure::wording::significant;
+use crate::measure::{Metric, Scope};
+use crate::scenario::drills::{self, REPLACED, Subject};
+use crate::scenario::rewrite::rewritten;
+use crate::scenario::spec::{Arrival, Expectation, Must};
+use crate::scenario::{Draft, Loaded, metrics};
+use crate::workload::config::Arrival::Closed;
+
+/// The drills for a scenario's cluster: an ordinary sweep with an axis of cases.
+#[derive(Clone, Debug)]
+pub struct Drills {
+    scenario: Scenario,
+    /// Of one seed of all drills, and a second at full load.
+    operations: f64,
+    rate: f64,
+}
+
+impl Scenario {
+    /// The names of all drills.
+    pub fn drill_names() -> impl Iterator<Item = &'static str> + Clone {
+        drills::names()
+    }
+
+    /// Replaces the script, the times and the axes by drills: those that are named, as `node-down` or `node-down=10min`, or
+    /// else the usual ones that apply. Bounds stay, and must hold in each drill.
+    ///
+    /// # Errors
+    /// The scenario is invalid or has no clients, or a named drill is unknown or does not apply.
+    pub fn drills(&self, names: &[&str]) -> Result<Drills, Error> {
+        let named = drills::parse(names.iter().copied()).map_err(|error| Error::input(error.to_string()))?;
+        let is_replaced = |path: &str| REPLACED.iter().any(|field| path.split('.').next() == Some(field));
+        if let Some((path, _)) = self.set.iter().find(|(path, _)| is_replaced(path)) {
+            return Err(self.error(format!("{path}: drills replace this field; NAME=10min sets the length of one")));
+        }
+        // Bounds that were given for the drills are not checked against the script of the file.
+        let (required, set): (Vec<_>, Vec<_>) = self.set.iter().cloned().partition(|(path, _)| path == "expect");
+        let own = Scenario { set, ..self.clone() };
+        let (loaded, _) = own.loaded()?;
+        own.refuse_unsteady_load(&loaded)?;
+        let file = Draft::read(own.source(), &own.set)?.to_json();
+        let calm = own.calm(file.clone())?;
+        let (config, _) = calm.config(0, calm.seeds.0).map_err(|reason| self.error(reason))?;
+        let subject = Subject::new(&loaded.base, &calm.loaded.files, &config, own.rates(&calm, &config)?);
+        let keeps: Vec<bool> = loaded.base.expect.iter().map(is_bound).filter(|_| required.is_empty()).collect();
+        let written = drills::write(&subject, file, &keeps, &named).map_err(|error| self.error(error.to_string()))?;
+        let scenario = self.with_text(format!("{}-drills.json", loaded.name), written.text).overrides(required);
+        Ok(Drills { scenario, operations: written.operations, rate: written.rate })
+    }
+
+    fn refuse_unsteady_load(&self, loaded: &Loaded) -> Result<(), Error> {
+        if loaded.base.clients.is_empty() {
+            return Err(self.error("clients: drills measure what clients get, and there are none".into()));
+        }
+        match loaded
+            .base
+            .clients
+            .iter()
+            .find(|group| matches!(&group.arrival, Arrival::Trace(trace) if trace.period.is_none()))
+        {
+            Some(group) => {
+                Err(self.error(format!("clients.{}.arrival.trace: needs `loop` to outlast a drill", group.name)))
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Another text with the same data files, policies, seeds and limits.
+    fn with_text(&self, name: String, text: String) -> Scenario {
+        let source = Arc::new(Derived { name, text, of: Arc::clone(&self.source) });
+        Scenario { source, set: Vec::new(), ..self.clone() }
+    }
+
+    /// A few seconds of the cluster without faults.
+    fn calm(&self, mut file: Json) -> Result<Campaign, Error> {
+        drills::calm(&mut file, &[]);
+        (file["warmup"], file["duration"], file["settle"]) = ("1s".into(), "4s".into(), "0s".into());
+        self.with_text(self.source.name().into(), file.to_string()).campaign()
+    }
+
+    /// The operations a second of each group. That of closed clients depends on latency, so it is measured.
+    fn rates(&self, calm: &Campaign, config: &RunConfig) -> Result<Vec<f64>, Error> {
+        let given = calm.loaded.base.clients.iter().map(|group| match &group.arrival {
+            Arrival::Open(open) => Some(open.rate.per_second()),
+            Arrival::Closed(_) | Arrival::Trace(_) => None,
+        });
+        if let Some(rates) = given.clone().collect() {
+            return Ok(rates);
+        }
+        let run = self.host.simulate(config, 0, &Checks::default(), true, None)?;
+        let measured = run.measured.expect("it has kept its numbers");
+        let of_group = |number: u16| {
+            let scope = Scope { client: Some(GroupId(number)), ..Scope::default() };
+            let rate = measured.value(&Metric::Rate(MetricOp::Ops), &scope).number().unwrap_or(0.0);
+            let group = &config.groups[usize::from(number)];
+            match &group.arrival {
+                // So short a run has too few operations of sessions that think for long, and their latency hardly counts.
+                Closed { think } if think.mean() >= 1e9 => {
+                    significant(f64::from(group.sessions) * 1e9 / think.mean(), 3)
+                }
+                _ => significant(rate, 3).max(1e-3),
+            }
+        };
+        Ok(given.zip(0..).map(|(rate, number)| rate.unwrap_or_else(|| of_group(number))).collect())
+    }
+}
+
+/// Whether an expectation asks that things be good whatever the script. Others show what the file's own script does.
+fn is_bound(expectation: &Expectation) -> bool {
+    let Expectation { window, step, where_, versus, along, at_least, above, at_most, below, equals, .. } = expectation;
+    let is_built_in = |window: &str| ["all", "before", "during", "after", "settle", "recovery"].contains(&window);
+    if step.is_some()
+        || where_.is_some()
+        || versus.is_some()
+        || along.is_some()
+        || !window.as_deref().is_none_or(is_built_in)
+    {
+        return false;
+    }
+    let is_general = !matches!(expectation.over, Some(crate::check::expectation::Over::Some));
+    let Some(metric) = expectation.metric.as_deref().and_then(|path| metrics::parse(path).ok()) else {
+        return is_general && expectation.must != Some(Must::Break);
+    };
+    let (lower, upper) = (at_least.is_some() || above.is_some(), at_most.is_some() || below.is_some());
+    let best = if is_more_better(&metric) { 1.0 } else { 0.0 };
+    let is_best =
+        |value: &Option<_>| value.as_ref().is_some_and(|value| metrics::in_unit(metric.unit(), value) == Ok(best));
+    let is_on_the_good_side = match equals {
+        Some(equals) => equals.as_slice().iter().all(is_best),
+        None => lower != upper && lower == is_more_better(&metric),
+    };
+    is_general
+        && is_on_the_good_side
+        && !matches!(metric, Metric::Nines(_))
+        && !metric.to_string().starts_with("movement.")
+}
+
+impl Drills {
+    /// The sweep, for any verb.
+    pub fn scenario(&self) -> &Scenario {
+        &self.scenario
+    }
+
+    /// The sweep as the text of a file. If that goes to another directory, `files_in` is the one with its data files.
+    pub fn json(&self, files_in: Option<&Path>) -> Result<String, Error> {
+        Ok(rewritten(self.scenario.source(), &self.scenario.set, files_in)?)
+    }
+
+    /// Estimates the CPU seconds of one seed from the beginning of the first drill. `clock` tells the seconds since any
+    /// fixed moment.
+    pub fn cpu_seconds(&self, clock: &dyn Fn() -> f64) -> Result<f64, Error> {
+        const REHEARSAL: f64 = 0.3;
+        let campaign = self.scenario.campaign()?;
+        let (config, _) = campaign.config(0, campaign.seeds.0).map_err(|reason| self.scenario.error(reason))?;
+        let since = clock();
+        let seen = crate::campaign::play::rehearse(&config, &campaign.wanted, |_| clock() - since > REHEARSAL);
+        let seen = seen.min(config.duration.unwrap_or(seen)).as_ms() / 1e3;
+        Ok((clock() - since) * self.operations / (self.rate * seen).max(1.0))
+    }
+}
+
+/// A text that was made from a scenario, with the files and policies of that one.
+struct Derived {
+    name: String,
+    text: String,
+    of: Arc<dyn Source + Send>,
+}
+
+impl Source for Derived {
+    fn name(&self) -> &str {
+        &self.name
+    }
+    fn text(&self) -> &str {
+        &self.text
+    }
+    fn policies(&self) -> Policies {
+        self.of.policies()
+    }
+    fn file(&self, name: &str) -> Result<Vec<u8>, String> {
+        self.of.file(name)
+    }
+}

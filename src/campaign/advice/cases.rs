@@ -1,0 +1,45 @@
+//! Settings that differ only in their case are one candidate, which is as good as its worst case.
+
+use std::collections::BTreeMap;
+
+use super::answer::SettingFit;
+use super::axes::Contender;
+use super::bounds::Fit;
+use super::trial::NOT_CONFIRMED;
+
+/// The settings of each candidate, in order. Without cases each setting is one.
+pub(crate) fn candidates(contenders: &[Contender]) -> Vec<Vec<usize>> {
+    let (mut all, mut places) = (Vec::<Vec<usize>>::new(), BTreeMap::new());
+    for (setting, contender) in contenders.iter().enumerate() {
+        let place = contender.case.as_ref().map_or(all.len(), |case| *places.entry(&case.choice).or_insert(all.len()));
+        if place == all.len() {
+            all.push(Vec::new());
+        }
+        all[place].push(setting);
+    }
+    all
+}
+
+/// Gives each setting the name and the verdict of its candidate, with the case that decides it. `fits` are by setting.
+pub(super) fn share_verdicts(contenders: &[Contender], fits: &mut [SettingFit]) {
+    for settings in candidates(contenders) {
+        let Some(own) = &contenders[settings[0]].case else { continue };
+        let says_more = |setting: &&usize| {
+            let fit = &fits[**setting];
+            let violated: usize = fit.bounds.iter().map(|bound| bound.violated_runs).sum();
+            (fit.fit, !fit.is_unconfirmed(), violated, std::cmp::Reverse(**setting))
+        };
+        let worst = *settings.iter().max_by_key(says_more).expect("a candidate has a setting");
+        let SettingFit { fit, text, .. } = fits[worst].clone();
+        let others = settings.iter().filter(|setting| fits[**setting].fit == Fit::Fails).count().saturating_sub(1);
+        let others = if others > 0 { format!(" and {others} more") } else { String::new() };
+        let case = contenders[worst].case.as_ref().map_or("", |case| &case.label);
+        let text = match text.is_empty() || text.starts_with(NOT_CONFIRMED) {
+            true => text,
+            false => format!("{case}{others}: {text}"),
+        };
+        for setting in settings {
+            (fits[setting].name, fits[setting].fit, fits[setting].text) = (own.name.clone(), fit, text.clone());
+        }
+    }
+}

@@ -1,0 +1,64 @@
+//! `drill`: the standard operations for a cluster, each through its recovery.
+
+use std::path::{Path, PathBuf};
+
+use super::out::{Stop, is_heard_by_a_person, refuse, say, write_and_name};
+use super::{Common, sweep};
+use crate::{Drills, Plan};
+
+#[derive(Debug, clap::Args)]
+#[command(mut_arg("out", |arg| arg.help("Output directory, instead of results/NAME-drills/sweep")))]
+pub(super) struct DrillArguments {
+    /// Scenario file or name of an example; `-` is standard input
+    file: String,
+    /// Only these drills, each as NAME or NAME=LENGTH
+    #[arg(value_name = "DRILL")]
+    names: Vec<String>,
+    /// A bound for every drill, like 'ops.success in during>=99%'; may be repeated, and replaces the scenario's expectations
+    #[arg(long, value_name = "BOUND")]
+    require: Vec<String>,
+    /// Write the drills as a scenario for `sweep` or `choose`, and do not run them
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["seed", "seeds", "jobs", "out", "format", "details", "resume"])]
+    write: Option<PathBuf>,
+    #[command(flatten)]
+    common: Common,
+    /// Resume interrupted drills
+    #[arg(long, conflicts_with = "force")]
+    resume: bool,
+}
+
+/// Runs the drills for a scenario, or writes them.
+pub(super) fn drill(arguments: &DrillArguments) -> Result<u8, Stop> {
+    let DrillArguments { file, names, require, write, common, resume } = arguments;
+    let scenario = require.iter().try_fold(common.scenario(file)?, |scenario, bound| scenario.require(bound))?;
+    let drills = scenario.drills(&names.iter().map(String::as_str).collect::<Vec<_>>())?;
+    let plan = drills.scenario().validate()?;
+    if let Some(path) = write {
+        if path.exists() && !common.results.force {
+            return refuse(format!("{}: already exists; --force overwrites it", path.display()));
+        }
+        let folder = |path: &Path| Some(std::path::absolute(path).ok()?.parent()?.to_path_buf());
+        let files_in = folder(Path::new(file)).filter(|from| Some(from) != folder(path).as_ref());
+        return write_and_name(path, drills.json(files_in.as_deref())?);
+    }
+    if !common.results.quiet && !resume {
+        say_cost(&drills, &plan)?;
+    }
+    sweep::simulate(plan, common, &sweep::How { resume: *resume, ..sweep::How::default() })
+}
+
+/// Like progress, the estimate is only for a person who waits.
+fn say_cost(drills: &Drills, plan: &Plan) -> Result<(), Stop> {
+    if is_heard_by_a_person() {
+        #[expect(clippy::disallowed_types, reason = "only a clock can say how fast this machine is")]
+        let start = std::time::Instant::now();
+        let seconds = drills.cpu_seconds(&|| start.elapsed().as_secs_f64())? * plan.seeds().count() as f64;
+        let time = if seconds < 90.0 {
+            format!("{} s", (seconds / 5.0).ceil() * 5.0)
+        } else {
+            format!("{:.0} min", seconds / 60.0)
+        };
+        say(&format!("{} runs, about {time} of CPU time", plan.run_count()));
+    }
+    Ok(())
+}

@@ -1,0 +1,197 @@
+//! Strips below each other on one time axis: two shares as areas, a latency as a line, and shaded phases.
+
+#![allow(missing_docs, reason = "a field whose name says it has no comment")]
+
+use crate::axis::{Room, Ruler};
+use crate::canvas::{Align, At, Canvas, Ink};
+use crate::draw::{self, BLACK, COLORS, GRAY, GRID, WHOLE, rectangle};
+use crate::figure::{Axis, Form, Scale};
+use crate::font::{fitting, width};
+use crate::layout::{Frame, LINE, SMALL, Sheet, TEXT};
+
+#[derive(Clone, PartialEq, Debug, Default)]
+pub struct Strips {
+    /// Stem of its files.
+    pub name: String,
+    pub title: String,
+    /// One line below the title.
+    pub about: String,
+    /// The names of the two shades, the two areas and the line.
+    pub legend: [String; 5],
+    /// Each has a time axis of its own.
+    pub groups: Vec<Group>,
+    pub notes: Vec<String>,
+}
+
+#[derive(Clone, PartialEq, Debug, Default)]
+pub struct Group {
+    /// The name of its axis, with the unit.
+    pub x_label: String,
+    pub strips: Vec<Strip>,
+}
+
+#[derive(Clone, PartialEq, Debug, Default)]
+pub struct Strip {
+    pub label: String,
+    /// The setting of a sweep that it shows: on a page a click chooses it.
+    pub setting: u64,
+    /// In the order of time.
+    pub slices: Vec<Slice>,
+}
+
+#[derive(Clone, Copy, PartialEq, Debug, Default)]
+pub struct Slice {
+    pub from: f64,
+    pub to: f64,
+    /// The dark shade (0) or the pale one (1).
+    pub shade: Option<usize>,
+    /// From 0 to 1; the first is drawn on top.
+    pub shares: [f64; 2],
+    /// In milliseconds.
+    pub latency: Option<f64>,
+}
+
+const SHADES: [Ink; 2] = [GRAY.clear(0.24), GRAY.clear(0.09)];
+const AREAS: [Ink; 2] = [COLORS[1].clear(0.85), COLORS[5].clear(0.8)];
+/// The height of a strip, the gap below it, and the room of a time axis.
+const HEIGHT: f64 = 46.0;
+const GAP: f64 = 12.0;
+const AXIS: f64 = 44.0;
+/// The size of the ticks of shares and latencies.
+const TINY: f64 = 10.0;
+
+pub(crate) struct Layout {
+    pub size: At,
+    frame: Frame,
+    /// Left and right edge of the strips, the top of the first, and their height.
+    left: f64,
+    right: f64,
+    top: f64,
+    height: f64,
+    /// Where each entry of the legend begins.
+    legend: [At; 5],
+    notes: f64,
+    /// The latencies at the bottom and the top of a strip: powers of ten.
+    latencies: (f64, f64),
+}
+
+impl Layout {
+    pub fn of(figure: &Strips, sheet: &Sheet) -> Layout {
+        let frame = Frame::of(&figure.title, &figure.about, &figure.notes, sheet);
+        let strips = || figure.groups.iter().flat_map(|group| &group.strips);
+        let names = strips().map(|strip| width(&strip.label, TEXT)).fold(0.0, f64::max).min(frame.width / 4.0);
+        let (left, right) = (frame.margin + names + 44.0, frame.width - frame.margin - 48.0);
+        let mut at = (frame.margin, frame.top + 8.0);
+        let legend = figure.legend.each_ref().map(|name| {
+            let wide = 42.0 + width(name, SMALL);
+            let place = if at.0 + wide > frame.width { (frame.margin, at.1 + LINE) } else { at };
+            at = (place.0 + wide, place.1);
+            place
+        });
+        let (top, count) = (at.1 + 18.0, strips().count().max(1) as f64);
+        let fixed = top + count * GAP + figure.groups.len() as f64 * AXIS;
+        let bottom = |height: f64| frame.bottom(fixed + count * height - GAP, fixed + count * height + 6.0);
+        let spare = sheet.height.map_or(0.0, |height| height / sheet.scale() - bottom(HEIGHT));
+        let height = (HEIGHT + spare / count).floor().max(24.0);
+        let all = || strips().flat_map(|strip| &strip.slices).filter_map(|slice| slice.latency).filter(|ms| *ms > 0.0);
+        let (least, most) = (all().reduce(f64::min).unwrap_or(1.0), all().reduce(f64::max).unwrap_or(1.0));
+        let low = libm::floor(libm::log10(least));
+        let latencies = (low, libm::ceil(libm::log10(most)).max(low + 1.0));
+        let size = (frame.width, bottom(height).max(sheet.height.map_or(0.0, |height| height / sheet.scale())));
+        Layout { size, notes: fixed + count * height + 6.0, frame, left, right, top, height, legend, latencies }
+    }
+}
+
+/// Draws all of it.
+pub(crate) fn figure(figure: &Strips, layout: &Layout, canvas: &mut dyn Canvas) {
+    draw::heading(&layout.frame, canvas);
+    groups(figure, layout, canvas);
+    draw::notes(&layout.frame, layout.notes, canvas);
+}
+
+/// Draws the legend, the strips and their axes.
+pub(crate) fn groups(figure: &Strips, layout: &Layout, canvas: &mut dyn Canvas) {
+    for (at, (name, (x, y))) in figure.legend.iter().zip(layout.legend).enumerate() {
+        match SHADES.iter().chain(&AREAS).nth(at) {
+            Some(ink) => rectangle((x, y - 10.0), (x + 18.0, y + 2.0), *ink, canvas),
+            None => canvas.line(&[(x, y - 4.0), (x + 18.0, y - 4.0)], BLACK, 1.3, WHOLE),
+        }
+        canvas.text(name, (x + 24.0, y), Align::Left, SMALL, BLACK);
+    }
+    let mut top = layout.top;
+    for group in &figure.groups {
+        let ends: Vec<f64> = group.strips.iter().filter_map(|strip| Some(strip.slices.last()?.to)).collect();
+        let most = ends.iter().copied().reduce(f64::max);
+        let axis = Axis { label: String::new(), scale: Scale::Linear, form: Form::Plain, least: Some(0.0), most };
+        let ruler = Ruler::new(&axis, &ends, layout.left, layout.right, Room::default());
+        for one in &group.strips {
+            let (left, right, bottom) = (layout.frame.margin, layout.size.0 - layout.frame.margin, top + layout.height);
+            canvas.open(&|| {
+                format!("class=\"row\" data-setting=\"{}\" data-area=\"{left} {top} {right} {bottom}\"", one.setting)
+            });
+            scales(one, layout, top, canvas);
+            strip(one, layout, &ruler, bottom, canvas);
+            canvas.close();
+            top = bottom + GAP;
+        }
+        for tick in ruler.ticks(80.0).into_iter().filter(|tick| !tick.text.is_empty()) {
+            canvas.line(&[(tick.at, top - GAP), (tick.at, top - GAP + 4.0)], GRAY, 1.0, WHOLE);
+            canvas.text(&tick.text, (tick.at, top + 6.0), Align::Middle, SMALL, GRAY);
+        }
+        canvas.text(&group.x_label, (layout.left.midpoint(layout.right), top + 24.0), Align::Middle, TEXT, BLACK);
+        top += AXIS;
+    }
+}
+
+/// Shares go by their square root, so that 1 % is seen beside 100 %.
+fn height_of(share: f64) -> f64 {
+    libm::sqrt(share.clamp(0.0, 1.0))
+}
+
+/// The name of a strip, its rules, and the ends of its scales.
+fn scales(strip: &Strip, layout: &Layout, top: f64, canvas: &mut dyn Canvas) {
+    let Layout { left, right, height, .. } = *layout;
+    let name = fitting(&strip.label, TEXT, left - layout.frame.margin - 43.0);
+    canvas.text(&name, (layout.frame.margin, top + height / 2.0 + 5.0), Align::Left, TEXT, BLACK);
+    for (share, text) in [(1.0, "100%"), (0.1, "10%")] {
+        let y = top + height * (1.0 - height_of(share));
+        canvas.line(&[(left, y), (right, y)], GRID.clear(0.7), 1.0, WHOLE);
+        canvas.text(text, (left - 5.0, y + 4.0), Align::Right, TINY, GRAY);
+    }
+    canvas.line(&[(left, top + height), (right, top + height)], GRAY, 1.0, WHOLE);
+    if strip.slices.iter().any(|slice| slice.latency.is_some()) {
+        for (power, y) in [(layout.latencies.0, top + height), (layout.latencies.1, top + 7.0)] {
+            let text = format!("{:.*} ms", (-power).max(0.0) as usize, libm::pow(10.0, power));
+            canvas.text(&text, (right + 5.0, y), Align::Left, TINY, GRAY);
+        }
+    }
+}
+
+fn strip(strip: &Strip, layout: &Layout, ruler: &Ruler, bottom: f64, canvas: &mut dyn Canvas) {
+    let (x, y) = (|time: f64| ruler.place(time), |part: f64| bottom - layout.height * part);
+    let stairs = |slices: &[Slice], part: &dyn Fn(&Slice) -> f64| -> Vec<At> {
+        let corners = slices.chunk_by(|one, next| part(one) == part(next));
+        corners
+            .flat_map(|run| [(x(run[0].from), y(part(&run[0]))), (x(run[run.len() - 1].to), y(part(&run[0])))])
+            .collect()
+    };
+    for run in strip.slices.chunk_by(|one, next| one.shade == next.shade) {
+        let Some(shade) = run[0].shade else { continue };
+        rectangle((x(run[0].from), y(1.0)), (x(run[run.len() - 1].to), bottom), SHADES[shade], canvas);
+    }
+    for which in [1, 0] {
+        let runs = strip.slices.chunk_by(|one, next| (one.shares[which] > 0.0) == (next.shares[which] > 0.0));
+        for run in runs.filter(|run| run[0].shares[which] > 0.0) {
+            let mut corners = stairs(run, &|slice| height_of(slice.shares[which]));
+            corners.extend([(x(run[run.len() - 1].to), bottom), (x(run[0].from), bottom)]);
+            canvas.area(&corners, AREAS[which]);
+        }
+    }
+    let (low, high) = layout.latencies;
+    let part = |slice: &Slice| ((libm::log10(slice.latency.unwrap_or(0.0)) - low) / (high - low)).clamp(0.0, 1.0);
+    for run in strip.slices.chunk_by(|one, next| one.latency.is_some() == next.latency.is_some()) {
+        if run[0].latency.is_some() {
+            canvas.line(&stairs(run, &part), BLACK, 1.3, WHOLE);
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! The files of a sweep that keeps the course of its runs: `regions.csv` and `timelines.csv`.
+
+use super::tables::{csv, texts};
+use crate::campaign::course::Course;
+use crate::campaign::fold::Aggregate;
+use crate::measure::number::decimal;
+
+pub(super) const TIMELINES: &str = "timelines.csv";
+
+/// Both files.
+///
+/// # Errors
+/// The numbers of the runs cannot be read.
+pub(super) fn files(folded: &Aggregate) -> Result<Vec<(&'static str, Vec<u8>)>, String> {
+    let (run, counts) =
+        (["setting", "seed", "region"], ["operations", "failed", "reads", "stale", "get.latency_ok.p99_ms"]);
+    let mut regions = vec![texts(&[&run[..], &["window"], &counts, &["put.latency_ok.p99_ms"]].concat())];
+    let mut timelines = vec![texts(&[&run[..], &["at_ms", "to_ms", "phase"], &counts].concat())];
+    let mut last_setting = None;
+    folded.each(|run, row| {
+        let Some(course) = &row.course else { return };
+        let of_run = [run.setting.to_string(), run.seed.to_string()];
+        regions.extend(window_rows(course).map(|cells| [&of_run[..], &cells].concat()));
+        // Those of all seeds would be most of the directory.
+        if last_setting.replace(run.setting) != Some(run.setting) {
+            timelines.extend(bucket_rows(course).map(|cells| [&of_run[..], &cells].concat()));
+        }
+    })?;
+    Ok(vec![("regions.csv", csv(regions)), (TIMELINES, csv(timelines))])
+}
+
+fn milliseconds(ns: Option<u64>) -> String {
+    ns.map_or(String::new(), |ns| decimal(ns as f64 / 1e6))
+}
+
+fn window_rows(course: &Course) -> impl Iterator<Item = Vec<String>> {
+    course.regions.iter().flat_map(|region| {
+        region.windows.iter().map(|one| {
+            let counts = [one.operations, one.failed, one.reads, one.stale].map(|count| count.to_string());
+            [&[region.name.clone(), one.window.clone()][..], &counts, &[one.read_p99, one.write_p99].map(milliseconds)]
+                .concat()
+        })
+    })
+}
+
+fn bucket_rows(course: &Course) -> impl Iterator<Item = Vec<String>> {
+    let buckets = course.load_ends.div_ceil(course.bucket.max(1)) as usize;
+    course.regions.iter().flat_map(move |region| {
+        (0..buckets).map(move |at| {
+            let from = at as u64 * course.bucket;
+            let to = from.saturating_add(course.bucket).min(course.load_ends);
+            let covers = |spans: &[(u64, u64)]| spans.iter().any(|span| (span.0..span.1).contains(&from.midpoint(to)));
+            let phases = [("fault", &course.faults), ("recovery", &course.recoveries)];
+            let phase = phases.into_iter().find(|(_, spans)| covers(spans)).map_or("", |(phase, _)| phase);
+            let counts = [&region.operations, &region.failed, &region.reads, &region.stale];
+            let counts = counts.map(|counts| counts.get(at).unwrap_or(&0).to_string());
+            let first = [region.name.clone(), milliseconds(Some(from)), milliseconds(Some(to)), phase.into()];
+            [&first[..], &counts, &[milliseconds(region.read_p99.get(at).copied().flatten())]].concat()
+        })
+    })
+}

@@ -1,0 +1,61 @@
+//! An axis of cases: its points are no alternatives, so each must run, and a bound must hold wherever it applies.
+
+use super::errors::Errors;
+use super::expectations::{matches, numbered};
+use super::json::Node;
+use super::spec::{Expectation, Spec, Step};
+use super::sweep::{AxisValue, describe};
+use super::{Setting, Skipped, metrics, rules};
+
+/// Why an expectation says nothing of a case: its field, and the reason.
+pub(crate) fn exemption(expectation: &Expectation, case: &Spec) -> Option<(&'static str, String)> {
+    let metric = metrics::parse(expectation.metric.as_deref().filter(|_| case.has_cases())?).ok()?;
+    let steps = |is_wanted: fn(&Step) -> bool, name: &str| {
+        case.script.iter().any(|step| is_wanted(step) && step.name.as_deref() == Some(name))
+    };
+    let is_disturbed = case.script.iter().any(|step| step.action.disturbs());
+    let is_random = case.chaos.is_some() || case.failures.is_some();
+    let has_window = |name: &str| match name {
+        _ if case.windows.get(name).is_some() || steps(rules::lasts, name) => true,
+        "all" | "settle" => true,
+        "before" | "during" | "after" => is_disturbed || is_random,
+        _ => name == "recovery" && is_disturbed,
+    };
+    let is_of_faults = metric.narrowing() == crate::measure::metrics::Narrowing::Step;
+    let moves = case.script.iter().any(|step| step.action.disturbs() && !step.action.is_fault());
+    let has_faults = case.script.iter().any(|step| step.action.is_fault()) || is_random;
+    if let Some(window) = expectation.window.as_ref().filter(|window| !has_window(window)) {
+        return Some(("window", format!("no case has the window \"{window}\"")));
+    }
+    if let Some(step) = expectation.step.as_ref().filter(|name| !steps(|step| step.action.disturbs(), name)) {
+        return Some(("step", format!("no case has the fault \"{step}\"")));
+    }
+    let path = metric.to_string();
+    let reason = match () {
+        () if metric.needs_full_load() && case.sample.is_some_and(|sample| sample > 1) => "runs at full load",
+        () if path.starts_with("movement.") && !moves && !is_random => "changes the members",
+        () if is_of_faults && !has_faults && !(moves && path == "recovered.after") => "has a fault",
+        () => return None,
+    };
+    Some(("metric", format!("`{path}` has no value: no case {reason}")))
+}
+
+/// A case that is skipped, or a bound that applies to none, would pass in silence.
+pub(super) fn check(base: &Spec, tree: &Node, settings: &[Setting], skipped: &[Skipped], cx: &mut Errors) {
+    let Some(axis) = base.sweep.axes.iter().find(|axis| axis.cases) else { return };
+    let is_same_choice = |one: &[AxisValue], other: &[AxisValue]| {
+        base.sweep.axes.iter().zip(one.iter().zip(other)).all(|(axis, (one, other))| axis.cases || one == other)
+    };
+    let has_sibling = |case: &&Skipped| settings.iter().any(|setting| is_same_choice(&setting.values, &case.values));
+    if let Some(case) = skipped.iter().find(has_sibling) {
+        let message = format!("every case must run, but {} is invalid: {}", describe(&case.values), case.because);
+        cx.error_in(tree, &format!("sweep.axes.{}", axis.name), message);
+    }
+    for (number, expectation) in numbered(tree, &base.expect) {
+        let named = settings.iter().filter(|setting| matches(&setting.values, expectation.where_.as_ref()));
+        let exemptions: Option<Vec<_>> = named.map(|setting| exemption(expectation, &setting.spec)).collect();
+        if let Some((field, reason)) = exemptions.and_then(|all| all.into_iter().next()) {
+            cx.error_in(tree, &format!("expect.{number}.{field}"), reason);
+        }
+    }
+}

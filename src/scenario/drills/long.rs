@@ -1,0 +1,169 @@
+//! The drills at the real size of the data. Those of hours run on a sample.
+
+use serde_json::{Value as Json, json};
+
+use super::short::crash;
+use super::spare::with_spare;
+use super::{Case, START, Subject, span, until_recovered};
+use crate::cluster::config::Bulk;
+use crate::kernel::time::Span;
+use crate::measure::wording::significant;
+use crate::scenario::build::sample::{keys_per_counted, value_size};
+use crate::scenario::rules::unsampled_keys;
+use crate::scenario::spec::{Arrival, ClientGroup, Ring};
+
+/// Simulated keys, at least and at most, where they cost nothing until they are written.
+const KEYS_UNLOADED: (f64, f64) = (2_000.0, 1e6);
+/// Enough keys are worth more operations, up to so many.
+const OPERATIONS_MAX: f64 = 1e6;
+/// Simulated operations while data moves or a node is down.
+const OPERATIONS: f64 = 20_000.0;
+/// How long the load waits for a recovery at most, in seconds.
+const PATIENCE_MAX: f64 = 7.0 * 86_400.0;
+
+fn seconds(seconds: f64) -> Span {
+    Span::from_secs(seconds.ceil() as u64)
+}
+
+fn data(subject: &Subject<'_>) -> Result<f64, &'static str> {
+    subject.spec.cluster.data.filter(|data| data.0 > 0).map(|data| data.0 as f64).ok_or("without `cluster.data`")
+}
+
+fn bulk(subject: &Subject<'_>) -> Bulk {
+    Bulk { weight: 1.0, rate: None, disk: subject.spec.cluster.storage.throughput.0.map(|disk| disk.0 as f64) }
+}
+
+/// The seconds in which one source would send all that the victim holds.
+fn time_to_move(subject: &Subject<'_>) -> Result<f64, &'static str> {
+    let (data, limit) = (data(subject)?, bulk(subject).limit(subject.config.network.bandwidth));
+    if !subject.spec.clients.iter().any(|group| group.preload && group.keys.count().is_some()) {
+        return Err("no keys exist at the start");
+    }
+    let rate = subject.config.node.transfer.throttle.into_iter().chain(limit).reduce(f64::min);
+    Ok(data * subject.share / rate.ok_or("without `cluster.transfer.throttle`")?)
+}
+
+/// The seconds in which one holder would deliver all hints of so long an outage; `None` without a throttle.
+fn time_to_replay(subject: &Subject<'_>, outage: f64) -> Option<f64> {
+    let Some(hints) = subject.config.node.hints else { return Some(0.0) };
+    let written = |(group, rate): (&ClientGroup, &f64)| {
+        let mix = &group.mix;
+        let writes = mix.update + mix.remove + mix.put + mix.delete + mix.write_then_read;
+        rate * writes / (writes + mix.get) * value_size(group, subject.files)
+    };
+    let written: f64 = subject.spec.clients.iter().zip(&subject.rates).map(written).sum();
+    let hinted = hints.window.map_or(outage, |window| outage.min(window.as_secs()));
+    let shares = if hints.throttle_is_shared { subject.members().count().max(2) - 1 } else { 1 };
+    Some(written * subject.share * hinted / hints.throttle? * shares as f64)
+}
+
+/// The times of a drill in seconds: its fault or change as expected, its recovery as expected, and both at most.
+struct Times {
+    busy: f64,
+    recovery: f64,
+    at_most: f64,
+}
+
+/// The simulated keys, at least and at most, with which each source sends some hundreds, so that its share is right within
+/// a few percent.
+fn keys_to_move(subject: &Subject<'_>) -> (f64, f64) {
+    let keys = (500.0 * subject.neighbours().count() as f64 / subject.share).clamp(20_000.0, 500_000.0);
+    (keys, keys)
+}
+
+/// Completes a point with a sample that has about so many keys.
+fn sampled(subject: &Subject<'_>, mut set: Json, times: Times, wanted: (f64, f64)) -> Result<Case, &'static str> {
+    let (keys_few, keys_max) = wanted;
+    let clients = &subject.spec.clients;
+    for (group, rate) in clients.iter().zip(&subject.rates) {
+        if matches!(group.arrival, Arrival::Trace(_)) || unsampled_keys(&group.keys).is_some() {
+            return Err("traces, named keys and `latest` cannot be sampled");
+        }
+        if let Arrival::Closed(_) = group.arrival {
+            set[format!("clients.{}.arrival", group.name)] = json!({ "open": { "rate": format!("{rate}/s") } });
+        }
+    }
+    let counted = clients.iter().filter_map(|group| group.keys.count()).max().unwrap_or(0);
+    let keys = f64::from(counted) * keys_per_counted(subject.spec, subject.files);
+    let lasts = (times.busy + times.recovery).min(PATIENCE_MAX + times.busy);
+    let (busy, all) = (subject.rate() * times.busy, subject.rate() * lasts);
+    let for_few_keys = if counted > 0 { keys / keys_few } else { f64::INFINITY };
+    let sample = (busy / OPERATIONS).min(for_few_keys).max(all / OPERATIONS_MAX).max(keys / keys_max);
+    // With 1 the keys would be those of the file.
+    let sample = significant(sample.ceil(), 2).clamp(2.0, u32::MAX.into()) as u32;
+    let at_most = (times.at_most + 3_600.0).min(PATIENCE_MAX + times.busy);
+    set["sample"] = json!(sample);
+    set["duration"] = until_recovered(START + seconds((at_most.min(1e9) / 3_600.0).ceil() * 3_600.0));
+    set["measure.bucket"] = span(seconds(significant(lasts.min(1e9) / 100.0, 1)));
+    Ok(Case { set, lasts: seconds(lasts.min(1e9)), sample })
+}
+
+fn join(subject: &Subject<'_>) -> Result<Json, &'static str> {
+    let partitions = match &subject.spec.cluster.ring {
+        Ring::Owners(owners) => Some(owners.len()),
+        ring => ring.counts().1.map(|count| count as usize),
+    };
+    if partitions.is_some_and(|count| count <= subject.members().count()) {
+        return Err("the ring has no partition for a further node");
+    }
+    let (mut set, name) = with_spare(subject, true);
+    set["script"] = json!([{ "name": "change", "at": span(START), "join": { "node": name } }]);
+    Ok(set)
+}
+
+/// The beginning of a join at full load.
+pub(super) fn streaming(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+    time_to_move(subject)?;
+    let limit = bulk(subject).limit(subject.config.network.bandwidth);
+    limit.ok_or("without `cluster.storage.throughput` or `network.bandwidth` a stream costs nothing")?;
+    // The sources have heard of the change by then.
+    let from = START + subject.config.node.transfer.wait + Span::from_secs(10);
+    let (mut set, lasts) = (join(subject)?, from + length.unwrap_or(Span::from_secs(30)));
+    (set["sample"], set["duration"]) = (json!(1), span(lasts));
+    set["windows"] = json!({ "streaming": { "from": span(from), "to": span(lasts) } });
+    Ok(Case { set, lasts, sample: 1 })
+}
+
+pub(super) fn add_node(subject: &Subject<'_>, _: Option<Span>) -> Result<Case, &'static str> {
+    let alone = time_to_move(subject)?;
+    sampled(
+        subject,
+        join(subject)?,
+        Times { busy: alone / 3.0, recovery: 0.0, at_most: 4.0 * alone },
+        keys_to_move(subject),
+    )
+}
+
+pub(super) fn replace_node(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+    let (alone, wait) = (time_to_move(subject)?, length.unwrap_or(Span::from_secs(600)));
+    if subject.config.node.n < 2 {
+        return Err("there is no second copy");
+    }
+    let ((mut set, name), old) = (with_spare(subject, false), &subject.victim.name);
+    set["script"] = json!([
+        { "name": "fault", "at": span(START), "crash": { "nodes": old, "disk": "lost" } },
+        { "name": "change", "at": span(START + wait), "replace": { "node": old, "with": name } },
+    ]);
+    let (busy, longest) = (wait.as_secs() + alone / 2.0, wait.as_secs() + 4.0 * alone);
+    let replay = |outage| time_to_replay(subject, outage).unwrap_or(0.0);
+    let times = Times { busy, recovery: replay(busy) / 4.0, at_most: longest + 2.0 * replay(longest) };
+    sampled(subject, set, times, keys_to_move(subject))
+}
+
+pub(super) fn long_outage(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+    data(subject)?;
+    let window = subject.config.node.hints.and_then(|hints| hints.window);
+    let outage =
+        length.or(window.map(|window| seconds(window.as_secs() * 4.0 / 3.0))).unwrap_or(Span::from_secs(4 * 3_600));
+    let outage = outage.clamp(Span::from_secs(1), super::LENGTH_MAX);
+    let replay = time_to_replay(subject, outage.as_secs()).ok_or("without `cluster.hints.throttle`")?;
+    let node = &subject.victim.name;
+    let mut set = json!({ "script": [
+        { "name": "fault", "at": span(START), "for": span(outage), "crash": crash(subject, json!(node)) },
+        { "name": "repair", "after": { "recovered": "fault" }, "repair": { "nodes": node } },
+    ] });
+    // Only what is written in the run can be stale or missing.
+    subject.spec.clients.iter().for_each(|group| set[format!("clients.{}.preload", group.name)] = json!(false));
+    let busy = outage.as_secs();
+    sampled(subject, set, Times { busy, recovery: replay / 4.0, at_most: 2.0 * (busy + replay) }, KEYS_UNLOADED)
+}

@@ -1,0 +1,188 @@
+//! The standard operations for a cluster, written as the cases of an ordinary sweep (`docs/drills.md`).
+
+mod long;
+mod short;
+mod spare;
+mod subject;
+
+use serde_json::{Value as Json, json};
+
+pub(crate) use subject::Subject;
+
+use super::errors::suggestion;
+use super::input_error::InputError;
+use super::scalars::{duration_text, parse_duration};
+use crate::kernel::time::Span;
+use crate::measure::wording::counted;
+
+/// The name of the axis.
+const AXIS: &str = "drill";
+
+const WARMUP: Span = Span::from_secs(10);
+/// When a drill begins, after the warm-up and some calm.
+const START: Span = Span::from_secs(25);
+/// How long the load outlasts the recovery.
+const AFTER: Span = Span::from_secs(10);
+/// The least cool-down, in which the last writes reach all replicas.
+const SETTLE: Span = Span::from_secs(5);
+/// The longest drill.
+const LENGTH_MAX: Span = Span::from_secs(30 * 86_400);
+
+/// The fields of a scenario that drills replace.
+pub(crate) const REPLACED: [&str; 8] =
+    ["warmup", "duration", "script", "chaos", "failures", "windows", "sample", "sweep"];
+
+/// A drill as the fields that its point sets.
+pub(super) struct Case {
+    set: Json,
+    /// How long its load is expected to last, and the real operations that a simulated one stands for.
+    lasts: Span,
+    sample: u32,
+}
+
+/// Writes a drill of this length, or of its own; or says why it does not apply.
+type Writer = fn(&Subject<'_>, Option<Span>) -> Result<Case, &'static str>;
+
+/// When a drill runs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Runs {
+    Always,
+    /// Unless others are named; it is listed if it does not apply.
+    ByDefault,
+    /// The same, but the assumptions say what its absence means.
+    IfItApplies,
+    /// At an assumed load it says little.
+    IfNamed,
+}
+
+const DRILLS: [(&str, Runs, Writer); 14] = [
+    ("none", Runs::Always, short::none),
+    ("node-down", Runs::ByDefault, short::node_down),
+    ("node-pause", Runs::ByDefault, short::node_pause),
+    ("node-slow", Runs::ByDefault, short::node_slow),
+    ("rolling-restart", Runs::ByDefault, short::rolling_restart),
+    ("rack-down", Runs::ByDefault, short::rack_down),
+    ("region-down", Runs::ByDefault, short::region_down),
+    ("region-cut", Runs::ByDefault, short::region_cut),
+    ("double-load", Runs::IfNamed, short::double_load),
+    ("hot-key", Runs::IfNamed, short::hot_key),
+    ("streaming", Runs::IfItApplies, long::streaming),
+    ("add-node", Runs::ByDefault, long::add_node),
+    ("replace-node", Runs::ByDefault, long::replace_node),
+    ("long-outage", Runs::ByDefault, long::long_outage),
+];
+
+/// The names of all drills, in the order in which they run.
+pub(crate) fn names() -> impl Iterator<Item = &'static str> + Clone {
+    DRILLS.iter().map(|(name, ..)| *name)
+}
+
+/// A drill that was asked for, and its length.
+pub(crate) type Named = (&'static str, Option<Span>);
+
+/// Reads `NAME` or `NAME=LENGTH`, each name once.
+pub(crate) fn parse<'a>(texts: impl IntoIterator<Item = &'a str>) -> Result<Vec<Named>, InputError> {
+    let mut all: Vec<Named> = Vec::new();
+    for text in texts {
+        let (name, length) = text.split_once('=').map_or((text, None), |(name, length)| (name, Some(length)));
+        let Some(name) = names().find(|known| known.eq_ignore_ascii_case(name)) else {
+            return Err(InputError::new(format!("unknown drill {name:?}{}", suggestion(name, names()))));
+        };
+        let wrong = |why: String| InputError::new(why).field(name);
+        let length = length.map(parse_duration).transpose().map_err(wrong)?;
+        if length.is_some_and(|length| !(Span::from_secs(1)..=LENGTH_MAX).contains(&length)) {
+            return Err(wrong("the length is out of range".into()).allowed("1s to 30d"));
+        }
+        if length.is_some() && name == "add-node" {
+            return Err(wrong("takes no length: it lasts until the data has moved".into()));
+        }
+        if all.iter().any(|(known, _)| *known == name) {
+            return Err(wrong("is named twice".into()));
+        }
+        all.push((name, length));
+    }
+    Ok(all)
+}
+
+/// The drills of a scenario.
+pub(crate) struct Written {
+    pub text: String,
+    /// The operations that one seed of all drills is expected to simulate.
+    pub operations: f64,
+    /// The operations a second at full load.
+    pub rate: f64,
+}
+
+/// Makes the sweep from the file of the subject. `keeps` says for each of its expectations whether it is a bound.
+pub(crate) fn write(
+    subject: &Subject<'_>,
+    mut file: Json,
+    keeps: &[bool],
+    named: &[Named],
+) -> Result<Written, InputError> {
+    let (mut points, mut operations) = (Vec::new(), 0.0);
+    let mut not_run: Vec<(&str, Vec<&str>)> = Vec::new();
+    for (name, runs, write) in DRILLS {
+        let asked = named.iter().find(|(known, _)| *known == name);
+        if asked.is_none() && runs != Runs::Always && (!named.is_empty() || runs == Runs::IfNamed) {
+            continue;
+        }
+        match write(subject, asked.and_then(|(_, length)| *length)) {
+            Ok(case) => {
+                operations += subject.rate() * case.lasts.as_secs() / f64::from(case.sample);
+                points.push(json!({ "label": name, "set": case.set }));
+            }
+            Err(why) if asked.is_some() => return Err(InputError::new(format!("does not apply: {why}")).field(name)),
+            Err(_) if runs == Runs::IfItApplies => {}
+            Err(why) => match not_run.iter_mut().find(|(known, _)| *known == why) {
+                Some((_, names)) => names.push(name),
+                None => not_run.push((why, vec![name])),
+            },
+        }
+    }
+    let not_run = not_run.iter().map(|(why, names)| format!("{} ({why})", names.join(", ")));
+    let left_out = keeps.iter().filter(|keeps| !**keeps).count();
+    let not_run: Vec<String> = not_run
+        .chain((left_out > 0).then(|| format!("{} about the file's own script", counted(left_out, "expectation"))))
+        .chain((!subject.spec.sweep.axes.is_empty()).then(|| "the axes of the file".into()))
+        .collect();
+    let not_run = if not_run.is_empty() { String::new() } else { format!(" Not run: {}.", not_run.join("; ")) };
+    calm(&mut file, keeps);
+    file["about"] = json!(format!("{}.{not_run}", subject.about()));
+    file["settle"] = span(subject.spec.settle.max(SETTLE));
+    file["sweep"] = json!({ "axes": [{ "name": AXIS, "cases": true, "points": points }] });
+    Ok(Written { text: super::layout::text(&file), operations, rate: subject.rate() })
+}
+
+/// Leaves of a file the cluster under its steady load, and the expectations that it `keeps`.
+pub(crate) fn calm(file: &mut Json, keeps: &[bool]) {
+    let without = |object: &mut Json, fields: &[&str]| {
+        object.as_object_mut().into_iter().for_each(|object| object.retain(|name, _| !fields.contains(&name.as_str())));
+    };
+    without(file, &[&REPLACED[..], &["name", "claims", "digest"]].concat());
+    for group in file.get_mut("clients").and_then(Json::as_array_mut).into_iter().flatten() {
+        without(group, &["start", "stop", "operations"]);
+        group.pointer_mut("/arrival/open").into_iter().for_each(|open| without(open, &["phases"]));
+    }
+    if let Some(expect) = file.get_mut("expect").and_then(Json::as_array_mut) {
+        let mut keeps = keeps.iter();
+        expect.retain(|one| !one.is_null() && keeps.next() == Some(&true));
+        expect.iter_mut().for_each(|one| without(one, &["claim"]));
+    }
+    file.get_mut("measure").into_iter().for_each(|measure| without(measure, &["bucket", "history"]));
+    (file["warmup"], file["duration"]) = (span(WARMUP), span(START));
+}
+
+/// A duration in the largest unit that keeps it whole.
+fn span(span: Span) -> Json {
+    let units = [(3_600, "h"), (60, "min")].map(|(seconds, name)| (Span::from_secs(seconds).0, name));
+    match units.into_iter().find(|(unit, _)| span.0 > *unit && span.0.is_multiple_of(*unit)) {
+        Some((unit, name)) => json!(format!("{}{name}", span.0 / unit)),
+        None => json!(duration_text(span)),
+    }
+}
+
+/// Load until the cluster has recovered.
+fn until_recovered(at_most: Span) -> Json {
+    json!({ "after_recovery": span(AFTER), "at_most": span(at_most) })
+}

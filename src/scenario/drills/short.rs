@@ -1,0 +1,112 @@
+//! The drills of seconds and minutes, which run at full load.
+
+use serde_json::{Value as Json, json};
+
+use super::{AFTER, Case, START, Subject, span, until_recovered};
+use crate::kernel::time::Span;
+use crate::protocol::config::Flush;
+use crate::scenario::spec::{Arrival, KeyChoice};
+use crate::scenario::world::NodeInfo;
+
+/// How long the load waits for a recovery at most, and how long one usually takes.
+const PATIENCE: Span = Span::from_secs(600);
+const USUAL_RECOVERY: Span = Span::from_secs(25);
+/// The nodes that a rolling restart takes at most. Further turns would repeat these.
+const TURNS_MAX: usize = 12;
+
+const ONE_REGION: &str = "there is one region";
+
+/// A step that lasts so long, in so many turns, with the load until the cluster has recovered.
+fn case(length: Span, turns: u64, action: Json) -> Result<Case, &'static str> {
+    let mut step = json!({ "name": "fault", "at": span(START), "for": span(length) });
+    step.as_object_mut().expect("it is an object").extend(action.as_object().cloned().unwrap_or_default());
+    let at_most = START + length * turns + Span(PATIENCE.0 / 2) * (turns + 1);
+    let set = json!({ "duration": until_recovered(at_most), "script": [step] });
+    Ok(Case { set, lasts: START + (length + USUAL_RECOVERY) * turns + AFTER, sample: 1 })
+}
+
+pub(super) fn none(_: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+    let lasts = START + length.unwrap_or(Span::from_secs(30));
+    Ok(Case { set: json!({ "duration": span(lasts) }), lasts, sample: 1 })
+}
+
+/// Long enough for the time after detection to be seen.
+fn outage(subject: &Subject<'_>, length: Option<Span>) -> Span {
+    length.unwrap_or(Span::from_secs((2.0 * subject.detection_time().as_secs()).ceil().clamp(60.0, 3_600.0) as u64))
+}
+
+/// A power failure.
+pub(super) fn crash(subject: &Subject<'_>, nodes: Json) -> Json {
+    match subject.config.node.storage.flush {
+        Flush::BeforeAck => json!({ "nodes": nodes }),
+        Flush::Every(_) => json!({ "nodes": nodes, "disk": "tail_lost" }),
+    }
+}
+
+pub(super) fn node_down(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+    case(outage(subject, length), 1, json!({ "crash": crash(subject, json!(subject.victim.name)) }))
+}
+
+pub(super) fn node_pause(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+    case(length.unwrap_or(Span::from_secs(10)), 1, json!({ "pause": { "nodes": subject.victim.name } }))
+}
+
+pub(super) fn node_slow(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+    let slow = json!({ "nodes": subject.victim.name, "storage": 10, "network": 10 });
+    case(length.unwrap_or(Span::from_secs(30)), 1, json!({ "slow": slow }))
+}
+
+fn region(subject: &Subject<'_>, nodes: &[&NodeInfo]) -> Json {
+    let short =
+        if subject.world.regions.len() > 1 { format!("region:{}", subject.victim.region) } else { "all".into() };
+    subject.selector(short, nodes)
+}
+
+pub(super) fn rolling_restart(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+    let nodes: Vec<&NodeInfo> = subject.neighbours().take(TURNS_MAX).collect();
+    let crash = json!({ "nodes": region(subject, &nodes), "announced": true });
+    let action = json!({ "in_turn": { "by": "node", "wait": "recovered" }, "crash": crash });
+    case(length.unwrap_or(Span::from_secs(20)), nodes.len() as u64, action)
+}
+
+pub(super) fn rack_down(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+    let nodes: Vec<&NodeInfo> = subject.neighbours().filter(|node| node.rack == subject.victim.rack).collect();
+    if nodes.len() == subject.neighbours().count() {
+        return Err(if subject.world.regions.len() > 1 { "the region has one rack" } else { "there is one rack" });
+    }
+    let nodes = subject.selector(format!("rack:{}", subject.victim.rack), &nodes);
+    case(outage(subject, length), 1, json!({ "crash": crash(subject, nodes) }))
+}
+
+pub(super) fn region_down(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+    let nodes: Vec<&NodeInfo> = subject.neighbours().collect();
+    if nodes.len() == subject.members().count() {
+        return Err(ONE_REGION);
+    }
+    case(outage(subject, length), 1, json!({ "crash": crash(subject, region(subject, &nodes)) }))
+}
+
+pub(super) fn region_cut(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+    if subject.neighbours().count() == subject.members().count() {
+        return Err(ONE_REGION);
+    }
+    let own = &subject.victim.region;
+    let has_nodes = |region: &&String| subject.world.nodes.iter().any(|node| node.region == **region);
+    let others = subject.world.regions.iter().filter(|region| *region != own).filter(has_nodes);
+    let others: Vec<String> = others.map(|region| format!("region:{region}")).collect();
+    case(outage(subject, length), 1, json!({ "cut": { "between": [format!("region:{own}"), others] } }))
+}
+
+pub(super) fn double_load(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+    if !subject.spec.clients.iter().all(|group| matches!(group.arrival, Arrival::Open(_))) {
+        return Err("only open clients have a rate to double");
+    }
+    case(length.unwrap_or(Span::from_secs(20)), 1, json!({ "load": { "factor": 2 } }))
+}
+
+pub(super) fn hot_key(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+    if subject.spec.clients.iter().all(|group| group.keys == KeyChoice::New) {
+        return Err("all keys are new");
+    }
+    case(length.unwrap_or(Span::from_secs(20)), 1, json!({ "load": { "hot": 0.1 } }))
+}

@@ -1,0 +1,118 @@
+//! What drills need to know of a cluster: whom they hit, and how much load there is.
+
+use serde_json::{Value as Json, json};
+
+use crate::cluster::config::RunConfig;
+use crate::kernel::ids::NodeId;
+use crate::kernel::math::ln;
+use crate::kernel::time::Span;
+use crate::measure::wording::{brief, counted, list};
+use crate::network::{Place, Site};
+use crate::protocol::config::Detector;
+use crate::ring::shares_any;
+use crate::scenario::files::Files;
+use crate::scenario::levels::label;
+use crate::scenario::spec::{Arrival, Spec};
+use crate::scenario::world::{NodeInfo, World};
+
+/// A cluster under its steady load.
+pub(crate) struct Subject<'a> {
+    pub(super) spec: &'a Spec,
+    pub(super) files: &'a Files,
+    pub(super) config: &'a RunConfig,
+    pub(super) world: World,
+    /// Operations a second, by group.
+    pub(super) rates: Vec<f64>,
+    /// Of the regions with many clients, the node with the largest share of the ring; and that share.
+    pub(super) victim: NodeInfo,
+    pub(super) share: f64,
+}
+
+/// The operations a second of the clients in each region.
+fn loads(config: &RunConfig, rates: &[f64]) -> Vec<f64> {
+    let (regions, mut first) = (config.network.regions, 0);
+    let mut loads = vec![0.0; regions as usize];
+    for ((group, site), rate) in config.groups.iter().zip(&config.network.groups).zip(rates) {
+        match *site {
+            Site::Region(region) | Site::Rack(Place { region, .. }) => loads[region as usize] += rate,
+            Site::Spread => (first..first + group.sessions)
+                .for_each(|session| loads[(session % regions) as usize] += rate / f64::from(group.sessions)),
+            Site::Nowhere => {}
+        }
+        first += group.sessions;
+    }
+    loads
+}
+
+impl<'a> Subject<'a> {
+    /// `config` is a run of it without faults.
+    pub fn new(spec: &'a Spec, files: &'a Files, config: &'a RunConfig, rates: Vec<f64>) -> Subject<'a> {
+        let (world, layout) = (World::of(spec), config.layout());
+        let ring = layout.initial_ring(&config.ring.initial_members);
+        let shares = ring.holders().iter().zip(shares_any(&layout, &ring, config.ring.replicas));
+        let loads = loads(config, &rates);
+        let load = |node: &NodeId| loads[config.network.nodes[node.index()].region as usize];
+        let heaviest = ring.holders().iter().map(load).fold(0.0, f64::max);
+        let shares = shares.filter(|(node, _)| load(node) >= heaviest / 2.0);
+        // Equal shares differ by rounding, and the first of them is taken.
+        let largest = shares.reduce(|most, next| if next.1 > most.1 + 1e-9 { next } else { most });
+        let (node, share) = largest.expect("a valid cluster has a member");
+        Subject { victim: world.nodes[node.index()].clone(), share, spec, files, config, world, rates }
+    }
+
+    pub(super) fn rate(&self) -> f64 {
+        self.rates.iter().sum()
+    }
+
+    pub(super) fn members(&self) -> impl Iterator<Item = &NodeInfo> {
+        self.world.nodes.iter().filter(|node| node.member)
+    }
+
+    /// The members in the victim's region.
+    pub(super) fn neighbours(&self) -> impl Iterator<Item = &NodeInfo> {
+        self.members().filter(|node| node.region == self.victim.region)
+    }
+
+    /// The selector of a rack or a region if it means just these nodes, and otherwise their names.
+    pub(super) fn selector(&self, short: String, nodes: &[&NodeInfo]) -> Json {
+        let part = crate::scenario::names::parse_select(&short).ok();
+        let selected = part.and_then(|part| self.world.nodes_of(&crate::scenario::names::Selector(vec![part])));
+        match selected.is_some_and(|selected| selected.len() == nodes.len()) {
+            true => json!(short),
+            false => nodes.iter().map(|node| node.name.as_str()).collect(),
+        }
+    }
+
+    /// About how long peers take to suspect a node that is silent. Detectors that go by requests take hardly any time.
+    pub(super) fn detection_time(&self) -> Span {
+        match self.config.node.detector {
+            Detector::Phi { threshold, heartbeat_every, .. } => {
+                Span((threshold * ln(10.0) * heartbeat_every.0 as f64) as u64)
+            }
+            Detector::Ping { every, timeout, failures } => every * failures.into() + timeout,
+            Detector::Local { .. } | Detector::Gossiped { .. } | Detector::Perfect | Detector::Policy { .. } => {
+                Span::ZERO
+            }
+        }
+    }
+
+    /// `12 nodes in dub, fra; 3 copies in each; R=local_quorum W=local_quorum; 1,000/s`.
+    pub(super) fn about(&self) -> String {
+        let (replication, regions) = (&self.spec.cluster.replication, &self.world.regions);
+        let place = if regions.len() > 1 {
+            format!(" in {}", list(regions.iter().map(String::as_str), 4))
+        } else {
+            String::new()
+        };
+        let copies = match &self.config.node.per_region[..] {
+            [first, others @ ..] if !others.is_empty() && others.iter().all(|copies| copies == first) => {
+                format!("{first} in each")
+            }
+            _ => self.config.node.n.to_string(),
+        };
+        let (r, w) = (label(replication.r, replication.read_level), label(replication.w, replication.write_level));
+        let are_open = self.spec.clients.iter().all(|group| matches!(group.arrival, Arrival::Open(_)));
+        let (nodes, about) = (counted(self.members().count(), "node"), if are_open { "" } else { "about " });
+        format!("{nodes}{place}; N={copies}, R={r}, W={w}; {about}{} operations a second", brief(self.rate()))
+    }
+}

@@ -1,0 +1,134 @@
+//! `drill` as a command, and the sweep that it writes.
+
+use serde_json::json;
+
+use super::{cluster, with};
+use crate::common::{Folder, assert_same_files, folder, root};
+
+/// The paper's Dynamo in one region, with closed clients.
+const PAPER: &str = r#"{ "version": 1, "duration": "1s", "cluster": { "nodes": 4, "versioning": "dotted" },
+  "clients": [ { "name": "app", "count": 2, "arrival": { "closed": { "think": "100ms" } } } ] }"#;
+
+fn labels(folder: &Folder, file: &str) -> Vec<String> {
+    let points = folder.json(file)["sweep"]["axes"][0]["points"].clone();
+    points.as_array().expect("a list").iter().map(|point| point["label"].as_str().expect("a text").into()).collect()
+}
+
+#[test]
+fn drills_that_do_not_apply_are_listed_with_the_reason() {
+    let folder = folder(&[("x.json", PAPER)]);
+    let says = [
+        "rack-down (there is one rack)",
+        "region-down, region-cut (there is one region)",
+        "add-node, replace-node, long-outage (without `cluster.data`)",
+        "closed clients send nothing while they wait",
+    ];
+    folder.exits("drill x.json -o out", 0, &says);
+    assert_eq!(
+        labels(&folder, "out/scenario.json"),
+        ["none", "node-down", "node-pause", "node-slow", "rolling-restart"]
+    );
+    assert!(!folder.exits("plot out --format svg", 0, &["drills.svg"]).contains("no data"));
+    assert!(folder.read("figures/drills.svg").contains("rolling-restart"));
+}
+
+#[test]
+fn every_store_gets_valid_drills() {
+    for store in ["cassandra-4.1", "cassandra-5.0", "scylladb-6", "riak-3"] {
+        let folder = with(&json!({ "version": 1, "store": store, "duration": "1s",
+            "cluster": { "nodes": 6, "data": "1TB", "transfer": { "throttle": "50MB/s" }, "hints": { "throttle": "1MB/s" },
+                "storage": { "throughput": "200MB/s" } },
+            "clients": [ { "name": "app", "arrival": { "open": { "rate": "100/s" } } } ] }));
+        folder.ok("drill x.json --write drills.json");
+        assert!(
+            labels(&folder, "drills.json").ends_with(&["add-node", "replace-node", "long-outage"].map(String::from))
+        );
+        folder.ok("validate drills.json");
+    }
+}
+
+#[test]
+fn every_example_gets_valid_drills_or_a_reason() {
+    const REASONS: [&str; 3] = ["there are none", "needs `loop`", "--max-memory"];
+    let mut drilled = 0;
+    for file in crate::common::json_files(root().join("scenarios")) {
+        let drills = dynamo_sim::Scenario::load(&file).and_then(|scenario| scenario.drills(&[]));
+        match drills.and_then(|drills| drills.scenario().validate()).map_err(|error| error.to_string()) {
+            Ok(_) => drilled += 1,
+            Err(why) => assert!(REASONS.iter().any(|reason| why.contains(reason)), "{file:?}: {why}"),
+        }
+    }
+    assert!(drilled > 20, "{drilled}");
+}
+
+#[test]
+fn drills_hit_a_region_that_has_clients() {
+    let folder = with(&cluster(&["east", "west"], 20, 100));
+    for (region, node) in [("east", "n1"), ("west", "n7")] {
+        folder.ok(&format!("drill x.json node-down --set clients.app.location=region:{region} --write {region}.json"));
+        let step = &folder.json(&format!("{region}.json"))["sweep"]["axes"][0]["points"][1]["set"]["script"][0];
+        assert_eq!(step["crash"]["nodes"], node);
+    }
+}
+
+#[test]
+fn bad_drills_are_refused() {
+    let folder = folder(&[("x.json", PAPER)]);
+    let owners = r#"--set cluster.ring={"owners":["n1","n2","n3","n4"]} --set cluster.transfer.throttle=1MB/s"#;
+    for (arguments, says) in [
+        ("node-dwn", "did you mean `node-down`"),
+        ("node-down=5", "needs a unit"),
+        ("node-down=31d", "1s to 30d"),
+        ("region-cut", "does not apply: there is one region"),
+        ("--set duration=5s", "drills replace this field"),
+        (&format!("add-node --set cluster.data=1GB {owners}"), "no partition for a further node"),
+    ] {
+        folder.exits(&format!("drill x.json {arguments}"), 2, &[says]);
+    }
+}
+
+#[test]
+fn a_bound_must_hold_in_every_drill() {
+    let folder = with(&cluster(&["east"], 20, 100));
+    let drill = "drill x.json none=1s node-down=5s node-slow=5s --force --require ops.success>=99%";
+    folder.exits(drill, 0, &["passed in all 3 settings"]);
+    folder.exits(&format!("{drill} --set cluster.replication.w=all"), 1, &["violated in 1 of 3", "drill=node-down"]);
+}
+
+#[test]
+fn shards_of_the_written_drills_give_the_same_tables() {
+    let folder = with(&cluster(&["east", "west"], 20, 100));
+    folder.ok("drill x.json none=1s region-down=5s -o whole");
+    folder.ok("drill x.json none=1s region-down=5s --write drills.json");
+    folder.ok("sweep drills.json --shard 1/2 -o one");
+    folder.ok("sweep drills.json --shard 2/2 -o two");
+    folder.exits("merge drills.json one two -o merged", 0, &["region-down east 5 s"]);
+    let [mut whole, mut merged] = ["whole", "merged"].map(|directory| folder.files(directory));
+    [&mut whole, &mut merged].into_iter().for_each(|files| files.retain(|name, _| name.ends_with(".csv")));
+    assert!(whole.contains_key("regions.csv") && whole.contains_key("timelines.csv"));
+    assert_same_files(&whole, &merged);
+}
+
+/// With R = 3 reads fail while a node is down, and with R = 1 and W = 2 they are stale once it is back.
+#[test]
+fn the_choice_survives_every_case() {
+    let mut scenario = cluster(&["east"], 100, 50);
+    let crash = json!([{ "at": "1s", "for": "2s", "crash": { "nodes": "rack:east-0", "announced": true } }]);
+    scenario["duration"] = "6s".into();
+    scenario["sweep"] = json!({ "axes": [
+        { "name": "r", "path": "cluster.replication.r", "values": [1, 3, 2] },
+        { "name": "case", "cases": true,
+          "points": [ { "label": "calm", "set": {} }, { "label": "crash", "set": { "script": crash } } ] },
+    ] });
+    let bounds = "--require ops.success>=95% --require stale.fraction<3%";
+    let says = ["N=3 R=2 W=local_quorum is the cheapest", "crash: stale.fraction", "crash: ops.success"];
+    with(&scenario).exits(&format!("choose x.json {bounds} --budget 10"), 0, &says);
+}
+
+#[test]
+fn stored_drills_keep_opening() {
+    let folder = folder(&[]);
+    crate::common::copy(&root().join("tests/released/format-6/drills"), &folder.join("drills"));
+    folder.exits("plot drills --format svg", 0, &["drills.svg"]);
+    folder.ok("report drills");
+}

@@ -1,0 +1,45 @@
+//! Faults that hit their nodes one after another, and steps that wait for a recovery.
+
+use dynamo_sim::cluster::config::Action;
+use dynamo_sim::cluster::{self, outcome::RunEnd};
+use serde_json::{Value as Json, json};
+
+use crate::common::config;
+
+/// The end of a run of this script, and of each fault its nodes, its beginning and its end in seconds.
+fn play(script: Json) -> (RunEnd, Vec<(Vec<usize>, f64, f64)>) {
+    let mut scenario = super::cluster(&["east"], 20, 100);
+    (scenario["duration"], scenario["script"]) = (json!({ "after_recovery": "1s", "at_most": "10min" }), script);
+    let config = config(&scenario.to_string(), &[], 1);
+    let end = cluster::run(&config, &mut []);
+    let faults = end.faults.iter().map(|fault| {
+        let Action::Fault(action) = &config.steps[fault.step as usize].action else { panic!("it is a fault") };
+        let nodes = action.nodes().iter().map(|node| node.index()).collect();
+        (nodes, fault.from.0 as f64 / 1e9, fault.to.expect("it ends").0 as f64 / 1e9)
+    });
+    let faults = faults.collect();
+    (end, faults)
+}
+
+#[test]
+fn six_nodes_are_down_one_after_another() {
+    let (_, faults) =
+        play(json!([{ "at": "0s", "for": "20s", "in_turn": { "wait": "10s" }, "crash": { "nodes": "all" } }]));
+    let wanted: Vec<_> = (0..6).map(|node| (vec![node], 30.0 * node as f64, 30.0 * node as f64 + 20.0)).collect();
+    assert_eq!(faults, wanted, "the last is over after 170 s");
+}
+
+#[test]
+fn a_turn_and_a_step_begin_when_the_cluster_has_recovered() {
+    let (end, faults) = play(json!([
+        { "name": "roll", "at": "1s", "for": "20s", "in_turn": { "by": "rack" }, "crash": { "nodes": "all" } },
+        { "after": { "recovered": "roll" }, "for": "1s", "pause": { "nodes": "n1" } },
+    ]));
+    let nodes: Vec<&[usize]> = faults.iter().map(|fault| &fault.0[..]).collect();
+    assert_eq!(nodes, [&[0, 3][..], &[1, 4], &[2, 5], &[0]]);
+    for (pair, recovery) in faults.windows(2).zip(&end.recoveries) {
+        assert_eq!(recovery.to.map(|at| at.0 as f64 / 1e9), Some(pair[1].1));
+        // Cassandra looks for hints every 10 s and delivers them at the second look.
+        assert!((10.0..25.0).contains(&(pair[1].1 - pair[0].2)), "{faults:?}");
+    }
+}

@@ -19,12 +19,18 @@ keep() {
   if [ -n "${UPDATE_GOLDEN:-}" ]; then cp "$1" results/reference/; else cmp "$1" "results/reference/$(basename "$1")"; fi
 }
 
-# The figure of the README, from the command that the README shows. README_RESULTS names a folder that has its results already.
+# The figures of the README, from the commands that the README shows. README_RESULTS names a folder that has their results already.
 figure() {
   if [ -z "${README_RESULTS:-}" ]; then eval "$(sed -n 's/^\$ \(cargo run --release -- choose nrw-tradeoff .*\)/\1/p' README.md) --force"; fi
   cargo run --release --quiet -- plot "${README_RESULTS:-results}/nrw-tradeoff/choose" --figure scorecard --format svg --out "$work/figures" >/dev/null
   mv "$work/figures/choose-scorecard.svg" "$work/scorecard.svg"
   keep "$work/scorecard.svg"
+  if [ -z "${README_RESULTS:-}" ]; then
+    cargo run --release --quiet -- import scenarios/cluster/* --level local_quorum --out "$work/cluster.json" >/dev/null
+    cargo run --release --quiet -- drill "$work/cluster.json" --force
+  fi
+  cargo run --release --quiet -- plot "${README_RESULTS:-results}/cluster-drills" --format svg --out "$work/figures" >/dev/null
+  keep "$work/figures/drills.svg"
 }
 
 # A cart that is written on both sides of a cut.

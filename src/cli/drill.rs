@@ -50,9 +50,7 @@ pub(super) fn drill(arguments: &DrillArguments) -> Result<u8, Stop> {
 /// Like progress, the estimate is only for a person who waits.
 fn say_cost(drills: &Drills, plan: &Plan) -> Result<(), Stop> {
     if is_heard_by_a_person() {
-        #[expect(clippy::disallowed_types, reason = "only a clock can say how fast this machine is")]
-        let start = std::time::Instant::now();
-        let seconds = drills.cpu_seconds(&|| start.elapsed().as_secs_f64())? * plan.seeds().count() as f64;
+        let seconds = drills.cpu_seconds(&sweep::cpu_clock())? * plan.seeds().count() as f64;
         let time = if seconds < 90.0 {
             format!("{} s", (seconds / 5.0).ceil() * 5.0)
         } else {

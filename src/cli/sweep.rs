@@ -123,7 +123,7 @@ pub(super) fn simulate_as(name: &str, plan: Plan, common: &Common, how: &How) ->
 
 /// The CPU-seconds of the process, which other work on the machine does not add to.
 #[cfg(unix)]
-fn cpu_clock() -> impl Fn() -> f64 {
+pub(super) fn cpu_clock() -> impl Fn() -> f64 {
     || {
         let time = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
         time.tv_sec as f64 + time.tv_nsec as f64 / 1e9
@@ -132,7 +132,7 @@ fn cpu_clock() -> impl Fn() -> f64 {
 
 #[cfg(not(unix))]
 #[expect(clippy::disallowed_types, reason = "only a clock can say how fast this machine is")]
-fn cpu_clock() -> impl Fn() -> f64 {
+pub(super) fn cpu_clock() -> impl Fn() -> f64 {
     let start = std::time::Instant::now();
     move || start.elapsed().as_secs_f64()
 }

@@ -469,7 +469,7 @@ fn expectations_speak_of_what_there_is() {
     );
     says(
         expect(r#"{ "metric": "stale.reads", "equals": 0, "window": "spilt" }"#),
-        "x.json:5:51: expect.0.window: unknown window \"spilt\"; known: all, before, during, after, settle",
+        "x.json:5:51: expect.0.window: unknown window \"spilt\"; known: all, before, during, after, settle, recovery",
     );
     says(
         expect(r#"{ "metric": "stale.reads" }"#),

@@ -438,7 +438,7 @@ fn numbers_are_those_of_the_runs() {
     let windows = place.table("out/windows.csv");
     let names: Vec<&str> =
         windows.iter().filter(|row| row["setting"] == "1").map(|row| row["window"].as_str()).collect();
-    assert_eq!(names, ["before", "during", "after", "off"]);
+    assert_eq!(names, ["before", "during", "after", "off", "recovery"]);
     let off = windows.iter().find(|row| row["setting"] == "0" && row["window"] == "off").expect("it is there");
     let (median, low) = (off["ops.success"].parse::<f64>(), off["ops.success.low"].parse::<f64>());
     assert!(

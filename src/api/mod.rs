@@ -2,9 +2,9 @@
 
 mod check;
 mod choose;
-mod drills;
 #[cfg(feature = "cli")]
 mod cost;
+mod drills;
 mod dry_run;
 mod error;
 mod examples;

@@ -27,8 +27,9 @@ def test_drills_give_the_runs_of_the_command(tmp_path):
 
 
 def test_a_bound_must_hold_in_every_drill():
-    assert ds.drill(CLUSTER, "node-down=5s", require="ops.success>=95%").ok
-    assert not ds.drill(CLUSTER, "node-down=5s", require="ops.success>=95%", overrides={"cluster.replication.w": 3}).ok
+    bound = "get.success in during>=80%"
+    assert ds.drill(CLUSTER, "node-down=5s", require=bound).ok
+    assert not ds.drill(CLUSTER, "node-down=5s", require=bound, overrides={"cluster.replication.r": 3}).ok
 
 
 def test_an_unknown_drill_is_refused():

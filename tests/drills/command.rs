@@ -80,6 +80,7 @@ fn bad_drills_are_refused() {
         ("node-down=5", "needs a unit"),
         ("node-down=31d", "1s to 30d"),
         ("region-cut", "does not apply: there is one region"),
+        ("add-node --set cluster.data=100TB --set cluster.transfer.throttle=1MB/s", "more than 30 d"),
         ("--set duration=5s", "drills replace this field"),
         (&format!("add-node --set cluster.data=1GB {owners}"), "no partition for a further node"),
     ] {

@@ -74,6 +74,9 @@ fn keys_to_move(subject: &Subject<'_>) -> (f64, f64) {
 /// Completes a point with a sample that has about so many keys.
 fn sampled(subject: &Subject<'_>, mut set: Json, times: Times, wanted: (f64, f64)) -> Result<Case, &'static str> {
     let (keys_few, keys_max) = wanted;
+    if times.busy > super::LENGTH_MAX.as_secs() {
+        return Err("it would take more than 30 d");
+    }
     let clients = &subject.spec.clients;
     for (group, rate) in clients.iter().zip(&subject.rates) {
         if matches!(group.arrival, Arrival::Trace(_)) || unsampled_keys(&group.keys).is_some() {

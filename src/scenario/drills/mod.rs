@@ -28,6 +28,9 @@ const SETTLE: Span = Span::from_secs(5);
 /// The longest drill.
 const LENGTH_MAX: Span = Span::from_secs(30 * 86_400);
 
+/// The gossip of one node in a second costs about as much as so many operations.
+const IDLE_OPERATIONS: f64 = 0.1;
+
 /// The fields of a scenario that drills replace.
 pub(crate) const REPLACED: [&str; 8] =
     ["warmup", "duration", "script", "chaos", "failures", "windows", "sample", "sweep"];
@@ -129,7 +132,8 @@ pub(crate) fn write(
         }
         match write(subject, asked.and_then(|(_, length)| *length)) {
             Ok(case) => {
-                operations += subject.rate() * case.lasts.as_secs() / f64::from(case.sample);
+                let idle = IDLE_OPERATIONS * subject.members().count() as f64;
+                operations += (subject.rate() / f64::from(case.sample) + idle) * case.lasts.as_secs();
                 points.push(json!({ "label": name, "set": case.set }));
             }
             Err(why) if asked.is_some() => return Err(InputError::new(format!("does not apply: {why}")).field(name)),

@@ -5,6 +5,7 @@ mod choose;
 #[cfg(feature = "cli")]
 mod cost;
 mod drills;
+#[cfg(feature = "cli")]
 mod dry_run;
 mod error;
 mod examples;

@@ -148,7 +148,7 @@ pub struct Demands<'a> {
 impl<'a> Demands<'a> {
     /// Of a scenario.
     pub fn of(spec: &'a Spec, world: &World) -> Demands<'a> {
-        let mut demands = Demands { replicas: Replicas::of(spec, &world), reads: Vec::new(), writes: Vec::new() };
+        let mut demands = Demands { replicas: Replicas::of(spec, world), reads: Vec::new(), writes: Vec::new() };
         let region_of = |name: &str| world.regions.iter().position(|region| region == name).map(|at| at as u32);
         let stays = spec.cluster.coordination.write_coordinator == WriteCoordinator::Contacted;
         for group in &spec.clients {

@@ -164,7 +164,7 @@ fn replication(rules: &mut Rules<'_>) {
         let what = counted(holders, if members == holders { "member" } else { "data-holding member" });
         rules.fail("cluster.replication.n", format!("{n} is more than the {what}"));
     }
-    if Replicas::of(spec, &rules.world).answers(Own::default()).iter().any(|answers| answers.level.is_some()) {
+    if Replicas::of(spec, rules.world).answers(Own::default()).iter().any(|answers| answers.level.is_some()) {
         return;
     }
     if r > 0 && w > 0 && u64::from(r) + u64::from(w) <= u64::from(n) {

@@ -82,7 +82,7 @@ fn per_region(rules: &mut Rules<'_>) -> bool {
     let problems = rules.cx.problems().len();
     replication.per_region.iter().for_each(|copies| known_regions(rules, PATH, copies));
     let mut placed = 0;
-    for (region, copies) in world.regions.iter().zip(Replicas::of(rules.spec, &world).per_region) {
+    for (region, copies) in world.regions.iter().zip(Replicas::of(rules.spec, world).per_region) {
         let holders = world.holders_in(region) as u64;
         placed += holders.min(copies.into());
         if holders < copies.into() {
@@ -103,7 +103,7 @@ fn per_region(rules: &mut Rules<'_>) -> bool {
 
 /// The levels that the cluster, a group or a step has of its own.
 fn levels(rules: &mut Rules<'_>, path: &str, own: Own) {
-    let replicas = Replicas::of(rules.spec, &rules.world);
+    let replicas = Replicas::of(rules.spec, rules.world);
     if own.n.is_some() && !replicas.per_region.is_empty() {
         rules.fail(format!("{path}.n"), "cannot be used with `cluster.replication.n.per_region`");
     }
@@ -181,7 +181,7 @@ fn driver(rules: &mut Rules<'_>, group: &ClientGroup) {
     if coordinates_writes && cluster.hints.as_on().is_some_and(|hints| hints.holder == HintHolder::Coordinator) {
         rules.notice(&format!("{path}.routing"), "clients that coordinate keep no hints");
     }
-    let answers = Replicas::of(rules.spec, &rules.world).answers(Own::of_group(group));
+    let answers = Replicas::of(rules.spec, rules.world).answers(Own::of_group(group));
     let is_local = answers.iter().any(|answers| answers.level.is_some_and(|level| level.has(Scope::Local)));
     if is_local && group.location == Location::Nowhere {
         rules.fail(format!("{path}.location"), "clients that coordinate at a local level must be in a region");

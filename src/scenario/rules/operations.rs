@@ -67,7 +67,7 @@ fn own_quorum(rules: &mut Rules<'_>, path: &str, own: Own) {
     }
     let longest = longest_list(rules, path, own.n);
     let base = &rules.spec.cluster.replication;
-    let answers = Replicas::of(rules.spec, &rules.world).answers(own);
+    let answers = Replicas::of(rules.spec, rules.world).answers(own);
     // Levels have rules of their own.
     let [r, w] = [(own.r, answers[0]), (own.w, answers[1])]
         .map(|((count, _), answers)| count.unwrap_or(answers.count.clamp(1, longest.max(1))));

@@ -44,8 +44,13 @@ impl<K: Eq + Hash, V> BySession<K, V> {
         match self.one.get(session.index())? {
             Some((own, value)) if *own == key => Some(value),
             _ if self.more.is_empty() => None,
-            _ => self.more.get(&key),
+            _ => self.get_elsewhere(key),
         }
+    }
+
+    #[inline(never)]
+    fn get_elsewhere(&self, key: K) -> Option<&V> {
+        self.more.get(&key)
     }
 
     pub fn get_mut(&mut self, session: SessionId, key: K) -> Option<&mut V> {
@@ -59,8 +64,13 @@ impl<K: Eq + Hash, V> BySession<K, V> {
     pub fn remove(&mut self, session: SessionId, key: K) -> Option<V> {
         match self.one.get_mut(session.index())?.take_if(|(own, _)| *own == key) {
             Some((_, value)) => Some(value),
-            None => self.more.remove(&key),
+            None => self.remove_elsewhere(key),
         }
+    }
+
+    #[inline(never)]
+    fn remove_elsewhere(&mut self, key: K) -> Option<V> {
+        self.more.remove(&key)
     }
 
     pub fn count(&self) -> usize {

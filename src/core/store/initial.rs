@@ -51,6 +51,7 @@ impl InitialValues {
     }
 
     /// The nodes that begin with the keys of a segment.
+    #[inline]
     pub fn holders_of(&self, segment: SegmentId) -> &[NodeId] {
         self.ring.replicas_of(segment, self.ring.replicas())
     }
@@ -67,10 +68,13 @@ impl InitialValues {
     }
 
     /// The same, if this node begins with it.
+    #[inline]
     pub fn at(&self, node: NodeId, key: KeyId) -> Option<&Version> {
-        self.holders(key).contains(&node).then(|| self.of(key))?
+        let is_held = self.holders_of(self.segment(key)?).contains(&node);
+        is_held.then(|| self.versions[key.index()].get_or_init(|| self.made(key)))
     }
 
+    #[inline(never)]
     fn made(&self, key: KeyId) -> Version {
         (self.make)(key, self.holders(key).first().copied().unwrap_or(NodeId(0)))
     }

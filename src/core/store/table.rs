@@ -291,7 +291,7 @@ impl Table {
     fn insert(&mut self, key: KeyId) -> usize {
         self.taken += 1;
         if u64::from(self.taken) * 4 > self.slots.len() as u64 * 3 {
-            self.grow_to((self.slots.len() * 2).max(4));
+            self.grow_to((self.slots.len() * 2).max(16));
         }
         let free = self.search(key_plus_1(key)).expect_err("a key has one slot");
         self.slots[free] = Slot { key_plus_1: key_plus_1(key), many_plus_1: 0, one: self.initial_value(key).cloned() };

@@ -38,33 +38,35 @@ steady() {
   printf '%-10s  judge %-8s  %d\n' "$1" "$2" $(((long[0] - short[0]) / (long[1] - short[1])))
 }
 
-whole() {
-  local counts
-  counts=($(count "$1"))
-  printf '%-10s  whole %-8s  %d\n' "$1" run $((counts[0] / counts[1]))
-}
-
-# Usage: growth SIZE FILE PATH SMALL LARGE [what else the large one needs]
+# Usage: growth SIZE FILE PATH=TENFOLD... The instructions of the small run are in $small.
 growth() {
-  local small large
-  small=($(count "$2" "$3=$4"))
-  large=($(count "$2" "$3=$5" "${@:6}"))
-  awk -v size="$1" "BEGIN { printf \"%-10s  times %-8s  %.2f\\n\", \"growth\", size, ${large[0]} / ${small[0]} }"
+  local large
+  large=($(count "${@:2}"))
+  awk -v size="$1" "BEGIN { printf \"%-10s  times %-8s  %.2f\\n\", \"growth\", size, ${large[0]} / $small }"
 }
-export -f steady whole growth
 
-xargs -P 2 -L 1 bash -euc '"$0" "$@"' <<END | sort >"$work/now"
+backlog() {
+  local counts
+  counts=($(count cost/backlog duration=50ms))
+  small=${counts[0]} growth backlog cost/backlog duration=500ms
+}
+export -f steady growth backlog
+
+counts=($(count cassandra))
+export small=${counts[0]}
+printf '%-10s  whole %-8s  %d\n' cassandra run $((small / counts[1])) >"$work/whole"
+
+xargs -P 2 -L 1 bash -euc '"$0" "$@"' <<END | sort - "$work/whole" >"$work/now"
 steady reference false
 steady reference true
 steady everything false
 steady everything true
-whole cassandra
-growth nodes cassandra cluster.nodes 12 120 script.up.join.node=n121
-growth keys cassandra clients.app.keys.uniform.count 10000 100000
-growth tokens cassandra cluster.ring.random_tokens.per_node 16 160
-growth duration cassandra duration 10s 100s
-growth faults cassandra script.down.repeat.times 1 10
-growth backlog cost/backlog duration 100ms 1s
+growth nodes cassandra cluster.nodes=120 script.up.join.node=n121
+growth keys cassandra clients.app.keys.uniform.count=100000
+growth tokens cassandra cluster.ring.random_tokens.per_node=160
+growth duration cassandra duration=100s
+growth faults cassandra script.down.repeat.times=10
+backlog
 END
 awk -v mode="${1:-}" -v renewed="$work/renewed" '
   NR == FNR { before[$1, $3] = $4; next }

@@ -202,9 +202,10 @@ fn a_check_that_fails_fast_plays_no_seed_after_the_first_that_fails() {
 
 #[test]
 fn an_interrupted_shrink_writes_the_smallest_so_far() {
-    let place = folder(&[]);
-    let stopped = losing(&Arc::default()).shrink_into(&ShrinkOptions::default(), Some(&place.join("a.json")), false);
+    let (place, host) = (folder(&[]), Arc::default());
+    let stopped = losing(&host).shrink_into(&ShrinkOptions::default(), Some(&place.join("a.json")), false);
     assert!(matches!(stopped, Err(Error::Interrupted(_))));
+    assert!(host.reports.load(Relaxed) < 10, "the next batch with a new candidate ends the search");
     assert_eq!(place.json("a.json")["expect"][0]["must"], "break");
     place.ok("run a.json -o out");
 }

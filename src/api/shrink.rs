@@ -124,7 +124,9 @@ impl Scenario {
         let prepared = prepare(format!("{}-{seed}-{}.json", selection.campaign.loaded.name, case.short(&start)))?;
         let verdict = |text: &String| if host.is_stopped() { Verdict::NoScenario } else { case.verdict(text) };
         let threads = host.threads().max(1);
-        let mut judge = |candidates: &[String]| judge_by(threads, candidates, |some| host.map(some, verdict));
+        let mut judge = |candidates: &[String]| {
+            if host.is_stopped() { Vec::new() } else { judge_by(threads, candidates, |some| host.map(some, verdict)) }
+        };
         let mut progress = |runs: u64, best: &Spec| {
             let (operations, faults) = script::counts(best);
             host.progress(Progress::Shrinking { runs, budget: options.budget, operations, faults });

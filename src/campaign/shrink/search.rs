@@ -19,7 +19,7 @@ pub enum Verdict {
     NoScenario,
 }
 
-/// Judges the texts of candidates in their order, at least up to the first that fails.
+/// Judges the texts of candidates in their order, at least up to the first that fails. No verdict at all ends the search.
 pub type Judge<'a> = dyn FnMut(&[String]) -> Vec<Verdict> + 'a;
 
 /// Judges candidates so many at a time, up to the first that fails.
@@ -45,6 +45,7 @@ pub struct Search<'a, T> {
     /// Runs so far.
     pub runs: u64,
     budget: u64,
+    is_stopped: bool,
     /// Hashes of the texts that did not fail.
     known: BTreeSet<u128>,
     judge: &'a mut Judge<'a>,
@@ -55,12 +56,12 @@ impl<'a, T: Clone + Display> Search<'a, T> {
     /// A search that begins at a candidate known to fail. `progress` is told the number of runs and the best so far.
     pub fn new(start: T, budget: u64, judge: &'a mut Judge<'a>, progress: &'a mut dyn FnMut(u64, &T)) -> Search<'a, T> {
         let best_hash = xxh3_128(start.to_string().as_bytes());
-        Search { best: start, best_hash, runs: 0, budget, known: BTreeSet::new(), judge, progress }
+        Search { best: start, best_hash, runs: 0, budget, is_stopped: false, known: BTreeSet::new(), judge, progress }
     }
 
     /// Whether no more runs may be made.
     pub fn is_spent(&self) -> bool {
-        self.runs >= self.budget
+        self.is_stopped || self.runs >= self.budget
     }
 
     /// Allows so many more runs from now on, and no others.
@@ -88,6 +89,7 @@ impl<'a, T: Clone + Display> Search<'a, T> {
                 }
             }
             let verdicts = (self.judge)(&texts);
+            self.is_stopped = verdicts.is_empty() && !texts.is_empty();
             for ((place, candidate, hash), verdict) in batch.into_iter().zip(verdicts) {
                 self.runs += u64::from(verdict != Verdict::NoScenario);
                 if verdict == Verdict::Fails {

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Measures the scenarios of benches/cost with two programs side by side: scripts/cost.py NEW OLD [ROW...]
 
-OLD may be `-`. Times are CPU-seconds. Instructions need valgrind. What takes the old program over a minute or 4 GB is left out.
+OLD may be `-`. Times are CPU-seconds. Instructions need valgrind.
+What takes the old program over a minute or 4 GB is left out.
 """
 
 import json

@@ -53,6 +53,19 @@ fn the_estimate_of_memory_knows_the_timeline_and_the_windows_of_phi() {
 }
 
 #[test]
+fn the_estimate_of_memory_lets_through_what_fits() {
+    let bytes = |set: Set<'_>| load_text(QUIET, set).settings[0].needs.bytes;
+    // One of ten nodes holds three tenths of the keys.
+    let wiped = |nodes: &str| {
+        let script = format!(r#"[{{ "at": "1s", "wipe": {{ "nodes": "{nodes}" }} }}]"#);
+        bytes(&[("cluster.nodes", "10"), ("clients.app.keys.uniform.count", "3000000"), ("script", &script)])
+    };
+    assert!(wiped("n1") < 2 << 30 && wiped("all") > 4 << 30, "{} and {}", wiped("n1"), wiped("all"));
+    // Nine million pairs with some twenty intervals of four bytes each.
+    assert!(bytes(&[("cluster.nodes", "3000"), ("cluster.detector", "phi")]) < 4 << 30);
+}
+
+#[test]
 #[cfg(target_os = "linux")]
 fn a_backlog_that_outgrows_the_given_memory_ends_the_program() {
     let text = r#"{ "version": 1, "duration": "10s", "cluster": { "nodes": 3, "storage": { "read": "1s", "write": "1s" } },

@@ -4,7 +4,7 @@
 //! are used or moved, sessions, nodes and what they know of each other, tokens, the timeline, and operations that open clients bring. It does not
 //! know how values grow (sets that are never emptied) nor how much a cluster under strain leaves undone.
 
-use super::spec::{Action, Arrival, Chaos, KeyChoice, Ring, Spec, Step};
+use super::spec::{Action, Arrival, Chaos, KeyChoice, Ring, Selector, Spec, Step};
 use super::world::World;
 use crate::kernel::time::Span;
 use crate::protocol::config::Detector;
@@ -39,7 +39,7 @@ const SESSION: f64 = 370.0;
 const NODE: f64 = 50_000.0;
 const PEER: f64 = 8.0;
 /// Of the heartbeats of one peer at a node, and of each interval in its window.
-const WATCHED: f64 = 400.0;
+const WATCHED: f64 = 200.0;
 const INTERVAL: f64 = 4.4;
 /// Of a row of the timeline.
 const ROW: f64 = 1_100.0;
@@ -58,13 +58,15 @@ pub(super) fn bucket(spec: &Spec) -> Span {
     round.unwrap_or(Span(least.next_multiple_of(Span::from_secs(86_400).0)))
 }
 
-/// The share of keys that may move to another node or be lost by one, at most.
+/// The share of keys that may move to another node or be lost by one, if the ring is even.
 fn moved_share(spec: &Spec, world: &World) -> f64 {
     let of_one_node = f64::from(spec.cluster.replication.n) / world.nodes.len().max(1) as f64;
+    let of_nodes = |nodes: &Selector| world.nodes_of(nodes).map_or(1.0, |nodes| nodes.len() as f64 * of_one_node);
     let of_step = |step: &Step| match &step.action {
-        Action::Join(_) | Action::Leave(_) | Action::Replace(_) => 2.0 * of_one_node,
-        Action::Crash(crash) if crash.disk != DiskFate::Lost => 0.0,
-        Action::Crash(_) | Action::Wipe(_) | Action::Replicate(_) => 1.0,
+        Action::Join(_) | Action::Leave(_) | Action::Replace(_) => of_one_node,
+        Action::Crash(crash) if crash.disk == DiskFate::Lost => of_nodes(&crash.nodes),
+        Action::Wipe(wipe) => of_nodes(&wipe.nodes),
+        Action::Replicate(_) => 1.0,
         _ => 0.0,
     };
     let moves = |chaos: &Chaos| {
@@ -110,9 +112,8 @@ pub fn estimate(spec: &Spec) -> (u64, String, String) {
     let rows = (time / spec.measure.bucket.0.max(1) as f64).ceil();
     parts.push((rows * ROW, "measure.bucket".into(), format!("{rows} rows of the timeline")));
     let of_heartbeats = match spec.cluster.detector {
-        // A window grows in steps of four.
         Detector::Phi { window, heartbeat_every, .. } => {
-            WATCHED + INTERVAL * f64::from(window).min(4.0 * time / heartbeat_every.0.max(1) as f64)
+            WATCHED + INTERVAL * f64::from(window).min(time / heartbeat_every.0.max(1) as f64)
         }
         _ => 0.0,
     };

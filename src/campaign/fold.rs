@@ -316,7 +316,9 @@ fn unavailability(config: &RunConfig, measured: &Measured) -> Option<f64> {
         WindowSpan::Step(step) => matches!(config.steps[step as usize].action, Action::Fault(_)),
         _ => false,
     };
-    worst(&is_of_a_fault).or_else(|| worst(&|span| span == WindowSpan::During)).or_else(|| failed(0))
+    worst(&is_of_a_fault)
+        .or_else(|| worst(&|span| span == WindowSpan::During && config.has_faults()))
+        .or_else(|| failed(0))
 }
 
 fn is_headline(metric: &Metric) -> bool {

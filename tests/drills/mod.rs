@@ -5,6 +5,7 @@ mod arithmetic;
 mod command;
 mod sample;
 mod turns;
+mod windows;
 
 use serde_json::{Value as Json, json};
 

@@ -254,7 +254,7 @@ pub enum Action {
 }
 
 impl Action {
-    /// Whether it is a fault or a change of the members: what the window `during` covers, and a cluster recovers from.
+    /// Whether it is a fault or a change of the members: what a cluster recovers from.
     pub fn disturbs(&self) -> bool {
         matches!(self, Action::Fault(_) | Action::Admin { .. })
     }
@@ -461,6 +461,11 @@ impl RunConfig {
     /// Whether a step or the end of the load waits for a recovery.
     pub fn awaits_recovery(&self) -> bool {
         self.after_recovery.is_some() || self.steps.iter().any(|step| matches!(step.when, When::Recovered { .. }))
+    }
+
+    /// Whether a step, also one of chaos, is a fault.
+    pub fn has_faults(&self) -> bool {
+        self.steps.iter().any(|step| matches!(step.action, Action::Fault(_)))
     }
 
     /// The step that stands for this one in windows and metrics.

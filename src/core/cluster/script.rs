@@ -143,7 +143,7 @@ impl Script {
         self.advance(number, Progress::Over);
         let action = &env.config.steps[number as usize].action;
         if let Action::Admin { .. } = action {
-            self.windows.on_disturbance_over(env);
+            self.windows.on_change_over(env);
         }
         if action.disturbs() {
             self.recoveries.begin(env, number);
@@ -261,7 +261,7 @@ impl Script {
     pub fn administer(&mut self, env: &mut Environment<'_>, number: u32, command: Admin, via: NodeId) {
         let step = step_name(env.config, number);
         let node = &env.config.node_names[via.index()];
-        self.windows.on_disturbance(env);
+        self.windows.on_change(env);
         if !self.reaches(env, number, via) {
             self.step_over(env, number);
             return;

@@ -4,7 +4,7 @@
 use crate::cluster::observation::Observation;
 use crate::kernel::time::SimTime;
 
-use super::config::{RunConfig, WindowSpan};
+use super::config::{Action, RunConfig, WindowSpan};
 use super::environment::Environment;
 use super::event::{Event, Measure};
 
@@ -14,19 +14,37 @@ pub(super) struct Windows {
     open: u64,
     /// A bit for each that has been open, or is over: none opens twice.
     opened: u64,
-    /// The faults and changes of the members that have not ended, future ones and repetitions included.
+    /// The steps that `during` covers and that have not ended, future ones and repetitions included.
     disturbances_left: u64,
+    /// Whether changes of the members are among those. Beside faults they are not, so that a join can prepare the
+    /// cluster `before` a fault, unless the load waits for the recovery from both.
+    covers_changes: bool,
 }
 
 impl Windows {
     pub fn new(config: &RunConfig) -> Windows {
         assert!(config.windows.len() <= 64, "a scenario has at most 64 windows");
-        let disturbances = config.steps.iter().filter(|step| step.action.disturbs());
+        let covers_changes = !config.has_faults() || config.after_recovery.is_some();
+        let is_covered = |action: &Action| matches!(action, Action::Fault(_)) || covers_changes && action.disturbs();
+        let disturbances = config.steps.iter().filter(|step| is_covered(&step.action));
         let disturbances_left = disturbances.map(|step| step.repeat.map_or(1, |(_, times)| u64::from(times))).sum();
-        Windows { open: 0, opened: 0, disturbances_left }
+        Windows { open: 0, opened: 0, disturbances_left, covers_changes }
     }
 
-    /// A fault or a change of the members begins.
+    /// A change of the members begins.
+    pub fn on_change(&mut self, env: &mut Environment<'_>) {
+        if self.covers_changes {
+            self.on_disturbance(env);
+        }
+    }
+
+    pub fn on_change_over(&mut self, env: &mut Environment<'_>) {
+        if self.covers_changes {
+            self.on_disturbance_over(env);
+        }
+    }
+
+    /// A step that `during` covers begins.
     pub fn on_disturbance(&mut self, env: &mut Environment<'_>) {
         self.close_all(env, |span| span == WindowSpan::Before);
         self.open_all(env, |span| span == WindowSpan::During);

@@ -83,10 +83,11 @@ fn sample_note(sample: u64) -> String {
 
 fn phases_note(config: &RunConfig, run: &RunResult) -> String {
     let faults = &run.end.faults;
-    let during = match (faults.len(), run.end.moves.len()) {
-        (1, 0) => "while the fault lasts",
-        (_, 0) => "from first fault to end of last",
+    let covers_changes = config.after_recovery.is_some() && !run.end.moves.is_empty();
+    let during = match (faults.len(), covers_changes) {
         (0, _) => "while the members change",
+        (1, false) => "while the fault lasts",
+        (_, false) => "from first fault to end of last",
         _ => "from first fault or change of members to end of last",
     };
     // Such a fault opens its windows early, so the phases add up to more than the total.

@@ -1,0 +1,26 @@
+//! Changes of the members and the windows `before`, `during` and `after`.
+
+use crate::common::folder;
+
+const JOIN: &str = r#"{ "at": "2s", "join": { "node": "n6" } }"#;
+const CRASH: &str = r#"{ "at": "10s", "for": "3s", "crash": { "nodes": "n1" } }"#;
+
+/// The seconds of load in `before` and in `during`.
+fn seconds(duration: &str, script: &[&str]) -> [f64; 2] {
+    let script = script.join(",");
+    let text = format!(
+        r#"{{ "version": 1, "duration": {duration}, "cluster": {{ "nodes": 5, "spares": 1 }}, "script": [{script}],
+        "clients": [ {{ "name": "a", "arrival": {{ "open": {{ "rate": "1000/s" }} }}, "keys": {{ "uniform": {{ "count": 200 }} }} }} ] }}"#
+    );
+    let place = folder(&[("x.json", &text)]);
+    place.ok("run x.json -o out");
+    let windows = &place.json("out/summary.json")["windows"];
+    ["before", "during"].map(|window| (windows[window]["ops.count"].as_f64().unwrap() / 1000.0).round())
+}
+
+#[test]
+fn a_join_counts_only_without_faults_or_if_the_load_waits_for_the_recovery() {
+    assert_eq!(seconds(r#""15s""#, &[JOIN, CRASH]), [10.0, 3.0]);
+    assert_eq!(seconds(r#""15s""#, &[JOIN])[0], 2.0);
+    assert_eq!(seconds(r#"{ "after_recovery": "1s", "at_most": "15s" }"#, &[JOIN, CRASH]), [2.0, 11.0]);
+}

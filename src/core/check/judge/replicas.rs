@@ -5,8 +5,9 @@ use std::rc::Rc;
 
 use super::Judge;
 use super::ghost::{Fate, Write, covers, is_covered};
-use super::holdings::{Disks, Replicated};
+use super::holdings::{Disks, Holder, Replicated};
 use super::past::Event;
+use super::vulnerable::Gain;
 use crate::check::properties::Property;
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::{KeyId, NodeId};
@@ -45,19 +46,34 @@ fn differ<'v>(mut replicas: impl Iterator<Item = &'v [Version]>) -> bool {
     replicas.next().is_some_and(|first| replicas.any(|other| !same_versions(first, other)))
 }
 
+/// Whether siblings have a version, or one that covers it.
+#[inline(always)]
+fn holds(held: &[Version], version: &Version, scheme: Scheme) -> bool {
+    if let [one] = held {
+        return covers(one, version, scheme);
+    }
+    // They are sorted by dot, and mostly have the very version.
+    let place = held.partition_point(|held| held.dot() < version.dot());
+    held.get(place).is_some_and(|held| held.same(version)) || held.iter().any(|held| covers(held, version, scheme))
+}
+
 impl Replicated {
     /// How many owners hold a write or a version that covers it.
     #[inline(always)]
     fn copies(&self, version: &Version, scheme: Scheme) -> u64 {
-        self.owners().filter(|owner| owner.held.iter().any(|held| covers(held, version, scheme))).count() as u64
+        self.owners().filter(|owner| holds(&owner.held, version, scheme)).count() as u64
     }
 
-    /// Whether all owners hold a write or a version that covers it on disk.
-    pub(super) fn has_durable_copies(&self, key: KeyId, version: &Version, scheme: Scheme, disks: Disks<'_>) -> bool {
-        self.owners().all(|owner| {
-            let on_disk = disks.durable(owner.node, key, &owner.held);
-            on_disk.iter().any(|held| covers(held, version, scheme))
-        })
+    /// An owner that has neither a write nor a version that covers it on disk.
+    pub(super) fn owner_without(
+        &self,
+        key: KeyId,
+        version: &Version,
+        scheme: Scheme,
+        disks: Disks<'_>,
+    ) -> Option<NodeId> {
+        let lacks = |owner: &&Holder| !holds(disks.durable(owner.node, key, &owner.held), version, scheme);
+        self.owners().find(lacks).map(|owner| owner.node)
     }
 }
 
@@ -128,7 +144,7 @@ impl Judge<'_> {
         self.compare_each(&moved, nodes);
         for key in moved {
             if self.replicas.keys.get(key).is_some_and(|replicated| !replicated.exposed.is_empty()) {
-                self.settle_vulnerable(key, Disks(Some(nodes)));
+                self.settle_vulnerable(key, Gain::Any, Disks(Some(nodes)));
             }
         }
     }
@@ -156,7 +172,7 @@ impl Judge<'_> {
         if !held.contains(version) {
             self.has_deleted(node, key, version);
         }
-        let durable = disks.durable(node, key, held).iter().any(|held| covers(held, version, scheme));
+        let durable = holds(disks.durable(node, key, held), version, scheme);
         match self.ghost.key_mut(key).find_mut(version) {
             None => self.is_invented(node, key, by),
             Some(write) => {
@@ -177,8 +193,8 @@ impl Judge<'_> {
             self.are_siblings(node, key, held);
         }
         self.note_newest(key, version);
-        if is_exposed {
-            self.settle_vulnerable(key, disks);
+        if is_exposed && durable {
+            self.settle_vulnerable(key, Gain::Version(node, version), disks);
         }
     }
 
@@ -366,16 +382,13 @@ impl Judge<'_> {
     pub(super) fn count_copies_at_ack(&mut self, key: KeyId, version: &Version, disks: Disks<'_>) {
         let replicated = self.replicas.of(key);
         let copies = replicated.copies(version, self.scheme);
-        let is_durable = match disks.0 {
-            None => copies == replicated.owners().count() as u64,
-            Some(_) => replicated.has_durable_copies(key, version, self.scheme, disks),
-        };
+        let is_durable = disks.0.is_none() && copies == replicated.owners().count() as u64;
+        let lacking = if is_durable { None } else { replicated.owner_without(key, version, self.scheme, disks) };
         self.numbers.copies_at_ack.record(copies);
         self.note_copies(key, version, copies);
-        if is_durable {
-            self.numbers.vulnerability.record(0);
-        } else {
-            self.is_vulnerable(key, version, false);
+        match lacking {
+            None => self.numbers.vulnerability.record(0),
+            Some(owner) => self.is_vulnerable(key, version, owner, false),
         }
     }
 

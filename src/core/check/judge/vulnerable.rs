@@ -6,7 +6,7 @@ use super::Judge;
 use super::ghost::covers;
 use super::holdings::Disks;
 use crate::cluster::inspector::{Inspected, Inspector};
-use crate::kernel::ids::KeyId;
+use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::judged::Recovery;
 use crate::version::Version;
@@ -27,6 +27,20 @@ pub(super) struct Chain {
     first: Exposed,
     /// Nearly always there are none.
     later: VecDeque<Exposed>,
+    /// An owner whose disk lacks the first. Nothing that happens at another node can make the chain safe.
+    waits_for: NodeId,
+}
+
+/// What may have given writes of a key their last durable copy. A key may have thousands of siblings, and as many chains, so
+/// only those are looked at that this can concern.
+#[derive(Clone, Copy)]
+pub(super) enum Gain<'a> {
+    /// One more version is on a node's disk.
+    Version(NodeId, &'a Version),
+    /// A node has written changes to its disk.
+    Flush(NodeId),
+    /// The owners have changed, or a crash has decided what stays.
+    Any,
 }
 
 impl Chain {
@@ -68,8 +82,8 @@ pub(super) struct Vulnerable {
 }
 
 impl Judge<'_> {
-    /// An acknowledged write lacks durable copies.
-    pub(super) fn is_vulnerable(&mut self, key: KeyId, version: &Version, again: bool) {
+    /// An acknowledged write lacks a durable copy at this owner, and perhaps at others.
+    pub(super) fn is_vulnerable(&mut self, key: KeyId, version: &Version, waits_for: NodeId, again: bool) {
         let vulnerable = &mut self.vulnerable;
         let write = Exposed { version: version.clone(), since: self.now, number: vulnerable.numbered, again };
         vulnerable.numbered += 1;
@@ -79,7 +93,7 @@ impl Judge<'_> {
             Some(chain) => chain.follow(write),
             None => {
                 chains.reserve_exact(1);
-                chains.push(Chain { first: write, later: VecDeque::new() });
+                chains.push(Chain { first: write, later: VecDeque::new(), waits_for });
             }
         }
     }
@@ -92,11 +106,11 @@ impl Judge<'_> {
             let mut known = replicated.exposed.iter().flat_map(Chain::iter);
             known.any(|write| write.version.dot() == version.dot())
         };
-        let lacks = |version: &&Version| {
-            !is_known(version) && !replicated.has_durable_copies(key, version, self.scheme, Disks(Some(nodes)))
+        let lacks = |version: &Version| {
+            Some((version.clone(), replicated.owner_without(key, version, self.scheme, Disks(Some(nodes)))?))
         };
-        let lacking: Vec<Version> = ghost.standing.iter().filter(lacks).cloned().collect();
-        lacking.iter().for_each(|version| self.is_vulnerable(key, version, true));
+        let lacking: Vec<_> = ghost.standing.iter().filter(|version| !is_known(version)).filter_map(lacks).collect();
+        lacking.iter().for_each(|(version, owner)| self.is_vulnerable(key, version, *owner, true));
     }
 
     /// A write has N durable copies, or can no longer be lost.
@@ -125,26 +139,37 @@ impl Judge<'_> {
     }
 
     /// Writes of a key that now have N durable copies are no longer vulnerable.
-    pub(super) fn settle_vulnerable(&mut self, key: KeyId, disks: Disks<'_>) {
-        let mut chains = std::mem::take(&mut self.replicas.of(key).exposed);
-        chains.retain_mut(|chain| {
-            while self.replicas.of(key).has_durable_copies(key, &chain.first.version, self.scheme, disks) {
-                self.is_safe(&chain.first);
-                let Some(next) = chain.later.pop_front() else { return false };
-                chain.first = next;
-            }
-            true
-        });
+    pub(super) fn settle_vulnerable(&mut self, key: KeyId, gain: Gain<'_>, disks: Disks<'_>) {
+        let (mut chains, scheme) = (std::mem::take(&mut self.replicas.of(key).exposed), self.scheme);
+        let is_concerned = |chain: &Chain| match gain {
+            Gain::Version(node, version) => chain.waits_for == node && covers(version, &chain.first.version, scheme),
+            Gain::Flush(node) => chain.waits_for == node,
+            Gain::Any => true,
+        };
+        chains.retain_mut(|chain| !is_concerned(chain) || self.settle_chain(key, chain, disks));
         // An empty list is freed: the next write of any key finds its memory in the caches.
         if !chains.is_empty() {
             self.replicas.of(key).exposed = chains;
         }
     }
 
-    /// The same for all keys.
+    /// Takes the writes out of a chain that have N durable copies. Returns whether any is left.
+    fn settle_chain(&mut self, key: KeyId, chain: &mut Chain, disks: Disks<'_>) -> bool {
+        loop {
+            if let Some(owner) = self.replicas.of(key).owner_without(key, &chain.first.version, self.scheme, disks) {
+                chain.waits_for = owner;
+                return true;
+            }
+            self.is_safe(&chain.first);
+            let Some(next) = chain.later.pop_front() else { return false };
+            chain.first = next;
+        }
+    }
+
+    /// Writes of any key that now have N durable copies are no longer vulnerable.
     pub(super) fn settle_all_vulnerable(&mut self, nodes: Inspector<'_>) {
         for key in self.replicas.all_exposed() {
-            self.settle_vulnerable(key, Disks(Some(nodes)));
+            self.settle_vulnerable(key, Gain::Any, Disks(Some(nodes)));
         }
     }
 
@@ -152,7 +177,7 @@ impl Judge<'_> {
     pub(super) fn is_any_exposed_in_error(&self, nodes: Inspector<'_>) -> bool {
         self.replicas.keys.iter().any(|(key, replicated)| {
             let mut oldest = replicated.exposed.iter().map(|chain| &chain.first.version);
-            oldest.any(|version| replicated.has_durable_copies(key, version, self.scheme, Disks(Some(nodes))))
+            oldest.any(|version| replicated.owner_without(key, version, self.scheme, Disks(Some(nodes))).is_none())
         })
     }
 

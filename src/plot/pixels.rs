@@ -29,12 +29,18 @@ pub fn picture(size: At, draw: &mut dyn FnMut(&mut dyn Canvas)) -> (usize, usize
     let area = BitMapBackend::with_buffer(&mut fine, (2 * width as u32, 2 * height as u32)).into_drawing_area();
     draw(&mut Pixels(area));
     let row = 2 * width * 3;
-    let mean = |byte: usize| {
-        let at = byte / (width * 3) * 2 * row + byte % (width * 3) / 3 * 6 + byte % 3;
-        let sum: u16 = [at, at + 3, at + row, at + row + 3].map(|at| u16::from(fine[at])).iter().sum();
-        (sum / 4) as u8
-    };
-    (width, height, (0..width * height * 3).map(mean).collect())
+    let mut means = Vec::with_capacity(width * height * 3);
+    for y in 0..height {
+        let (upper, lower) = fine[2 * y * row..][..2 * row].split_at(row);
+        for x in 0..width {
+            for at in 6 * x..6 * x + 3 {
+                let sum =
+                    u16::from(upper[at]) + u16::from(upper[at + 3]) + u16::from(lower[at]) + u16::from(lower[at + 3]);
+                means.push((sum / 4) as u8);
+            }
+        }
+    }
+    (width, height, means)
 }
 
 fn fine((x, y): At) -> (i32, i32) {

@@ -111,6 +111,7 @@ impl Faults {
             Fault::Crash { nodes, .. } | Fault::Pause { nodes } | Fault::Slow { nodes, .. } => Some(&nodes[..]),
             _ => None,
         };
+        env.end_calm_time_by(fault, turn == Turn::Begins);
         env.commons.calm.on_fault(env.now, touched, turn == Turn::Begins);
         match (fault, turn) {
             (Fault::Crash { nodes, disk, announced }, Turn::Begins) => {

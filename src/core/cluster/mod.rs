@@ -1,6 +1,7 @@
 //! The event loop, clients, faults and scripts: the only module that connects the protocol with the simulated network.
 //!
 //! Clients, script and faults own their state. They share the environment: time, agenda, nodes, network and observers.
+mod calm_time;
 pub mod chaos;
 mod clients;
 mod commands;

@@ -144,9 +144,9 @@ pub struct Config {
 }
 
 impl Config {
-    /// An upper bound of the delay of a message in nanoseconds, without faults and queues, but for a chance of 10^-12.
-    pub(crate) fn longest_delay(&self) -> f64 {
-        let most = |delay: &Delay| delay.legs.iter().map(|leg| leg.upper_quantile(1e-12)).fold(0.0, f64::max);
+    /// An upper bound of the delay of a message in nanoseconds, without faults and queues, but for about this chance.
+    pub fn delay_exceeded(&self, chance: f64) -> f64 {
+        let most = |delay: &Delay| delay.legs.iter().map(|leg| leg.upper_quantile(chance)).fold(0.0, f64::max);
         let general = [&self.within_rack, &self.between_regions, &self.client].into_iter().flatten();
         let links = self.links.iter().filter_map(|link| link.delay.as_ref());
         // A path uses one of each at most; a chain of links uses all of them.

@@ -4,7 +4,7 @@ pub(crate) mod calm;
 pub(super) mod counters;
 pub(crate) mod detector;
 pub mod gossip;
-pub(super) mod heartbeat;
+pub(crate) mod heartbeat;
 mod phi;
 pub(super) mod ping;
 pub(super) mod rumours;

@@ -175,7 +175,8 @@ impl Suspicions {
             let reaches_all = others().eq(reached());
             require!(at, SuspicionsFollowEvidence, reaches_all, "did not send its heartbeat to all members");
         }
-        let Detector::Phi { threshold, heartbeat_every, .. } = detector else { return };
+        // In a sampled run, a silence may be a calm time whose rounds were skipped.
+        let (Detector::Phi { threshold, heartbeat_every, .. }, 1) = (detector, at.config.sample) else { return };
         for node in others() {
             let peer = self.peers.entry(node).or_default();
             peer.silent_since.get_or_insert((at.now, at.now));
@@ -264,6 +265,7 @@ impl Suspicions {
         let has_evidence = match detector {
             Detector::Perfect => matches!(at.input, Input::Peer { .. }),
             _ if is_down || at.protocol().gossips_heartbeats() => true,
+            Detector::Phi { .. } if at.config.sample > 1 => true,
             Detector::Phi { threshold, heartbeat_every, .. } => peer.phi(at.now, heartbeat_every).1 > threshold,
             _ => {
                 let is_accused = rumours_in(at).iter().any(|rumour| rumour.node == node && rumour.suspected);

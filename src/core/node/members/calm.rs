@@ -12,6 +12,8 @@ pub(crate) struct CalmLinks {
     aftermath: Span,
     /// The peers that the last round has spared, for the counts of traffic.
     pub spared: Vec<NodeId>,
+    /// Whether rounds of heartbeats are not simulated just now, so that silence means nothing.
+    pub skips_rounds: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -23,7 +25,7 @@ struct Touched {
 impl CalmLinks {
     /// The links between so many nodes, all of which are calm.
     pub fn new(nodes: usize, aftermath: Span) -> CalmLinks {
-        CalmLinks { nodes: vec![Touched::default(); nodes], aftermath, spared: Vec::new() }
+        CalmLinks { nodes: vec![Touched::default(); nodes], aftermath, ..CalmLinks::default() }
     }
 
     /// A fault of these nodes begins or ends; `None` for one of the network.

@@ -25,6 +25,13 @@ pub(crate) struct Counters {
     last_round_at: Option<SimTime>,
 }
 
+impl Counters {
+    /// Rounds that were not simulated are no pause of the process.
+    pub fn skip_rounds(&mut self, now: SimTime, skipped: Span) {
+        self.last_round_at = self.last_round_at.map(|at| now.min(at + skipped));
+    }
+}
+
 fn known<'a>(cx: &'a mut Context) -> &'a mut Vec<u64> {
     cx.memory.counters.known.resize(cx.commons.config.capacity.len(), 0);
     &mut cx.memory.counters.known

@@ -197,6 +197,15 @@ impl Detector {
         }
     }
 
+    /// No round of heartbeats was simulated for so long. Suspects would have been silent anyway.
+    pub(crate) fn skip_heartbeats(&mut self, now: SimTime, skipped: Span) {
+        for peer in (0..self.arrivals.len() as u32).map(NodeId) {
+            if self.trusts(peer) {
+                self.arrivals_mut(peer).into_iter().for_each(|arrivals| arrivals.skip(now, skipped));
+            }
+        }
+    }
+
     /// The last sign of life of a peer whose heartbeats are watched.
     pub(crate) fn heard_at(&self, peer: NodeId) -> Option<SimTime> {
         self.arrivals_of(peer).map(Arrivals::last_at)

@@ -10,7 +10,7 @@ use crate::node::Context;
 use crate::node::members::{counters, verdicts};
 use crate::node::message::Message;
 use crate::node::outputs::Wake;
-use crate::protocol::config::{AfterRestart, CrashedPeers, Detector};
+use crate::protocol::config::{AfterRestart, Config, CrashedPeers, Detector};
 use crate::protocol::marks::Mark;
 use crate::protocol::note::Note;
 use crate::protocol::policy::Evidence;
@@ -22,7 +22,7 @@ const RECONNECT: Span = Span::from_secs(1);
 pub fn on_suspected(cx: &mut Context, peer: NodeId) {
     cx.stats.suspicions += 1;
     cx.memory.suspected_at.insert(peer, cx.now);
-    cx.out.note(|| Note::Suspected { peer });
+    cx.out.notify(Note::Suspected { peer });
 }
 
 /// A peer is down for certain: it has refused a connection, or announced its shutdown.
@@ -73,6 +73,9 @@ pub fn shows_life(cx: &mut Context, peer: NodeId, message: &Message) -> bool {
 
 /// A peer has not answered in time.
 pub fn on_peer_timeout(cx: &mut Context, peer: NodeId) {
+    if cx.commons.calm.skips_rounds && matches!(cx.commons.config.detector, Detector::Phi { .. }) {
+        return;
+    }
     if peer != cx.id && cx.commons.config.detection.is_some() {
         verdicts::on_failure(cx, peer, Evidence::Timeout);
     } else if peer != cx.id && cx.memory.detector.on_timeout(&cx.commons.config.detector, cx.now, peer) {
@@ -81,16 +84,20 @@ pub fn on_peer_timeout(cx: &mut Context, peer: NodeId) {
     }
 }
 
+/// How often suspects are probed, if they are.
+pub fn probe_period(config: &Config) -> Option<Span> {
+    match config.detector {
+        Detector::Local { retry_every, .. } | Detector::Gossiped { retry_every, .. } => Some(retry_every),
+        Detector::Policy { every } => Some(every),
+        // Heartbeats and pings reach members only, and anybody may have been refused.
+        _ if config.coordination.crashed_peers != CrashedPeers::Silent => Some(RECONNECT),
+        Detector::Phi { .. } | Detector::Ping { .. } | Detector::Perfect => None,
+    }
+}
+
 /// Sets the first probes of a suspect, unless probes are due anyway.
 pub fn begin_probing(cx: &mut Context) {
-    let config = &cx.commons.config;
-    let retry_every = match config.detector {
-        Detector::Local { retry_every, .. } | Detector::Gossiped { retry_every, .. } => retry_every,
-        Detector::Policy { every } => every,
-        // Heartbeats and pings reach members only, and anybody may have been refused.
-        _ if config.coordination.crashed_peers != CrashedPeers::Silent => RECONNECT,
-        Detector::Phi { .. } | Detector::Ping { .. } | Detector::Perfect => return,
-    };
+    let Some(retry_every) = probe_period(&cx.commons.config) else { return };
     if !std::mem::replace(&mut cx.memory.detector.is_probing, true) {
         cx.out.wake(retry_every, Wake::Probe);
     }

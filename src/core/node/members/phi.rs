@@ -113,6 +113,12 @@ impl Arrivals {
         silence * u128::from(self.count) < u128::from(self.sum) * u128::from(u64::from(intervals) * UNIT)
     }
 
+    /// The time until now that has passed without rounds counts neither as silence nor as an interval.
+    pub(crate) fn skip(&mut self, now: SimTime, skipped: Span) {
+        self.last_at = now.min(self.last_at + skipped);
+        self.heartbeat_at = now.min(self.heartbeat_at + skipped);
+    }
+
     pub(crate) fn last_at(&self) -> SimTime {
         self.last_at
     }

@@ -43,7 +43,7 @@ pub fn on_rumour(cx: &mut Context, rumour: Rumour) -> bool {
             heartbeat::on_suspected(cx, peer);
             heartbeat::begin_probing(cx);
         }
-        News::Trusted => cx.out.note(|| Note::Trusted { peer }),
+        News::Trusted => cx.out.notify(Note::Trusted { peer }),
     }
     news == News::Trusted
 }

@@ -1,0 +1,144 @@
+//! Calm time in a sampled run: while no view, suspicion or link changes, rounds of gossip, heartbeats and probes would only
+//! repeat themselves, so they are not simulated (`docs/methods/drills.md`).
+//!
+//! For the failure detectors time stands still meanwhile. The next fault therefore meets them in a state that calm rounds have
+//! left, as it would have.
+
+use crate::kernel::ids::NodeId;
+use crate::kernel::time::{SimTime, Span};
+use crate::node::members::heartbeat::probe_period;
+use crate::node::outputs::Wake;
+use crate::protocol::config::Detector;
+
+use super::config::{Fault, RunConfig};
+use super::environment::Environment;
+use super::event::Event;
+
+/// After so many rounds without news, any rumour has reached all nodes, and a mean of intervals is steady.
+const QUIET_ROUNDS: u64 = 100;
+/// Below Cassandra's default, phi may convict a healthy node now and then, which is part of the result.
+const THRESHOLD_MIN: f64 = 8.0;
+
+/// A round that was due, and did not take place.
+struct Skipped {
+    node: NodeId,
+    life: u32,
+    wake: Wake,
+    due_at: SimTime,
+}
+
+/// Whether rounds take place, and those that wait for the end of a calm time.
+#[derive(Default)]
+pub(super) struct CalmTime {
+    /// How long nothing must have changed; `None` if every round is simulated.
+    quiet_for: Option<Span>,
+    /// When it can begin at the earliest.
+    look_at: SimTime,
+    /// Active faults under which a suspicion may come at any time.
+    unsteady_count: u32,
+    since: Option<SimTime>,
+    skipped: Vec<Skipped>,
+}
+
+impl CalmTime {
+    pub fn new(config: &RunConfig, is_lossless: bool) -> CalmTime {
+        let quiet_for = quiet_time(config).filter(|_| config.sample > 1 && is_lossless);
+        CalmTime { quiet_for, look_at: SimTime::ZERO + quiet_for.unwrap_or(Span::ZERO), ..CalmTime::default() }
+    }
+
+    /// Whether this may be a round to skip.
+    #[inline(always)]
+    pub fn concerns(&self, wake: Wake) -> bool {
+        self.quiet_for.is_some() && matches!(wake, Wake::Heartbeat | Wake::Gossip | Wake::Probe)
+    }
+}
+
+/// The time after a change in which rounds have done all that they will; `None` if they may change something at any time.
+fn quiet_time(config: &RunConfig) -> Option<Span> {
+    let times = |period: Span, count: u64| period.0.saturating_mul(count);
+    let detection = match config.node.detector {
+        Detector::Phi { threshold, .. } if threshold < THRESHOLD_MIN => return None,
+        // The long interval of an outage raises the mean until it has left the window.
+        Detector::Phi { heartbeat_every, window, longest_interval: None, .. } => {
+            times(heartbeat_every, QUIET_ROUNDS + u64::from(window))
+        }
+        Detector::Phi { heartbeat_every, .. } => times(heartbeat_every, QUIET_ROUNDS),
+        Detector::Ping { timeout, .. } if 2.0 * config.network.delay_exceeded(1e-12) >= timeout.0 as f64 => {
+            return None;
+        }
+        Detector::Ping { every, timeout, failures } => times(every, u64::from(failures) + 2).saturating_add(timeout.0),
+        Detector::Local { .. } | Detector::Gossiped { .. } | Detector::Perfect => 0,
+        Detector::Policy { .. } => return None,
+    };
+    let gossip = config.node.membership.gossip_every.map_or(0, |period| times(period, QUIET_ROUNDS));
+    let probes = probe_period(&config.node).map_or(0, |period| times(period, 3));
+    Some(Span(detection.max(gossip).max(probes))).filter(|quiet| (1..=Span::MAX.0).contains(&quiet.0))
+}
+
+impl Environment<'_> {
+    /// Puts a round off until the end of the calm time, if there is one now.
+    #[inline(never)]
+    pub(super) fn skips_round(&mut self, node: NodeId, life: u32, wake: Wake) -> bool {
+        if self.calm_time.since.is_none() && self.now >= self.calm_time.look_at {
+            self.look_for_calm();
+        }
+        let is_calm = self.calm_time.since.is_some();
+        self.calm_time.skipped.extend(is_calm.then_some(Skipped { node, life, wake, due_at: self.now }));
+        is_calm
+    }
+
+    fn look_for_calm(&mut self) {
+        let Some(quiet_for) = self.calm_time.quiet_for else { return };
+        self.calm_time.look_at = self.now + quiet_for;
+        let lately = SimTime(self.now.0 - quiet_for.0 / 2);
+        if self.calm_time.unsteady_count == 0
+            && self.views.groups() <= 1
+            && (0..self.members as u32).map(NodeId).all(|node| !self.is_about_to_suspect(node, lately))
+        {
+            self.calm_time.since = Some(self.now);
+            self.commons.calm.skips_rounds = true;
+        }
+    }
+
+    /// Whether a node trusts a peer whose heartbeats it has not heard since some time.
+    fn is_about_to_suspect(&mut self, node: NodeId, since: SimTime) -> bool {
+        if !self.processes.is_up(node) || !matches!(self.config.node.detector, Detector::Phi { .. }) {
+            return false;
+        }
+        let placement = self.placement_of(node);
+        let (watched, here) = (placement.watched(self.config.node.watches_joiners()), &self.nodes[node.index()]);
+        let is_silent = |&peer: &NodeId| peer != node && here.trusts(peer) && here.heard_at(peer) < Some(since);
+        watched.contains(&node) && watched.iter().any(is_silent)
+    }
+
+    /// A fault is about to begin or to end.
+    pub(super) fn end_calm_time_by(&mut self, fault: &Fault, begins: bool) {
+        if matches!(fault, Fault::Link { .. } | Fault::Slow { .. }) {
+            let count = &mut self.calm_time.unsteady_count;
+            *count = if begins { *count + 1 } else { *count - 1 };
+        }
+        self.end_calm_time();
+    }
+
+    /// Something has changed, or is about to: the rounds go on.
+    pub(super) fn end_calm_time(&mut self) {
+        let Some(quiet_for) = self.calm_time.quiet_for else { return };
+        self.calm_time.look_at = self.now + quiet_for;
+        let Some(since) = self.calm_time.since.take() else { return };
+        self.commons.calm.skips_rounds = false;
+        let lasted = self.now.since(since);
+        for node in (0..self.members).filter(|&node| self.processes.is_up(NodeId(node as u32))) {
+            self.nodes[node].skip_heartbeats(self.now, lasted);
+        }
+        for Skipped { node, life, wake, due_at } in std::mem::take(&mut self.calm_time.skipped) {
+            let period = match wake {
+                Wake::Gossip => self.config.node.membership.gossip_every,
+                Wake::Probe => probe_period(&self.config.node),
+                _ => None,
+            };
+            // Heartbeats go on where they stopped. Other rounds keep their phase, which may follow from an earlier fault.
+            let delay = period.map_or(lasted, |period| Span(self.now.since(due_at).0.next_multiple_of(period.0)));
+            self.agenda.schedule(due_at + delay, Event::Wake { node, life, wake });
+        }
+    }
+}

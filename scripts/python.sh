@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # Installs the Python package into an environment of its own, runs its tests and its notebooks. Usage: scripts/python.sh
-# PYTHON_PROFILE=release reuses the build of the program, and gives a slower package.
+# The package reuses the build of the program. PYTHON_PROFILE=dist builds it as in a wheel.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 cargo build --release --quiet
 here=$PWD/target/python
 python3 -m venv "$here"
-MATURIN_PEP517_ARGS="--profile ${PYTHON_PROFILE:-dist}" "$here/bin/pip" install --quiet --disable-pip-version-check './python[test]'
+MATURIN_PEP517_ARGS="--profile ${PYTHON_PROFILE:-release}" "$here/bin/pip" install --quiet --disable-pip-version-check './python[test]'
 empty=$(mktemp -d)
 trap 'rm -rf "$empty"' EXIT
 (cd "$empty" && "$here/bin/dynamo-sim" run quickstart --quiet)

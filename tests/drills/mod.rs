@@ -3,6 +3,7 @@
 
 mod arithmetic;
 mod command;
+mod places;
 mod sample;
 mod turns;
 mod windows;

@@ -1,19 +1,21 @@
 //! The standard operations for a cluster, written as the cases of an ordinary sweep (`docs/drills.md`).
 
 mod long;
+mod places;
 mod short;
 mod spare;
 mod subject;
 
 use serde_json::{Value as Json, json};
 
+use places::{Places, Target};
 pub(crate) use subject::Subject;
 
 use super::errors::suggestion;
 use super::input_error::InputError;
 use super::scalars::{duration_text, parse_duration};
 use crate::kernel::time::Span;
-use crate::measure::wording::counted;
+use crate::measure::wording::{counted, list};
 
 /// The name of the axis.
 const AXIS: &str = "drill";
@@ -28,8 +30,13 @@ const SETTLE: Span = Span::from_secs(5);
 /// The longest drill.
 const LENGTH_MAX: Span = Span::from_secs(30 * 86_400);
 
+/// The most places in which one drill is tried. The others are listed.
+const PLACES_MAX: usize = 8;
+
 /// The gossip of one node in a second costs about as much as so many operations.
 const IDLE_OPERATIONS: f64 = 0.1;
+/// For about so long a sampled drill simulates gossip. The rest of it is calm.
+const ROUNDS_IN_SAMPLE: Span = Span::from_secs(600);
 
 /// The fields of a scenario that drills replace.
 pub(crate) const REPLACED: [&str; 8] =
@@ -58,21 +65,21 @@ enum Runs {
     IfNamed,
 }
 
-const DRILLS: [(&str, Runs, Writer); 14] = [
-    ("none", Runs::Always, short::none),
-    ("node-down", Runs::ByDefault, short::node_down),
-    ("node-pause", Runs::ByDefault, short::node_pause),
-    ("node-slow", Runs::ByDefault, short::node_slow),
-    ("rolling-restart", Runs::ByDefault, short::rolling_restart),
-    ("rack-down", Runs::ByDefault, short::rack_down),
-    ("region-down", Runs::ByDefault, short::region_down),
-    ("region-cut", Runs::ByDefault, short::region_cut),
-    ("double-load", Runs::IfNamed, short::double_load),
-    ("hot-key", Runs::IfNamed, short::hot_key),
-    ("streaming", Runs::IfItApplies, long::streaming),
-    ("add-node", Runs::ByDefault, long::add_node),
-    ("replace-node", Runs::ByDefault, long::replace_node),
-    ("long-outage", Runs::ByDefault, long::long_outage),
+const DRILLS: [(&str, Runs, Target, Writer); 14] = [
+    ("none", Runs::Always, Target::Cluster, short::none),
+    ("node-down", Runs::ByDefault, Target::Node, short::node_down),
+    ("node-pause", Runs::ByDefault, Target::Node, short::node_pause),
+    ("node-slow", Runs::ByDefault, Target::Node, short::node_slow),
+    ("rolling-restart", Runs::ByDefault, Target::Region, short::rolling_restart),
+    ("rack-down", Runs::ByDefault, Target::Rack, short::rack_down),
+    ("region-down", Runs::ByDefault, Target::Region, short::region_down),
+    ("region-cut", Runs::ByDefault, Target::Links, short::region_cut),
+    ("double-load", Runs::IfNamed, Target::Cluster, short::double_load),
+    ("hot-key", Runs::IfNamed, Target::Cluster, short::hot_key),
+    ("streaming", Runs::IfItApplies, Target::Region, long::streaming),
+    ("add-node", Runs::ByDefault, Target::Region, long::add_node),
+    ("replace-node", Runs::ByDefault, Target::Region, long::replace_node),
+    ("long-outage", Runs::ByDefault, Target::Region, long::long_outage),
 ];
 
 /// The names of all drills, in the order in which they run.
@@ -124,24 +131,41 @@ pub(crate) fn write(
     named: &[Named],
 ) -> Result<Written, InputError> {
     let (mut points, mut operations) = (Vec::new(), 0.0);
-    let mut not_run: Vec<(&str, Vec<&str>)> = Vec::new();
-    for (name, runs, write) in DRILLS {
+    let (places, mut not_run) = (Places::of(subject), Vec::<(&str, Vec<String>)>::new());
+    let mut leave_out = |what: String, why: &'static str| match not_run.iter_mut().find(|(known, _)| *known == why) {
+        Some((_, all)) => all.push(what),
+        None => not_run.push((why, vec![what])),
+    };
+    for (name, runs, target, write) in DRILLS {
         let asked = named.iter().find(|(known, _)| *known == name);
         if asked.is_none() && runs != Runs::Always && (!named.is_empty() || runs == Runs::IfNamed) {
             continue;
         }
-        match write(subject, asked.and_then(|(_, length)| *length)) {
-            Ok(case) => {
-                let idle = IDLE_OPERATIONS * subject.members().count() as f64;
-                operations += (subject.rate() / f64::from(case.sample) + idle) * case.lasts.as_secs();
-                points.push(json!({ "label": name, "set": case.set }));
+        let (mut cases, mut refused) = (Vec::new(), Vec::new());
+        for place in places.for_drill(target) {
+            match write(&place.subject, asked.and_then(|(_, length)| *length)) {
+                Ok(case) => cases.push((place.name, case)),
+                Err(why) => refused.push((place.name, why)),
             }
-            Err(why) if asked.is_some() => return Err(InputError::new(format!("does not apply: {why}")).field(name)),
-            Err(_) if runs == Runs::IfItApplies => {}
-            Err(why) => match not_run.iter_mut().find(|(known, _)| *known == why) {
-                Some((_, names)) => names.push(name),
-                None => not_run.push((why, vec![name])),
-            },
+        }
+        match refused.first() {
+            Some((_, why)) if cases.is_empty() && asked.is_some() => {
+                return Err(InputError::new(format!("does not apply: {why}")).field(name));
+            }
+            Some(_) if cases.is_empty() && runs == Runs::IfItApplies => {}
+            Some((_, why)) if cases.is_empty() => leave_out(name.into(), why),
+            _ => refused.iter().for_each(|(place, why)| leave_out(format!("{name} of {place}"), why)),
+        }
+        if let Some(further @ [_, ..]) = cases.get(PLACES_MAX..) {
+            let further = list(further.iter().map(|(place, _)| place.as_str()), 6);
+            leave_out(format!("{name} of {further}"), "too many places differ");
+        }
+        for (number, (place, case)) in cases.into_iter().take(PLACES_MAX).enumerate() {
+            let idle = IDLE_OPERATIONS * subject.members().count() as f64;
+            let idle_for = if case.sample > 1 { case.lasts.min(ROUNDS_IN_SAMPLE) } else { case.lasts };
+            operations += subject.rate() / f64::from(case.sample) * case.lasts.as_secs() + idle * idle_for.as_secs();
+            let label = if number == 0 { name.into() } else { format!("{name}:{place}") };
+            points.push(json!({ "label": label, "set": case.set }));
         }
     }
     let not_run = not_run.iter().map(|(why, names)| format!("{} ({why})", names.join(", ")));

@@ -16,6 +16,7 @@ use crate::scenario::spec::{Arrival, Spec};
 use crate::scenario::world::{NodeInfo, World};
 
 /// A cluster under its steady load.
+#[derive(Clone)]
 pub(crate) struct Subject<'a> {
     pub(super) spec: &'a Spec,
     pub(super) files: &'a Files,
@@ -23,16 +24,20 @@ pub(crate) struct Subject<'a> {
     pub(super) world: World,
     /// Operations a second, by group.
     pub(super) rates: Vec<f64>,
-    /// Of the regions with many clients, the node with the largest share of the ring; and that share.
+    /// The share of the ring of each node that holds data.
+    pub(super) shares: Vec<(NodeId, f64)>,
+    /// The node that a drill hits, or whose rack or region; and its share. At first it is the fullest node of the regions
+    /// with many clients.
     pub(super) victim: NodeInfo,
     pub(super) share: f64,
 }
 
-/// The operations a second of the clients in each region.
-fn loads(config: &RunConfig, rates: &[f64]) -> Vec<f64> {
+/// By group: the operations a second of its clients in each region.
+pub(super) fn loads(config: &RunConfig, rates: &[f64]) -> Vec<Vec<f64>> {
     let (regions, mut first) = (config.network.regions, 0);
-    let mut loads = vec![0.0; regions as usize];
+    let mut all = Vec::new();
     for ((group, site), rate) in config.groups.iter().zip(&config.network.groups).zip(rates) {
+        let mut loads = vec![0.0; regions as usize];
         match *site {
             Site::Region(region) | Site::Rack(Place { region, .. }) => loads[region as usize] += rate,
             Site::Spread => (first..first + group.sessions)
@@ -40,8 +45,14 @@ fn loads(config: &RunConfig, rates: &[f64]) -> Vec<f64> {
             Site::Nowhere => {}
         }
         first += group.sessions;
+        all.push(loads);
     }
-    loads
+    all
+}
+
+/// Equal shares differ by rounding, and the first of them is taken.
+fn largest(shares: impl Iterator<Item = (NodeId, f64)>) -> Option<(NodeId, f64)> {
+    shares.reduce(|most, next| if next.1 > most.1 + 1e-9 { next } else { most })
 }
 
 impl<'a> Subject<'a> {
@@ -49,15 +60,24 @@ impl<'a> Subject<'a> {
     pub fn new(spec: &'a Spec, files: &'a Files, config: &'a RunConfig, rates: Vec<f64>) -> Subject<'a> {
         let (world, layout) = (World::of(spec), config.layout());
         let ring = layout.initial_ring(&config.ring.initial_members);
-        let shares = ring.holders().iter().zip(shares_any(&layout, &ring, config.ring.replicas));
-        let loads = loads(config, &rates);
-        let load = |node: &NodeId| loads[config.network.nodes[node.index()].region as usize];
+        let shares = ring.holders().iter().copied().zip(shares_any(&layout, &ring, config.ring.replicas));
+        let (shares, loads): (Vec<(NodeId, f64)>, _) = (shares.collect(), loads(config, &rates));
+        let load = |node: &NodeId| -> f64 {
+            loads.iter().map(|group| group[config.network.nodes[node.index()].region as usize]).sum()
+        };
         let heaviest = ring.holders().iter().map(load).fold(0.0, f64::max);
-        let shares = shares.filter(|(node, _)| load(node) >= heaviest / 2.0);
-        // Equal shares differ by rounding, and the first of them is taken.
-        let largest = shares.reduce(|most, next| if next.1 > most.1 + 1e-9 { next } else { most });
-        let (node, share) = largest.expect("a valid cluster has a member");
-        Subject { victim: world.nodes[node.index()].clone(), share, spec, files, config, world, rates }
+        let busy = shares.iter().copied().filter(|(node, _)| load(node) >= heaviest / 2.0);
+        let (node, share) = largest(busy).expect("a valid cluster has a member");
+        Subject { victim: world.nodes[node.index()].clone(), share, shares, spec, files, config, world, rates }
+    }
+
+    /// Of some nodes the one with the largest share of the ring, and that share; `None` if they hold no data.
+    pub(super) fn fullest(&self, is_among: impl Fn(NodeId) -> bool) -> Option<(NodeId, f64)> {
+        largest(self.shares.iter().copied().filter(|(node, _)| is_among(*node)))
+    }
+
+    pub(super) fn info(&self, node: NodeId) -> &NodeInfo {
+        &self.world.nodes[node.index()]
     }
 
     pub(super) fn rate(&self) -> f64 {

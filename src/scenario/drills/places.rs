@@ -1,0 +1,187 @@
+//! The regions, racks and nodes that a drill must try: one of each kind. The loss of a small rack says nothing of a large one.
+
+use super::Subject;
+use super::subject::loads;
+use crate::kernel::ids::{NodeId, SegmentId};
+use crate::kernel::sort;
+use crate::network::Site;
+use crate::workload::config::Routing;
+
+/// Shares and loads that differ by less than this part are alike. Random tokens alone make such differences.
+const TOLERANCE: f64 = 0.1;
+
+/// What a drill hits.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Target {
+    /// No place in particular.
+    Cluster,
+    Node,
+    Rack,
+    Region,
+    /// The links of a region to all others.
+    Links,
+}
+
+/// A place for a drill: its name, and the cluster with a victim there.
+pub(super) struct Place<'a> {
+    pub name: String,
+    pub subject: Subject<'a>,
+}
+
+/// All that decides what the loss of some members does.
+struct Profile {
+    /// The member with the largest share of the ring, and that share.
+    fullest: (NodeId, f64),
+    /// In ascending order.
+    capacities: Vec<f64>,
+    /// The shares of all keys that have at least one copy here, two, and so on.
+    copies: Vec<f64>,
+    /// By group: how many of the members its load balancer names, and whether its clients are in their rack.
+    clients: Vec<(usize, bool)>,
+}
+
+impl Profile {
+    fn of(subject: &Subject<'_>, nodes: &[NodeId]) -> Profile {
+        let (config, layout) = (subject.config, subject.config.layout());
+        let (ring, mut copies) = (layout.initial_ring(&config.ring.initial_members), Vec::new());
+        for segment in (0..ring.segments()).map(SegmentId) {
+            let owners = ring.replicas_of(segment, config.ring.replicas);
+            let here = owners.iter().filter(|owner| nodes.binary_search(owner).is_ok()).count();
+            copies.resize(copies.len().max(here), 0.0);
+            copies[..here].iter_mut().for_each(|share| *share += layout.share_of(segment));
+        }
+        let mut capacities: Vec<f64> = nodes.iter().map(|node| subject.world.nodes[node.index()].capacity).collect();
+        sort::by(&mut capacities, f64::total_cmp);
+        let clients = config.groups.iter().zip(&config.network.groups).map(|(group, site)| {
+            let named = named_nodes(&group.routing).iter().filter(|node| nodes.contains(node)).count();
+            (named, nodes.iter().any(|node| *site == Site::Rack(config.network.nodes[node.index()])))
+        });
+        let fullest = subject.fullest(|node| nodes.contains(&node)).unwrap_or((nodes[0], 0.0));
+        Profile { fullest, capacities, copies, clients: clients.collect() }
+    }
+
+    /// Whether the loss of these members shows what that of others would do.
+    fn stands_for(&self, other: &Profile) -> bool {
+        self.capacities == other.capacities
+            && self.clients == other.clients
+            && self.copies.len() == other.copies.len()
+            && self.copies.iter().zip(&other.copies).all(|(own, other)| *other <= own * (1.0 + TOLERANCE))
+    }
+}
+
+/// The only nodes that a group of clients sends to, if the scenario names them.
+fn named_nodes(routing: &Routing) -> &[NodeId] {
+    match routing {
+        Routing::LoadBalancer { among, .. } => among.as_deref().unwrap_or(&[]),
+        Routing::RingAware { .. } | Routing::ClientDriven { .. } => &[],
+    }
+}
+
+/// A region with members.
+struct Region {
+    whole: Profile,
+    /// Those with the most copies of a key first.
+    racks: Vec<Profile>,
+    /// By group: the operations a second of its clients here.
+    loads: Vec<f64>,
+}
+
+impl Region {
+    fn of(subject: &Subject<'_>, region: u32) -> Option<Region> {
+        let place = |node: &NodeId| subject.config.network.nodes[node.index()];
+        let mut nodes = subject.config.ring.initial_members.clone();
+        nodes.retain(|node| place(node).region == region);
+        sort::ascending(&mut nodes);
+        let whole = nodes.first().map(|_| Profile::of(subject, &nodes))?;
+        sort::by_key(&mut nodes, |node| (place(node).rack, *node));
+        let racks = nodes.chunk_by(|one, other| place(one).rack == place(other).rack);
+        let mut racks: Vec<Profile> = racks.map(|nodes| Profile::of(subject, nodes)).collect();
+        // Sums of equal shares differ by rounding.
+        let weight = |rack: &Profile| {
+            [rack.copies.last().copied().unwrap_or(0.0), rack.fullest.1].map(|it| (it * 1e6).round() as u64)
+        };
+        sort::by_key(&mut racks, |rack| (std::cmp::Reverse((rack.copies.len(), weight(rack))), rack.fullest.0));
+        let loads = loads(subject.config, &subject.rates).iter().map(|group| group[region as usize]).collect();
+        Some(Region { whole, racks, loads })
+    }
+
+    fn stands_for(&self, other: &Region) -> bool {
+        let is_near = |(one, other): (&f64, &f64)| (one - other).abs() <= TOLERANCE * one.max(*other);
+        self.whole.stands_for(&other.whole)
+            && self.loads.iter().zip(&other.loads).all(is_near)
+            && other.racks.iter().all(|rack| self.racks.iter().any(|own| own.stands_for(rack)))
+    }
+}
+
+/// Keeps the first of those that are alike.
+fn one_of_each<T>(all: impl IntoIterator<Item = T>, stands_for: impl Fn(&T, &T) -> bool) -> Vec<T> {
+    let mut kept: Vec<T> = Vec::new();
+    for one in all {
+        if !kept.iter().any(|known| stands_for(known, &one)) {
+            kept.push(one);
+        }
+    }
+    kept
+}
+
+/// The kinds of places in a cluster.
+pub(super) struct Places<'s, 'a> {
+    subject: &'s Subject<'a>,
+    /// One of each kind, that of the subject's victim first.
+    regions: Vec<Region>,
+    region_count: usize,
+}
+
+impl<'s, 'a> Places<'s, 'a> {
+    pub fn of(subject: &'s Subject<'a>) -> Places<'s, 'a> {
+        let network = &subject.config.network;
+        let mut regions: Vec<Region> = (0..network.regions).filter_map(|region| Region::of(subject, region)).collect();
+        let is_elsewhere = |region: &Region| subject.info(region.whole.fullest.0).region != subject.victim.region;
+        sort::by_key(&mut regions, |region| (is_elsewhere(region), region.whole.fullest.0));
+        // Links give each region delays of its own, unless there is just the one between two regions.
+        let has_one_link = regions.len() == 2 && matches!(&network.links[..], [link] if link.symmetric);
+        let (region_count, have_equal_links) = (regions.len(), network.links.is_empty() || has_one_link);
+        let regions = one_of_each(regions, |one, other| have_equal_links && one.stands_for(other));
+        Places { subject, regions, region_count }
+    }
+
+    /// Where a drill with this target is tried.
+    pub fn for_drill(&self, target: Target) -> Vec<Place<'a>> {
+        let of_regions = self.regions.iter().map(|region| region.whole.fullest);
+        let victims: Vec<(NodeId, f64)> = match target {
+            Target::Cluster => of_regions.take(1).collect(),
+            // Two regions have one cut between them.
+            Target::Links if self.region_count == 2 => of_regions.take(1).collect(),
+            Target::Region | Target::Links => of_regions.collect(),
+            Target::Node => self.with_named_nodes(of_regions.collect()),
+            Target::Rack => {
+                let racks = self
+                    .regions
+                    .iter()
+                    .flat_map(|region| one_of_each(&region.racks, |one, other| one.stands_for(other)));
+                racks.map(|rack| rack.fullest).collect()
+            }
+        };
+        let place = |(node, share): (NodeId, f64)| {
+            let victim = self.subject.info(node).clone();
+            let name = match target {
+                Target::Node => &victim.name,
+                Target::Rack => &victim.rack,
+                Target::Cluster | Target::Region | Target::Links => &victim.region,
+            };
+            Place { name: name.clone(), subject: Subject { victim, share, ..self.subject.clone() } }
+        };
+        victims.into_iter().map(place).collect()
+    }
+
+    /// Adds a victim for each group of clients that sends to none of these.
+    fn with_named_nodes(&self, mut victims: Vec<(NodeId, f64)>) -> Vec<(NodeId, f64)> {
+        for named in self.subject.config.groups.iter().map(|group| named_nodes(&group.routing)) {
+            if !victims.iter().any(|(victim, _)| named.contains(victim)) {
+                let member = named.iter().find(|node| self.subject.info(**node).member);
+                victims.extend(self.subject.fullest(|node| named.contains(&node)).or(member.map(|node| (*node, 0.0))));
+            }
+        }
+        victims
+    }
+}

@@ -60,3 +60,49 @@ fn a_few_hot_keys_do_not_become_one() {
     let config = crate::common::config(&scenario.to_string(), &[("sample", "100")], 1);
     assert_eq!(config.groups[0].keys, KeyChoice::Hot { count: 3_000, hot: 10, share: 0.5 });
 }
+
+/// The node serves a share s of the reads, and returns with nearly all of its keys behind. New writes mend them with the time
+/// constant keys / writes a second, here 200 s, however much cold data there is.
+#[test]
+fn cold_data_does_not_hide_the_stale_reads_after_an_outage() {
+    let mut scenario = outage(json!({ "uniform": { "count": 200_000 } }));
+    scenario["cluster"]["hints"] = json!("off");
+    scenario["script"][0]["for"] = json!("1000s");
+    scenario["clients"][0]["preload"] = json!(false);
+    (scenario["duration"], scenario["cluster"]["data"]) = (json!("1210s"), json!("1TB"));
+    let folder = with(&scenario);
+    folder.ok("sweep x.json --seeds 1 --set sample=100 --set cluster.read_repair=off -o out");
+    let after =
+        folder.table("out/windows.csv").into_iter().find(|row| row["window"] == "after").expect("it has the window");
+    // s = 1/6, and the mean of e^(−t/200 s) over 200 s is 1 − 1/e. Of 2,000 reads, 210 ± 15 are stale.
+    assert_near("stale", after["stale.fraction"].parse().expect("it is a number"), 0.632 / 6.0, 0.25);
+}
+
+#[test]
+fn cold_keys_are_moved_and_not_used() {
+    let mut scenario = outage(json!({ "uniform": { "count": 300_000 } }));
+    (scenario["script"], scenario["cluster"]["data"]) =
+        (json!([{ "at": "10s", "leave": { "node": "n1" } }]), json!("1TB"));
+    let config = crate::common::config(&scenario.to_string(), &[("sample", "100")], 1);
+    assert_eq!((&config.groups[0].keys, config.keys.count()), (&KeyChoice::Uniform { count: 3_000 }, 20_000));
+}
+
+#[test]
+fn a_sample_that_would_have_too_few_keys_has_more_and_says_so() {
+    let folder = with(&outage(json!({ "uniform": { "count": 1_000 } })));
+    let said = folder.exits("run x.json --set sample=1000 -o out", 0, &[]);
+    assert!(said.contains("the 500 simulated keys of app are written less often"), "{said}");
+}
+
+/// At LOCAL_QUORUM a hedge saves every read that goes to the silent node. A coordinator that has seen no read yet would wait
+/// for 2.5 s, which is beyond the client's timeout.
+#[test]
+fn a_sample_does_not_starve_the_percentile_of_a_hedge() {
+    let mut scenario = cluster(&["east"], 1_000, 1_000_000);
+    scenario["script"] = json!([{ "at": "1s", "for": "15s", "crash": { "nodes": "n1" } }]);
+    scenario["duration"] = json!("16s");
+    let folder = with(&scenario);
+    folder.ok("sweep x.json --seeds 10 --set sample=200 -o out");
+    let runs = folder.table("out/runs.csv");
+    assert!(runs.iter().all(|run| run["get.success"].parse() == Ok(1.0)));
+}

@@ -8,14 +8,16 @@ use super::{Case, START, Subject, span, until_recovered};
 use crate::cluster::config::Bulk;
 use crate::kernel::time::Span;
 use crate::measure::wording::significant;
-use crate::scenario::build::sample::{keys_per_counted, value_size};
+use crate::scenario::build::sample::value_size;
 use crate::scenario::rules::unsampled_keys;
 use crate::scenario::spec::{Arrival, ClientGroup, Ring};
 
-/// Simulated keys, at least and at most, where they cost nothing until they are written.
-const KEYS_UNLOADED: (f64, f64) = (2_000.0, 1e6);
-/// Enough keys are worth more operations, up to so many.
-const OPERATIONS_MAX: f64 = 1e6;
+/// The keys that a sample should have, so that the share of a node is right within some percent.
+const KEYS_WANTED: f64 = 1_000.0;
+/// The most operations that a drill simulates to cover enough keys. They decide how long hints take after an outage, and
+/// little in a change of the members.
+const OPERATIONS_OF_OUTAGE: f64 = 1e6;
+const OPERATIONS_OF_CHANGE: f64 = 1e5;
 /// Simulated operations while data moves or a node is down.
 const OPERATIONS: f64 = 20_000.0;
 /// How long the load waits for a recovery at most, in seconds.
@@ -64,16 +66,8 @@ struct Times {
     at_most: f64,
 }
 
-/// The simulated keys, at least and at most, with which each source sends some hundreds, so that its share is right within
-/// a few percent.
-fn keys_to_move(subject: &Subject<'_>) -> (f64, f64) {
-    let keys = (500.0 * subject.neighbours().count() as f64 / subject.share).clamp(20_000.0, 500_000.0);
-    (keys, keys)
-}
-
-/// Completes a point with a sample that has about so many keys.
-fn sampled(subject: &Subject<'_>, mut set: Json, times: Times, wanted: (f64, f64)) -> Result<Case, &'static str> {
-    let (keys_few, keys_max) = wanted;
+/// Completes a point with a sample that has at most about so many operations.
+fn sampled(subject: &Subject<'_>, mut set: Json, times: Times, operations_max: f64) -> Result<Case, &'static str> {
     if times.busy > super::LENGTH_MAX.as_secs() {
         return Err("it would take more than 30 d");
     }
@@ -86,13 +80,11 @@ fn sampled(subject: &Subject<'_>, mut set: Json, times: Times, wanted: (f64, f64
             set[format!("clients.{}.arrival", group.name)] = json!({ "open": { "rate": format!("{rate}/s") } });
         }
     }
-    let counted = clients.iter().filter_map(|group| group.keys.count()).max().unwrap_or(0);
-    let keys = f64::from(counted) * keys_per_counted(subject.spec, subject.files);
+    let keys = clients.iter().filter_map(|group| group.keys.count()).max().map_or(f64::INFINITY, f64::from);
     let lasts = (times.busy + times.recovery).min(PATIENCE_MAX + times.busy);
     let (busy, all) = (subject.rate() * times.busy, subject.rate() * lasts);
-    let for_few_keys = if counted > 0 { keys / keys_few } else { f64::INFINITY };
-    let sample = (busy / OPERATIONS).min(for_few_keys).max(all / OPERATIONS_MAX).max(keys / keys_max);
-    // With 1 the keys would be those of the file.
+    let sample = (busy / OPERATIONS).min(keys / KEYS_WANTED).max(all / operations_max);
+    // With 1 every round of gossip would be simulated, and all of `cluster.data` would lie in the keys of the file.
     let sample = significant(sample.ceil(), 2).clamp(2.0, u32::MAX.into()) as u32;
     let at_most = (times.at_most + 3_600.0).min(PATIENCE_MAX + times.busy);
     set["sample"] = json!(sample);
@@ -133,7 +125,7 @@ pub(super) fn add_node(subject: &Subject<'_>, _: Option<Span>) -> Result<Case, &
         subject,
         join(subject)?,
         Times { busy: alone / 3.0, recovery: 0.0, at_most: 4.0 * alone },
-        keys_to_move(subject),
+        OPERATIONS_OF_CHANGE,
     )
 }
 
@@ -150,7 +142,7 @@ pub(super) fn replace_node(subject: &Subject<'_>, length: Option<Span>) -> Resul
     let (busy, longest) = (wait.as_secs() + alone / 2.0, wait.as_secs() + 4.0 * alone);
     let replay = |outage| time_to_replay(subject, outage).unwrap_or(0.0);
     let times = Times { busy, recovery: replay(busy) / 4.0, at_most: longest + 2.0 * replay(longest) };
-    sampled(subject, set, times, keys_to_move(subject))
+    sampled(subject, set, times, OPERATIONS_OF_CHANGE)
 }
 
 pub(super) fn long_outage(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
@@ -168,5 +160,5 @@ pub(super) fn long_outage(subject: &Subject<'_>, length: Option<Span>) -> Result
     // Only what is written in the run can be stale or missing.
     subject.spec.clients.iter().for_each(|group| set[format!("clients.{}.preload", group.name)] = json!(false));
     let busy = outage.as_secs();
-    sampled(subject, set, Times { busy, recovery: replay / 4.0, at_most: 2.0 * (busy + replay) }, KEYS_UNLOADED)
+    sampled(subject, set, Times { busy, recovery: replay / 4.0, at_most: 2.0 * (busy + replay) }, OPERATIONS_OF_OUTAGE)
 }

@@ -2,6 +2,7 @@
 //! steps that they are made of.
 
 mod arithmetic;
+mod calm;
 mod command;
 mod places;
 mod sample;

@@ -1,0 +1,97 @@
+//! A sampled run skips the rounds of calm time, and its faults meet the failure detectors as they would have.
+
+use dynamo_sim::cluster;
+use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim::cluster::outcome::RunEnd;
+use dynamo_sim::kernel::time::SimTime;
+use dynamo_sim::protocol::note::Note;
+use serde_json::{Value as Json, json};
+
+use super::{assert_near, cluster, with};
+use crate::common::config;
+
+const CUT_AT: f64 = 3_600.0;
+const HEALED_AT: f64 = 7_200.0;
+
+/// When peers were suspected and trusted again, in seconds.
+#[derive(Default)]
+struct Opinions {
+    suspected: Vec<f64>,
+    trusted: Vec<f64>,
+}
+
+impl Observer for Opinions {
+    fn interest(&self) -> Interest {
+        Interest { notes: true, ..Interest::default() }
+    }
+    fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
+        match observation {
+            Observation::Node { note: Note::Suspected { .. }, .. } => self.suspected.push(now.0 as f64 / 1e9),
+            Observation::Node { note: Note::Trusted { .. }, .. } => self.trusted.push(now.0 as f64 / 1e9),
+            _ => {}
+        }
+    }
+}
+
+/// After a calm hour, one of six nodes is cut off for an hour.
+fn cut(detector: Json) -> Json {
+    let mut scenario = cluster(&["east"], 1, 10_000);
+    scenario["cluster"]["detector"] = detector;
+    scenario["script"] =
+        json!([{ "at": "1h", "for": "1h", "cut": { "between": ["n1", ["n2", "n3", "n4", "n5", "n6"]] } }]);
+    scenario["duration"] = json!("3h");
+    scenario
+}
+
+fn run(scenario: &Json, set: &[(&str, &str)]) -> (Opinions, RunEnd) {
+    let (config, mut opinions) = (config(&scenario.to_string(), set, 1), Opinions::default());
+    let end = cluster::run(&config, &mut [&mut opinions]);
+    assert_eq!(end, cluster::run(&config, &mut []), "the calm ends whether or not anybody hears of a suspicion");
+    (opinions, end)
+}
+
+fn phi(heartbeats: &str) -> Json {
+    json!({ "phi": { "threshold": 8, "heartbeat_every": "1s", "longest_interval": "2s", "heartbeats": heartbeats } })
+}
+
+#[test]
+fn a_cut_after_a_calm_hour_is_detected_in_the_usual_time() {
+    // Phi convicts 8 ln 10 = 18.42 s after the last heartbeat, which is up to 1 s old, at a look once a second. The third ping
+    // is sent 2 to 3 s into the cut, and has 1 s.
+    let ping = json!({ "ping": { "every": "1s", "timeout": "1s", "failures": 3 } });
+    for (detector, usual) in [(phi("direct"), 17.4..19.5), (ping, 2.99..4.01)] {
+        let (Opinions { suspected, trusted }, _) = run(&cut(detector), &[("sample", "10")]);
+        assert_eq!((suspected.len(), trusted.len()), (10, 10), "five peers and the node, and no false suspicion");
+        assert!(suspected.iter().all(|at| usual.contains(&(at - CUT_AT))), "{suspected:?}");
+        assert!(trusted.iter().all(|at| (0.0..1.01).contains(&(at - HEALED_AT))), "{trusted:?}");
+    }
+}
+
+#[test]
+fn gossiped_heartbeats_convict_as_in_a_full_run_at_a_tenth_of_the_events() {
+    let scenario = cut(phi("gossiped"));
+    let [(full, all), (sampled, few)] = [&[][..], &[("sample", "10")]].map(|set| run(&scenario, set));
+    let mean = |times: &[f64]| times.iter().sum::<f64>() / times.len() as f64 - CUT_AT;
+    assert_eq!((sampled.suspected.len(), sampled.trusted.len()), (10, 10));
+    assert_near("detection", mean(&sampled.suspected), mean(&full.suspected), 0.1);
+    // Three times 100 quiet rounds of 10,800 are left, and flushes and scans for hints every 10 s.
+    assert!(few.events * 10 < all.events, "{} of {}", few.events, all.events);
+}
+
+#[test]
+fn rounds_go_on_where_a_suspicion_may_come_at_any_time() {
+    for change in [("network.loss", "0.01"), ("cluster.detector.phi.threshold", "3")] {
+        let (_, end) = run(&cut(phi("gossiped")), &[("sample", "10"), change]);
+        let rounds: u64 = end.nodes.iter().map(|node| node.gossip_rounds).sum();
+        assert_near(change.0, rounds as f64, 6.0 * 10_800.0, 0.01);
+    }
+}
+
+#[test]
+fn the_auditor_accepts_skipped_rounds() {
+    for heartbeats in ["direct", "gossiped"] {
+        let mut scenario = cut(phi(heartbeats));
+        scenario["expect"] = json!([{ "property": "periods_are_kept" }, { "property": "suspicions_follow_evidence" }]);
+        with(&scenario).ok("run x.json --set sample=10 -o out");
+    }
+}

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::Judge;
 use super::ghost::{Fate, Write};
 use super::widening::Widenings;
+use super::{Judge, entry_of};
 use crate::check::linear::online::KeyVerdict;
 use crate::check::properties::Property;
 use crate::cluster::inspector::Inspector;
@@ -125,17 +125,17 @@ impl Judge<'_> {
 
     /// The incrementally updated tree sums equal the sums over the stored keys.
     fn look_at_trees(&mut self, nodes: Inspector<'_>) {
+        // By segment: the sum over a node's keys less its root. Each node leaves it at 0.
+        let mut errors: Vec<u64> = Vec::new();
         for (node, kept) in nodes.iter().filter_map(|node| Some((node, node.roots()?))) {
-            let mut roots = BTreeMap::new();
-            for key in node.table().keys_sorted() {
-                let root: &mut u64 = roots.entry(nodes.keys.segment(key)).or_default();
-                *root = root.wrapping_add(node.table().hash(key));
+            let keys = node.table().keys_sorted();
+            let stored = keys.iter().map(|&key| (nodes.keys.segment(key), node.table().hash(key)));
+            for (segment, hash) in stored.chain(kept.segments().map(|it| (it, kept.root(it).wrapping_neg()))) {
+                let error = entry_of(&mut errors, segment.index());
+                *error = error.wrapping_add(hash);
             }
-            let wrong = kept
-                .segments()
-                .chain(roots.keys().copied())
-                .filter(|segment| kept.root(*segment) != roots.get(segment).copied().unwrap_or(0))
-                .min();
+            let segments = keys.iter().map(|&key| nodes.keys.segment(key)).chain(kept.segments());
+            let wrong = segments.filter(|segment| std::mem::take(&mut errors[segment.index()]) != 0).min();
             if let Some(segment) = wrong {
                 let name = self.node_name(node.id());
                 self.found.add(Property::TreesAgree, || {

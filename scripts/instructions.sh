@@ -50,7 +50,13 @@ backlog() {
   counts=($(count cost/backlog duration=50ms))
   small=${counts[0]} growth backlog cost/backlog duration=500ms
 }
-export -f steady growth backlog
+
+siblings() {
+  local counts
+  counts=($(count cost/siblings duration=3s))
+  small=${counts[0]} growth siblings cost/siblings duration=30s
+}
+export -f steady growth backlog siblings
 
 counts=($(count cassandra))
 export small=${counts[0]}
@@ -67,6 +73,7 @@ growth tokens cassandra cluster.ring.random_tokens.per_node=160
 growth duration cassandra duration=100s
 growth faults cassandra script.down.repeat.times=10
 backlog
+siblings
 END
 awk -v mode="${1:-}" -v renewed="$work/renewed" '
   NR == FNR { before[$1, $3] = $4; next }
@@ -77,5 +84,5 @@ awk -v mode="${1:-}" -v renewed="$work/renewed" '
     printf "%-10s  %s %-8s  %s\n", $1, $2, $3, ($4 < old || mode == "--raise" ? $4 : old) >renewed
     held += verdict == "held"
   }
-  END { exit held < 11 }' "$known" "$work/now"
+  END { exit held < 12 }' "$known" "$work/now"
 case ${1:-} in --renew | --raise) cp "$work/renewed" "$known" ;; esac

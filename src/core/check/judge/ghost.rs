@@ -530,10 +530,11 @@ impl KeyGhost {
         flaws: &mut Flaws,
     ) -> Vec<Version> {
         let mut unseen = Vec::new();
-        let mut met = Past::default();
+        // By record, not by event: neighbouring records make one interval, where their events would leave gaps.
+        let (mut met, record) = (Past::default(), |write: &Write| index_of(write.event) as Event);
         let mut meets = |other: &Version| {
-            let Some(write) = self.log.find_mut(other).filter(|write| !met.has(write.event)) else { return };
-            met.add(write.event);
+            let Some(write) = self.log.find_mut(other).filter(|write| !met.has(record(write))) else { return };
+            met.add(record(write));
             let is_seen = past.has(write.event);
             let was_seen = write.seen;
             write.seen |= is_seen;

@@ -10,7 +10,7 @@ use crate::{History, HistoryFormat, HistoryOptions};
 /// The format of a file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 enum Written {
-    /// Lines of Porcupine's etcd corpus
+    /// A log: the lines of Porcupine's etcd corpus, or Jepsen's jepsen.log
     Etcd,
     /// Maps, as Jepsen, Knossos and Porcupine's key-value corpus have them, or the rows of Jepsen's history.txt
     #[value(aliases = ["jepsen", "knossos", "porcupine"])]

@@ -5,26 +5,25 @@
 //! is an observation. Any other `:fail` did not happen; `:info` may still happen at any later time.
 
 use super::pairs::{End, Event, Pairs};
-use super::{Call, History, Object, Problems, Wrong, is_remark};
+use super::{Call, History, Object, Problems, Wrong, is_remark, jepsen_log};
 use crate::check::linear::models::RegisterCall;
 
-/// What follows the name of the logger.
-fn event_of(line: &str) -> Option<&str> {
-    let (before, after) = line.split_once("jepsen.util")?;
-    // Newer versions of Jepsen write a colon in place of the dash.
-    let event = after.strip_prefix(':').or_else(|| after.trim_start().strip_prefix("- ")).unwrap_or(after);
-    (!before.contains('{') || before.contains("INFO")).then_some(event.trim_start())
-}
-
-/// Whether a line of a log is an event.
-pub fn is_event(line: &str) -> bool {
-    event_of(line).is_some_and(super::jepsen::is_row)
+/// Whether a log is like those of the corpus: no time or thread stands before the logger, and there is one register.
+pub fn is_of_the_corpus(text: &str) -> bool {
+    let is_plain = |line: &str| {
+        let is_bare = jepsen_log::split(line).is_some_and(|(before, _)| before.trim_end().ends_with("INFO"));
+        let has_key = |[_, _, call, value, _]: [&str; 5]| matches!(call, ":read" | ":write") && value.starts_with('[');
+        is_bare && !jepsen_log::row(line).and_then(fields).is_some_and(has_key)
+    };
+    let lines = || text.lines().filter(|line| !is_remark(line));
+    let mut events = lines().filter(|line| jepsen_log::row(line).is_some()).peekable();
+    if events.peek().is_some() { events.all(is_plain) } else { lines().next().is_none_or(is_plain) }
 }
 
 pub fn parse(text: &str, problems: &mut Problems) -> History {
     let (mut pairs, mut skipped) = (Pairs::default(), 0);
     for (number, line) in (1_u32..).zip(text.lines()).filter(|(_, line)| !is_remark(line)) {
-        let Some(event) = event_of(line) else {
+        let Some((_, event)) = jepsen_log::split(line) else {
             let words = || line.split_whitespace();
             let is_logged = words().take(4).any(|word| ["INFO", "WARN", "DEBUG", "ERROR"].contains(&word));
             if is_logged && !words().any(|word| [":invoke", ":ok", ":fail", ":info"].contains(&word)) {
@@ -63,8 +62,7 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
             _ => problems.add(number, "type", format!("`{kind}` is none of :invoke, :ok, :fail, :info")),
         }
     }
-    let notice = (skipped > 0).then(|| format!("lines of the log that are not events are skipped ({skipped})"));
-    pairs.finish(Object::Register, notice.into_iter().collect())
+    pairs.finish(Object::Register, jepsen_log::skipped_lines(skipped).into_iter().collect())
 }
 
 /// Process, type, operation, value and error, with tabs or spaces between them. The error is free text, or empty.

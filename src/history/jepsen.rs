@@ -13,7 +13,20 @@ use super::{Call, History, Object, Problems, Wrong, is_remark};
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 
 pub fn parse(text: &str, problems: &mut Problems) -> History {
-    let mut nodes = if text.lines().any(is_row) { rows(text, problems) } else { read(text, problems) };
+    if text.lines().any(is_row) {
+        return of_rows((1_u32..).zip(text.lines()).filter(|(_, row)| !is_remark(row)), problems);
+    }
+    let events = read(text, problems);
+    of_events(events, problems)
+}
+
+/// The history of rows, each with the number of its line.
+pub fn of_rows<'a>(numbered: impl Iterator<Item = (u32, &'a str)>, problems: &mut Problems) -> History {
+    let events = rows(numbered, problems);
+    of_events(events, problems)
+}
+
+fn of_events(mut nodes: Vec<Node<'_>>, problems: &mut Problems) -> History {
     take_keys_out(&mut nodes);
     let object = object_of(&nodes);
     let mut values = Values {
@@ -82,10 +95,10 @@ pub fn is_row(line: &str) -> bool {
 }
 
 /// The rows as the maps that they stand for. The error after the value is free text.
-fn rows<'a>(text: &'a str, problems: &mut Problems) -> Vec<Node<'a>> {
+fn rows<'a>(numbered: impl Iterator<Item = (u32, &'a str)>, problems: &mut Problems) -> Vec<Node<'a>> {
     const FIELDS: [&str; 5] = ["process", "type", "f", "value", "error"];
     let (mut nodes, mut reader) = (Vec::new(), Reader::default());
-    for (line, row) in (1_u32..).zip(text.lines()).filter(|(_, row)| !is_remark(row)) {
+    for (line, row) in numbered {
         let mut words = row.split_whitespace().map(|word| word.trim_start_matches(':'));
         if words.next() == Some(FIELDS[0]) && words.next() == Some(FIELDS[1]) {
             continue;
@@ -166,6 +179,8 @@ impl Values {
         let text = match value {
             Edn::Nil => return Ok(None),
             Edn::Int(number) if !self.are_texts => return Ok(Some(*number)),
+            // Only a failure gets here, with a reason such as `:timed-out` in place of its value.
+            _ if !self.are_texts => return wrong_value("a number, a text, a keyword or nil"),
             Edn::Int(number) => number.to_string(),
             Edn::Text(text) => quoted(text),
             Edn::Keyword(word) => format!(":{word}"),

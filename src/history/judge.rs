@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Call, History, Object};
+use super::{Call, History, Object, OperationRecord};
 use crate::check::linear::models::{MultiValueCall, MultiValueRegister, Register, RegisterCall, Text, TextCall};
 use crate::check::linear::regular::is_regular;
 use crate::check::linear::widening::{Widening, least_widening};
@@ -48,7 +48,7 @@ fn judge_key(history: &History, key: String, places: Vec<usize>, initial: Option
     };
     let is_illegal = matches!(verdict, HistoryVerdict::Illegal { .. });
     let is_open = is_illegal && initial.is_none() && history.object == Object::Register;
-    let begins_with = is_open.then(|| beginning(&each(&calls, register), budget)).flatten();
+    let begins_with = is_open.then(|| beginning(history, &key, &each(&calls, register), budget)).flatten();
     let verdict = match verdict {
         HistoryVerdict::Illegal { witness, involved } => HistoryVerdict::Illegal {
             witness: places[witness],
@@ -88,19 +88,38 @@ fn without_unseen_writes(history: &History, mut places: Vec<usize>) -> Vec<usize
 }
 
 /// The value that a register must have begun with: the one that is found in it and never written, if that makes the history
-/// linearizable.
-fn beginning(calls: &[Operation<RegisterCall>], budget: u64) -> Option<i64> {
+/// linearizable. It is none that a failed write had sent by then, since that write is the likelier source.
+fn beginning(history: &History, key: &str, calls: &[Operation<RegisterCall>], budget: u64) -> Option<i64> {
     let written = calls.iter().filter_map(|call| match call.input {
         RegisterCall::Write(written) | RegisterCall::Cas { to: written, done: true, .. } => written,
         _ => None,
     });
     let written: BTreeSet<i64> = written.collect();
-    let found = calls.iter().filter(|call| call.returned.is_some()).filter_map(|call| match call.input {
+    let found = calls.iter().filter_map(|call| Some((call.returned?, found(call.input)?)));
+    let (at, value) = found.filter(|(_, value)| !written.contains(value)).min()?;
+    let is_initial = failed_write(history, key, value, at).is_none();
+    (is_initial && check(&Register { initial: Some(value) }, calls, budget).is_legal()).then_some(value)
+}
+
+/// The value that a call has found in its register.
+pub(super) fn found(call: RegisterCall) -> Option<i64> {
+    match call {
         RegisterCall::Read(value) | RegisterCall::Cas { from: value, done: true, .. } => value,
-        _ => None,
-    });
-    let value = found.into_iter().find(|value| !written.contains(value))?;
-    check(&Register { initial: Some(value) }, calls, budget).is_legal().then_some(value)
+        RegisterCall::Write(_) | RegisterCall::Cas { done: false, .. } => None,
+    }
+}
+
+/// The last write or compare-and-set of a value that began before an instant, and is known not to have written it.
+pub(super) fn failed_write<'a>(history: &'a History, key: &str, value: i64, by: u64) -> Option<&'a OperationRecord> {
+    let is_mismatch =
+        |one: &&OperationRecord| matches!(one.operation.input, Call::Register(RegisterCall::Cas { done: false, .. }));
+    let failed = history.void.iter().chain(history.operations.iter().filter(is_mismatch));
+    let has_value = |one: &&OperationRecord| match register(&one.operation.input) {
+        Some(RegisterCall::Write(sent) | RegisterCall::Cas { to: sent, .. }) => sent == Some(value),
+        Some(RegisterCall::Read(_)) | None => false,
+    };
+    let earlier = failed.filter(has_value).filter(|one| one.operation.invoked < by && one.key == key);
+    earlier.max_by_key(|one| one.operation.invoked)
 }
 
 fn with<I, J>(operation: &Operation<I>, input: J) -> Operation<J> {

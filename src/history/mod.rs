@@ -9,6 +9,7 @@ mod edn_export;
 pub(crate) mod etcd;
 pub mod export;
 pub(crate) mod jepsen;
+mod jepsen_log;
 pub(crate) mod jsonl;
 pub mod judge;
 pub mod log;
@@ -31,7 +32,7 @@ const MAX_LINES: usize = 1 << 23;
 /// How a file is written.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Format {
-    /// The log lines that Porcupine's etcd corpus has.
+    /// A log: the lines of Porcupine's etcd corpus, or Jepsen's `jepsen.log`.
     Etcd,
     /// Maps in EDN: Jepsen, Knossos, and Porcupine's key-value corpus; or rows of the same fields.
     Edn,
@@ -212,12 +213,13 @@ pub fn detect(text: &str) -> Option<Format> {
     let Some(&first) = lines.peek() else { return Some(Format::Etcd) };
     if first.starts_with(['{', '[']) && lines.clone().find(|line| !is_bracket(line)).is_some_and(is_json) {
         Some(Format::Jsonl)
-    } else if lines.clone().any(etcd::is_event) {
+    } else if lines.clone().any(|line| jepsen_log::row(line).is_some()) {
         Some(Format::Etcd)
-    } else if first.starts_with(['{', '[', '(', '#']) || lines.any(jepsen::is_row) {
+    } else if first.starts_with(['{', '[', '(', '#']) || lines.clone().any(jepsen::is_row) {
         Some(Format::Edn)
     } else {
-        first.contains("jepsen.util").then_some(Format::Etcd)
+        // The setup of a test may fill thousands of lines before the first operation.
+        (first.contains("jepsen.util") || lines.any(jepsen_log::is_logged)).then_some(Format::Etcd)
     }
 }
 
@@ -233,11 +235,12 @@ pub fn parse(text: &str, format: Option<Format>) -> Result<History, Problems> {
         return Err(problems);
     }
     let history = match format.or_else(|| detect(text)) {
-        Some(Format::Etcd) => etcd::parse(text, &mut problems),
+        Some(Format::Etcd) if etcd::is_of_the_corpus(text) => etcd::parse(text, &mut problems),
+        Some(Format::Etcd) => jepsen_log::parse(text, &mut problems),
         Some(Format::Edn) => jepsen::parse(text, &mut problems),
         Some(Format::Jsonl) => jsonl::parse(text, &mut problems),
         None => {
-            let known = "an etcd log (`INFO  jepsen.util - …`), EDN maps, Jepsen's history.txt or JSON lines; --as names the format";
+            let known = "an etcd log (`INFO  jepsen.util - …`), EDN maps, Jepsen's history.txt or jepsen.log, or JSON lines; --as names the format";
             problems.add(1, "", format!("unknown format of history; known: {known}"));
             return Err(problems);
         }

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use serde_json::{Value as Json, json};
 
-use super::judge::KeyReport;
+use super::judge::{KeyReport, failed_write, found};
 use super::{Call, History};
 use crate::check::linear::HistoryVerdict;
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
@@ -57,6 +57,21 @@ fn sentence(history: &History, place: usize) -> String {
     printable(&format!("line {}, {end}: {who} {did}", recorded.lines.0)).into_owned()
 }
 
+/// What else to know about the operation of a register that cannot be ordered.
+fn remark(history: &History, witness: usize) -> Option<String> {
+    let recorded = &history.operations[witness];
+    let Call::Register(call) = recorded.operation.input else { return None };
+    // Jepsen's processes are numbers, and our sessions have names.
+    if call == RegisterCall::Read(None) && recorded.client.parse::<i64>().is_ok() {
+        return Some("Knossos, Jepsen's checker, lets a read of nil match any value, so it accepts this read".into());
+    }
+    let value = found(call)?;
+    let failed = failed_write(history, &recorded.key, value, recorded.operation.returned?)?;
+    let remark =
+        format!("the write of {} in line {} failed, so it must not be read", history.written(value), failed.lines.0);
+    Some(printable(&remark).into_owned())
+}
+
 /// The verdicts on a file, for a person.
 pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
     let (file, count) = (printable(file), history.operations.len());
@@ -99,6 +114,9 @@ pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
             for place in involved {
                 let _ = writeln!(out, "    related:           {}", sentence(history, *place));
             }
+            if let Some(remark) = remark(history, *witness) {
+                let _ = writeln!(out, "    note:              {remark}");
+            }
         }
     }
     if well > 0 {
@@ -128,6 +146,7 @@ pub fn json(file: &str, history: &History, reports: &[KeyReport]) -> Json {
                 key["verdict"] = json!("not_linearizable");
                 key["witness"] = operation(witness);
                 key["beside"] = json!(involved.iter().map(operation).collect::<Vec<_>>());
+                key["note"] = json!(remark(history, *witness));
             }
             HistoryVerdict::Undecided { states } => {
                 key["verdict"] = json!("undecided");

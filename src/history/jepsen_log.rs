@@ -1,0 +1,46 @@
+//! Jepsen's `jepsen.log`: the rows of its `history.txt`, each behind a time, a thread and a logger, among all else that a
+//! test has logged.
+
+use super::{History, Problems, is_remark, jepsen};
+
+/// The loggers of operations, in older and newer versions.
+const LOGGERS: [&str; 2] = ["jepsen.util", "jepsen.print"];
+
+/// What precedes the name of the logger, and what follows it.
+pub fn split(line: &str) -> Option<(&str, &str)> {
+    let (before, after) = LOGGERS.iter().find_map(|logger| line.split_once(logger))?;
+    let message = after.strip_prefix(':').or_else(|| after.trim_start().strip_prefix("- ")).unwrap_or(after);
+    // An EDN map may name the logger in a stack trace.
+    (!before.contains('{') || before.contains("INFO")).then_some((before, message.trim_start()))
+}
+
+/// The row of a line that logs an event.
+pub fn row(line: &str) -> Option<&str> {
+    split(line).map(|(_, message)| message).filter(|message| jepsen::is_row(message))
+}
+
+/// Whether a line has a level and one of Jepsen's loggers.
+pub fn is_logged(line: &str) -> bool {
+    line.contains("jepsen.") && line.split_whitespace().take(4).any(|word| ["INFO", "WARN"].contains(&word))
+}
+
+pub fn parse(text: &str, problems: &mut Problems) -> History {
+    let (mut rows, mut skipped) = (Vec::new(), 0);
+    for (number, line) in (1_u32..).zip(text.lines()).filter(|(_, line)| !is_remark(line)) {
+        // A pasted row may have lost its prefix.
+        match row(line).or_else(|| jepsen::is_row(line).then_some(line)) {
+            Some(row) => rows.push((number, row)),
+            None => skipped += 1,
+        }
+    }
+    if rows.is_empty() {
+        problems.add(1, "", "this log of Jepsen has no operations; use the history.edn that lies beside it");
+    }
+    let mut history = jepsen::of_rows(rows.into_iter(), problems);
+    history.notices.extend(skipped_lines(skipped));
+    history
+}
+
+pub fn skipped_lines(count: u32) -> Option<String> {
+    (count > 0).then(|| format!("lines of the log that are not events are skipped ({count})"))
+}

@@ -159,3 +159,48 @@ fn placement() {
     };
     assert_eq!((holder(r#""at_or_after""#), holder(r#""after""#)), (Some(1), Some(2)));
 }
+
+/// Four members with 200 keys, and a spare. No client sends anything during the steps.
+fn idle_cluster(steps: &str) -> dynamo_sim::Scenario {
+    let text = r#"{ "version": 1, "duration": "20s",
+      "cluster": { "nodes": [{ "name": "a" }, { "name": "b" }, { "name": "c" }, { "name": "d" }, { "name": "e", "member": false }],
+        "replication": { "n": 4 }, "anti_entropy": "off" },
+      "clients": [ { "name": "users", "arrival": { "open": { "rate": "0.0001/s" } }, "keys": { "uniform": { "count": 200 } } } ] }"#;
+    dynamo_sim::Scenario::from_text(text).unwrap().set("script", steps).unwrap()
+}
+
+/// Each of four owners has a quarter. The replaced node is down, and so keeps what it had.
+#[test]
+fn a_replacement_can_take_the_command_and_the_node_that_it_replaces_has_no_share() {
+    let expect = r#"[{ "metric": "stored.share", "node": "e", "equals": 0.25 }, { "metric": "stored.share", "node": "a", "equals": 0 }]"#;
+    for via in ["b", "e"] {
+        let steps = format!(
+            r#"[{{ "at": "0s", "crash": {{ "nodes": "a" }} }}, {{ "at": "1s", "replace": {{ "node": "a", "with": "e", "via": "{via}" }} }}]"#
+        );
+        let run = idle_cluster(&steps)
+            .set("cluster.membership.seeds", r#"["b"]"#)
+            .unwrap()
+            .set("expect", expect)
+            .unwrap()
+            .run();
+        assert_eq!(run.unwrap().status(), dynamo_sim::Status::Passed, "{via}");
+    }
+}
+
+#[test]
+fn a_crash_that_loses_keys_has_an_effect_though_no_request_meets_it() {
+    let hits = |disk: &str| {
+        let steps = format!(r#"[{{ "at": "1s", "for": "1ms", "crash": {{ "nodes": "a", "disk": "{disk}" }} }}]"#);
+        idle_cluster(&steps).run().unwrap().metric("faults.hits")
+    };
+    assert_eq!([hits("kept"), hits("lost")], [Some(0.0), Some(200.0)]);
+}
+
+#[test]
+fn repetitions_do_not_prolong_a_run_without_duration_by_years() {
+    let text = r#"{ "version": 1, "cluster": { "nodes": 3 },
+      "script": [{ "at": "1s", "for": "1s", "crash": { "nodes": "n1" }, "repeat": { "every": "1000d", "times": 2 } }] }"#;
+    let place = crate::common::folder(&[("long.json", text)]);
+    place.refused("run long.json", 2, "until the last repetition");
+    place.ok("run long.json --set cluster.anti_entropy=off --set cluster.membership.gossip_every=never");
+}

@@ -125,7 +125,7 @@ impl Faults {
                     if !*announced && *disk != DiskFate::Lost {
                         count_unflushed_hints(env, node);
                     }
-                    crash(env, node, *disk, number);
+                    self.begun[number as usize].hits += crash(env, node, *disk, number);
                     script.repairs.on_crash(env, node);
                 }
             }
@@ -290,9 +290,10 @@ fn count_unflushed_hints(env: &mut Environment<'_>, node: NodeId) {
     holder.stats.hints_unflushed_at_crash += young as u64;
 }
 
-fn crash(env: &mut Environment<'_>, node: NodeId, disk: DiskFate, fault: u32) {
+/// Stops a process; returns the number of keys and hints that the node loses with it.
+fn crash(env: &mut Environment<'_>, node: NodeId, disk: DiskFate, fault: u32) -> u64 {
     if env.processes.is_down(node) {
-        return;
+        return 0;
     }
     for waiting in env.processes.take_inbox(node) {
         if let Waiting::Message(delivery) = waiting
@@ -302,10 +303,14 @@ fn crash(env: &mut Environment<'_>, node: NodeId, disk: DiskFate, fault: u32) {
         }
     }
     env.backlogs[node.index()].clear();
-    env.nodes[node.index()].crash(&mut env.commons, disk);
+    let holder = &mut env.nodes[node.index()];
+    let (keys, undone_before) = (u64::from(holder.table().len()), holder.stats.keys_undone);
+    let hints = holder.crash(&mut env.commons, disk);
+    let keys = if disk == DiskFate::Lost { keys } else { holder.stats.keys_undone - undone_before };
     env.processes.crash(node, fault, env.passed_over(node));
     env.on_process_changed(node);
     notify_data_lost(env, node, Some(disk));
+    keys + hints
 }
 
 fn pause(env: &mut Environment<'_>, node: NodeId, fault: u32) {

@@ -260,6 +260,7 @@ impl Script {
     /// Gives a command of an administrator to a node.
     pub fn administer(&mut self, env: &mut Environment<'_>, number: u32, command: Admin, via: NodeId) {
         let step = step_name(env.config, number);
+        let via = announcer(env, command, via);
         let node = &env.config.node_names[via.index()];
         self.windows.on_change(env);
         if !self.reaches(env, number, via) {
@@ -406,6 +407,17 @@ impl Listener for Script {
             }
         }
     }
+}
+
+/// The node that announces a command. A replacement knows no members yet, so it turns to one that runs, as a node that is
+/// started with Cassandra's `replace_address` does.
+fn announcer(env: &Environment<'_>, command: Admin, via: NodeId) -> NodeId {
+    let Admin::Replace { old, new } = command else { return via };
+    if via != new || !env.processes.is_up(new) || env.nodes[new.index()].view().numbers().next().is_some() {
+        return via;
+    }
+    let running = (0..env.members as u32).map(NodeId).filter(|&node| env.processes.is_up(node));
+    running.filter(|node| env.serving[node.index()]).min_by_key(|&node| node == old).unwrap_or(via)
 }
 
 pub(super) fn step_name(config: &RunConfig, number: u32) -> String {

@@ -115,11 +115,17 @@ impl Measured {
         let mut throughout = holdings.clone();
         let changed = end.changes.iter().flat_map(|command| command.change().nodes());
         changed.for_each(|node| throughout.holds.get_mut(node.index()).into_iter().for_each(|holds| *holds = false));
+        // What remains on the disk of a former member is no longer data of the cluster.
+        let mut stored = end.stored_keys.clone();
+        let removed = end.changes.iter().filter_map(|command| command.change().removes());
+        for node in removed.filter(|node| holdings.holds.get(node.index()) != Some(&true)) {
+            stored[node.index()] = 0;
+        }
         let loads = |window: &WindowTotals| {
             let of = |kind: &LoadKind| {
                 let is_of_data = matches!(kind, LoadKind::Stored | LoadKind::Ring | LoadKind::Primary);
                 let holdings = if is_of_data { &holdings } else { &throughout };
-                let loads = all_loads(*kind, &window.nodes, &config.node.capacity, &end.stored_keys, holdings);
+                let loads = all_loads(*kind, &window.nodes, &config.node.capacity, &stored, holdings);
                 let total = loads.iter().map(|(_, load)| load).sum();
                 (loads, total)
             };

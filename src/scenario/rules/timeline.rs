@@ -61,6 +61,14 @@ fn durations(rules: &mut Rules<'_>) {
     }
 }
 
+/// The longest that repetitions prolong a run without `duration` in which gossip or repairs take time to simulate.
+const REPEATED_MAX: Span = Span::from_secs(365 * 86_400);
+
+fn has_background_work(spec: &Spec) -> bool {
+    let has_repairs = spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.every.is_some());
+    has_repairs || spec.cluster.membership.gossip_every.0.is_some()
+}
+
 /// Steps lie within the run.
 fn steps(rules: &mut Rules<'_>) {
     let spec = rules.spec;
@@ -81,6 +89,14 @@ fn steps(rules: &mut Rules<'_>) {
             rules.lasting(format!("{path}.repeat.every"), repeat.every);
             if repeat.times > 1 && step.for_.is_some_and(|length| length > repeat.every) {
                 rules.fail(format!("{path}.repeat.every"), "the fault begins again before it has ended");
+            }
+            let length = repeat.every.0.saturating_mul(u64::from(repeat.times.saturating_sub(1)));
+            if spec.duration.is_none() && has_background_work(spec) && length > REPEATED_MAX.0 {
+                let reason = format!(
+                    "without `duration` the run lasts until the last repetition, and that is more than {REPEATED_MAX} after the \
+                     first; shorten it, or set `duration` if you mean it"
+                );
+                rules.fail(format!("{path}.repeat.every"), reason);
             }
         }
         let (Some(at), Some(duration)) = (step.at, spec.duration) else { continue };

@@ -36,7 +36,11 @@ class Nines:
 
     @property
     def settings(self) -> list[dict[str, Any]]:
-        """For each setting its `values`, and its estimates by metric; an inconclusive one is None."""
+        """For each setting its `values`, and its estimates by metric; an inconclusive one is None.
+
+        `loss.write_chance` is the chance to lose an acknowledged write in a year, and `loss.chance` that of losing
+        data which all its owners had.
+        """
         return list(self.summary["settings"])
 
     @cached_property

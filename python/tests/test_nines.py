@@ -29,6 +29,14 @@ def test_nines_are_those_of_the_command_line(by_command_line, tmp_path):
     assert chances == pytest.approx([6.8e-4, 6.8e-3], rel=0.03)
 
 
+def test_a_write_with_one_copy_is_lost_with_one_disk():
+    machine = {"mtbf": "999h", "back_after": "1h"}
+    overrides = {"failures.machine": machine, "cluster.nodes": 2, "cluster.anti_entropy.every": "1s"}
+    setting = ds.nines(PAIRS, overrides=overrides).settings[0]
+    # Each of two disks fails once a year, and the other machine is down for a thousandth of the time.
+    assert setting["loss.write_chance"]["value"] - setting["loss.chance"]["value"] == pytest.approx(2e-3, rel=0.03)
+
+
 def test_the_likeliest_loss_is_a_scenario_that_loses_its_key():
     run = ds.run(ds.nines(PAIRS).losses[0])
     assert run.metrics["lost.writes"] == 1

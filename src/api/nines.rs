@@ -166,7 +166,13 @@ impl NinesSetting<'_> {
         &self.0.values
     }
 
-    /// The chance of losing any data in a year.
+    /// The chance of losing an acknowledged write in a year. It includes [`any_loss`](Self::any_loss), and the writes that
+    /// have fewer copies because owners were down.
+    pub fn lost_write(&self) -> Option<Risk> {
+        self.0.risk(RiskKind::LostWrite)
+    }
+
+    /// The chance that some data which all its owners had is lost in a year.
     pub fn any_loss(&self) -> Option<Risk> {
         self.0.risk(RiskKind::AnyLoss)
     }

@@ -70,7 +70,7 @@ pub fn json(name: &str, hash: &str, goal: &Goal, rows: &[Row], notices: &[String
         setting
     };
     json!({
-        "format": 2, "scenario": name, "scenario_hash": hash, "program": crate::results::provenance::program(),
+        "format": 3, "scenario": name, "scenario_hash": hash, "program": crate::results::provenance::program(),
         "seed": goal.seed, "precision": goal.precision, "budget": goal.budget,
         "status": Row::worst_status(rows).key(),
         "settings": rows.iter().map(setting).collect::<Vec<_>>(), "notices": notices,

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::Value as Json;
 
-use crate::common::{folder, read, read_json, root, run, status, text};
+use crate::common::{copy, folder, read, read_json, root, run, status, text};
 
 /// The path of every key.
 fn keys(json: &Json, path: &str) -> BTreeSet<String> {
@@ -35,9 +35,13 @@ fn the_keys_and_rows_of_every_format_are_still_written() {
     let output = run(&["nines", scenario.to_str().unwrap(), "--out", "today"], directory.path());
     assert!(directory.path().join("today").exists(), "{}: {}", status(&output), text(&output.stderr));
     let today = names(&directory.path().join("today"));
-    for sample in ["c970450/nines", "nines-2"] {
+    for sample in ["c970450/nines", "nines-2", "nines-3"] {
         let earlier = names(&released.join(sample));
         assert!(earlier.contains("get.no_quorum") && earlier.contains(".settings.trust.episodes"), "{earlier:?}");
         assert_eq!(Vec::from_iter(earlier.difference(&today)), [""; 0], "{sample}");
+        // Nines of the same scenario are known by their summary, and replaced.
+        copy(&released.join(sample), &directory.join("earlier"));
+        directory.ok(&format!("nines {} -o earlier", scenario.display()));
+        assert_eq!(directory.json("earlier/nines.json")["format"], 3);
     }
 }

@@ -4,8 +4,11 @@
 //! losses in a year are nodes × λ × 2u on a ring with N = 2, and nodes × λ × 3u² with N = 3, or 3λu² on three nodes.
 
 mod bounds;
+mod chain;
 mod formats;
 mod known;
+mod uneven;
+mod writes;
 
 use dynamo_sim::cluster::config::{Action, Fault, When};
 use dynamo_sim::protocol::disk::DiskFate;

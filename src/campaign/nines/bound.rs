@@ -12,6 +12,8 @@ use crate::measure::metrics::RiskKind;
 use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
 
+const IGNORES_W: &str = "`loss.chance` and `loss.share` are about data that all N owners have, but clients write with W < N; \
+                         bound `loss.write_chance` to cover every acknowledged write";
 pub const TOO_CLOSE: &str = "the sum may be too low, and is near the limit";
 
 /// A sum that may be too low meets a bound only if so many times its value would. Replacements that wait for each other
@@ -54,18 +56,21 @@ impl Risks {
             let wanted: Vec<RiskKind> = own.map(|(_, kind)| *kind).collect();
             if !wanted.is_empty() {
                 let experiment = Experiment::new(setting, &loaded.files, loaded.base.seed.0, &wanted)?;
-                let Ok(row) = experiment.run(None, &mut known, &InTurn) else {
+                let Ok(mut row) = experiment.run(None, &mut known, &InTurn) else {
                     unreachable!("nothing stops the pilots")
                 };
+                let ignores_w = wanted.iter().any(|kind| kind.is_loss()) && !wanted.contains(&RiskKind::LostWrite);
+                row.notes.extend((ignores_w && experiment.has_partial_writes()).then(|| IGNORES_W.into()));
                 rows.insert(setting.number, Row { story: None, ..row });
             }
         }
         Ok(Risks(rows))
     }
 
-    /// The value, and whether it may be too low; `None` if it is inconclusive.
+    /// The value, and whether it may be too low; `None` if it is inconclusive, or no margin is known to be enough.
     pub fn value(&self, setting: u32, kind: RiskKind) -> Option<(f64, bool)> {
-        match self.0.get(&setting)?.findings[kind as usize] {
+        let row = self.0.get(&setting).filter(|row| !row.is_floor[kind as usize])?;
+        match row.findings[kind as usize] {
             // Writes that need no owner never lack one.
             Finding::Impossible if !kind.is_loss() => Some((0.0, false)),
             Finding::Impossible | Finding::Inconclusive => None,
@@ -89,9 +94,12 @@ impl Risks {
         }
         let is_own: Vec<bool> = expectations.iter().map(is_of_nines).collect();
         for (one, worst) in judgements.iter_mut().zip(with(true)).filter(|(one, _)| is_own[one.expectation as usize]) {
-            let doubts = self.0.get(&one.setting).map_or(&[][..], |row| &row.doubts);
-            match (one.verdict, doubts.first()) {
-                (Verdict::NotJudged, Some(doubt)) => one.because.clone_from(doubt),
+            let doubt = self.0.get(&one.setting).and_then(|row| {
+                let floor = row.is_floor.iter().position(|is_floor| *is_floor).and_then(|at| row.too_low[at]);
+                row.doubts.first().map(String::as_str).or(floor)
+            });
+            match (one.verdict, doubt) {
+                (Verdict::NotJudged, Some(doubt)) => one.because = doubt.into(),
                 (verdict, _) if verdict != worst.verdict => {
                     (one.verdict, one.because, one.broken_by) = (Verdict::NotJudged, TOO_CLOSE.into(), None);
                 }

@@ -67,7 +67,9 @@ pub fn run(
     };
     let mut series = Series::new(forcing.total_rate());
     series.run(goal.precision, goal.budget, |numbers| runner.run(numbers, &episode))?;
-    let alone = Exposure::new(model, std::slice::from_ref(disk), RiskKind::AnyLoss).expect("these are fewer cuts");
+    let last_copy = &model.quorums.cases(RiskKind::AnyLoss)[0];
+    let alone =
+        Exposure::new(model, std::slice::from_ref(disk), RiskKind::AnyLoss, last_copy).expect("these are fewer cuts");
     row.time_scale = factor;
     judge(&series, Check::KINDS.map(|kind| risk_of(kind, alone.sum(repairs, kind, None))), goal, row);
     Ok(())
@@ -117,6 +119,13 @@ pub fn judge(series: &Series, sums: [f64; 2], goal: &Goal, row: &mut Row) {
         } else if row.too_low[harm] == Some(SLOW_REPAIR) {
             (risk.bias, row.too_low[harm]) = (None, None);
         }
+    }
+    // Lost writes include the losses that the episodes have checked.
+    let (at, of_losses) = (RiskKind::LostWrite as usize, row.too_low[RiskKind::AnyLoss as usize]);
+    if let Finding::Known(risk) = &mut row.findings[at]
+        && (row.too_low[at] == Some(SLOW_REPAIR) || row.too_low[at].is_none() && of_losses == Some(MORE_LOSSES))
+    {
+        (risk.bias, row.too_low[at]) = (of_losses.map(|_| Bias::MayBeLow), of_losses);
     }
     let (effective, mean_weight) = if unfinished > 0 { (0.0, None) } else { (effective, Some((mean, error))) };
     row.check = Some(Check { sums, risks, episodes, unfinished, effective, mean_weight });

@@ -1,11 +1,12 @@
 //! Durability and availability from failure rates (`docs/methods/nines.md`).
 //!
 //! The results are a `sum` over the cuts of the ring, with the times of `repairs` that the protocol makes in a scale
-//! `model`. On request, a `check` simulates episodes in which disks fail during a repair: `forcing` draws them, `episode`
-//! counts their harm, and `series` turns that into rates.
+//! `model`. `writes` adds the loss of writes that some owners have missed. On request, a `check` simulates episodes
+//! in which disks fail during a repair: `forcing` draws them, `episode` counts their harm, and `series` turns that into rates.
 
 mod bound;
 mod check;
+mod covers;
 mod episode;
 mod forcing;
 mod model;
@@ -14,10 +15,12 @@ mod ranges;
 mod repairs;
 mod row;
 mod series;
+mod short_writes;
 mod story;
 mod sum;
 #[cfg(test)]
 mod tests;
+mod writes;
 
 use std::ops::Range;
 
@@ -38,12 +41,14 @@ pub use bound::{Risks, TOO_CLOSE, is_of_nines, margin};
 pub use check::Check;
 pub use episode::Episode;
 use model::Model;
+use quorums::Case;
 pub use repairs::KnownRepairs;
 use repairs::Repairs;
 pub use row::{Bias, Cause, Finding, Risk, Row};
 #[cfg(feature = "cli")]
 pub use row::{by_text, independence};
 use sum::{Estimate, Exposure};
+use writes::Writes;
 
 /// The streams of episodes lie beyond those of `chaos` and of the failures of runs.
 const STREAMS: u64 = 1 << 60;
@@ -80,8 +85,18 @@ pub struct Experiment<'a> {
     setting: &'a Setting,
     model: Model<'a>,
     classes: Vec<FailureClass>,
-    /// The risks that are wanted and can happen, in groups that have the same cuts.
-    exposures: Vec<(Vec<RiskKind>, Exposure)>,
+    /// The risks that are wanted and can happen, once for each case of the clients.
+    questions: Vec<Question>,
+    exposures: Vec<Exposure>,
+    /// If lost writes are among them.
+    writes: Option<Writes>,
+}
+
+struct Question {
+    kind: RiskKind,
+    case: Case,
+    /// The place of its cuts, which others may share.
+    exposure: usize,
 }
 
 impl<'a> Experiment<'a> {
@@ -99,17 +114,28 @@ impl<'a> Experiment<'a> {
             return Err(error.field(failures.entries()[at].wait_path()));
         }
         let model = Model::new(&setting.spec, seed, files)?;
-        let mut exposures: Vec<(Vec<RiskKind>, Exposure)> = Vec::new();
-        for &kind in wanted {
-            let levels = model.quorums.levels(kind);
-            let is_alike = |other: RiskKind| other.is_loss() == kind.is_loss() && model.quorums.levels(other) == levels;
-            if let Some((kinds, _)) = exposures.iter_mut().find(|(kinds, _)| is_alike(kinds[0])) {
-                kinds.push(kind);
-            } else if (failures.loses_disks() || !kind.is_loss()) && levels.iter().any(|quotas| !quotas.is_empty()) {
-                exposures.push((vec![kind], Exposure::new(&model, &classes, kind).ok_or_else(too_many_cuts)?));
+        let (mut questions, mut exposures) = (Vec::<Question>::new(), Vec::new());
+        for &kind in wanted.iter().filter(|kind| failures.loses_disks() || !kind.is_loss()) {
+            for case in
+                model.quorums.cases(kind).iter().filter(|case| case.levels.iter().any(|quotas| !quotas.is_empty()))
+            {
+                let is_alike =
+                    |other: &&Question| other.kind.is_loss() == kind.is_loss() && other.case.levels == case.levels;
+                let exposure = questions.iter().find(is_alike).map_or(exposures.len(), |other| other.exposure);
+                if exposure == exposures.len() {
+                    exposures.push(Exposure::new(&model, &classes, kind, case).ok_or_else(too_many_cuts)?);
+                }
+                questions.push(Question { kind, case: case.clone(), exposure });
             }
         }
-        Ok(Experiment { setting, model, classes, exposures })
+        let has_writes = questions.iter().any(|question| question.kind == RiskKind::LostWrite);
+        let writes = has_writes.then(|| Writes::new(&setting.spec, files, &model, &classes));
+        Ok(Experiment { setting, model, classes, questions, exposures, writes })
+    }
+
+    /// Whether some clients' writes are acknowledged before all owners have them.
+    pub fn has_partial_writes(&self) -> bool {
+        writes::fewest_copies(&self.model) < self.model.ranges.copies()
     }
 
     /// Runs the pilots and sums. With a goal that has a check, also runs its episodes.
@@ -126,11 +152,9 @@ impl<'a> Experiment<'a> {
                 return Ok(row);
             }
         };
-        let mut estimates = Vec::new();
-        for (kinds, exposure) in &self.exposures {
-            estimates.extend(kinds.iter().map(|&kind| exposure.estimate(&self.model, &repairs, kind)));
-        }
-        let of = |kind: RiskKind| estimates.iter().find(|estimate| estimate.kind == kind);
+        let worst: Vec<_> = RiskKind::ALL.iter().filter_map(|&kind| self.worst(kind, &repairs)).collect();
+        let with_case = |kind: RiskKind| worst.iter().find(|(estimate, _)| estimate.kind == kind);
+        let of = |kind: RiskKind| with_case(kind).map(|(estimate, _)| estimate);
         if let Some((any, share)) = of(RiskKind::AnyLoss).zip(of(RiskKind::LostShare)) {
             (row.losses_per_year, row.loss_size) = (Some(any.sum), Some((share.sum / any.sum).min(1.0)));
             row.repair_time = repairs.mean_repair.map(|time| Span(time as u64));
@@ -139,8 +163,19 @@ impl<'a> Experiment<'a> {
         }
         row.time_scale = repairs.time_scale;
         row.independence = [RiskKind::AnyLoss, RiskKind::Reads, RiskKind::Writes]
-            .map(|kind| of(kind).and_then(|alone| self.with_usual_shared_failures(alone, &repairs)));
-        estimates.into_iter().for_each(|estimate| row.add(estimate));
+            .map(|kind| with_case(kind).and_then(|(_, case)| self.with_usual_shared_failures(kind, case, &repairs)));
+        for (requests, kinds) in [
+            ("reads", [RiskKind::Reads, RiskKind::ReadOutages]),
+            ("writes", [RiskKind::Writes, RiskKind::WriteOutages]),
+        ] {
+            let case = kinds.into_iter().find_map(with_case).map(|(_, case)| case);
+            let group =
+                case.and_then(|case| case.group.as_ref()).filter(|_| self.model.quorums.cases(kinds[0]).len() > 1);
+            row.notes.extend(
+                group.map(|group| format!("the quorum of {requests} is that of the clients `{group}`, who fare worst")),
+            );
+        }
+        worst.into_iter().for_each(|(estimate, _)| row.add(estimate));
         match (goal.filter(|goal| goal.has_check), self.classes.iter().find(|class| class.name == "disk")) {
             (Some(goal), Some(disk)) => check::run(&self.model, disk, &repairs, goal, runner, &mut row)?,
             (Some(_), None) => row.notes.push(check::NOTHING_TO_CHECK.into()),
@@ -149,24 +184,47 @@ impl<'a> Experiment<'a> {
         Ok(row)
     }
 
+    /// The estimate for the clients that fare worst, with any doubt about the others.
+    fn worst(&self, kind: RiskKind, repairs: &Repairs) -> Option<(Estimate, &Case)> {
+        let estimates = self.questions.iter().filter(|question| question.kind == kind).map(|question| {
+            let exposure = &self.exposures[question.exposure];
+            let estimate = exposure.estimate(&self.model, repairs, kind, &question.case);
+            match self.writes.as_ref().filter(|_| kind == RiskKind::LostWrite) {
+                Some(writes) => {
+                    (writes.estimate(estimate, exposure, (&self.model, &self.classes), repairs), &question.case)
+                }
+                None => (estimate, &question.case),
+            }
+        });
+        estimates.reduce(|one, other| {
+            let ((mut worse, case), (better, _)) = if other.0.sum > one.0.sum { (other, one) } else { (one, other) };
+            let may_be_worse = better.is_floor || better.too_low.is_some() && better.sum * margin(kind) > worse.sum;
+            if may_be_worse && !worse.is_floor {
+                (worse.too_low, worse.is_floor) = (better.too_low, better.is_floor);
+            }
+            worse.doubt = worse.doubt.or(better.doubt);
+            (worse, case)
+        })
+    }
+
     fn kinds(&self) -> impl Iterator<Item = RiskKind> {
-        self.exposures.iter().flat_map(|(kinds, _)| kinds).copied()
+        self.questions.iter().map(|question| question.kind)
     }
 
     /// If all failures are of single nodes: the risk with one more kind, which field studies have seen. For losses that is
     /// the power outage of Cidon et al. 2013, for quorums the racks of Ford et al. 2010.
-    fn with_usual_shared_failures(&self, alone: &Estimate, repairs: &Repairs) -> Option<f64> {
+    fn with_usual_shared_failures(&self, kind: RiskKind, case: &Case, repairs: &Repairs) -> Option<f64> {
         self.classes.iter().all(|class| class.extent == Extent::Node).then_some(())?;
         let yearly = FailureClass { rate: 1.0 / YEAR.0 as f64, ..self.classes[0].clone() };
-        let usual = match alone.kind.is_loss() {
+        let usual = match kind.is_loss() {
             true => FailureClass { extent: Extent::Burst(0.01), ..yearly },
             false => {
                 let down_for = Dist::Constant(Span::from_secs(3_600).0);
                 FailureClass { extent: Extent::Rack, loses_disks: false, rate: yearly.rate / 10.0, down_for, ..yearly }
             }
         };
-        let exposure = Exposure::new(&self.model, &[&self.classes[..], &[usual]].concat(), alone.kind)?;
-        Some(row::risk_of(alone.kind, exposure.sum(repairs, alone.kind, None)))
+        let exposure = Exposure::new(&self.model, &[&self.classes[..], &[usual]].concat(), kind, case)?;
+        Some(row::risk_of(kind, exposure.sum(repairs, kind, None)))
     }
 
     fn empty_row(&self) -> Row {
@@ -189,7 +247,8 @@ impl<'a> Experiment<'a> {
         let unthrottled = format!(
             "without `cluster.{mechanism}.throttle` or `failures.receiver_limit`, copying the data takes no time"
         );
-        let has_stand_ins = spec.cluster.replication.quorum == Quorum::Sloppy && ranges.members.len() > ranges.copies();
+        let has_stand_ins = ranges.members.len() > ranges.copies()
+            && self.questions.iter().any(|question| question.case.quorum == Quorum::Sloppy);
         let notes = [
             (has_disks && !has_data, "without `cluster.data`, copying the data takes no time"),
             (has_disks && has_data && model::throttle(spec).is_none(), unthrottled.as_str()),
@@ -199,7 +258,7 @@ impl<'a> Experiment<'a> {
                  service times of storage do not",
             ),
             (
-                has_stand_ins && self.kinds().any(|kind| !kind.is_loss()),
+                has_stand_ins,
                 "quorums are counted among a key's owners; with this sloppy quorum stand-ins answer in their place, so \
                  requests succeed but reads may miss data",
             ),
@@ -208,7 +267,8 @@ impl<'a> Experiment<'a> {
                 "the nines leave out the faults of `script` and `chaos`",
             ),
         ];
-        notes.iter().filter(|(applies, _)| *applies).map(|(_, note)| note.to_string()).collect()
+        let notes = notes.iter().filter(|(applies, _)| *applies).map(|(_, note)| *note);
+        notes.chain(self.writes.as_ref().and_then(Writes::note)).map(String::from).collect()
     }
 }
 

@@ -64,7 +64,7 @@ impl<'a> Model<'a> {
         if spec.cluster.ring == Ring::Modulo {
             return Err(InputError::new("`nines` judges key ranges, and \"modulo\" has none").field("cluster.ring"));
         }
-        let spec = idle(spec, seed);
+        let (with_clients, spec) = (spec, idle(spec, seed));
         let mut config = config_or_error(&spec, seed, files)?;
         let layout = config.layout();
         if layout.segments() > RANGES_MAX {
@@ -76,7 +76,8 @@ impl<'a> Model<'a> {
             (config.keys, config.texts) = ranges.keys();
             config.precomputed = Arc::new(Precomputed::of(&config));
         }
-        Ok(Model { quorums: Quorums::new(&config, &ranges)?, world: World::of(&spec), spec, files, ranges, config })
+        let quorums = Quorums::new(with_clients, &config, &ranges)?;
+        Ok(Model { quorums, world: World::of(&spec), spec, files, ranges, config })
     }
 
     /// Whether new nodes take the place of failed ones.

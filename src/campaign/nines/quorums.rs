@@ -5,63 +5,147 @@ use std::collections::BTreeSet;
 use super::ranges::Ranges;
 use crate::cluster::config::RunConfig;
 use crate::measure::metrics::RiskKind;
-use crate::protocol::level::{Quota, Scope};
+use crate::protocol::config::{Quorum, WriteCoordinator};
+use crate::protocol::level::{Count, Level, Quota, Scope};
 use crate::scenario::input_error::InputError;
+use crate::scenario::levels::{Own, Replicas};
+use crate::scenario::spec::{Among, Arrival, ClientGroup, Location, Mix, Reach, Routing, Spec};
+use crate::scenario::world::World;
+
+/// What the reads or the writes of some clients need.
+#[derive(Clone, Debug)]
+pub struct Case {
+    /// The first group of clients that needs it; `None` if no group sends such requests.
+    pub group: Option<String>,
+    /// The quotas of a coordinator in each region that the requests come from in equal shares, or of one if all have the
+    /// same. There are no quotas where a hint is as good as a copy.
+    pub levels: Vec<Vec<Quota>>,
+    pub quorum: Quorum,
+    /// Whether the requests go to fewer than all owners.
+    pub skips_owners: bool,
+}
 
 #[derive(Clone, Debug)]
 pub struct Quorums {
     /// By node.
     pub regions: Vec<u32>,
-    /// For reads, for writes and for the last copy: the quotas of a coordinator in each region that has owners, or of one
-    /// if all have the same. Requests come from these regions in equal shares.
-    levels: [Vec<Vec<Quota>>; 3],
+    /// Of reads, of writes and of the last copy.
+    cases: [Vec<Case>; 3],
 }
 
 impl Quorums {
+    /// `spec` has the clients, and `config` is that of the cluster without them.
+    ///
     /// # Errors
     /// A level is not met even while all nodes run.
-    pub fn new(config: &RunConfig, ranges: &Ranges) -> Result<Quorums, InputError> {
+    pub fn new(spec: &Spec, config: &RunConfig, ranges: &Ranges) -> Result<Quorums, InputError> {
         let regions: Vec<u32> = config.ring.nodes.iter().map(|node| node.region).collect();
         let owning = regions.iter().zip(&ranges.owned).filter(|(_, owned)| !owned.is_empty());
-        let coordinators: BTreeSet<u32> = owning.map(|(region, _)| *region).collect();
-        let profile = &config.node.profiles[0];
-        let [reads, writes] = [false, true].map(|of_writes| {
+        let owning: BTreeSet<u32> = owning.map(|(region, _)| *region).collect();
+        let world = World::of(spec);
+        let (replicas, replication) = (Replicas::of(spec, &world), &spec.cluster.replication);
+        let case = |group: Option<&ClientGroup>, of_writes: bool| {
+            let own = group.map_or_else(Own::default, Own::of_group);
+            let answers = replicas.answers(own)[usize::from(of_writes)];
+            let level = answers.level.unwrap_or(Level::of(Count::Number(answers.count as u8), Scope::Any));
             let of_region = |&region: &u32| {
-                let quotas = profile.level(of_writes).quotas(config.node.copies(profile), region);
-                // Where a hint is as good as a copy, no owner is needed.
-                let quotas = quotas.into_iter().filter(|quota| quota.of != Scope::HintsToo);
-                let is_narrower = |region: &u32| coordinators.iter().any(|other| other != region);
-                quotas.map(|quota| Quota { region: quota.region.filter(is_narrower), ..quota }).collect()
+                let quotas = level.quotas(replicas.copies(own.n), region).into_iter();
+                let is_narrower = |region: &u32| owning.iter().any(|other| other != region);
+                let of_owners = quotas.filter(|quota| quota.of != Scope::HintsToo);
+                of_owners.map(|quota| Quota { region: quota.region.filter(is_narrower), ..quota }).collect()
             };
-            let mut levels: Vec<Vec<Quota>> = coordinators.iter().map(of_region).collect();
+            let near = group.and_then(|group| coordinators(spec, &world, group, of_writes));
+            let near = near.map(|near| &near & &owning).filter(|near| !near.is_empty());
+            let mut levels: Vec<Vec<Quota>> = near.as_ref().unwrap_or(&owning).iter().map(of_region).collect();
             levels.dedup();
-            levels
-        });
-        for (levels, field) in [(&reads, "cluster.replication.r"), (&writes, "cluster.replication.w")] {
-            let is_unmet = |quota: &Quota| {
-                let counts = |owner: &&usize| quota.region.is_none_or(|region| regions[**owner] == region);
-                ranges.sets.iter().any(|set| set.owners.iter().filter(counts).count() < quota.count as usize)
-            };
-            if levels.iter().flatten().any(is_unmet) {
-                let reason = "some keys have too few owners for this level even while all nodes run, so `nines` cannot \
-                              estimate its availability";
-                return Err(InputError::new(reason).field(field));
+            Case {
+                group: group.map(|group| group.name.to_string()),
+                levels,
+                quorum: own.quorum.unwrap_or(replication.quorum),
+                skips_owners: own.n.is_some_and(|n| (n as usize) < ranges.copies()),
             }
-        }
-        let last_copy = vec![vec![Quota { count: 1, region: None, of: Scope::Any }]];
-        Ok(Quorums { regions, levels: [reads, writes, last_copy] })
+        };
+        let is_unmet = |quota: &Quota| {
+            let counts = |owner: &&usize| quota.region.is_none_or(|region| regions[**owner] == region);
+            ranges.sets.iter().any(|set| set.owners.iter().filter(counts).count() < quota.count as usize)
+        };
+        let cases_of = |of_writes: bool| {
+            let mut groups: Vec<_> = spec.clients.iter().filter(|group| sends(group, of_writes)).map(Some).collect();
+            groups.extend(groups.is_empty().then_some(None));
+            let mut cases: Vec<Case> = Vec::new();
+            for group in groups {
+                let case = case(group, of_writes);
+                if cases.iter().any(|known| known.is_like(&case)) {
+                    continue;
+                }
+                if case.levels.iter().flatten().any(is_unmet) {
+                    return Err(unmet(group, of_writes));
+                }
+                cases.push(case);
+            }
+            Ok(cases)
+        };
+        let levels = vec![vec![Quota { count: 1, region: None, of: Scope::Any }]];
+        let last_copy = Case { group: None, levels, quorum: Quorum::Strict, skips_owners: false };
+        Ok(Quorums { cases: [cases_of(false)?, cases_of(true)?, vec![last_copy]], regions })
     }
 
-    pub fn levels(&self, kind: RiskKind) -> &[Vec<Quota>] {
+    /// Those that differ.
+    pub fn cases(&self, kind: RiskKind) -> &[Case] {
         match kind {
-            RiskKind::Reads | RiskKind::ReadOutages => &self.levels[0],
-            RiskKind::Writes | RiskKind::WriteOutages => &self.levels[1],
-            _ => &self.levels[2],
+            RiskKind::Reads | RiskKind::ReadOutages => &self.cases[0],
+            RiskKind::Writes | RiskKind::WriteOutages => &self.cases[1],
+            _ => &self.cases[2],
         }
+    }
+}
+
+impl Case {
+    fn is_like(&self, other: &Case) -> bool {
+        (&self.levels, self.quorum, self.skips_owners) == (&other.levels, other.quorum, other.skips_owners)
     }
 
     /// Whether any one owner will do.
-    pub fn needs_one_of_all(&self, kind: RiskKind) -> bool {
-        self.levels(kind).iter().flatten().all(|quota| quota.count == 1 && quota.region.is_none())
+    pub fn needs_one_of_all(&self) -> bool {
+        self.levels.iter().flatten().all(|quota| quota.count == 1 && quota.region.is_none())
     }
+}
+
+fn unmet(group: Option<&ClientGroup>, of_writes: bool) -> InputError {
+    let has_own = |group: &&ClientGroup| match of_writes {
+        true => group.w.is_some() || group.write_level.is_some(),
+        false => group.r.is_some() || group.read_level.is_some(),
+    };
+    let owner = group.filter(has_own).map_or("cluster.replication".into(), |group| format!("clients.{}", group.name));
+    let reason = "some keys have too few owners for this level even while all nodes run, so `nines` cannot estimate its availability";
+    InputError::new(reason).field(format!("{owner}.{}", if of_writes { "w" } else { "r" }))
+}
+
+/// Whether a group sends writes, or reads. A trace may have both.
+fn sends(group: &ClientGroup, of_writes: bool) -> bool {
+    let Mix { get, update, remove, put, delete, write_then_read } = group.mix;
+    let alone = if of_writes { put + delete } else { get };
+    matches!(group.arrival, Arrival::Trace(_)) || alone + update + remove + write_then_read > 0.0
+}
+
+/// The regions of the coordinators of a group; `None` if they are anywhere.
+fn coordinators(spec: &Spec, world: &World, group: &ClientGroup, of_writes: bool) -> Option<BTreeSet<u32>> {
+    let number = |name: &str| world.regions.iter().position(|region| region == name).map(|at| at as u32);
+    let is_forwarded = of_writes && spec.cluster.coordination.write_coordinator != WriteCoordinator::Contacted;
+    match &group.routing {
+        _ if is_forwarded => return None,
+        Routing::LoadBalancer(balancer) => {
+            if let Among::Of(selector) = &balancer.among {
+                return world.nodes_of(selector)?.into_iter().map(|node| number(&world.nodes[node].region)).collect();
+            }
+        }
+        Routing::RingAware(polling) if polling.among != Reach::Near => return None,
+        Routing::RingAware(_) | Routing::ClientDriven(_) => {}
+    }
+    let home = match &group.location {
+        Location::Region(region) => number(region),
+        Location::Rack(rack) => number(&world.racks.iter().find(|(name, _)| *name == rack.0)?.1),
+        _ => None,
+    };
+    home.map(|home| BTreeSet::from([home]))
 }

@@ -124,10 +124,27 @@ impl Repairs {
         if !class.loses_disks || holders == 0 || until == Until::Serving && !self.replaces {
             return wait;
         }
-        let time = |until: Until| mean(self.held(domain).map(|times| times[until as usize]));
         // On average a node waits for half of those that have failed with it.
-        let others = if self.is_serial { chance(class) * (holders - 1) as f64 } else { 0.0 };
-        wait + self.queue + others / 2.0 * time(Until::Whole) + time(until)
+        wait + self.queue
+            + self.backlog(class, domain) / 2.0
+            + mean(self.held(domain).map(|times| times[until as usize]))
+    }
+
+    /// The time to refill the nodes that fail together with one of this domain, if they are refilled one after the other.
+    pub fn backlog(&self, class: &FailureClass, domain: &[usize]) -> f64 {
+        let holders = self.held(domain).count();
+        if !class.loses_disks || !self.is_serial || holders == 0 {
+            return 0.0;
+        }
+        chance(class) * (holders - 1) as f64 * mean(self.held(domain).map(|times| times[Until::Whole as usize]))
+    }
+
+    /// How much longer a single disk stays down if it fails while a node of this class waits for its turn. It is replaced
+    /// after that node, so it waits for the rest of a time that is uniform up to the backlog.
+    pub fn wait_behind(&self, class: &FailureClass, domains: &[Vec<usize>], until: Until) -> f64 {
+        let squares: f64 = domains.iter().map(|domain| self.backlog(class, domain)).map(|time| time * time).sum();
+        let down: f64 = domains.iter().map(|domain| self.down_for(class, domain, until)).sum();
+        if self.replaces && squares > 0.0 { squares / 6.0 / down } else { 0.0 }
     }
 
     fn held<'a>(&'a self, nodes: &'a [usize]) -> impl Iterator<Item = CopyTimes> + 'a {

@@ -96,12 +96,14 @@ pub struct Row {
     pub setting: u32,
     /// Each axis with its value here.
     pub values: Vec<(String, String)>,
-    /// Indexed by [`RiskKind`], as are the next two.
-    pub findings: [Finding; 6],
+    /// Indexed by [`RiskKind`], as are the next three.
+    pub findings: [Finding; RiskKind::ALL.len()],
     /// Where there are several kinds of failure.
-    pub causes: [Option<Cause>; 6],
+    pub causes: [Option<Cause>; RiskKind::ALL.len()],
     /// Why a finding may be too low.
-    pub too_low: [Option<&'static str>; 6],
+    pub too_low: [Option<&'static str>; RiskKind::ALL.len()],
+    /// Whether it may be too low by any factor, so that it meets no bound.
+    pub is_floor: [bool; RiskKind::ALL.len()],
     /// Losses in a year.
     pub losses_per_year: Option<f64>,
     /// The mean share of the data that a loss takes.
@@ -153,11 +155,11 @@ impl Row {
     }
 
     pub(super) fn add(&mut self, estimate: Estimate) {
-        let Estimate { kind, sum, cause, has_rivals, is_upper_bound, too_low, doubt } = estimate;
+        let Estimate { kind, sum, cause, has_rivals, is_upper_bound, too_low, is_floor, doubt } = estimate;
         if let Some(doubt) = doubt {
             self.findings[kind as usize] = Finding::Inconclusive;
             self.doubts.extend(self.doubts.is_empty().then(|| doubt.into()));
-            if kind.is_loss() {
+            if kind == RiskKind::AnyLoss {
                 (self.losses_per_year, self.loss_size) = (None, None);
             }
             return;
@@ -165,6 +167,7 @@ impl Row {
         let bias = too_low.map(|_| Bias::MayBeLow).or(is_upper_bound.then_some(Bias::UpperBound));
         self.findings[kind as usize] = Finding::Known(Risk { bias, ..Risk::exactly(risk_of(kind, sum)) });
         (self.causes[kind as usize], self.too_low[kind as usize]) = (has_rivals.then_some(cause), too_low);
+        self.is_floor[kind as usize] = is_floor;
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::model::Model;
+use super::quorums::Case;
 use super::repairs::{Repairs, Until, mean};
 use super::row::Cause;
 use crate::measure::cuts::{Burst, Cuts, Part, Site};
@@ -11,9 +12,9 @@ use crate::scenario::build::failures::{FailureClass, YEAR, domains};
 use crate::scenario::spec::Extent;
 
 /// A class matters if so much of a risk would vanish without it.
-const MATTERS: f64 = 0.1;
+pub const MATTERS: f64 = 0.1;
 /// With so many neighbours of a failed node down on average, the sum counts a tenth of the events twice.
-const CROWDED: f64 = 0.2;
+pub const CROWDED: f64 = 0.2;
 /// With so many bursts in progress on average, the overlaps of three and more begin to matter.
 const BURSTS_FEW: f64 = 0.1;
 /// The nodes whose neighbours are counted.
@@ -24,6 +25,12 @@ pub const SLOW_REPAIR: &str = "copying takes most of a repair, and a second fail
 const STALLED_REPLACEMENT: &str = "a replacement without a source waits for the others, so the time without a quorum may \
                                    be several times as long";
 const OVERLAPPING_BURSTS: &str = "bursts overlap often, and the sum counts no more than two together";
+const LONG_QUEUE: &str = "nodes that lose their disks together are replaced one at a time; the sum takes an average place in \
+                          that queue, so losses and outages may be three times as frequent";
+pub const OWN_N: &str =
+    "clients with a smaller `n` of their own use only some owners of a key, so their risks may be far higher";
+/// Failures that are so many times rarer and longer take the same share of time, and hardly ever begin.
+const STANDSTILL: f64 = 1e12;
 
 /// The failures that can cause a risk, and the cuts that they form.
 pub struct Exposure {
@@ -46,13 +53,28 @@ pub struct Estimate {
     pub is_upper_bound: bool,
     /// Why it may be too low.
     pub too_low: Option<&'static str>,
+    /// Whether it may be too low by any factor.
+    pub is_floor: bool,
     /// Why it says nothing.
     pub doubt: Option<&'static str>,
 }
 
+/// Changes to the failures of a sum.
+#[derive(Clone, Copy, Default)]
+struct Variation<'a> {
+    /// The names of classes that do not exist.
+    without: [Option<&'a str>; 2],
+    /// The place of a class whose failures are in progress for their share of the time, but never complete a cut.
+    standing: Option<usize>,
+    /// The time that is added to the repair of a single disk.
+    longer_by: f64,
+    /// The share by which all failures last longer.
+    stretched_by: f64,
+}
+
 impl Exposure {
     /// `None` if there are too many cuts.
-    pub fn new(model: &Model<'_>, classes: &[FailureClass], kind: RiskKind) -> Option<Exposure> {
+    pub fn new(model: &Model<'_>, classes: &[FailureClass], kind: RiskKind, case: &Case) -> Option<Exposure> {
         let counted = classes.iter().filter(|class| class.loses_disks || !kind.is_loss());
         let classes: Vec<_> = counted.map(|class| (class.clone(), domains(&model.world, class.extent))).collect();
         let nodes = model.ranges.owned.len();
@@ -67,18 +89,54 @@ impl Exposure {
         }
         let sites: Vec<Site> = model.quorums.regions.iter().zip(parts).map(|(at, of)| Site::new(*at, of)).collect();
         let sets: Vec<(&[usize], f64)> = model.ranges.sets.iter().map(|set| (&set.owners[..], set.share)).collect();
-        Some(Exposure { cuts: Cuts::find(&sets, &sites, model.quorums.levels(kind))?, classes, nodes })
+        Some(Exposure { cuts: Cuts::find(&sets, &sites, &case.levels)?, classes, nodes })
     }
 
-    /// A risk in a year, or as a share of time; if asked for, as if one of the classes did not exist.
-    pub fn sum(&self, repairs: &Repairs, kind: RiskKind, without: Option<usize>) -> f64 {
+    /// A risk in a year, or as a share of time; if asked for, as if the class of this name did not exist.
+    pub fn sum(&self, repairs: &Repairs, kind: RiskKind, without: Option<&str>) -> f64 {
+        let plain = Variation { without: [without, None], ..Variation::default() };
+        self.varied(repairs, kind, plain) + self.queued(repairs, kind, without)
+    }
+
+    /// What it adds that single disks wait behind the replacements of a rack, region or burst that is down with them.
+    fn queued(&self, repairs: &Repairs, kind: RiskKind, without: Option<&str>) -> f64 {
+        let exists = |class: &FailureClass| Some(class.name.as_str()) != without;
+        if !self.classes.iter().any(|(class, _)| is_single_disk(class) && exists(class)) {
+            return 0.0;
+        }
+        let behind = |(at, (class, domains)): (usize, &(FailureClass, Vec<Vec<usize>>))| {
+            let wait = repairs.wait_behind(class, domains, until(kind));
+            let gain = |absent: Option<&str>| {
+                let sum = |longer_by| {
+                    self.varied(
+                        repairs,
+                        kind,
+                        Variation { without: [without, absent], standing: Some(at), longer_by, stretched_by: 0.0 },
+                    )
+                };
+                sum(wait) - sum(0.0)
+            };
+            // Only the cuts that have this class gain.
+            if wait > 0.0 && exists(class) { (gain(None) - gain(Some(&class.name))).max(0.0) } else { 0.0 }
+        };
+        self.classes.iter().enumerate().map(behind).sum()
+    }
+
+    fn varied(&self, repairs: &Repairs, kind: RiskKind, variation: Variation<'_>) -> f64 {
         let (mut parts, mut bursts) = (vec![Part::default(); 3 * self.nodes], Vec::new());
-        for (_, (class, domains)) in self.classes.iter().enumerate().filter(|(at, _)| Some(*at) != without) {
+        for (at, (class, domains)) in self.classes.iter().enumerate() {
+            if variation.without.contains(&Some(&class.name)) {
+                continue;
+            }
+            let slower = if variation.standing == Some(at) { STANDSTILL } else { 1.0 };
+            let longer_by = if is_single_disk(class) { variation.longer_by } else { 0.0 };
             for domain in domains {
-                let down_for = repairs.down_for(class, domain, until(kind));
+                let down_for =
+                    repairs.down_for(class, domain, until(kind)) * (1.0 + variation.stretched_by) + longer_by;
+                let (rate, down_for) = (class.rate / slower, down_for * slower);
                 match class.extent {
-                    Extent::Burst(chance) => bursts.push(Burst::new(class.rate, chance, down_for)),
-                    _ => parts[part(class, domain, self.nodes)].add(class.rate, down_for),
+                    Extent::Burst(chance) => bursts.push(Burst::new(rate, chance, down_for)),
+                    _ => parts[part(class, domain, self.nodes)].add(rate, down_for),
                 }
             }
         }
@@ -90,10 +148,11 @@ impl Exposure {
         }
     }
 
-    pub fn estimate(&self, model: &Model<'_>, repairs: &Repairs, kind: RiskKind) -> Estimate {
+    pub fn estimate(&self, model: &Model<'_>, repairs: &Repairs, kind: RiskKind, case: &Case) -> Estimate {
         let sum = self.sum(repairs, kind, None);
-        let part_of = |at: usize| if sum > 0.0 { 1.0 - self.sum(repairs, kind, Some(at)) / sum } else { 0.0 };
-        let parts: Vec<f64> = (0..self.classes.len()).map(part_of).collect();
+        let part_of = |name: &str| if sum > 0.0 { 1.0 - self.sum(repairs, kind, Some(name)) / sum } else { 0.0 };
+        let parts: Vec<f64> = self.classes.iter().map(|(class, _)| part_of(&class.name)).collect();
+        let counts_events = kind.is_count() || matches!(kind, RiskKind::AnyLoss | RiskKind::LostWrite);
         let main = (0..parts.len()).fold(0, |main, at| if parts[at] > parts[main] { at } else { main });
         let with_part = |least: f64| {
             self.classes.iter().zip(&parts).filter(move |(_, part)| **part >= least).map(|((class, _), _)| class)
@@ -108,7 +167,7 @@ impl Exposure {
         };
         let (down, copies, neighbours) = (load(false), model.ranges.copies(), neighbours(model));
         let crowd = |class: &FailureClass| match class.extent {
-            _ if !(kind.is_count() || kind == RiskKind::AnyLoss) => down * copies as f64,
+            _ if !counts_events => down * copies as f64,
             Extent::Node => down * neighbours,
             Extent::Burst(chance) => (down + chance) * neighbours,
             Extent::Rack | Extent::Region => down * model.ranges.members.len() as f64,
@@ -118,9 +177,23 @@ impl Exposure {
             class.extent == Extent::Node
                 && repairs.mean_repair.is_some_and(|repair| repair > 2.0 * class.down_for.mean())
         };
-        let stalls = model.replaces() && !kind.is_loss() && !kind.is_count() && model.quorums.needs_one_of_all(kind);
+        let stalls = model.replaces() && !kind.is_loss() && !kind.is_count() && case.needs_one_of_all();
+        // A cut that has several nodes of a rack in turn lasts until the last of them is back.
+        let has_queue = |((class, domains), part): (&(FailureClass, Vec<Vec<usize>>), &f64)| {
+            let is_long =
+                |domain: &Vec<usize>| repairs.backlog(class, domain) > repairs.down_for(class, domain, until(kind));
+            (MATTERS..).contains(part) && domains.iter().any(is_long)
+        };
+        let is_queued = counts_events && self.classes.iter().zip(&parts).any(has_queue) && {
+            // One failure that takes a whole cut does so however long its repair is.
+            let [plain, longer] = [0.0, 1.0]
+                .map(|more| self.varied(repairs, kind, Variation { stretched_by: more, ..Variation::default() }));
+            longer > (1.0 + MATTERS) * plain
+        };
         let too_low = [
+            (case.skips_owners, OWN_N),
             (has_bursts && load(true) > BURSTS_FEW, OVERLAPPING_BURSTS),
+            (is_queued, LONG_QUEUE),
             (copies > 1 && kind.is_loss() && with_part(MATTERS).any(is_slow), SLOW_REPAIR),
             (copies > 1 && stalls && with_part(0.5).any(|class| class.loses_disks), STALLED_REPLACEMENT),
         ];
@@ -131,9 +204,14 @@ impl Exposure {
             has_rivals: self.classes.len() > 1,
             is_upper_bound: with_part(MATTERS).any(|class| crowd(class) > CROWDED),
             too_low: too_low.iter().find(|(applies, _)| *applies).map(|(_, why)| *why),
+            is_floor: case.skips_owners,
             doubt: (has_bursts && load(true) > 1.0).then_some("bursts come faster than they end"),
         }
     }
+}
+
+fn is_single_disk(class: &FailureClass) -> bool {
+    class.loses_disks && class.extent == Extent::Node
 }
 
 /// The number of the part that a class fails in a domain: nodes come first, then racks, then regions.
@@ -147,14 +225,14 @@ fn part(class: &FailureClass, domain: &[usize], nodes: usize) -> usize {
 
 fn until(kind: RiskKind) -> Until {
     match kind {
-        RiskKind::AnyLoss => Until::Set,
+        RiskKind::AnyLoss | RiskKind::LostWrite => Until::Set,
         RiskKind::LostShare => Until::Byte,
         _ => Until::Serving,
     }
 }
 
 /// The mean number of nodes that share a range with a node.
-fn neighbours(model: &Model<'_>) -> f64 {
+pub fn neighbours(model: &Model<'_>) -> f64 {
     let holders: Vec<&Vec<usize>> = model.ranges.owned.iter().filter(|owned| !owned.is_empty()).collect();
     let count = |owned: &&Vec<usize>| {
         let owners = owned.iter().flat_map(|&range| model.ranges.owners(range));

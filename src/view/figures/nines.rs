@@ -53,6 +53,10 @@ fn against(scenario: &str, rows: &[Row], along: usize, labels: &[String], others
         (RiskKind::AnyLoss, "Chance of any loss in a year"),
         (RiskKind::LostShare, "Share of the data lost in a year"),
     ];
+    let value = |row: &Row, kind| row.risk(kind).map(|risk| risk.value);
+    if rows.iter().any(|row| value(row, RiskKind::LostWrite) != value(row, RiskKind::AnyLoss)) {
+        harms.insert(0, (RiskKind::LostWrite, "Chance to lose an acknowledged write in a year"));
+    }
     if is_alike {
         harms.push((RiskKind::Reads, "Share of time without a quorum"));
     } else {
@@ -79,7 +83,8 @@ fn against(scenario: &str, rows: &[Row], along: usize, labels: &[String], others
 
 /// What the points do not show.
 fn notes(rows: &[Row]) -> impl Iterator<Item = String> {
-    let findings = || rows.iter().flat_map(|row| &row.findings[..=RiskKind::Writes as usize]);
+    let drawn = || RiskKind::ALL.iter().filter(|kind| !kind.is_count());
+    let findings = || rows.iter().flat_map(|row| drawn().map(|&kind| &row.findings[kind as usize]));
     let leans = |bias| findings().any(|finding| matches!(finding, Finding::Known(risk) if risk.bias == Some(bias)));
     let notes = [
         (findings().any(|finding| *finding == Finding::Inconclusive), "Inconclusive estimates are not drawn."),

@@ -4,7 +4,9 @@ use std::fmt::Write;
 
 use super::{BOLD, DIM, RESET, Title, YELLOW, align, head, notices, paragraph, table};
 use crate::campaign::nines::{Bias, Check, Finding, Goal, Row, by_text, independence};
-use crate::measure::metrics::RiskKind::{self, AnyLoss, LostShare, ReadOutages, Reads, WriteOutages, Writes};
+use crate::measure::metrics::RiskKind::{
+    self, AnyLoss, LostShare, LostWrite, ReadOutages, Reads, WriteOutages, Writes,
+};
 use crate::measure::wording::{brief, count, duration};
 
 const NONE: &str = "–";
@@ -13,14 +15,15 @@ const NONE: &str = "–";
 pub fn nines(title: &Title<'_>, goal: &Goal, rows: &[Row]) -> String {
     let mut out = String::new();
     head(&mut out, title);
-    paragraph(&mut out, "", 0, &format!("sums over the cuts of the ring of seed {}", goal.seed), title.width, DIM);
+    paragraph(&mut out, "", 0, &format!("computed for the ring of seed {}", goal.seed), title.width, DIM);
     if rows.iter().any(|row| row.findings[AnyLoss as usize] != Finding::Impossible) {
-        let header = ["any loss", "nines", "share lost", "nines", "mean loss", "repair", "main cause"];
+        let header =
+            ["lost write", "nines", "any loss", "nines", "share lost", "nines", "mean loss", "repair", "main cause"];
         section(&mut out, "Durability in a year", &header, rows, |row| {
             let size = row.loss_size.map(|share| if row.data > 0.0 { bytes(share * row.data) } else { number(share) });
             let repair = row.repair_time.map(|time| duration(time.as_ms()));
             let others = [size, repair, cause(row, AnyLoss)].map(|cell| cell.unwrap_or_else(|| NONE.into()));
-            [&cells(row, AnyLoss)[..], &cells(row, LostShare), &others].concat()
+            [&cells(row, LostWrite)[..], &cells(row, AnyLoss), &cells(row, LostShare), &others].concat()
         });
     }
     let are_alike = rows.iter().all(|row| row.findings[Reads as usize] == row.findings[Writes as usize]);

@@ -122,21 +122,38 @@ pub enum RiskKind {
     ReadOutages,
     /// The same for writes.
     WriteOutages,
+    /// The chance that an acknowledged write is lost in a year, also one that only some of its owners had.
+    LostWrite,
 }
 
 impl RiskKind {
     /// In the order of results.
-    pub const ALL: &'static [RiskKind] =
-        &[Self::AnyLoss, Self::LostShare, Self::Reads, Self::Writes, Self::ReadOutages, Self::WriteOutages];
+    pub const ALL: &'static [RiskKind] = &[
+        Self::AnyLoss,
+        Self::LostShare,
+        Self::Reads,
+        Self::Writes,
+        Self::ReadOutages,
+        Self::WriteOutages,
+        Self::LostWrite,
+    ];
 
     /// Its path.
     pub const fn word(self) -> &'static str {
-        ["loss.chance", "loss.share", "get.no_quorum", "put.no_quorum", "get.outages", "put.outages"][self as usize]
+        match self {
+            Self::AnyLoss => "loss.chance",
+            Self::LostShare => "loss.share",
+            Self::Reads => "get.no_quorum",
+            Self::Writes => "put.no_quorum",
+            Self::ReadOutages => "get.outages",
+            Self::WriteOutages => "put.outages",
+            Self::LostWrite => "loss.write_chance",
+        }
     }
 
     /// Whether it is about data that is lost.
     pub const fn is_loss(self) -> bool {
-        matches!(self, RiskKind::AnyLoss | RiskKind::LostShare)
+        matches!(self, RiskKind::AnyLoss | RiskKind::LostShare | RiskKind::LostWrite)
     }
 
     /// Whether it is a number a year, and no chance or share.

@@ -1,0 +1,99 @@
+//! The sets of nodes, racks and regions that take down all owners of a range, counted by their form.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::ranges::Ranges;
+
+/// The most covers that are listed. Of a ring with more, a sample of the ranges stands for all.
+const LISTED_MAX: usize = 1 << 16;
+
+/// How much a part takes down.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Width {
+    Node,
+    Rack,
+    Region,
+}
+
+/// A node, a rack or a region.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Part {
+    pub width: Width,
+    /// 0 where levels do not tell regions apart.
+    pub region: u32,
+    /// Its first node.
+    pub name: usize,
+}
+
+/// What many covers have in common.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Form {
+    /// The width and region of each part, ascending.
+    pub parts: Vec<(Width, u32)>,
+    /// How many owners each part has. Ranges with the same cover may differ in that.
+    pub owners: BTreeSet<Vec<u32>>,
+}
+
+pub struct Covers {
+    /// How many distinct covers have each form.
+    pub counts: BTreeMap<Form, f64>,
+    /// Whether the counts are from a sample, and so may be too high.
+    pub are_upper_bounds: bool,
+}
+
+/// Parts, each with the number of owners in it.
+type Cover = Vec<(Part, u32)>;
+
+impl Covers {
+    /// `parts` has by node those that it is in and that can fail, the widest first. `None` if one range has too many covers.
+    pub fn of(ranges: &Ranges, parts: &[Vec<Part>]) -> Option<Covers> {
+        let step = (ranges.sets.len() * covers(&ranges.sets[0].owners, parts, 0)?.len()).div_ceil(LISTED_MAX).max(1);
+        let mut distinct = BTreeMap::<Vec<Part>, BTreeSet<Vec<u32>>>::new();
+        for set in ranges.sets.iter().step_by(step) {
+            for mut cover in covers(&set.owners, parts, 0)? {
+                crate::kernel::sort::ascending(&mut cover);
+                let (parts, owners) = cover.into_iter().unzip();
+                distinct.entry(parts).or_default().insert(owners);
+            }
+        }
+        let mut counts = BTreeMap::new();
+        let scale = ranges.sets.len() as f64 / ranges.sets.len().div_ceil(step) as f64;
+        for (cover, owners) in distinct {
+            let parts = cover.iter().map(|part| (part.width, part.region)).collect();
+            *counts.entry(Form { parts, owners }).or_insert(0.0) += scale;
+        }
+        // Ranges share the covers with racks and regions, so a sample has already seen most of those.
+        let all: BTreeSet<Part> = parts.iter().flatten().copied().collect();
+        for (form, count) in counts.iter_mut().filter(|_| step > 1) {
+            let choices = |same: &[(Width, u32)]| {
+                choose(all.iter().filter(|part| (part.width, part.region) == same[0]).count(), same.len())
+            };
+            *count = form.parts.chunk_by(|one, other| one == other).map(choices).product::<f64>().min(*count);
+        }
+        Some(Covers { counts, are_upper_bounds: step > 1 && all.iter().any(|part| part.width != Width::Node) })
+    }
+}
+
+/// The covers of some owners by their parts from this depth on. Parts are nested, so each owner is in exactly one.
+fn covers(owners: &[usize], parts: &[Vec<Part>], depth: usize) -> Option<Vec<Cover>> {
+    let mut groups = BTreeMap::<Part, Vec<usize>>::new();
+    for &owner in owners {
+        let Some(part) = parts[owner].get(depth) else { return Some(Vec::new()) };
+        groups.entry(*part).or_default().push(owner);
+    }
+    let mut all = vec![Cover::new()];
+    for (part, within) in groups {
+        let mut own = covers(&within, parts, depth + 1)?;
+        own.push(vec![(part, within.len() as u32)]);
+        if all.len() * own.len() > LISTED_MAX {
+            return None;
+        }
+        all = all.iter().flat_map(|begun| own.iter().map(move |more| [&begun[..], more].concat())).collect();
+    }
+    Some(all)
+}
+
+/// The binomial coefficient.
+pub fn choose(all: usize, some: usize) -> f64 {
+    (0..some).map(|taken| (all - taken) as f64 / (taken + 1) as f64).product()
+}

@@ -1,0 +1,148 @@
+//! The chance to lose an acknowledged write: that of any loss, and that of writes which some owners have missed.
+
+use super::margin;
+use super::model::Model;
+use super::repairs::{Repairs, Until, mean};
+use super::row::Cause;
+use super::short_writes::ShortWrites;
+use super::sum::{CROWDED, Estimate, Exposure, MATTERS, OWN_N, neighbours};
+use crate::measure::metrics::RiskKind::{self, LostWrite};
+use crate::protocol::config::{HintHolder, Pairs, Quorum};
+use crate::protocol::level::answers_for;
+use crate::scenario::build::failures::{FailureClass, domains};
+use crate::scenario::build::sample::value_size;
+use crate::scenario::files::Files;
+use crate::scenario::spec::{Arrival, ClientGroup, Extent, Mix, Spec};
+
+/// What an outage has missed stays so for days. So it matters if only this share of them outlasts the hints.
+const UNHINTED_FEW: f64 = 1e-3;
+/// A backlog of hints is marked if it makes losses so many times as likely.
+const BACKLOG_MATTERS: f64 = 1.25;
+
+const SLOW_HINTS: &str = "at this load, `cluster.hints.throttle` keeps a node behind long after it is back, so writes have too \
+                          few copies for longer than the sum counts";
+const NEVER_CATCHES_UP: &str = "some outages get no hints or outlast them, and no repair is scheduled, so the writes that they \
+                                miss keep too few copies and may be lost far more often; see `cluster.hints` and \
+                                `cluster.anti_entropy.every`";
+const BUFFERED: &str =
+    "a node that stops loses the writes in `cluster.storage.buffer`, so writes may be lost far more often";
+const TOO_MANY_WAYS: &str = "too many ways to lose a write; use fewer copies, racks or regions";
+const PROMPT_REPAIRS: &str = "for lost writes, hints are taken to arrive as soon as a node is back, and a repair to follow \
+                              each replacement; otherwise they are likelier";
+
+/// The lost writes of a setting.
+pub struct Writes {
+    /// `None` if there are too many ways.
+    short: Option<ShortWrites>,
+    /// The mean nanoseconds that a returned owner needs to get the writes that it has missed; `None` if it never does.
+    lag: Option<f64>,
+    /// The time that a returned owner takes to receive its hints, over the time that it was away.
+    backlog: f64,
+    has_repairs: bool,
+    loses_buffers: bool,
+}
+
+impl Writes {
+    pub fn new(spec: &Spec, files: &Files, model: &Model<'_>, classes: &[FailureClass]) -> Writes {
+        let outages = || classes.iter().filter(|class| !class.loses_disks);
+        let has_stand_ins = model.ranges.members.len() > model.ranges.copies()
+            && model.quorums.cases(RiskKind::Writes).iter().all(|case| case.quorum == Quorum::Sloppy);
+        let hints = spec.cluster.hints.as_on().filter(|hints| has_stand_ins || hints.holder == HintHolder::Coordinator);
+        let unhinted = hints.filter(|hints| hints.scan_every.is_some()).map_or(1.0, |hints| {
+            let beyond = |limit: u64| outages().map(move |class| class.down_for.cdf_both(limit as f64).1);
+            hints.window.into_iter().chain(hints.ttl).flat_map(|limit| beyond(limit.0)).fold(0.0, f64::max)
+        });
+        let round = spec.cluster.anti_entropy.as_on().and_then(|repair| {
+            // An exchange compares one range. A node begins one in each period, and is asked for another.
+            let ranges = (model.ranges.all.len() * model.ranges.copies()) as f64 / model.ranges.members.len() as f64;
+            Some(repair.every?.0 as f64 * if repair.pairs == Pairs::All { 0.5 } else { ranges / 2.0 })
+        });
+        Writes {
+            short: ShortWrites::new(model, classes),
+            lag: round.map(|round| unhinted * round).or((unhinted < UNHINTED_FEW).then_some(0.0)),
+            backlog: hints.filter(|hints| hints.holder == HintHolder::Coordinator).map_or(0.0, |hints| {
+                let members = model.ranges.members.len() as f64;
+                let senders = if hints.throttle_is_shared { 1.0 } else { (members - 1.0).max(1.0) };
+                let missed = written(spec, files) * model.ranges.copies() as f64 / members;
+                hints.throttle.map_or(0.0, |throttle| missed / throttle / senders)
+            }),
+            has_repairs: round.is_some(),
+            loses_buffers: spec.cluster.storage.buffer.as_on().is_some() && outages().next().is_some(),
+        }
+    }
+
+    /// What the estimate takes for granted, if that matters.
+    pub fn note(&self) -> Option<&'static str> {
+        let has_short_writes = self.short.as_ref().is_some_and(ShortWrites::can_happen);
+        (has_short_writes && !self.has_repairs && self.lag.is_some()).then_some(PROMPT_REPAIRS)
+    }
+
+    /// `whole` is the estimate of `losses` alone, which are those of data that all owners have.
+    pub fn estimate(
+        &self,
+        whole: Estimate,
+        losses: &Exposure,
+        (model, classes): (&Model<'_>, &[FailureClass]),
+        repairs: &Repairs,
+    ) -> Estimate {
+        let Some(short) = &self.short else { return Estimate { doubt: Some(TOO_MANY_WAYS), ..whole } };
+        let lag = self.lag.unwrap_or(0.0);
+        let sum_without = |name| losses.sum(repairs, LostWrite, name) + short.per_year(repairs, lag, name).all;
+        let sum = sum_without(None);
+        let cause = |class: &'_ FailureClass, left: f64| Cause {
+            name: class.name.clone(),
+            share: if sum > 0.0 { 1.0 - left / sum } else { 0.0 },
+        };
+        let causes: Vec<Cause> = classes.iter().map(|class| cause(class, sum_without(Some(&class.name)))).collect();
+        let main = causes.iter().reduce(|main, next| if next.share > main.share { next } else { main });
+        let is_crowded = |class: &FailureClass| {
+            let lasts = domains(&model.world, class.extent)
+                .into_iter()
+                .map(|nodes| repairs.down_for(class, &nodes, Until::Set));
+            let down = if let Extent::Burst(chance) = class.extent { chance } else { class.rate * mean(lasts) };
+            down * neighbours(model) > CROWDED
+        };
+        let (whole_matters, short_matters) = (whole.sum >= MATTERS * sum, whole.sum < (1.0 - MATTERS) * sum);
+        let repairs_matter = whole.sum + short.per_year(repairs, lag, None).during_repairs >= MATTERS * sum;
+        // Each owner that misses a write adds its backlog to the time for which that has too few copies.
+        let with_backlog =
+            1.0 + (1.0 - whole.sum / sum) * self.backlog * (model.ranges.copies() - fewest_copies(model)) as f64;
+        let mattering = || classes.iter().zip(&causes).filter(|(_, cause)| cause.share >= MATTERS);
+        let far_too_low = [
+            (model.quorums.cases(RiskKind::Writes).iter().any(|case| case.skips_owners), OWN_N),
+            (self.loses_buffers, BUFFERED),
+            (short.can_happen() && self.lag.is_none(), NEVER_CATCHES_UP),
+            (with_backlog > margin(LostWrite), SLOW_HINTS),
+        ];
+        let far_too_low = far_too_low.iter().find(|(applies, _)| *applies).map(|(_, why)| *why);
+        Estimate {
+            sum,
+            cause: main.expect("something fails").clone(),
+            has_rivals: classes.len() > 1,
+            is_upper_bound: whole.is_upper_bound && whole_matters
+                || short_matters && (short.is_upper_bound || mattering().any(|(class, _)| is_crowded(class))),
+            too_low: far_too_low
+                .or((with_backlog > BACKLOG_MATTERS).then_some(SLOW_HINTS))
+                .or(whole.too_low.filter(|_| repairs_matter)),
+            is_floor: far_too_low.is_some(),
+            ..whole
+        }
+    }
+}
+
+/// The bytes that clients with a known rate write in a second.
+fn written(spec: &Spec, files: &Files) -> f64 {
+    let of_group = |group: &ClientGroup| {
+        let Arrival::Open(open) = &group.arrival else { return 0.0 };
+        let Mix { get, update, remove, put, delete, write_then_read } = group.mix;
+        let values = update + remove + put + write_then_read;
+        open.rate.per_second() * values / (values + get + delete) * value_size(group, files)
+    };
+    spec.clients.iter().map(of_group).sum()
+}
+
+/// The fewest owners that have a write when some client hears of its success.
+pub fn fewest_copies(model: &Model<'_>) -> usize {
+    let levels = model.quorums.cases(RiskKind::Writes).iter().flat_map(|case| &case.levels);
+    levels.map(|quotas| answers_for(quotas) as usize).fold(model.ranges.copies(), usize::min)
+}

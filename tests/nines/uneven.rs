@@ -1,0 +1,73 @@
+//! Clusters whose clients, regions or repairs are uneven.
+
+use dynamo_sim::Bias;
+
+use super::{assert_meets, only, scenario};
+
+/// East has three owners and west two. A machine is down for q = 1/1,000 of the time.
+const REGIONS: &str = r#"{
+  "version": 1, "store": "cassandra-4.1", "duration": "1s", "network": { "between_regions": "20ms" },
+  "cluster": { "nodes": 6, "regions": ["east", "west"], "ring": { "random_tokens": { "per_node": 1 } },
+    "replication": { "n": { "per_region": { "east": 3, "west": 2 } }, "r": "local_quorum", "w": "local_quorum" } },
+  "clients": [ { "name": "shop", "location": "region:east", "arrival": { "open": { "rate": "10/s" } } },
+               { "name": "reports", "location": "region:west", "arrival": { "open": { "rate": "1/s" } }, "mix": { "get": 1 } } ],
+  "failures": { "machine": { "mtbf": "999h", "back_after": "1h" } }
+}"#;
+
+#[test]
+fn quorums_are_those_of_the_clients_that_fare_worst() {
+    // The west only reads, and needs both of its owners: 2q. Writes need two of the three in the east: 3q².
+    let nines = scenario(REGIONS, &[]).nines().unwrap();
+    assert_meets(only(&nines).reads_without_quorum(), 2e-3);
+    assert_meets(only(&nines).writes_without_quorum(), 3e-6);
+    assert!(only(&nines).notes().iter().any(|note| note.contains("`reports`")), "{:?}", only(&nines).notes());
+
+    let nines = scenario(REGIONS, &[("clients.shop.w", "all")]).nines().unwrap();
+    assert_meets(only(&nines).writes_without_quorum(), 5e-3);
+}
+
+/// The cluster writes to all owners, and one group to one: 3λq².
+#[test]
+fn lost_writes_are_those_of_the_weakest_level() {
+    let clients = r#"[{ "name": "orders", "arrival": { "open": { "rate": "10/s" } } },
+                      { "name": "logs", "arrival": { "open": { "rate": "10/s" } }, "w": "one" }]"#;
+    let cluster = r#"{ "nodes": 3, "replication": { "w": "all" } }"#;
+    let disk = r#"{ "afr": 0.02, "replaced_after": "1h" }"#;
+    let set = [("clients", clients), ("cluster", cluster), ("network", "null"), ("failures.disk", disk)];
+    assert_meets(only(&scenario(REGIONS, &set).nines().unwrap()).lost_write(), 6e-8);
+}
+
+/// Each of two racks is destroyed at the rate ν. Its 12 nodes are then replaced in turn, each in 10 h, and a disk that
+/// fails meanwhile comes after them. A range is without both owners from that failure until its turn, the ith, is over:
+/// 2νλ × mean((10i h)²) / 2.
+#[test]
+fn a_disk_waits_behind_the_replacements_of_a_rack() {
+    let text = r#"{
+      "version": 1,
+      "cluster": { "nodes": 24, "racks": 2, "ring": { "equal_partitions": { "per_node": 1, "assignment": "striped" } },
+        "replication": { "n": 2, "r": 1, "w": 2 }, "data": "432GB", "transfer": { "throttle": "1MB/s" } },
+      "failures": { "disk": { "afr": 0.1, "replaced_after": "1min" }, "rack": { "afr": 0.001, "replaced_after": "1min" },
+                    "receiver_limit": "1MB/s" }
+    }"#;
+    let time = |set: &[(&str, &str)]| only(&scenario(text, set).nines().unwrap()).reads_without_quorum().unwrap().value;
+    let of_both = time(&[]) - time(&[("failures.rack", "null")]) - time(&[("failures.disk", "null")]);
+    let turns = (1..=12).map(|turn| f64::from(turn) * 10.0 / 8_760.0);
+    let exact = 2.0 * 0.001 * 0.1 * turns.map(|time| time * time / 2.0).sum::<f64>() / 12.0;
+    assert!((0.95..1.05).contains(&(of_both / exact)), "{of_both:e} for {exact:e}");
+    let nines = scenario(text, &[("failures.rack.afr", "0.1")]).nines().unwrap();
+    assert_eq!(only(&nines).read_outages().unwrap().bias, Some(Bias::MayBeLow));
+}
+
+/// Each of three nodes misses 5 MB a second, and gets its hints at 1 MiB a second. So after an hour away it stays behind for
+/// nearly five more, and a write at `one` has a single copy for 1 + 2 × 4.8 times as long as the outages overlap.
+#[test]
+fn a_backlog_of_hints_keeps_a_bound_on_lost_writes_open() {
+    let text = r#"{ "version": 1, "store": "cassandra-4.1", "duration": "10ms", "cluster": { "nodes": 3, "replication": { "w": "one" } },
+      "clients": [ { "name": "uploads", "arrival": { "open": { "rate": "50/s" } }, "mix": { "put": 1 }, "value_size": "100kB" } ],
+      "failures": { "disk": { "afr": 0.02, "replaced_after": "1h" }, "machine": { "mtbf": "999h", "back_after": "1h" } } }"#;
+    let place = crate::common::folder(&[("busy.json", text)]);
+    // Without the backlog the chance is 3λq² = 6e-8.
+    let sweep = "sweep busy.json --seeds 5 --require loss.write_chance<2e-7 --force";
+    place.exits(sweep, 3, &["cluster.hints.throttle"]);
+    place.ok(&format!("{sweep} --set clients.uploads.value_size=1kB"));
+}

@@ -11,6 +11,7 @@ use crate::measure::metrics::{FailureReason, LossCause, MetricOp, Stat};
 use crate::measure::wording::{brief, count, counted, duration, percent};
 use crate::measure::{Measured, Metric, MetricValue, Scope};
 use crate::protocol::config::Flush;
+use crate::protocol::disk::DiskFate;
 
 fn value(measured: &Measured, metric: Metric) -> Option<f64> {
     measured.value(&metric, &Scope::default()).number()
@@ -245,6 +246,9 @@ fn faults(facts: &mut Vec<(String, String)>, config: &RunConfig, run: &RunResult
             (Action::Fault(Fault::Cut(_)), hits) => format!("dropped {}", counted(hits, "message")),
             (Action::Fault(Fault::Link { .. }), hits) => format!("affected {}", counted(hits, "message")),
             (Action::Fault(Fault::Wipe { .. }), hits) => format!("deleted {}", counted(hits, "key")),
+            (Action::Fault(Fault::Crash { disk: DiskFate::Lost, .. }), hits) => {
+                format!("affected {} keys and requests", count(hits))
+            }
             (Action::Fault(Fault::Skew { .. }), hits) => format!("changed {}", counted(hits, "timestamp")),
             (Action::Fault(Fault::DiskError { .. }), hits) => format!("caused {}", counted(hits, "disk error")),
             (_, hits) => format!("affected {}", counted(hits, "request")),

@@ -283,6 +283,29 @@ fn who_stops_it_gets_130_and_no_results() {
     }
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+fn a_signal_that_is_ignored_stays_ignored() {
+    let directory = folder(&[("long.json", LONG)]);
+    for (trap, is_ignored) in [("trap '' HUP INT", true), (":", false)] {
+        let line = format!("{trap}; exec '{PROGRAM}' run long.json -o {is_ignored} -j 1 2>/dev/null >&2");
+        let mut child =
+            Command::new("sh").args(["-c", &line]).current_dir(directory.path()).spawn().expect("it starts");
+        let since = Instant::now();
+        while !directory.join(&format!("{is_ignored}/journal.partial")).exists() {
+            assert!(since.elapsed() < Duration::from_secs(20), "it begins");
+            std::thread::sleep(Duration::from_millis(10));
+        }
+        if is_ignored {
+            ["-HUP", "-INT"].into_iter().for_each(|name| signal(&child, name));
+            std::thread::sleep(Duration::from_millis(300));
+            assert_eq!(child.try_wait().expect("it is ours"), None);
+        }
+        signal(&child, if is_ignored { "-TERM" } else { "-HUP" });
+        assert_eq!(ends(&mut child).code(), Some(130));
+    }
+}
+
 #[cfg(unix)]
 #[test]
 fn two_processes_do_not_write_the_same_results() {

@@ -73,6 +73,9 @@ fn a_backlog_that_outgrows_the_given_memory_ends_the_program() {
     let place = folder(&[("a.json", text)]);
     place.exits("run a.json --max-memory 100MiB -o out", 2, &["above --max-memory (100 MiB"]);
     assert!(!place.join("out/manifest.json").exists());
+    // One seed is one run in progress, however many threads there may be.
+    place.exits("check a.json --as-is --seeds 1 -j 64 --max-memory 100MiB", 2, &["above --max-memory (100 MiB"]);
+    place.exits("run a.json --max-memory 1MiB", 2, &["the memory limit is 1 MiB"]);
 }
 
 #[test]

@@ -71,6 +71,9 @@ pub enum Progress<'a> {
     /// A check begins, or has judged another seed. If that one failed, `lines` describes it.
     #[non_exhaustive]
     Seeds { done: u64, total: u64, failing: u64, lines: Option<&'a str> },
+    /// A check has judged its seeds, and has repeated so many runs to find the causes of harms.
+    #[non_exhaustive]
+    Experiments { done: u64, budget: u64 },
     /// Shrinking has found a smaller scenario.
     #[non_exhaustive]
     Shrinking { runs: u64, budget: u64, operations: usize, faults: usize },

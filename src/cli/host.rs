@@ -69,7 +69,6 @@ impl Runs {
 impl Terminal {
     pub fn new(jobs: Option<u16>, display: Display) -> Arc<Terminal> {
         let threads = Threads(jobs.map_or(0, usize::from));
-        memory::share_among(if display == Display::Time { 1 } else { threads.threads() });
         if display == Display::Quiet {
             meter::stop();
         }
@@ -117,6 +116,11 @@ impl Terminal {
             Progress::Seeds { done, total, failing, .. } => {
                 Some(runs.count(done, total, format!("{done} of {total} seeds, {failing} failing")))
             }
+            Progress::Experiments { done, budget } => {
+                // The shares of these runs are no part of the seeds.
+                runs.worked = None;
+                Some(of_budget(format!("looking for causes, {done} runs"), done, budget))
+            }
             Progress::Fitting { rounds, runs, runs_max, error } => {
                 let error = error.map_or(String::new(), |error| format!(", largest error {:.0}%", 100.0 * error));
                 Some(of_budget(format!("round {}, {runs} runs{error}", rounds + 1), runs, runs_max))
@@ -145,7 +149,7 @@ impl Host for Terminal {
     }
 
     fn catch(&self, work: &mut dyn FnMut()) -> Result<(), String> {
-        panics::caught(work)
+        memory::as_a_run(|| panics::caught(work))
     }
 
     fn progress(&self, progress: Progress<'_>) {

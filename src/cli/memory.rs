@@ -1,34 +1,140 @@
-//! Holds the program to a `--max-memory` that was given. No estimate knows what a cluster under strain leaves undone.
+//! Holds the program to `--max-memory`, or else to the limit of its container. No estimate knows the backlog of an
+//! overloaded cluster.
 
+#![expect(clippy::disallowed_types, reason = "memory is the process's, and runs go on side by side")]
+
+use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, PoisonError};
+use std::thread::{ThreadId, current};
 
 use super::BAD_INPUT;
 use super::out::say;
 
-/// How many runs may go on side by side.
+/// The limit of a run's estimate where nothing else is known.
+const DEFAULT: u64 = 4 << 30;
+
+/// The threads that are in a run.
+static BUSY: Mutex<Vec<ThreadId>> = Mutex::new(Vec::new());
+
+/// The most runs that have been in progress together. The memory of earlier ones is seldom returned to the system.
 static RUNS: AtomicU64 = AtomicU64::new(1);
 
-pub(super) fn share_among(runs: usize) {
-    RUNS.store(runs as u64, Ordering::Relaxed);
+/// Counts some work as a run in progress. Work within it is the same run.
+pub(super) fn as_a_run<T>(work: impl FnOnce() -> T) -> T {
+    let (busy, thread) = (|| BUSY.lock().unwrap_or_else(PoisonError::into_inner), current().id());
+    let mut threads = busy();
+    let is_new = !threads.contains(&thread);
+    threads.extend(is_new.then_some(thread));
+    RUNS.fetch_max(threads.len() as u64, Ordering::Relaxed);
+    drop(threads);
+    let result = work();
+    if is_new {
+        busy().retain(|other| *other != thread);
+    }
+    result
 }
 
-/// The most bytes that the process has had, where the system says so as Linux does.
-fn peak() -> Option<u64> {
+/// What limits the memory, in bytes.
+#[derive(Clone, Copy)]
+pub(super) enum Limit {
+    /// `--max-memory`, for each run in progress.
+    Given(u64),
+    /// That of the control group, for the whole process.
+    Container(u64),
+    Unknown,
+}
+
+impl Limit {
+    pub fn of(given: Option<u64>) -> Limit {
+        let container = || container_limit(&|path| std::fs::read_to_string(path).ok()).map(Limit::Container);
+        given.map(Limit::Given).or_else(container).unwrap_or(Limit::Unknown)
+    }
+
+    /// A run whose estimate is above this is refused.
+    pub fn of_a_run(self) -> u64 {
+        match self {
+            Limit::Given(bytes) => bytes,
+            Limit::Container(bytes) => bytes.min(DEFAULT),
+            Limit::Unknown => DEFAULT,
+        }
+    }
+
+    /// Ends the program if it has outgrown the limit. As after a signal, nothing is left that looks like results.
+    pub fn enforce(self) {
+        let (allowed, limit, advice) = match self {
+            Limit::Given(bytes) => (
+                bytes.saturating_mul(RUNS.load(Ordering::Relaxed)),
+                format!("above --max-memory ({} MiB for each run in progress)", bytes >> 20),
+                "Raise --max-memory",
+            ),
+            // At the limit itself the system kills the program without a word.
+            Limit::Container(bytes) => {
+                (bytes - bytes / 20, format!("near the container's limit of {} MiB", bytes >> 20), "Lower -j")
+            }
+            Limit::Unknown => return,
+        };
+        if let Some(bytes) = peak().filter(|&bytes| bytes > allowed) {
+            say(&format!(
+                "stopped at {} MiB of memory, {limit}; an overloaded cluster piles up requests, and sets and siblings may \
+                 grow without end. {advice}, or shorten the run",
+                bytes >> 20
+            ));
+            std::process::exit(BAD_INPUT.into());
+        }
+    }
+}
+
+/// A field of what Linux says about this process.
+pub(super) fn process_status(field: &str) -> Option<String> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
-    let kilobytes = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?.trim().strip_suffix("kB")?;
-    Some(kilobytes.trim().parse::<u64>().ok()? << 10)
+    status.lines().find_map(|line| Some(line.strip_prefix(field)?.strip_prefix(':')?.trim().into()))
 }
 
-/// Ends the program if it has outgrown the limit of each run. As after a signal, nothing is left that looks like results.
-pub(super) fn hold_to(limit: u64) {
-    let allowed = limit.saturating_mul(RUNS.load(Ordering::Relaxed));
-    if let Some(bytes) = peak().filter(|&bytes| bytes > allowed) {
-        say(&format!(
-            "stopped at {} MiB of memory, above --max-memory ({} MiB for each run in progress); an overloaded cluster piles up \
-             requests, and sets and siblings may grow without end. Raise --max-memory, or shorten the run",
-            bytes >> 20,
-            limit >> 20
-        ));
-        std::process::exit(BAD_INPUT.into());
+/// The most bytes that the process has had.
+fn peak() -> Option<u64> {
+    Some(process_status("VmHWM")?.strip_suffix("kB")?.trim().parse::<u64>().ok()? << 10)
+}
+
+/// The lowest limit of the process's control group and of those above it, in version 1 or 2 of Linux's cgroups.
+fn container_limit(read: &dyn Fn(&Path) -> Option<String>) -> Option<u64> {
+    let groups = read(Path::new("/proc/self/cgroup"))?;
+    let limits = groups.lines().filter_map(|line| {
+        let (controllers, group) = line.split_once(':')?.1.split_once(':')?;
+        let (root, file) = match controllers {
+            "" => ("/sys/fs/cgroup", "memory.max"),
+            _ if controllers.split(',').any(|one| one == "memory") => {
+                ("/sys/fs/cgroup/memory", "memory.limit_in_bytes")
+            }
+            _ => return None,
+        };
+        // A container may see its own group as the root.
+        let files = Path::new(group.trim_start_matches('/')).ancestors().map(|it| Path::new(root).join(it).join(file));
+        files.filter_map(|file| read(&file)?.trim().parse::<u64>().ok()).min()
+    });
+    // Version 1 writes "no limit" as a number just below 2^63.
+    limits.min().filter(|bytes| *bytes < 1 << 62)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn limit(files: &[(&str, &str)]) -> Option<u64> {
+        container_limit(&|path| {
+            files.iter().find(|(name, _)| Path::new(name) == path).map(|(_, text)| text.to_string())
+        })
+    }
+
+    #[test]
+    fn the_limit_of_a_container_is_the_lowest_above_the_process() {
+        let job = [("/proc/self/cgroup", "0::/jobs/7\n"), ("/sys/fs/cgroup/jobs/7/memory.max", "max\n")];
+        assert_eq!(limit(&job), None);
+        assert_eq!(limit(&[job[0], job[1], ("/sys/fs/cgroup/jobs/memory.max", "536870912\n")]), Some(512 << 20));
+        let (old, root) =
+            (("/proc/self/cgroup", "5:cpu:/\n4:memory:/docker/1f\n"), "/sys/fs/cgroup/memory/memory.limit_in_bytes");
+        assert_eq!(limit(&[old, (root, "1073741824\n")]), Some(1 << 30));
+        assert_eq!(limit(&[old, (root, "9223372036854771712\n")]), None);
+        assert_eq!([1 << 30, 8 << 30].map(|bytes| Limit::Container(bytes).of_a_run()), [1 << 30, 4 << 30]);
     }
 }

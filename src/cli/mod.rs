@@ -67,7 +67,7 @@ const INTERRUPTED: i32 = 130;
 struct Arguments {
     #[command(subcommand)]
     command: Command,
-    /// Limit for the memory of a run; without it, a run whose estimate is above 4GiB is refused
+    /// Limit for the memory of a run; without it, a run whose estimate is above 4GiB, or above the container's limit, is refused
     #[arg(long, global = true, value_name = "SIZE", value_parser = parse::size)]
     max_memory: Option<u64>,
     /// Activate a seeded bug, to check that a property detects it
@@ -317,9 +317,9 @@ pub fn main_with(arguments: impl IntoIterator<Item = OsString>, launcher: Option
     panics::on_panics();
     let mut matches = help::grouped(Arguments::command()).get_matches_from(arguments);
     let arguments = Arguments::from_arg_matches_mut(&mut matches).unwrap_or_else(|error| error.exit());
-    let limit = arguments.max_memory;
-    load::allow(limit.unwrap_or(4 << 30));
-    meter::start(move || limit.into_iter().for_each(memory::hold_to));
+    let limit = memory::Limit::of(arguments.max_memory);
+    load::allow(limit.of_a_run());
+    meter::start(move || limit.enforce());
     #[cfg(debug_assertions)]
     if let Some(notice) = arguments.mutant.as_deref().and_then(crate::plant_bug) {
         say(&notice);

@@ -135,13 +135,23 @@ pub fn estimate(spec: &Spec) -> (u64, String, String) {
 impl Needs {
     /// How it is said that so much is not allowed.
     pub fn message(bytes: u64, what: &str) -> String {
-        let gib = bytes as f64 / f64::from(1 << 30);
+        let (needed, enough) = (size(bytes), bytes.div_ceil(1 << 30).max(1));
         format!(
-            "the run needs about {gib:.1} GiB of memory, most of it for {what} (allowed 4 GiB, or the value of --max-memory); \
-             use `--max-memory {}GiB` to run it",
-            gib.ceil()
+            "the run needs about {needed} of memory, most of it for {what}; use `--max-memory {enough}GiB` to run it"
         )
     }
+
+    /// The error for a run that needs more than this limit.
+    pub(crate) fn refusal(&self, limit: u64) -> String {
+        format!("{}\nthe memory limit is {}", self.said.trim_end(), size(limit))
+    }
+}
+
+/// In the largest binary unit that it reaches.
+fn size(bytes: u64) -> String {
+    let units = [(30, "GiB"), (20, "MiB"), (10, "KiB")];
+    let (shift, unit) = units.into_iter().find(|(shift, _)| bytes >> shift > 0).unwrap_or((0, "B"));
+    format!("{} {unit}", format!("{:.1}", bytes as f64 / f64::from(1 << shift)).trim_end_matches(".0"))
 }
 
 #[cfg(test)]

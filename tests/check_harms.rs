@@ -32,13 +32,13 @@ const STORY: &str = r#"{ "version": 1, "settle": "5s",
     { "at": "6s", "client": "y", "get": { "key": "K", "via": "A" } } ] }"#;
 
 /// Runs a command as the screen prints it.
-fn printed_json(directory: &Folder, command: &str) -> Json {
+pub fn printed_json(directory: &Folder, command: &str) -> Json {
     let arguments = command.trim_start_matches("dynamo-sim ").replace('\'', "");
     let output = directory.run(&format!("{arguments} -j 1 --format json"));
     serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{command}: {}", text(&output.stderr)))
 }
 
-fn harm<'a>(check: &'a Json, kind: &str) -> &'a Json {
+pub fn harm<'a>(check: &'a Json, kind: &str) -> &'a Json {
     let mut harms = check["harms"].as_array().expect("it has harms").iter();
     harms.find(|harm| harm["kind"] == kind).unwrap_or(&Json::Null)
 }
@@ -71,6 +71,22 @@ fn a_session_misses_the_writes_that_vector_clocks_drop() {
 }
 
 #[test]
+fn stale_reads_are_shown_although_no_client_writes() {
+    let wiped = r#"{ "version": 1, "duration": "2s", "cluster": { "nodes": 3, "replication": { "r": 1 }, "read_repair": "off" },
+      "clients": [ { "name": "app", "arrival": { "open": { "rate": "100/s" } }, "mix": { "get": 1 } } ],
+      "script": [ { "at": "1s", "wipe": { "nodes": "n1" } } ] }"#;
+    let directory = folder(&[("wiped.json", wiped)]);
+    let check = printed_json(&directory, "check wiped.json --seeds 1");
+    // For half of the time, the empty node coordinates a third of the reads and answers first.
+    let stale = harm(&check, "stale_reads");
+    assert!(stale["total"].as_u64().is_some_and(|total| (16..=50).contains(&total)), "{check}");
+    assert_eq!(stale["without_faults"]["total"], 0);
+    // Without a write or a loss, no read could be stale.
+    let calm = printed_json(&directory, "check wiped.json --seeds 1 --set script=[]");
+    assert!(calm["harms_not_tested"].as_array().is_some_and(|kinds| kinds.contains(&json!("stale_reads"))), "{calm}");
+}
+
+#[test]
 fn each_way_to_add_a_fault_adds_it() {
     let directory = folder(&[("own.json", &NO_REPAIR.replace(r#""2s", "settle": "5s""#, r#""500ms""#))]);
     let check = "check own.json --seeds 1..2 --set clients.app.count=1";
@@ -80,10 +96,9 @@ fn each_way_to_add_a_fault_adds_it() {
     for (fault, how) in untried {
         let how = how.as_str().expect("it is a text");
         let options = match how.strip_prefix("in \"script\": ") {
-            Some(step) => format!("--set script=[{}]", step.replace(' ', "")),
-            None => format!("{how} --set chaos.present=1"),
+            Some(step) => format!("--set script=[{}] --set clients.app.count=5", step.replace(' ', "")),
+            None => format!("{how} --set chaos.present=1 --set duration=30s --set clients.app.arrival.closed.think=1s"),
         };
-        let options = options + " --set duration=30s --set clients.app.arrival.closed.think=1s";
         let again = printed_json(&directory, &format!("{check} {options}"));
         assert!(again["faults"]["not_tried"].get(fault).is_none(), "{fault}, {options}: {}", again["faults"]);
         if how.starts_with("--set") {
@@ -106,7 +121,7 @@ fn the_harms_of_a_story_are_counted_one_by_one() {
         ["failed_operations", 3, 3, 15]
     ]);
     assert_eq!(json!(rows), expected);
-    assert_eq!(harm(&check, "stale_reads")["cause"], "likely: R + W is not greater than N");
+    assert_eq!(harm(&check, "stale_reads")["without_faults"], json!({ "runs": 1, "total": 2, "operations": 3 }));
     assert_eq!(check["harms_not_tested"], json!(["returning_deletes"]));
     assert_eq!((&check["faults"]["tried"], &check["faults"]["down_at_once"]), (&json!({ "crash": 3 }), &json!(2)));
     // The nodes are down for 10 s of a run that ends 5 s later, at 20 s.

@@ -8,6 +8,8 @@ mod answers;
 mod bad_input;
 mod chance;
 mod check;
+mod check_causes;
+mod check_faults;
 mod check_harms;
 mod choose;
 mod claims;

@@ -6,8 +6,10 @@ use std::collections::BTreeMap;
 
 use super::host::Abort;
 use super::{Error, Listing, Progress, Scenario, Status};
-use crate::campaign::seeds::{self, CheckHarm, Outcome, SEEDS, SeedResult, UntriedFault};
+use crate::campaign::Checks;
+use crate::campaign::seeds::{self, CheckHarm, Outcome, Play, SEEDS, SeedResult, UntriedFault};
 use crate::check::Expectation;
+use crate::cluster::config::RunConfig;
 use crate::results::command;
 use crate::results::files::pretty;
 use crate::scenario::json::Node;
@@ -37,6 +39,7 @@ pub struct Check {
     outcome: Outcome,
     is_built_in: bool,
     harms: Vec<CheckHarm>,
+    experiment_runs: u64,
     untried: Vec<UntriedFault>,
     /// What each failing seed has drawn.
     drawn: BTreeMap<u64, Vec<(String, Node)>>,
@@ -71,40 +74,27 @@ impl Scenario {
         let loaded = self.affordable(swarm.loaded(first)?)?;
         // Each seed of the built-in profile has another cluster, so its harms would be those of none.
         let is_built_in = swarm.is_built_in();
-        let mut check = seeds::Check::new(swarm, loaded, (first, last)).map_err(|reason| self.error(reason))?;
+        let check = seeds::Check::new(swarm, loaded, (first, last)).map_err(|reason| self.error(reason))?;
         let host = &*self.host;
-        if options.fail_fast.is_some() {
-            check.first_batch = host.threads() as u64;
-        }
         check.notices.iter().for_each(|notice| host.say(&format!("{}: note: {notice}", self.argument())));
-        host.progress(Progress::Seeds { done: 0, total: last - first + 1, failing: 0, lines: None });
-        let why = |abort| if let Abort::Panic(why) = abort { why } else { "stopped".into() };
-        let seeds = check.play(
-            &|config, setting, wanted| host.simulate(config, setting, wanted, !is_built_in, None).map_err(why),
-            &|batch, one| {
-                // A panic before or after the run is the result of the seed too.
-                let failed = |seed, abort| Ok(vec![SeedResult::failed(seed, 0, String::new(), why(abort))]);
-                host.map(batch, |seed| host.guarded(|| one(*seed)).unwrap_or_else(|abort| failed(*seed, abort)))
-            },
-            &mut |seeds, has_failed| {
-                if host.is_stopped() {
-                    return false;
-                }
-                let lines = has_failed.then(|| report::lines_of_last(seeds, &self.repeat(additions, seeds.last_seed)));
-                let (done, total, failing) = (seeds.count(), last - first + 1, seeds.failing());
-                host.progress(Progress::Seeds { done, total, failing, lines: lines.as_deref() });
-                failing < options.fail_fast.unwrap_or(u64::MAX).max(1)
-            },
-        );
+        let play = |config: &RunConfig, setting, wanted: &Checks| {
+            host.simulate(config, setting, wanted, !is_built_in, None).map_err(why)
+        };
+        let seeds = self.judge_seeds(&check, &play, additions, options.fail_fast.unwrap_or(u64::MAX).max(1))?;
+        let command =
+            |seed| self.source.policies().command(&command::check_of_seed(self.argument(), additions, &self.set, seed));
+        let mut harms = seeds.survey.as_ref().map_or_else(Vec::new, |survey| survey.harms(&command));
+        let experiment_runs = check.explain(&seeds, &mut harms, &|trials, done, budget| {
+            host.progress(Progress::Experiments { done, budget });
+            host.map(trials, |trial| host.guarded(|| check.run_trial(trial, &play)).ok().flatten())
+        });
         if host.is_stopped() {
             return Err(Error::interrupted());
         }
-        let seeds = seeds.map_err(|reason| self.error(reason))?;
-        let command =
-            |seed| self.source.policies().command(&command::check_of_seed(self.argument(), additions, &self.set, seed));
         Ok(Check {
             is_built_in,
-            harms: seeds.survey.as_ref().map_or_else(Vec::new, |survey| survey.harms(&command)),
+            harms,
+            experiment_runs,
             untried: check.untried(&seeds),
             outcome: check.finish(&seeds),
             drawn: seeds.failures.iter().map(|failure| (failure.seed, check.drawn(failure.seed))).collect(),
@@ -117,9 +107,48 @@ impl Scenario {
         })
     }
 
+    /// Judges the seeds in their order, until `failing_max` of them have failed.
+    fn judge_seeds(
+        &self,
+        check: &seeds::Check<'_>,
+        play: &Play<'_>,
+        additions: Additions,
+        failing_max: u64,
+    ) -> Result<seeds::Seeds, Error> {
+        let (host, (first, last)) = (&*self.host, check.campaign.seeds);
+        let (all, total) = (Vec::from_iter(first..=last), last - first + 1);
+        host.progress(Progress::Seeds { done: 0, total, failing: 0, lines: None });
+        // A panic before or after the run is the result of the seed too.
+        let failed = |seed, abort| Ok(vec![SeedResult::failed(seed, 0, String::new(), why(abort))]);
+        let judge = |seed: &u64| host.guarded(|| check.seen(*seed, play)).unwrap_or_else(|abort| failed(*seed, abort));
+        let (mut seeds, mut early) = (seeds::Seeds::default(), BTreeMap::new());
+        // `Err(None)` ends the work without an error.
+        let ended = host.for_each(&all, judge, |at, runs| {
+            early.insert(at as u64, runs);
+            while let Some(runs) = early.remove(&seeds.count()) {
+                if host.is_stopped() {
+                    return Err(Some(Error::interrupted()));
+                }
+                let has_failed = seeds.add(runs.map_err(|reason| self.error(reason))?);
+                let lines = has_failed.then(|| report::lines_of_last(&seeds, &self.repeat(additions, seeds.last_seed)));
+                let (done, failing) = (seeds.count(), seeds.failing());
+                host.progress(Progress::Seeds { done, total, failing, lines: lines.as_deref() });
+                if failing >= failing_max {
+                    return Err(None);
+                }
+            }
+            Ok(())
+        });
+        ended.err().flatten().map_or(Ok(seeds), Err)
+    }
+
     fn repeat(&self, additions: Additions, seed: u64) -> String {
         self.source.policies().command(&command::of_seed(self.argument(), additions, &self.set, seed))
     }
+}
+
+fn why(abort: Abort) -> String {
+    if let Abort::Panic(why) = abort { why } else { "stopped".into() }
 }
 
 impl Check {
@@ -202,6 +231,7 @@ impl Check {
             outcome: &self.outcome,
             expectations: &self.expectations,
             harms: &self.harms,
+            experiment_runs: self.experiment_runs,
             untried: &self.untried,
             replay: &|seed| self.scenario.repeat(self.additions, seed),
         })

@@ -2,7 +2,6 @@
 
 mod timestamps;
 
-use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use super::levels::{Demand, Demands, Replicas};
@@ -46,7 +45,7 @@ pub(super) fn has_writes(spec: &Spec) -> bool {
     spec.clients.iter().any(writes) || any_action(spec, is_write)
 }
 
-fn writes(group: &ClientGroup) -> bool {
+pub(crate) fn writes(group: &ClientGroup) -> bool {
     let mix = &group.mix;
     [mix.update, mix.remove, mix.put, mix.delete, mix.write_then_read].iter().any(|weight| *weight > 0.0)
         || matches!(group.arrival, Arrival::Trace(_))
@@ -444,21 +443,6 @@ impl Spec {
     pub(crate) fn standings(&self) -> impl Fn(Property) -> Guarantee {
         let facts = Facts::of(self);
         move |property| facts.standing(property)
-    }
-
-    /// All threats to these properties that the configuration has, each once, in the order of their tables.
-    pub(crate) fn threats_to(&self, properties: &[Property]) -> Vec<Threat> {
-        let (facts, found) = (Facts::of(self), RefCell::new(Vec::new()));
-        for property in properties {
-            // A table is asked for its next threat as long as none is there.
-            property.standing_under(|threat| {
-                if facts.has(threat) && !found.borrow().contains(&threat) {
-                    found.borrow_mut().push(threat);
-                }
-                false
-            });
-        }
-        found.into_inner()
     }
 }
 

@@ -7,12 +7,13 @@ use serde_json::{Value as Json, json};
 use super::seeds::{coverage, inconclusive, judgement_line, last_line, line_of, table};
 use crate::campaign::Status;
 use crate::campaign::seeds::{
-    CheckHarm, CheckHarmKind, Failure, Outcome, Seeds, Survey, UntriedFault, Violation, is_over_seeds,
+    CheckHarm, CheckHarmKind, Failure, Fix, Outcome, Seeds, Survey, UntriedFault, Violation, is_over_seeds,
 };
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::{Property, Verdict};
 use crate::measure::wording::{count, counted, list, share};
-use crate::scenario::swarm::Remedy;
+use crate::results::command::assignments;
+use crate::scenario::swarm::{FaultKind, Remedy};
 
 /// The size of a screen.
 const LINES: usize = 40;
@@ -46,6 +47,7 @@ pub(crate) struct Report<'a> {
     pub outcome: &'a Outcome,
     pub expectations: &'a [Expectation],
     pub harms: &'a [CheckHarm],
+    pub experiment_runs: u64,
     pub untried: &'a [UntriedFault],
     /// The command that repeats a failing seed.
     pub replay: &'a dyn Fn(u64) -> String,
@@ -105,20 +107,28 @@ impl Report<'_> {
     pub fn add_survey(&self, to: &mut Json) {
         let Some(survey) = &self.seeds.survey else { return };
         let harms = self.harms.iter().map(|harm| {
+            let fix = harm.fix.as_ref().map(|Fix { set, runs, before, after }| {
+                let set: Json = set.iter().cloned().collect();
+                json!({ "set": set, "runs": runs, "before": before, "after": after })
+            });
+            let (runs, amount) = (harm.without_faults.runs, harm.without_faults.amount);
+            let operations = harm.operations.map(|_| amount.operations);
             json!({
                 "kind": harm.kind.key(), "setting": harm.setting, "runs_with": harm.runs_with, "runs": harm.runs,
                 "total": harm.total, "operations": harm.operations, "cause": harm.cause, "seed": harm.seed,
-                "command": harm.command, "assertion": harm.assertion,
+                "command": harm.command, "assertion": harm.assertion, "gone_with": fix,
+                "without_faults": { "runs": runs, "total": amount.events, "operations": operations },
             })
         });
         to["harms"] = harms.collect();
+        to["experiment_runs"] = self.experiment_runs.into();
         to["harms_not_tested"] = survey.untested().into_iter().map(CheckHarmKind::key).collect();
         to["unsettled_runs"] = survey.unsettled_runs().into();
         to["faults"] = json!({
             "tried": survey.faults.runs.iter().map(|(kind, runs)| (kind.key(), *runs)).collect::<Json>(),
-            "down_at_once": survey.faults.down_max,
+            "down_at_once": survey.faults.downs.most,
             "share_of_time": survey.faults.faulty_share().unwrap_or(0.0),
-            "not_tried": self.untried.iter().map(|fault| (fault.key, remedy(&fault.remedy))).collect::<Json>(),
+            "not_tried": self.untried.iter().map(|fault| (fault.key.as_str(), remedy(&fault.remedy))).collect::<Json>(),
         });
     }
 
@@ -141,6 +151,8 @@ impl Report<'_> {
         let mut lines = vec![format!("{}: {harms}; {verdict}", self.name)];
         let faulty = self.seeds.survey.as_ref().and_then(|survey| survey.faults.faulty_share());
         let faulty = faulty.map(|faulty| format!("Faults lasted for {} of the time.", share(faulty)));
+        let are_in_vain = self.seeds.survey.as_ref().is_some_and(|survey| survey.faults.are_in_vain());
+        let faulty = faulty.or_else(|| are_in_vain.then(|| "No fault had any effect.".into()));
         let advice = "A harm fails the check once its `assert` line is in \"expect\".";
         let notes = Vec::from_iter(faulty.into_iter().chain((kinds > 0).then(|| advice.into())));
         lines.extend(Some(notes.join(" ")).filter(|line| !line.is_empty()));
@@ -150,7 +162,7 @@ impl Report<'_> {
     /// The lines of each kind of harm, in its worst setting.
     fn worst_harms(&self) -> Vec<Vec<String>> {
         let lines = |of_kind: &[CheckHarm]| {
-            let worst = of_kind.iter().rev().max_by_key(|harm| (harm.runs_with, harm.total));
+            let worst = of_kind.iter().rev().max_by_key(|harm| harm.severity());
             let mut lines = harm_lines(worst.expect("no chunk is empty"));
             if of_kind.len() > 1 {
                 lines[0] += &format!("; also in {}", counted(of_kind.len() - 1, "other setting"));
@@ -279,16 +291,17 @@ impl Report<'_> {
     fn faults(&self, layout: Layout) -> Vec<String> {
         let Some(Survey { faults, .. }) = &self.seeds.survey else { return Vec::new() };
         let tried = faults.runs.iter().map(|(kind, runs)| format!("{} {}", kind.words(), count(*runs)));
-        let down = (faults.down_max > 0).then(|| format!("never more than {} down", counted(faults.down_max, "node")));
+        let most = Some(faults.downs.most).filter(|most| *most > 0 && !faults.runs.is_empty());
+        let down = most.map(|most| format!("never more than {} down", counted(most, "node")));
         let mut lines = listed("Faults tried, with their runs:", tried.chain(down).collect());
-        if lines.is_empty() {
+        if lines.is_empty() && !faults.are_in_vain() {
             lines.push("No run had a fault.".into());
         }
         let mut by_remedy: Vec<(&Remedy, Vec<&str>)> = Vec::new();
         for fault in self.untried {
             match by_remedy.iter_mut().find(|(known, _)| **known == fault.remedy) {
-                Some((_, faults)) => faults.push(fault.words),
-                None => by_remedy.push((&fault.remedy, vec![fault.words])),
+                Some((_, faults)) => faults.push(&fault.words),
+                None => by_remedy.push((&fault.remedy, vec![&fault.words])),
             }
         }
         let untried = by_remedy.iter().map(|(how, faults)| (faults.join(", "), remedy(how)));
@@ -321,12 +334,28 @@ fn harm_lines(harm: &CheckHarm) -> Vec<String> {
         None => format!("{} in all", counted(harm.total, among)),
     };
     let runs = format!("{} of {}", count(harm.runs_with), counted(harm.runs, "run"));
-    vec![
-        format!("{}{rest}{setting} in {runs}: {amount}", first.to_uppercase()),
-        format!("  cause   {}", harm.cause),
-        format!("  repeat  {}", harm.command),
-        format!("  assert  {}", harm.assertion),
-    ]
+    let fix = harm.fix.as_ref().map(|Fix { set, runs, before, after }| {
+        let (gone, runs) = (if *after == 0 { "gone" } else { "mostly gone" }, counted(*runs, "run"));
+        format!("          {gone} with{} ({} → {} in {runs})", assignments(set), count(*before), count(*after))
+    });
+    let lines = [
+        Some(format!("{}{rest}{setting} in {runs}: {amount}{}", first.to_uppercase(), without_faults(harm))),
+        Some(format!("  cause   {}", harm.cause)),
+        fix,
+        Some(format!("  repeat  {}", harm.command)),
+        Some(format!("  assert  {}", harm.assertion)),
+    ];
+    lines.into_iter().flatten().collect()
+}
+
+fn without_faults(harm: &CheckHarm) -> String {
+    let (runs, amount) = (harm.without_faults.runs, harm.without_faults.amount);
+    match (runs, amount.events, amount.operations) {
+        (0, ..) => String::new(),
+        (_, 0, _) => format!("; none in {} without faults", counted(runs, "run")),
+        (.., 0) => "; also without faults".into(),
+        (_, events, all) => format!("; also without faults ({})", share(events as f64 / all as f64)),
+    }
 }
 
 fn remedy(remedy: &Remedy) -> String {
@@ -334,6 +363,11 @@ fn remedy(remedy: &Remedy) -> String {
         Remedy::MoreSeeds => "none was drawn; try more --seeds".into(),
         Remedy::WithoutAsIs => "leave out --as-is".into(),
         Remedy::Options(options) => (*options).into(),
+        Remedy::Times(from, to) => format!("--set chaos.from={from} --set chaos.to={to}"),
+        Remedy::Drill(name) => format!("the drill {name} of `dynamo-sim drill`"),
+        Remedy::NoEffect(FaultKind::Skew) => "no effect, since no skewed clock decided anything".into(),
+        Remedy::NoEffect(_) => "no effect, since they met no operation and no data".into(),
+        Remedy::MoreNodes => "random ones need at least 2 nodes".into(),
         Remedy::Step(step) => format!("in \"script\": {step}"),
         Remedy::OwnSteps => "steps in \"script\"".into(),
     }

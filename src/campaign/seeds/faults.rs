@@ -1,33 +1,47 @@
-//! The faults that the runs of a check had, and those that none had. A check says nothing about the latter.
+//! The faults that the runs of a check tried, and those that none did. A check says nothing about the latter.
+//!
+//! A fault counts as tried only where it could do something.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::down::{Domain, Downs};
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::outcome::{FaultResult, RunEnd};
 use crate::kernel::ids::NodeId;
-use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
+use crate::measure::Measured;
+use crate::scenario::spec::Spec;
 use crate::scenario::swarm::{FaultKind, Remedy, Swarm};
+use crate::scenario::world::World;
 
 /// The faults of one run or of many.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct TriedFaults {
-    /// The runs that had each kind.
+    /// The runs that tried each kind.
     pub runs: BTreeMap<FaultKind, u64>,
-    /// The most nodes that were crashed or paused at the same time.
-    pub down_max: usize,
-    /// Whether those were all the nodes in some run.
-    had_outage: bool,
+    /// The kinds that occurred, with or without an effect.
+    occurred: BTreeSet<FaultKind>,
+    pub downs: Downs,
+    /// The kinds that met each group of clients that works for only a part of the run.
+    by_shift: BTreeMap<Shift, BTreeSet<FaultKind>>,
     /// The time in which clients worked, and the part of it in which some fault lasted.
     load_ms: f64,
     faulty_ms: f64,
 }
 
-/// Faults that no run had.
+/// A group of clients with its `start` and `stop`.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+struct Shift {
+    group: String,
+    start: Span,
+    stop: Option<Span>,
+}
+
+/// Faults that no run tried.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct UntriedFault {
-    pub key: &'static str,
-    pub words: &'static str,
+    pub key: String,
+    pub words: String,
     pub remedy: Remedy,
 }
 
@@ -39,19 +53,43 @@ pub(super) fn fault_of<'a>(config: &'a RunConfig, result: &FaultResult) -> Optio
     }
 }
 
+/// Whether a step is a fault or changes the members. A change of the load belongs to the workload.
+pub(super) fn is_fault(action: &Action) -> bool {
+    action.disturbs() && !matches!(action, Action::Fault(Fault::Load(_)))
+}
+
 impl TriedFaults {
-    pub fn of(config: &RunConfig, end: &RunEnd) -> TriedFaults {
-        let faults = end.faults.iter().filter_map(|result| fault_of(config, result));
-        let mut kinds: BTreeSet<FaultKind> = faults.filter_map(FaultKind::of).collect();
-        kinds.extend(end.moves.first().map(|_| FaultKind::MembershipChange));
-        let down_max = down_max(config, end);
+    pub fn of(spec: &Spec, config: &RunConfig, end: &RunEnd, measured: &Measured) -> TriedFaults {
+        let faults = end.faults.iter().filter_map(|result| {
+            let fault = fault_of(config, result)?;
+            Some((FaultKind::of(fault)?, fault, result))
+        });
+        let mut occurred: BTreeSet<FaultKind> = faults.clone().map(|(kind, ..)| kind).collect();
+        let mut rows = measured.timeline().iter();
+        let work_ends = rows.rfind(|row| row.started > 0 || row.ended != [[0; 2]; 2]).map(|row| row.to);
+        let faults = faults.filter(|&(kind, fault, result)| could_harm(kind, fault, result, end, measured, work_ends));
+        let tried: Vec<(FaultKind, &FaultResult)> = faults.map(|(kind, _, result)| (kind, result)).collect();
+        let mut kinds: BTreeSet<FaultKind> = tried.iter().map(|(kind, _)| *kind).collect();
+        occurred.extend(end.moves.first().map(|_| FaultKind::MembershipChange));
+        kinds.extend(
+            end.moves
+                .iter()
+                .find(|change| change.had_to_move > 0 || change.to.is_some())
+                .map(|_| FaultKind::MembershipChange),
+        );
+        let shifts = spec.clients.iter().filter(|group| group.start > spec.warmup || group.stop.is_some());
+        let shifts = shifts.map(|group| Shift { group: group.name.to_string(), start: group.start, stop: group.stop });
+        let met = |shift: &Shift| {
+            tried.iter().filter(|(kind, fault)| shift.meets(*kind, fault)).map(|(kind, _)| *kind).collect()
+        };
         let load_ends = end.load_ended_at.unwrap_or(end.ended_at);
         TriedFaults {
             runs: kinds.into_iter().map(|kind| (kind, 1)).collect(),
-            down_max,
-            had_outage: down_max >= config.ring.initial_members.len(),
+            occurred,
+            downs: Downs::of(&World::of(spec), config, end),
+            by_shift: shifts.map(|shift| (shift.clone(), met(&shift))).collect(),
             load_ms: load_ends.as_ms(),
-            faulty_ms: faulty_for(end, load_ends).as_ms(),
+            faulty_ms: faulty_for(tried.iter().map(|(_, fault)| *fault), load_ends).as_ms(),
         }
     }
 
@@ -59,10 +97,16 @@ impl TriedFaults {
         self.runs.contains_key(&kind)
     }
 
+    /// Whether there were faults, and none of them could do anything.
+    pub fn are_in_vain(&self) -> bool {
+        self.runs.is_empty() && !self.occurred.is_empty()
+    }
+
     pub fn add(&mut self, other: &TriedFaults) {
         other.runs.iter().for_each(|(kind, runs)| *self.runs.entry(*kind).or_default() += runs);
-        self.down_max = self.down_max.max(other.down_max);
-        self.had_outage |= other.had_outage;
+        self.occurred.extend(&other.occurred);
+        self.downs.add(&other.downs);
+        other.by_shift.iter().for_each(|(shift, kinds)| self.by_shift.entry(shift.clone()).or_default().extend(kinds));
         self.load_ms += other.load_ms;
         self.faulty_ms += other.faulty_ms;
     }
@@ -73,16 +117,74 @@ impl TriedFaults {
     }
 
     pub fn untried(&self, swarm: &Swarm<'_>) -> Vec<UntriedFault> {
-        let kinds = FaultKind::ALL.into_iter().filter(|kind| !self.has(*kind));
-        let kinds = kinds.map(|kind| UntriedFault { key: kind.key(), words: kind.words(), remedy: swarm.remedy(kind) });
-        let outage = UntriedFault { key: "outage", words: "all nodes together", remedy: swarm.remedy_for_outage() };
-        kinds.chain(Some(outage).filter(|_| !self.had_outage)).collect()
+        let untried = |key: &str, words: &str, remedy| UntriedFault { key: key.into(), words: words.into(), remedy };
+        let mut all = Vec::new();
+        for (shift, met) in &self.by_shift {
+            let missed = self.runs.keys().filter(|kind| !met.contains(kind) && **kind != FaultKind::MembershipChange);
+            let missed: Vec<&str> = missed.map(|kind| kind.words()).collect();
+            if !missed.is_empty() {
+                let words = format!("{} while `{}` runs", missed.join(", "), shift.group);
+                all.push(untried(
+                    &format!("clients.{}", shift.group),
+                    &words,
+                    swarm.remedy_for_time(shift.start, shift.stop),
+                ));
+            }
+        }
+        for kind in FaultKind::ALL.into_iter().filter(|kind| !self.has(*kind)) {
+            let remedy = if self.occurred.contains(&kind) { Remedy::NoEffect(kind) } else { swarm.remedy(kind) };
+            all.push(untried(kind.key(), kind.words(), remedy));
+        }
+        let spared = self.downs.domains.iter().filter(|(_, was_down)| !**was_down);
+        all.extend(spared.map(|(domain, _)| match domain {
+            Domain::Rack(..) => untried("rack", "each whole rack", Remedy::Drill("rack-down")),
+            Domain::Region(_) => untried("region", "each whole region", Remedy::Drill("region-down")),
+            Domain::Cluster => untried("outage", "all nodes together", swarm.remedy_for_outage()),
+        }));
+        all.dedup();
+        all
     }
 }
 
-fn faulty_for(end: &RunEnd, until: SimTime) -> Span {
+impl Shift {
+    fn meets(&self, kind: FaultKind, fault: &FaultResult) -> bool {
+        let is_early = fault.to.is_some_and(|to| to.0 <= self.start.0);
+        kind.loses_data() || !is_early && self.stop.is_none_or(|stop| fault.from.0 < stop.0)
+    }
+}
+
+/// `work_ends` is when the last operation ended. Gossip alone gives most faults hits, so hits are not enough.
+fn could_harm(
+    kind: FaultKind,
+    fault: &Fault,
+    result: &FaultResult,
+    end: &RunEnd,
+    measured: &Measured,
+    work_ends: Option<SimTime>,
+) -> bool {
+    let is_used = |node: &NodeId| {
+        let stats = &end.nodes[node.index()];
+        stats.reads + stats.writes + stats.gets_coordinated + stats.puts_coordinated + end.stored_keys[node.index()] > 0
+    };
+    match (fault, work_ends) {
+        // Their hits are changed timestamps and lost keys.
+        (Fault::Skew { .. } | Fault::Wipe { .. }, _) | (_, None) => result.hits > 0,
+        (_, Some(work_ends)) => {
+            // Clients that know of an outage send nothing, so it can fail operations without a hit.
+            let is_outage = matches!(fault, Fault::Crash { .. } | Fault::Pause { .. } | Fault::Cut(_));
+            let has_effect = result.hits > 0 || is_outage && measured.failures_during(result) > 0;
+            let is_felt = has_effect && (result.from < work_ends || result.to.is_none());
+            // A node that is down until the end may have had no chance to serve anybody.
+            let matters = fault.nodes().is_empty() || fault.nodes().iter().any(is_used) || result.to.is_none();
+            matters && (is_felt || kind.loses_data())
+        }
+    }
+}
+
+/// `faults` are in the order of their beginnings.
+fn faulty_for<'a>(faults: impl Iterator<Item = &'a FaultResult>, until: SimTime) -> Span {
     let (mut total, mut counted_to) = (Span::ZERO, SimTime::ZERO);
-    for fault in &end.faults {
+    for fault in faults {
         let (from, to) = (fault.from.max(counted_to), fault.to.unwrap_or(until).min(until));
         if to > from {
             total = total + to.since(from);
@@ -90,28 +192,4 @@ fn faulty_for(end: &RunEnd, until: SimTime) -> Span {
         }
     }
     total
-}
-
-fn down_max(config: &RunConfig, end: &RunEnd) -> usize {
-    // At one instant, a node that returns comes before one that goes down.
-    let mut changes = Vec::new();
-    for result in &end.faults {
-        let Some(Fault::Crash { nodes, .. } | Fault::Pause { nodes }) = fault_of(config, result) else { continue };
-        for &node in nodes.iter().filter(|_| result.to != Some(result.from)) {
-            changes.push((result.from, true, node));
-            changes.extend(result.to.map(|to| (to, false, node)));
-        }
-    }
-    sort::ascending(&mut changes);
-    let mut faults_by_node: BTreeMap<NodeId, u32> = BTreeMap::new();
-    let mut most = 0;
-    for (_, goes_down, node) in changes {
-        let faults = faults_by_node.entry(node).or_default();
-        *faults = if goes_down { *faults + 1 } else { *faults - 1 };
-        if *faults == 0 {
-            faults_by_node.remove(&node);
-        }
-        most = most.max(faults_by_node.len());
-    }
-    most
 }

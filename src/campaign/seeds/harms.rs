@@ -5,19 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::causes::{Cause, Causes, Circumstances};
-use super::faults::{TriedFaults, fault_of};
-use crate::campaign::play::RunResult;
-use crate::check::assumptions::Threat;
-use crate::check::{Finding, Property};
-use crate::cluster::config::RunConfig;
+use super::amounts::{Amount, Amounts, Run};
+use super::candidates::Overrides;
+use super::causes::Causes;
+use super::faults::{TriedFaults, is_fault};
 use crate::kernel::time::Span;
-use crate::measure::judged::Judged;
-use crate::measure::metrics::{FailureReason, LossCause, MetricOp, SessionGuarantee};
 use crate::measure::wording::share;
-use crate::measure::{Measured, Metric, Scope};
-use crate::protocol::marks::Mark;
-use crate::scenario::spec::{Action, Spec};
 use crate::scenario::swarm::{FaultKind, SETTLE};
 
 /// What can go wrong in a cluster, as a check reports it.
@@ -45,6 +38,17 @@ pub enum CheckHarmKind {
 use CheckHarmKind::*;
 
 impl CheckHarmKind {
+    pub(crate) const ALL: [CheckHarmKind; 8] = [
+        LostWrites,
+        LostInitialValues,
+        UnreachableWrites,
+        StaleReads,
+        OwnWritesMissed,
+        ReturningDeletes,
+        Divergence,
+        FailedOperations,
+    ];
+
     /// The kinds of which a check also says that it has seen none. The others are special cases of lost writes.
     pub(crate) const USUAL: [CheckHarmKind; 6] =
         [LostWrites, StaleReads, OwnWritesMissed, ReturningDeletes, Divergence, FailedOperations];
@@ -114,7 +118,8 @@ pub struct CheckHarm {
     pub total: u64,
     /// The operations that it could have happened to, where it happens to operations.
     pub operations: Option<u64>,
-    /// The commonest cause in words. It begins with "likely" if it is inferred from the configuration and the faults.
+    /// The cause in words: the commonest that was recorded, or the one that an experiment has shown. Otherwise it begins
+    /// with "not known".
     pub cause: String,
     /// The first seed that had it.
     pub seed: u64,
@@ -122,68 +127,108 @@ pub struct CheckHarm {
     pub command: String,
     /// What to add to `expect`, so that it fails the check: one or more members of that list, as JSON.
     pub assertion: String,
+    pub(crate) has_recorded_cause: bool,
+    pub(crate) fix: Option<Fix>,
+    pub(crate) without_faults: WithoutFaults,
+}
+
+impl CheckHarm {
+    /// The paths and values, as of `--set`, with which more than three quarters of it went away in its worst seeds.
+    pub fn gone_with(&self) -> Option<&[(String, String)]> {
+        self.fix.as_ref().map(|fix| &fix.set[..])
+    }
+
+    /// Whether it occurred in a run without faults; `None` if there was no such run.
+    pub fn occurs_without_faults(&self) -> Option<bool> {
+        (self.without_faults.runs > 0).then_some(self.without_faults.amount.events > 0)
+    }
+
+    /// Orders the settings that have one kind of harm.
+    pub(crate) fn severity(&self) -> (u64, u64) {
+        (self.runs_with, self.total)
+    }
+}
+
+/// A change that has removed a harm, with the events that some runs had before and after it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Fix {
+    pub set: Overrides,
+    pub runs: u64,
+    pub before: u64,
+    pub after: u64,
+}
+
+/// A harm in the runs that had no fault.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub(crate) struct WithoutFaults {
+    pub runs: u64,
+    pub amount: Amount,
+}
+
+impl WithoutFaults {
+    pub(super) fn add(&mut self, runs: u64, amount: Amount) {
+        *self = WithoutFaults { runs: self.runs + runs, amount: self.amount + amount };
+    }
 }
 
 /// One kind of harm in one run or in many, in which it could have happened.
 #[derive(Clone, Default, Debug)]
 struct Tally {
     runs_with: u64,
-    total: u64,
-    operations: Option<u64>,
+    amount: Amount,
+    without_faults: WithoutFaults,
     first_seed: Option<u64>,
     causes: Causes,
-    /// Failed operations by the faults during which they were in progress.
-    during: BTreeMap<FaultKind, u64>,
     assertions: BTreeSet<&'static str>,
+}
+
+/// What experiments need to know of a run that had some harm.
+#[derive(Clone, Debug)]
+pub(super) struct HarmedRun {
+    pub seed: u64,
+    pub amounts: Amounts,
+    pub has_faults: bool,
+    /// The kinds that it tried.
+    pub faults: Vec<FaultKind>,
 }
 
 /// The harms of one run, or of the runs of one setting.
 #[derive(Clone, Default, Debug)]
-pub(crate) struct Harms {
+pub(super) struct Harms {
     setting: String,
     runs: u64,
     tallies: BTreeMap<CheckHarmKind, Tally>,
+    pub harmed: Vec<HarmedRun>,
     /// Runs at whose end replicas differed while repairs could still come.
     pub unsettled_runs: u64,
 }
 
-/// A run that was measured and judged.
-struct Run<'a> {
-    config: &'a RunConfig,
-    result: &'a RunResult,
-    measured: &'a Measured,
-    judged: &'a Judged,
-    circumstances: Circumstances<'a>,
-}
-
 impl Harms {
-    /// Of one run. Without clients it has none.
-    pub fn of(setting: String, spec: &Spec, config: &RunConfig, result: &RunResult, faults: &TriedFaults) -> Harms {
+    /// Of one run.
+    pub fn of(setting: String, run: &Run<'_>, faults: &TriedFaults) -> Harms {
         let mut harms = Harms { setting, runs: 1, ..Harms::default() };
-        let (Some(measured), Some(marks)) = (&result.measured, &result.marks) else { return harms };
-        let Some(judged) = measured.judged() else { return harms };
-        let run = Run { config, result, measured, judged, circumstances: Circumstances { spec, faults, marks } };
-        let is_unsettled = judged.divergent_end > 0 && run.may_still_repair();
-        harms.unsettled_runs = is_unsettled.into();
-        let tallies = [
-            (LostWrites, run.lost_writes()),
-            (LostInitialValues, run.lost_initial_values()),
-            (UnreachableWrites, run.unreachable_writes()),
-            (StaleReads, run.stale_reads()),
-            (OwnWritesMissed, run.own_writes_missed()),
-            (ReturningDeletes, run.returning_deletes()),
-            (Divergence, run.divergence().filter(|_| !is_unsettled)),
-            (FailedOperations, run.failed_operations()),
-        ];
-        for (kind, tally) in tallies {
-            let Some(mut tally) = tally else { continue };
-            if tally.total > 0 {
-                (tally.runs_with, tally.first_seed) = (1, Some(result.seed));
-                if tally.assertions.is_empty() {
-                    tally.assertions.insert(kind.assertion());
-                }
+        let (seed, has_faults) = (run.result.seed, run.config.steps.iter().any(|step| is_fault(&step.action)));
+        let mut amounts = Amounts::default();
+        for kind in CheckHarmKind::ALL {
+            let Some((amount, causes)) = run.count(kind) else { continue };
+            if kind == Divergence && amount.events > 0 && may_still_repair(run) {
+                harms.unsettled_runs = 1;
+                continue;
             }
+            let mut tally = Tally { amount, causes, ..Tally::default() };
+            if !has_faults {
+                tally.without_faults.add(1, amount);
+            }
+            if amount.events > 0 {
+                let is_unread = kind == ReturningDeletes && run.measured.judged().is_some_and(|it| it.resurrected == 0);
+                tally.assertions.insert(if is_unread { NO_DELETED_VALUE_STAYS } else { kind.assertion() });
+                (tally.runs_with, tally.first_seed) = (1, Some(seed));
+            }
+            amounts.0[kind as usize] = amount;
             harms.tallies.insert(kind, tally);
+        }
+        if amounts.0.iter().any(|amount| amount.events > 0) {
+            harms.harmed.push(HarmedRun { seed, amounts, has_faults, faults: faults.runs.keys().copied().collect() });
         }
         harms
     }
@@ -193,14 +238,14 @@ impl Harms {
         self.setting.clone_from(&other.setting);
         self.runs += other.runs;
         self.unsettled_runs += other.unsettled_runs;
+        self.harmed.extend_from_slice(&other.harmed);
         for (kind, more) in &other.tallies {
             let tally = self.tallies.entry(*kind).or_default();
             tally.runs_with += more.runs_with;
-            tally.total += more.total;
-            tally.operations = more.operations.map(|more| more + tally.operations.unwrap_or(0));
+            tally.amount = tally.amount + more.amount;
+            tally.without_faults.add(more.without_faults.runs, more.without_faults.amount);
             tally.first_seed = tally.first_seed.or(more.first_seed);
             tally.causes.add(&more.causes);
-            more.during.iter().for_each(|(fault, count)| *tally.during.entry(*fault).or_default() += count);
             tally.assertions.extend(&more.assertions);
         }
     }
@@ -210,21 +255,24 @@ impl Harms {
         self.tallies.contains_key(&kind)
     }
 
-    /// Those that happened. `command` repeats a seed.
+    /// Those that happened, before any experiment. `command` repeats a seed.
     pub fn seen(&self, command: &dyn Fn(u64) -> String) -> Vec<CheckHarm> {
         let seen = self.tallies.iter().filter_map(|(&kind, tally)| {
-            let seed = tally.first_seed?;
+            let (seed, cause) = (tally.first_seed?, tally.recorded_cause());
             Some(CheckHarm {
                 kind,
                 setting: self.setting.clone(),
                 runs_with: tally.runs_with,
                 runs: self.runs,
-                total: tally.total,
-                operations: tally.operations,
-                cause: tally.cause(),
+                total: tally.amount.events,
+                operations: Some(tally.amount.operations).filter(|operations| *operations > 0),
+                has_recorded_cause: cause.is_some(),
+                cause: cause.unwrap_or_else(|| "not known: only the worst setting gets experiments".into()),
                 seed,
                 command: command(seed),
                 assertion: Vec::from_iter(tally.assertions.iter().copied()).join(", "),
+                fix: None,
+                without_faults: tally.without_faults,
             })
         });
         seen.collect()
@@ -232,130 +280,15 @@ impl Harms {
 }
 
 impl Tally {
-    fn cause(&self) -> String {
-        let Some((cause, count)) = self.causes.commonest() else { return "not known".into() };
-        if !cause.is_recorded() {
-            return format!("likely: {}", cause.words());
-        }
-        let mut text = cause.words().to_string();
-        if count < self.total {
-            text += &format!(" ({})", share(count as f64 / self.total as f64));
-        }
-        // Faults overlap, so their counts are no parts of the total.
-        let during = self.during.iter().max_by_key(|(_, count)| **count).filter(|(_, count)| **count * 2 > self.total);
-        during.map_or(text.clone(), |(fault, _)| format!("{text}; most often during {}", fault.words()))
+    fn recorded_cause(&self) -> Option<String> {
+        let ((cause, events), all) = (self.causes.commonest()?, self.amount.events);
+        let part = if events < all { format!(" ({})", share(events as f64 / all as f64)) } else { String::new() };
+        Some(format!("{}{part}", cause.words()))
     }
 }
 
-impl Run<'_> {
-    fn number(&self, metric: Metric) -> f64 {
-        self.measured.value(&metric, &Scope::default()).number().unwrap_or(0.0)
-    }
-
-    fn count(&self, metric: Metric) -> u64 {
-        self.number(metric) as u64
-    }
-
-    /// A harm that violates one of these properties.
-    fn inferred(&self, total: u64, operations: Option<u64>, properties: &[Property]) -> Tally {
-        let causes = Causes::inferred(self.circumstances.candidates(properties), total > 0);
-        Tally { total, operations, causes, ..Tally::default() }
-    }
-
-    fn lost_writes(&self) -> Option<Tally> {
-        let by_cause = LossCause::ALL.iter().map(|&cause| (Cause::Loss(cause), self.judged.lost[cause as usize]));
-        recorded(by_cause.collect(), self.judged.acked)
-    }
-
-    fn lost_initial_values(&self) -> Option<Tally> {
-        Some(self.inferred(self.judged.lost_initial_values?, None, &[Property::OwnershipKept]))
-    }
-
-    fn unreachable_writes(&self) -> Option<Tally> {
-        recorded(vec![(Cause::HoldersDown, self.judged.unreachable)], self.judged.acked)
-    }
-
-    fn stale_reads(&self) -> Option<Tally> {
-        let reads = self.number(Metric::Count(MetricOp::Get)) * self.number(Metric::Success(MetricOp::Get));
-        let reads = reads.round() as u64;
-        (reads > 0 && self.judged.acked > 0).then(|| self.inferred(self.count(Metric::StaleReads), Some(reads), READS))
-    }
-
-    fn own_writes_missed(&self) -> Option<Tally> {
-        let [reads, missed] = self.judged.tally(0, None).guarantees[SessionGuarantee::ReadYourWrites as usize];
-        // A session misses each of its writes that a colliding clock has dropped, whatever the quorums do.
-        let has_collisions = self.judged.lost[LossCause::ClockCollision as usize] > 0;
-        let properties = [&[Property::NoLostAcknowledgedWrites][..usize::from(has_collisions)], READS].concat();
-        (reads > 0).then(|| self.inferred(missed, Some(reads), &properties))
-    }
-
-    fn returning_deletes(&self) -> Option<Tally> {
-        let spec = self.circumstances.spec;
-        let removes = spec.clients.iter().any(|group| group.mix.remove > 0.0)
-            || spec.script.iter().any(|step| matches!(&step.action, Action::Update(update) if update.remove.is_some()));
-        let read = self.judged.resurrected;
-        let violations = match self.result.findings.get(&Property::NoResurrectedDeletes) {
-            Some(Finding::Violated { violations, .. }) => *violations,
-            _ => 0,
-        };
-        // A deleted key that is read counts in both.
-        let total = read.max(violations);
-        if total == 0 && !removes && self.count(Metric::Count(MetricOp::Delete)) == 0 {
-            return None;
-        }
-        let mut candidates = self.circumstances.candidates(&[
-            Property::TombstonesWin,
-            Property::Regular,
-            Property::NoResurrectedDeletes,
-        ]);
-        if removes && self.circumstances.has_reached(&[Mark::SiblingsMerged]) {
-            candidates.insert(0, Cause::Merges);
-        }
-        let assertion = if read > 0 { ReturningDeletes.assertion() } else { NO_DELETED_VALUE_STAYS };
-        let assertions = Some(assertion).filter(|_| total > 0).into_iter().collect();
-        Some(Tally { total, causes: Causes::inferred(candidates, total > 0), assertions, ..Tally::default() })
-    }
-
-    fn divergence(&self) -> Option<Tally> {
-        let total = self.judged.divergent_end;
-        let mut candidates = self.circumstances.candidates(&[Property::Convergence]);
-        if candidates.contains(&Cause::Threat(Threat::NoAntiEntropy))
-            && self.circumstances.has_reached(&[Mark::UnflushedLost])
-        {
-            candidates.push(Cause::UnflushedUnrepaired);
-        }
-        let tally = Tally { total, causes: Causes::inferred(candidates, total > 0), ..Tally::default() };
-        (self.config.node.n > 1 && (total > 0 || self.judged.acked > 0)).then_some(tally)
-    }
-
-    /// Whether the run ended so soon that replicas which differ say nothing about the cluster.
-    fn may_still_repair(&self) -> bool {
-        let spec = self.circumstances.spec;
-        let has_rounds = spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.every.is_some());
-        spec.settle < SETTLE_MIN || spec.settle < SETTLE && (has_rounds || self.result.end.hints_pending > 0)
-    }
-
-    fn failed_operations(&self) -> Option<Tally> {
-        let failures = |&reason| (Cause::Failure(reason), self.count(Metric::Failures(MetricOp::Ops, reason)));
-        let unfinished = (Cause::Unfinished, self.count(Metric::Unfinished(MetricOp::Ops)));
-        let by_cause = FailureReason::ALL.iter().map(failures).chain([unfinished]).collect();
-        let mut tally = recorded(by_cause, self.count(Metric::Count(MetricOp::Ops)))?;
-        for result in &self.result.end.faults {
-            let Some(fault) = fault_of(self.config, result) else { continue };
-            // It makes no difference to a client what a node that is down has lost.
-            let kind = FaultKind::of(fault).filter(|kind| *kind != FaultKind::PowerFailure);
-            *tally.during.entry(kind.unwrap_or(FaultKind::Crash)).or_default() += self.measured.failures_during(result);
-        }
-        Some(tally)
-    }
-}
-
-/// The properties that a stale read violates. Only the second lists the threats of vector clocks.
-const READS: &[Property] = &[Property::Regular, Property::ReadYourWrites];
-
-/// A harm whose events have recorded causes; `None` without operations.
-fn recorded(by_cause: Vec<(Cause, u64)>, operations: u64) -> Option<Tally> {
-    let total = by_cause.iter().map(|(_, count)| count).sum();
-    let causes = Causes::recorded(by_cause);
-    (operations > 0).then(|| Tally { total, operations: Some(operations), causes, ..Tally::default() })
+/// Whether the run ended so soon that replicas which differ say nothing about the cluster.
+fn may_still_repair(Run { spec, result, .. }: &Run<'_>) -> bool {
+    let has_rounds = spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.every.is_some());
+    spec.settle < SETTLE_MIN || spec.settle < SETTLE && (has_rounds || result.end.hints_pending > 0)
 }

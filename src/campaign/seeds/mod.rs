@@ -3,7 +3,11 @@
 //! A seed is judged by itself and only what is needed of it is kept, so that memory does not grow with the runs. Seeds
 //! are added in their order: the result does not depend on how many were played at a time.
 
+mod amounts;
+mod candidates;
 mod causes;
+mod down;
+mod experiments;
 mod faults;
 mod harms;
 mod result;
@@ -20,6 +24,7 @@ use crate::scenario::Loaded;
 use crate::scenario::json::Node;
 use crate::scenario::swarm::Swarm;
 pub(crate) use faults::UntriedFault;
+pub(crate) use harms::Fix;
 pub use harms::{CheckHarm, CheckHarmKind};
 use result::judge_seed;
 #[doc(hidden)]
@@ -36,7 +41,7 @@ pub const SEEDS: (u64, u64) = (1, 1_000);
 const SEEDS_FOR_MARKS: u64 = 1_000;
 
 /// So many seeds are played together: enough to use all processors, few enough to keep in memory.
-const BATCH: u64 = 64;
+const BATCH: usize = 64;
 
 /// Plays a run under the number of its setting. The program may fail in it, and then this says what it said.
 pub type Play<'a> = dyn Fn(&RunConfig, u32, &Checks) -> Result<RunResult, String> + Sync + 'a;
@@ -52,8 +57,6 @@ pub struct Check<'a> {
     pub campaign: Campaign,
     /// What to know before believing the result.
     pub notices: Vec<String>,
-    /// Batches double from this size, so that an early failure ends the check soon.
-    pub(crate) first_batch: u64,
 }
 
 impl<'a> Check<'a> {
@@ -72,7 +75,7 @@ impl<'a> Check<'a> {
             notices
                 .push("expectations about nines are left out, since no seed decides them; `sweep` judges them".into());
         }
-        Ok(Check { swarm, campaign, notices, first_batch: BATCH })
+        Ok(Check { swarm, campaign, notices })
     }
 
     /// Judges the seeds in their order; `each` hears whether the last one was broken, and says whether to go on.
@@ -87,10 +90,9 @@ impl<'a> Check<'a> {
     ) -> Result<Seeds, String> {
         let (first, last) = self.campaign.seeds;
         let mut seeds = Seeds::default();
-        let (mut left, mut size) = (first..=last, self.first_batch.clamp(1, BATCH));
+        let mut left = first..=last;
         while !left.is_empty() {
-            let batch: Vec<u64> = left.by_ref().take(size as usize).collect();
-            size = BATCH.min(2 * size);
+            let batch: Vec<u64> = left.by_ref().take(BATCH).collect();
             for runs in together(&batch, &|seed| self.seen(seed, play)) {
                 let is_broken = seeds.add(runs?);
                 if !each(&seeds, is_broken) {
@@ -101,7 +103,8 @@ impl<'a> Check<'a> {
         Ok(seeds)
     }
 
-    fn seen(&self, seed: u64, play: &Play<'_>) -> Result<Vec<SeedResult>, String> {
+    /// Runs and judges one seed in each setting.
+    pub(crate) fn seen(&self, seed: u64, play: &Play<'_>) -> Result<Vec<SeedResult>, String> {
         let of_seed = |reason: String| format!("seed {seed}: {reason}");
         let loaded = self.swarm.loaded(seed).map_err(|errors| of_seed(errors.to_string()))?;
         let mut campaign = Campaign::without_nines(loaded, Some((seed, seed))).map_err(of_seed)?;

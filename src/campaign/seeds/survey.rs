@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::amounts::Run;
 use super::faults::TriedFaults;
-use super::harms::{CheckHarm, CheckHarmKind, Harms};
+use super::harms::{CheckHarm, CheckHarmKind, HarmedRun, Harms};
 use super::result::{has_healed_core, is_liveness};
 use crate::campaign::play::RunResult;
 use crate::check::assumptions::Guarantee;
@@ -29,9 +30,9 @@ pub(crate) struct Survey {
 impl Survey {
     /// Of a run whose numbers were all kept. They are dropped then.
     pub fn take(setting: &Setting, config: &RunConfig, run: &mut RunResult) -> Option<Survey> {
-        run.measured.as_ref()?;
-        let faults = TriedFaults::of(config, &run.end);
-        let harms = Harms::of(describe(&setting.values), &setting.spec, config, run, &faults);
+        let (spec, measured) = (&setting.spec, run.measured.as_ref()?);
+        let faults = TriedFaults::of(spec, config, &run.end, measured);
+        let harms = Harms::of(describe(&setting.values), &Run { spec, config, result: run, measured }, &faults);
         let mut survey = Survey { harms: BTreeMap::from([(setting.number, harms)]), faults, ..Survey::default() };
         let (has_core, standing) = (has_healed_core(config, &run.end), setting.spec.standings());
         for (&property, finding) in run.findings.iter().filter(|(property, _)| has_core || !is_liveness(**property)) {
@@ -64,6 +65,11 @@ impl Survey {
         let mut harms: Vec<CheckHarm> = self.harms.values().flat_map(|harms| harms.seen(command)).collect();
         sort::by_key(&mut harms, |harm| harm.kind);
         harms
+    }
+
+    /// The runs of a setting that had some harm, in the order of their seeds.
+    pub(super) fn harmed_runs(&self, setting: u32) -> &[HarmedRun] {
+        self.harms.get(&setting).map_or(&[], |harms| &harms.harmed)
     }
 
     /// The harms for which no run had the operations or the replicas.

@@ -66,7 +66,10 @@ fn actions(config: &RunConfig, fault: &Fault, chaos: &Chaos) -> Vec<Action> {
         Fault::Slow { nodes: which, storage, network } => {
             Action::Slow(Slow { nodes: nodes(which), storage: *storage, network: *network })
         }
-        Fault::Skew { nodes: which, by, .. } => Action::Skew(Skew { nodes: nodes(which), by: SignedSpan(*by) }),
+        Fault::Skew { nodes, clients, by } => {
+            let ends = EndSet { nodes: nodes.clone(), groups: clients.clone(), ..EndSet::default() };
+            Action::Skew(Skew { nodes: selector(config, &ends), by: SignedSpan(*by) })
+        }
         Fault::Cut(specs) => {
             let cut = |spec: &CutSpec| {
                 let (between, from, to) = ends(config, spec);

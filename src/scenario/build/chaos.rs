@@ -2,14 +2,20 @@
 
 use super::Builder;
 use crate::cluster::chaos::{self as to, Candidates, Occurrence};
-use crate::cluster::config::Step;
+use crate::cluster::config::{Action, Fault, Step};
 use crate::kernel::dist::Dist;
-use crate::kernel::ids::NodeId;
+use crate::kernel::ids::{GroupId, NodeId};
+use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::time::{SimTime, Span};
 use crate::network::Degrade;
+use crate::protocol::config::StampClock;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::names::{Select, Selector};
+use crate::scenario::properties::writes;
 use crate::scenario::spec::{self as from, DistSpec};
+
+/// The stream that picks the clients of skews. The classes of faults have the numbers from 1 upwards.
+const SKEWED_CLIENTS: u64 = 1 << 32;
 
 impl Builder<'_> {
     /// The faults of this seed.
@@ -20,7 +26,7 @@ impl Builder<'_> {
         let spares = (0..self.world.nodes.len() as u32).map(NodeId).filter(|node| !members.contains(node)).collect();
         let n = self.profiles.iter().map(|profile| u32::from(profile.n)).max().unwrap_or(0);
         let nodes = Candidates { members, spares, seeds: self.seeds(), n };
-        let Some(drawn) = to::draw_counting(&config, self.seed, &nodes) else {
+        let Some(mut drawn) = to::draw_counting(&config, self.seed, &nodes) else {
             self.fail("chaos", format!("more than {} faults in this run: make `every` longer", to::DRAWS_MAX));
             return Vec::new();
         };
@@ -31,7 +37,28 @@ impl Builder<'_> {
                 drawn.left_out, self.seed, config.down_at_once
             ));
         }
+        if let (Some(skew), Some(own)) = (&config.skew, chaos.skew.as_on()) {
+            self.skew_clients(&mut drawn.steps, &skew.occurs, own.among.0 == [Select::All]);
+        }
         drawn.steps
+    }
+
+    /// Gives each skew a group of clients: one that `among` names, or by default one that stamps its own writes.
+    fn skew_clients(&self, steps: &mut [Step], occurs: &Occurrence, is_among_all: bool) {
+        let versioning = &self.spec.cluster.versioning;
+        let mut groups = occurs.clients.clone();
+        if is_among_all && matches!(versioning, from::Versioning::LastWriteWins(it) if it.clock == StampClock::Client) {
+            let writers = self.spec.clients.iter().map(writes).chain(self.world.scripted.iter().map(|_| true));
+            groups.extend(writers.enumerate().filter(|(_, writes)| *writes).map(|(at, _)| GroupId(at as u16)));
+        }
+        let mut stream = Stream::new(self.seed, Purpose::Chaos, SKEWED_CLIENTS);
+        for step in steps.iter_mut().filter(|_| !groups.is_empty()) {
+            let Action::Fault(Fault::Skew { nodes, clients, .. }) = &mut step.action else { continue };
+            clients.push(groups[stream.below(groups.len() as u64) as usize]);
+            if !is_among_all && occurs.among.is_none() {
+                nodes.clear();
+            }
+        }
     }
 
     /// The profile, or nothing if something is wrong with it.
@@ -106,6 +133,10 @@ impl Builder<'_> {
         // "all" leaves it to the class whom it can meet: a spare has nothing to lose.
         let (among, clients) = match among.0[..] {
             [Select::All] => (None, Vec::new()),
+            // A skew is drawn for some node even if only clients are to get it.
+            _ if class == "skew" && among.0.iter().all(|part| matches!(part, Select::Client(_) | Select::Clients)) => {
+                (None, self.selected("chaos.skew.among", among).1)
+            }
             _ => {
                 let (nodes, clients) = self.nodes_and_clients(&format!("chaos.{class}.among"), among);
                 (Some(nodes), clients)

@@ -34,17 +34,20 @@ impl Facts<'_> {
         self.timestamps().is_some_and(|timestamps| timestamps.clock == StampClock::Lamport)
     }
 
-    /// Whether a clock that gives timestamps is skewed. Chaos skews nodes only.
+    /// Whether a clock that gives timestamps is skewed.
     pub(super) fn has_skewed_timestamps(&self) -> bool {
         let skews = |of: &dyn Fn(&Skew) -> bool| {
             self.spec.script.iter().any(|step| matches!(&step.action, Action::Skew(skew) if skew.by.0 != 0 && of(skew)))
         };
+        let drawn = self.spec.chaos.as_ref().and_then(|chaos| chaos.skew.as_on()).map(|skew| &skew.among);
         match self.timestamps().map(|timestamps| timestamps.clock) {
             None | Some(StampClock::Lamport) => false,
-            Some(StampClock::Client) => skews(&|skew| !self.world.clients_of(&skew.nodes).is_empty()),
+            Some(StampClock::Client) => {
+                skews(&|skew| !self.world.clients_of(&skew.nodes).is_empty())
+                    || drawn.is_some_and(|among| among.0 == [Select::All] || !self.world.clients_of(among).is_empty())
+            }
             Some(StampClock::Node | StampClock::Wall) => {
-                skews(&|skew| self.world.nodes_of(&skew.nodes).is_none_or(|nodes| !nodes.is_empty()))
-                    || self.spec.chaos.as_ref().is_some_and(|chaos| chaos.skew != Mechanism::Off)
+                skews(&|skew| self.world.nodes_of(&skew.nodes).is_none_or(|nodes| !nodes.is_empty())) || drawn.is_some()
             }
         }
     }

@@ -235,7 +235,7 @@ const RESERVED_WINDOWS: [&str; 5] = ["all", "before", "during", "after", "settle
 fn chaos(rules: &mut Rules<'_>) {
     let Some(chaos) = &rules.spec.chaos else { return };
     for (class, among, _) in chaos.classes() {
-        rules.selector(&format!("chaos.{class}.among"), among, matches!(class, "cut" | "link"));
+        rules.selector(&format!("chaos.{class}.among"), among, matches!(class, "cut" | "link" | "skew"));
     }
 }
 

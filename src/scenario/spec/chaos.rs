@@ -181,7 +181,7 @@ object! {
         every: DistSpec<Span> = {"exponential": {"mean": "10s"}},
         /// How long a fault lasts.
         for_ "for": DistSpec<Span> = {"exponential": {"mean": "3s"}},
-        /// The nodes that may be affected.
+        /// The nodes and clients that may be affected. Where clients stamp their writes, `"all"` includes them.
         among: Selector = "all",
         /// The offset, ahead or behind.
         by: DistSpec<Span> = {"exponential": {"mean": "100ms"}},

@@ -43,6 +43,27 @@ impl FaultKind {
         })
     }
 
+    /// A class of `chaos` in words, and the kinds that it draws.
+    pub fn of_class(class: &str) -> (&'static str, &'static [FaultKind]) {
+        match class {
+            "crash" => ("nodes crash", &[Crash, PowerFailure, LostDisk]),
+            "pause" => ("nodes pause", &[Pause]),
+            "slow" => ("nodes are slow", &[Slow]),
+            "cut" => ("the network is cut", &[Cut]),
+            "link" => ("links lose or delay messages", &[Link]),
+            "skew" => ("clocks are skewed", &[Skew]),
+            "wipe" => ("disks are lost", &[LostDisk]),
+            "join" => ("nodes join", &[MembershipChange]),
+            "leave" => ("nodes leave", &[MembershipChange]),
+            other => unreachable!("chaos has no class {other}"),
+        }
+    }
+
+    /// Whether it can do harm while no client works.
+    pub const fn loses_data(self) -> bool {
+        matches!(self, PowerFailure | LostDisk)
+    }
+
     /// Its name in JSON.
     pub const fn key(self) -> &'static str {
         match self {
@@ -66,7 +87,7 @@ impl FaultKind {
             PowerFailure => "power failures",
             Pause => "pauses",
             Slow => "slow nodes",
-            Cut => "partitions",
+            Cut => "network cuts",
             Link => "bad links",
             LostDisk => "lost disks",
             Skew => "clock skew",
@@ -88,6 +109,14 @@ pub(crate) enum Remedy {
     Step(String),
     /// Nothing is drawn where there are no clients.
     OwnSteps,
+    /// Values of `chaos.from` and `chaos.to`.
+    Times(String, String),
+    /// The drill of this name tries it.
+    Drill(&'static str),
+    /// It occurred, and could do nothing.
+    NoEffect(FaultKind),
+    /// There is no link to cut.
+    MoreNodes,
 }
 
 impl Swarm<'_> {
@@ -95,6 +124,10 @@ impl Swarm<'_> {
     pub(crate) fn remedy(&self, kind: FaultKind) -> Remedy {
         let is_default = matches!(kind, Crash | PowerFailure | Pause | Slow | Cut | Link);
         match kind {
+            Cut | Link if self.members < 2 => Remedy::MoreNodes,
+            Crash | PowerFailure | Pause | LostDisk if self.chaos.as_ref().is_some_and(|it| it.down_at_once == 0) => {
+                Remedy::Options("--set chaos.down_at_once=1")
+            }
             _ if self.may_draw(kind) => Remedy::MoreSeeds,
             _ if self.chaos.is_none() && (!self.has_clients || self.chaos_for == Span::ZERO) => Remedy::OwnSteps,
             _ if is_default && self.chaos.is_none() && self.is_faultless => Remedy::WithoutAsIs,
@@ -120,6 +153,13 @@ impl Swarm<'_> {
         self.step(r#""crash": { "nodes": "all", "disk": "tail_lost" }"#)
     }
 
+    /// What would bring faults into the time in which a group of clients works.
+    pub(crate) fn remedy_for_time(&self, start: Span, stop: Option<Span>) -> Remedy {
+        let text = |span: Span| span.encode_node().as_text().unwrap_or_default().to_string();
+        let to = stop.into_iter().chain(self.duration).min().filter(|to| self.chaos.is_some() && *to > start);
+        to.map_or(Remedy::OwnSteps, |to| Remedy::Times(text(start), text(to)))
+    }
+
     /// A step that begins in the middle of the time for faults, and lasts for a tenth of it.
     fn step(&self, action: &str) -> Remedy {
         if !self.has_clients || self.chaos_for == Span::ZERO {
@@ -142,7 +182,9 @@ impl Swarm<'_> {
             Link => chaos.link.as_on().is_some(),
             LostDisk => chaos.wipe.as_on().is_some() || disk.is_some_and(|disk| disk.lost > 0.0),
             Skew => chaos.skew.as_on().is_some(),
-            MembershipChange => chaos.join.as_on().is_some() || chaos.leave.as_on().is_some(),
+            MembershipChange => {
+                chaos.join.as_on().is_some() && self.has_spares || chaos.leave.as_on().is_some() && self.may_shrink
+            }
             DiskError => false,
         }
     }

@@ -17,6 +17,7 @@ use crate::scenario::errors::Errors;
 use crate::scenario::json::Node;
 use crate::scenario::source::{Memory, Source};
 use crate::scenario::spec::{Chaos, DiskWeights, Expectation, Fraction, Mechanism, ShapeWeights, Spec};
+use crate::scenario::world::World;
 use crate::scenario::{Draft, Loaded};
 use draws::Draws;
 pub(crate) use faults::{FaultKind, Remedy};
@@ -52,13 +53,18 @@ pub struct Swarm<'a> {
     draft: Draft<'a>,
     additions: Additions,
     is_built_in: bool,
-    /// Paths that the command line has set.
-    set: Vec<String>,
+    /// What the command line has set.
+    overrides: Vec<(String, String)>,
     /// Random faults, as far as the scenario says them.
     chaos: Option<Chaos>,
     /// The time in which faults may begin.
     chaos_for: Span,
     chaos_from: Span,
+    duration: Option<Span>,
+    members: usize,
+    has_spares: bool,
+    /// Whether a random leave would keep N + 1 members.
+    may_shrink: bool,
     has_clients: bool,
     /// Whether it has clients, and no faults but those of `chaos`.
     is_faultless: bool,
@@ -113,6 +119,8 @@ impl<'a> Swarm<'a> {
             let of_points = axis.points.iter().flatten().flat_map(|point| point.set.iter().map(|(path, _)| path));
             of_points.chain(axis.path.as_deref()).any(|path| path.starts_with("chaos.crash.disk."))
         });
+        let nodes = World::of(&base).nodes;
+        let members = nodes.iter().filter(|node| node.member).count();
         let chaos = base.chaos.or_else(|| chaos_added.then(defaults));
         let from = chaos.as_ref().and_then(|chaos| chaos.from).unwrap_or(base.warmup);
         let to = chaos.as_ref().and_then(|chaos| chaos.to).or(base.duration).unwrap_or(from);
@@ -120,16 +128,25 @@ impl<'a> Swarm<'a> {
             draft,
             additions,
             is_built_in: source.name() == BUILT_IN,
-            set: overrides.iter().map(|(path, _)| path.clone()).collect(),
+            overrides: overrides.to_vec(),
             chaos,
             chaos_for: Span(to.0.saturating_sub(from.0)),
             chaos_from: from,
+            duration: base.duration,
+            members,
+            has_spares: nodes.len() > members,
+            may_shrink: members > base.cluster.replication.n as usize + 1,
             has_clients: !base.clients.is_empty(),
             is_faultless,
             chaos_added,
             sweeps_disks,
             own_seed: base.seed.0,
         })
+    }
+
+    /// The same scenario as if the command line had further `--set` options.
+    pub(crate) fn with(&self, more: &[(String, String)]) -> Result<Swarm<'a>, Errors> {
+        Swarm::read(self.draft.source, &[&self.overrides, more].concat(), self.additions)
     }
 
     /// The seed that the scenario names.
@@ -150,7 +167,7 @@ impl<'a> Swarm<'a> {
     /// Whether it is the built-in profile with all that it draws. What the command line sets is not drawn, and may put
     /// states out of reach.
     pub fn is_whole_profile(&self) -> bool {
-        self.is_built_in && self.additions == Additions::Chaos && self.set.is_empty()
+        self.is_built_in && self.additions == Additions::Chaos && self.overrides.is_empty()
     }
 
     /// What this seed draws: path and value, as `--set` would set them.
@@ -173,7 +190,7 @@ impl<'a> Swarm<'a> {
                     Some(store) => stores::draw_for(&mut draws, store),
                     // These draws depend on each other and on the rest, so one that the command line overrules could make
                     // the others invalid.
-                    None if self.set.iter().any(|path| path.starts_with("cluster")) => {}
+                    None if self.overrides.iter().any(|(path, _)| path.starts_with("cluster")) => {}
                     None => self.draw_beyond_dynamo(&mut draws, is_register),
                 }
                 draws.drawn.retain(|(path, _)| !self.is_set(path));
@@ -187,8 +204,8 @@ impl<'a> Swarm<'a> {
 
     /// The draws that depend on the cluster that was drawn.
     fn draw_beyond_dynamo(&self, draws: &mut Draws, is_register: bool) {
-        let varies =
-            !self.set.iter().any(|path| path.starts_with("clients")) && !PACE.iter().any(|path| self.is_set(path));
+        let varies = !self.overrides.iter().any(|(path, _)| path.starts_with("clients"))
+            && !PACE.iter().any(|path| self.is_set(path));
         if varies {
             let is_free = !stores::are_drawn(draws);
             variety::draw(draws, is_register, is_free);
@@ -197,6 +214,7 @@ impl<'a> Swarm<'a> {
         if varies {
             variety::draw_course(draws, is_register);
         }
+        profile::skew_only_nodes(draws);
     }
 
     /// The scenario with what this seed draws.
@@ -222,7 +240,7 @@ impl<'a> Swarm<'a> {
     /// Whether the command line has set this path, one above it or one below it.
     fn is_set(&self, path: &str) -> bool {
         let above = |one: &str, other: &str| other.strip_prefix(one).is_some_and(|rest| rest.starts_with('.'));
-        self.set.iter().any(|set| set == path || above(set, path) || above(path, set))
+        self.overrides.iter().any(|(set, _)| set == path || above(set, path) || above(path, set))
     }
 
     /// How often faults come, for how long, and how bad they are: around the defaults, for what the file leaves open.

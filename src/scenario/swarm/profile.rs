@@ -1,6 +1,7 @@
 //! What each seed of the built-in profile draws: its cluster, its clients, their pace, and the classes of faults.
 
 use super::draws::{Draws, exponential};
+use super::stores::{is_on, put};
 use crate::kernel::math::pow;
 use crate::kernel::time::Span;
 use crate::protocol::config::Heartbeats;
@@ -276,5 +277,18 @@ pub(super) fn be_a_register(draws: &mut Draws) {
     }
     if draws.get::<DiskWeights>("chaos.crash.disk").is_some() {
         draws.put("chaos.crash.disk", &DiskWeights { kept: 1.0, tail_lost: 0.0, lost: 0.0 });
+    }
+}
+
+/// Keeps skews from clients that stamp, so that each seeded bug stays in the seeds that catch it. With a store they are skewed.
+pub(super) fn skew_only_nodes(draws: &mut Draws) {
+    let Some(Versioning::LastWriteWins(timestamps)) = draws.get("cluster.versioning") else { return };
+    let is_open = is_on(draws, "chaos.skew") && draws.get::<Node>("chaos.skew.among").is_none();
+    if timestamps.clock == StampClock::Client && is_open {
+        let members = match draws.get("cluster.nodes").expect("every seed draws its nodes") {
+            Nodes::Count(count) => count as usize,
+            Nodes::List(nodes) => nodes.len(),
+        };
+        put(draws, "chaos.skew.among", (1..=members).map(|number| format!("n{number}")).collect());
     }
 }

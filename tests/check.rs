@@ -4,10 +4,14 @@
 #![allow(clippy::disallowed_methods, reason = "tests start the program and look at what it printed")]
 
 use std::process::Output;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_sim::protocol::marks::Mark;
 use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::scenario::swarm::{self, Additions, Swarm};
+use dynamo_sim::{Host, Progress, Scenario};
 use serde_json::Value as Json;
 
 use crate::common::{folder, read, run, status, text};
@@ -70,6 +74,42 @@ fn what_check_saw_of_a_seed_is_played_again_to_the_last_bit() {
         let plain = ["run", "own.json", "--seed", &seed, "--format", "json", "--out", "plain", "--force"];
         assert_ne!(json(&run(&plain, directory.path()))["digest"], again["digest"], "chaos makes a difference");
     }
+}
+
+#[test]
+fn the_command_of_a_failing_seed_leaves_earlier_results_alone() {
+    let directory = folder(&[("own.json", &OWN.replace("20s", "2s"))]);
+    directory.ok("run own.json --set expect=[]");
+    let plain = directory.files("results/own/run-1");
+    for (nodes, place) in [(5, "run-1-chaos-1"), (4, "run-1-chaos-2")] {
+        let command = format!("run own.json --chaos --seed 1 --set expect=[] --set cluster.nodes={nodes}");
+        directory.exits(&command, 0, &[place]);
+    }
+    assert_eq!(directory.files("results/own/run-1"), plain);
+}
+
+#[test]
+fn progress_counts_a_seed_before_the_next_one_runs() {
+    /// The seeds that are done, and those that were when a run last reported.
+    #[derive(Default)]
+    struct Watcher(AtomicU64, AtomicU64);
+    impl Host for Watcher {
+        fn threads(&self) -> usize {
+            1
+        }
+
+        fn progress(&self, progress: Progress<'_>) {
+            match progress {
+                Progress::Seeds { done, .. } => self.0.store(done, Relaxed),
+                Progress::Time(_) => self.1.store(self.0.load(Relaxed), Relaxed),
+                _ => {}
+            }
+        }
+    }
+    let (directory, watcher) = (folder(&[("step.json", STEP)]), Arc::new(Watcher::default()));
+    let scenario = Scenario::load(directory.join("step.json")).expect("it is valid");
+    scenario.seeds(1..=3).host(watcher.clone()).check().expect("it runs");
+    assert_eq!((watcher.0.load(Relaxed), watcher.1.load(Relaxed)), (3, 2));
 }
 
 #[test]

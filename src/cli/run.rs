@@ -29,7 +29,17 @@ pub(super) fn run(arguments: &RunArguments) -> Result<u8, Stop> {
     if plan.run_count() > 1 {
         return sweep::simulate(plan, common, &How::default());
     }
-    let destination = common.destination(&plan, &format!("run-{}", plan.seeds().start()));
+    let seed = *plan.seeds().start();
+    let mut destination = common.destination(&plan, &format!("run-{seed}"));
+    // `check` prints such commands, and they must work whatever has been run before.
+    if arguments.chaos && common.results.out.is_none() && !common.results.force {
+        for number in 1.. {
+            if !destination.path().exists() {
+                break;
+            }
+            destination = common.destination(&plan, &format!("run-{seed}-chaos-{number}"));
+        }
+    }
     let host = Terminal::new(Some(1), if common.results.quiet { Display::Quiet } else { Display::Time });
     let run = host.end(plan.host(host.clone()).run_into(destination))?;
     match common.format {

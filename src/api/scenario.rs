@@ -222,7 +222,7 @@ impl Scenario {
     pub(super) fn affordable(&self, loaded: Loaded) -> Result<Loaded, Error> {
         match loaded.settings.iter().map(|setting| &setting.needs).max_by_key(|needs| needs.bytes) {
             Some(most) if most.bytes > self.max_memory => {
-                Err(Error::Memory { bytes: most.bytes, reason: most.said.clone() })
+                Err(Error::Memory { bytes: most.bytes, reason: most.refusal(self.max_memory) })
             }
             _ => Ok(loaded),
         }

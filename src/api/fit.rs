@@ -22,7 +22,7 @@ use crate::scenario::files::latencies::{self, Label, Series, Setup};
 use crate::scenario::input_error::InputError;
 use crate::scenario::rewrite::rewritten;
 use crate::scenario::scalars::parse_rate;
-use crate::scenario::spec::{Arrival, Spec};
+use crate::scenario::spec::{Arrival, Spec, ValueOrigin};
 use crate::view;
 
 /// Measured latencies of whole requests.
@@ -246,6 +246,13 @@ impl Scenario {
         let values =
             |fit: usize| fitted.delays.iter().map(move |delay| (delay.path.clone(), delay.values[fit].encode()));
         let mut scenario = self.clone().overrides(values(0).map(|(path, value)| (path, value.to_string())));
+        if !fitted.delays.is_empty() {
+            let mut origins = own.origins.clone();
+            for delay in &fitted.delays {
+                origins.set(&delay.path, if delay.matters { ValueOrigin::Fitted } else { ValueOrigin::Assumed });
+            }
+            scenario = scenario.overrides([origins.as_override()]);
+        }
         if !fitted.delays.is_empty() && own.sweep.axes.iter().any(is_of_fits) {
             scenario = scenario.overrides([(format!("sweep.axes.{FITS}"), "null".into())]);
         }

@@ -9,6 +9,7 @@ use serde_json::Value as Json;
 use super::containers::member_name;
 use super::errors::suggestion;
 use super::json::{Entry, Node, Origin, Value};
+use super::spec::forget_origins;
 use super::spelling::respell_at;
 
 /// The value at a path, or the nearest value above it: where an error about the path belongs.
@@ -46,13 +47,36 @@ fn member(list: &[Node], step: &str) -> Option<usize> {
     list.iter().position(named).or_else(number)
 }
 
+/// A path with numbers for the members of lists and with the form that `*` stands for, so that two paths can be compared.
+pub(super) fn canonical(tree: &Node, path: &str) -> String {
+    let mut node = Some(tree);
+    let steps = path.split('.').map(|step| {
+        let own = match node.map(|node| &node.value) {
+            Some(Value::List(list)) => member(list, step).map(|number| number.to_string()),
+            Some(Value::Map(entries)) if step == "*" && entries.len() == 1 => Some(entries[0].name.clone()),
+            _ => None,
+        };
+        node = node.and_then(|node| child(node, step));
+        own.unwrap_or_else(|| step.into())
+    });
+    steps.collect::<Vec<_>>().join(".")
+}
+
 pub(super) type Setter = fn(&mut Node, &str, Node, &Json) -> Result<(), String>;
 
-/// Sets the value at a path; `null` takes it out. `schema` tells what a field is that was left out.
+/// Sets the value at a path; `null` takes it out. `schema` tells what a field is that was left out. The value counts as
+/// given, whatever `origins` said of the one before.
 ///
 /// # Errors
 /// The sentence that says which step of the path leads nowhere.
 pub fn set(tree: &mut Node, path: &str, mut value: Node, schema: &Json) -> Result<(), String> {
+    let path = respell_at(path, &mut value, schema);
+    forget_origins(tree, &path);
+    set_as_spelled(tree, &path, value, schema)
+}
+
+/// The same for a value that has the origin of the one before.
+pub(super) fn vary(tree: &mut Node, path: &str, mut value: Node, schema: &Json) -> Result<(), String> {
     let path = respell_at(path, &mut value, schema);
     set_as_spelled(tree, &path, value, schema)
 }
@@ -157,6 +181,11 @@ fn default_at<'a>(schema: &'a Json, steps: &[&str]) -> Option<&'a Json> {
         here = field;
     }
     None
+}
+
+/// Whether the schema has a field at a path.
+pub(super) fn is_field(schema: &Json, path: &str) -> bool {
+    path.split('.').try_fold(schema, |here, step| field_of(schema, here, step, 0)).is_some()
 }
 
 fn field_of<'a>(root: &'a Json, here: &'a Json, step: &str, depth: u32) -> Option<&'a Json> {

@@ -173,6 +173,8 @@ pub fn combination(number: u64, sweep: &Sweep, tree: &Node, schema: &Json, cx: &
             other => other.label(),
         };
         let origin = Origin::Point { axis: Arc::from(axis.name.0.as_str()), point: shown.into() };
+        // Other fits are as fitted as the best one, and twice an assumed load is assumed.
+        let set = if axis.cases || axis.name.0 == "fit" && axis.points.is_some() { paths::vary } else { paths::set };
         for (path, node) in settings_of(axis, at, &value, &origin) {
             if let Some(given) = given_in_vain(axis, path, &tree) {
                 let reason =
@@ -180,7 +182,7 @@ pub fn combination(number: u64, sweep: &Sweep, tree: &Node, schema: &Json, cx: &
                 cx.error_at(path.to_string(), &given, reason);
                 complete = false;
             }
-            if let Err(message) = paths::set(&mut tree, path, node, schema) {
+            if let Err(message) = set(&mut tree, path, node, schema) {
                 cx.error_at(path.to_string(), &origin, message);
                 complete = false;
             }

@@ -27,7 +27,8 @@ impl Problem<'_> {
             let (p50_ms, p99_ms) = (medians[0], dists[0].quantile(0.99) / 1e6);
             let p50_range_ms = (fits.len() > 1).then(|| range(&medians));
             let uncertainty = p50_range_ms.map_or(f64::INFINITY, |range| reach(p50_ms, range));
-            delays.push(FittedDelay { path: delay.to_string(), p50_ms, p99_ms, uncertainty, p50_range_ms, values });
+            let (path, matters) = (delay.to_string(), found.depends_on(self.parameter_places()[number].clone()));
+            delays.push(FittedDelay { path, p50_ms, p99_ms, uncertainty, p50_range_ms, matters, values });
         }
         let series = (0..self.measured.len()).map(|series| self.series(series, &latencies)).collect();
         let (advice, notes) = (forecast::advice(&forecasts, self.last_fraction()), self.notes(found.evaluations));

@@ -42,6 +42,8 @@ pub struct FittedDelay {
     pub uncertainty: f64,
     /// The least and the greatest median of those fits, in milliseconds.
     pub p50_range_ms: Option<(f64, f64)>,
+    /// Whether the measured latencies depend on it. If not, its value is still a guess.
+    pub(crate) matters: bool,
     /// Its distribution in each fit, the best first.
     pub(crate) values: Vec<DistSpec<Span>>,
 }

@@ -1,5 +1,7 @@
 //! The search for the best fit, and for others that are as good, within a budget of evaluations.
 
+use std::ops::Range;
+
 use super::descent::{Descent, Estimate, difference, longest};
 use super::matrix::Matrix;
 use super::{Driver, FitError, Problem};
@@ -35,6 +37,14 @@ pub struct Found {
     pub(super) tolerances: Vec<f64>,
     /// Of the errors in tolerances, near the best fit; empty if there was no time for them.
     pub(super) derivatives: Matrix,
+}
+
+impl Found {
+    /// Whether a standard deviation of one of these parameters moves a measured quantile by over 5 %.
+    pub(super) fn depends_on(&self, parameters: Range<usize>) -> bool {
+        let mut rows = self.derivatives.iter().zip(&self.tolerances);
+        rows.any(|(row, unit)| longest(&row[parameters.clone()]) * unit > 0.05)
+    }
 }
 
 struct Search<'a> {

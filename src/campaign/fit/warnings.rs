@@ -116,11 +116,6 @@ fn mismatch(problem: &Problem<'_>, found: &Found, fitted: &Fitted) -> Option<War
         .then(|| warning(WarningKind::Mismatch, format!("the model misses {}. {advice}", misses.join(", "))))
 }
 
-/// The largest change of the logarithm of a measured quantile with a parameter.
-fn effect(found: &Found, parameter: usize) -> f64 {
-    found.derivatives.iter().zip(&found.tolerances).map(|(row, unit)| (row[parameter] * unit).abs()).fold(0.0, f64::max)
-}
-
 fn pauses(problem: &Problem<'_>, fitted: &Fitted) -> Option<Warning> {
     /// A quantile of so many medians is taken for pauses.
     const TAIL: f64 = 5.0;
@@ -139,7 +134,7 @@ fn pauses(problem: &Problem<'_>, fitted: &Fitted) -> Option<Warning> {
 fn of_delays(problem: &Problem<'_>, found: &Found, fitted: &Fitted) -> Vec<Warning> {
     let (free, places) = (&problem.free, problem.parameter_places());
     let is_open = |delay: usize| fitted.delays[delay].uncertainty > 1.3;
-    let matters = |delay: usize| places[delay].clone().any(|parameter| effect(found, parameter) > 0.05);
+    let matters = |delay: usize| fitted.delays[delay].matters;
     // The fits with more of the one have less of the other.
     let trade_off = |one: usize, other: usize| {
         let moved = |fit: &Vec<f64>, delay: usize| fit[places[delay].start] - found.fits[0][places[delay].start];

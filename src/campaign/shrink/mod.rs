@@ -276,6 +276,8 @@ fn one_line(text: &str) -> String {
 /// If nothing is broken, or these failures cannot be shrunk: why.
 pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Result<(Target, Spec), String> {
     let mut single = single.clone();
+    // The search replaces the values that these describe.
+    single.origins.0.clear();
     // The search shortens `settle` by itself.
     single.measure.until_settled = false;
     // A step is known by its name.

@@ -34,16 +34,14 @@ pub(super) fn write(
     ];
     for (subject, field, level, is_given, option) in levels {
         let level = level.to_lowercase();
-        writer.change(
-            &format!("cluster.replication.{field}"),
-            level.parse::<u32>().map_or(json!(level), |count| json!(count)),
-        );
-        writer.choose(is_given, subject, level, option);
+        let path = format!("cluster.replication.{field}");
+        writer.change(&path, level.parse::<u32>().map_or(json!(level), |count| json!(count)));
+        writer.choose(is_given, subject, &path, level, option);
     }
     let rate = options.rate.as_deref().unwrap_or(RATE);
     let rate = if rate.parse::<f64>().is_ok() { format!("{rate}/s") } else { rate.into() };
     writer.set("clients.0.arrival.open.rate", json!(rate));
-    writer.choose(options.rate.is_some(), "load", format!("{rate} in all"), "--rate");
+    writer.choose(options.rate.is_some(), "load", "clients.app.arrival.open.rate", format!("{rate} in all"), "--rate");
     let reads = options.reads.unwrap_or(READS);
     if !(0.0..=1.0).contains(&reads) {
         return Err(InputError::new("not a fraction").field("--reads").got(reads.to_string()).allowed("0 to 1"));
@@ -52,19 +50,20 @@ pub(super) fn write(
         "clients.0.mix",
         json!({ "get": encoded(&reads), "put": encoded(&(((1.0 - reads) * 1e9).round() / 1e9)) }),
     );
-    writer.choose(options.reads.is_some(), "share of reads", reads, "--reads");
+    writer.choose(options.reads.is_some(), "share of reads", "clients.app.mix", reads, "--reads");
     let size = options.value_size.as_deref().unwrap_or(VALUE_SIZE);
     writer.change("clients.0.value_size", json!(size));
-    writer.choose(options.value_size.is_some(), "value size", size, "--value-size");
+    writer.choose(options.value_size.is_some(), "value size", "clients.app.value_size", size, "--value-size");
     writer.set("clients.0.keys", json!({ "uniform": { "count": KEYS } }));
-    writer.assume("keys", format!("{KEYS}, all equally likely"), "--set clients.app.keys=…");
+    writer.assume_field("keys", "clients.app.keys", format!("{KEYS}, all equally likely"), "--set clients.app.keys=…");
     if let Copies::Named(named) = copies
         && named.len() < topology.regions.len()
     {
         let region = topology.region(&named[0].0);
         writer.set("clients.0.location", json!(format!("region:{region}")));
-        writer.assume(
+        writer.assume_field(
             "clients",
+            "clients.app.location",
             format!("in {region}, since not all regions have copies"),
             "--set clients.app.location=…",
         );
@@ -98,12 +97,12 @@ const REMOTE: RoundTrip = RoundTrip {
     sigma: 0.05,
 };
 
-/// Writes the delays. Returns whether all were given.
+/// Writes the delays.
 pub(super) fn write_network(
     topology: &Topology<'_>,
     options: &ImportOptions,
     writer: &mut Writer,
-) -> Result<bool, InputError> {
+) -> Result<(), InputError> {
     let mut trips = vec![(LOCAL, options.round_trip)];
     if topology.regions.len() > 1 {
         trips.push((REMOTE, options.remote_round_trip));
@@ -113,8 +112,10 @@ pub(super) fn write_network(
     for &(RoundTrip { subject, field, option, usual, sigma }, given) in &trips {
         let trip = Span(u64::try_from(given.unwrap_or(usual).as_nanos()).unwrap_or(u64::MAX).min(Span::MAX.0));
         let delay = json!({ "lognormal": { "median": encoded(&Span(trip.0 / 2)), "sigma": sigma } });
-        writer.change(&format!("network.{field}"), if trip.0 < 2 { json!("0s") } else { delay });
-        writer.choose(given.is_some(), subject, shown(&encoded(&trip)), option);
+        let path = format!("network.{field}");
+        // A delay that is left at its default would count as assumed.
+        writer.set(&path, if trip.0 < 2 { json!("0s") } else { delay });
+        writer.choose(given.is_some(), subject, &path, shown(&encoded(&trip)), option);
     }
-    Ok(trips.iter().all(|(_, given)| given.is_some()))
+    Ok(())
 }

@@ -184,7 +184,7 @@ impl<'a> Schema<'a> {
         }
         let fewest = topology.fewest_members().or(options.nodes).unwrap_or(3);
         let copies = Copies::InEach(fewest.clamp(1, 3));
-        writer.assume("copies", copies.text(), "--copies, or the schema");
+        writer.assume_field("copies", "cluster.replication.n", copies.text(), "--copies, or the schema");
         Ok(copies)
     }
 

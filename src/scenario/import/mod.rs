@@ -112,19 +112,18 @@ pub fn import(contents: &Contents, options: &ImportOptions) -> Result<Imported, 
     clients::write(&topology, &copies, options, &mut writer)?;
     mechanisms::write(contents, &mut writer);
     schema.write_table(&mut writer)?;
-    let has_storage = storage::write(contents, &schema, &mut writer);
-    let has_network = clients::write_network(&topology, options, &mut writer)?;
+    storage::write(contents, &schema, &mut writer);
+    clients::write_network(&topology, options, &mut writer)?;
 
     let (printed, place) = topology.printed_shares().unzip();
     let printed = printed.unwrap_or_default();
-    let (mut text, loaded) = written(&writer, options)?;
+    let loaded = written(&writer, options)?.1;
     let mut shares = Shares::of(&loaded, &printed)?;
     let sets_ring = options.set.iter().any(|(path, _)| path.to_lowercase().starts_with("cluster.ring"));
     let placed = shares.as_ref().filter(|_| !sets_ring).and_then(Shares::tokens);
     if let Some(ring) = placed.clone() {
         writer.set("cluster.ring", ring);
-        let (with_tokens, loaded) = written(&writer, options)?;
-        (text, shares) = (with_tokens, Shares::of(&loaded, &printed)?);
+        shares = Shares::of(&written(&writer, options)?.1, &printed)?;
     }
     topology.account_for_positions(placed.is_some(), contents, &mut writer);
     if let Some((shares, place)) = shares.zip(place).filter(|_| topology.has_tokens || placed.is_some()) {
@@ -141,13 +140,10 @@ pub fn import(contents: &Contents, options: &ImportOptions) -> Result<Imported, 
         measured_files.push(table.place.file.clone());
     }
     measured_files.dedup();
-    let unknown = [("network", has_network), ("storage", has_storage)].into_iter().filter(|(_, is_known)| !is_known);
-    Ok(Imported {
-        text,
-        findings: writer.findings,
-        measured_files,
-        unknown_delays: unknown.map(|(name, _)| name).collect(),
-    })
+    let (text, loaded) = written(&writer, options)?;
+    let assumed = loaded.settings[0].spec.assumed_delays();
+    let unknown = ["network", "storage"].into_iter().filter(|name| assumed.iter().any(|path| path.contains(name)));
+    Ok(Imported { text, findings: writer.findings, measured_files, unknown_delays: unknown.collect() })
 }
 
 /// The text of the scenario with the overrides, and what it means.

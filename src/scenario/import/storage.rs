@@ -9,12 +9,13 @@ use crate::kernel::time::Span;
 use crate::scenario::operator::Contents;
 use crate::scenario::operator::histograms::{Histograms, Percentiles, Subject};
 use crate::scenario::scalars::Size;
+use crate::scenario::spec::ValueOrigin;
 
 /// The slowest of the measured accesses is taken as one in so many, since their number is not printed.
 const RARITY_OF_MAX: f64 = 1e5;
 
-/// Writes the service times. Returns whether both were measured.
-pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Writer) -> bool {
+/// Writes the service times.
+pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Writer) {
     let name = |table: &'_ Histograms| match &table.subject {
         Subject::Storage(name) => Some(name.clone()),
         Subject::Requests => None,
@@ -38,6 +39,7 @@ pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Write
         match table.zip(column) {
             Some((table, column)) => {
                 writer.set(&path, json!({ "quantiles": { "points": points(column) } }));
+                writer.set_origin(&path, ValueOrigin::Measured);
                 let ends = [column.points[0], column.points[column.points.len() - 1]];
                 let [first, last] = ends.map(|(fraction, value)| {
                     format!("P{} {}", (fraction * 1e4).round() / 100.0, shown(&encoded(&value)))
@@ -48,7 +50,7 @@ pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Write
             }
             None => {
                 writer.set(&path, json!({ "lognormal": { "median": typical, "sigma": 0.5 } }));
-                writer.assume(&subject, format!("{typical} in the median"), "nodetool tablehistograms");
+                writer.assume_field(&subject, &path, format!("{typical} in the median"), "nodetool tablehistograms");
             }
         }
     }
@@ -66,7 +68,6 @@ pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Write
             writer.leave_out("partition size", text, &table.place);
         }
     }
-    columns.iter().all(|(_, column, _)| column.is_some())
 }
 
 /// A straight line from the last percentile to the maximum would make one access in a thousand almost that slow.

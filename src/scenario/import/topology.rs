@@ -134,7 +134,13 @@ impl<'a> Topology<'a> {
                 let each = given.unwrap_or(copies.most().max(3));
                 writer.set("cluster.nodes", json!(u64::from(each) * self.regions.len().max(1) as u64));
                 let option = if given.is_some() { "--nodes" } else { "--nodes, or nodetool status" };
-                writer.choose(given.is_some(), "nodes", format!("{each} in each data centre, in one rack"), option);
+                writer.choose(
+                    given.is_some(),
+                    "nodes",
+                    "cluster.nodes",
+                    format!("{each} in each data centre, in one rack"),
+                    option,
+                );
             }
         }
         Ok(())
@@ -295,7 +301,7 @@ impl<'a> Topology<'a> {
             return;
         }
         let how = if are_placed { "made up to give the printed shares" } else { "random" };
-        writer.assume("positions of tokens", how, "nodetool ring");
+        writer.assume_field("positions of tokens", "cluster.ring", how, "nodetool ring");
         let allocation =
             ["allocate_tokens_for_local_replication_factor", "allocate_tokens_for_keyspace", "initial_token"];
         if let Some(own) = allocation.into_iter().find_map(|name| setting(contents, name)).filter(|_| !are_placed) {

@@ -10,7 +10,7 @@ use crate::scenario::decode::Decode;
 use crate::scenario::errors::Errors;
 use crate::scenario::json::{Node, Origin};
 use crate::scenario::scalars::duration_text;
-use crate::scenario::spec::Spec;
+use crate::scenario::spec::{Spec, ValueOrigin};
 use crate::scenario::stores::{Store, expanded};
 
 pub(super) struct Writer {
@@ -46,6 +46,17 @@ impl Writer {
         }
     }
 
+    /// Records where the value at a path comes from.
+    pub fn set_origin(&mut self, path: &str, origin: ValueOrigin) {
+        self.tree["origins"][path] = origin.encode();
+    }
+
+    /// Accounts for an assumption, and records it as the origin of the value at a path.
+    pub fn assume_field(&mut self, subject: &str, path: &str, text: impl Display, option: &str) {
+        self.set_origin(path, ValueOrigin::Assumed);
+        self.assume(subject, text, option);
+    }
+
     /// The value that the store's defaults give a field of the cluster.
     pub fn default(&self, path: &str) -> Json {
         self.store.defaults().pointer(&format!("/{}", path.replace('.', "/"))).cloned().unwrap_or_default()
@@ -66,8 +77,8 @@ impl Writer {
     }
 
     /// Accounts for a value that an option gives, or would give.
-    pub fn choose(&mut self, is_given: bool, subject: &str, text: impl Display, option: &str) {
-        if is_given { self.take(subject, text, option) } else { self.assume(subject, text, option) }
+    pub fn choose(&mut self, is_given: bool, subject: &str, path: &str, text: impl Display, option: &str) {
+        if is_given { self.take(subject, text, option) } else { self.assume_field(subject, path, text, option) }
     }
 
     pub fn leave_out(&mut self, subject: &str, text: impl Display, source: impl Display) {

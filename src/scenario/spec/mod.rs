@@ -14,6 +14,7 @@ pub mod faults;
 pub(crate) mod levels;
 pub mod mechanisms;
 pub mod network;
+pub(crate) mod origins;
 pub mod outcome;
 pub(crate) mod policy;
 pub(crate) mod reads;
@@ -31,6 +32,7 @@ pub use faults::*;
 pub(crate) use levels::*;
 pub use mechanisms::*;
 pub use network::*;
+pub(crate) use origins::{ValueOrigin, forget_origins};
 pub use outcome::*;
 pub(crate) use policy::*;
 pub(crate) use reads::*;
@@ -99,7 +101,10 @@ object! {
         expect: Vec<Expectation> = [],
         /// Seeds, and fields that take several values.
         sweep: Sweep = {},
+        /// Where values come from, by their paths; written by `import` and `fit`. Results name the assumed delays.
+        origins: Map<ValueOrigin> = {},
     }
+    check origins::check_origins, of origins;
     finish super::levels::with_counts;
 }
 

@@ -1,0 +1,154 @@
+//! Where the values of a scenario come from (`docs/reference/file.md`). No run depends on it.
+
+use super::super::decode::{Decode, words};
+use super::super::errors::{Errors, suggestion};
+use super::super::json::{Node, Value};
+use super::super::{paths, shared_schema};
+use super::{Map, Spec};
+
+words! {
+    /// Where a value comes from.
+    pub enum ValueOrigin {
+        /// The user or a configuration file gave it.
+        Given = "given",
+        /// It was measured on the real cluster.
+        Measured = "measured",
+        /// `fit` adjusted it to measured latencies.
+        Fitted = "fitted",
+        /// It is a guess.
+        Assumed = "assumed",
+    }
+}
+
+/// The delays that have a default. The others are absent, or follow `network.within_region`.
+const DEFAULTED_DELAYS: [&str; 3] = ["network.within_region", "cluster.storage.read", "cluster.storage.write"];
+
+const OTHER_DELAYS: [&str; 5] =
+    ["network.within_rack", "network.between_regions", "network.round_trips", "network.client", "network.links"];
+
+impl Spec {
+    /// The origin that the scenario states for the value at a path, or for an object around it.
+    pub(crate) fn origin_of(&self, path: &str) -> Option<ValueOrigin> {
+        let around = self.origins.iter().filter(|(own, _)| is_within(path, own));
+        around.max_by_key(|(own, _)| own.len()).map(|(_, origin)| *origin)
+    }
+
+    /// The paths of the assumed delays, on which all latencies of a setting rest.
+    pub(crate) fn assumed_delays(&self) -> Vec<&str> {
+        let is_delay = |path: &str| {
+            DEFAULTED_DELAYS.iter().chain(&OTHER_DELAYS).any(|delay| is_within(path, delay) || is_within(delay, path))
+        };
+        let assumed = self.origins.iter().filter(|(_, origin)| **origin == ValueOrigin::Assumed);
+        assumed.map(|(path, _)| path).filter(|path| is_delay(path)).collect()
+    }
+
+    /// Adds the delays that `tree` leaves at their defaults, if it describes a real cluster: one with a store or with
+    /// origins. In any other scenario the defaults are part of a made-up experiment.
+    pub(crate) fn assume_default_delays(&mut self, tree: &Node) {
+        if self.expanded_store.is_none() && self.origins.is_empty() {
+            return;
+        }
+        for path in DEFAULTED_DELAYS {
+            if paths::get(tree, path).is_none_or(|node| node.value == Value::Null) && self.origin_of(path).is_none() {
+                self.origins.0.push((path.into(), ValueOrigin::Assumed));
+            }
+        }
+    }
+}
+
+fn is_within(path: &str, outer: &str) -> bool {
+    path.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+}
+
+/// Removes the origins that an override of `path` outdates, so that its value counts as given.
+pub(crate) fn forget_origins(tree: &mut Node, path: &str) {
+    // Another spread leaves the median as it was.
+    let Some(Value::Map(entries)) = tree.get("origins").map(|node| &node.value).filter(|_| !path.ends_with(".sigma"))
+    else {
+        return;
+    };
+    let changed = paths::canonical(tree, path);
+    let mut kept = entries.clone();
+    kept.retain(|entry| {
+        let own = paths::canonical(tree, &entry.name);
+        // One given delay says nothing about the others of `network` or `cluster.storage`.
+        let has_several_delays = DEFAULTED_DELAYS.iter().any(|delay| *delay != own && is_within(delay, &own));
+        !(is_within(&own, &changed) || is_within(&changed, &own) && !has_several_delays)
+    });
+    if let Value::Map(fields) = &mut tree.value
+        && let Some(origins) = fields.iter_mut().find(|field| field.name == "origins")
+    {
+        origins.node.value = Value::Map(kept);
+    }
+}
+
+/// A misspelled path would leave an assumption unreported.
+pub(super) fn check_origins(origins: &Map<ValueOrigin>, tree: &Node, cx: &mut Errors) {
+    let Some(Value::Map(entries)) = tree.get("origins").map(|node| &node.value) else { return };
+    let schema = shared_schema();
+    for entry in entries.iter().filter(|entry| origins.get(&entry.name).is_some()) {
+        if paths::get(tree, &entry.name).is_none() && !paths::is_field(&schema, &entry.name) {
+            let hint = suggestion(&entry.name, paths::fields(&schema).iter().map(String::as_str));
+            cx.error_at("origins".into(), &entry.origin, format!("no field has the path {:?}{hint}", entry.name));
+        }
+    }
+}
+
+impl Map<ValueOrigin> {
+    /// Sets the origin of a path.
+    pub(crate) fn set(&mut self, path: &str, origin: ValueOrigin) {
+        match self.0.iter_mut().find(|(own, _)| own == path) {
+            Some((_, own)) => *own = origin,
+            None => self.0.push((path.into(), origin)),
+        }
+    }
+
+    /// The override that writes these origins.
+    pub(crate) fn as_override(&self) -> (String, String) {
+        ("origins".into(), self.encode().to_string())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::scenario::load;
+    use crate::scenario::source::Memory;
+
+    /// The assumed delays of each setting, or the errors.
+    fn assumed(fields: &str, set: &[(&str, &str)]) -> Result<Vec<String>, String> {
+        let text =
+            format!(r#"{{ "version": 1, "cluster": {{ "nodes": 3, "storage": {{ "write": "0s" }} }}{fields} }}"#);
+        let set: Vec<_> = set.iter().map(|(path, value)| (path.to_string(), value.to_string())).collect();
+        let loaded = load(&Memory::new("a.json", &text), &set).map_err(|errors| errors.to_string())?;
+        Ok(loaded.settings.iter().map(|setting| setting.spec.assumed_delays().join(" ")).collect())
+    }
+
+    const GUESSED: &str = r#", "network": { "within_region": { "lognormal": { "median": "1ms", "sigma": 0.4 } } },
+        "origins": { "network.within_region": "assumed", "cluster.storage.read": "given", "cluster.nodes": "assumed" }"#;
+
+    #[test]
+    fn an_override_or_an_axis_makes_a_value_given() {
+        let with = |path, value| assumed(GUESSED, &[(path, value)]).unwrap();
+        assert_eq!(with("network.loss", "0.1"), ["network.within_region"]);
+        assert_eq!(with("network.within_region.*.sigma", "0.1"), ["network.within_region"]);
+        assert_eq!(with("Network.within_region.*.median", "2ms"), [""]);
+        assert_eq!(with("network", r#"{ "within_region": "2ms" }"#), [""]);
+        assert_eq!(with("network", "{}"), ["network.within_region"], "it is at its default");
+        let points = r#"[{ "label": "best", "set": {} }, { "label": "b", "set": { "network.within_region": "2ms" } }]"#;
+        let [own, fits] = ["delay", "fit"].map(|name| format!(r#"[{{ "name": "{name}", "points": {points} }}]"#));
+        assert_eq!(with("sweep.axes", &own), ["network.within_region", ""]);
+        assert_eq!(with("sweep.axes", &fits), ["network.within_region"; 2]);
+    }
+
+    #[test]
+    fn default_delays_are_assumed_only_for_a_real_cluster() {
+        assert_eq!(assumed("", &[]).unwrap(), [""]);
+        assert_eq!(assumed(r#", "store": "riak-3""#, &[]).unwrap(), ["network.within_region cluster.storage.read"]);
+    }
+
+    #[test]
+    fn a_misspelled_path_is_an_error() {
+        let error = assumed(r#", "origins": { "network.within_regoin": "assumed" }"#, &[]).unwrap_err();
+        assert!(error.contains("did you mean `network.within_region`?"), "{error}");
+    }
+}

@@ -305,6 +305,7 @@ fn expand(
         rules::check(&spec, &combination.tree, &mut rules);
         if rules.is_empty() {
             spec.expanded_store = store;
+            spec.assume_default_delays(&combination.tree);
             if paths::get(&combination.tree, "measure.bucket").is_none() {
                 spec.measure.bucket = needs::bucket(&spec);
             }

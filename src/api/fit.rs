@@ -20,6 +20,7 @@ use crate::measure::wording::counted;
 use crate::scenario::decode::Decode;
 use crate::scenario::files::latencies::{self, Label, Series, Setup};
 use crate::scenario::input_error::InputError;
+use crate::scenario::levels::Own;
 use crate::scenario::rewrite::rewritten;
 use crate::scenario::scalars::parse_rate;
 use crate::scenario::spec::{Arrival, Spec, ValueOrigin};
@@ -55,7 +56,8 @@ impl Measurements {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct FitOptions {
-    /// The delays to adjust: paths, `network` or `storage`. Without any, the scenario is only compared.
+    /// The delays to adjust: paths, `network` or `storage`. Without any, the scenario is only compared. With any,
+    /// `network.client` is free too if a client has timed the requests, unless its origin is `measured`.
     pub free: Vec<String>,
     /// The simulated requests of each measured series in an evaluation; by default 4 000.
     pub samples: u32,
@@ -173,14 +175,14 @@ impl Scenario {
         let spec = &loaded.settings[0].spec;
         let as_measured = |series: &Series| {
             steady
-                .set_up(spec, &series.setup)
+                .set_up(spec, &series.setup, series.client.as_deref())
                 .map_err(|error| Error::input(format!("the level or rate of {}: {error}", series.source)))
         };
         let specs = measured.series.iter().map(as_measured).collect::<Result<_, _>>()?;
         let problem = Problem::new((spec, &loaded.files), (&measured.series, specs), &options.free, effort);
         let problem = problem.map_err(|error| self.error(error.into()))?;
         // A level that the scenario cannot run at needs no forecast.
-        let at = |level: &'static str| Some((level, steady.set_up(spec, &Setup::at(level)).ok()?));
+        let at = |level: &'static str| Some((level, steady.set_up(spec, &Setup::at(level), None).ok()?));
         let levels: Vec<_> = ["one", "quorum", "all"].into_iter().filter_map(at).collect();
         let mut driver = HostDriver {
             host: &*self.host,
@@ -209,15 +211,23 @@ impl Scenario {
         let pauses = ("script".into(), known_pauses(own).encode().to_string());
         self.clone()
             .overrides(removed)
-            .overrides([pauses])
+            // With `origins`, a delay that is left at its default counts as assumed.
+            .overrides([pauses, own.origins.as_override()])
             .overrides(seed.map(|seed| ("seed".into(), seed.to_string())))
     }
 
-    /// The scenario `own` with all clients at these levels, and with their rates scaled to this sum.
-    fn set_up(&self, own: &Spec, setup: &Setup) -> Result<Spec, Error> {
+    /// The scenario `own` with all clients at these levels, and with their rates scaled to this sum. Where groups have
+    /// levels of their own, a measured `client` is the only one whose level changes.
+    fn set_up(&self, own: &Spec, setup: &Setup, client: Option<&str>) -> Result<Spec, Error> {
         let mut set: Vec<(String, String)> = Vec::new();
+        let has_own_levels = own.clients.iter().map(Own::of_group).any(|own| [own.r, own.w] != [(None, None); 2]);
+        let only = own.clients.iter().position(|group| has_own_levels && Some(group.name.0.as_str()) == client);
         for (field, level) in [("r", &setup.level), ("w", &setup.write_level.clone().or(setup.level.clone()))] {
             let Some(level) = level else { continue };
+            if let Some(group) = only {
+                set.push((format!("clients.{group}.{field}"), level.clone()));
+                continue;
+            }
             set.extend((0..own.clients.len()).map(|group| (format!("clients.{group}.{field}"), "null".into())));
             set.push((format!("cluster.replication.{field}"), level.clone()));
         }
@@ -238,8 +248,8 @@ impl Scenario {
         }
         let spec =
             if set.is_empty() { own.clone() } else { self.clone().overrides(set).loaded()?.0.settings.remove(0).spec };
-        // No request begins while a run settles.
-        Ok(Spec { settle: Default::default(), ..spec })
+        // No request begins while a run settles. Equal origins let series of the same level and load share their runs.
+        Ok(Spec { settle: Default::default(), origins: own.origins.clone(), ..spec })
     }
 
     fn with_fit(&self, name: String, own: &Spec, fitted: Fitted) -> Calibration {

@@ -1,8 +1,10 @@
 //! `fit`: measured latencies beside simulated ones, and delays that are fitted to them.
 
+mod assumptions;
 mod garage;
 mod hidden;
 mod inputs;
+mod uneven;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -28,7 +30,7 @@ const SMALL: &str = r#"{ "version": 1, "duration": "2s",
   "cluster": { "nodes": 3, "replication": { "r": "quorum", "w": "quorum" }, "reads": { "ask": "needed", "order": "nearest" },
     "versioning": "last_write_wins", "anti_entropy": "off", "read_repair": "off",
     "storage": { "read": "300us", "write": "100us", "workers": "unlimited" } },
-  "network": { "client": "0s" },
+  "network": { "client": "0s" }, "origins": { "network.client": "measured", "network.within_region": "given" },
   "clients": [ { "name": "app", "arrival": { "open": { "rate": "5000/s" } }, "keys": { "uniform": { "count": 200 } },
     "mix": { "get": 0.5, "put": 0.5 } } ] }"#;
 

@@ -1,7 +1,8 @@
 //! Measured beside simulated quantiles, and how far apart they may be.
 
+use super::forecast::Forecasts;
 use super::result::{ComparedQuantile, ComparedSeries, Fitted, FittedDelay, percentile, range, reach};
-use super::{Driver, FitError, Latencies, Problem, Solution, forecast, warnings};
+use super::{Delay, Driver, FitError, Latencies, Problem, Solution, forecast, warnings};
 use crate::kernel::math::{ln, normal_density, normal_quantile, pow, sqrt};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
@@ -17,6 +18,7 @@ impl Problem<'_> {
     /// # Errors
     /// The driver fails.
     pub fn compare(&self, Solution { found, forecasts }: Solution, driver: &dyn Driver) -> Result<Fitted, FitError> {
+        let Forecasts { all: forecasts, saturated } = forecasts;
         let fits: Vec<_> = found.fits.iter().map(|parameters| self.results(parameters)).collect();
         let latencies = driver.simulate(&self.batches(&fits[0], 2, 4 * self.samples))?;
         let mut delays = Vec::new();
@@ -33,7 +35,7 @@ impl Problem<'_> {
         let series = (0..self.measured.len()).map(|series| self.series(series, &latencies)).collect();
         let (advice, notes) = (forecast::advice(&forecasts, self.last_fraction()), self.notes(found.evaluations));
         let mut fitted = Fitted { delays, series, forecasts, advice, warnings: Vec::new(), notes };
-        fitted.warnings = warnings::all(self, &found, &fitted, &latencies);
+        fitted.warnings = warnings::all(self, &found, &fitted, &latencies, &saturated);
         Ok(fitted)
     }
 
@@ -63,12 +65,12 @@ impl Problem<'_> {
         Ok(tolerances)
     }
 
-    fn kind(&self, series: usize) -> OpKind {
+    pub(super) fn kind(&self, series: usize) -> OpKind {
         let (condition, place) = self.places[series];
         self.conditions[condition].selections[place].kind
     }
 
-    fn name(&self, series: usize) -> String {
+    pub(super) fn name(&self, series: usize) -> String {
         let plain = |series: usize| {
             let (own, kind) = (&self.measured[series], self.kind(series));
             let setup: Vec<&str> = own.setup.level_of(kind).into_iter().chain(own.setup.rate.as_deref()).collect();
@@ -122,6 +124,11 @@ impl Problem<'_> {
                 percentile(self.last_fraction()),
                 counted(evaluations, "evaluation")
             ));
+        }
+        if self.free.iter().any(|(delay, _)| *delay == Delay::Client) {
+            let note = "network.client includes the overhead of the load generator. To hold it fixed, leave it out of \
+                        --free and give it the origin \"measured\" in the scenario";
+            notes.push(note.into());
         }
         if self.measured.iter().any(|series| series.vantage == Vantage::Coordinator) {
             let note = "proxyhistograms times requests at the coordinator, and so do these tables; `run` times them at \

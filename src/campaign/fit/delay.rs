@@ -37,14 +37,19 @@ impl Delay {
         GROUPS.into_iter().chain(PATHS.map(|(path, _)| path))
     }
 
+    /// The delays that every scenario may have, and those of this one's links.
+    pub(super) fn of_scenario(spec: &Spec) -> impl Iterator<Item = Delay> {
+        let links = spec.network.links.iter().enumerate().filter(|(_, link)| link.delay.is_some());
+        PATHS.iter().map(|(_, delay)| *delay).chain(links.map(|(number, _)| Delay::Link(number)))
+    }
+
     /// The delays that a path or the name of a group stands for.
     ///
     /// # Errors
     /// The scenario has no such delay.
     pub fn named(name: &str, spec: &Spec) -> Result<Vec<Delay>, InputError> {
         let network = &spec.network;
-        let links = (0..network.links.len()).filter(|number| network.links[*number].delay.is_some()).map(Delay::Link);
-        let all: Vec<Delay> = PATHS.iter().map(|(_, delay)| *delay).chain(links).collect();
+        let all: Vec<Delay> = Delay::of_scenario(spec).collect();
         match all.iter().find(|delay| delay.to_string() == name) {
             Some(Delay::BetweenRegions) if network.round_trips.is_some() => {
                 Err(InputError::new(format!("{name} cannot be free, since network.round_trips gives these delays")))

@@ -7,11 +7,20 @@ use super::{Driver, FitError, Problem};
 use crate::campaign::abort::Abort;
 use crate::kernel::math::ln;
 use crate::scenario::files::latencies::word;
+use crate::scenario::levels::{Own, Replicas};
 use crate::scenario::spec::Spec;
+use crate::scenario::world::World;
 use crate::workload::OpKind;
 
 /// The quantiles of a forecast.
 pub const FORECAST: [f64; 3] = [0.5, 0.95, 0.99];
+
+#[derive(Default)]
+pub(super) struct Forecasts {
+    pub all: Vec<Forecast>,
+    /// The levels at which some fits saturate a node, each with the number of those fits.
+    pub saturated: Vec<(&'static str, usize)>,
+}
 
 /// Simulates each fit at each of these levels. An interruption leaves no forecasts.
 pub(super) fn forecasts(
@@ -19,8 +28,8 @@ pub(super) fn forecasts(
     levels: &[(&'static str, Spec)],
     found: &mut Found,
     driver: &dyn Driver,
-) -> Result<Vec<Forecast>, FitError> {
-    let mut forecasts = Vec::new();
+) -> Result<Forecasts, FitError> {
+    let mut forecasts = Forecasts::default();
     for (level, spec) in levels.iter().filter(|_| found.fits.len() > 1) {
         let selections = unmeasured(problem, spec);
         let batch = |parameters: &Vec<f64>| {
@@ -31,12 +40,14 @@ pub(super) fn forecasts(
         let results = match driver.simulate(&batches) {
             Err(FitError::Aborted(Abort::Stopped)) => {
                 found.ending = Ending::Interrupted;
-                return Ok(Vec::new());
+                return Ok(Forecasts::default());
             }
             results => results?,
         };
+        let saturated = results.iter().filter(|latencies| latencies.is_saturated()).count();
+        forecasts.saturated.extend((saturated > 0).then_some((*level, saturated)));
         for (place, selection) in selections.iter().enumerate() {
-            forecasts.extend(FORECAST.map(|fraction| {
+            forecasts.all.extend(FORECAST.map(|fraction| {
                 let all: Vec<f64> = results.iter().map(|latencies| latencies.quantile_ms(place, fraction)).collect();
                 Forecast { level, operation: word(selection.kind), fraction, best_ms: all[0], range_ms: range(&all) }
             }));
@@ -47,25 +58,30 @@ pub(super) fn forecasts(
 
 /// The measured kinds of request, of all clients, but not those that were measured with as many answers as here.
 fn unmeasured(problem: &Problem<'_>, level: &Spec) -> Vec<Selection> {
-    let answers = |spec: &Spec, selection: &Selection| {
-        let (group, cluster) = (&spec.clients[selection.group.unwrap_or(0)], &spec.cluster.replication);
-        let (r, w) = (group.r.unwrap_or(cluster.r), group.w.unwrap_or(cluster.w));
-        match selection.kind {
-            OpKind::Get => (r, 0),
-            OpKind::Put | OpKind::Delete => (0, w),
-            OpKind::Update => (r, w),
-        }
+    // Whether each group of a selection waits for as many answers as it does at this level.
+    let is_at_level = |spec: &Spec, selection: &Selection| {
+        let mut groups = (0..spec.clients.len()).filter(|group| selection.group.is_none_or(|own| own == *group));
+        groups.all(|group| answers(spec, group, selection.kind) == answers(level, group, selection.kind))
     };
     let all = || problem.conditions.iter().flat_map(|own| own.selections.iter().map(move |one| (&own.spec, one)));
     let mut selections: Vec<Selection> = Vec::new();
     for (_, selection) in all() {
-        let is_measured =
-            all().any(|(spec, own)| own.kind == selection.kind && answers(spec, own) == answers(level, own));
+        let is_measured = all().any(|(spec, own)| own.kind == selection.kind && is_at_level(spec, own));
         if !is_measured && selections.iter().all(|own| own.kind != selection.kind) {
             selections.push(Selection { group: None, ..*selection });
         }
     }
     selections
+}
+
+/// The answers to reads and to writes that a group's requests of some kind wait for.
+fn answers(spec: &Spec, group: usize, kind: OpKind) -> (u32, u32) {
+    let [r, w] = Replicas::of(spec, &World::of(spec)).answers(Own::of_group(&spec.clients[group]));
+    match kind {
+        OpKind::Get => (r.count, 0),
+        OpKind::Put | OpKind::Delete => (0, w.count),
+        OpKind::Update => (r.count, w.count),
+    }
 }
 
 /// Whether a forecast may be more than 20 % off.

@@ -3,6 +3,7 @@
 //! `docs/methods/fit.md` describes the method. The comparison uses other random draws than the search, so it also shows
 //! the error that comes from fitting noise.
 
+mod assumptions;
 mod comparison;
 mod delay;
 mod descent;
@@ -26,6 +27,7 @@ pub use warnings::{Warning, WarningKind};
 #[cfg(feature = "cli")]
 pub use {forecast::FORECAST, result::percentile};
 
+use forecast::Forecasts;
 use sample::Selection;
 use search::Found;
 use shape::{Form, Shape};
@@ -34,9 +36,9 @@ use crate::campaign::abort::Abort;
 use crate::kernel::time::Span;
 use crate::scenario::build::typical;
 use crate::scenario::files::Files;
-use crate::scenario::files::latencies::{Series, word};
+use crate::scenario::files::latencies::{Series, Vantage, word};
 use crate::scenario::input_error::InputError;
-use crate::scenario::spec::{Arrival, DistSpec, Spec};
+use crate::scenario::spec::{Arrival, DistSpec, Spec, ValueOrigin};
 use crate::workload::OpKind;
 
 /// The limit of free delays: each adds up to five evaluations to every round of the search.
@@ -102,7 +104,7 @@ pub struct Problem<'a> {
 /// The fits before their comparison with the measurements.
 pub struct Solution {
     found: Found,
-    forecasts: Vec<Forecast>,
+    forecasts: Forecasts,
 }
 
 impl Solution {
@@ -211,6 +213,12 @@ fn free_delays(
     }
     if free.len() > FREE_MAX {
         return Err(InputError::new(format!("{} delays are free", free.len())).allowed(format!("at most {FREE_MAX}")));
+    }
+    // A load generator's latencies include its own overhead, which the other free delays would otherwise absorb.
+    let is_timed_at_client = measured.iter().any(|series| series.vantage == Vantage::Client);
+    let is_known = spec.origin_of(&Delay::Client.to_string()) == Some(ValueOrigin::Measured);
+    if is_timed_at_client && !is_known && !free.is_empty() && !free.contains(&Delay::Client) {
+        free.push(Delay::Client);
     }
     let fastest = measured.iter().map(|series| series.points[0].1.0).min().unwrap_or(1) as f64;
     let slowest = |series: &Series| {

@@ -5,19 +5,20 @@ use std::collections::BTreeMap;
 
 use super::pauses::period;
 use crate::cluster::Simulation;
+use crate::cluster::config::RunConfig;
 use crate::cluster::observation::{Finished, Interest, Observation, Observer};
 use crate::kernel::ids::OpId;
-use crate::kernel::math::{ln, sqrt};
+use crate::kernel::math::{exp, ln, sqrt};
 use crate::kernel::rng::derive;
 use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
-use crate::network::Leg;
+use crate::network::{Leg, Place, Site};
 use crate::protocol::operation::Outcome;
 use crate::scenario::build::config_or_error;
 use crate::scenario::files::Files;
 use crate::scenario::files::latencies::Vantage;
 use crate::scenario::input_error::InputError;
-use crate::scenario::spec::Spec;
+use crate::scenario::spec::{Arrival, Spec};
 use crate::workload::OpKind;
 
 /// Which requests make a series.
@@ -49,6 +50,10 @@ pub struct Latencies {
     series: Vec<Vec<u64>>,
     pub(super) requests: usize,
     pub(super) failures: usize,
+    /// By series and by the region of the client: the number of latencies and the sum of their logarithms. Empty with one region.
+    regions: BTreeMap<(usize, u32), (usize, f64)>,
+    /// The share of the time that the busiest storage or CPU has worked. It stays 0 if all clients wait for their responses.
+    utilization: f64,
 }
 
 /// The limit of runs in a batch, for scenarios with few requests.
@@ -69,6 +74,7 @@ impl Batch<'_> {
             let (before, is_over) = (latencies.requests, Cell::new(false));
             let mut timer = Timer {
                 batch: self,
+                config: &config,
                 latencies: &mut latencies,
                 open: BTreeMap::new(),
                 period,
@@ -93,6 +99,7 @@ impl Batch<'_> {
 /// Times are in nanoseconds.
 struct Timer<'a> {
     batch: &'a Batch<'a>,
+    config: &'a RunConfig,
     latencies: &'a mut Latencies,
     /// When a request reached its node, and how long the node took to respond.
     open: BTreeMap<OpId, (SimTime, Option<Span>)>,
@@ -137,18 +144,27 @@ impl Timer<'_> {
         if finished.intended_at.0 < spec.warmup.0 || finished.intended_at.0 >= self.until {
             return;
         }
-        let Latencies { series, requests, failures } = &mut *self.latencies;
+        if self.latencies.requests % 256 == 255 {
+            self.latencies.utilization = self.utilization(finished);
+        }
+        let region = self.region(finished);
+        let Latencies { series, requests, failures, regions, .. } = &mut *self.latencies;
         *requests += 1;
         *failures += usize::from(finished.outcome != Outcome::Ok);
         let at_client = finished.ended_at.since(finished.intended_at);
         self.slowest = self.slowest.max(at_client.0);
         let mut is_full = *requests >= 2 * size;
-        for (selection, latencies) in selections.iter().zip(series) {
+        for (number, (selection, latencies)) in selections.iter().zip(series).enumerate() {
             if selection.kind == finished.kind
                 && selection.group.is_none_or(|group| group == usize::from(finished.group.0))
             {
                 // A client that coordinates sends no request to a node.
-                latencies.push(at_node.filter(|_| selection.vantage == Vantage::Coordinator).unwrap_or(at_client).0);
+                let latency = at_node.filter(|_| selection.vantage == Vantage::Coordinator).unwrap_or(at_client).0;
+                latencies.push(latency);
+                if let Some(region) = region {
+                    let (count, sum) = regions.entry((number, region)).or_default();
+                    (*count, *sum) = (*count + 1, *sum + ln(latency.max(1) as f64));
+                }
             }
             is_full &= latencies.len() >= *size;
         }
@@ -158,9 +174,42 @@ impl Timer<'_> {
             self.until = self.until.min(spec.warmup.0 + (now - spec.warmup.0).next_multiple_of(self.period));
         }
     }
+
+    /// The region of a request's client, if there are several.
+    fn region(&self, finished: &Finished<'_>) -> Option<u32> {
+        let network = Some(&self.config.network).filter(|network| network.regions > 1)?;
+        match network.groups[usize::from(finished.group.0)] {
+            Site::Region(region) | Site::Rack(Place { region, .. }) => Some(region),
+            Site::Spread => Some(finished.session.0 % network.regions),
+            Site::Nowhere => None,
+        }
+    }
+
+    /// Clients that wait for their responses cannot make a queue grow, however busy a node is.
+    fn utilization(&self, finished: &Finished<'_>) -> f64 {
+        if !self.batch.spec.clients.iter().any(|group| matches!(group.arrival, Arrival::Open(_) | Arrival::Trace(_))) {
+            return 0.0;
+        }
+        let storage = &self.config.node.storage;
+        let workers = storage.workers.filter(|_| !storage.workers_per_partition).map_or(f64::INFINITY, f64::from);
+        let stats = finished.nodes.iter().map(|node| node.stats());
+        let busiest = stats.map(|own| (own.storage_busy as f64 / workers).max(own.cpu_busy as f64)).fold(0.0, f64::max);
+        busiest / finished.ended_at.0.max(1) as f64
+    }
 }
 
 impl Latencies {
+    /// Whether a node is so busy that a short run cannot show how long its queue gets.
+    pub(super) fn is_saturated(&self) -> bool {
+        self.utilization > 0.95
+    }
+
+    /// The regions whose clients have enough latencies in a series, each with their geometric mean in milliseconds.
+    pub(super) fn by_region(&self, series: usize) -> impl Iterator<Item = (usize, f64)> {
+        let own = self.regions.range((series, 0)..(series + 1, 0)).filter(|(_, (count, _))| *count >= 50);
+        own.map(|((_, region), (count, sum))| (*region as usize, exp(sum / *count as f64) / 1e6))
+    }
+
     pub(super) fn count(&self, series: usize) -> usize {
         self.series[series].len()
     }

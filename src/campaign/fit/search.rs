@@ -37,6 +37,8 @@ pub struct Found {
     pub(super) tolerances: Vec<f64>,
     /// Of the errors in tolerances, near the best fit; empty if there was no time for them.
     pub(super) derivatives: Matrix,
+    /// The first evaluation, which has the scenario's own delays.
+    pub(super) start: Vec<super::Latencies>,
 }
 
 impl Found {
@@ -60,8 +62,14 @@ pub(super) fn search(problem: &Problem<'_>, driver: &dyn Driver) -> Result<Found
     let latencies = driver.simulate(&problem.batches(&problem.delays(&parameters), 0, problem.samples))?;
     let tolerances = problem.tolerances(&latencies)?;
     let best = Estimate { parameters, errors: errors(problem, &latencies, &tolerances) };
-    let found =
-        Found { ending: Ending::Converged, evaluations: 1, fits: Vec::new(), tolerances, derivatives: Vec::new() };
+    let found = Found {
+        ending: Ending::Converged,
+        evaluations: 1,
+        fits: Vec::new(),
+        tolerances,
+        derivatives: Vec::new(),
+        start: latencies,
+    };
     let mut search = Search { problem, driver, best, found };
     if !problem.free.is_empty() {
         match search.find_best().and_then(|()| search.find_others()) {

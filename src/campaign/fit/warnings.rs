@@ -1,12 +1,10 @@
 //! What a fit has not achieved, and what its measurements leave open.
-//!
-//! It covers the free delays only, and not what the scenario gets wrong otherwise.
 
 use super::delay::Delay;
 use super::forecast::is_wide;
 use super::result::{ComparedSeries, Fitted, Forecast, percentile, reach};
 use super::search::{Ending, Found};
-use super::{Latencies, Problem};
+use super::{Latencies, Problem, assumptions};
 
 /// What a warning is about.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -26,6 +24,12 @@ pub enum WarningKind {
     Pauses,
     /// The budget or an interruption has ended the search early.
     Unfinished,
+    /// The ranges do not cover a delay, a level or a load that is only assumed.
+    Assumed,
+    /// Regions differ, and a measured series is compared with the requests of all of them.
+    Regions,
+    /// A node is saturated at a forecast level, so the true latencies may be far higher.
+    Saturated,
 }
 
 impl WarningKind {
@@ -39,6 +43,9 @@ impl WarningKind {
             WarningKind::Forecast => "forecast",
             WarningKind::Pauses => "pauses",
             WarningKind::Unfinished => "unfinished",
+            WarningKind::Assumed => "assumed",
+            WarningKind::Regions => "regions",
+            WarningKind::Saturated => "saturated",
         }
     }
 }
@@ -51,16 +58,22 @@ pub struct Warning {
     pub kind: WarningKind,
     /// The warning in words.
     pub text: String,
-    /// The consistency level of a [`WarningKind::Forecast`]: `one`, `quorum` or `all`.
+    /// The consistency level of a [`WarningKind::Forecast`] or [`WarningKind::Saturated`]: `one`, `quorum` or `all`.
     pub level: Option<&'static str>,
 }
 
-fn warning(kind: WarningKind, text: String) -> Warning {
+pub(super) fn warning(kind: WarningKind, text: String) -> Warning {
     Warning { kind, text, level: None }
 }
 
-/// All warnings about a fit, whose comparison had these latencies.
-pub(super) fn all(problem: &Problem<'_>, found: &Found, fitted: &Fitted, latencies: &[Latencies]) -> Vec<Warning> {
+/// All warnings about a fit, whose comparison had these latencies, and of which so many saturate a node at a level.
+pub(super) fn all(
+    problem: &Problem<'_>,
+    found: &Found,
+    fitted: &Fitted,
+    latencies: &[Latencies],
+    saturated: &[(&'static str, usize)],
+) -> Vec<Warning> {
     let mut warnings = Vec::from_iter(unfinished(problem, found).into_iter().chain(mismatch(problem, found, fitted)));
     let failed = latencies.iter().map(|own| own.failures as f64 / own.requests.max(1) as f64).fold(0.0, f64::max);
     if failed > 0.01 {
@@ -71,6 +84,15 @@ pub(super) fn all(problem: &Problem<'_>, found: &Found, fitted: &Fitted, latenci
         );
         warnings.push(warning(WarningKind::Failures, text));
     }
+    warnings.extend(assumptions::all(problem, found));
+    warnings.extend(saturated.iter().map(|&(level, count)| {
+        let text = format!(
+            "at level {level} a node is over 95% busy in {count} of {} fits. Its queue may grow without end, so the true \
+             latencies may be far above the forecast. `sweep` the fitted scenario at that level",
+            found.fits.len()
+        );
+        Warning { kind: WarningKind::Saturated, text, level: Some(level) }
+    }));
     warnings.extend(pauses(problem, fitted));
     if found.fits.len() > 1 {
         warnings.extend(of_delays(problem, found, fitted));
@@ -152,7 +174,7 @@ fn of_delays(problem: &Problem<'_>, found: &Found, fitted: &Fitted) -> Vec<Warni
         let paths: Vec<&str> = confounded.iter().map(|delay| fitted.delays[*delay].path.as_str()).collect();
         let text = format!(
             "these measurements cannot tell network from storage: other splits between {} fit as well. `nodetool \
-             tablehistograms` measures the storage, and `ping` twice the network",
+             tablehistograms` measures the storage, and `ping` the round trip between nodes",
             paths.join(", ")
         );
         warnings.push(warning(WarningKind::NetworkOrStorage, text));

@@ -45,11 +45,12 @@ impl Spec {
     /// Adds the delays that `tree` leaves at their defaults, if it describes a real cluster: one with a store or with
     /// origins. In any other scenario the defaults are part of a made-up experiment.
     pub(crate) fn assume_default_delays(&mut self, tree: &Node) {
-        if self.expanded_store.is_none() && self.origins.is_empty() {
+        let says = |path| paths::get(tree, path).is_some_and(|node| node.value != Value::Null);
+        if self.expanded_store.is_none() && !says("origins") {
             return;
         }
         for path in DEFAULTED_DELAYS {
-            if paths::get(tree, path).is_none_or(|node| node.value == Value::Null) && self.origin_of(path).is_none() {
+            if !says(path) && self.origin_of(path).is_none() {
                 self.origins.0.push((path.into(), ValueOrigin::Assumed));
             }
         }

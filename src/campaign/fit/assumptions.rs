@@ -1,0 +1,90 @@
+//! What a fit takes for granted. All of its fits share these assumptions, so their spread does not show them.
+
+use std::collections::BTreeSet;
+
+use super::search::Found;
+use super::warnings::{Warning, WarningKind, warning};
+use super::{Delay, Problem};
+use crate::measure::wording::brief;
+use crate::scenario::spec::{Spec, ValueOrigin};
+use crate::scenario::world::World;
+use crate::workload::OpKind;
+
+pub(super) fn all(problem: &Problem<'_>, found: &Found) -> impl Iterator<Item = Warning> {
+    let of_ranges = if problem.free.is_empty() { [None, None] } else { [delays(problem), conditions(problem)] };
+    of_ranges.into_iter().chain([regions(problem, found)]).flatten()
+}
+
+/// The assumed delays that are not free.
+fn delays(problem: &Problem<'_>) -> Option<Warning> {
+    let kinds = || (0..problem.measured.len()).map(|series| problem.kind(series));
+    let is_used = |delay: &Delay| match delay {
+        Delay::Read => kinds().any(|kind| matches!(kind, OpKind::Get | OpKind::Update)),
+        Delay::Write => kinds().any(|kind| kind != OpKind::Get),
+        Delay::WithinRegion => problem.spec.network.client.is_none() || has_neighbours(problem.spec),
+        _ => true,
+    };
+    let is_held = |delay: &Delay| problem.free.iter().all(|(free, _)| free != delay);
+    let held = Delay::of_scenario(problem.spec).filter(is_used).filter(is_held).map(|delay| delay.to_string());
+    let assumed: Vec<String> = held.filter(|path| problem.spec.origin_of(path) == Some(ValueOrigin::Assumed)).collect();
+    let text = format!(
+        "the ranges do not cover these assumed delays, so the truth may lie far outside them: {}. Add them to --free, \
+         or measure them and pass them with --set",
+        assumed.join(", ")
+    );
+    (!assumed.is_empty()).then(|| warning(WarningKind::Assumed, text))
+}
+
+/// Whether a region has several nodes.
+fn has_neighbours(spec: &Spec) -> bool {
+    let nodes = World::of(spec).nodes;
+    nodes.iter().map(|node| &node.region).collect::<BTreeSet<_>>().len() < nodes.len()
+}
+
+/// The assumed levels and load, where no label replaces them.
+fn conditions(problem: &Problem<'_>) -> Option<Warning> {
+    let needs_level = |is_read: bool| {
+        problem.measured.iter().enumerate().any(|(number, series)| {
+            let kind = problem.kind(number);
+            (kind == OpKind::Get) == is_read && series.setup.level_of(kind).is_none()
+        })
+    };
+    let is_used = |path: &&str| match *path {
+        "cluster.replication.r" => needs_level(true),
+        "cluster.replication.w" => needs_level(false),
+        _ if path.ends_with(".rate") => problem.measured.iter().any(|series| series.setup.rate.is_none()),
+        _ => ["cluster.nodes", "cluster.replication.n"].contains(path),
+    };
+    let assumed = problem.spec.origins.iter().filter(|(_, origin)| **origin == ValueOrigin::Assumed);
+    let assumed: Vec<&str> = assumed.map(|(path, _)| path).filter(is_used).collect();
+    let text = format!(
+        "the fitted delays are right only if these assumed values held during the measurement: {}. Pass the real ones with --set",
+        assumed.join(", ")
+    );
+    (!assumed.is_empty()).then(|| warning(WarningKind::Assumed, text))
+}
+
+/// A node or a load generator sees the requests of one region. To match them with those of all regions, a fit shrinks the
+/// delays between regions until the difference is gone.
+fn regions(problem: &Problem<'_>, found: &Found) -> Option<Warning> {
+    const RATIO_MIN: f64 = 1.5;
+    problem.places.iter().enumerate().find_map(|(series, &(condition, place))| {
+        let all = || found.start[condition].by_region(place);
+        let (fast, fast_ms) = all().min_by(|one, other| one.1.total_cmp(&other.1))?;
+        let (slow, slow_ms) = all().max_by(|one, other| one.1.total_cmp(&other.1))?;
+        (slow_ms > RATIO_MIN * fast_ms).then(|| {
+            let names = World::of(problem.spec).regions;
+            let text = format!(
+                "with the scenario's own delays, {} takes about {} ms in {} and {} ms in {}, but {} is compared with all \
+                 regions together. If it was measured in one, give that region a group of clients and pass client:NAME=FILE",
+                problem.name(series),
+                brief(fast_ms),
+                names[fast],
+                brief(slow_ms),
+                names[slow],
+                problem.measured[series].source
+            );
+            warning(WarningKind::Regions, text)
+        })
+    })
+}

@@ -1,0 +1,66 @@
+//! Clusters whose regions, levels or loads differ.
+
+use dynamo_sim::{FitWarningKind, Scenario};
+
+use super::{kinds, measured, only_gets};
+
+fn with(set: &[(&str, &str)]) -> Scenario {
+    only_gets().overrides(set.iter().map(|(path, value)| (path.to_string(), value.to_string())))
+}
+
+fn median(micros: u32) -> String {
+    format!("proxy histograms\nPercentile Read Latency\n50% {micros}\n")
+}
+
+/// One worker, whose reads take 1 ms.
+const STORAGE: (&str, &str) = ("cluster.storage", r#"{ "workers": 1, "read": "1ms" }"#);
+
+#[test]
+fn the_requests_of_one_region_are_not_compared_with_those_of_all_in_silence() {
+    // A quorum of four copies is three. East has them, and west must cross to it.
+    let warnings = |copies: &str, location: &str| {
+        let scenario = with(&[
+            ("cluster.regions", r#"["east", "west"]"#),
+            ("cluster.nodes", "6"),
+            ("cluster.replication.n", &format!(r#"{{ "per_region": {copies} }}"#)),
+            ("network.between_regions", "5ms"),
+            ("clients.app.count", "2"),
+            ("clients.app.location", location),
+        ]);
+        kinds(&scenario.fit(&measured(&[("", &median(900))]), &[]).unwrap())
+    };
+    let uneven = r#"{ "east": 3, "west": 1 }"#;
+    assert!(warnings(uneven, "null").contains(&FitWarningKind::Regions));
+    assert!(!warnings(uneven, "region:east").contains(&FitWarningKind::Regions));
+    assert!(!warnings("2", "null").contains(&FitWarningKind::Regions));
+}
+
+#[test]
+fn the_level_of_one_group_leaves_the_load_of_the_others() {
+    // Each node serves 700 reads of the batch and 33 of the app in a second, so most reads wait. At `one` it would serve
+    // 267, and the median read would not wait.
+    let group = |name: &str, level: &str, rate: u32| {
+        format!(
+            r#"{{ "name": "{name}", "r": "{level}", "arrival": {{ "open": {{ "rate": "{rate}/s" }} }}, "mix": {{ "get": 1 }} }}"#
+        )
+    };
+    let clients = format!("[{}, {}]", group("app", "one", 100), group("batch", "all", 700));
+    let scenario = with(&[STORAGE, ("duration", "1min"), ("clients", &clients)]);
+    let labels = ["client:app,level:one", "client:app", "level:one"];
+    let fit = scenario.fit(&measured(&labels.map(|label| (label, "quantile,get_ms\n0.5,2\n"))), &[]).unwrap();
+    let [labelled, plain, all_at_one] = [0, 1, 2].map(|series| fit.series()[series].quantiles[0].simulated_ms);
+    assert!((labelled / plain - 1.0).abs() < 0.1 && plain > 1.3 && all_at_one == 1.0, "{}", fit.csv());
+}
+
+#[test]
+fn a_forecast_at_which_a_node_is_saturated_says_so() {
+    // Each of three nodes is 37 % busy at `one`, 73 % at `quorum` and 110 % at `all`. Only the group is at `one`.
+    let scenario =
+        with(&[STORAGE, ("duration", "20s"), ("clients.app.r", "one"), ("clients.app.arrival.open.rate", "1100/s")]);
+    let table = "proxy histograms\nPercentile Read Latency\n10% 1000\n50% 1000\n";
+    let fit = scenario.fit(&measured(&[("", table)]), &["cluster.storage.read"]).unwrap();
+    let mut saturated = fit.warnings().iter().filter(|warning| warning.kind == FitWarningKind::Saturated);
+    assert!(saturated.any(|warning| warning.level == Some("all")), "{:?}", fit.warnings());
+    let levels = Vec::from_iter(fit.forecasts().iter().step_by(3).map(|forecast| forecast.level));
+    assert_eq!(levels, ["quorum", "all"]);
+}

@@ -12,7 +12,18 @@ const SEEDS: u64 = 3_000;
 const NOT_DRAWN: &[(&str, &[&str])] = &[
     (
         "it does not change a run",
-        &["$schema", "claims", "digest", "origins", "measure", "expect", "sweep", "script.expect", "script.inspect"],
+        &[
+            "$schema",
+            "addresses",
+            "claims",
+            "digest",
+            "origins",
+            "measure",
+            "expect",
+            "sweep",
+            "script.expect",
+            "script.inspect",
+        ],
     ),
     ("`check` chooses it", &["seed"]),
     ("it reads a file", &["clients.arrival.trace", "network.round_trips"]),

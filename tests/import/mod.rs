@@ -2,6 +2,7 @@
 
 mod damage;
 mod field;
+mod origins;
 mod published;
 
 use dynamo_sim::{Finding, Import, ImportOptions, InputFile};
@@ -129,6 +130,8 @@ fn a_pasted_session_gives_the_scenario_of_the_clean_files() {
         session.clone(),
         each_line(|line| format!("    {line}\r\n")),
         each_line(|line| format!("> {line}\n\n")),
+        each_line(|line| format!("[2025-01-01 10:00:00,123] {line}\n")),
+        each_line(|line| format!("db-1  | 2025-01-01T10:00:00.123456789Z {line}\n")),
         each_line(|line| format!("\u{1b}[0m{}\n", line.replace(' ', "\u{a0}").replace("--  ", "\u{2014}  "))),
         format!("Hello, it's slow:\n\n{}\nThanks\n", ALL.map(|text| format!("```\n{text}```\nAnd this:\n")).concat()),
         format!("{YAML}{STATUS}{TABLE}{PROXY}cqlsh> {}", SCHEMA.replace("\n    ", "\n   ... ")),
@@ -284,11 +287,12 @@ fn a_file_that_is_cut_anywhere_is_read_or_refused() {
 }
 
 #[test]
-fn the_command_writes_no_password_or_address_and_names_the_next_step() {
+fn the_command_prints_no_password_or_address_and_names_the_next_step() {
     let status = STATUS.replace("  1c\n", "  ip-198-51-100-3\n");
     let folder = folder(&[("a", YAML), ("b", SCHEMA), ("c", &status), ("d", TABLE), ("my proxy", PROXY)]);
     let output = folder.command("import a b c d").arg("my proxy").output().unwrap();
-    let all = printed(&output) + &folder.read("cluster.json");
+    assert_eq!(folder.json("cluster.json")["addresses"]["n4"], "198.51.100.4");
+    let all = printed(&output) + &folder.ok("import a b c d -o - --set addresses=null");
     assert!(all.contains("dynamo-sim fit cluster.json --measured 'my proxy' --free network\n"), "{all}");
     assert!(["hunter2", "198", "0000-4000"].iter().all(|secret| !all.contains(secret)), "{all}");
     folder.refused("import a", 4, "--force");

@@ -278,6 +278,7 @@ pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Resu
     let mut single = single.clone();
     // The search replaces the values that these describe.
     single.origins.0.clear();
+    single.addresses.0.clear();
     // The search shortens `settle` by itself.
     single.measure.until_settled = false;
     // A step is known by its name.

@@ -298,6 +298,16 @@ fn replication(
     let class = entries.iter().find(|(key, _)| key == "class").and_then(|(_, class)| class.rsplit('.').next());
     let (mut named, mut others) = (Vec::new(), None);
     for (key, text) in entries.iter().filter(|(key, _)| key != "class") {
+        if let Some(list) = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
+            let racks: BTreeSet<&str> = list.split(',').filter(|rack| !rack.is_empty()).collect();
+            if !racks.is_empty() && racks != topology.racks(key) {
+                let text =
+                    format!("the copies of {key} are only in {}; here all of its racks hold data", listed(&racks));
+                writer.leave_out("list of racks", text, place);
+            }
+            named.push((key.clone(), racks.len() as u32));
+            continue;
+        }
         let (all, transient) = text.split_once('/').unwrap_or((text, "0"));
         let count = all
             .trim()

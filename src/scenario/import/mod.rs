@@ -101,6 +101,7 @@ const STORES: [(&str, Store); 3] =
 /// # Errors
 /// The files contradict each other or the options, or describe no cluster that can be simulated.
 pub fn import(contents: &Contents, options: &ImportOptions) -> Result<Imported, InputError> {
+    contents.check()?;
     let mut findings = Findings::default();
     let mut writer = Writer::new(store(contents, options, &mut findings)?, findings);
     let schema = Schema::choose(contents, options, &mut writer)?;
@@ -167,6 +168,9 @@ fn account_for_the_rest(contents: &Contents, writer: &mut Writer) {
     for (subject, text, place) in &contents.left_out {
         writer.leave_out(subject, text, place);
     }
+    for file in &contents.skipped {
+        writer.leave_out("skipped file", "nothing in it is recognised", file);
+    }
     for places in contents.unread.chunk_by(|one, other| one.file == other.file) {
         let lines = listed(places.iter().map(|place| place.line).collect::<std::collections::BTreeSet<_>>());
         writer.leave_out("not understood", format!("these lines may bear on the model: {lines}"), &places[0]);
@@ -182,6 +186,7 @@ fn store(contents: &Contents, options: &ImportOptions, findings: &mut Findings) 
     let of_cassandra = contents.settings.iter().find(|settings| settings.is_whole);
     // ScyllaDB has had a release 5 too, but its manifests are a sign of it.
     let of_five = contents.version.as_ref().filter(|(version, _)| version.starts_with("5."));
+    let of_five = of_five.map(|(_, place)| place).or(contents.settings.iter().find_map(|own| own.cassandra_5.as_ref()));
     let (store, source, list) = match (&options.store, sign, of_five, of_cassandra) {
         (Some(name), ..) => {
             let lower = name.to_lowercase();
@@ -190,7 +195,7 @@ fn store(contents: &Contents, options: &ImportOptions, findings: &mut Findings) 
             (known.ok_or_else(unknown)?.1, "--store".into(), &mut findings.taken)
         }
         (None, Some(place), ..) => (Store::ScyllaDb6, place.to_string(), &mut findings.taken),
-        (None, None, Some((_, place)), _) => (Store::Cassandra50, place.to_string(), &mut findings.taken),
+        (None, None, Some(place), _) => (Store::Cassandra50, place.to_string(), &mut findings.taken),
         (None, None, None, Some(settings)) => (Store::Cassandra41, settings.place.to_string(), &mut findings.taken),
         (None, None, None, None) => (Store::Cassandra41, "--store".into(), &mut findings.assumed),
     };

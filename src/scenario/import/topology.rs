@@ -1,6 +1,6 @@
 //! Regions, racks, nodes and tokens, from `nodetool ring` or `status`, or else from a manifest.
 //!
-//! Nodes are called `n1`, `n2` and so on in the order of their rows, so no address is written.
+//! Nodes are called `n1`, `n2` and so on by data centre and address, so `status` and `ring` give the same names.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,6 +11,7 @@ use super::keyspace::Copies;
 use super::mechanisms::setting;
 use super::shares::ROUNDING;
 use super::writer::{Writer, encoded, listed, shown};
+use crate::kernel::sort;
 use crate::measure::wording::{counted, significant};
 use crate::scenario::input_error::InputError;
 use crate::scenario::operator::nodes::{NodeRow, NodeTable, State};
@@ -57,6 +58,7 @@ impl<'a> Topology<'a> {
         }
         let uses_ring = !of_ring.is_empty() && (is_whole || of_status.is_empty());
         let mut nodes = if uses_ring { of_ring } else { of_status };
+        sort::by_key(&mut nodes, |node| (&node.row.data_centre, numeric_order(&node.row.address)));
         match contents.declared.first() {
             Some(_) if nodes.is_empty() => nodes = self::nodes(&contents.declared, false, writer)?,
             Some(table) => {
@@ -72,10 +74,16 @@ impl<'a> Topology<'a> {
         Ok(Topology { nodes, has_tokens, token_counts, regions: Vec::new() })
     }
 
-    /// The names of the data centres that `nodetool` shows, in its order.
+    /// The names of the data centres that the files show.
     pub fn data_centres(&self) -> Vec<&'a str> {
         let mut seen = BTreeSet::new();
         self.nodes.iter().map(|node| node.row.data_centre.as_str()).filter(|name| seen.insert(*name)).collect()
+    }
+
+    /// The racks of a data centre, by their names in the files.
+    pub fn racks(&self, data_centre: &str) -> BTreeSet<&'a str> {
+        let own = self.nodes.iter().filter(|node| node.row.data_centre == data_centre);
+        own.map(|node| node.row.rack.as_str()).collect()
     }
 
     fn members(&self) -> impl Iterator<Item = &Node<'a>> {
@@ -194,12 +202,18 @@ impl<'a> Topology<'a> {
             entry
         };
         writer.set("cluster.nodes", self.nodes.iter().enumerate().map(entry).collect());
+        let has_addresses = self.nodes.iter().all(|node| !node.row.address.is_empty());
+        if has_addresses {
+            let address = |(number, node): (usize, &Node<'_>)| (node_name(number), json!(node.row.address));
+            writer.set("addresses", Map::from_iter(self.nodes.iter().enumerate().map(address)).into());
+        }
+        let order = if has_addresses { "their addresses" } else { "the manifest" };
         for (data_centre, region) in &self.regions {
             let own: Vec<usize> =
                 (0..self.nodes.len()).filter(|number| self.nodes[*number].row.data_centre == *data_centre).collect();
             let racks = listed(names.iter().filter(|((own, _), _)| own == data_centre).map(|(_, name)| name));
             let nodes = counted(own.len(), "node");
-            let text = format!("{nodes} from {} on, in the order of the rows; racks {racks}", node_name(own[0]));
+            let text = format!("{nodes} from {} on, in the order of {order}; racks {racks}", node_name(own[0]));
             writer.take(&format!("region {region}"), text, &self.nodes[own[0]].table.place);
         }
         type Test = fn(&NodeRow) -> bool;
@@ -350,6 +364,12 @@ const REGIONS_MAX: usize = 256;
 /// A name that leaves room for a number. Long names tend to differ at their ends, so the middle is cut.
 fn shortened(name: &str) -> String {
     if name.len() <= 58 { name.into() } else { format!("{}-{}", &name[..16], &name[name.len() - 41..]) }
+}
+
+/// A key by which `10.0.0.9` comes before `10.0.0.10`.
+fn numeric_order(address: &str) -> Vec<(usize, &[u8])> {
+    let runs = address.as_bytes().chunk_by(|one, other| one.is_ascii_digit() == other.is_ascii_digit());
+    runs.map(|run| (if run[0].is_ascii_digit() { run.len() } else { 0 }, run)).collect()
 }
 
 fn node_name(number: usize) -> String {

@@ -71,9 +71,11 @@ impl Reader<'_> {
             } else if kind == "ScyllaCluster" {
                 let data_centre = self.required(document, "spec/datacenter")?;
                 self.scylla(data_centre, Some(self.required(data_centre, "name")?), document.at("spec/version"))?;
+                self.scylla_arguments(document.at("spec/scyllaArgs"))?;
             } else if kind.is_empty() && document.at("racks").is_some() {
                 name = Some((kind, own));
                 self.scylla(document, document.at("datacenter"), document.at("scyllaImage/tag"))?;
+                self.scylla_arguments(document.at("scyllaArgs"))?;
             } else if has_shape || UNREAD_KINDS.contains(&kind) {
                 let reason =
                     format!("of manifests, only {} and the Helm values of the last are read", KINDS.join(", "));
@@ -123,7 +125,15 @@ impl Reader<'_> {
             }
         }
         self.add_settings(&entries, own, 0)?;
-        self.version(inherited("serverVersion"));
+        // K8ssandra's operator sets 16 tokens. A data centre by itself has Cassandra's default, which is one.
+        if let Some(settings) = self.contents.settings.last_mut() {
+            settings.is_whole |= cluster.is_none() && own.at("configSecret").is_none();
+        }
+        match inherited("serverType").filter(|kind| kind.text() != Some("cassandra")) {
+            // Its releases have numbers of their own.
+            Some(kind) => self.leave_out("server type", "it is not Apache Cassandra, whose rules are simulated", kind),
+            None => self.version(inherited("serverVersion")),
+        }
         if let Some(map) = own.at("perNodeConfigMapRef/name").or(own.at("configSecret")) {
             self.leave_out("further settings", "they are in another object; pass cassandra.yaml of a pod", map);
         }
@@ -149,6 +159,33 @@ impl Reader<'_> {
         sign.scylladb = Some(sign.place.clone());
         self.contents.settings.push(sign);
         Ok(())
+    }
+
+    /// Takes `--read-request-timeout-in-ms=500` as the setting of that name. Arguments outweigh `scylla.yaml`, so they are
+    /// added before it.
+    fn scylla_arguments(&mut self, arguments: Option<&Node>) -> Result<(), InputError> {
+        let Some(arguments) = arguments else { return Ok(()) };
+        let text = format!(" {}", arguments.text().unwrap_or("").replace(char::is_whitespace, " "));
+        let (mut entries, mut has_others) = (Vec::new(), arguments.text().is_none());
+        for argument in text.split(" --").map(str::trim).filter(|argument| !argument.is_empty()) {
+            let (name, value) = argument.split_once(['=', ' ']).unwrap_or((argument, "true"));
+            let (key, line) = (name.replace('-', "_"), arguments.line);
+            let value = match value.trim().trim_matches(['"', '\'']) {
+                "0" if settings::is_switch(&key) => "false",
+                "1" if settings::is_switch(&key) => "true",
+                value => value,
+            };
+            has_others |= !settings::bears(&key);
+            entries.push(Entry { key, line, node: Node::of_text(value, line) });
+        }
+        if has_others {
+            self.leave_out(
+                "scyllaArgs",
+                "only arguments that are simulated settings of scylla.yaml are taken",
+                arguments,
+            );
+        }
+        self.add_settings(&entries, arguments, 0)
     }
 
     /// Takes the settings of a ConfigMap that the cluster refers to.

@@ -1,7 +1,7 @@
 //! Reads the files that operators of Cassandra and ScyllaDB have, as they are saved or pasted.
 //!
-//! A file is recognised by its content and may hold several outputs, such as a whole terminal session. No error and
-//! no public field repeats an address or a password. Each line that may bear on the model is taken, listed, or an error.
+//! A file is recognised by its content and may hold several outputs, such as a whole terminal session. No error
+//! repeats an address or a password. Each line that may bear on the model is taken, listed, or an error.
 
 pub mod histograms;
 mod manifests;
@@ -81,13 +81,15 @@ pub struct Contents {
     pub left_out: Vec<(&'static str, &'static str, Place)>,
     /// Lines that seem to bear on the model and are not understood.
     pub unread: Vec<Place>,
+    /// The files in which nothing is recognised.
+    pub skipped: Vec<String>,
 }
 
 impl Contents {
     /// Adds the contents of a file.
     ///
     /// # Errors
-    /// The file has nothing that is recognised, or something in it is damaged.
+    /// Something in the file is damaged.
     pub fn add(&mut self, file: &str, text: &str) -> Result<(), InputError> {
         let before = self.count();
         // Each reader marks the lines that it has used. Settings come last, since they are what lies between the others.
@@ -100,9 +102,8 @@ impl Contents {
         self.statements.extend(schema::read(&mut paste)?);
         settings::read(&mut paste, self)?;
         if self.count() == before {
-            return Err(InputError::new("nothing in it is recognised")
-                .in_file(file)
-                .hint(format!("import reads {FORMATS}")));
+            self.skipped.push(file.into());
+            return Ok(());
         }
         let unused = (0..paste.lines.len()).filter(|at| paste.lines[*at].role != Role::Used);
         let unread =
@@ -113,6 +114,13 @@ impl Contents {
             return Err(InputError::new(reason).in_file(file).hint("that of one node is enough"));
         }
         Ok(())
+    }
+
+    /// Refuses files of which none is recognised.
+    pub fn check(&self) -> Result<(), InputError> {
+        let Some(file) = self.skipped.first().filter(|_| self.count() == 0) else { return Ok(()) };
+        let reason = if self.skipped.len() == 1 { "nothing in it" } else { "nothing in it or in the other files" };
+        Err(InputError::new(format!("{reason} is recognised")).in_file(file).hint(format!("import reads {FORMATS}")))
     }
 
     fn count(&self) -> usize {
@@ -136,7 +144,8 @@ fn may_bear(line: &str) -> bool {
     ];
     let words =
         || lower.split(|sign: char| !sign.is_alphanumeric() && sign != '_').filter(|word| word.len() > 8).take(20);
-    let is_percentile = lower.split_whitespace().count() > 2 && histograms::is_row(&lower);
+    let is_percentile = lower.split_whitespace().count() > 2 && histograms::is_row(&lower)
+        || line.contains("Percentile") && line.contains("Read Latency");
     let is_data_centre = lower.split_once(':').is_some_and(|(key, _)| {
         key.len() < 20 && (key.contains("datacenter") || strsim::osa_distance(key, "datacenter") <= 1)
     });

@@ -33,7 +33,7 @@ const STATES: [(&str, State); 5] = [
 pub struct NodeRow {
     /// The line, from 1.
     pub line: usize,
-    /// Tells the rows of one node from those of another; it is never written.
+    /// Tells the rows of one node from those of another. Empty for the nodes of a manifest.
     pub(in crate::scenario) address: String,
     /// The data centre; empty if the text does not name it.
     pub data_centre: String,
@@ -111,7 +111,7 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
             is_open = false;
             data_centre.clear();
             continue;
-        } else if let Some(name) = line.text.trim().strip_prefix("Datacenter:") {
+        } else if let Some(name) = heading(&line.text) {
             (data_centre, is_open) =
                 (before_remark(name, &name.split_whitespace().collect::<Vec<_>>()).join(" "), false);
         } else if let Some(columns) = header(&words) {
@@ -135,8 +135,7 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
                     continue;
                 }
             }
-        } else if words.len() > 4 && (letters(words[0]).is_some() || is_row(&words, &[]) && resembles_row(&words)) {
-            let command = if letters(words[0]).is_some() { "status" } else { "ring" };
+        } else if let Some(command) = command_of_row(&words) {
             let reason = format!("a row of nodetool {command} without its header");
             return Err(paste.place(index).error(reason).hint("paste all of it"));
         } else {
@@ -149,6 +148,23 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
         tables.into_iter().partition(|(columns, _)| columns.contains(&Column::Letters));
     let [status, ring] = [status, ring].map(|tables| tables.into_iter().map(|(_, table)| table).collect());
     Ok(NodeTables { status, ring })
+}
+
+/// The text after `Datacenter:`. Rows are found behind any prefix, so their heading must be too.
+fn heading(line: &str) -> Option<&str> {
+    let (before, name) = line.split_once("Datacenter:")?;
+    let is_comment = before.trim_start().starts_with('#');
+    (before.chars().next_back().is_none_or(char::is_whitespace) && !is_comment).then_some(name)
+}
+
+/// The command that prints rows like this line.
+fn command_of_row(words: &[&str]) -> Option<&'static str> {
+    match words.iter().position(|word| letters(word).is_some()) {
+        Some(0) if words.len() > 4 => Some("status"),
+        _ if !resembles_row(words) => None,
+        Some(_) => Some("status"),
+        None => is_row(words, &[]).then_some("ring"),
+    }
 }
 
 /// Refuses a table without rows, and a rack that may be cut off or have a remark in it.

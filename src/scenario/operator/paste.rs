@@ -45,7 +45,7 @@ impl<'a> Paste<'a> {
 
 fn line(raw: &str) -> Line {
     let plain = plain(raw);
-    let text = unquoted(&plain);
+    let text = unprefixed(&plain);
     let trimmed = text.trim();
     match prompt(trimmed) {
         Some((prompt, statement)) if prompt.contains("cqlsh") => Line { text: statement.into(), role: Role::Unused },
@@ -55,12 +55,12 @@ fn line(raw: &str) -> Line {
     }
 }
 
-/// A line without colours and the marks of a quotation.
+/// A line without colours, the marks of a quotation and the prefix of a log.
 pub fn undecorated(raw: &str) -> Cow<'_, str> {
     if raw.is_ascii() && !raw.contains('\u{1b}') {
-        unquoted(raw).into()
+        unprefixed(raw).into()
     } else {
-        unquoted(&plain(raw)).to_string().into()
+        unprefixed(&plain(raw)).to_string().into()
     }
 }
 
@@ -88,12 +88,38 @@ fn plain(raw: &str) -> String {
     text
 }
 
-/// Removes the marks of a quotation in a mail.
-fn unquoted(mut text: &str) -> &str {
-    while let Some(rest) = text.trim_start().strip_prefix('>') {
+/// Removes the marks of a quotation in a mail, and what a log has put before the line. The indentation stays.
+fn unprefixed(mut text: &str) -> &str {
+    let prefixes: [fn(&str) -> Option<&str>; 3] = [|text| text.strip_prefix('>'), after_time, after_container];
+    while let Some(rest) = prefixes.iter().find_map(|after| after(text.trim_start())) {
         text = rest.strip_prefix(' ').unwrap_or(rest);
     }
     text
+}
+
+/// What follows a time such as `2025-01-01T10:00:00.123Z` or `[2025-01-01 10:00:00]`.
+fn after_time(text: &str) -> Option<&str> {
+    const PATTERN: &str = "0000-00-00T00:00:00";
+    let (time, rest) = text.strip_prefix('[').unwrap_or(text).split_at_checked(PATTERN.len())?;
+    let fits = |(own, wanted): (u8, u8)| match wanted {
+        b'0' => own.is_ascii_digit(),
+        b'T' => own == b'T' || own == b' ',
+        sign => own == sign,
+    };
+    time.bytes().zip(PATTERN.bytes()).all(fits).then_some(())?;
+    let rest = rest.trim_start_matches(|sign: char| sign.is_ascii_digit() || ".,:+-Z]".contains(sign));
+    // The log files of Kubernetes name the stream.
+    Some(rest.strip_prefix(" stdout F").unwrap_or(rest))
+}
+
+/// What follows `[pod/NAME/CONTAINER]` of kubectl, or `NAME-1  |` of Docker Compose.
+fn after_container(text: &str) -> Option<&str> {
+    if let Some(rest) = text.strip_prefix("[pod/") {
+        return Some(rest.split_once(']')?.1);
+    }
+    let (name, rest) = text.split_once(' ')?;
+    let is_numbered = name.rsplit_once(['-', '_']).is_some_and(|(_, number)| number.parse::<u8>().is_ok());
+    rest.trim_start().strip_prefix('|').filter(|_| is_numbered)
 }
 
 /// Splits a line into a prompt such as `ann@db1:~$` and what was typed after it.

@@ -22,7 +22,7 @@ pub enum Object {
 pub enum OptionValue {
     /// A text without its quotes, a number or a word.
     Plain(String),
-    /// A map, in the order of the text.
+    /// A map, in the order of the text. A list in it is written as `[a,b]`.
     Map(Vec<(String, String)>),
 }
 
@@ -251,8 +251,8 @@ impl Parser<'_> {
             let key = self.value().filter(|_| self.skip_sign(':'))?;
             // ScyllaDB takes a list of racks in place of a number of copies.
             let value = if self.skip_sign('[') {
-                let racks = std::iter::from_fn(|| self.value().inspect(|_| _ = self.skip_sign(','))).count();
-                self.skip_sign(']').then(|| racks.to_string())?
+                let racks = Vec::from_iter(std::iter::from_fn(|| self.value().inspect(|_| _ = self.skip_sign(','))));
+                self.skip_sign(']').then(|| format!("[{}]", racks.join(",")))?
             } else {
                 self.value()?
             };

@@ -45,10 +45,12 @@ pub struct Settings {
     pub values: BTreeMap<&'static str, Setting>,
     /// The keys that bear on the model and are not simulated.
     pub unsimulated: Vec<(String, Place)>,
-    /// Whether it seems to be a whole file, in which a setting that is left out has its default.
+    /// Whether it is no excerpt, so that a setting that is left out has Cassandra's own default.
     pub is_whole: bool,
     /// The line of a setting that only ScyllaDB has.
     pub scylladb: Option<Place>,
+    /// The line of a setting that came with Cassandra 5.0.
+    pub cassandra_5: Option<Place>,
 }
 
 #[derive(Clone, Copy)]
@@ -134,12 +136,23 @@ const OF_SCYLLADB: [&str; 8] = [
     "workdir",
 ];
 
+const OF_CASSANDRA_5: [&str; 7] = [
+    "cidr_authorizer",
+    "commitlog_disk_access_mode",
+    "crypto_provider",
+    "default_compaction",
+    "dynamic_data_masking_enabled",
+    "sai_options",
+    "storage_compatibility_mode",
+];
+
 /// A file with all of these is no excerpt.
 const OF_WHOLE_FILES: [&str; 3] = ["seed_provider", "partitioner", "commitlog_sync"];
 
 /// Reads the YAML that the other readers have left.
 pub(super) fn read(paste: &mut Paste<'_>, contents: &mut Contents) -> Result<(), InputError> {
-    let is_known = |key: &str| bears(key) || key == "cluster_name" || OF_SCYLLADB.contains(&key);
+    let is_known =
+        |key: &str| bears(key) || key == "cluster_name" || OF_SCYLLADB.contains(&key) || OF_CASSANDRA_5.contains(&key);
     for (lines, documents) in yaml::find(paste, &is_known)? {
         let place = |line: usize| paste.place(lines.start + line);
         for document in documents {
@@ -164,6 +177,11 @@ fn is_unsimulated(key: &str) -> bool {
 /// Whether a setting bears on the model.
 pub(super) fn bears(key: &str) -> bool {
     known(key).is_some() || is_unsimulated(key)
+}
+
+/// Whether a setting may be true or false.
+pub(super) fn is_switch(key: &str) -> bool {
+    matches!(known(key), Some((_, Kind::Switch) | ("hinted_handoff_enabled", _)))
 }
 
 /// Whether a key is one letter away from a known one, or has one among other words.
@@ -213,6 +231,7 @@ pub(super) fn settings(
             .collect(),
         is_whole: OF_WHOLE_FILES.iter().all(|key| line_of(key).is_some()),
         scylladb: OF_SCYLLADB.iter().find_map(|key| line_of(key)).map(place),
+        cassandra_5: OF_CASSANDRA_5.iter().find_map(|key| line_of(key)).map(place),
     })
 }
 

@@ -101,6 +101,8 @@ object! {
         expect: Vec<Expectation> = [],
         /// Seeds, and fields that take several values.
         sweep: Sweep = {},
+        /// Written by `import`, for people: the address of the machine that each node stands for.
+        addresses: Map<String> = {},
         /// Where values come from, by their paths; written by `import` and `fit`. Results name the assumed delays.
         origins: Map<ValueOrigin> = {},
     }

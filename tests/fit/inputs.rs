@@ -131,3 +131,29 @@ fn a_damaged_file_is_refused_with_its_line() {
         assert!(error.contains(says), "{text:?}: {error}");
     }
 }
+
+#[test]
+fn a_cycle_of_latte_counts_only_if_it_is_one_request() {
+    let three = field("latte-three-requests.txt");
+    let error = Measurements::default().with("", &InputFile::from_text("m.txt", &three)).unwrap_err().to_string();
+    assert!(error.starts_with("m.txt:10: req/op: latte times whole functions"), "{error}");
+    let one = three.replace(" 3.0\n", " 1.0\n");
+    assert!(shown(&one).contains("the errors in line 8") && !shown(&one).contains("req/op"));
+    assert!(!shown(&one.replace(" 800", " 0")).contains("errors"));
+    assert!(shown(include_str!("files/latte.txt")).contains("no line gives `req/op`"));
+}
+
+#[test]
+fn the_histogram_of_ycsb_has_the_floors_of_its_buckets() {
+    let text = field("ycsb-histogram.txt");
+    // P95 lies between the minimum of 1.1 ms and 2 ms, and P99 between 2 ms and 3 ms.
+    let expected = points("quantile,get_ms\n0.95,1.55\n0.99,2.5\n");
+    let old = text
+        .replace("LatencyVariance", "Average")
+        .replace("(us), 1000\n", "(ms), 1\n")
+        .replace("(us), 2000", "(ms), 2");
+    assert_eq!([points(&text), points(&old)], [expected.clone(), expected]);
+    let fast = text.replace("1100", "200").replace("3400", "2400").replace("(us), 1000\n", "(us), 0\n");
+    assert_eq!(points(&fast), points("quantile,get_ms\n0.95,0.6\n0.99,2.2\n"));
+    assert!(shown(&(text + "[READ], Return=ERROR, 70\n")).contains("the errors in line 11"));
+}

@@ -7,6 +7,7 @@ use super::report::{Report, latency, lines};
 use crate::scenario::files::Wrong;
 use crate::scenario::files::quantiles::named;
 use crate::scenario::input_error::InputError;
+use crate::scenario::text::excerpt;
 
 const OF_FUNCTION: &str = "CYCLE LATENCY for ";
 
@@ -22,6 +23,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, Wrong> {
     let (mut report, mut wrong) = (Report::default(), Wrong::default());
     // The function of the open section, and whether its rows count.
     let mut section = None::<(String, bool)>;
+    let mut counts_requests = false;
     for (number, line) in lines(text) {
         let words: Vec<&str> = line.split_whitespace().collect();
         if let Some((name, _)) = line.split_once(OF_FUNCTION).and_then(|(_, rest)| rest.split_once(" [ms]")) {
@@ -41,6 +43,13 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, Wrong> {
             match words[..] {
                 ["Consistency", word] => report.level = level(word),
                 ["Throughput", "[op/s]" | "[req/s]", ..] => report.load = Some(number),
+                ["Errors", _, count, ..] | ["Failed", "Reqs", _, count, ..] if count != "0" => {
+                    report.errors.push(number)
+                }
+                [_, "[req/op]", count, ..] | ["[req/op]", count, ..] if has_functions => {
+                    counts_requests = true;
+                    one_request(count).unwrap_or_else(|error| wrong.add(number, error));
+                }
                 ["Min" | "Max", _, ..] => report.unread.push(number),
                 [percent, _, "±", _] if percent.parse::<f64>().is_ok() => report.unread.push(number),
                 [.., last]
@@ -53,8 +62,26 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, Wrong> {
             }
         }
     }
+    if has_functions && !counts_requests {
+        report
+            .notes
+            .push("latte times whole functions, and no line gives `req/op`; each is taken as one request".into());
+    }
     report.operations.iter_mut().for_each(|(name, cells)| cells.kind = name.split('_').find_map(kind));
     wrong.or(Some(report))
+}
+
+/// A cycle is a call of a function, which may make several requests.
+fn one_request(per_cycle: &str) -> Result<(), InputError> {
+    if per_cycle.parse() == Ok(1.0) {
+        return Ok(());
+    }
+    let error = InputError::new("latte times whole functions, and these do not make one request each");
+    Err(error
+        .field("req/op")
+        .got(excerpt(per_cycle))
+        .allowed("1")
+        .hint("measure a workload with one request in each function"))
 }
 
 fn row(report: &mut Report, name: &str, words: &[&str], line: u32) -> Result<(), InputError> {

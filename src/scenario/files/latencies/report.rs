@@ -21,6 +21,8 @@ pub(super) struct Report {
     pub load: Option<u32>,
     /// Lines that look as if they had latencies.
     pub unread: Vec<u32>,
+    /// Lines that count failed requests.
+    pub errors: Vec<u32>,
     pub notes: Vec<String>,
 }
 
@@ -57,7 +59,16 @@ impl Report {
         let load = self.load.filter(|_| !has_rate).map(|line| {
             format!("the load in line {line} is left out, and the scenario's is simulated; `rate:RATE=FILE` sets it")
         });
-        (!lines.is_empty()).then_some(unread).into_iter().chain(load).chain(self.notes.iter().cloned()).collect()
+        let errors = self.errors.first().map(|line| {
+            format!("the errors in line {line} are left out: requests failed, so these latencies may not be those of normal operation")
+        });
+        (!lines.is_empty())
+            .then_some(unread)
+            .into_iter()
+            .chain(load)
+            .chain(errors)
+            .chain(self.notes.iter().cloned())
+            .collect()
     }
 }
 

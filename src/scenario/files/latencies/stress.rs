@@ -36,7 +36,7 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, Wrong> {
                 Ok(())
             }
             ["total", "errors"] if value.trim_start().starts_with(|first: char| ('1'..='9').contains(&first)) => {
-                report.notes.push(format!("the errors in line {number} are left out"));
+                report.errors.push(number);
                 Ok(())
             }
             ["latency", "mean"] => Ok(()),

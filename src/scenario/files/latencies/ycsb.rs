@@ -1,6 +1,8 @@
 //! The output of YCSB: its summary, `[READ], 99thPercentileLatency(us), 2500`, and its raw data, `READ,1700000000000,1439`.
 
-use super::columns::QuantileRow;
+use std::collections::BTreeMap;
+
+use super::columns::{Cells, QuantileRow};
 use super::report::{Report, latency, lines};
 use super::{Resolution, kind};
 use crate::kernel::time::Span;
@@ -12,8 +14,10 @@ use crate::workload::OpKind;
 const RAW: &str = " latency raw data:";
 
 /// The beginnings of metrics that a fit has no use for, in lower case. Those with a digit first are buckets.
-const UNUSED: [&str; 9] =
-    ["average", "min", "latencyvariance", "return=", "below is", "runtime", "count", "time(", ">"];
+const UNUSED: [&str; 8] = ["average", "latencyvariance", "return=", "below is", "runtime", "count", "time(", ">"];
+
+/// The width of the buckets of `measurementtype=histogram`.
+const BUCKET: Span = Span(1_000_000);
 
 /// Its UPDATE is a plain write.
 pub(super) fn operation(name: &str) -> Option<OpKind> {
@@ -31,6 +35,7 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, Wrong> {
         return Ok(None);
     }
     let (mut report, mut wrong, mut raw) = (Report::default(), Wrong::default(), None::<String>);
+    let mut fastest = BTreeMap::new();
     for (number, line) in lines(text) {
         let separator = ['\t', ';', '|'].into_iter().find(|sign| line.trim().contains(*sign)).unwrap_or(',');
         let cells = line.split(separator).map(|cell| cell.trim().trim_matches('"').trim());
@@ -42,7 +47,7 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, Wrong> {
         } else if let Some(name) =
             first.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).filter(|_| cells.len() > 1)
         {
-            metric(&mut report, name, &cells[1..], number)
+            metric(&mut report, &mut fastest, name, &cells[1..], number)
         } else if raw.is_some() && cells.len() > 1 && (raw.as_deref() == Some(first) || operation(first).is_some()) {
             let name = raw.as_deref().filter(|name| name.eq_ignore_ascii_case(first)).unwrap_or(first);
             match cells[1..] {
@@ -64,10 +69,36 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, Wrong> {
         .operations
         .retain(|(name, cells)| !name.ends_with("CLEANUP") && cells.samples.len() + cells.quantiles.len() > 0);
     report.operations.iter_mut().for_each(|(name, cells)| cells.kind = operation(name));
+    // Only that mode prints a variance. Old releases had no other, and printed milliseconds.
+    let percentiles = report.operations.iter().flat_map(|(_, cells)| &cells.quantiles).filter(|row| row.fraction < 1.0);
+    let are_whole = percentiles.into_iter().all(|row| row.value.0.is_multiple_of(BUCKET.0));
+    if are_whole && ["latencyvariance", "percentilelatency(ms)"].iter().any(|sign| lower.contains(sign)) {
+        report.operations.iter_mut().for_each(|(name, cells)| centre_in_buckets(cells, fastest.get(name).copied()));
+        let note = "its percentiles are the lower edges of buckets of 1 ms, whose middles are taken; \
+                    `measurementtype=hdrhistogram` gives exact ones";
+        report.notes.push(note.into());
+    }
     wrong.or(Some(report))
 }
 
-fn metric(report: &mut Report, name: &str, cells: &[&str], line: u32) -> Result<(), InputError> {
+/// Moves each percentile to the middle of that part of its bucket which lies between the fastest and the slowest request.
+fn centre_in_buckets(cells: &mut Cells, fastest: Option<Span>) {
+    let slowest = cells.quantiles.iter().find(|row| row.fraction == 1.0).map(|row| row.value);
+    for row in cells.quantiles.iter_mut().filter(|row| row.fraction < 1.0) {
+        let (low, high) = (row.value, row.value + BUCKET);
+        let within = |edge: Option<Span>, own: Span| edge.map_or(own, |edge| edge.clamp(low, high)).0;
+        row.value = Span(u64::midpoint(within(fastest, low), within(slowest, high)));
+    }
+    cells.resolution = Resolution::Step(BUCKET);
+}
+
+fn metric(
+    report: &mut Report,
+    fastest: &mut BTreeMap<String, Span>,
+    name: &str,
+    cells: &[&str],
+    line: u32,
+) -> Result<(), InputError> {
     let metric = cells[0].to_lowercase();
     let (word, unit_ns) =
         metric.strip_suffix("(ms)").map_or((metric.trim_end_matches("(us)"), 1e3), |word| (word, 1e6));
@@ -80,6 +111,11 @@ fn metric(report: &mut Report, name: &str, cells: &[&str], line: u32) -> Result<
     };
     if metric.starts_with("throughput") {
         report.load = Some(line);
+    } else if metric.starts_with("min") {
+        // Without operations it is no latency.
+        fastest.extend(value().and_then(|value| latency(value, unit_ns)).ok().map(|value| (name.into(), value)));
+    } else if metric.strip_prefix("return=").is_some_and(|status| !["ok", "0", "batched_ok"].contains(&status)) {
+        report.errors.push(line);
     } else if UNUSED.iter().any(|unused| metric.starts_with(unused)) || metric.parse::<f64>().is_ok() {
     } else if word.ends_with("operations") {
         let count = value()?.parse().map_err(|_| InputError::new("not a count").field(cells[0]))?;

@@ -5,6 +5,7 @@ use crate::cluster::config::RunConfig;
 use crate::cluster::observation::{Finished, Observation};
 use crate::cluster::outcome::UnfinishedOperation;
 use crate::kernel::ids::{GroupId, SessionId};
+use crate::kernel::per_key::PerKey;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::operation::Outcome;
 use crate::workload::OpKind;
@@ -24,6 +25,8 @@ pub struct RegionBucket {
     pub reads: u64,
     /// The stale ones among them.
     pub stale: u64,
+    /// The stale reads that missed no write of the region's own clients.
+    pub stale_remote: u64,
     /// Of answered reads, in nanoseconds: of as many buckets together as have 1000.
     pub read_p99: Option<u64>,
 }
@@ -40,6 +43,8 @@ pub(super) struct Regions {
     pub timelines: Vec<Vec<RegionBucket>>,
     /// By region.
     pools: Vec<Pool>,
+    /// By region: when its clients last had a write of each key acknowledged.
+    written_at: Vec<PerKey<SimTime>>,
     fault_began_at: SimTime,
 }
 
@@ -61,6 +66,7 @@ impl Regions {
             tallies: vec![Tally::default(); config.windows.len().max(1) * count],
             timelines: vec![Vec::new(); count],
             pools: vec![Pool::default(); count],
+            written_at: vec![PerKey::default(); count],
             fault_began_at: SimTime::ZERO,
         }
     }
@@ -124,13 +130,20 @@ impl Regions {
             return;
         }
         self.at(region, finished.intended_at).operations += whole;
+        if finished.written.is_some() {
+            self.written_at[region].set(finished.key, finished.ended_at);
+        }
         self.each_open(open & !windows, region, |tally| tally.crossings.record(finished, 1));
         self.each_open(windows & !open, region, |tally| tally.crossings.record(finished, -1));
         if let Some(verdict) = finished.verdict.filter(|_| finished.kind == OpKind::Get) {
             let bytes = finished.read.iter().map(|version| u64::from(version.size())).sum();
             self.each_open(windows, region, |tally| tally.read(finished, verdict, bytes));
+            // An initial value counts as written here, at time zero.
+            let written_at = || self.written_at[region].get(finished.key).copied().unwrap_or(SimTime::ZERO);
+            let is_remote = verdict.is_stale() && written_at() < verdict.oldest_missed[0];
             let bucket = self.at(region, finished.intended_at);
             (bucket.reads, bucket.stale) = (bucket.reads + 1, bucket.stale + u64::from(verdict.is_stale()));
+            bucket.stale_remote += u64::from(is_remote);
             self.pools[region].latencies.record(finished.ended_at.since(finished.intended_at).0);
         }
     }

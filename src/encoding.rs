@@ -225,6 +225,14 @@ macro_rules! whole_numbers {
             fn schema() -> Json {
                 json!({ "type": "integer", "minimum": 0 })
             }
+
+            fn empty() -> Option<$type> {
+                Some(0)
+            }
+
+            fn is_empty(&self) -> bool {
+                *self == 0
+            }
         }
     )+};
 }

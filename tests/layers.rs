@@ -231,6 +231,68 @@ fn only_scenario_knows_how_an_experiment_is_spelled() {
     }
 }
 
+/// What the views of runs and sweeps may name: stored values, the vocabulary of metrics, wording, and drawing. Scenarios,
+/// configurations and runs are not among them.
+const STORED: &[&str] = &[
+    "campaign::advice::answer::",
+    "campaign::advice::axes::CANDIDATES",
+    "campaign::advice::estimate::SEEDS_MIN",
+    "campaign::advice::evidence::BEFORE",
+    "campaign::advice::frontier::Frontier",
+    "campaign::advice::harms::",
+    "campaign::advice::precision::",
+    "campaign::recovery::TOO_SHORT",
+    "campaign::statistics::level",
+    "check::Verdict",
+    "check::evaluate::median",
+    "check::expectation::shown",
+    "encoding::Encoded",
+    "kernel::",
+    "measure::Metric;",
+    "measure::metrics::",
+    "measure::number::",
+    "measure::share::percent",
+    "measure::wording::",
+    "plot::",
+    "results::cases::",
+    "results::comparison::",
+    "results::courses::",
+    "results::error::",
+    "results::overview::",
+    "results::provenance::program",
+    "results::reader::",
+    "results::summaries::",
+    "results::tables::POOLED",
+    "scenario::errors::nearest",
+    "scenario::quantity::AxisUnit",
+    "scenario::sweep::axis_called",
+    "scenario::sweep::written_name",
+    "scenario::text::printable",
+    "view::",
+];
+
+#[test]
+fn the_views_of_runs_and_sweeps_get_only_stored_results() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/view");
+    let mut files = vec![root.join("terminal.rs"), root.join("cases.rs")];
+    ["terminal", "cases", "page", "figures"].iter().for_each(|folder| sources(&root.join(folder), &mut files));
+    // `nines` makes no runs.
+    files.retain(|file| !file.to_string_lossy().contains("nines"));
+    assert!(files.len() > 20, "the test reads the views: {} files found", files.len());
+    let mut wrong = Vec::new();
+    for file in files {
+        let text = fs::read_to_string(&file).unwrap();
+        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
+        for (number, line) in code.lines().enumerate() {
+            let mut paths = line.split("//").next().unwrap_or("").split("crate::").skip(1);
+            if paths.any(|path| !STORED.iter().any(|allowed| path.starts_with(allowed))) {
+                wrong.push(format!("{}:{}: {}", file.display(), number + 1, line.trim()));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "store it in `results::summaries`, and show that:\n{}", wrong.join("\n"));
+}
+
 #[test]
 fn every_way_to_write_an_import_is_read() {
     assert_eq!(named("crate::", "use crate::kernel::time::SimTime;"), ["kernel"]);

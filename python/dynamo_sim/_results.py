@@ -6,9 +6,10 @@ import json
 import tempfile
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from csv import reader
+from csv import reader, writer
 from functools import cached_property, partial
 from html import escape
+from io import StringIO
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -69,6 +70,12 @@ class Result:
     def notices(self) -> list[str]:
         """Notices: what to know about the scenario before trusting the numbers."""
         return self.summary["notices"]
+
+    @property
+    def assumed_delays(self) -> list[str]:
+        """The paths of the delays that the scenario assumes, on which all latencies rest."""
+        parts = self.summary.get("settings", [self.summary])
+        return list(dict.fromkeys(path for part in parts for path in part.get("assumed_delays", ())))
 
     @cached_property
     def summary(self) -> dict[str, Any]:
@@ -180,6 +187,17 @@ class Run(Result):
         return f"<p>{escape(repr(self)[1:-1])}</p><table>{rows}</table>"
 
 
+def _flat(case: Mapping[str, Any]) -> dict[str, Any]:
+    """A row of the table of cases with one number or text in each column."""
+    row: dict[str, Any] = {}
+    for name, value in case.items():
+        if name in ("stale_during", "stale_in_recovery"):
+            row |= {f"{name}.{part}": float(value[part]) if value else None for part in ("stale", "reads", "fraction")}
+        else:
+            row[name] = int(value) if isinstance(value, bool) else value
+    return row
+
+
 class Sweep(Result):
     """All settings of a scenario with all seeds. Its files lie in `directory`."""
 
@@ -231,6 +249,24 @@ class Sweep(Result):
         lines = [columns, *([str(harm[column]) for column in columns] for harm in self.summary["harms"])]
         return Table("".join(",".join(line) + "\n" for line in lines).encode(), ["kind"], counts)
 
+    @cached_property
+    def cases(self) -> Table | None:
+        """The table of drills, or of other cases: a row for each. `worst` is 1 in those that the command line prints."""
+        rows = [
+            {"candidate": table["candidate"], **_flat(row)} for table in self.summary.get("cases", ()) for row in table["rows"]
+        ]
+        if not rows:
+            return None
+        text = StringIO()
+        writer(text, lineterminator="\n").writerows([list(rows[0]), *(row.values() for row in rows)])
+        integers = [name for name in rows[0] if all(isinstance(row[name], int) for row in rows)]
+        return Table(text.getvalue().encode(), ["candidate", "name", "target"], integers)
+
+    @property
+    def assumptions(self) -> dict[str, dict[str, Any]]:
+        """What decides the numbers of `cases`, for each `candidate`."""
+        return {table["candidate"]: table["assumptions"] for table in self.summary.get("cases", ())}
+
     @property
     def frontier(self) -> dict[str, Any] | None:
         """The settings that no other dominates (`best`), and the `dominated` ones; None if no two settings compete."""
@@ -274,7 +310,8 @@ class Sweep(Result):
 
     def _repr_html_(self) -> str:
         answer = self.answer._repr_html_() if self.answer else ""
-        return f"<p>{escape(repr(self)[1:-1])}</p>{answer}{self.settings._repr_html_()}"
+        table = self.settings if self.cases is None else self.cases
+        return f"<p>{escape(repr(self)[1:-1])}</p>{answer}{table._repr_html_()}"
 
 
 class Check:

@@ -26,6 +26,16 @@ def test_drills_give_the_runs_of_the_command(tmp_path):
     assert drills.files["runs.csv"] == (tmp_path / "command" / "runs.csv").read_bytes()
 
 
+def test_the_table_of_drills_is_the_stored_one():
+    drills = ds.drill(CLUSTER, "node-down=5s", overrides={"cluster.replication.r": 3, "cluster.replication.w": 3})
+    assert drills.cases is not None
+    assert list(drills.cases["name"]) == ["none", "node-down"]
+    # Every operation needs all three nodes.
+    assert [round(share, 1) for share in drills.cases["failed_fraction"]] == [0, 1]
+    assert [assumed["closed_clients"] for assumed in drills.assumptions.values()] == [False]
+    assert drills.assumed_delays == []
+
+
 def test_a_bound_must_hold_in_every_drill():
     bound = "get.success in during>=80%"
     assert ds.drill(CLUSTER, "node-down=5s", require=bound).ok

@@ -52,6 +52,7 @@ pub use crate::kernel::ids::NodeId;
 pub use crate::protocol::policy::{
     Evidence, FailureDetector, Load, Merge, PolicyContext, Replica, ReplicaSelection, Response, Sibling,
 };
+pub use crate::results::cases::{CaseAssumptions, CaseRow, CaseTable, StaleReads};
 pub use crate::results::files::OutputError;
 pub use crate::results::merge::Coverage;
 pub use crate::scenario::import::{Finding, ImportOptions};

@@ -7,7 +7,7 @@ use crate::campaign::{Checks, RunResult, RunSummaries};
 use crate::check::Judgement;
 use crate::protocol::plugin;
 #[cfg(feature = "cli")]
-use crate::{campaign::Campaign, cluster::config::RunConfig, scenario::Loaded, view::terminal};
+use crate::{results::summary::of_campaign, scenario::Loaded, view::terminal};
 
 /// A run that was repeated.
 #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the text needs the scenario"))]
@@ -65,21 +65,8 @@ impl Replay {
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
         let Selection { campaign, notices, config, .. } = &self.selection;
-        text(campaign, notices, config, &self.run, &self.judgements, width)
+        terminal::run(&of_campaign(campaign, notices, config, &self.run, &self.judgements), width)
     }
-}
-
-#[cfg(feature = "cli")]
-pub(super) fn text(
-    campaign: &Campaign,
-    notices: &[String],
-    config: &RunConfig,
-    run: &RunResult,
-    judgements: &[Judgement],
-    width: usize,
-) -> String {
-    let properties = crate::campaign::expect::looked_at(&campaign.loaded, &campaign.expectations, run);
-    terminal::run(&title(&campaign.loaded, notices, width), config, run, judgements, &properties)
 }
 
 #[cfg(feature = "cli")]

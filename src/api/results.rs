@@ -9,7 +9,7 @@ use std::path::Path;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::plan::is_same_place;
-use super::{Answer, Destination, Error, Frontier, Harm, Plan, Precision, Setting, Status};
+use super::{Answer, CaseTable, Destination, Error, Frontier, Harm, Plan, Precision, Setting, Status};
 use crate::encoding::Encoded;
 use crate::results::error::Cause;
 use crate::results::manifest::ManifestFile;
@@ -20,6 +20,8 @@ use crate::results::run_dir::{Manifest, RunDir};
 use crate::results::store::Store;
 use crate::results::summaries::{ExpectationOfRun, ExpectationOfSweep, SUMMARY, Summary, SummaryOfSweep, Value};
 use crate::results::{journal, ongoing};
+#[cfg(feature = "cli")]
+use crate::view::terminal::{self, Extent};
 
 /// The judged results of a run or a sweep, in memory or in a directory.
 pub struct Results {
@@ -103,8 +105,10 @@ impl Results {
     fn new(store: Store, manifest: ManifestFile, summary: Summary) -> Result<Results, Error> {
         let settings = match &summary {
             Summary::Run(run) => vec![Setting::of_run(run)],
-            Summary::Sweep(sweep) => Setting::of_sweep(sweep, &store.bytes("summary.csv")?)
-                .map_err(|error| Cause::Csv(error).at(store.place("summary.csv")))?,
+            Summary::Sweep(sweep) => {
+                let table = files::Table::parse(&store.place("summary.csv"), &store.bytes("summary.csv")?, |_| true)?;
+                Setting::of_sweep(sweep, &table)
+            }
         };
         Ok(Results { store, manifest, summary, settings, tables: OnceCell::new() })
     }
@@ -188,6 +192,39 @@ impl Results {
     /// The headline latencies of a sweep that was asked for a precision.
     pub fn precision(&self) -> Option<Precision> {
         self.of_sweep()?.precision.clone()
+    }
+
+    /// The table of drills, or of other cases, with its assumptions: one for each configuration. Empty without cases.
+    pub fn cases(&self) -> &[CaseTable] {
+        self.of_sweep().map_or(&[], |sweep| &sweep.cases)
+    }
+
+    /// The paths of the delays that the scenario assumes, on which all latencies rest.
+    pub fn assumed_delays(&self) -> Vec<String> {
+        match &self.summary {
+            Summary::Run(run) => run.assumed_delays.clone(),
+            Summary::Sweep(sweep) => sweep.assumed_delays(),
+        }
+    }
+
+    /// What the command line prints, in this many columns, with ANSI styles.
+    #[cfg(feature = "cli")]
+    pub fn text(&self, width: usize) -> String {
+        self.screen(Extent::Answer, width)
+    }
+
+    /// The same with all settings, tables and reasons, as with `--details`.
+    #[cfg(feature = "cli")]
+    pub fn details(&self, width: usize) -> String {
+        self.screen(Extent::Details, width)
+    }
+
+    #[cfg(feature = "cli")]
+    fn screen(&self, extent: Extent, width: usize) -> String {
+        match &self.summary {
+            Summary::Run(run) => terminal::run(run, width),
+            Summary::Sweep(sweep) => terminal::sweep(sweep, self.manifest.is_choice(), extent, width),
+        }
     }
 
     /// What to know before believing the numbers.

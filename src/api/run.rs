@@ -150,8 +150,7 @@ impl Run {
     /// What the command line prints, in this many columns, with ANSI styles.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
-        let SingleRun { campaign, notices, config, run, judgements, .. } = self.simulation.judged(&self.run);
-        super::replay::text(campaign, notices, config, run, &judgements, width)
+        self.results.text(width)
     }
 }
 

@@ -10,12 +10,14 @@ use serde_json::{Value as Json, json};
 use super::choose::Goal;
 use super::{Error, Host, Policies, Seeds, Source, Threads};
 use crate::campaign::Campaign;
+use crate::campaign::fold::window_vocabulary;
+use crate::check::expectation::Query;
+use crate::measure::Metric;
 use crate::results::command::{assignments, quoted};
-use crate::scenario::errors::Problem;
 use crate::scenario::json::MAX_BYTES;
 use crate::scenario::source::{Disk, WithPolicies};
 use crate::scenario::text::read_stream;
-use crate::scenario::{self, Draft, Loaded, needs, swarm};
+use crate::scenario::{self, Draft, Loaded, needs, requirement, swarm};
 
 /// The name of a scenario from standard input.
 const STANDARD_INPUT: &str = "<stdin>";
@@ -33,6 +35,8 @@ pub struct Scenario {
     pub(super) setting: Option<u32>,
     pub(super) points: Vec<(String, String)>,
     pub(super) goal: Goal,
+    /// Further columns of the table of settings.
+    pub(super) shown: Vec<Query>,
     pub(super) max_memory: u64,
     pub(super) host: Arc<dyn Host>,
 }
@@ -81,6 +85,7 @@ impl Scenario {
             setting: None,
             points: Vec::new(),
             goal: Goal::default(),
+            shown: Vec::new(),
             max_memory: needs::ALLOWED,
             host: Arc::new(Threads::default()),
         }
@@ -102,10 +107,8 @@ impl Scenario {
     /// The text is no JSON, or there is no such field. Values are checked later, since they may depend on each other.
     pub fn set(self, path: &str, value: impl Display) -> Result<Scenario, Error> {
         let scenario = self.overrides([(path.into(), value.to_string())]);
-        let is_misspelled =
-            |problem: &Problem| path.starts_with(&problem.path) && problem.message.starts_with("unknown field");
         match Draft::read(scenario.source(), &scenario.set)?.understand() {
-            Err(errors) if errors.problems().iter().any(is_misspelled) => Err(errors.into()),
+            Err(errors) if errors.unknown_fields().any(|field| path.starts_with(field)) => Err(errors.into()),
             _ => Ok(scenario),
         }
     }
@@ -125,6 +128,25 @@ impl Scenario {
         let values: Vec<Json> = values.into_iter().map(|one| value(one.to_string())).collect();
         axes.push(json!({ "name": name, "path": path, "values": values }));
         self.set(AXES, Json::Array(axes))
+    }
+
+    /// Adds a column to the table of a sweep's settings, such as `anti_entropy.bytes` or `get.latency.p99 in before`.
+    ///
+    /// # Errors
+    /// The metric is unknown, or sweeps do not store it.
+    pub fn show(mut self, metric: &str) -> Result<Scenario, Error> {
+        let wrong = |reason: &dyn Display| Error::input(format!("cannot show {metric:?}: {reason}"));
+        let mut query = requirement::parse_query(metric).map_err(|reason| wrong(&reason))?;
+        query.narrow.window.take_if(|window| window == "all");
+        let (stored, file) = match query.narrow.window {
+            Some(_) => (window_vocabulary(), "windows.csv"),
+            None => (Metric::all(), "runs.csv"),
+        };
+        if !stored.contains(&query.metric) {
+            return Err(wrong(&format!("it is no column of {file}")));
+        }
+        self.shown.push(query);
+        Ok(self)
     }
 
     /// One seed, instead of those of the file.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use super::{Error, PropertyGuarantee};
 use crate::measure::Metric;
+use crate::results::reader::Table;
 use crate::results::summaries::{SummaryOfRun, SummaryOfSweep};
 use crate::results::tables::POOLED;
 use crate::scenario::metrics;
@@ -20,6 +21,7 @@ pub struct Setting {
     columns: Arc<BTreeMap<String, usize>>,
     numbers: Vec<Option<f64>>,
     guarantees: Vec<PropertyGuarantee>,
+    notices: Vec<String>,
 }
 
 impl Setting {
@@ -30,17 +32,20 @@ impl Setting {
             columns: Arc::new(summary.metrics.names().map(String::from).zip(0..).collect()),
             numbers: summary.metrics.0.iter().map(|(_, value)| value.number()).collect(),
             guarantees: summary.guarantees.clone(),
+            notices: summary.notices.clone(),
         }
     }
 
     /// From `summary.json` and `summary.csv`, which list the settings in the same order.
-    pub(super) fn of_sweep(summary: &SummaryOfSweep, table: &[u8]) -> Result<Vec<Setting>, csv::Error> {
-        let mut reader = csv::Reader::from_reader(table);
-        let columns: Arc<BTreeMap<_, _>> = Arc::new(reader.headers()?.iter().map(String::from).zip(0..).collect());
-        let settings = summary.settings.iter().zip(reader.records()).enumerate().map(|(number, (setting, row))| {
-            let numbers = row?.iter().map(|cell| cell.parse().ok()).collect();
-            let (values, guarantees) = (setting.values.0.clone(), setting.guarantees.clone());
-            Ok(Setting { number, values, columns: Arc::clone(&columns), numbers, guarantees })
+    pub(super) fn of_sweep(summary: &SummaryOfSweep, table: &Table) -> Vec<Setting> {
+        let columns: Arc<BTreeMap<_, _>> = Arc::new(table.header().iter().cloned().zip(0..).collect());
+        let settings = summary.settings.iter().zip(table.rows()).enumerate().map(|(number, (setting, row))| Setting {
+            number,
+            values: setting.values.0.clone(),
+            columns: Arc::clone(&columns),
+            numbers: row.numbers().collect(),
+            guarantees: setting.guarantees.clone(),
+            notices: setting.notices.clone(),
         });
         settings.collect()
     }
@@ -98,6 +103,11 @@ impl Setting {
     /// What its configuration promises clients. It is empty for results before format 5 whose scenario names data files.
     pub fn guarantees(&self) -> &[PropertyGuarantee] {
         &self.guarantees
+    }
+
+    /// What to know about this setting and its runs. [`Results::notices`](crate::Results::notices) has each once.
+    pub fn notices(&self) -> &[String] {
+        &self.notices
     }
 
     fn cell(&self, name: &str, suffix: &str) -> Option<f64> {

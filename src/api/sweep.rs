@@ -11,7 +11,7 @@ use super::plan::is_same_place;
 use super::{Coverage, Destination, Error, Existing, Plan, Results, Scenario, Status, SweepWriter};
 use crate::campaign::advice::sampling::{Rounds, Sampling};
 use crate::campaign::fold::Aggregate;
-use crate::campaign::{self, MAX_RUNS, RunSummary};
+use crate::campaign::{MAX_RUNS, RunSummary};
 use crate::results::journal::Codec;
 use crate::results::merge::{MergedRuns, join, withdraw_unpaired};
 use crate::results::ongoing::{self, OpenSweep, SET_ASIDE};
@@ -19,15 +19,10 @@ use crate::results::provenance::{Build, Provenance};
 use crate::results::run_dir::RunDir;
 use crate::results::run_dir::StoredResults;
 use crate::results::{journal, sweep};
-#[cfg(feature = "cli")]
-use crate::view::terminal::Extent;
 
 /// A finished sweep. It dereferences to its [`Results`].
-#[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the text needs the runs"))]
 pub struct Sweep {
     results: Results,
-    plan: Plan,
-    judged: Box<campaign::Results>,
     pub(super) reused: usize,
 }
 
@@ -70,7 +65,7 @@ impl Plan {
             })?;
         }
         self.conclude(folded, |sweep| {
-            let (mut files, mut runs) = (sweep.files().map_err(Error::stored)?, Vec::new());
+            let (mut files, mut runs) = (sweep.files_showing(&self.scenario.shown).map_err(Error::stored)?, Vec::new());
             let provenance = Provenance::of(&self.campaign, None);
             journal::write(&mut runs, &provenance, &codec, texts.into_values().map(Ok)).expect("memory can be written");
             files.push((journal::FINISHED, runs));
@@ -153,7 +148,7 @@ impl Plan {
         long_table: bool,
     ) -> Result<Sweep, Error> {
         self.conclude(folded, |sweep| {
-            sweep.write(&mut directory, long_table)?;
+            sweep.write_showing(&mut directory, long_table, &self.scenario.shown)?;
             let provenance = directory.provenance().clone();
             // No sweep can go on from the runs of another build, or from some of its runs.
             if provenance.build() == Build::current() && provenance.partial.is_none() {
@@ -183,7 +178,7 @@ impl Plan {
         };
         let failed: Vec<_> = judged.kept.failed().map(failure).collect();
         let results = store(sweep::Sweep { campaign, results: &judged, replication, failed: &failed, notices })?;
-        Ok(Sweep { results, plan: self.clone(), judged: Box::new(judged), reused: 0 })
+        Ok(Sweep { results, reused: 0 })
     }
 }
 
@@ -196,22 +191,13 @@ impl Sweep {
     /// What the command line prints, in this many columns, with ANSI styles.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> Result<String, Error> {
-        self.screen(width, Extent::Answer)
+        Ok(self.results.text(width))
     }
 
     /// The same with all settings, tables and reasons, as with `--details`.
     #[cfg(feature = "cli")]
     pub fn details(&self, width: usize) -> Result<String, Error> {
-        self.screen(width, Extent::Details)
-    }
-
-    #[cfg(feature = "cli")]
-    fn screen(&self, width: usize, extent: Extent) -> Result<String, Error> {
-        let Plan { campaign, notices, .. } = &self.plan;
-        let ranked = campaign.rank_by.as_ref().and_then(|by| by.query());
-        let title = super::replay::title(&campaign.loaded, notices, width);
-        crate::view::terminal::sweep(&title, &campaign.loaded, &self.judged, ranked, extent)
-            .map_err(|error| self.plan.stored_error(error.to_string()))
+        Ok(self.results.details(width))
     }
 }
 

@@ -1,8 +1,8 @@
-//! The course of a run as the clients of each region saw it. A sweep keeps it where it has cases or bounds on a region.
+//! How a run of a sweep went: its notices, and with cases or bounds on a region, what the clients of each region saw.
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
-use super::play::clients_in;
+use super::play::{RunResult, clients_in};
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::encoding::record;
 use crate::kernel::time::SimTime;
@@ -24,8 +24,9 @@ record! {
         pub faults: Vec<(u64, u64)>,
         /// The same for the recoveries from them.
         pub recoveries: Vec<(u64, u64)>,
-        /// Those with clients.
+        /// Those with clients; none unless the run measures regions.
         pub regions: Vec<RegionCourse>,
+        pub notices: Vec<String> [Sparse],
     }
 }
 
@@ -41,6 +42,8 @@ record! {
         pub failed: Vec<u64>,
         pub reads: Vec<u64>,
         pub stale: Vec<u64>,
+        /// The stale reads that missed only writes of other regions. Journals before format 9 lack them.
+        pub stale_remote: Vec<u64> [Later],
         pub read_p99: Vec<Option<u64>>,
     }
 }
@@ -74,8 +77,12 @@ pub struct Outage {
 }
 
 impl Course {
-    /// `None` unless the run measures regions.
-    pub(super) fn of(config: &RunConfig, measured: &Measured) -> Option<Course> {
+    /// `None` if the run has no notices and does not measure regions.
+    pub(super) fn of(config: &RunConfig, run: &RunResult) -> Option<Course> {
+        let (measured, notices) = (run.measured.as_ref()?, run.end.notices.clone());
+        if !config.by_region {
+            return (!notices.is_empty()).then(|| Course { notices, ..Course::default() });
+        }
         let end = measured.end();
         let load_ends = end.load_ended_at.unwrap_or(end.ended_at).0;
         // A crash for good ends, for a reader, when its node is replaced.
@@ -85,7 +92,8 @@ impl Course {
         let span = |(from, to): (SimTime, Option<SimTime>)| (from.0, to.map_or(end.ended_at.0, |to| to.0));
         let timelines = measured.timelines_by_region().iter().enumerate();
         let regions = timelines.filter(|(_, timeline)| !timeline.is_empty());
-        config.by_region.then(|| Course {
+        Some(Course {
+            notices,
             bucket: config.measure.bucket.0,
             load_ends,
             faults: faults.map(span).collect(),
@@ -137,6 +145,7 @@ impl RegionCourse {
             failed: each(|bucket| bucket.failed),
             reads: each(|bucket| bucket.reads),
             stale: each(|bucket| bucket.stale),
+            stale_remote: each(|bucket| bucket.stale_remote),
             read_p99: timeline.iter().map(|bucket| bucket.read_p99.filter(|_| measured.has_full_load())).collect(),
         }
     }

@@ -1,10 +1,25 @@
 //! Notices about all runs of a sweep: overload, and changes of membership that did not complete.
 
 use super::fold::{Aggregate, Numbers};
-use super::outlook::{STRAINED, percent};
+use super::outlook::{STRAINED, overload, percent};
+use super::{Campaign, recovery};
 use crate::measure::Metric;
 use crate::scenario::sweep::describe;
 use crate::scenario::{Loaded, Setting};
+
+/// What the configuration of a setting's first run gives to know.
+///
+/// # Errors
+/// What makes no run although no rule forbids it.
+pub(crate) fn of_configuration(campaign: &Campaign, setting: usize) -> Result<Vec<String>, String> {
+    let (config, built) = campaign.config(setting, campaign.seeds.0)?;
+    Ok(built.into_iter().chain(overload(&config)).collect())
+}
+
+/// Whether a sweep has a notice of its own for what this notice of a run says.
+pub(crate) fn is_said_of_the_sweep(notice: &str) -> bool {
+    notice.starts_with(recovery::TOO_SHORT) || notice.ends_with("of the time: latencies are those of its queue")
+}
 
 /// A notice about overload names the setting where it was worst.
 ///
@@ -40,8 +55,7 @@ fn incomplete_changes(folded: &Aggregate) -> Result<Option<String>, String> {
     let runs = times.iter().flatten().flatten().filter(|time| **time == Some(f64::INFINITY)).count();
     Ok((runs > 0).then(|| {
         format!(
-            "a join, leave or replace was not complete at the end of {runs} of {} runs (`movement.time` is inf); such a run \
-             alone says what it waits for",
+            "a join, leave or replace was not complete at the end of {runs} of {} runs (`movement.time` is inf)",
             folded.count()
         )
     }))

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::out::{Stop, refuse, write_and_name};
+use super::out::{Stop, print_results, refuse, terminal_width, write_and_name};
 use super::{HELD, load};
 use crate::Results;
 
@@ -16,11 +16,21 @@ pub(super) struct ReportArguments {
     /// Also simulate a single run again and write its playback page, linked from the report
     #[arg(long)]
     playback: bool,
+    /// Print the results as the command that made them did, and write no page
+    #[arg(long, conflicts_with_all = ["out", "playback"])]
+    text: bool,
+    /// With --text, print all settings, tables and reasons
+    #[arg(long, requires = "text")]
+    details: bool,
 }
 
 /// Writes the pages and prints their paths. If one fails, none is written.
 pub(super) fn report(arguments: &ReportArguments) -> Result<u8, Stop> {
     let found = Results::open_all(&arguments.directory)?;
+    if arguments.text {
+        let screen = if arguments.details { Results::details } else { Results::text };
+        return found.iter().try_fold(HELD, |_, results| print_results(results, &screen(results, terminal_width())));
+    }
     let places: Vec<&Path> = found.iter().filter_map(Results::path).collect();
     if arguments.out.is_some() && found.len() > 1 {
         let names: Vec<String> = places.iter().map(|place| place.display().to_string()).collect();

@@ -25,7 +25,7 @@ pub(super) struct SweepArguments {
     budget: Option<u64>,
 }
 
-/// What settings are judged and ordered by.
+/// What settings are judged, ordered and compared by.
 #[derive(Debug, Default, clap::Args)]
 pub(super) struct Bounds {
     /// A bound, like 'get.latency.p999<20ms'; may be repeated, and replaces the scenario's expectations
@@ -34,11 +34,15 @@ pub(super) struct Bounds {
     /// Order the settings that meet the bounds by this metric or along this axis, instead of their cost
     #[arg(long, value_name = "METRIC|AXIS")]
     by: Option<String>,
+    /// Add a column to the table of settings, like anti_entropy.bytes or 'get.latency.p99 in before'; may be repeated
+    #[arg(long, value_name = "METRIC")]
+    show: Vec<String>,
 }
 
 impl Bounds {
     pub fn apply(&self, scenario: Scenario) -> Result<Scenario, Stop> {
         let scenario = self.require.iter().try_fold(scenario, |scenario, bound| scenario.require(bound))?;
+        let scenario = self.show.iter().try_fold(scenario, |scenario, metric| scenario.show(metric))?;
         Ok(self.by.iter().try_fold(scenario, |scenario, metric| scenario.rank_by(metric))?)
     }
 }
@@ -65,6 +69,9 @@ pub(super) fn sweep(arguments: &SweepArguments) -> Result<u8, Stop> {
     let SweepArguments { file, common, how, bounds, precision, budget } = arguments;
     if how.shard.is_some() && bounds.by.is_some() {
         return refuse("--by: shards judge nothing; give it to `merge`");
+    }
+    if how.shard.is_some() && !bounds.show.is_empty() {
+        return refuse("--show: shards print no table; give it to `merge`");
     }
     let scenario = precision.iter().copied().fold(bounds.apply(common.scenario(file)?)?, Scenario::precision);
     simulate(budget.iter().copied().fold(scenario, Scenario::budget).validate()?, common, how)

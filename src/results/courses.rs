@@ -1,11 +1,63 @@
 //! The files of a sweep that keeps the course of its runs: `regions.csv` and `timelines.csv`.
 
+use std::collections::BTreeMap;
+
+use super::reader::Table;
 use super::tables::{csv, texts};
 use crate::campaign::course::Course;
 use crate::campaign::fold::Aggregate;
 use crate::measure::number::decimal;
 
 pub(super) const TIMELINES: &str = "timelines.csv";
+
+/// A share of fewer operations says little.
+const OPERATIONS_FEW: f64 = 20.0;
+
+/// One bucket of a case. Each number is that of the region where it is worst.
+#[derive(Clone, Copy, PartialEq, Debug, Default)]
+pub(crate) struct Moment {
+    pub from_ms: f64,
+    pub to_ms: f64,
+    pub phase: Option<Phase>,
+    /// The shares of failed operations and of stale reads.
+    pub failed: f64,
+    pub stale: f64,
+    pub read_p99_ms: Option<f64>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Phase {
+    Fault,
+    Recovery,
+}
+
+/// The buckets of `timelines.csv` by setting, in the order of time.
+///
+/// # Errors
+/// The name of a column in which a row has no number.
+pub(crate) fn moments(timelines: &Table) -> Result<BTreeMap<usize, Vec<Moment>>, &'static str> {
+    let mut all: BTreeMap<usize, BTreeMap<u64, Moment>> = BTreeMap::new();
+    for row in timelines.rows() {
+        let number = |column| row.number(column).filter(|number| number.is_finite()).ok_or(column);
+        let (from_ms, to_ms) = (number("at_ms")?, number("to_ms")?);
+        let phases = [("fault", Phase::Fault), ("recovery", Phase::Recovery)];
+        let phase = phases.into_iter().find(|(word, _)| *word == row.text("phase")).map(|(_, phase)| phase);
+        let of_setting = all.entry(number("setting")? as usize).or_default();
+        let moment =
+            of_setting.entry((from_ms * 1e6) as u64).or_insert(Moment { from_ms, to_ms, phase, ..Moment::default() });
+        let (failed, operations, reads) = (number("failed")?, number("operations")?, number("reads")?);
+        // Few operations are left where closed clients wait for failures.
+        if operations >= OPERATIONS_FEW || failed > 1.0 {
+            moment.failed = moment.failed.max(failed / operations.max(failed));
+        }
+        if reads >= OPERATIONS_FEW {
+            moment.stale = moment.stale.max(number("stale")? / reads);
+        }
+        moment.read_p99_ms =
+            moment.read_p99_ms.into_iter().chain(number("get.latency_ok.p99_ms").ok()).reduce(f64::max);
+    }
+    Ok(all.into_iter().map(|(setting, moments)| (setting, moments.into_values().collect())).collect())
+}
 
 /// Both files.
 ///

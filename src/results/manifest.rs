@@ -12,7 +12,7 @@ use crate::encoding::{Named, keyed, record};
 use crate::scenario::policies::HASH_PREFIX;
 
 /// The format that this program writes. `docs/results.md` lists what each one has added.
-pub(super) const FORMAT: u64 = 6;
+pub(super) const FORMAT: u64 = 7;
 
 /// All fields of format 1.
 const FIRST_FIELDS: [&str; 7] = ["scenario_hash", "program", "set", "shard", "seeds", "digests", "files"];
@@ -137,6 +137,11 @@ impl ManifestFile {
     /// Whether it is of a sweep, and not of a single run or a shard.
     pub(crate) fn is_of_a_sweep(&self) -> bool {
         self.files.get("runs.csv").is_some()
+    }
+
+    /// Whether `choose` has made it.
+    pub(crate) fn is_choice(&self) -> bool {
+        SamplingRule::sampling(self.sampling.as_ref()) == Sampling::Choice
     }
 
     /// The build that simulated the runs.

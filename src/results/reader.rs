@@ -29,7 +29,7 @@ pub struct Table {
 
 impl Table {
     /// Reads a CSV text, whose cells are numbers or empty except in columns of texts. Errors name `path`.
-    fn parse(path: &Path, text: &[u8], is_text: impl Fn(&str) -> bool) -> Result<Table, StoredError> {
+    pub(crate) fn parse(path: &Path, text: &[u8], is_text: impl Fn(&str) -> bool) -> Result<Table, StoredError> {
         let line = |place: Option<&Position>| place.map_or(0, Position::line);
         let mut reader = csv::Reader::from_reader(text);
         let header = reader.headers().map_err(|error| Cause::Csv(error).at_line(path, 1))?;
@@ -82,6 +82,11 @@ impl<'a> Row<'a> {
     /// The number of a cell, if it holds one.
     pub fn number(&self, column: &str) -> Option<f64> {
         self.text(column).parse().ok()
+    }
+
+    /// The same of all cells, in order.
+    pub(crate) fn numbers(&self) -> impl Iterator<Item = Option<f64>> {
+        self.cells.iter().map(|cell| cell.parse().ok())
     }
 }
 
@@ -244,7 +249,7 @@ impl Results {
         }
         let values: SummaryOfSweep = store.decoded(SUMMARY, &summary)?;
         let axes: Vec<&str> = values.axes.iter().map(|axis| axis.name.as_str()).collect();
-        let has_cases = values.axes.iter().any(|axis| axis.cases);
+        let has_cases = values.has_cases();
         let mut sweep = SweepFiles {
             runs: table("runs.csv", &axes)?,
             settings: table("summary.csv", &axes)?,
@@ -264,6 +269,8 @@ impl Results {
             origin,
             values,
         };
+        let lacks = |column| Cause::NoColumn(column).at(store.place(super::courses::TIMELINES));
+        super::courses::moments(&sweep.timelines).map_err(lacks)?;
         upgrade::sweep(&mut sweep);
         Ok(Results::Sweep(Box::new(sweep)))
     }

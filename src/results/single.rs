@@ -1,13 +1,11 @@
 //! A single run that is over, judged, and its files.
 
-use crate::campaign::guarantees::guarantees;
-use crate::campaign::{Campaign, RunResult, RunSummaries, Status, expect};
+use crate::campaign::{Campaign, RunResult, RunSummaries, Status};
 use crate::check::Judgement;
 use crate::cluster::config::RunConfig;
 use crate::encoding::Encoded;
 use crate::results::files::pretty;
-use crate::results::summaries::SummaryOfRun;
-use crate::results::summary::{RunDescription, of_run};
+use crate::results::summary::of_campaign;
 use crate::results::tables;
 
 /// The only run of a campaign.
@@ -56,19 +54,7 @@ impl<'a> SingleRun<'a> {
 
     /// `summary.json`.
     pub fn summary(&self) -> String {
-        let Campaign { loaded, expectations, .. } = self.campaign;
-        let values = loaded.settings[0].values.iter();
-        let setting: Vec<(String, String)> = values.map(|value| (value.axis.clone(), value.value.label())).collect();
-        let about = RunDescription {
-            scenario: &loaded.name,
-            setting: &setting,
-            status: self.status(),
-            judgements: &self.judgements,
-            properties: &expect::looked_at(loaded, expectations, self.run),
-            notices: self.notices,
-        };
-        let guarantees = guarantees(&loaded.settings[0].spec);
-        pretty(&SummaryOfRun { guarantees, ..of_run(&about, self.config, self.run) }.encode())
+        pretty(&of_campaign(self.campaign, self.notices, self.config, self.run, &self.judgements).encode())
     }
 
     /// All files but the history and the manifest, by name.

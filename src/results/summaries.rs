@@ -4,7 +4,10 @@
 
 use serde_json::{Value as Json, json};
 
+use super::cases::CaseTable;
+use super::comparison::Column;
 use super::manifest::ManifestFile;
+use super::overview::RunOverview;
 use crate::campaign::Status;
 use crate::campaign::advice::answer::Answer;
 use crate::campaign::advice::frontier::Frontier;
@@ -14,6 +17,7 @@ use crate::campaign::advice::promise::Overlap;
 use crate::campaign::guarantees::PropertyGuarantee;
 use crate::check::Verdict;
 use crate::encoding::{Encoded, Mismatch, Named, keyed, record};
+use crate::measure::Metric;
 use crate::measure::metrics::Unit;
 use crate::measure::number::plain;
 use crate::protocol::config::Quorum;
@@ -57,6 +61,14 @@ record! {
         pub notices: Vec<String>,
         /// What the configuration promises its clients.
         pub guarantees: Vec<PropertyGuarantee> [Later],
+        /// What the scenario says of itself.
+        pub about: String [Sparse],
+        /// `given`, `measured`, `fitted` or `assumed`, by the path of a value. Any other value is given.
+        pub origins: Named<String> [Sparse],
+        /// The paths of the assumed delays, on which its latencies rest.
+        pub assumed_delays: Vec<String> [Sparse],
+        /// Since format 7.
+        pub overview: Option<RunOverview> [Sparse],
     }
 }
 
@@ -74,10 +86,19 @@ record! {
         pub hits: u64,
         /// The operations that failed while it lasted.
         pub failures: Option<u64> [Sparse],
-        /// From its end until no copy was missing; null if that did not happen.
+        /// `recovery.time`: from its end until all copies were restored; null if that did not happen.
         pub recovery_ms: Option<Value> [Sparse],
         /// Whether the run ended while copies were missing and something was still at work that may restore them.
         pub cut_short: bool [Sparse],
+        /// `recovered.after`, if the run waits for it: from its end until its nodes were trusted and had their hints; null if
+        /// that did not happen.
+        pub recovered_ms: Option<Value> [Sparse],
+        /// The nodes that it hit, if they are three at most.
+        pub nodes: Vec<String> [Sparse],
+        /// Those of `failures` that had begun before it.
+        pub failures_begun_before: u64 [Sparse],
+        /// Whether it began in the warm-up, which `failures` then includes.
+        pub in_warmup: bool [Sparse],
     }
 }
 
@@ -96,6 +117,8 @@ record! {
         pub held: Option<bool> [Sparse],
         /// Those that did not.
         pub broken: Vec<String> [Sparse],
+        /// Whether it looks into a node, and is no operation.
+        pub inspects: bool [Sparse],
     }
 }
 
@@ -160,6 +183,17 @@ record! {
         pub answer: Option<Answer> [Sparse],
         /// If a precision was asked for.
         pub precision: Option<Precision> [Sparse],
+        /// The table that compares the settings, the most important column first.
+        pub columns: Vec<Column> [Sparse],
+        /// If an axis has cases: their table for each candidate.
+        pub cases: Vec<CaseTable> [Sparse],
+        /// The failures by reason, the losses by cause and the rarer harms in all runs together, by the name of their
+        /// metric. Zeros are left out.
+        pub totals: Named<Value> [Sparse],
+        /// Whether steps of the script have expectations of their own.
+        pub has_step_expectations: bool [Sparse],
+        /// The first such step that was violated, in each run that has one.
+        pub violated_steps: Vec<ViolatedStep> [Sparse],
     }
 }
 
@@ -198,6 +232,26 @@ record! {
         pub levels: Option<Levels> [Sparse],
         /// What the configuration promises its clients.
         pub guarantees: Vec<PropertyGuarantee> [Later],
+        /// `N=3 R=1 W=2`, and `axis=value` for other axes.
+        pub name: String [Later],
+        pub runs: usize [Later],
+        /// What to know about this setting and its runs. Of notices that differ only in their numbers it has the first.
+        pub notices: Vec<String> [Sparse],
+        /// `given`, `measured`, `fitted` or `assumed`, by the path of a value. Any other value is given.
+        pub origins: Named<String> [Sparse],
+        /// The paths of the assumed delays, on which its latencies rest.
+        pub assumed_delays: Vec<String> [Sparse],
+    }
+}
+
+record! {
+    /// A step that did not come out as its own expectations say.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct ViolatedStep {
+        pub setting: u32,
+        pub seed: u64,
+        pub step: String,
     }
 }
 
@@ -236,6 +290,8 @@ record! {
         pub held: Verdict,
         pub because: String,
         pub claim: Option<String>,
+        /// The number of the expectation in the scenario, from 0.
+        pub expectation: usize [Later],
     }
 }
 
@@ -262,7 +318,32 @@ pub(crate) fn schema() -> Json {
     })
 }
 
+impl SummaryOfRun {
+    /// A metric of the whole run, if it has a value.
+    pub(crate) fn metric(&self, metric: &Metric) -> Option<f64> {
+        self.metrics.get(&metric.column())?.number()
+    }
+}
+
 impl SummaryOfSweep {
+    pub(crate) fn has_cases(&self) -> bool {
+        self.axes.iter().any(|axis| axis.cases)
+    }
+
+    /// What a setting is called.
+    pub(crate) fn name_of(&self, setting: usize) -> &str {
+        self.settings.get(setting).map_or("", |setting| &setting.name)
+    }
+
+    /// The assumed delays of any setting, each once.
+    pub(crate) fn assumed_delays(&self) -> Vec<String> {
+        let mut all: Vec<String> = Vec::new();
+        for path in self.settings.iter().flat_map(|setting| &setting.assumed_delays) {
+            all.extend((!all.contains(path)).then(|| path.clone()));
+        }
+        all
+    }
+
     /// Sets the frontier with its sentences.
     pub(super) fn set_frontier(&mut self, frontier: Option<Frontier>) {
         let sentences = |frontier: &Frontier| {

@@ -2,13 +2,15 @@
 
 use serde_json::Value as Json;
 
+use super::overview::RunOverview;
 use super::summaries::{
     ExpectationOfRun, FaultOutcome, PropertyOutcome, StepOutcome, SummaryOfRun, Value, with_six_decimals,
 };
-use crate::campaign::Status;
 use crate::campaign::expect::Inspection;
+use crate::campaign::guarantees::guarantees;
 use crate::campaign::play::{RunResult, group_names, step_name};
 use crate::campaign::recovery::is_cut_short;
+use crate::campaign::{Campaign, Status, expect};
 use crate::check::{Finding, Judgement, Verdict};
 use crate::cluster::config::{Action, RunConfig, ScriptedKind};
 use crate::cluster::outcome::{FaultResult, StepResult};
@@ -16,6 +18,8 @@ use crate::encoding::{Encoded, Named};
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::measure::metrics::{Narrowing, Unit};
 use crate::measure::{Measured, Metric, Scope};
+use crate::scenario::decode::Decode;
+use crate::scenario::spec::Spec;
 
 /// What a summary says besides the numbers.
 #[derive(Clone, Copy, Debug)]
@@ -91,8 +95,43 @@ pub fn summary(about: &RunDescription<'_>, config: &RunConfig, run: &RunResult) 
     json
 }
 
-/// The same as a value, with the status that its verdicts give, and without the guarantees, which are the scenario's.
-pub(super) fn of_run(about: &RunDescription<'_>, config: &RunConfig, run: &RunResult) -> SummaryOfRun {
+/// The summary of a run of a campaign as a value.
+///
+/// # Panics
+/// If the run did not keep its numbers.
+pub(crate) fn of_campaign(
+    campaign: &Campaign,
+    notices: &[String],
+    config: &RunConfig,
+    run: &RunResult,
+    judgements: &[Judgement],
+) -> SummaryOfRun {
+    let Campaign { loaded, expectations, .. } = campaign;
+    let setting = &loaded.settings[run.setting as usize];
+    let values: Vec<_> = setting.values.iter().map(|value| (value.axis.clone(), value.value.label())).collect();
+    let properties = &expect::looked_at(loaded, expectations, run);
+    let about =
+        RunDescription { scenario: &loaded.name, setting: &values, status: "", judgements, properties, notices };
+    SummaryOfRun {
+        guarantees: guarantees(&setting.spec),
+        about: loaded.about.clone(),
+        origins: origins(&setting.spec),
+        assumed_delays: assumed_delays(&setting.spec),
+        ..of_run(&about, config, run)
+    }
+}
+
+pub(super) fn origins(spec: &Spec) -> Named<String> {
+    let word = |origin| Decode::encode(origin).as_str().unwrap_or_default().to_string();
+    spec.origins.iter().map(|(path, origin)| (path.to_string(), word(origin))).collect()
+}
+
+pub(super) fn assumed_delays(spec: &Spec) -> Vec<String> {
+    spec.assumed_delays().into_iter().map(String::from).collect()
+}
+
+/// With the status that its verdicts give, and without what only the scenario knows.
+fn of_run(about: &RunDescription<'_>, config: &RunConfig, run: &RunResult) -> SummaryOfRun {
     let measured = run.measured.as_ref().expect("a summary is made of runs that kept all numbers");
     let all = Scope::default();
     let windows = config.windows.iter().enumerate().skip(1).filter(|(number, _)| measured.was_open(*number as u32));
@@ -128,19 +167,33 @@ pub(super) fn of_run(about: &RunDescription<'_>, config: &RunConfig, run: &RunRe
         properties: about.properties.iter().map(property).collect(),
         notices: [about.notices, &run.end.notices].concat(),
         guarantees: Vec::new(),
+        about: String::new(),
+        origins: Named::default(),
+        assumed_delays: Vec::new(),
+        overview: Some(RunOverview::of(config, measured)),
     }
 }
 
 fn fault(config: &RunConfig, fault: &FaultResult, measured: &Measured) -> FaultOutcome {
+    let mut recoveries = measured.end().recoveries.iter().filter(|_| config.awaits_recovery());
+    let recovery = recoveries.find(|recovery| recovery.step == fault.step && Some(recovery.from) == fault.to);
+    let nodes = match config.steps.get(fault.step as usize).map(|step| &step.action) {
+        Some(Action::Fault(fault)) if fault.nodes().len() <= 3 => fault.nodes().to_vec(),
+        _ => Vec::new(),
+    };
     FaultOutcome {
         step: step_name(config, fault.step),
         kind: config.steps.get(fault.step as usize).map_or("fault", |step| kind(&step.action)).into(),
         from_ms: with_six_decimals(fault.from.as_ms()),
         to_ms: fault.to.map(|to| with_six_decimals(to.as_ms())),
         hits: fault.hits,
-        failures: Some(measured.failures_during(fault)),
+        failures: Some(measured.failures_during(fault) * measured.sample()),
         recovery_ms: measured.recovery_from(fault).map(|took| Value::of(took.number(), Unit::Ms)),
         cut_short: is_cut_short(config, measured, fault),
+        recovered_ms: recovery.map(|one| Value::of(one.to.map(|to| to.since(one.from).as_ms()), Unit::Ms)),
+        nodes: nodes.iter().map(|node| config.node_names[node.index()].clone()).collect(),
+        failures_begun_before: measured.failures_begun_before(fault) * measured.sample(),
+        in_warmup: fault.from < config.warmup,
     }
 }
 
@@ -173,6 +226,7 @@ fn step(config: &RunConfig, step: &StepResult) -> StepOutcome {
         stale: step.stale,
         held: step.broken.as_ref().map(Vec::is_empty),
         broken: step.broken.clone().unwrap_or_default(),
+        inspects: matches!(config.steps.get(step.step as usize).map(|step| &step.action), Some(Action::Inspect(_))),
     }
 }
 

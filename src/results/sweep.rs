@@ -5,28 +5,31 @@ use std::io::Write;
 
 use serde_json::{Map, json};
 
-use crate::campaign::advice::axes::Role;
+use super::notices::SettingNotices;
+use super::{cases, comparison};
+use crate::campaign::advice::axes::{Contender, Role};
 use crate::campaign::fold::{Aggregate, Numbers, headline};
 use crate::campaign::guarantees::guarantees;
 use crate::campaign::statistics::{level, middle, neighbours, paired};
-use crate::campaign::{Campaign, Replication, Results};
+use crate::campaign::{Campaign, Replication, Results, RunSummary};
 use crate::check::Judgement;
+use crate::check::expectation::Query;
 use crate::encoding::{Encoded, Named};
 use crate::measure::Metric;
-use crate::measure::metrics::{MetricOp, Unit};
+use crate::measure::metrics::{FailureReason, LossCause, MetricOp, Unit};
 use crate::measure::number::decimal;
 use crate::results::files::{OutputError, pretty};
 use crate::results::run_dir::RunDir;
 use crate::results::summaries::{
     AxisOfSweep, ExpectationOfSweep, FailedRun, Levels, SettingOfSweep, SkippedSetting, SummaryOfSweep, Value,
-    with_six_decimals,
+    ViolatedStep, with_six_decimals,
 };
-use crate::results::summary::number;
+use crate::results::summary::{assumed_delays, number, origins};
 use crate::results::tables::{self, Lines, axes, csv, header, of_setting, texts};
-use crate::scenario::Setting;
 use crate::scenario::quantity::AxisUnit;
 use crate::scenario::spec::Axis;
 use crate::scenario::sweep::{AxisValue, points_of};
+use crate::scenario::{Loaded, Setting};
 
 /// Quantiles of `latency.csv`: finer than those of a run, as many runs have more samples.
 const QUANTILES: [f64; 20] = [
@@ -63,6 +66,11 @@ impl Sweep<'_> {
     /// # Errors
     /// Which file cannot be written, and why: perhaps because the numbers of the runs cannot be read again.
     pub fn write(&self, directory: &mut RunDir, long: bool) -> Result<(), OutputError> {
+        self.write_showing(directory, long, &[])
+    }
+
+    /// The same with further columns in the table of settings.
+    pub(crate) fn write_showing(&self, directory: &mut RunDir, long: bool, shown: &[Query]) -> Result<(), OutputError> {
         let Results { folded, kept, judgements, .. } = self.results;
         let loaded = &self.campaign.loaded;
         directory.stream("runs.csv", |out| tables::runs(loaded, folded, kept, judgements, out))?;
@@ -70,7 +78,7 @@ impl Sweep<'_> {
             directory.stream("long.csv", |out| self.long(out))?;
         }
         let unread = |reason| OutputError { path: directory.path().to_path_buf(), reason };
-        let files = self.medians().map_err(unread)?;
+        let files = self.medians(shown).map_err(unread)?;
         files.iter().try_for_each(|(name, bytes)| directory.write(name, bytes))
     }
 
@@ -79,16 +87,20 @@ impl Sweep<'_> {
     /// # Errors
     /// The numbers of the runs cannot be read.
     pub fn files(&self) -> Result<Vec<(&'static str, Vec<u8>)>, String> {
+        self.files_showing(&[])
+    }
+
+    pub(crate) fn files_showing(&self, shown: &[Query]) -> Result<Vec<(&'static str, Vec<u8>)>, String> {
         let Results { folded, kept, judgements, .. } = self.results;
         let mut runs = Vec::new();
         tables::runs(&self.campaign.loaded, folded, kept, judgements, &mut runs)?;
-        let mut files = self.medians()?;
+        let mut files = self.medians(shown)?;
         files.push(("runs.csv", runs));
         Ok(files)
     }
 
     /// The files whose length is that of the settings.
-    fn medians(&self) -> Result<Vec<(&'static str, Vec<u8>)>, String> {
+    fn medians(&self, shown: &[Query]) -> Result<Vec<(&'static str, Vec<u8>)>, String> {
         let Results { folded, kept, judgements, .. } = self.results;
         let mut settings = tables::summary_rows(&self.campaign.loaded, folded, kept, judgements)?;
         tables::append_harms(&mut settings, &self.results.advice.harms);
@@ -97,7 +109,7 @@ impl Sweep<'_> {
         tables::append_pooled(&mut settings, &of_whole_runs);
         let mut files = vec![
             ("summary.csv", csv(settings)),
-            ("summary.json", self.summary().into_bytes()),
+            ("summary.json", pretty(&self.values(shown)?.encode()).into_bytes()),
             ("latency.csv", self.latency()),
             ("staleness.csv", self.staleness()),
             ("windows.csv", self.windows()?),
@@ -110,9 +122,30 @@ impl Sweep<'_> {
     }
 
     /// `summary.json`.
+    ///
+    /// # Panics
+    /// If the numbers of the runs cannot be read.
     pub fn summary(&self) -> String {
-        let (loaded, Results { folded, judgements, frontier, advice, notices, .. }) =
+        pretty(&self.values(&[]).expect("the runs can be read").encode())
+    }
+
+    fn values(&self, shown: &[Query]) -> Result<SummaryOfSweep, String> {
+        let (loaded, Results { folded, kept, judgements, frontier, advice, notices }) =
             (&self.campaign.loaded, self.results);
+        let own = SettingNotices::of(self.campaign, folded)?;
+        let settings = loaded.settings.iter().zip(self.replication).zip(&advice.contenders).zip(&own.own);
+        let settings = settings.map(|(((one, of), contender), notices)| SettingOfSweep {
+            name: contender.name.clone(),
+            runs: kept.of(one.number).len(),
+            notices: notices.clone(),
+            ..setting(one, of)
+        });
+        let settings: Vec<SettingOfSweep> = settings.collect();
+        let runs: Vec<usize> = settings.iter().map(|setting| setting.runs).collect();
+        let violated = |run: &RunSummary| {
+            Some(ViolatedStep { setting: run.setting, seed: run.seed, step: run.broken_step.clone()? })
+        };
+        let ranked = self.campaign.rank_by.as_ref().and_then(|by| by.query());
         let skipped = loaded.skipped.iter();
         let skipped = skipped.map(|one| SkippedSetting { values: by_axis(&one.values), because: one.because.clone() });
         let failed = self.failed.iter().cloned();
@@ -125,7 +158,7 @@ impl Sweep<'_> {
             level: Some(with_six_decimals(level(seeds.len()))),
             seeds,
             axes: loaded.base.sweep.axes.iter().map(axis).collect(),
-            settings: loaded.settings.iter().zip(self.replication).map(|(one, of)| setting(one, of)).collect(),
+            settings,
             skipped: skipped.collect(),
             expect: judgements.iter().map(expectation).collect(),
             frontier: None,
@@ -133,13 +166,18 @@ impl Sweep<'_> {
             failed: failed
                 .map(|(setting, seed, because, replay)| FailedRun { setting, seed, because, replay })
                 .collect(),
-            notices: [self.notices, notices].concat(),
+            notices: [own.listed(self.notices, &short_names(&advice.contenders), &runs), notices.clone()].concat(),
             harms: advice.harms.clone(),
             answer: advice.answer.clone(),
             precision: advice.precision.clone(),
+            columns: comparison::columns(loaded, self.results, ranked, shown)?,
+            cases: cases::tables(loaded, &advice.contenders, folded)?,
+            totals: totals(folded)?,
+            has_step_expectations: has_step_expectations(loaded),
+            violated_steps: kept.runs().iter().filter_map(|run| violated(run)).collect(),
         };
         summary.set_frontier(frontier.clone());
-        pretty(&summary.encode())
+        Ok(summary)
     }
 
     /// `latency.csv`: the samples of all seeds together.
@@ -241,6 +279,33 @@ impl Sweep<'_> {
     }
 }
 
+/// What notices call the settings. Where only the case varies, the name of its row in their table is enough.
+fn short_names(contenders: &[Contender]) -> Vec<String> {
+    let name = |contender: &Contender| match &contender.case {
+        Some(case) if case.choice.is_empty() => cases::name(&case.label).into(),
+        _ => contender.name.clone(),
+    };
+    contenders.iter().map(name).collect()
+}
+
+pub(super) fn has_step_expectations(loaded: &Loaded) -> bool {
+    loaded.settings.iter().flat_map(|setting| &setting.spec.script).any(|step| step.expect.is_some())
+}
+
+/// What went wrong in all runs of all settings together.
+fn totals(folded: &Aggregate) -> Result<Named<Value>, String> {
+    let failures = FailureReason::ALL.iter().map(|reason| Metric::Failures(MetricOp::Ops, *reason));
+    let mut metrics: Vec<Metric> = failures.chain(LossCause::ALL.iter().map(|cause| Metric::Lost(*cause))).collect();
+    metrics.extend([Metric::Unfinished(MetricOp::Ops), Metric::LostInitialValues, Metric::UnreachableWrites]);
+    let mut totals = Vec::new();
+    let add = |metric: &Metric, numbers: Numbers| {
+        let sum: f64 = numbers.into_iter().flatten().flatten().sum();
+        totals.extend((sum > 0.0).then(|| (metric.column(), Value::of(Some(sum), Unit::Count))));
+    };
+    folded.columns(&metrics, |row, metric| row.number(metric), add)?;
+    Ok(Named(totals))
+}
+
 fn axis(axis: &Axis) -> AxisOfSweep {
     let values: Vec<String> = points_of(axis).iter().map(|point| point.label()).collect();
     let unit = AxisUnit::of(&values).filter(|unit| *unit != AxisUnit::None);
@@ -266,6 +331,11 @@ fn setting(setting: &Setting, of: &Replication) -> SettingOfSweep {
         nodes: of.nodes,
         levels: (of.levels != [None; 2]).then_some(Levels { r, w, overlap: of.overlap }),
         guarantees: guarantees(&setting.spec),
+        name: String::new(),
+        runs: 0,
+        notices: Vec::new(),
+        origins: origins(&setting.spec),
+        assumed_delays: assumed_delays(&setting.spec),
     }
 }
 
@@ -278,6 +348,7 @@ fn expectation(judgement: &Judgement) -> ExpectationOfSweep {
         held: judgement.verdict,
         because: judgement.because.clone(),
         claim: judgement.claim.clone(),
+        expectation: judgement.expectation as usize,
     }
 }
 

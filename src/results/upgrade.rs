@@ -3,14 +3,16 @@
 //! Formats 1 to 4 have no guarantees, which their scenario gives. The frontier of formats 1 to 3 ignores rare harms and
 //! durability, so the advice is made anew from `runs.csv`. They have windows only as medians, so everything is of whole
 //! runs, and a bound on a window or a percentile stays undecided. The verdicts of format 4 are about averages of runs and
-//! may have come early, so they are made anew from its journal.
+//! may have come early, so they are made anew from its journal. Before format 7 the table of cases was not stored, and the
+//! journal gives that too.
 
 use super::journal::{self, Codec, Damage};
 use super::manifest::ManifestFile;
-use super::ongoing;
 use super::reader::{Row as Cells, RunFiles, SweepFiles};
 use super::run_dir::StoredResults;
 use super::summaries::{SettingOfSweep, Value};
+use super::sweep::has_step_expectations;
+use super::{cases, ongoing};
 use crate::campaign::Campaign;
 use crate::campaign::Replication;
 use crate::campaign::Status;
@@ -53,18 +55,81 @@ fn with_scenario<T>(text: &str, manifest: &ManifestFile, then: impl FnOnce(Optio
 }
 
 pub(super) fn run(run: &mut RunFiles) {
-    if run.origin.format() < 5
-        && let Some(loaded) = with_scenario(&run.scenario, &run.origin, |_, loaded| loaded)
-        && let [setting] = &loaded.settings[..]
-    {
+    if run.origin.format() >= 7 {
+        return;
+    }
+    let (about, loaded) = with_scenario(&run.scenario, &run.origin, |draft, loaded| {
+        (draft.and_then(Draft::base).map(|base| base.about), loaded)
+    });
+    run.values.about = about.unwrap_or_default().replace(char::is_control, " ");
+    if let Some([setting]) = loaded.as_ref().map(|loaded| &loaded.settings[..]).filter(|_| run.origin.format() < 5) {
         run.values.guarantees = guarantees(&setting.spec);
     }
 }
 
 pub(super) fn sweep(sweep: &mut SweepFiles) {
-    if sweep.origin.format() >= 5 {
+    if sweep.origin.format() < 5 {
+        add_guarantees_and_advice(sweep);
+    }
+    if sweep.origin.format() < 7 {
+        add_names_and_cases(sweep);
+    }
+}
+
+fn add_names_and_cases(sweep: &mut SweepFiles) {
+    let (base, loaded) = with_scenario(&sweep.scenario, &sweep.origin, |draft, loaded| {
+        (draft.and_then(Draft::base), loaded.filter(|loaded| loaded.settings.len() == sweep.values.settings.len()))
+    });
+    let axes = base.as_ref().map_or_else(Vec::new, |base| AxisRole::all(&base.sweep.axes));
+    for (setting, row) in sweep.values.settings.iter_mut().zip(sweep.settings.rows()) {
+        (setting.name, setting.runs) = (contender(&axes, setting).name, row.number("seeds").unwrap_or(0.0) as usize);
+    }
+    // The verdicts of one expectation follow each other, in the order of the settings.
+    let verdicts = sweep.values.expect.chunk_by_mut(|one, next| one.setting < next.setting);
+    verdicts.enumerate().for_each(|(number, all)| all.iter_mut().for_each(|one| one.expectation = number));
+    sweep.values.has_step_expectations = loaded.as_ref().is_some_and(has_step_expectations)
+        || base.iter().flat_map(|base| &base.script).any(|step| step.expect.is_some());
+    if !sweep.values.has_cases() {
         return;
     }
+    let cases = loaded.and_then(|loaded| {
+        let mut campaign = Campaign::new(loaded, Some(sweep.origin.provenance().header.seeds)).ok()?;
+        let folded = journal_runs(sweep, &mut campaign)?;
+        let contenders: Vec<_> = sweep.values.settings.iter().map(|setting| contender(&axes, setting)).collect();
+        cases::tables(&campaign.loaded, &contenders, &folded).ok()
+    });
+    let notice = match &cases {
+        None => {
+            "the table of cases needs the journal and the data files, which these results lack; regions.csv has its numbers"
+        }
+        Some(cases) if cases.iter().flat_map(|table| &table.rows).any(|row| row.sample > 1) => {
+            "in results of this format, a sample spreads the load over as many keys as fill `cluster.data`, so it has too \
+             few stale reads"
+        }
+        Some(_) => "",
+    };
+    sweep.values.notices.extend((!notice.is_empty()).then(|| notice.into()));
+    sweep.values.cases = cases.unwrap_or_default();
+}
+
+fn contender(axes: &[AxisRole], setting: &SettingOfSweep) -> Contender {
+    let labels: Vec<String> = setting.values.0.iter().map(|(_, label)| label.clone()).collect();
+    let profile = Profile::new((setting.n, setting.r, setting.w), setting.quorum, None);
+    let replication = Replication::of_profile(&profile, &[], setting.nodes);
+    Contender::new(axes, &labels, replication, vec![Promise::of(&profile)])
+}
+
+/// The runs in the journal of a sweep, if it is there and whole.
+fn journal_runs(sweep: &SweepFiles, campaign: &mut Campaign) -> Option<Aggregate> {
+    StoredResults::read(&sweep.path).and_then(|stored| stored.check(journal::FINISHED)).ok()?;
+    let (place, mut codec, mut folded) =
+        (sweep.path.join(journal::FINISHED), Codec::new(campaign), Aggregate::default());
+    ongoing::fold(&place, &mut codec, |_| None, Damage::Refuse, &mut folded, true).ok()?;
+    codec.assert_only_what_was_checked(campaign);
+    Some(folded)
+}
+
+fn add_guarantees_and_advice(sweep: &mut SweepFiles) {
     let (setup, loaded) = with_scenario(&sweep.scenario, &sweep.origin, |draft, loaded| {
         let loaded = loaded.filter(|loaded| loaded.settings.len() == sweep.values.settings.len());
         (loaded.as_ref().and_then(Setup::of).or_else(|| Setup::of_axes(draft?, &sweep.values.settings)), loaded)
@@ -103,11 +168,7 @@ fn judged_again(sweep: &SweepFiles, loaded: Loaded, order: &str) -> Option<Advic
     let metric = order.strip_prefix("lowest ").or(order.strip_prefix("highest "));
     (campaign.sampling, campaign.rank_by) =
         (origin.sampling, metric.and_then(|by| parse_query(by).ok()).map(RankBy::Metric));
-    StoredResults::read(&sweep.path).and_then(|stored| stored.check(journal::FINISHED)).ok()?;
-    let (place, mut codec, mut folded) =
-        (sweep.path.join(journal::FINISHED), Codec::new(&campaign), Aggregate::default());
-    ongoing::fold(&place, &mut codec, |_| None, Damage::Refuse, &mut folded, true).ok()?;
-    codec.assert_only_what_was_checked(&mut campaign);
+    let folded = journal_runs(sweep, &mut campaign)?;
     Some(campaign.judge(folded).ok()?.advice)
 }
 
@@ -150,13 +211,10 @@ impl Setup {
     /// Without its data files the bounds of a scenario are unknown, but not its axes.
     fn of_axes(draft: &Draft, settings: &[SettingOfSweep]) -> Option<Setup> {
         let axes = AxisRole::all(&draft.base()?.sweep.axes);
-        let contender = |setting: &SettingOfSweep| {
-            let labels: Vec<String> = setting.values.0.iter().map(|(_, label)| label.clone()).collect();
-            let profile = Profile::new((setting.n, setting.r, setting.w), setting.quorum, None);
-            let replication = Replication::of_profile(&profile, &[], setting.nodes);
-            Contender::new(&axes, &labels, replication, vec![Promise::of(&profile)])
-        };
-        Some(Setup { contenders: settings.iter().map(contender).collect(), ..Setup::default() })
+        Some(Setup {
+            contenders: settings.iter().map(|setting| contender(&axes, setting)).collect(),
+            ..Setup::default()
+        })
     }
 }
 

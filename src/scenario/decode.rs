@@ -109,7 +109,10 @@ impl<'a> Fields<'a> {
                 // The nearest name of millions of unknown fields is not worth looking for.
                 let hint = if cx.is_full() { String::new() } else { suggestion(&entry.name, names.iter().copied()) };
                 cx.within(&entry.name, |cx| {
-                    cx.error(&entry.origin, not_modelled(&entry.name).unwrap_or_else(|| format!("unknown field{hint}")))
+                    cx.unknown_field(
+                        &entry.origin,
+                        not_modelled(&entry.name).unwrap_or_else(|| format!("unknown field{hint}")),
+                    )
                 });
                 continue;
             };

@@ -39,14 +39,16 @@ pub struct Errors {
     text: Arc<str>,
     problems: Vec<Problem>,
     uncounted: usize,
-    notices: Box<Notices>,
+    remarks: Box<Remarks>,
     path: Vec<String>,
 }
 
-/// Each notice once, in the order in which they came.
+/// What is kept beside the problems.
 #[derive(Clone, Debug, Default)]
-struct Notices {
-    list: Vec<String>,
+struct Remarks {
+    unknown_fields: BTreeSet<String>,
+    /// Each once, in the order in which they came.
+    notices: Vec<String>,
     known: BTreeSet<String>,
 }
 
@@ -71,9 +73,22 @@ impl Errors {
         &self.problems
     }
 
+    /// The paths of the fields that were given and do not exist.
+    pub(crate) fn unknown_fields(&self) -> impl Iterator<Item = &str> {
+        self.remarks.unknown_fields.iter().map(String::as_str)
+    }
+
+    /// Records that there is no field at the current path.
+    pub(super) fn unknown_field(&mut self, origin: &Origin, message: String) {
+        if !self.is_full() {
+            self.remarks.unknown_fields.insert(self.path.join("."));
+        }
+        self.error(origin, message);
+    }
+
     /// What is worth saying although it is not wrong.
     pub fn notices(&self) -> &[String] {
-        &self.notices.list
+        &self.remarks.notices
     }
 
     /// Takes the problems out, leaving none.
@@ -132,8 +147,8 @@ impl Errors {
     /// Records a notice, once.
     pub fn notice(&mut self, text: impl Into<String>) {
         let text = printable(&text.into()).into_owned();
-        if self.notices.known.insert(text.clone()) {
-            self.notices.list.push(text);
+        if self.remarks.known.insert(text.clone()) {
+            self.remarks.notices.push(text);
         }
     }
 

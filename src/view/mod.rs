@@ -1,5 +1,8 @@
 //! Results as people and CI systems read them: figures, pages and text. Nothing here prints.
+//!
+//! The views of a run or a sweep get its stored results and nothing else, so they cannot disagree.
 
+mod cases;
 pub(crate) mod check;
 pub mod figures;
 pub(crate) mod fit;
@@ -16,6 +19,12 @@ pub mod predict;
 pub mod seeds;
 #[cfg(feature = "cli")]
 pub(crate) mod terminal;
+
+/// The sentence for results whose latencies rest on these delays, if there are any. It names so many at most.
+fn assumed_delays(paths: &[String], named: usize) -> Option<String> {
+    let some = crate::measure::wording::list(paths.iter().map(String::as_str), named);
+    (!paths.is_empty()).then(|| format!("Latencies rest on assumed delays: {some}"))
+}
 
 /// For wherever failures are shown before the first fault.
 const IN_FLIGHT: &str = "operations count where they began, so a fault fails some of those just before it";

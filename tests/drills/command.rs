@@ -128,8 +128,11 @@ fn the_choice_survives_every_case() {
 
 #[test]
 fn stored_drills_keep_opening() {
-    let folder = folder(&[]);
-    crate::common::copy(&root().join("tests/released/format-6/drills"), &folder.join("drills"));
-    folder.exits("plot drills --format svg", 0, &["drills.svg"]);
-    folder.ok("report drills");
+    for format in ["format-6", "format-7"] {
+        let folder = folder(&[]);
+        crate::common::copy(&root().join("tests/released").join(format).join("drills"), &folder.join("drills"));
+        folder.exits("plot drills --format svg", 0, &["drills.svg"]);
+        folder.exits("report drills --text", 0, &["node-pause n3 1 s"]);
+        folder.ok("report drills");
+    }
 }

@@ -6,6 +6,7 @@ mod calm;
 mod command;
 mod places;
 mod sample;
+mod table;
 mod turns;
 mod windows;
 

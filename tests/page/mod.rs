@@ -2,6 +2,7 @@
 
 #![allow(clippy::disallowed_types, reason = "tests share one sweep")]
 
+mod agreement;
 mod browser;
 mod playback;
 mod results;

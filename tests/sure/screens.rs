@@ -99,5 +99,5 @@ fn failures_before_a_fault_and_a_recovery_that_waits_for_a_flush_are_explained()
     place.ok("plot out --figure scorecard --format svg --text -o .");
     assert!(place.read("scorecard.svg").contains("Failures before any fault"));
     let flushed = r#"run shop.json --set cluster.storage.flush=10s --set settle=1min"#;
-    place.exits(flushed, 0, &["when all copies were flushed"]);
+    place.exits(flushed, 0, &["all copies on disk after"]);
 }

@@ -26,6 +26,8 @@ pub(super) enum Format {
     Seven = 7,
     /// Lines may also have the course of their run by region.
     Eight = 8,
+    /// The course also has the notices of the run, and the stale reads of writes from other regions.
+    Nine = 9,
 }
 
 /// The names of the values in the lines of a journal, in the order in which they are stored.
@@ -44,7 +46,7 @@ impl Schema {
     /// What this build writes, with the names of what expectations ask if that is known.
     pub fn current(wanted: Option<&Checks>) -> Schema {
         Schema {
-            format: Format::Eight,
+            format: Format::Nine,
             columns: Metric::all().iter().map(Metric::column).collect(),
             window_columns: window_vocabulary().iter().map(Metric::column).collect(),
             answers: wanted.map(|wanted| wanted.queries.iter().map(query_name).collect()),
@@ -67,7 +69,7 @@ impl Schema {
         match self.format {
             Format::One => Some(words(include_str!("released/1-properties.txt"))),
             Format::Five => Some(words(include_str!("released/5-properties.txt"))),
-            Format::Six | Format::Seven | Format::Eight => None,
+            Format::Six | Format::Seven | Format::Eight | Format::Nine => None,
         }
     }
 }
@@ -130,8 +132,9 @@ impl Head {
                 }
                 (schema, SECOND_RELEASE)
             }
-            format @ 6..=8 => {
-                let schema = named(json, [Format::Six, Format::Seven, Format::Eight][format as usize - 6]);
+            format @ 6..=9 => {
+                let schema =
+                    named(json, [Format::Six, Format::Seven, Format::Eight, Format::Nine][format as usize - 6]);
                 schema.zip(json["build"].as_str()).ok_or(Cause::NoJournal)?
             }
             format => return Err(Cause::LaterJournal { program, format }),

@@ -139,7 +139,8 @@ impl Rules<'_> {
             }
             Select::Rack(_) | Select::Region(_) => {}
             Select::Client(_) | Select::Clients if !clients_too => {
-                self.fail(path, format!("{part} selects clients (allowed only in cuts, links and skews)"));
+                let field = path.rsplit('.').find(|name| name.parse::<usize>().is_err()).unwrap_or(path);
+                self.fail(path, format!("`{field}` takes nodes here, not clients (got \"{part}\")"));
             }
             Select::Client(name) => {
                 let known = || world.groups.iter().chain(&world.scripted).map(String::as_str);

@@ -52,7 +52,9 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         CASSANDRA,
-        Sign::Run(removes_after_hints),
+        Sign::Run(|config, run| {
+            removes_after_hints(config, run) && run.end().changes.iter().any(|change| matches!(change, Admin::Leave(_)))
+        }),
         "a node that leaves hands the hints that it holds to a member; here they stay with it",
     ),
     gap(
@@ -226,9 +228,19 @@ impl Store {
         self.encode().as_str().expect("a store is a word").to_string()
     }
 
+    /// As its makers write it.
+    fn title(self) -> &'static str {
+        match self {
+            Cassandra41 => "Cassandra 4.1",
+            Cassandra50 => "Cassandra 5.0",
+            ScyllaDb6 => "ScyllaDB 6",
+            Riak3 => "Riak 3",
+        }
+    }
+
     fn notices(self, is_reached: impl Fn(&Sign) -> bool) -> Vec<String> {
         let reached = GAPS.iter().filter(|gap| gap.stores.contains(&self) && is_reached(&gap.sign));
-        reached.map(|gap| format!("not modelled of {}: {}", self.name(), gap.what)).collect()
+        reached.map(|gap| format!("differs from {}: {}", self.title(), gap.what)).collect()
     }
 
     /// A notice for each gap that a scenario reaches.

@@ -1,35 +1,78 @@
 //! Each case of a sweep over time: a strip for each drill.
 
-use std::collections::BTreeMap;
-
+use crate::measure::wording::list;
 use crate::plot::strips::{Group, Slice, Strip, Strips};
-use crate::results::reader::{Row, SweepFiles};
+use crate::results::courses::{Moment, Phase, moments};
+use crate::results::reader::SweepFiles;
+use crate::results::summaries::{SettingOfSweep, SummaryOfSweep};
 
-/// A share of fewer operations is not drawn.
-const OPERATIONS_FEW: f64 = 20.0;
 /// Cases that last longer, in seconds, have an axis of their own in hours.
 const SHORT: f64 = 3_600.0;
 const MOST_STRIPS: usize = 30;
 
-/// The cases of the answer, or else those of the first setting.
+/// The cases of the answer, or else those of the first setting. Of cases with one name it has the worst.
 pub fn cases(sweep: &SweepFiles) -> Option<Strips> {
     let values = &sweep.values;
-    let (cases, choices): (Vec<_>, Vec<_>) = values.axes.iter().partition(|axis| axis.cases);
     let first =
         values.settings.get(values.answer.as_ref().and_then(|answer| answer.best.first().copied()).unwrap_or(0))?;
-    let labels = |setting: &crate::results::summaries::SettingOfSweep, of_cases: bool| -> Vec<String> {
-        let own = values.axes.iter().zip(&setting.values.0).filter(|(axis, _)| axis.cases == of_cases);
-        own.map(|(axis, (_, value))| if of_cases { value.clone() } else { format!("{}={value}", axis.name) }).collect()
-    };
-    let mut slices = slices(sweep);
-    let shown = values.settings.iter().filter(|setting| labels(setting, false) == labels(first, false));
+    let (choice, mut moments) = (labels(values, first, false), moments(&sweep.timelines).ok()?);
+    let shown = values.settings.iter().filter(|setting| labels(values, setting, false) == choice);
     let strips = shown.filter_map(|setting| {
-        let slices = slices.remove(&(setting.setting as u64))?.into_values().collect();
-        Some(Strip { label: labels(setting, true).join(" "), setting: setting.setting as u64, slices })
+        let label = match values.cases.iter().flat_map(|table| &table.rows).find(|row| row.setting == setting.setting) {
+            Some(row) if !row.worst => return None,
+            Some(row) if row.tried > 1 => format!("{} {}", row.name, row.target),
+            _ => labels(values, setting, true),
+        };
+        let slices = moments.remove(&setting.setting)?.iter().map(slice).collect();
+        Some(Strip { label, setting: setting.setting as u64, slices })
     });
-    let mut strips: Vec<Strip> = strips.collect();
-    let more = strips.len().saturating_sub(MOST_STRIPS);
-    strips.truncate(MOST_STRIPS);
+    let shows_anything = |strip: &Strip| strip.slices.iter().any(|one| one.shares != [0.0; 2] || one.latency.is_some());
+    let (mut strips, mut empty): (Vec<Strip>, Vec<Strip>) = strips.partition(shows_anything);
+    // Without any other, they at least show when the faults were.
+    if strips.is_empty() {
+        std::mem::swap(&mut strips, &mut empty);
+    }
+    let more = strips.split_off(strips.len().min(MOST_STRIPS)).len();
+    let mut notes = vec![
+        "Shares use a square-root scale, and P99 a logarithmic one. Each P99 pools enough time to cover 1,000 answered reads."
+            .to_string(),
+    ];
+    if strips.iter().any(|strip| strip.slices.iter().all(|slice| slice.latency.is_none())) {
+        notes.push("Strips without P99 have too few reads, or simulate a sample, which misses brief failures.".into());
+    }
+    let empty = list(empty.iter().map(|strip| strip.label.as_str()), 8);
+    notes.extend((!empty.is_empty()).then(|| format!("No failures, stale reads or P99 to draw: {empty}.")));
+    notes.extend((more > 0).then(|| format!("Not drawn: {more} more.")));
+    let choice = if choice.is_empty() { choice } else { format!(", {choice}") };
+    (!strips.is_empty()).then_some(Strips {
+        name: "drills".into(),
+        title: format!("What clients get in each {}", values.axes.iter().find(|axis| axis.cases)?.name),
+        about: format!("{}{choice}, seed {}. The worst region at each moment.", values.scenario, values.seeds.first()?),
+        legend: ["fault or change", "recovery", "failed", "stale reads", "P99 of reads"].map(String::from),
+        groups: groups(strips),
+        notes,
+    })
+}
+
+/// The values of a setting on the axes of cases, or on the others.
+fn labels(sweep: &SummaryOfSweep, setting: &SettingOfSweep, of_cases: bool) -> String {
+    let own = sweep.axes.iter().zip(&setting.values.0).filter(|(axis, _)| axis.cases == of_cases);
+    let own = own.map(|(axis, (_, value))| if of_cases { value.clone() } else { format!("{}={value}", axis.name) });
+    own.collect::<Vec<_>>().join(" ")
+}
+
+fn slice(moment: &Moment) -> Slice {
+    Slice {
+        from: moment.from_ms / 1e3,
+        to: moment.to_ms / 1e3,
+        shade: moment.phase.map(|phase| usize::from(phase == Phase::Recovery)),
+        shares: [moment.failed, moment.stale],
+        latency: moment.read_p99_ms,
+    }
+}
+
+/// The strips of seconds, and those of hours.
+fn groups(strips: Vec<Strip>) -> Vec<Group> {
     let (short, mut long): (Vec<_>, Vec<_>) =
         strips.into_iter().partition(|strip| strip.slices.iter().all(|slice| slice.to <= SHORT));
     for slice in long.iter_mut().flat_map(|strip| &mut strip.slices) {
@@ -37,43 +80,5 @@ pub fn cases(sweep: &SweepFiles) -> Option<Strips> {
     }
     let groups =
         [("Virtual time (s)", short), ("Virtual time (h)", long)].into_iter().filter(|(_, strips)| !strips.is_empty());
-    let groups: Vec<Group> = groups.map(|(label, strips)| Group { x_label: label.into(), strips }).collect();
-    let choice = if choices.is_empty() { String::new() } else { format!(", {}", labels(first, false).join(" ")) };
-    let mut notes = vec!["Shares go by their square root, and P99 by its logarithm. Each P99 pools enough time to cover 1,000 answered reads.".to_string()];
-    if sweep.settings.has("run.sample") {
-        notes
-            .push("Strips without P99 are of a sample of the keys and operations, which misses brief failures.".into());
-    }
-    notes.extend((more > 0).then(|| format!("Not drawn: {more} more.")));
-    (!groups.is_empty()).then_some(Strips {
-        name: "drills".into(),
-        title: format!("What clients get in each {}", cases.first()?.name),
-        about: format!("{}{choice}, seed {}. The worst region at each moment.", values.scenario, values.seeds.first()?),
-        legend: ["fault or change", "recovery", "failed", "stale reads", "P99 of reads"].map(String::from),
-        groups,
-        notes,
-    })
-}
-
-/// By setting, then by their beginning: the worst of the regions.
-fn slices(sweep: &SweepFiles) -> BTreeMap<u64, BTreeMap<u64, Slice>> {
-    let mut all: BTreeMap<u64, BTreeMap<u64, Slice>> = BTreeMap::new();
-    let number = |row: &Row<'_>, column: &str| super::common::finite(row, column).unwrap_or(0.0);
-    for row in sweep.timelines.rows() {
-        let (from, to) = (number(&row, "at_ms"), number(&row, "to_ms"));
-        let shade = ["fault", "recovery"].iter().position(|phase| *phase == row.text("phase"));
-        let of_setting = all.entry(number(&row, "setting") as u64).or_default();
-        let empty = Slice { from: from / 1e3, to: to / 1e3, shade, ..Slice::default() };
-        let slice = of_setting.entry((from * 1e6) as u64).or_insert(empty);
-        for (share, (part, whole)) in slice.shares.iter_mut().zip([("failed", "operations"), ("stale", "reads")]) {
-            // Few operations are left where closed clients wait for failures.
-            let (is_failed, part, whole) = (part == "failed", number(&row, part), number(&row, whole));
-            if whole >= OPERATIONS_FEW || is_failed && part > 1.0 {
-                *share = share.max(part / whole.max(part));
-            }
-        }
-        slice.latency =
-            slice.latency.into_iter().chain(super::common::finite(&row, "get.latency_ok.p99_ms")).reduce(f64::max);
-    }
-    all
+    groups.map(|(label, strips)| Group { x_label: label.into(), strips }).collect()
 }

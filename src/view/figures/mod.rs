@@ -56,12 +56,8 @@ const OF_SWEEPS: &[(&str, OfSweep)] = &[
     ("balance", |sweep| metric::balance(sweep).map(Drawing::Chart)),
 ];
 
-fn has_cases(sweep: &SweepFiles) -> bool {
-    sweep.values.axes.iter().any(|axis| axis.cases)
-}
-
 fn of_sweep(sweep: &SweepFiles) -> &'static [(&'static str, OfSweep)] {
-    if has_cases(sweep) { OF_CASES } else { OF_SWEEPS }
+    if sweep.values.has_cases() { OF_CASES } else { OF_SWEEPS }
 }
 
 /// All figures that the results have data for, in the order in which a reader wants them.
@@ -71,7 +67,7 @@ pub fn drawings(results: &Results) -> Vec<Drawing> {
         Results::Sweep(sweep) => {
             let settings = Settings::of(sweep);
             let mut drawings: Vec<Drawing> = of_sweep(sweep).iter().filter_map(|(_, make)| make(&settings)).collect();
-            if !has_cases(sweep) {
+            if !sweep.values.has_cases() {
                 drawings.extend(metric::of_expectations(&settings, &drawings).into_iter().map(Drawing::Chart));
             }
             drawings

@@ -8,9 +8,10 @@ use serde_json::{Value as Json, json};
 use crate::encoding::Encoded;
 use crate::results::error::{Cause, StoredError};
 use crate::results::reader::{Results, Row, RunFiles, SweepFiles, Table};
-use crate::scenario::json::{Node, Value};
+use crate::results::summaries::SummaryOfSweep;
 use crate::scenario::sweep::written_name;
-use crate::scenario::{errors::Errors, json};
+use crate::view::assumed_delays;
+use crate::view::cases::{CaseSheet, Selection};
 
 /// The data of a page.
 ///
@@ -28,7 +29,8 @@ fn of_run(run: &RunFiles) -> Json {
         "kind": "run",
         "name": run.values.scenario,
         "title": format!("run of seed {}", run.values.seed),
-        "about": about(&run.scenario),
+        "about": run.values.about,
+        "assumed_delays": assumed_delays(&run.values.assumed_delays, usize::MAX),
         "has_step_expectations": run.values.steps.iter().any(|step| step.held.is_some()),
         "summary": run.values.encode(),
         "manifest": run.origin.encode(),
@@ -43,7 +45,9 @@ fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
         "name": sweep.values.scenario,
         "title": "sweep",
         "about": sweep.values.about,
-        "has_step_expectations": has_step_expectations(&sweep.scenario),
+        "has_step_expectations": sweep.values.has_step_expectations,
+        "assumed_delays": assumed_delays(&sweep.values.assumed_delays(), usize::MAX),
+        "cases": cases(&sweep.values, sweep.origin.is_choice()),
         "summary": sweep.values.encode(),
         "manifest": sweep.origin.encode(),
         "scenario": sweep.scenario,
@@ -57,6 +61,17 @@ fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
             "staleness": table("staleness.csv", &sweep.staleness)?,
             "differences": table("differences.csv", &sweep.differences)?,
         },
+    }))
+}
+
+/// The table of cases in the words of the terminal, and all its rows if it leaves any out.
+fn cases(sweep: &SummaryOfSweep, is_choice: bool) -> Option<Json> {
+    let sheet = |selection| CaseSheet::of(sweep, selection, usize::MAX);
+    let chosen = sheet(Selection::WorstOfTheAnswer).filter(|_| is_choice);
+    let CaseSheet { rows, losses, findings, legend, assumptions, .. } = chosen.or_else(|| sheet(Selection::Worst))?;
+    let all = sheet(Selection::All).map(|all| all.rows).filter(|all| all.len() > rows.len());
+    Some(json!({
+        "rows": rows, "all": all, "losses": losses, "findings": findings, "legend": legend, "assumptions": assumptions,
     }))
 }
 
@@ -101,24 +116,4 @@ fn rows(place: &Path, table: &Table) -> Result<Json, StoredError> {
     }
     let cells = |row: Row<'_>| table.header().iter().map(|column| row.text(column).to_string()).collect::<Vec<_>>();
     Ok(json!({ "header": table.header(), "rows": table.rows().map(cells).collect::<Vec<_>>() }))
-}
-
-/// Whether a step of the script expects anything. The summary of a sweep has no steps.
-fn has_step_expectations(scenario: &str) -> bool {
-    fn has(node: &Node) -> bool {
-        match &node.value {
-            Value::List(items) => items.iter().any(has),
-            Value::Map(entries) => entries
-                .iter()
-                .any(|entry| has(&entry.node) || entry.name == "expect" && matches!(entry.node.value, Value::Map(_))),
-            _ => false,
-        }
-    }
-    json::parse(scenario, true, &mut Errors::new("scenario.json", scenario)).is_some_and(|tree| has(&tree))
-}
-
-/// What the scenario says of itself. A file that a run was made from can be read; if it cannot, nothing is said.
-fn about(scenario: &str) -> Option<String> {
-    let tree = json::parse(scenario, true, &mut Errors::new("scenario.json", scenario))?;
-    tree.get("about")?.as_text().map(String::from)
 }

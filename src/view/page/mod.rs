@@ -14,8 +14,13 @@ use crate::results::reader::Results;
 const BODY: &str = include_str!("body.html");
 const STYLE: &str = include_str!("page.css");
 /// In the order in which they need each other.
-const SCRIPTS: [&str; 4] =
-    [include_str!("numbers.js"), include_str!("chart.js"), include_str!("chooser.js"), include_str!("page.js")];
+const SCRIPTS: [&str; 5] = [
+    include_str!("numbers.js"),
+    include_str!("chart.js"),
+    include_str!("chooser.js"),
+    include_str!("cases.js"),
+    include_str!("page.js"),
+];
 
 /// The page of one run or one sweep, with its figures.
 ///

@@ -27,7 +27,10 @@ function header(sweep) {
   const [sign, word, meaning] = isUntested ? ["–", "untested", NOTHING_TESTED] : WORDS[summary.status] || ["?", String(summary.status), ""];
   const facts = [];
   const fact = (name, value) => value !== undefined && value !== null && value !== "" && facts.push(el("div", {}, el("dt", {}, name), el("dd", {}, value)));
-  if (isSweep) {
+  if (DATA.cases && sweep.axes.length === 1) {
+    fact("seeds", ranges(summary.seeds));
+    if (manifest.partial) fact("runs", `${plain(DATA.runs)} of ${plain(manifest.partial.of)} (partial)`);
+  } else if (isSweep) {
     fact("settings (configurations)", plain(sweep.settings.length));
     if (sweep.axes.length) fact("axes", sweep.axes.map(({ name, values }) => `${axisName(name)}: ${values.length > MOST_BUTTONS ? `${values[0]} to ${values[values.length - 1]} (${plain(values.length)} values)` : values.join(", ")}`).join("; "));
     fact("seeds", ranges(summary.seeds));
@@ -41,10 +44,11 @@ function header(sweep) {
   }
   fact("program", DATA.build);
   fill(document.getElementById("head"), {}, [
-    el("p", { class: "kind" }, isSweep ? "Sweep" : "Run", el("span", { class: `status ${word}`, title: meaning }, isUntested ? meaning : `${sign} ${word}${sweep && sweep.answer && word === "violated" && manifest.sampling?.rule !== "choice" ? " in single runs" : ""}`)),
+    el("p", { class: "kind" }, DATA.cases && sweep.axes.some((axis) => axis.cases && axis.name === "drill") ? "Drills" : isSweep ? "Sweep" : "Run", !(DATA.cases && isUntested) && el("span", { class: `status ${word}`, title: meaning }, isUntested ? meaning : `${sign} ${word}${sweep && sweep.answer && word === "violated" && manifest.sampling?.rule !== "choice" ? " in single runs" : ""}`)),
     el("h1", {}, DATA.name),
     DATA.about && el("p", { class: "lead" }, DATA.about),
     el("dl", { class: "facts" }, facts),
+    DATA.assumed_delays && el("p", { class: "warning", id: "assumed-delays" }, `${DATA.assumed_delays}.`),
     DATA.omissions && el("p", { class: "hint", id: "omissions" }, DATA.omissions),
   ]);
 }
@@ -61,9 +65,12 @@ function wrongTiles(sweep) {
     if (!all.length) return null;
     const bad = all.filter((one) => one.total > 0).sort((a, b) => b.fraction - a.fraction);
     const one = bad[0] || all.reduce((least, other) => (other.runs < least.runs ? other : least));
-    const whose = sweep.settings.length < 2 ? "" : choice ? `with ${sweep.name(choice)}, ` : bad.length ? `with ${sweep.name(one.setting)}, the worst of ${plain(bad.length)} of ${plain(all.length)} settings that had any, ` : "with every setting, ";
-    const runs = bad.length ? `${percent(Number(one.fraction.toPrecision(3)))}, in ${plain(one.runs_with)} of ${plain(one.runs)} runs` : `in ${plain(one.runs)} runs; up to ${percent(Number(one.high.toPrecision(3)))} of runs may still have some`;
-    return tileOf(HARMS[kind].toLowerCase(), one.total, "plain", whose + runs, metric);
+    const whose = sweep.settings.length < 2 ? "" : choice || bad.length ? `with ${sweep.name(one.setting)}` : "with every setting";
+    const isCertain = one.runs < 2 || all.every(({ setting }) => sweep.total(setting, kind).note === GUARANTEED);
+    const runs = one.runs < 2 ? "" : bad.length ? `in ${plain(one.runs_with)} of ${plain(one.runs)} runs` : `in ${plain(one.runs)} runs`;
+    const more = bad.length > 1 ? `; ${plain(bad.length - 1)} other ${bad.length > 2 ? "settings" : "setting"} had some` : bad.length || isCertain ? "" : `; up to ${percent(Number(one.high.toPrecision(3)))} of runs may still have some`;
+    const share = bad.length ? percent(Number(one.fraction.toPrecision(3))) : "";
+    return tileOf(HARMS[kind].toLowerCase(), one.total, "plain", [`${share} ${whose}`.trim(), runs].filter(Boolean).join(", ") + more, metric);
   };
   return el("dl", { class: "tiles wide" }, tile("lost_writes", "lost.writes"), tile("failed_operations", "failed"), tile("stale_reads", "stale.reads"));
 }
@@ -72,9 +79,9 @@ function wrongTiles(sweep) {
 const leading = (...names) => names.map((name) => document.getElementById(`figure-${name}`)).find(Boolean);
 
 /** The expectations that did not pass. */
-function violations() {
+function violations(sweep) {
   const all = summary.expect.filter((one) => one.held !== true);
-  return all.length > 0 && el("ul", { class: "violations" }, all.slice(0, 5).map((one) => el("li", {}, mark(one.held), " ", el("strong", {}, one.text), one.because ? `: ${one.because}` : "")),
+  return all.length > 0 && el("ul", { class: "violations" }, all.slice(0, 5).map((one) => el("li", {}, mark(one.held), " ", el("strong", {}, one.text), sweep && ` with ${sweep.name(sweep.get(one.setting))}`, one.because ? `: ${one.because}` : "")),
     all.length > 5 && el("li", {}, el("a", { href: "#verdicts" }, `and ${all.length - 5} more`)));
 }
 
@@ -138,7 +145,8 @@ function keyNumbers() {
   tile("hints delivered", "hints.delivered");
   tile("read repairs", "read_repair.writes");
   tile("siblings per read", "siblings.mean");
-  tile("recovery time", "recovery.time_ms", "until all copies are on disk");
+  tile("recovered after", "recovered.after_ms", "nodes are trusted and have their hints");
+  tile("all copies on disk after", "recovery.time_ms");
   return tiles.some(Boolean) && section("key-numbers", "Key numbers", el("dl", { class: "tiles" }, tiles), phases());
 }
 
@@ -189,21 +197,25 @@ function expectations(sweep) {
   return simpleTable("Expectations", ["", "expectation (assertion)", "value", ...(sweep ? ["setting"] : []), ...(hasWhy ? ["reason"] : [])], rows);
 }
 
+/** Skipped combinations have a list of their own. */
+const toldNotices = () => summary.notices.filter((notice) => !(summary.skipped?.length && notice.startsWith("skipped ")));
+
 function verdicts(sweep) {
-  const { properties = [], faults = [], steps = [], notices = [], skipped = [] } = summary;
+  const { properties = [], faults = [], steps = [], skipped = [] } = summary;
   const block = (title, head, rows) => rows.length > 0 && [el("h3", {}, title), simpleTable(title, head, rows)];
   const seconds = (ms) => (isNumber(ms) ? `${plain(ms / 1000)} s` : NOTHING);
   const text = (value) => (value === undefined || value === null ? "" : typeof value === "object" ? JSON.stringify(value) : String(value));
   const columns = ["step", "outcome", "values", "latency_ms", "coordinator", "stale", "broken"].filter((name) => steps.some((step) => step[name] !== undefined));
-  // Skipped combinations have a list of their own.
-  const told = notices.filter((notice) => !(skipped.length && notice.startsWith("skipped ")));
+  const told = DATA.cases ? [] : toldNotices();
+  const isAwaited = faults.some((one) => one.recovered_ms !== undefined);
   return section("verdicts", "Verdicts", expectations(sweep),
     block("Properties", ["", "property", "violations", "asserted", "remark"], properties.map((one) =>
       el("tr", {}, el("td", {}, mark(one.violations === null ? null : one.violations === 0)), el("th", { scope: "row" }, one.name), el("td", { class: "number" }, shown(one.violations, "plain")), el("td", {}, one.asserted ? "yes" : "no"), el("td", {}, one.because || "")))),
-    block("Faults", ["step", "kind", "from", "to", "effects", "failed operations", "recovered after"], faults.map((one) =>
+    block("Faults", ["step", "kind", "from", "to", "effects", "failed operations", ...(isAwaited ? ["recovered after"] : []), "all copies on disk after"], faults.map((one) =>
       el("tr", {}, el("th", { scope: "row" }, one.step), el("td", {}, one.kind), el("td", { class: "number" }, seconds(one.from_ms)), el("td", { class: "number" }, isNumber(one.to_ms) ? seconds(one.to_ms) : "the end"),
         el("td", { class: "number" }, shown(one.hits, "plain"), one.hits === 0 ? " (no effect)" : ""), el("td", { class: "number" }, shown(one.failures, "plain")),
-        el("td", { class: "number" }, one.cut_short ? "not yet when the run ended" : one.recovery_ms === null ? "did not recover" : shown(one.recovery_ms, "ms"))))),
+        isAwaited && el("td", { class: "number" }, one.recovered_ms === null ? "not yet when the run ended" : shown(one.recovered_ms, "ms")),
+        el("td", { class: "number" }, one.cut_short ? "copies still missing when the run ended" : one.recovery_ms === null ? "some copies stay missing" : shown(one.recovery_ms, "ms"))))),
     block("Scripted operations", ["", ...columns.map((name) => (name === "broken" ? "violated" : name))], steps.map((step) =>
       el("tr", {}, el("td", {}, step.held === undefined ? "" : mark(step.held)), columns.map((name) => el("td", {}, text(step[name])))))),
     told.length > 0 && [el("h3", {}, "Notices"), el("ul", { class: "notices" }, told.map((notice) => el("li", {}, notice)))],
@@ -330,12 +342,21 @@ function sources() {
     copyable("manifest", "Manifest: program, seeds, digests and hashes of the files", `${JSON.stringify(manifest, null, 2)}\n`));
 }
 
+/** Whole runs of cases differ in their length, so the sections that compare settings would mislead. */
+function ofCases(sweep) {
+  const { answer } = sweep;
+  const above = [answer && [el("p", { class: "statement" }, answer.statement), answer.warnings.map((text) => el("p", { class: "warning" }, `Warning: ${text}.`))], !answer && violations(sweep)];
+  const [results, assumptions] = caseSections(above, leading("drills"), toldNotices());
+  const fits = answer && section("candidates", "Settings", answerDetails(sweep, (number) => sweep.name(sweep.get(number))));
+  return [results, assumptions, fits, (summary.expect.length > 0 || summary.skipped.length > 0) && verdicts(sweep), sources()].filter(Boolean);
+}
+
 function start() {
   const sweep = isSweep ? new Sweep() : null;
-  const chooser = isSweep && sweep.settings.length ? new Chooser(sweep) : null;
+  const chooser = isSweep && sweep.settings.length && !DATA.cases ? new Chooser(sweep) : null;
   header(sweep);
   const drawn = figures(chooser);
-  const sections = [
+  const sections = DATA.cases ? ofCases(sweep) : [
     takeAway(sweep, chooser),
     !isSweep && keyNumbers(),
     chooser && sweep.settings.length > 1 && section("chooser", dimensions(sweep).some((one) => one.isQuorum) ? "Choose N, R and W" : "Choose a setting", chooser.element),

@@ -1,46 +1,41 @@
 //! The harms of a sweep: for each kind the settings that had any, and what the zeros of the others are worth.
 
-use std::io;
-
-use super::numbers::by_reason;
+use super::facts::{failures, lost_writes};
 use super::{DIM, Extent, align, paragraph, table};
-use crate::campaign::advice::Advice;
 use crate::campaign::advice::harms::{Harm, HarmKind};
-use crate::campaign::fold::{Aggregate, Numbers};
 use crate::measure::Metric;
-use crate::measure::metrics::{FailureReason, LossCause, MetricOp};
+use crate::measure::metrics::MetricOp;
 use crate::measure::wording::{brief, count, counted, interval, share};
+use crate::results::summaries::SummaryOfSweep;
 
 /// Writes the harms, then their causes. On a screen each kind has a line.
-pub(super) fn harms(
-    out: &mut String,
-    advice: &Advice,
-    folded: &Aggregate,
-    extent: Extent,
-    width: usize,
-) -> io::Result<()> {
+pub(super) fn harms(out: &mut String, sweep: &SummaryOfSweep, extent: Extent, width: usize) {
     let mut lines: Vec<String> = Vec::new();
     let mut unseen: Vec<&Harm> = Vec::new();
     for kind in HarmKind::ALL {
         let (some, none): (Vec<&Harm>, Vec<&Harm>) =
-            advice.harms.iter().filter(|harm| harm.kind == kind).partition(|harm| harm.total > 0);
-        // The fewest runs give the bound that holds for all.
-        let weakest = none.into_iter().min_by_key(|harm| harm.runs);
+            sweep.harms.iter().filter(|harm| harm.kind == kind).partition(|harm| harm.total > 0);
+        // The fewest runs give the bound that holds for all. A zero that is guaranteed needs none.
+        let has_zeros = !none.is_empty();
+        let weakest = none.into_iter().filter(|harm| !is_guaranteed(harm, sweep)).min_by_key(|harm| harm.runs);
+        let guaranteed = (has_zeros && weakest.is_none()).then_some("0, as the configuration guarantees");
         if some.is_empty() {
+            lines.extend(guaranteed.map(|zero| format!("{}: {zero}", kind.words())));
             unseen.extend(weakest);
             continue;
         }
         if extent == Extent::Answer {
-            lines.push(worst(&some, advice));
+            lines.push(worst(&some, sweep));
             continue;
         }
         out.push('\n');
-        out.push_str(&of_kind(kind, &some, advice));
+        out.push_str(&of_kind(kind, &some, sweep));
         let rough = some
             .iter()
             .any(|harm| harm.is_rough() && harm.runs > 1)
             .then(|| "~ rough: it rests on fewer than 10 runs".into());
-        let others = weakest.map(|harm| format!("others: {}", zero(harm, advice)));
+        let others = weakest.map(|harm| zero(harm, sweep)).or(guaranteed.map(String::from));
+        let others = others.map(|zero| format!("others: {zero}"));
         let notes: Vec<String> = others.into_iter().chain(rough).collect();
         if !notes.is_empty() {
             paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
@@ -48,22 +43,27 @@ pub(super) fn harms(
     }
     if let Some(weakest) = unseen.iter().min_by_key(|harm| harm.runs) {
         let kinds: Vec<&str> = unseen.iter().map(|harm| harm.kind.words()).collect();
-        lines.push(format!("{}: {}", kinds.join(", "), zero(weakest, advice)));
+        lines.push(format!("{}: {}", kinds.join(", "), zero(weakest, sweep)));
     }
     // Sums over settings that compete would be nobody's numbers.
-    let of_all = if advice.contenders.len() > 1 { "all runs of all settings" } else { "all runs" };
-    lines.extend(causes(folded, of_all, extent == Extent::Details || advice.contenders.len() == 1)?);
+    let of_all = if sweep.settings.len() > 1 { "all runs of all settings" } else { "all runs" };
+    lines.extend(causes(sweep, of_all, extent == Extent::Details || sweep.settings.len() == 1));
     out.push_str(if lines.is_empty() { "" } else { "\n" });
     lines.iter().for_each(|line| paragraph(out, "  ", 2, line, width, ""));
-    Ok(())
+}
+
+/// Whether the configuration rules this harm out.
+fn is_guaranteed(harm: &Harm, sweep: &SummaryOfSweep) -> bool {
+    let mut guarantees = sweep.settings.get(harm.setting).into_iter().flat_map(|setting| &setting.guarantees);
+    harm.kind == HarmKind::StaleReads && guarantees.any(|one| one.property == "regular" && one.guaranteed)
 }
 
 /// How many settings had a harm, and the one with the greatest share.
-fn worst(harms: &[&Harm], advice: &Advice) -> String {
+fn worst(harms: &[&Harm], sweep: &SummaryOfSweep) -> String {
     let harm = harms.iter().max_by(|a, b| a.fraction.total_cmp(&b.fraction)).expect("some setting has it");
     let (total, runs) = (harm.kind.counted(harm.total), counted(harm.runs, "run"));
     let own = format!("{total} ({}) in {} of {runs}", share(harm.fraction), count(harm.runs_with as u64));
-    match (advice.contenders.len(), &advice.contenders[harm.setting].name) {
+    match (sweep.settings.len(), sweep.name_of(harm.setting)) {
         (1, _) => own,
         (all, name) => {
             let (some, all) = (count(harms.len() as u64), counted(all, "setting"));
@@ -73,22 +73,22 @@ fn worst(harms: &[&Harm], advice: &Advice) -> String {
 }
 
 /// What a zero says, of the setting with the fewest runs.
-fn zero(harm: &Harm, advice: &Advice) -> String {
+fn zero(harm: &Harm, sweep: &SummaryOfSweep) -> String {
     let have_more =
-        advice.harms.iter().any(|other| other.kind == harm.kind && other.total == 0 && other.runs > harm.runs);
-    match (advice.contenders.len(), have_more) {
+        sweep.harms.iter().any(|other| other.kind == harm.kind && other.total == 0 && other.runs > harm.runs);
+    match (sweep.settings.len(), have_more) {
         (1, _) => harm.text(),
         (_, false) => harm.text().replacen(';', " each;", 1),
         (_, true) => harm.text().replacen(';', " or more;", 1),
     }
 }
 
-fn of_kind(kind: HarmKind, harms: &[&Harm], advice: &Advice) -> String {
+fn of_kind(kind: HarmKind, harms: &[&Harm], sweep: &SummaryOfSweep) -> String {
     let mut rows = table(&[kind.words(), "total", "in runs", "share", "95 % interval"].map(String::from));
     for harm in harms {
         let rough = if harm.is_rough() { "~" } else { "" };
         rows.add_row([
-            format!("#{} {}", harm.setting, advice.contenders[harm.setting].name),
+            format!("#{} {}", harm.setting, sweep.name_of(harm.setting)),
             count(harm.total),
             format!("{} of {}", count(harm.runs_with as u64), count(harm.runs as u64)),
             share(harm.fraction),
@@ -103,31 +103,15 @@ fn of_kind(kind: HarmKind, harms: &[&Harm], advice: &Advice) -> String {
 }
 
 /// What went wrong in all runs of all settings together, and `by_cause` what the harms were due to.
-fn causes(folded: &Aggregate, of_all: &str, by_cause: bool) -> io::Result<Vec<String>> {
-    let failures = FailureReason::ALL.iter().map(|reason| Metric::Failures(MetricOp::Ops, *reason));
-    let mut metrics: Vec<Metric> = failures.chain(LossCause::ALL.iter().map(|cause| Metric::Lost(*cause))).collect();
+fn causes(sweep: &SummaryOfSweep, of_all: &str, by_cause: bool) -> Vec<String> {
+    let total = |metric: Metric| sweep.totals.get(&metric.column())?.number();
     let others = [
         ("unfinished operations", Metric::Unfinished(MetricOp::Ops)),
         ("lost initial values", Metric::LostInitialValues),
         ("unreachable writes", Metric::UnreachableWrites),
     ];
-    metrics.extend(others.iter().map(|(_, metric)| metric.clone()));
-    let mut sums = Vec::new();
-    let sum = |numbers: Numbers| numbers.into_iter().flatten().flatten().reduce(|sum, number| sum + number);
-    folded
-        .columns(&metrics, |row, metric| row.number(metric), |_, numbers| sums.push(sum(numbers)))
-        .map_err(io::Error::other)?;
-    let (failures, losses) = sums.split_at(FailureReason::ALL.len());
-    let (losses, of_others) = losses.split_at(LossCause::ALL.len());
-    let others = others.iter().zip(of_others).map(|((what, _), sum)| (*what, sum.map_or("0".into(), brief)));
-    let failures = FailureReason::ALL.iter().map(|reason| reason.word()).zip(failures.iter().copied());
-    let losses = LossCause::ALL.iter().map(|cause| cause.word()).zip(losses.iter().copied());
-    let all = [("failed", by_reason(failures)), ("lost writes", by_reason(losses))]
-        .into_iter()
-        .filter(|_| by_cause)
-        .chain(others);
-    Ok(all
-        .filter(|(_, reasons)| reasons != "0")
-        .map(|(what, reasons)| format!("{what} in {of_all}: {reasons}"))
-        .collect())
+    let others = others.map(|(what, metric)| (what, total(metric).map_or("0".into(), brief)));
+    let all = [("failed", failures(total)), ("lost writes", lost_writes(total))].into_iter().filter(|_| by_cause);
+    let some = all.chain(others).filter(|(_, reasons)| reasons != "0");
+    some.map(|(what, reasons)| format!("{what} in {of_all}: {reasons}")).collect()
 }

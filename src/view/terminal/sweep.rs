@@ -2,89 +2,94 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
-use std::io;
 
 use super::{
-    DIM, Extent, GREEN, NOTHING_TESTED, RED, RESET, Title, answer, called, cases, harms, head, notices, paragraph,
-    settings, sign,
+    DIM, Extent, GREEN, NOTHING_TESTED, RED, RESET, Title, answer, assumed_delays, called, cases, harms, head, notices,
+    paragraph, settings, sign,
 };
-use crate::campaign::advice::Advice;
-use crate::campaign::advice::answer::Fit;
+use crate::campaign::advice::answer::{Answer, Fit};
 use crate::campaign::advice::frontier::Frontier;
-use crate::campaign::advice::sampling::Sampling;
-use crate::campaign::{Results, recovery};
-use crate::check::expectation::Query;
-use crate::check::{Judgement, Verdict};
+use crate::campaign::recovery::TOO_SHORT;
+use crate::check::Verdict;
 use crate::measure::wording::counted;
-use crate::scenario::Loaded;
+use crate::results::summaries::{ExpectationOfSweep, SummaryOfSweep, ViolatedStep};
 
-/// A sweep. `ranked` is the metric that orders its settings.
-///
-/// # Errors
-/// The numbers of the runs cannot be read.
-pub fn sweep(
-    title: &Title<'_>,
-    loaded: &Loaded,
-    results: &Results,
-    ranked: Option<&Query>,
-    extent: Extent,
-) -> io::Result<String> {
-    let Results { folded, kept, judgements, frontier, advice, .. } = results;
-    let (mut out, width) = (String::new(), title.width);
-    head(&mut out, title);
-    let seeds = loaded.settings.iter().map(|setting| kept.of(setting.number).len() as u64).max().unwrap_or(0);
-    let (all, runs) = (loaded.settings.len() as u64, kept.runs().len() as u64);
-    let up_to = if seeds * all > runs { "up to " } else { "" };
-    let about =
-        format!("{}, {up_to}{} each, {}", counted(all, "setting"), counted(seeds, "seed"), counted(runs, "run"));
-    let has_cases = loaded.base.has_cases();
+/// A sweep in so many columns. It `is_choice` if `choose` has made it.
+pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, extent: Extent, width: usize) -> String {
+    let (mut out, has_cases) = (String::new(), sweep.has_cases());
+    head(&mut out, &Title { name: &sweep.scenario, about: &sweep.about, notices: &[], width });
+    let runs = || sweep.settings.iter().map(|setting| setting.runs);
+    let (seeds, all) = (runs().max().unwrap_or(0), counted(sweep.settings.len(), "setting"));
+    let up_to = if runs().any(|runs| runs < seeds) { "up to " } else { "" };
+    let about = format!("{all}, {up_to}{} each, {}", counted(seeds, "seed"), counted(runs().sum::<usize>(), "run"));
     if !has_cases || seeds > 1 {
         paragraph(&mut out, "", 0, &about, width, DIM);
     }
     out.push('\n');
-    advice.answer.iter().for_each(|found| answer::answer(&mut out, advice, found, extent, width));
-    advice.precision.iter().for_each(|reached| answer::precision(&mut out, reached, width));
-    let is_choice = advice.sampling == Sampling::Choice;
-    if has_cases {
-        cases::of_sweep(&mut out, loaded, results, extent, width)?;
+    sweep.answer.iter().for_each(|found| answer::answer(&mut out, sweep, found, is_choice, extent, width));
+    sweep.precision.iter().for_each(|reached| answer::precision(&mut out, reached, width));
+    cases::cases(&mut out, sweep, is_choice, extent, width);
+    let is_plain = !is_choice && !has_cases || extent == Extent::Details;
+    if is_plain || sweep.columns.iter().any(|column| column.asked) {
+        settings::settings(&mut out, sweep, extent, width);
     }
-    if !is_choice && !has_cases || extent == Extent::Details {
-        settings::settings(&mut out, loaded, results, ranked, extent, width)?;
-        harms::harms(&mut out, advice, folded, extent, width)?;
+    assumed_delays(&mut out, &sweep.assumed_delays(), width);
+    if is_plain {
+        harms::harms(&mut out, sweep, extent, width);
     }
-    let broken: Vec<_> = kept.runs().iter().filter_map(|run| Some((run, run.broken_step.as_ref()?))).collect();
-    for (run, step) in broken.iter().take(extent.of(3)) {
-        let text =
-            format!("{} of setting {}, seed {} did not come out as expected", called(step), run.setting, run.seed);
-        paragraph(&mut out, &format!("  {RED}✗{RESET} "), 4, &text, width, "");
-    }
-    if broken.len() > extent.of(3) {
-        let _ =
-            writeln!(out, "  {RED}✗{RESET} and steps of {}", counted((broken.len() - extent.of(3)) as u64, "more run"));
-    }
+    violated_steps(&mut out, &sweep.violated_steps, extent, width);
     // A choice has its own verdicts, and too few seeds of the other settings to compare them.
     if !is_choice {
-        let has_steps = loaded.settings.iter().flat_map(|one| &one.spec.script).any(|step| step.expect.is_some());
-        let _ = match (judgements.is_empty(), &advice.answer) {
-            (true, _) if has_steps || has_cases => Ok(()),
+        let _ = match (sweep.expect.is_empty(), &sweep.answer) {
+            (true, _) if sweep.has_step_expectations || has_cases => Ok(()),
             (true, _) => writeln!(out, "\n  {DIM}{NOTHING_TESTED}{RESET}"),
             (false, Some(_)) => writeln!(out, "\n  {DIM}The exit status goes by the values of single runs:{RESET}"),
             (false, None) => writeln!(out),
         };
-        let expectations = judgements.chunk_by(|a, b| a.expectation == b.expectation);
-        expectations.for_each(|all| expectation(&mut out, all, advice, extent, width));
-        frontier.iter().for_each(|frontier| compared(&mut out, frontier, extent, width));
+        let expectations = sweep.expect.chunk_by(|a, b| a.expectation == b.expectation);
+        expectations.for_each(|all| expectation(&mut out, all, sweep, extent, width));
+        sweep.frontier.iter().for_each(|frontier| compared(&mut out, frontier, extent, width));
     }
     // The table of cases says of each how far it has recovered.
-    let is_shown = |notice: &str| has_cases && notice.contains(recovery::TOO_SHORT);
-    let is_said =
-        |notice: &&String| is_shown(notice) || advice.answer.iter().any(|answer| answer.warnings.contains(notice));
+    let is_said = |notice: &&String| {
+        has_cases && notice.contains(TOO_SHORT) || sweep.answer.iter().any(|answer| answer.warnings.contains(notice))
+    };
     let mut out = format!("{}\n", out.trim_end_matches('\n'));
-    notices(&mut out, "\n", title.notices.iter().chain(&results.notices).filter(|notice| !is_said(notice)), width);
-    if extent == Extent::Answer && (is_choice || frontier.as_ref().is_some_and(|frontier| frontier.conclusive)) {
+    let told = sweep.notices.iter().filter(|notice| !is_said(notice));
+    if has_cases && extent == Extent::Answer {
+        // The table and its sentences leave little of a screen.
+        notices(&mut out, if sweep.expect.is_empty() { "" } else { "\n" }, joined(told).iter(), width);
+    } else {
+        notices(&mut out, "\n", told, width);
+    }
+    if extent == Extent::Answer && (is_choice || sweep.frontier.as_ref().is_some_and(|frontier| frontier.conclusive)) {
         let _ = writeln!(out, "\n  {DIM}--details prints all settings, tables and reasons{RESET}");
     }
-    Ok(out)
+    out
+}
+
+/// Notices, with those that follow each other and begin with the same words before a colon as one.
+fn joined<'a>(notices: impl Iterator<Item = &'a String>) -> Vec<String> {
+    let mut all: Vec<String> = Vec::new();
+    for notice in notices {
+        match (notice.split_once(": "), all.last_mut()) {
+            (Some((subject, rest)), Some(last)) if last.starts_with(&format!("{subject}: ")) => {
+                last.push_str(&format!(" • {rest}"));
+            }
+            _ => all.push(notice.clone()),
+        }
+    }
+    all
+}
+
+fn violated_steps(out: &mut String, steps: &[ViolatedStep], extent: Extent, width: usize) {
+    for ViolatedStep { setting, seed, step } in steps.iter().take(extent.of(3)) {
+        let text = format!("{} of setting {setting}, seed {seed} did not come out as expected", called(step));
+        paragraph(out, &format!("  {RED}✗{RESET} "), 4, &text, width, "");
+    }
+    if steps.len() > extent.of(3) {
+        let _ = writeln!(out, "  {RED}✗{RESET} and steps of {}", counted(steps.len() - extent.of(3), "more run"));
+    }
 }
 
 /// The frontier, and in detail why settings are or are not on it.
@@ -112,9 +117,9 @@ fn compared(out: &mut String, frontier: &Frontier, extent: Extent, width: usize)
 }
 
 /// One expectation with its verdicts in all settings, then the settings in which it did not pass.
-fn expectation(out: &mut String, all: &[Judgement], advice: &Advice, extent: Extent, width: usize) {
-    let (first, name) = (&all[0], |judgement: &Judgement| &advice.contenders[judgement.setting as usize].name);
-    let worst = all.iter().map(|judgement| judgement.verdict).max().unwrap_or(Verdict::Held);
+fn expectation(out: &mut String, all: &[ExpectationOfSweep], sweep: &SummaryOfSweep, extent: Extent, width: usize) {
+    let (first, name) = (&all[0], |judgement: &ExpectationOfSweep| sweep.name_of(judgement.setting));
+    let worst = all.iter().map(|judgement| judgement.held).max().unwrap_or(Verdict::Held);
     let same_text = all.iter().all(|judgement| judgement.text == first.text);
     let text = match (first.text.strip_suffix(" holds"), first.text.strip_suffix(" breaks")) {
         _ if !same_text => format!("{} …", common(all)),
@@ -123,14 +128,14 @@ fn expectation(out: &mut String, all: &[Judgement], advice: &Advice, extent: Ext
         _ => first.text.clone(),
     };
     let (color, mark) = sign(worst);
-    let outcome = outcome(all, advice.contenders.len(), name(first));
+    let outcome = outcome(all, sweep.settings.len(), name(first));
     paragraph(out, &format!("  {color}{mark}{RESET} "), 4, &format!("{text}: {outcome}"), width, "");
-    let fits = fits(advice, first.expectation as usize);
+    let fits = fits(sweep.answer.as_ref(), first.expectation);
     // One reason for all settings is said once.
-    if all.iter().all(|judgement| judgement.verdict != Verdict::Held && judgement.because == first.because) {
+    if all.iter().all(|judgement| judgement.held != Verdict::Held && judgement.because == first.because) {
         return paragraph(out, &" ".repeat(6), 6, &first.because, width, DIM);
     }
-    let detail = |judgement: &Judgement| match (judgement.verdict, fits.get(&(judgement.setting as usize))) {
+    let detail = |judgement: &ExpectationOfSweep| match (judgement.held, fits.get(&judgement.setting)) {
         (Verdict::Broken, Some((Fit::Meets, violated @ 1.., runs))) => {
             Some(format!("met by all runs together, but violated in {violated} of {runs} runs"))
         }
@@ -140,9 +145,9 @@ fn expectation(out: &mut String, all: &[Judgement], advice: &Advice, extent: Ext
         _ if same_text => Some(judgement.because.clone()),
         _ => Some(format!("{}: {}", judgement.text, judgement.because)),
     };
-    let details: Vec<(&Judgement, String)> = all.iter().filter_map(|one| Some((one, detail(one)?))).collect();
+    let details: Vec<(&ExpectationOfSweep, String)> = all.iter().filter_map(|one| Some((one, detail(one)?))).collect();
     for (judgement, detail) in details.iter().take(extent.of(3)) {
-        let (color, mark) = sign(judgement.verdict);
+        let (color, mark) = sign(judgement.held);
         let text = format!("#{} {}: {detail}", judgement.setting, name(judgement));
         paragraph(out, &format!("      {color}{mark}{RESET} "), 8, &text, width, "");
     }
@@ -153,7 +158,7 @@ fn expectation(out: &mut String, all: &[Judgement], advice: &Advice, extent: Ext
 }
 
 /// `violated in 2 of 8 settings`. `name` is that of the first setting.
-fn outcome(all: &[Judgement], settings: usize, name: &str) -> String {
+fn outcome(all: &[ExpectationOfSweep], settings: usize, name: &str) -> String {
     let is_demonstration = all[0].text.ends_with(" breaks");
     let word = |verdict| match (verdict, is_demonstration) {
         (Verdict::Held, false) => "passed",
@@ -162,13 +167,13 @@ fn outcome(all: &[Judgement], settings: usize, name: &str) -> String {
         (Verdict::Broken, true) => "not found",
         (Verdict::NotJudged, _) => "inconclusive",
     };
-    let of = |verdict| all.iter().filter(|judgement| judgement.verdict == verdict).count();
+    let of = |verdict| all.iter().filter(|judgement| judgement.held == verdict).count();
     let counts = [Verdict::Broken, Verdict::NotJudged].into_iter().filter(|verdict| of(*verdict) > 0);
     let counts: Vec<String> = counts.map(|verdict| format!("{} in {}", word(verdict), of(verdict))).collect();
     let (passed, about) = (word(Verdict::Held), all.len());
     match all {
-        [one] if settings == 1 => word(one.verdict).into(),
-        [one] => format!("{} with {name}", word(one.verdict)),
+        [one] if settings == 1 => word(one.held).into(),
+        [one] => format!("{} with {name}", word(one.held)),
         _ if counts.is_empty() && about < settings => format!("{passed} in all {about} settings that it applies to"),
         _ if counts.is_empty() => format!("{passed} in all {about} settings"),
         _ => format!("{} of {about} settings", counts.join(" and ")),
@@ -176,8 +181,8 @@ fn outcome(all: &[Judgement], settings: usize, name: &str) -> String {
 }
 
 /// The verdict on the metric bounds of an expectation by setting, with the runs that violate them and all runs.
-fn fits(advice: &Advice, expectation: usize) -> BTreeMap<usize, (Fit, usize, usize)> {
-    let Some(answer) = &advice.answer else { return BTreeMap::new() };
+fn fits(answer: Option<&Answer>, expectation: usize) -> BTreeMap<usize, (Fit, usize, usize)> {
+    let Some(answer) = answer else { return BTreeMap::new() };
     let fits = answer.settings.iter().filter_map(|setting| {
         let own = answer.bounds.iter().zip(&setting.bounds);
         let own = own.filter(|(bound, _)| bound.expectation == expectation && bound.metric.is_some());
@@ -188,7 +193,7 @@ fn fits(advice: &Advice, expectation: usize) -> BTreeMap<usize, (Fit, usize, usi
 }
 
 /// The words with which all texts of an expectation begin.
-fn common(all: &[Judgement]) -> String {
+fn common(all: &[ExpectationOfSweep]) -> String {
     let mut words: Vec<&str> = all.first().map_or_else(Vec::new, |first| first.text.split(' ').collect());
     for judgement in all {
         let same = words.iter().zip(judgement.text.split(' ')).take_while(|(mine, theirs)| **mine == *theirs).count();

@@ -1,0 +1,287 @@
+//! The table of a sweep over cases, such as drills: what the clients of the worst region got in each.
+
+#![allow(missing_docs, reason = "a field whose name says it has no comment")]
+
+mod assumptions;
+
+pub use assumptions::CaseAssumptions;
+
+use std::cmp::Ordering;
+
+use super::summaries::with_six_decimals;
+use crate::campaign::advice::axes::Contender;
+use crate::campaign::advice::cases::candidates;
+use crate::campaign::course::Course;
+use crate::campaign::fold::Aggregate;
+use crate::encoding::record;
+use crate::measure::Metric;
+use crate::measure::metrics::HintCount;
+use crate::measure::wording::{counted, list};
+use crate::protocol::config::Deletes;
+use crate::scenario::spec::{Action, Select, Selector, Spec};
+use crate::scenario::{Loaded, Setting};
+
+/// Fewer reads or hints say little of a share or a duration: at full load, and in a sample.
+const READS_FEW: u64 = 100;
+const SAMPLED_FEW: u64 = 1_000;
+
+record! {
+    /// The cases of one configuration, such as its drills.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct CaseTable {
+        /// What the configuration is called, such as `N=3 R=2 W=2`.
+        pub candidate: String,
+        pub rows: Vec<CaseRow>,
+        pub assumptions: CaseAssumptions,
+    }
+}
+
+record! {
+    /// One case. Each number is the worst of its regions and seeds.
+    #[derive(Clone, PartialEq, Debug, Default)]
+    #[non_exhaustive]
+    pub struct CaseRow {
+        pub setting: usize,
+        /// Its label up to a colon: the cases `rack-down` and `rack-down:r2` are one drill with two targets.
+        pub name: String,
+        /// The node, rack or region that its first fault hits.
+        pub target: String,
+        /// How long that fault lasts.
+        pub lasts_s: Option<f64>,
+        /// Whether the fault hits one node after the other.
+        pub in_turn: bool,
+        /// How many cases have this name.
+        pub tried: usize,
+        /// Whether it is the worst of them: by failed operations, then stale reads, then P99.
+        pub worst: bool,
+        pub seeds: usize,
+        /// The real operations that a simulated one stands for. Failures and reads are counted as simulated.
+        pub sample: u64,
+        pub failed: u64,
+        /// The share of operations that failed while the outage lasted.
+        pub failed_fraction: f64 [Rounded],
+        pub outage_s: f64,
+        /// While the fault lasts; null with too few reads.
+        pub stale_during: Option<StaleReads>,
+        /// From its end until the recovery.
+        pub stale_in_recovery: Option<StaleReads>,
+        /// The stale reads of all regions and seeds, from the beginning of the fault on.
+        pub stale_total: u64,
+        /// Those that missed only writes by the clients of other regions.
+        pub stale_remote: u64,
+        /// Of answered operations in the worst phase; null in a sample.
+        pub read_p99_ms: Option<f64>,
+        pub write_p99_ms: Option<f64>,
+        pub moved_bytes: Option<f64>,
+        /// `movement.time`, if the changes of the members were complete when the run ended.
+        pub movement_ms: Option<f64>,
+        pub still_moving: bool,
+        /// `recovered.after`, if the cluster had recovered when the run ended.
+        pub recovered_ms: Option<f64>,
+        pub not_recovered: bool,
+        /// Whether a sample has too few hints to measure that time well.
+        pub recovered_is_rough: bool,
+        /// How long the load went on after the last fault or recovery began; null if it does not wait for recovery.
+        pub waited_s: Option<f64>,
+        /// The keys whose replicas still differ at the end.
+        pub divergent_keys: u64,
+        pub lost_writes: u64,
+        /// The writes for a node that got no hint, because its hint window had passed.
+        pub unhinted_writes: u64,
+        /// With such writes: how long tombstones are kept; null if for ever.
+        pub tombstones_last_s: Option<f64>,
+        /// The time that is left for a repair when the node returns. With 0, deleted data can return.
+        pub repair_within_s: Option<f64>,
+    }
+}
+
+record! {
+    /// The stale ones among the answered reads of a region.
+    #[derive(Clone, Copy, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct StaleReads {
+        pub stale: u64,
+        pub reads: u64,
+    }
+    and {
+        fraction: f64,
+    }
+}
+
+impl StaleReads {
+    /// Their share of the reads.
+    pub fn fraction(&self) -> f64 {
+        self.stale as f64 / self.reads as f64
+    }
+}
+
+/// A table for each candidate; none unless the scenario has cases.
+///
+/// # Errors
+/// The numbers of the runs cannot be read.
+pub(super) fn tables(loaded: &Loaded, contenders: &[Contender], folded: &Aggregate) -> Result<Vec<CaseTable>, String> {
+    let table = |numbers: Vec<usize>| {
+        let settings: Vec<&Setting> = numbers.iter().map(|number| &loaded.settings[*number]).collect();
+        let case = |number: usize| contenders[number].case.clone().unwrap_or_default();
+        let row = |setting: &&Setting| CaseRow::of(setting, &case(setting.number as usize).label, folded);
+        let mut rows: Vec<CaseRow> = settings.iter().map(row).collect::<Result<_, _>>()?;
+        mark_the_worst(&mut rows);
+        let assumptions = CaseAssumptions::of(&settings, folded)?;
+        Ok(CaseTable { candidate: case(numbers[0]).name, rows, assumptions })
+    };
+    candidates(contenders).into_iter().filter(|_| loaded.base.has_cases()).map(table).collect()
+}
+
+/// The name in the label of a case, which is `NAME` or `NAME:TARGET`.
+pub(super) fn name(label: &str) -> &str {
+    label.split_once(':').map_or(label, |(name, _)| name)
+}
+
+/// The greatest value of each metric in the runs of a setting.
+fn greatest<const N: usize>(
+    folded: &Aggregate,
+    setting: u32,
+    metrics: [Metric; N],
+) -> Result<[Option<f64>; N], String> {
+    let mut most = [None; N];
+    for run in folded.runs_of(setting) {
+        let row = folded.row(run).map_err(|error| error.to_string())?;
+        for (most, metric) in most.iter_mut().zip(&metrics) {
+            *most = most.iter().copied().chain(row.number(metric)).reduce(f64::max);
+        }
+    }
+    Ok(most)
+}
+
+fn mark_the_worst(rows: &mut [CaseRow]) {
+    for at in 0..rows.len() {
+        let namesakes = || (0..rows.len()).filter(|other| rows[*other].name == rows[at].name);
+        // The first of equally bad ones.
+        let worst = namesakes().rev().max_by(|a, b| rows[*a].compare_harm(&rows[*b]));
+        (rows[at].tried, rows[at].worst) = (namesakes().count(), worst == Some(at));
+    }
+}
+
+impl CaseRow {
+    /// The share of its stale reads that missed only writes by the clients of other regions.
+    pub fn remote_fraction(&self) -> f64 {
+        self.stale_remote as f64 / self.stale_total.max(1) as f64
+    }
+
+    fn of(setting: &Setting, label: &str, folded: &Aggregate) -> Result<CaseRow, String> {
+        let spec = &setting.spec;
+        let first = spec.script.iter().find(|step| step.action.disturbs());
+        let mut row = CaseRow {
+            setting: setting.number as usize,
+            name: name(label).into(),
+            target: first.and_then(|step| target(&step.action)).unwrap_or_default(),
+            lasts_s: first.and_then(|step| step.for_).map(|length| length.as_secs()),
+            in_turn: first.is_some_and(|step| step.in_turn.is_some()),
+            sample: 1,
+            ..CaseRow::default()
+        };
+        for run in folded.runs_of(setting.number) {
+            let numbers = folded.row(run).map_err(|error| error.to_string())?;
+            (row.seeds, row.sample) = (row.seeds + 1, row.sample.max(numbers.sample()));
+            numbers.course.iter().for_each(|course| row.add(course));
+        }
+        let metrics = [
+            Metric::MovementBytes,
+            Metric::MovementTime,
+            Metric::RecoveredAfter,
+            Metric::Hints(HintCount::Created),
+            Metric::DivergentKeysEnd,
+            Metric::LostWrites,
+            Metric::HintsPastWindow,
+        ];
+        let [bytes, movement, recovered, hints, divergent, lost, unhinted] = greatest(folded, setting.number, metrics)?;
+        let count = |number: Option<f64>| number.unwrap_or(0.0) as u64;
+        let time = |ms: Option<f64>| (ms.filter(|ms| ms.is_finite()).map(with_six_decimals), ms == Some(f64::INFINITY));
+        ((row.movement_ms, row.still_moving), (row.recovered_ms, row.not_recovered)) =
+            (time(movement), time(recovered));
+        row.moved_bytes = bytes;
+        row.recovered_is_rough = row.sample > 1 && count(hints) < SAMPLED_FEW * row.sample;
+        row.waited_s = row.waited_s.filter(|_| spec.after_recovery.is_some());
+        (row.divergent_keys, row.lost_writes) = (count(divergent), count(lost));
+        row.add_repair(spec, count(unhinted));
+        Ok(row)
+    }
+
+    /// Takes in one more run.
+    fn add(&mut self, course: &Course) {
+        let (outage, seconds) = (course.outage(), |ns: u64| ns as f64 / 1e9);
+        if outage.failed > self.failed {
+            (self.failed, self.failed_fraction) = (outage.failed, outage.share);
+            self.outage_s = seconds(outage.buckets.saturating_mul(course.bucket));
+        }
+        let starts = || course.faults.iter().chain(&course.recoveries).map(|span| span.0);
+        self.waited_s = Some(seconds(course.load_ends.saturating_sub(starts().max().unwrap_or(0))));
+        let first_bucket = (starts().min().unwrap_or(0) / course.bucket.max(1)) as usize;
+        for region in &course.regions {
+            self.stale_total += region.stale.iter().skip(first_bucket).sum::<u64>();
+            self.stale_remote += region.stale_remote.iter().skip(first_bucket).sum::<u64>();
+        }
+        let (is_calm, few) = (course.faults.is_empty(), if self.sample > 1 { SAMPLED_FEW } else { READS_FEW });
+        for one in course.windows().filter(|one| is_calm || !["all", "before"].contains(&one.window.as_str())) {
+            if one.operations >= READS_FEW || one.window == "during" {
+                for (most, ns) in [(&mut self.read_p99_ms, one.read_p99), (&mut self.write_p99_ms, one.write_p99)] {
+                    *most =
+                        most.iter().copied().chain(ns.map(|ns| with_six_decimals(ns as f64 / 1e6))).reduce(f64::max);
+                }
+            }
+            let worst = match one.window.as_str() {
+                window if window == if is_calm { "all" } else { "during" } => &mut self.stale_during,
+                "recovery" => &mut self.stale_in_recovery,
+                _ => continue,
+            };
+            let own = (one.reads >= few).then_some(StaleReads { stale: one.stale, reads: one.reads });
+            *worst = worst.iter().copied().chain(own).max_by(|a, b| a.fraction().total_cmp(&b.fraction()));
+        }
+    }
+
+    /// The writes that got no hint, and how soon a repair must run for no delete among them to be undone.
+    fn add_repair(&mut self, spec: &Spec, unhinted: u64) {
+        // The successor of a node gets them with its ranges.
+        let is_succeeded = spec.script.iter().any(|step| matches!(step.action, Action::Replace(_) | Action::Leave(_)));
+        if unhinted == 0 || is_succeeded {
+            return;
+        }
+        self.unhinted_writes = unhinted;
+        if let Deletes::Tombstone { keep: Some(keep), .. } = spec.cluster.deletes {
+            let outage = spec.script.iter().filter_map(|step| step.for_).max().map_or(0.0, |length| length.as_secs());
+            self.tombstones_last_s = Some(keep.as_secs());
+            self.repair_within_s = Some((keep.as_secs() - outage).max(0.0));
+        }
+    }
+
+    fn compare_harm(&self, other: &CaseRow) -> Ordering {
+        let harms = |row: &CaseRow| {
+            let stale = [row.stale_during, row.stale_in_recovery].map(|stale| stale.map(|stale| stale.fraction()));
+            let [stale, p99] =
+                [stale, [row.read_p99_ms, row.write_p99_ms]].map(|two| two.into_iter().flatten().fold(0.0, f64::max));
+            (row.failed.saturating_mul(row.sample), stale, p99)
+        };
+        harms(self).partial_cmp(&harms(other)).unwrap_or(Ordering::Equal)
+    }
+}
+
+/// Whom a fault hits.
+fn target(action: &Action) -> Option<String> {
+    let Selector(parts) = match action {
+        Action::Crash(crash) => &crash.nodes,
+        Action::Pause(pause) => &pause.nodes,
+        Action::Slow(slow) => &slow.nodes,
+        Action::Cut(cut) => cut.between.iter().flatten().next()?,
+        _ => return None,
+    };
+    let name = |part: &Select| match part {
+        Select::Rack(name) | Select::Region(name) => name.to_string(),
+        part => part.to_string(),
+    };
+    Some(match &parts[..] {
+        few @ ([_] | [_, _]) => few.iter().map(name).collect::<Vec<_>>().join(" and "),
+        many if many.iter().all(|part| matches!(part, Select::Node(_))) => counted(many.len(), "node"),
+        many => list(many.iter().map(name).collect::<Vec<_>>().iter().map(String::as_str), 2),
+    })
+}

@@ -1,0 +1,59 @@
+//! What decides the numbers in a table of cases.
+
+#![allow(missing_docs, reason = "a field whose name says it has no comment")]
+
+use super::greatest;
+use crate::campaign::fold::Aggregate;
+use crate::encoding::record;
+use crate::measure::Metric;
+use crate::measure::wording::{count, counted};
+use crate::scenario::Setting;
+use crate::scenario::spec::{Arrival, ClientGroup, KeyChoice};
+
+record! {
+    /// What decides the numbers of the cases.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct CaseAssumptions {
+        /// The keys of the groups of clients in words, such as `10,000 keys, equally likely`.
+        pub keys: Vec<String>,
+        /// Of the busiest disk or CPU in the case without faults: 0 if requests take neither, and null without such a case.
+        pub utilization: Option<f64> [Rounded],
+        /// Whether any clients send nothing while they wait.
+        pub closed_clients: bool,
+        /// Whether data moves without costing disk time.
+        pub free_streams: bool,
+    }
+}
+
+impl CaseAssumptions {
+    /// Of the cases of one candidate.
+    pub(super) fn of(cases: &[&Setting], folded: &Aggregate) -> Result<CaseAssumptions, String> {
+        let spec = &cases[0].spec;
+        let mut keys: Vec<String> = spec.clients.iter().map(keys).collect();
+        keys.dedup();
+        let calm = cases.iter().find(|case| case.spec.script.is_empty());
+        let shares =
+            calm.map(|calm| greatest(folded, calm.number, [Metric::CpuUtilization, Metric::StorageUtilization]));
+        let mut steps = cases.iter().flat_map(|case| &case.spec.script);
+        let moves = steps.any(|step| step.action.disturbs() && !step.action.is_fault());
+        Ok(CaseAssumptions {
+            keys,
+            utilization: shares.transpose()?.map(|shares| shares.into_iter().flatten().fold(0.0, f64::max)),
+            closed_clients: spec.clients.iter().any(|group| matches!(group.arrival, Arrival::Closed(_))),
+            free_streams: moves && spec.cluster.storage.throughput.0.is_none(),
+        })
+    }
+}
+
+fn keys(group: &ClientGroup) -> String {
+    let keys = || counted(group.keys.count().unwrap_or(0), "key");
+    match (&group.arrival, &group.keys) {
+        (Arrival::Trace(_), _) => "the keys of a trace".into(),
+        (_, KeyChoice::Uniform(_) | KeyChoice::Sequential(_)) => format!("{}, equally likely", keys()),
+        (_, KeyChoice::Zipf(law) | KeyChoice::Latest(law)) => format!("{}, Zipf {}", keys(), law.exponent),
+        (_, KeyChoice::Hot(hot)) => format!("{}, {} of them hot", keys(), count(hot.hot.into())),
+        (_, KeyChoice::New) => "new keys".into(),
+        (_, KeyChoice::Only(names)) => counted(names.len(), "key"),
+    }
+}

@@ -1,0 +1,259 @@
+//! What the screen of a run needs besides its metrics: its operations by phase, and the accounts of its mechanisms.
+
+#![allow(missing_docs, reason = "a field whose name says it has no comment")]
+
+use super::summaries::{Value, with_six_decimals};
+use crate::cluster::config::{RunConfig, WindowSpan};
+use crate::encoding::{Named, record};
+use crate::kernel::ids::NodeId;
+use crate::measure::metrics::{MetricOp, Stat, Unit};
+use crate::measure::{Measured, Metric, MetricValue, Scope};
+
+const STATS: [Stat; 4] = [Stat::P50, Stat::P99, Stat::P999, Stat::Max];
+
+record! {
+    /// A run at a glance. Counts are of real operations, also where a sample of them was simulated.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct RunOverview {
+        pub sessions: u64,
+        pub events: u64,
+        /// The real operations that a simulated one stands for.
+        pub sample: u64,
+        pub operations: Vec<OperationRow>,
+        /// What the window `during` covers, in words; missing if the rows have no phases.
+        pub during: String [Sparse],
+        /// The requests that were sent in addition or were shed, by kind; missing in a run on a sample.
+        pub requests: Named<u64> [Sparse],
+        /// If any read had several.
+        pub siblings: Option<SiblingCounts> [Sparse],
+        /// If there were any.
+        pub hints: Option<HintAccount> [Sparse],
+        /// If the members changed.
+        pub moved: Option<MovedCopies> [Sparse],
+        pub busiest_disk: Option<BusiestNode> [Sparse],
+        pub busiest_cpu: Option<BusiestNode> [Sparse],
+        /// The CPU time of a request, as the scenario writes it.
+        pub cpu_per_request: String [Sparse],
+    }
+}
+
+record! {
+    /// One kind of operation in the whole run or in a phase.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct OperationRow {
+        pub op: String,
+        /// `before`, `during` or `after`; missing for the whole run.
+        pub phase: String [Sparse],
+        /// Whether it leaves out the failures. Such a row follows one whose percentiles they change.
+        pub ok_only: bool [Sparse],
+        pub count: u64,
+        pub success: f64,
+        /// P50, P99, P99.9 and the maximum; null with too few samples. Empty in a run on a sample.
+        pub latencies_ms: Vec<Value>,
+        /// The places of those that are lower bounds, because some operations never finished.
+        pub lower_bounds: Vec<usize> [Sparse],
+    }
+}
+
+record! {
+    /// The siblings of the reads that found their key.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct SiblingCounts {
+        pub mean: f64,
+        pub max: u64,
+        /// Whether other reads found nothing.
+        pub some_not_found: bool,
+    }
+}
+
+record! {
+    /// The hints of the measured time. `stored` and `from_warmup` add up to the next five.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct HintAccount {
+        pub stored: u64,
+        pub from_warmup: u64,
+        pub delivered: u64,
+        pub replaced: u64,
+        pub expired: u64,
+        pub lost: u64,
+        /// When the clients stopped.
+        pub pending: u64,
+        pub pending_at_end: u64,
+        /// Not stored, because a hint store was full.
+        pub dropped: u64,
+    }
+}
+
+record! {
+    /// The copies that changes of the members moved.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct MovedCopies {
+        pub copies: u64,
+        /// Those that moved while clients were measured.
+        pub while_measured: u64,
+        pub changes: usize,
+        /// The changes that were not complete when the run ended.
+        pub incomplete: usize,
+    }
+}
+
+record! {
+    /// The node whose disk or CPU was in use for the largest share of the time.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct BusiestNode {
+        pub node: String,
+        pub utilization: f64,
+    }
+}
+
+impl RunOverview {
+    pub(super) fn of(config: &RunConfig, measured: &Measured) -> RunOverview {
+        let (phases, all) = (phases(config, measured), Scope::default());
+        let windows = || std::iter::once(0).chain(phases.iter().copied());
+        let ops = MetricOp::ALL.iter().copied().filter(|op| *op != MetricOp::Ops);
+        let ops = ops.filter(|op| measured.tally(0, None).started_and_ok(*op as usize)[0] > 0);
+        let busiest = |(node, share): (NodeId, f64)| BusiestNode {
+            node: config.node_names[node.index()].clone(),
+            utilization: with_six_decimals(share),
+        };
+        let busiest_cpu = measured.busiest_cpu(&all).map(busiest);
+        let in_groups: u64 = config.groups.iter().map(|group| u64::from(group.sessions)).sum();
+        RunOverview {
+            sessions: in_groups + config.scripted.len() as u64,
+            events: measured.end().events,
+            sample: measured.sample(),
+            operations: ops.flat_map(|op| windows().flat_map(move |at| rows(config, measured, op, at))).collect(),
+            during: if phases.is_empty() { String::new() } else { during(config, measured) },
+            requests: if measured.has_full_load() { requests(measured) } else { Named::default() },
+            siblings: siblings(measured),
+            hints: hints(measured),
+            moved: moved(measured),
+            busiest_disk: measured.busiest_storage(&all).map(busiest),
+            cpu_per_request: busiest_cpu.as_ref().map_or(String::new(), |_| config.node.cpu.to_string()),
+            busiest_cpu,
+        }
+    }
+}
+
+/// The windows before, during and after the faults that have operations. None if there is nothing to compare: all
+/// operations are in one of them, or none has enough for a percentile.
+fn phases(config: &RunConfig, measured: &Measured) -> Vec<u32> {
+    let is_phase = |window: &u32| {
+        matches!(config.windows[*window as usize].span, WindowSpan::Before | WindowSpan::During | WindowSpan::After)
+    };
+    let of = |metric: Metric, window: u32| measured.value(&metric, &Scope { window, ..Scope::default() });
+    let has_operations = |window: &u32| of(Metric::Count(MetricOp::Ops), *window).number().is_some_and(|ops| ops > 0.0);
+    let phases: Vec<u32> = (0..config.windows.len() as u32).filter(is_phase).filter(has_operations).collect();
+    let has_median =
+        |window: &u32| of(Metric::Latency(MetricOp::Ops, Stat::P50), *window) != MetricValue::TooFewSamples;
+    if phases.len() > 1 && phases.iter().any(has_median) { phases } else { Vec::new() }
+}
+
+fn during(config: &RunConfig, measured: &Measured) -> String {
+    let end = measured.end();
+    let covers_changes = config.after_recovery.is_some() && !end.moves.is_empty();
+    let during = match (end.faults.len(), covers_changes) {
+        (0, _) => "while the members change",
+        (1, false) => "while the fault lasts",
+        (_, false) => "from first fault to end of last",
+        _ => "from first fault or change of members to end of last",
+    };
+    // Such a fault opens its windows early, so the phases add up to more than the total.
+    let warm_up = if end.faults.iter().any(|fault| fault.from < config.warmup) { ", warm-up included" } else { "" };
+    format!("{during}{warm_up}")
+}
+
+/// The row of a window, and below it one of its successes if failures change its latencies. None without operations.
+fn rows(config: &RunConfig, measured: &Measured, op: MetricOp, window: u32) -> Vec<OperationRow> {
+    let [begun, ok] = measured.tally(window, None).started_and_ok(op as usize);
+    if begun == 0 {
+        return Vec::new();
+    }
+    let scope = Scope { window, ..Scope::default() };
+    let all = STATS.map(|stat| measured.value(&Metric::Latency(op, stat), &scope));
+    let of_successes = STATS.map(|stat| measured.value(&Metric::LatencyOk(op, stat), &scope));
+    let row = |count: u64, ok_only, latencies: [MetricValue; 4]| {
+        let number = |latency: &MetricValue| match latency {
+            MetricValue::AtLeast(least) => Value::of(Some(*least), Unit::Ms),
+            latency => Value::of(latency.number(), Unit::Ms),
+        };
+        OperationRow {
+            op: op.word().into(),
+            phase: if window == 0 { String::new() } else { config.windows[window as usize].name.clone() },
+            ok_only,
+            count: count * measured.sample(),
+            success: ok as f64 / count as f64,
+            latencies_ms: latencies.iter().filter(|_| measured.has_full_load()).map(number).collect(),
+            lower_bounds: (0..latencies.len()).filter(|at| matches!(latencies[*at], MetricValue::AtLeast(_))).collect(),
+        }
+    };
+    // One timeout changes the maximum, so only percentiles decide.
+    let differs = 0 < ok && ok < begun && all[..3].iter().zip(of_successes).any(|(all, ok)| are_apart(*all, ok));
+    std::iter::once(row(begun, false, all)).chain(differs.then(|| row(ok, true, of_successes))).collect()
+}
+
+/// Whether a latency of successes is more than a tenth away from that of all operations, or is known where that is not.
+fn are_apart(all: MetricValue, of_successes: MetricValue) -> bool {
+    match (all, of_successes) {
+        (MetricValue::Number(all), MetricValue::Number(ok)) => (all - ok).abs() > 0.1 * all.min(ok),
+        (MetricValue::AtLeast(_), MetricValue::Number(_)) => true,
+        _ => false,
+    }
+}
+
+fn requests(measured: &Measured) -> Named<u64> {
+    let (sent, stats) = (&measured.tally(0, None).resends, measured.stats(&Scope::default()));
+    let counts = [
+        ("retries", sent.further[MetricOp::Ops as usize] - sent.hedges),
+        ("retries_denied", sent.denied),
+        ("hedges", sent.hedges),
+        ("hedges_won", sent.hedges_won),
+        ("hedged_reads", stats.hedged_reads),
+        ("queue_refused", stats.queue_refused),
+        ("queue_expired", stats.queue_expired),
+    ];
+    counts.into_iter().filter(|(_, count)| *count > 0).map(|(kind, count)| (kind.into(), count)).collect()
+}
+
+/// A read that finds nothing has no siblings, and would pull the mean below 1.
+fn siblings(measured: &Measured) -> Option<SiblingCounts> {
+    let siblings = &measured.tally(0, None).siblings;
+    let found = siblings.count_from(1);
+    (siblings.max() > 1).then(|| SiblingCounts {
+        mean: with_six_decimals(siblings.sum() as f64 / found as f64),
+        max: siblings.max(),
+        some_not_found: found < siblings.count(),
+    })
+}
+
+fn hints(measured: &Measured) -> Option<HintAccount> {
+    let (stats, real) = (measured.stats(&Scope::default()), |hints: u64| hints * measured.sample());
+    let all = stats.hints_delivered + stats.hints_replaced + stats.hints_expired + stats.hints_lost + stats.hints_held;
+    (all + stats.hints_dropped > 0).then(|| HintAccount {
+        stored: real(stats.hints_created),
+        from_warmup: real(all.saturating_sub(stats.hints_created)),
+        delivered: real(stats.hints_delivered),
+        replaced: real(stats.hints_replaced),
+        expired: real(stats.hints_expired),
+        lost: real(stats.hints_lost),
+        pending: real(stats.hints_held),
+        pending_at_end: real(measured.end().hints_pending),
+        dropped: real(stats.hints_dropped),
+    })
+}
+
+fn moved(measured: &Measured) -> Option<MovedCopies> {
+    let (end, real) = (measured.end(), |copies: u64| measured.moved(copies as f64) as u64);
+    (!end.moves.is_empty()).then(|| MovedCopies {
+        copies: real(end.nodes.iter().map(|stats| stats.moved_keys).sum()),
+        while_measured: real(measured.stats(&Scope::default()).moved_keys),
+        changes: end.moves.len(),
+        incomplete: end.moves.iter().filter(|change| change.to.is_none()).count(),
+    })
+}

@@ -1,0 +1,170 @@
+//! The stored table of cases, such as drills, in words. The terminal and the page show the same ones.
+
+mod sentences;
+
+use crate::measure::wording::{count, counted, significant};
+use crate::results::cases::{CaseRow, CaseTable, StaleReads};
+use crate::results::summaries::SummaryOfSweep;
+use crate::scenario::text::printable;
+
+/// Fewer failures or stale reads are given as a count, since their share is mostly chance.
+const EVENTS_FEW: u64 = 100;
+
+/// Which cases are shown.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Selection {
+    All,
+    /// The worst case of each name.
+    Worst,
+    /// The same, of the candidates that the answer names.
+    WorstOfTheAnswer,
+}
+
+/// The table with the sentences below it.
+pub(super) struct CaseSheet {
+    /// The setting of each row, and its name, target, failures, stale reads during the fault and in the recovery, P99 of
+    /// reads and of writes, and recovery.
+    pub rows: Vec<(usize, [String; 8])>,
+    /// The rows for which there was no room.
+    #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "a page has room for all"))]
+    pub more: usize,
+    pub losses: Option<String>,
+    /// What is left to do, and what the stale reads were.
+    pub findings: Vec<String>,
+    pub legend: String,
+    pub assumptions: String,
+}
+
+/// A row, and what it is called among those that are shown.
+struct NamedRow<'a> {
+    name: String,
+    row: &'a CaseRow,
+}
+
+impl CaseSheet {
+    /// With at most so many rows; `None` without any.
+    pub fn of(sweep: &SummaryOfSweep, selection: Selection, most: usize) -> Option<CaseSheet> {
+        let is_chosen = |table: &&CaseTable| {
+            let best = sweep.answer.as_ref().map_or(&[][..], |answer| &answer.best);
+            selection != Selection::WorstOfTheAnswer || table.rows.iter().any(|row| best.contains(&row.setting))
+        };
+        let tables: Vec<&CaseTable> = sweep.cases.iter().filter(is_chosen).collect();
+        let mut shown = Vec::new();
+        for table in &tables {
+            for row in table.rows.iter().filter(|row| row.worst || selection == Selection::All) {
+                let name =
+                    if tables.len() > 1 { format!("{} {}", table.candidate, row.name) } else { row.name.clone() };
+                shown.push(NamedRow { name: printable(&name).into(), row });
+            }
+        }
+        // A loss in a case that is not the worst by its failures must not go unsaid.
+        let losses = sentences::losses(&tables);
+        let more = shown.split_off(shown.len().min(most)).len();
+        let noun = if sweep.axes.iter().any(|axis| axis.cases && axis.name == "drill") { "drill" } else { "case" };
+        Some(CaseSheet {
+            assumptions: sentences::assumptions(&tables.first()?.assumptions),
+            rows: shown.iter().map(|one| (one.row.setting, cells(one, selection))).collect(),
+            more,
+            losses,
+            findings: sentences::findings(&shown),
+            legend: sentences::legend(&shown, noun),
+        })
+    }
+}
+
+fn cells(NamedRow { name, row }: &NamedRow<'_>, selection: Selection) -> [String; 8] {
+    let each = if row.in_turn { " each" } else { "" };
+    let length = row.lasts_s.map_or(String::new(), |seconds| time(seconds) + each);
+    let mut target = format!("{} {length}", row.target).trim().to_string();
+    if row.tried > 1 && row.worst {
+        let comma = if target.is_empty() { "" } else { ", " };
+        target += &if selection == Selection::All {
+            format!("{comma}worst")
+        } else {
+            format!("{comma}worst of {}", row.tried)
+        };
+    }
+    let [read, write] = [row.read_p99_ms, row.write_p99_ms].map(|p99| p99.map_or("–".into(), rough));
+    let [during, in_recovery] = [row.stale_during, row.stale_in_recovery].map(|reads| stale(reads, row.sample));
+    [name.clone(), target, failed(row), during, in_recovery, read, write, recovered(row)]
+}
+
+fn failed(row: &CaseRow) -> String {
+    match (row.failed, row.sample) {
+        (0, 1) => "0".into(),
+        (0, _) => "none seen".into(),
+        (1..EVENTS_FEW, 1) => count(row.failed),
+        (1..EVENTS_FEW, _) => format!("{} seen", row.failed),
+        _ => format!("{} for {}", percent(row.failed_fraction), time(row.outage_s)),
+    }
+}
+
+fn stale(reads: Option<StaleReads>, sample: u64) -> String {
+    let Some(reads) = reads else { return "–".into() };
+    match (reads.stale, sample) {
+        (0, 1) => "0".into(),
+        // The rule of three.
+        (0, _) => format!("<{}", percent(significant(3.0 / reads.reads as f64, 1))),
+        (1..EVENTS_FEW, 1) => counted(reads.stale, "read"),
+        // The count of a sample means nothing without its size.
+        (1..EVENTS_FEW, _) => format!("{} of {}", reads.stale, rough(reads.reads as f64)),
+        _ => percent(reads.fraction()),
+    }
+}
+
+/// How long the data moved and the cluster recovered.
+fn recovered(row: &CaseRow) -> String {
+    let seconds = |ms: Option<f64>, is_open: bool| if is_open { Some(f64::INFINITY) } else { ms.map(|ms| ms / 1e3) };
+    let never = row.waited_s.map_or("not by the end".into(), |waited| format!("not within {}", time(waited)));
+    let moved = |took| format!("{} in {}", bytes(row.moved_bytes.unwrap_or(0.0)), time(took));
+    match (seconds(row.movement_ms, row.still_moving), seconds(row.recovered_ms, row.not_recovered)) {
+        (Some(f64::INFINITY), _) if row.waited_s.is_none() => "still moving".into(),
+        (Some(f64::INFINITY), _) | (None, Some(f64::INFINITY)) => never,
+        (Some(took), None | Some(..60.0)) => moved(took),
+        (Some(took), Some(_)) if row.recovered_is_rough => format!("{}, then hints", moved(took)),
+        (Some(took), Some(f64::INFINITY)) => format!("{}, hints {never}", moved(took)),
+        (Some(took), Some(more)) => format!("{}, hints {} more", moved(took), time(more)),
+        (None, Some(..1.0)) => "<1 s".into(),
+        (None, Some(took)) if row.recovered_is_rough => format!("≈{}", time(took)),
+        (None, Some(took)) => time(took),
+        (None, None) => String::new(),
+    }
+}
+
+/// With two significant digits.
+fn rough(value: f64) -> String {
+    let (value, scale) = match significant(value, 2) {
+        value @ 1e9.. => (value / 1e9, " billion"),
+        value @ 1e6.. => (value / 1e6, " million"),
+        value => (value, ""),
+    };
+    match significant(value, 2) {
+        value @ 10.0.. => format!("{}{scale}", count(value as u64)),
+        value @ 1.0.. => format!("{value:.1}{scale}"),
+        value => format!("{value}"),
+    }
+}
+
+fn percent(share: f64) -> String {
+    match share {
+        0.0 => "0".into(),
+        0.995.. if share < 1.0 => ">99%".into(),
+        _ => format!("{}%", rough(100.0 * share)),
+    }
+}
+
+fn time(seconds: f64) -> String {
+    let (value, unit) = match seconds {
+        ..=120.0 => return format!("{} s", if seconds < 1.0 { significant(seconds, 2) } else { seconds.round() }),
+        ..5_400.0 => (seconds / 60.0, "min"),
+        ..172_800.0 => (seconds / 3_600.0, "h"),
+        _ => (seconds / 86_400.0, "d"),
+    };
+    format!("{} {unit}", significant(value, 2))
+}
+
+fn bytes(bytes: f64) -> String {
+    let units = [(1e12, "TB"), (1e9, "GB"), (1e6, "MB"), (1e3, "kB")];
+    let (size, unit) = units.into_iter().find(|(size, _)| bytes >= *size).unwrap_or((1.0, "B"));
+    format!("{} {unit}", significant(bytes / size, 2))
+}

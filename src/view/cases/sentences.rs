@@ -1,0 +1,103 @@
+//! The sentences below the table of cases: what is left to do, how to read it, and what decides its numbers.
+
+use super::{NamedRow, percent, rough, time};
+use crate::measure::wording::{count, list};
+use crate::results::cases::{CaseAssumptions, CaseRow, CaseTable};
+use crate::scenario::text::printable;
+
+/// The most rows that a sentence names.
+const NAMED_MAX: usize = 6;
+
+/// A real number, which a sample only estimates.
+fn amount(number: u64, row: &CaseRow) -> String {
+    if row.sample > 1 { format!("≈{}", rough(number as f64)) } else { count(number) }
+}
+
+fn listed(beginning: &str, items: &[String]) -> Option<String> {
+    (!items.is_empty()).then(|| format!("{beginning}: {}", list(items.iter().map(String::as_str), NAMED_MAX)))
+}
+
+pub(super) fn losses(tables: &[&CaseTable]) -> Option<String> {
+    let mut all = Vec::new();
+    for table in tables {
+        for row in table.rows.iter().filter(|row| row.lost_writes > 0) {
+            let candidate = if tables.len() > 1 { &table.candidate[..] } else { "" };
+            let name = format!("{candidate} {} {}", row.name, if row.tried > 1 { &row.target[..] } else { "" });
+            all.push(format!("{} in {}", amount(row.lost_writes, row), printable(name.trim())));
+        }
+    }
+    listed("Acknowledged writes lost", &all)
+}
+
+pub(super) fn findings(rows: &[NamedRow<'_>]) -> Vec<String> {
+    let differing = rows.iter().filter(|one| one.row.divergent_keys > 0);
+    let differing: Vec<String> =
+        differing.map(|one| format!("{} in {}", amount(one.row.divergent_keys, one.row), one.name)).collect();
+    let differing = listed("Keys that differ until a repair", &differing);
+    rows.iter().filter_map(repair).chain(differing).chain(remote_writes(rows)).collect()
+}
+
+fn repair(NamedRow { name, row }: &NamedRow<'_>) -> Option<String> {
+    let deadline = match row.repair_within_s.zip(row.tombstones_last_s.map(time)) {
+        None => String::new(),
+        Some((0.0, keep)) => format!("; tombstones last {keep}, so deleted data can return"),
+        Some((left, keep)) => format!(" within {} (tombstones last {keep})", time(left)),
+    };
+    let writes = rough(row.unhinted_writes as f64);
+    (row.unhinted_writes > 0).then(|| format!("{name}: {writes} writes got no hint and need a repair{deadline}"))
+}
+
+/// No level that stays within a region would remove such stale reads, so they call for another cure.
+fn remote_writes(rows: &[NamedRow<'_>]) -> Option<String> {
+    const WHAT: &str = "missed only writes from another region";
+    const NEARLY_ALL: f64 = 0.9;
+    let stale = rows.iter().filter(|one| one.row.stale_total > 0);
+    let shares: Vec<(&str, f64)> = stale.map(|one| (&one.name[..], one.row.remote_fraction())).collect();
+    match shares.iter().map(|(_, share)| *share).reduce(f64::min)? {
+        1.0 => Some(format!("All stale reads {WHAT}")),
+        least @ NEARLY_ALL.. => {
+            Some(format!("In each row, at least {}% of the stale reads {WHAT}", (100.0 * least).floor()))
+        }
+        _ => {
+            let some = shares.iter().filter(|(_, share)| *share > 0.0);
+            let some: Vec<String> = some.map(|(name, share)| format!("{} in {name}", percent(*share))).collect();
+            listed(&format!("Stale reads that {WHAT}"), &some)
+        }
+    }
+}
+
+/// `noun` is what a row is, such as `drill`.
+pub(super) fn legend(rows: &[NamedRow<'_>], noun: &str) -> String {
+    let seeds = rows.iter().map(|one| one.row.seeds).max().unwrap_or(0);
+    let seeds = if seeds > 1 { format!("and the worst of {seeds} seeds") } else { "in one run".into() };
+    let sampled = rows.iter().filter(|one| one.row.sample > 1).count();
+    let are_last = rows.iter().rev().take(sampled).all(|one| one.row.sample > 1);
+    let sampled = match sampled {
+        0 => String::new(),
+        1 if are_last => {
+            format!(" The last {noun} simulates a sample, so it has no latencies and misses brief failures.")
+        }
+        _ => {
+            let which = if are_last { format!("The last {sampled} {noun}s") } else { "Rows without P99".into() };
+            format!(" {which} simulate a sample, so they have no latencies and miss brief failures.")
+        }
+    };
+    format!("Each cell is the worst region {seeds}. P99 is of answered operations, in the worst phase.{sampled}")
+}
+
+pub(super) fn assumptions(assumed: &CaseAssumptions) -> String {
+    let keys = list(assumed.keys.iter().map(String::as_str), 2);
+    let mut parts = vec![format!("{keys} (decides stale reads and differing keys)")];
+    parts.push(match assumed.utilization {
+        Some(0.0) => "requests take no disk or CPU time".into(),
+        Some(share) => format!("busiest node {} in use (decides P99)", percent(share)),
+        None => "the file's service times (decide P99)".into(),
+    });
+    if assumed.closed_clients {
+        parts.push("closed clients send nothing while they wait, which hides stalls".into());
+    }
+    if assumed.free_streams {
+        parts.push("streams cost no disk time".into());
+    }
+    format!("Assumed: {}; warm caches, no compaction, no full disk.", parts.join("; "))
+}

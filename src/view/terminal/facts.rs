@@ -1,0 +1,205 @@
+//! The facts of one run below its table of operations, a line each.
+
+use std::fmt::Write;
+
+use super::{RED, RESET, YELLOW, paragraph};
+use crate::measure::Metric;
+use crate::measure::metrics::{FailureReason, LossCause, MetricOp, Stat};
+use crate::measure::wording::{brief, count, counted, duration, percent};
+use crate::results::overview::{HintAccount, MovedCopies, RunOverview};
+use crate::results::summaries::{FaultOutcome, SummaryOfRun, Value};
+
+/// Each is a name and a text.
+type Facts = Vec<(String, String)>;
+
+/// Writes all facts, with their texts under each other.
+pub(super) fn facts(out: &mut String, run: &SummaryOfRun, columns: usize) {
+    let mut facts = losses(run);
+    run.overview.iter().for_each(|overview| mechanisms(&mut facts, run, overview));
+    if let Some(share) = run.metric(&Metric::NetworkUtilization) {
+        facts.push(("busiest link".into(), format!("in use {} of the time", percent(share))));
+    }
+    facts.extend(run.faults.iter().map(|one| (format!("fault {}", one.step), fault(run, one))));
+    let width = facts.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0);
+    if width > 0 {
+        out.push('\n');
+    }
+    for (name, text) in facts {
+        paragraph(out, &format!("  {name:<width$}  "), width + 4, &text, columns, "");
+    }
+}
+
+/// What went wrong, by reason; `0` if nothing did.
+fn by_reason<'a>(reasons: impl Iterator<Item = (&'a str, Option<f64>)>) -> String {
+    let some = reasons.filter_map(|(word, number)| Some((word, number.filter(|number| *number > 0.0)?)));
+    let some: Vec<String> =
+        some.map(|(word, number)| format!("{} {}", brief(number), word.replace('_', " "))).collect();
+    if some.is_empty() { "0".into() } else { format!("{RED}{}{RESET}", some.join(", ")) }
+}
+
+pub(super) fn failures(of: impl Fn(Metric) -> Option<f64>) -> String {
+    by_reason(FailureReason::ALL.iter().map(|reason| (reason.word(), of(Metric::Failures(MetricOp::Ops, *reason)))))
+}
+
+pub(super) fn lost_writes(of: impl Fn(Metric) -> Option<f64>) -> String {
+    by_reason(LossCause::ALL.iter().map(|cause| (cause.word(), of(Metric::Lost(*cause)))))
+}
+
+/// What clients must know first, also where it is 0: failures, lost writes, stale reads.
+fn losses(run: &SummaryOfRun) -> Facts {
+    let (mut facts, of) = (Facts::new(), |metric: Metric| run.metric(&metric));
+    if of(Metric::Count(MetricOp::Ops)).is_some_and(|begun| begun > 0.0) {
+        let applied = of(Metric::PhantomWrites).filter(|writes| *writes > 0.0);
+        let applied = applied.map(|writes| format!("; {} took effect", counted(writes, "failed write")));
+        facts.push(("failed".into(), failures(of) + &applied.unwrap_or_default()));
+    }
+    let harm = |name: &str, metric: Metric, meaning: &str| {
+        let number = of(metric).filter(|number| *number > 0.0)?;
+        Some((name.to_string(), format!("{RED}{}{RESET}{meaning}", brief(number))))
+    };
+    facts.extend(harm("unfinished", Metric::Unfinished(MetricOp::Ops), " had neither a response nor a timeout"));
+    // Without a judge, or an acknowledged write, there is nothing to say of them.
+    facts.extend(of(Metric::LostWrites).map(|_| ("lost writes".into(), lost_writes(of))));
+    facts.extend(harm("lost initial values", Metric::LostInitialValues, ""));
+    facts.extend(harm("resurrected", Metric::ResurrectedItems, " deleted or removed, and there again"));
+    facts.extend(harm("unreachable writes", Metric::UnreachableWrites, ", only on nodes that are down or paused"));
+    if let (Some(stale), Some(share)) = (of(Metric::StaleReads), of(Metric::StaleFraction)) {
+        let age = of(Metric::StaleAge(Stat::Max))
+            .map_or(String::new(), |ms| format!(", missing writes up to {} old", duration(ms)));
+        // The file may have rounded the share to 0.
+        let share = if stale > 0.0 { format!(" ({}){age}", percent(share.max(1e-9))) } else { String::new() };
+        facts.push(("stale reads".into(), format!("{}{share}", brief(stale))));
+    }
+    facts
+}
+
+/// The counts that are not 0, each with its words.
+fn counts(all: &[(u64, &str)]) -> Vec<String> {
+    all.iter().filter(|(number, _)| *number > 0).map(|(number, what)| format!("{} {what}", count(*number))).collect()
+}
+
+fn mechanisms(facts: &mut Facts, run: &SummaryOfRun, overview: &RunOverview) {
+    let mut add = |name: &str, text: Option<String>| facts.extend(text.map(|text| (name.into(), text)));
+    let of = |kind: &str| overview.requests.get(kind).copied().unwrap_or(0);
+    for (name, parts) in [
+        ("retries", counts(&[(of("retries"), "sent"), (of("retries_denied"), "denied by the budget")])),
+        ("hedges", counts(&[(of("hedges"), "sent by clients"), (of("hedges_won"), "answered first")])),
+        ("hedged reads", counts(&[(of("hedged_reads"), "asked one more replica")])),
+        (
+            "shed",
+            counts(&[(of("queue_refused"), "refused by a full queue"), (of("queue_expired"), "expired in a queue")]),
+        ),
+    ] {
+        add(name, (!parts.is_empty()).then(|| parts.join(", ")));
+    }
+    let siblings = overview.siblings.as_ref().map(|siblings| {
+        let read = if siblings.some_not_found { "read that found its key" } else { "read" };
+        format!("{} per {read}, at most {}", brief(siblings.mean), count(siblings.max))
+    });
+    add("siblings", siblings);
+    add("hints", overview.hints.as_ref().map(hints));
+    add("read repairs", run.metric(&Metric::ReadRepairWrites).filter(|repairs| *repairs > 0.0).map(brief));
+    add("moved", overview.moved.as_ref().and_then(|moved| movement(moved, run.metric(&Metric::MovementTime))));
+    let [disk, cpu] = [&overview.busiest_disk, &overview.busiest_cpu]
+        .map(|one| one.as_ref().map(|one| format!("{}, in use {} of the time", one.node, percent(one.utilization))));
+    add("busiest disk", disk);
+    let each = &overview.cpu_per_request;
+    add("busiest CPU", cpu.map(|cpu| format!("{cpu}, assuming {each} of the whole node a request (`cluster.cpu`)")));
+}
+
+fn hints(hints: &HintAccount) -> String {
+    let mut text = format!("{} stored", count(hints.stored));
+    if hints.from_warmup > 0 {
+        let _ = write!(text, " and {} left from the warm-up", count(hints.from_warmup));
+    }
+    let mut parts = counts(&[
+        (hints.delivered, "delivered"),
+        (hints.replaced, "replaced by newer ones"),
+        (hints.expired, "expired"),
+        (hints.lost, "lost"),
+    ]);
+    match (hints.pending, hints.pending_at_end) {
+        (0, 0) => {}
+        (pending, left) if pending == left => parts.push(format!("{} pending", count(left))),
+        (pending, left) => {
+            parts.push(format!("{} pending when clients stopped ({} at the end)", count(pending), count(left)));
+        }
+    }
+    if !parts.is_empty() {
+        let _ = write!(text, ": {}", parts.join(", "));
+    }
+    if hints.dropped > 0 {
+        let _ = write!(text, "; {} more dropped because a hint store was full", count(hints.dropped));
+    }
+    text
+}
+
+/// `slowest_ms` is how long the slowest change took.
+fn movement(moved: &MovedCopies, slowest_ms: Option<f64>) -> Option<String> {
+    let mut text = format!("{} {}", count(moved.copies), if moved.copies == 1 { "copy" } else { "copies" });
+    if moved.while_measured < moved.copies {
+        let _ = write!(text, " ({} while clients were measured)", count(moved.while_measured));
+    }
+    if moved.incomplete > 0 {
+        return Some(format!("{text}; {RED}{} not complete{RESET}, see the note", counted(moved.incomplete, "change")));
+    }
+    let took = duration(slowest_ms.filter(|_| moved.copies > 0)?);
+    Some(match moved.changes {
+        1 => format!("{text} in {took}"),
+        changes => format!("{text}; the slowest of {changes} changes took {took}"),
+    })
+}
+
+/// What a fault did, to whom, and how long its effects lasted.
+fn fault(run: &SummaryOfRun, fault: &FaultOutcome) -> String {
+    let effect = match (fault.kind.as_str(), fault.hits) {
+        (_, 0) => format!("{YELLOW}had no effect{RESET}"),
+        // Hits mix what is sampled with what is not, such as heartbeats.
+        _ if run.metric(&Metric::RunSample).is_some() => "took effect".into(),
+        ("cut", hits) => format!("dropped {}", counted(hits, "message")),
+        ("link", hits) => format!("affected {}", counted(hits, "message")),
+        ("wipe", hits) => format!("deleted {}", counted(hits, "key")),
+        ("skew", hits) => format!("changed {}", counted(hits, "timestamp")),
+        ("disk_error", hits) => format!("caused {}", counted(hits, "disk error")),
+        (_, hits) => format!("affected {}", counted(hits, "request")),
+    };
+    let whom = if fault.nodes.is_empty() { String::new() } else { format!("{}, ", fault.nodes.join(" and ")) };
+    let (from, to) = (duration(fault.from_ms), fault.to_ms.map_or("the end".into(), duration));
+    format!("{whom}{from} to {to}, {effect}{}{}{}", failed_during(fault), recovered(fault), restored(fault))
+}
+
+/// The operations that failed during a fault, and why other numbers may not have them.
+fn failed_during(fault: &FaultOutcome) -> String {
+    let Some(failed) = fault.failures.filter(|failed| *failed > 0) else { return String::new() };
+    // Without hits, other faults have caused them.
+    let begins =
+        format!("{} {} failed", if fault.hits == 0 { "; meanwhile" } else { "," }, counted(failed, "operation"));
+    let warm_up = if fault.in_warmup { ", warm-up included" } else { "" };
+    match fault.failures_begun_before {
+        0 => format!("{begins}{warm_up}"),
+        earlier if earlier == failed => format!("{begins} (begun before the fault{warm_up})"),
+        earlier => format!("{begins} ({} begun before the fault{warm_up})", count(earlier)),
+    }
+}
+
+/// `recovered.after`, which steps and load have waited for.
+fn recovered(fault: &FaultOutcome) -> String {
+    match fault.recovered_ms.map(Value::number) {
+        None => String::new(),
+        Some(None) => format!(", {YELLOW}not yet recovered when the run ended{RESET}"),
+        Some(Some(ms)) => format!(", recovered after {}", duration(ms)),
+    }
+}
+
+/// `recovery.time`: how long copies were missing.
+fn restored(fault: &FaultOutcome) -> String {
+    match fault.recovery_ms.map(Value::number) {
+        None => String::new(),
+        Some(Some(0.0)) => ", no copies missing when it ended".into(),
+        Some(Some(ms)) => format!(", all copies on disk after {}", duration(ms)),
+        Some(None) if fault.cut_short => {
+            format!(", {YELLOW}copies still missing when the run ended{RESET} (raise `settle` to see if they return)")
+        }
+        Some(None) => format!(", {RED}some copies stay missing{RESET}"),
+    }
+}

@@ -1,0 +1,141 @@
+//! What a person reads on a terminal when a run is over: its operations, its facts, then the verdicts.
+
+use std::collections::BTreeSet;
+use std::fmt::Write;
+
+use super::facts::facts;
+use super::operations::operations;
+use super::{DIM, GREEN, NOTHING_TESTED, RED, RESET, Title, assumed_delays, called, head, notices, paragraph, sign};
+use crate::check::Verdict;
+use crate::check::expectation::shown;
+use crate::measure::metrics::Unit;
+use crate::measure::wording::{brief, counted, duration};
+use crate::results::summaries::{ExpectationOfRun, PropertyOutcome, StepOutcome, SummaryOfRun, Value};
+
+/// One run in so many columns.
+pub fn run(run: &SummaryOfRun, width: usize) -> String {
+    let (mut out, overview) = (String::new(), run.overview.as_ref());
+    head(&mut out, &Title { name: &run.scenario, about: &run.about, notices: &[], width });
+    let about = [
+        Some(counted(run.nodes.0.len(), "node")),
+        overview.map(|overview| counted(overview.sessions, "session")),
+        Some(format!("{} of virtual time", duration(run.virtual_ms))),
+        overview.map(|overview| counted(overview.events, "event")),
+        Some(format!("seed {}", run.seed)),
+    ];
+    paragraph(&mut out, "", 0, &about.into_iter().flatten().collect::<Vec<_>>().join(", "), width, DIM);
+    match overview {
+        Some(overview) => operations(&mut out, overview, width),
+        None => {
+            paragraph(&mut out, "\n  ", 2, "Results of this format have their latencies only on the page.", width, DIM)
+        }
+    }
+    if overview.is_some_and(|overview| overview.sessions > 0 && overview.sample == 1) {
+        assumed_delays(&mut out, &run.assumed_delays, width);
+    }
+    facts(&mut out, run, width);
+    steps(&mut out, &run.steps, width);
+    expectations(&mut out, &run.expect, width);
+    if run.expect.is_empty() && run.steps.iter().all(|step| step.held.is_none()) {
+        let _ = writeln!(out, "\n  {DIM}{NOTHING_TESTED}{RESET}");
+    }
+    unasserted(&mut out, &run.properties, width);
+    notices(&mut out, "\n", run.notices.iter(), width);
+    let _ = writeln!(out, "\n{DIM}digest {}{RESET}", run.digest);
+    out
+}
+
+fn steps(out: &mut String, steps: &[StepOutcome], width: usize) {
+    let with = |held: Option<bool>| steps.iter().filter(move |step| step.held == held);
+    if steps.iter().any(|step| step.held.is_some()) {
+        out.push('\n');
+    }
+    let passed: Vec<&str> = with(Some(true)).map(|step| step.step.as_str()).collect();
+    if !passed.is_empty() {
+        let text = if let [one] = passed[..] { called(one) } else { format!("steps {}", passed.join(", ")) };
+        paragraph(out, &format!("  {GREEN}✓{RESET} "), 4, &text, width, "");
+    }
+    for step in with(Some(false)) {
+        let text = format!("{}: {}", called(&step.step), step.broken.join("; "));
+        paragraph(out, &format!("  {RED}✗{RESET} "), 4, &text, width, "");
+    }
+    for step in with(None).filter(|step| step.inspects) {
+        let found = step.values.as_ref().map_or("not found".into(), |values| values.join(", "));
+        paragraph(out, &format!("  {DIM}·{RESET} "), 4, &format!("{}: {found}", called(&step.step)), width, "");
+    }
+}
+
+/// An expectation, and what came of it.
+fn said(judgement: &ExpectationOfRun) -> (String, String) {
+    let ExpectationOfRun { text, because, held: verdict, .. } = judgement;
+    match (verdict, text.strip_suffix(" holds"), text.strip_suffix(" breaks")) {
+        (Verdict::Broken, Some(name), _) => {
+            // Of one property the reason is `NAME was violated once: EXAMPLE`.
+            match because.strip_prefix(&format!("{name} was ")).and_then(|rest| rest.split_once(": ")) {
+                Some((how_often, example)) => (format!("{name}: {how_often}"), example.into()),
+                None => (format!("{name}: violated"), because.clone()),
+            }
+        }
+        (Verdict::Broken, _, Some(name)) => (format!("{name}: expected a violation"), because.clone()),
+        (Verdict::Held, Some("all properties"), _) => ("all properties hold".into(), String::new()),
+        (Verdict::Held, _, Some(name)) => (format!("{name}: violated, as expected"), String::new()),
+        (Verdict::Held, ..) => {
+            (text.clone(), judgement.value.map_or(String::new(), |value| seen(value, judgement.unit)))
+        }
+        (Verdict::Broken, ..) => (text.clone(), because.clone()),
+        (Verdict::NotJudged, ..) => (text.clone(), format!("inconclusive: {because}")),
+    }
+}
+
+fn seen(value: Value, unit: Option<Unit>) -> String {
+    let (value, unit) = (value.number().unwrap_or(f64::INFINITY), unit.unwrap_or(Unit::Ratio));
+    match unit {
+        // Files call a risk a ratio. No other ratio has digits beyond the sixth decimal.
+        Unit::Ratio if value.abs() < 1e-3 => shown(value, Unit::Risk),
+        Unit::Ms if value.is_finite() => duration(value),
+        Unit::Count => brief(value),
+        _ => shown(value, unit),
+    }
+}
+
+/// One line an expectation: sign, text, and what came out, under each other where they fit.
+fn expectations(out: &mut String, judgements: &[ExpectationOfRun], width: usize) {
+    if judgements.is_empty() {
+        return;
+    }
+    out.push('\n');
+    let length = |judgement: &ExpectationOfRun| said(judgement).0.chars().count();
+    // Where the longest text leaves no room for what came out, that goes to a line of its own.
+    let column = judgements.iter().map(length).filter(|length| *length <= width / 2 + 4).max().unwrap_or(0);
+    let mut shown = BTreeSet::new();
+    for judgement in judgements {
+        let (color, sign) = sign(judgement.held);
+        let (text, outcome) = said(judgement);
+        // An expectation that is given twice is shown once.
+        if !shown.insert((text.clone(), outcome.clone())) {
+            continue;
+        }
+        let fits = length(judgement) <= column && 4 + column + 2 + outcome.chars().count() <= width;
+        let begins = format!("  {color}{sign}{RESET} ");
+        if fits {
+            let line = format!("{begins}{text:<column$}  {outcome}");
+            let _ = writeln!(out, "{}", line.trim_end());
+        } else {
+            paragraph(out, &begins, 4, &text, width, "");
+            if !outcome.is_empty() {
+                paragraph(out, &" ".repeat(6), 6, &outcome, width, "");
+            }
+        }
+    }
+}
+
+/// How many properties that nobody asserts were violated, by name.
+fn unasserted(out: &mut String, properties: &[PropertyOutcome], width: usize) {
+    let all = || properties.iter().filter(|property| !property.asserted);
+    let violated: Vec<&str> = all().filter(|one| one.violations > Some(0)).map(|one| one.name.as_str()).collect();
+    if !violated.is_empty() {
+        let text =
+            format!("violated, but not asserted ({} of {}): {}", violated.len(), all().count(), violated.join(", "));
+        paragraph(out, &format!("  {DIM}·{RESET} "), 4, &text, width, DIM);
+    }
+}

@@ -1,0 +1,67 @@
+//! The stored table of drills, and the words for its numbers.
+
+use dynamo_sim::Scenario;
+use serde_json::{Value as Json, json};
+
+use super::{cluster, with};
+
+/// A cluster of one region, with a case for each label and the nodes that crash in it.
+fn with_cases(cases: &[(&str, Json)]) -> Json {
+    let mut scenario = cluster(&["east"], 200, 100);
+    let point = |(label, nodes): &(&str, Json)| {
+        let crash = json!({ "at": "1s", "for": "2s", "crash": { "nodes": nodes, "announced": true } });
+        json!({ "label": label, "set": { "script": [crash] } })
+    };
+    scenario["duration"] = "4s".into();
+    scenario["sweep"] =
+        json!({ "axes": [{ "name": "drill", "cases": true, "points": cases.iter().map(point).collect::<Vec<_>>() }] });
+    scenario
+}
+
+/// Each rack has one copy of every key, so a quorum survives one rack, and nothing survives two.
+#[test]
+fn a_drill_with_several_targets_has_the_row_of_the_worst() {
+    let two_racks = json!(["rack:east-0", "rack:east-1"]);
+    let folder =
+        with(&with_cases(&[("down", json!("n1")), ("down:two", two_racks), ("down:one", json!("rack:east-2"))]));
+    let said = folder.exits("sweep x.json -j 1 -o out", 0, &["down east-0 and east-1 2 s, worst of 3 100% for 2 s"]);
+    assert!(!said.contains("down n1") && !said.contains("east-2"), "{said}");
+    folder.exits("report out --text --details", 0, &["down n1 2 s 0", "down east-2 2 s 0"]);
+    let rows = folder.json("out/summary.json")["cases"][0]["rows"].clone();
+    assert_eq!([0, 1, 2].map(|at| rows[at]["worst"] == true), [false, true, false]);
+    folder.ok("report out -o out.html");
+    let figure = folder.read("out.html");
+    assert!(figure.contains("data-setting=\"1\"") && !figure.contains("data-setting=\"0\""));
+}
+
+/// Local quorums overlap within a region, so without faults a read can miss only a write of the other region. That is
+/// under way for 30 ms, and each region writes each of the 100 keys 0.25 times a second: 0.75 % of 500 reads or so.
+#[test]
+fn few_stale_reads_are_counted_and_those_of_remote_writes_named() {
+    let mut scenario = cluster(&["east", "west"], 100, 100);
+    let folder = with(&scenario);
+    let says = ["reads –", "All stale reads missed only writes from another region"];
+    folder.exits("drill x.json none=5s -j 1 -o out", 0, &says);
+    let stale = &folder.json("out/summary.json")["cases"][0]["rows"][0]["stale_during"]["stale"];
+    folder.exits("report out --text", 0, &[&format!("none 0 {stale} reads")]);
+    // All clients in one region, at levels that do not overlap.
+    scenario["clients"][0]["location"] = "region:east".into();
+    scenario["clients"][0]["keys"]["uniform"]["count"] = 1.into();
+    scenario["cluster"]["replication"] = json!({ "r": "local_one", "w": "local_one" });
+    scenario["network"]["within_region"] = json!({ "exponential": { "mean": "5ms" } });
+    let drills = Scenario::from_text(&scenario.to_string()).and_then(|scenario| scenario.drills(&["none=1s"]));
+    let sweep = drills.and_then(|drills| drills.scenario().sweep()).expect("it runs");
+    let row = &sweep.cases()[0].rows[0];
+    assert!(row.stale_total > 0 && row.stale_remote == 0, "{row:?}");
+}
+
+#[test]
+fn a_strip_with_nothing_to_show_is_named_and_not_drawn() {
+    let mut scenario = cluster(&["east"], 100, 100_000);
+    scenario["cluster"]["data"] = "10GB".into();
+    let folder = with(&scenario);
+    folder.exits("drill x.json none=5s add-node -j 1 -o out", 0, &["The last drill simulates a sample"]);
+    folder.ok("report out -o out.html");
+    let page = folder.read("out.html");
+    assert!(page.contains("to draw: add-node.") && !page.contains("data-setting=\"1\""));
+}

@@ -279,7 +279,7 @@ impl Record {
                 windows: windows.map(|(number, window)| (window.name.clone(), values(number))).collect(),
                 unavailability: unavailability(config, measured),
                 unrecovered: recovery::outlasting_the_load(config, measured),
-                course: Course::of(config, measured).map(Box::new),
+                course: Course::of(config, played).map(Box::new),
             },
             distributions: Distributions {
                 latency,

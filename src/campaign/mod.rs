@@ -44,7 +44,7 @@ pub mod shrink;
 mod shrunk;
 pub mod statistics;
 mod status;
-mod sweep_notices;
+pub(crate) mod sweep_notices;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -236,6 +236,7 @@ mod tests {
             "properties",
             "notices",
             "guarantees",
+            "overview",
         ];
         assert_eq!(fields, documented);
     }

@@ -3,16 +3,14 @@
 use std::fmt::Write;
 
 use super::{BOLD, DIM, Extent, GREEN, RED, RESET, YELLOW, columns, paragraph};
-use crate::campaign::advice::Advice;
-use crate::campaign::advice::answer::{Answer, Fit, SettingFit};
-use crate::campaign::advice::bounds::{BoundFit, Requirement};
-use crate::campaign::advice::cases::candidates;
+use crate::campaign::advice::answer::{Answer, Bound, BoundFit, Fit, SettingFit};
 use crate::campaign::advice::evidence::BEFORE;
 use crate::campaign::advice::harms::worse_than_seen;
 use crate::campaign::advice::precision::{FIRST_LOOK, Precision};
-use crate::campaign::advice::sampling::Sampling;
+use crate::measure::Metric;
 use crate::measure::metrics::Unit;
 use crate::measure::wording::{beside, counted, interval, limit, share};
+use crate::results::summaries::SummaryOfSweep;
 
 /// Stands for a space at which a line is not broken.
 const GLUE: &str = "\u{1}";
@@ -27,18 +25,24 @@ pub(super) fn sign(fit: Fit) -> (&'static str, &'static str) {
 }
 
 /// The statement with its warnings, the numbers of the setting to take, then the settings by verdict.
-pub(super) fn answer(out: &mut String, advice: &Advice, answer: &Answer, extent: Extent, width: usize) {
+pub(super) fn answer(
+    out: &mut String,
+    sweep: &SummaryOfSweep,
+    answer: &Answer,
+    is_choice: bool,
+    extent: Extent,
+    width: usize,
+) {
     paragraph(out, "  ", 2, &answer.statement, width, BOLD);
     answer.warnings.iter().for_each(|text| paragraph(out, &format!("  {YELLOW}!{RESET} "), 4, text, width, YELLOW));
     for limit in answer.load_limits.iter().filter(|limit| !answer.statement.starts_with(&limit.text)).take(extent.of(5))
     {
         paragraph(out, &format!("  {GREEN}▸{RESET} "), 4, &limit.text, width, "");
     }
-    let is_choice = advice.sampling == Sampling::Choice;
-    let firsts: Vec<usize> = candidates(&advice.contenders).iter().map(|cases| cases[0]).collect();
-    let has_cases = firsts.len() < advice.contenders.len();
+    let firsts: Vec<usize> = sweep.cases.iter().filter_map(|table| Some(table.rows.first()?.setting)).collect();
+    let has_cases = sweep.cases.iter().any(|table| table.rows.len() > 1);
     match answer.choice().filter(|_| is_choice && answer.best.len() == 1) {
-        Some(choice) if !has_cases => chosen(out, advice, choice, width),
+        Some(choice) if !has_cases => chosen(out, sweep, answer, choice, width),
         _ => {
             let bounds: Vec<String> = answer.bounds.iter().map(|bound| bound.text.replace(' ', GLUE)).collect();
             glued(out, "  ", 2, &bounds.join("; "), width);
@@ -65,14 +69,13 @@ pub(super) fn answer(out: &mut String, advice: &Advice, answer: &Answer, extent:
 }
 
 /// Each bound with the value of the setting to take, and its harms whether they have a bound or not.
-fn chosen(out: &mut String, advice: &Advice, choice: &SettingFit, width: usize) {
-    let room = advice.requirements.iter().map(|one| columns(&one.bound.text)).max().unwrap_or(0).min(width / 2);
-    for (requirement, fit) in advice.requirements.iter().zip(&choice.bounds) {
-        let text = requirement.bound.text.replace(' ', GLUE)
-            + &GLUE.repeat(room.saturating_sub(columns(&requirement.bound.text)));
-        glued(out, "    ", 6, &format!("{text}{GLUE} {}", measured(requirement, fit)), width);
+fn chosen(out: &mut String, sweep: &SummaryOfSweep, answer: &Answer, choice: &SettingFit, width: usize) {
+    let room = answer.bounds.iter().map(|bound| columns(&bound.text)).max().unwrap_or(0).min(width / 2);
+    for (bound, fit) in answer.bounds.iter().zip(&choice.bounds) {
+        let text = bound.text.replace(' ', GLUE) + &GLUE.repeat(room.saturating_sub(columns(&bound.text)));
+        glued(out, "    ", 6, &format!("{text}{GLUE} {}", measured(bound, fit)), width);
     }
-    let harms = advice.harms.iter().filter(|harm| harm.setting == choice.setting);
+    let harms = sweep.harms.iter().filter(|harm| harm.setting == choice.setting);
     let harms: Vec<String> = harms
         .map(|harm| match harm.total {
             0 => format!("no {}", harm.kind.words()),
@@ -85,13 +88,15 @@ fn chosen(out: &mut String, advice: &Advice, choice: &SettingFit, width: usize) 
 }
 
 /// The value of a bound that is met, with its interval.
-fn measured(requirement: &Requirement, fit: &BoundFit) -> String {
-    let Some((query, limit)) = requirement.query().zip(requirement.bound.limit) else { return "never violated".into() };
-    let shown = |value: f64| beside(value, limit, query.metric.unit());
+fn measured(bound: &Bound, fit: &BoundFit) -> String {
+    let Some((column, limit)) = bound.metric.as_deref().zip(bound.limit) else { return "never violated".into() };
+    let paths = [Unit::Count, Unit::Ms, Unit::Bytes, Unit::PerSecond].map(|unit| column.strip_suffix(unit.suffix()));
+    let unit = paths.into_iter().flatten().find_map(Metric::from_path).map_or(Unit::Ratio, |metric| metric.unit());
+    let shown = |value: f64| beside(value, limit, unit);
     match (fit.value, fit.low.zip(fit.high)) {
         (Some(value), Some((low, high))) if low < high => {
             // One failure gives an end with a dozen nines, which says nothing.
-            let is_all = query.metric.unit() == Unit::Fraction && 1.0 - high < (1.0 - value) / 1e3;
+            let is_all = unit == Unit::Fraction && 1.0 - high < (1.0 - value) / 1e3;
             format!("{} {}", shown(value), interval(value, (low, if is_all { 1.0 } else { high }), &shown))
         }
         (value, _) => shown(value.unwrap_or(f64::INFINITY)),

@@ -17,7 +17,6 @@ use crate::campaign::advice::promise::Overlap;
 use crate::campaign::guarantees::PropertyGuarantee;
 use crate::check::Verdict;
 use crate::encoding::{Encoded, Mismatch, Named, keyed, record};
-use crate::measure::Metric;
 use crate::measure::metrics::Unit;
 use crate::measure::number::plain;
 use crate::protocol::config::Quorum;
@@ -318,9 +317,10 @@ pub(crate) fn schema() -> Json {
     })
 }
 
+#[cfg(feature = "cli")]
 impl SummaryOfRun {
     /// A metric of the whole run, if it has a value.
-    pub(crate) fn metric(&self, metric: &Metric) -> Option<f64> {
+    pub(crate) fn metric(&self, metric: &crate::measure::Metric) -> Option<f64> {
         self.metrics.get(&metric.column())?.number()
     }
 }
@@ -331,6 +331,7 @@ impl SummaryOfSweep {
     }
 
     /// What a setting is called.
+    #[cfg(feature = "cli")]
     pub(crate) fn name_of(&self, setting: usize) -> &str {
         self.settings.get(setting).map_or("", |setting| &setting.name)
     }

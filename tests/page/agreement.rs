@@ -78,7 +78,7 @@ fn the_key_numbers_of_a_page_are_those_of_the_screen() {
     for (screen, says) in [
         (&run, format!("stale reads {} (", tile(0, "stale.reads"))),
         (&run, format!("lost writes {} ", tile(0, "lost.writes"))),
-        (&run, format!("{} delivered", tile(0, "hints.delivered"))),
+        (&run, format!("read repairs {} ", tile(0, "read_repair.writes"))),
         (&sweep, format!("with {} stale read", tile(1, "stale.reads"))),
         (&sweep, format!("with {} failed operation", tile(1, "failed"))),
         (&choice, format!(" {} stale read", tile(2, "stale.reads"))),

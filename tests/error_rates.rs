@@ -97,8 +97,7 @@ impl Study {
     fn percentile(&mut self, what: &str, runs: &[Distributions], asked: (&str, Option<&str>), most: [f64; 3]) {
         let truth = pooled(&below(asked, 1.0), runs.iter()).value;
         let bound = below(asked, truth);
-        let readings: Vec<Reading> =
-            runs.iter().map(|run| Reading::Events(bound.beyond(run).expect("it has gets"))).collect();
+        let readings: Vec<Reading> = runs.iter().map(|run| bound.read_latencies(run).expect("it has gets")).collect();
         self.verdicts(what, &bound, [most[0], most[1]], |draws| *one_of(&readings, draws));
         self.measure(format!("the interval misses {what}, 40 seeds"), most[2], |draws| {
             let drawn: Vec<&Distributions> = (0..40).map(|_| one_of(runs, draws)).collect();
@@ -246,8 +245,8 @@ fn the_page_of_error_rates_is_current() {
     let (p99, p999) = (("get.latency.p99", None), ("get.latency.p999", None));
     study.percentile("the P99 of `no-queue`", &latencies("sure/no-queue", &[], 800), p99, [0.025, 0.025, 0.06]);
     let busy = latencies("sure/busy-queue", &[], 800);
-    study.percentile("the P99 of `busy-queue`", &busy, p99, [0.04, 0.12, 0.12]);
-    study.percentile("the P99.9 of `busy-queue`", &busy, p999, [0.2, 0.9, 0.4]);
+    study.percentile("the P99 of `busy-queue`", &busy, p99, [0.025, 0.05, 0.12]);
+    study.percentile("the P99.9 of `busy-queue`", &busy, p999, [0.025, 0.05, 0.4]);
     study.losses("`one-copy-wins` with one copy", &copies.evidence.settings[0], [0.05; 2]);
     study.losses("`copysets` with one token", copysets, [0.06, 0.3]);
     let mut page = String::from(

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value as Json, json};
 
 use super::{Error, Plan, Scenario, Sweep};
-use crate::campaign::advice::axes::{CANDIDATES, FITS, QUORUM_PATHS, Role, is_of_fits};
+use crate::campaign::advice::axes::{CANDIDATES, FITS, QUORUM_PATHS, Role, is_of_fits, own_quorums};
 use crate::campaign::advice::estimate::SEEDS_MIN;
 use crate::campaign::advice::precision::FIRST_LOOK;
 use crate::campaign::advice::promise::{candidates, level_of, levels};
@@ -14,6 +14,7 @@ use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::fold::window_vocabulary;
 use crate::campaign::{Campaign, MAX_RUNS, Replication};
 use crate::measure::Metric;
+use crate::measure::wording::list;
 use crate::scenario::decode::Decode;
 use crate::scenario::errors::nearest;
 use crate::scenario::levels::written;
@@ -24,6 +25,8 @@ use crate::scenario::{Loaded, requirement};
 /// The default budgets, in seeds for each setting.
 const CHOICE_BUDGET: u64 = 80;
 const PRECISION_BUDGET: u64 = 200;
+
+const AXES: &str = "sweep.axes";
 
 /// What a sweep is to find out, beyond its expectations.
 #[derive(Clone, Debug, Default)]
@@ -119,6 +122,10 @@ impl Scenario {
             let notice = "only the best fit is used; `sweep --require` with the chosen setting tests the others";
             campaign.loaded.notices.push(format!("sweep.axes.{FITS}: {notice}"));
         }
+        if scenario.set[self.set.len()..].iter().any(|(path, _)| path == AXES) {
+            let notices = kept_quorums(&campaign.loaded);
+            campaign.loaded.notices.extend(notices);
+        }
         if campaign.requirements.is_empty() {
             return Err(self.error(
                 "no bounds to choose by: give some, like --require 'get.latency.p999<20ms', or write expectations without \
@@ -130,7 +137,8 @@ impl Scenario {
         scenario.plan(scenario.sampled(campaign, Sampling::Choice, budget)?)
     }
 
-    /// Adds the axis of N, R and W, if there is no other but cases. What an override fixes stays as it is.
+    /// Adds the axis of N, R and W, if there is no other but cases. What an override fixes stays as it is, and so does
+    /// what no client uses.
     fn with_candidates(self) -> Result<Scenario, Error> {
         // A bound may be one that the scenario's own N, R and W rule out.
         let own = self.clone().overrides([("expect".into(), "[]".into())]).campaign()?;
@@ -145,14 +153,15 @@ impl Scenario {
         let own_levels =
             [written(replication.r, replication.read_level), written(replication.w, replication.write_level)];
         let has_levels = replication.read_level.is_some() || replication.write_level.is_some();
+        let unused = own_quorums(&own.loaded.base).map(|(_, is_unused)| is_unused);
+        let is_fixed = [0, 1, 2].map(|at| unused[at] || self.set.iter().any(|(set, _)| set == QUORUM_PATHS[at]));
         if replication.per_region.is_some() {
             let regions = crate::scenario::world::World::of(&own.loaded.base).regions.len();
-            return Ok(self.with_levels(regions, own_levels, cases));
+            return Ok(self.with_levels(regions, own_levels, [is_fixed[1], is_fixed[2]], cases));
         }
         let (config, _) = own.config(0, own.seeds.0).map_err(|reason| self.error(reason))?;
         let Replication { n, r, w, nodes, .. } = Replication::of(&config);
         let own = [n, r, w].map(u32::from);
-        let is_fixed = QUORUM_PATHS.map(|path| self.set.iter().any(|(set, _)| set == path));
         let fitting = candidates(own, nodes as u32).into_iter();
         let points = fitting.filter(|one| (0..3).all(|at| !is_fixed[at] || one[at] == own[at])).map(|one| {
             let value = |at: usize| match at {
@@ -170,13 +179,13 @@ impl Scenario {
     /// Puts an axis before those of cases.
     fn with_axis(self, axis: Json, cases: &[Axis]) -> Scenario {
         let axes: Json = std::iter::once(axis).chain(cases.iter().map(Decode::encode)).collect();
-        self.overrides([("sweep.axes".into(), axes.to_string())])
+        self.overrides([(AXES.into(), axes.to_string())])
     }
 
     /// Adds an axis of consistency levels, with the scenario's own among them. The copies of each region stay.
-    fn with_levels(self, regions: usize, own: [Json; 2], cases: &[Axis]) -> Scenario {
+    fn with_levels(self, regions: usize, own: [Json; 2], is_fixed: [bool; 2], cases: &[Axis]) -> Scenario {
         let paths = [QUORUM_PATHS[1], QUORUM_PATHS[2]];
-        let free: Vec<usize> = (0..2).filter(|at| self.set.iter().all(|(set, _)| set != paths[*at])).collect();
+        let free: Vec<usize> = (0..2).filter(|at| !is_fixed[*at]).collect();
         if free.is_empty() {
             return self;
         }
@@ -234,6 +243,18 @@ impl Scenario {
         campaign.rank_by = self.order(|| Ok(campaign.loaded.clone()))?;
         Ok(campaign)
     }
+}
+
+/// Says which groups of clients the candidates leave as they are.
+fn kept_quorums(loaded: &Loaded) -> Vec<String> {
+    let kept = own_quorums(&loaded.base).into_iter().zip(["n", "r", "w"]).filter(|((groups, _), _)| !groups.is_empty());
+    let notice = |((groups, _), field): ((Vec<&str>, bool), &str)| {
+        let (first, all) = (groups[0], list(groups.iter().copied(), 4));
+        format!(
+            "clients {all} keep their own `{field}` in every candidate; `--set clients.{first}.{field}=null` lets it vary"
+        )
+    };
+    kept.map(notice).collect()
 }
 
 /// `3/one/quorum`. A level without a name is called `own`, since only the scenario's own can be one.

@@ -12,9 +12,9 @@ use std::{fmt, io};
 #[doc(hidden)]
 pub use self::Aggregate as Folded;
 use super::course::Course;
-use super::play::{Checks, RunResult, RunSummaries, RunSummary, scope};
+use super::play::{Checks, REGION, RunResult, RunSummaries, RunSummary, scope};
 use super::pool::{Percentile, Pool, Population, Times};
-use super::recovery;
+use super::{gate, recovery};
 use crate::cluster::config::{Action, RunConfig, WindowSpan};
 use crate::kernel::sort;
 use crate::measure::freshness::Freshness;
@@ -194,7 +194,8 @@ pub struct Distributions {
     pub freshness: Freshness,
     /// The operations that never ended, by kind.
     pub unfinished: [u64; MetricOp::ALL.len()],
-    /// Latencies in a window, of a group or from the sending: those with a bound, and those before the first fault.
+    /// Latencies in a window, of a group or from the sending: those with a bound, those before the first fault, and where
+    /// regions are measured those during the faults, of all clients and of each region.
     pub pools: BTreeMap<Population, Pool>,
 }
 
@@ -293,13 +294,23 @@ impl Record {
 
 fn pools(config: &RunConfig, played: &RunResult, measured: &Measured) -> BTreeMap<Population, Pool> {
     let asked = played.answers.keys().filter_map(Percentile::of).map(|percentile| percentile.population);
-    let headline = [MetricOp::Get, MetricOp::Put, MetricOp::Update].map(|op| Population::of(op, Some("before")));
+    let mut places = vec![("before", None)];
+    if config.by_region {
+        let regions = config.region_names.iter().filter(|_| config.region_names.len() > 1);
+        places.push(("during", None));
+        places.extend(regions.map(|region| ("during", Some(format!("{REGION}{region}")))));
+    }
+    let headline = places.into_iter().flat_map(|(window, client)| {
+        let of = |op| Population { client: client.clone(), ..Population::of(op, Some(window)) };
+        [MetricOp::Get, MetricOp::Put, MetricOp::Update].map(of)
+    });
     let pool = |population: Population| {
         let scope = scope(config, &population.narrow())?;
         let pool = Pool::of(measured.tally(scope.window, scope.client), &population);
         (pool.ok.count + pool.failed > 0 && measured.has_full_load()).then_some((population, pool))
     };
-    asked.chain(headline).filter(|population| !population.is_whole()).filter_map(pool).collect()
+    let all: BTreeSet<Population> = asked.chain(headline).filter(|population| !population.is_whole()).collect();
+    all.into_iter().filter_map(pool).collect()
 }
 
 /// Share of operations that failed in the worst window of a fault, else while there were faults, else in all.
@@ -607,7 +618,14 @@ impl Aggregate {
 
     /// What expectations are judged by.
     pub fn kept(&self, wanted: &Checks) -> RunSummaries {
-        RunSummaries::new(wanted, self.runs.values().map(|(kept, _)| Arc::clone(kept)))
+        let complete = |(kept, _): &(Arc<RunSummary>, Place)| {
+            // Where the latencies cannot be read, the bound stays inconclusive.
+            match gate::is_incomplete(wanted, kept).then(|| self.latencies(kept)) {
+                Some(Ok(latencies)) => Arc::new(gate::completed(wanted, kept, &latencies)),
+                Some(Err(_)) | None => Arc::clone(kept),
+            }
+        };
+        RunSummaries::new(wanted, self.runs.values().map(complete))
     }
 }
 

@@ -27,10 +27,12 @@
 
 pub(crate) mod abort;
 pub mod advice;
+pub(crate) mod backlog;
 pub mod course;
 pub mod expect;
 pub(crate) mod fit;
 pub mod fold;
+pub(crate) mod gate;
 pub(crate) mod guarantees;
 pub mod ladder;
 pub(crate) mod nines;
@@ -149,7 +151,7 @@ impl Campaign {
         }
         let expectations = expect::expectations(&loaded)?;
         let mut campaign = Campaign {
-            wanted: Checks::of(&expectations),
+            wanted: gate::checks(&loaded, &expectations),
             requirements: Vec::new(),
             risks: Arc::default(),
             loaded,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 #[doc(hidden)]
 pub use self::{Checks as Wanted, RunResult as Played, RunSummaries as KeptRuns, RunSummary as Kept};
-use super::{Status, outlook, recovery};
+use super::{Status, gate, outlook, recovery};
 use crate::check::audit::Auditor;
 use crate::check::expectation::{Expectation, Narrow, Query, Subject};
 use crate::check::judge::{Judge, Wants};
@@ -189,6 +189,7 @@ pub(crate) fn play_while(
         end.notices.extend(unrecovered.as_deref().map(recovery::notice));
     }
     let answer = |query: &Query| match (&measured, scope(config, &query.narrow)) {
+        (Some(measured), _) if gate::is_auxiliary(query) => gate::answer(config, measured, query),
         (Some(measured), Some(scope)) => measured.value(&query.metric, &scope),
         _ => MetricValue::NothingToMeasure,
     };
@@ -280,7 +281,7 @@ fn is_judged(config: &RunConfig) -> bool {
     config.measure.judge && (!config.groups.is_empty() || !config.scripted.is_empty())
 }
 
-/// What stands before a region in the place of a group of clients. No name has a colon.
+/// What stands before a region in the place of a group of clients. No name has a colon. Alone it means the clients in no region.
 pub(crate) const REGION: &str = "region:";
 
 /// The clients of a region in a [`Scope`]; the number after the last region means those in none.
@@ -297,6 +298,7 @@ pub fn scope(config: &RunConfig, narrow: &Narrow) -> Option<Scope> {
     let client = match narrow.client.as_deref() {
         None => None,
         Some(name) => Some(match name.strip_prefix(REGION) {
+            Some("") => clients_in(config, config.region_names.len()),
             Some(region) => clients_in(config, config.region_names.iter().position(|known| known == region)?),
             None => GroupId(group_names(config).position(|group| group == name)? as u16),
         }),
@@ -327,6 +329,8 @@ pub fn step_name(config: &RunConfig, step: u32) -> String {
 #[derive(Clone, Debug, Default)]
 pub struct RunSummaries {
     queries: Vec<Query>,
+    /// The same without the auxiliary ones.
+    written: Vec<Query>,
     properties: Vec<Property>,
     runs: Vec<Arc<RunSummary>>,
 }
@@ -337,7 +341,8 @@ impl RunSummaries {
         let mut runs: Vec<Arc<RunSummary>> = runs.into_iter().map(Into::into).collect();
         sort::by_key(&mut runs, |run| (run.setting, run.seed));
         let (queries, properties) = (wanted.queries.iter().cloned(), wanted.properties.iter().copied());
-        RunSummaries { queries: queries.collect(), properties: properties.collect(), runs }
+        let written = queries.clone().filter(|query| !gate::is_auxiliary(query)).collect();
+        RunSummaries { queries: queries.collect(), written, properties: properties.collect(), runs }
     }
 
     /// In the order of settings, then of seeds.
@@ -347,7 +352,7 @@ impl RunSummaries {
 
     /// What the expectations asked of each run.
     pub fn queries(&self) -> &[Query] {
-        &self.queries
+        &self.written
     }
 
     /// The runs of a setting, in the order of seeds.

@@ -94,6 +94,14 @@ impl Times<'_> {
         };
         slow + self.failed
     }
+
+    /// How many failed or were slower than halfway between the median and a time in nanoseconds.
+    ///
+    /// Under queueing the few operations beyond a high percentile come in rare bursts, and runs that miss those seem to
+    /// agree. Halfway there bursts are common, so the spread between runs shows them.
+    pub fn count_near(self, ns: u64) -> u64 {
+        self.count_from(self.quantile(0.5).map_or(ns, |median| median.min(ns).midpoint(ns)), true)
+    }
 }
 
 /// A percentile of the latency of a population, or its maximum.

@@ -31,11 +31,13 @@ fn what_can_never_end_is_unfinished_and_leaves_the_latencies_open_that_it_decide
     let expecting =
         |expect: &str| run("never-answered", &[&NO_TIMEOUTS[..], &[&format!("expect=[{expect}]")]].concat());
     let stuck = expecting(r#"{"metric": "get.latency.p99", "at_most": "5ms"}"#);
-    stuck.must_exit(3).must_say("get 19,887 89.73%").must_say("unfinished 2,042").must_say("≥ ");
+    stuck.must_exit(1).must_say("10.3% of gets failed, and it allows 1%");
+    stuck.must_say("get 19,887 89.73%").must_say("unfinished 2,042").must_say("≥ ");
     assert!(stuck.summary["virtual_ms"].as_f64().is_some_and(|ms| ms < 10_010.0), "nothing is left to wait for");
     assert_accounted(&stuck, "get");
     expecting(r#"{"metric": "get.latency.p50", "at_most": "5ms"}"#).must_exit(0);
-    expecting(r#"{"metric": "get.latency.p99", "at_most": "0.1ms"}"#).must_exit(1).must_say("measured at least");
+    expecting(r#"{"metric": "get.latency.p99", "at_least": "0.01ms", "at_most": "5ms"}"#).must_exit(3);
+    expecting(r#"{"metric": "get.latency.mean", "at_most": "0.1ms"}"#).must_exit(1).must_say("measured at least");
     expecting(r#"{"metric": "get.latency.max", "at_least": "0.1ms"}"#).must_exit(0);
     expecting(r#"{"metric": "get.success_worst", "at_least": 0.999}"#).must_exit(1);
 }

@@ -1,8 +1,10 @@
 //! An answer is as sure as it says: rare bad runs, runs that end too soon, and screens that a person can read.
 
+mod one_rule;
 mod percentiles;
 mod recovery;
 mod screens;
+mod uneven;
 
 use dynamo_sim::Scenario;
 

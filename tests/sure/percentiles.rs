@@ -26,6 +26,14 @@ fn a_few_ruined_runs_are_not_averaged_away() {
 }
 
 #[test]
+fn bursts_that_the_runs_have_missed_do_not_make_a_percentile_meet_its_bound() {
+    // The P99.9 of M/M/1 is ln 1000 / (2000 − 1600) s = 17.27 ms. These 80 runs have too few long bursts to show it.
+    let answer = chosen(field("busy-queue"), "get.latency.p999<17.2ms", 61);
+    assert_eq!(answer.settings[0].fit, Fit::Undecided, "{}", answer.statement);
+    assert!(answer.settings[0].bounds[0].value < Some(17.2), "{answer:?}");
+}
+
+#[test]
 fn no_single_run_needs_enough_samples_and_a_verdict_admits_what_it_has_not_seen() {
     let answer = chosen(field("no-queue"), "get.latency.p999<17ms", 1);
     let (setting, bound) = (&answer.settings[0], &answer.settings[0].bounds[0]);
@@ -92,7 +100,7 @@ fn the_fewest_nodes_that_meet_a_bound_are_one_command() {
         scenario.clone().rank_by("nodes").and_then(|by| by.choose()).expect("it runs").answer().expect("it is chosen");
     let verdicts: Vec<_> = answer.settings.iter().map(|one| (&one.name[..], one.fit, one.seeds)).collect();
     assert_eq!(verdicts, [("nodes=6", Fit::Meets, 6), ("nodes=12", Fit::Undecided, 5), ("nodes=3", Fit::Fails, 5)]);
-    assert!(answer.statement.starts_with("nodes=6 has the lowest value of nodes"), "{}", answer.statement);
+    assert!(answer.statement.starts_with("6 nodes are the fewest that meet the bound"), "{}", answer.statement);
     assert!(answer.settings[1].is_unconfirmed());
     let said = |by: Result<Scenario, dynamo_sim::Error>| by.expect_err("it is no order").to_string();
     assert!(said(scenario.clone().rank_by("node")).contains("did you mean `nodes`"));

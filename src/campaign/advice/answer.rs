@@ -101,7 +101,7 @@ pub(super) fn answer(
     let ranking = Ranking::new(contenders, evidence, rank_by);
     let mut settings = Vec::new();
     for (setting, (contender, samples)) in contenders.iter().zip(&evidence.settings).enumerate() {
-        let (looks, seeds) = (trial.verdicts(samples, &evidence.latencies[setting]), samples.len());
+        let (looks, seeds) = (trial.look(samples, Some(&evidence.latencies[setting])), samples.len());
         let standing = trial.standing(&looks, seeds);
         let (text, bounds) =
             (trial.text(standing, &looks, seeds), looks.into_iter().map(|look| look.verdict).collect());
@@ -130,6 +130,7 @@ pub(super) fn answer(
         load_limits: Vec::new(),
         warnings: super::warnings(evidence),
     };
+    answer.warnings.extend(failing_groups(&answer, trial, contenders, evidence));
     // A line of loads would be of one case.
     if first_cases.len() == contenders.len() {
         answer.load_limits = load_limits(&answer, contenders);
@@ -153,6 +154,19 @@ pub(super) fn answer(
     answer
 }
 
+/// A warning for each setting to take that meets the bounds only because some group of clients is small.
+fn failing_groups(answer: &Answer, trial: &Trial<'_>, contenders: &[Contender], evidence: &Evidence) -> Vec<String> {
+    let best = cases::candidates(contenders).into_iter().filter(|cases| answer.best.contains(&cases[0]));
+    let warning = |setting: usize| {
+        let groups = trial.failing_groups(&evidence.settings[setting], &evidence.latencies[setting]);
+        (!groups.is_empty()).then(|| {
+            let (name, groups) = (&contenders[setting].name, groups.join("; "));
+            format!("with {name}, {groups}. To bound one group alone, write an expectation with `client`")
+        })
+    };
+    best.filter_map(|cases| cases.into_iter().find_map(warning)).collect()
+}
+
 fn statement(answer: &Answer, trial: &Trial<'_>, ranking: &Ranking<'_>, (load_varies, cases): (bool, usize)) -> String {
     let bounds = match answer.bounds.len() {
         1 => "the bound".to_string(),
@@ -174,7 +188,9 @@ fn statement(answer: &Answer, trial: &Trial<'_>, ranking: &Ranking<'_>, (load_va
     let seeds = answer.settings.iter().map(|one| one.seeds).max().unwrap_or(0);
     let is_within = |one: &&SettingFit| {
         let mut bounds = one.bounds.iter().zip(trial.requirements);
-        cases == 1 && bounds.all(|(fit, bound)| fit.value.is_some_and(|value| bound.allows(value)))
+        // A note on an undecided bound says why more seeds would not help.
+        let may_meet = one.bounds.iter().all(|bound| bound.fit == Fit::Meets || bound.note.is_empty());
+        cases == 1 && may_meet && bounds.all(|(fit, bound)| fit.value.is_some_and(|value| bound.allows(value)))
     };
     let so_far = answer.with(Fit::Undecided).find(is_within).filter(|_| has_order);
     let so_far = so_far.map_or(String::new(), |one| format!("; {} is the first within {bounds} so far", one.name));
@@ -200,14 +216,15 @@ fn of_choice(answer: &Answer, best: &SettingFit, ranking: &Ranking<'_>, bounds: 
         if names.is_empty() { names } else { format!("; {words}: {names}") }
     };
     let (claim, tied, ahead) = match ranking.by {
-        Some(_) => (format!("has the {} of the settings that meet", answer.order), "as good", "better"),
-        None if answer.order.is_empty() => ("meets".into(), "as cheap", ""),
-        None => ("is the cheapest setting that meets".into(), "as cheap", "cheaper"),
+        Some(by) if by.counts_things() => (by.claim(best.setting, &best.name), "as few", "fewer"),
+        Some(by) => (by.claim(best.setting, &best.name), "as good", "better"),
+        None if answer.order.is_empty() => (format!("{} meets", best.name), "as cheap", ""),
+        None => (format!("{} is the cheapest setting that meets", best.name), "as cheap", "cheaper"),
     };
     let tied = match is_choice {
         true => others(Fit::Undecided, Ordering::Equal, &format!("{tied} but not confirmed")),
         false => others(Fit::Meets, Ordering::Equal, tied),
     };
     let ahead = others(Fit::Undecided, Ordering::Less, &format!("{ahead} but undecided"));
-    format!("{} {claim} {bounds}{tied}{ahead}", best.name)
+    format!("{claim} {bounds}{tied}{ahead}")
 }

@@ -3,7 +3,7 @@
 use super::load_limit::{LoadPoint, load_axis};
 use super::promise::Promise;
 use crate::campaign::Replication;
-use crate::scenario::spec::Axis;
+use crate::scenario::spec::{Arrival, Axis, ClientGroup, Spec};
 use crate::scenario::sweep::written_name;
 use crate::scenario::{Loaded, build};
 
@@ -21,6 +21,27 @@ pub(crate) fn is_of_fits(axis: &Axis) -> bool {
 
 /// The fields that [`CANDIDATES`] sets.
 pub const QUORUM_PATHS: [&str; 3] = ["cluster.replication.n", "cluster.replication.r", "cluster.replication.w"];
+
+/// For each of N, R and W: the groups of clients that have their own, and whether that leaves none to use the cluster's.
+pub(crate) fn own_quorums(spec: &Spec) -> [(Vec<&str>, bool); 3] {
+    let has_own = |group: &ClientGroup| {
+        [
+            group.n.is_some(),
+            group.r.is_some() || group.read_level.is_some(),
+            group.w.is_some() || group.write_level.is_some(),
+        ]
+    };
+    let uses = |ClientGroup { mix, arrival, .. }: &ClientGroup| {
+        let does_both = mix.update + mix.remove + mix.write_then_read > 0.0 || matches!(arrival, Arrival::Trace(_));
+        [true, does_both || mix.get > 0.0, does_both || mix.put + mix.delete > 0.0]
+    };
+    std::array::from_fn(|at| {
+        let users = || spec.clients.iter().filter(|group| uses(group)[at]);
+        let names: Vec<&str> = users().filter(|group| has_own(group)[at]).map(|group| &*group.name).collect();
+        let is_unused = !names.is_empty() && names.len() == users().count();
+        (names, is_unused)
+    })
+}
 
 /// What an axis varies.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -116,11 +137,15 @@ pub struct Case {
 impl Contender {
     /// The setting with these labels, one for each axis.
     pub fn new(axes: &[AxisRole], labels: &[String], replication: Replication, promises: Vec<Promise>) -> Contender {
+        let [r, w] = replication.labels();
+        Contender::with_quorum(axes, labels, [replication.n.to_string(), r, w], promises)
+    }
+
+    fn with_quorum(axes: &[AxisRole], labels: &[String], [n, r, w]: [String; 3], promises: Vec<Promise>) -> Contender {
         let described = |is_wanted: &dyn Fn(&AxisRole) -> bool| {
             let values = axes.iter().zip(labels).filter(|(axis, _)| is_wanted(axis));
             values.map(|(axis, label)| format!("{}={label}", axis.name)).collect::<Vec<_>>().join(" ")
         };
-        let (n, [r, w]) = (replication.n, replication.labels());
         let quorum =
             if axes.iter().any(|axis| axis.sets_only_quorums) { format!("N={n} R={r} W={w}") } else { String::new() };
         let name = format!("{quorum} {}", described(&|axis| !axis.sets_only_quorums)).trim().to_string();
@@ -158,7 +183,14 @@ impl Contender {
                 build::run_config(&setting.spec, seed, &loaded.files).map_err(|wrong| wrong.join("\n"))?.config;
             let labels: Vec<String> = setting.values.iter().map(|value| value.value.label()).collect();
             let replication = Replication::of_setting(&setting.spec, &config);
-            let contender = Contender::new(&roles, &labels, replication, Promise::of_clients(&config));
+            let [r, w] = replication.labels();
+            let mut quorum = [replication.n.to_string(), r, w];
+            // An answer must not recommend a value with which no client was tried.
+            if axes.iter().any(|axis| axis.name.0 == CANDIDATES) {
+                let unused = quorum.iter_mut().zip(own_quorums(&setting.spec)).filter(|(_, (_, is_unused))| *is_unused);
+                unused.for_each(|(label, _)| *label = "own".into());
+            }
+            let contender = Contender::with_quorum(&roles, &labels, quorum, Promise::of_clients(&config));
             Ok(Contender { load_point: load.and_then(|load| LoadPoint::of(axes, &labels, load)), ..contender })
         });
         settings.collect()

@@ -6,11 +6,12 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-use super::estimate::{Estimate, Events, SEEDS_MIN, mean, pooled};
-use super::evidence::{events, number, successes};
+use super::estimate::{Estimate, Events, SEEDS_MIN, mean, most_slow, pooled};
+use super::evidence::{events, number};
 use super::harms::{HarmKind, worse_than_seen};
 use super::latency::Latency;
 use crate::campaign::fold::{Distributions, Row};
+use crate::campaign::gate::{self, Part};
 use crate::campaign::nines::{Risks, TOO_CLOSE, margin};
 use crate::campaign::play::{Checks, RunSummary};
 use crate::campaign::pool::Percentile;
@@ -92,9 +93,14 @@ record! {
 /// What one run says of a bound.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Reading {
-    /// A share with its counts. For a share of successes the events are the failures; for a percentile, the operations
-    /// that fail or are slower than the limit.
+    /// A share with its counts. For a share of successes the events are the failures.
     Events(Events),
+    /// Of a percentile: the operations that fail or are slower than the limit, and the number of those that are slower than
+    /// halfway between the median and the limit.
+    Slow {
+        beyond: Events,
+        near: u64,
+    },
     /// Any other number; for a property, 1 if it was violated.
     Value(f64),
     /// A latency that unfinished operations decide.
@@ -112,6 +118,16 @@ pub enum Reading {
     Exempt,
 }
 
+impl Reading {
+    fn events(self) -> Option<Events> {
+        if let Reading::Events(events) | Reading::Slow { beyond: events, .. } = self { Some(events) } else { None }
+    }
+
+    fn near(self) -> Option<Events> {
+        if let Reading::Slow { beyond, near } = self { Some(Events { count: near, ..beyond }) } else { None }
+    }
+}
+
 /// A bound with what it takes to judge it.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Requirement {
@@ -121,6 +137,8 @@ pub struct Requirement {
     known: Vec<Reading>,
     /// The settings that it applies to, in order; `None` for all.
     settings: Option<Vec<u32>>,
+    /// The same bound for regions and for groups of clients.
+    pub(super) parts: Vec<(Part, Requirement)>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -146,6 +164,8 @@ pub struct Look {
     pub is_stuck: bool,
     /// Whether the interval has values on both sides of the limit.
     pub is_open: bool,
+    /// The place among the parts of its bound of the region that it is about; `None` for all clients.
+    pub(super) part: Option<usize>,
 }
 
 /// The expectations that ask the same of every setting. Those with `where`, `versus` or `along` describe particular
@@ -164,13 +184,22 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
                 let bound =
                     Bound { text, expectation: number, metric: None, window: None, limit: None, is_upper: true };
                 let target = Target::Properties { asserted: properties.clone(), is_all: *is_all };
-                found.push(Requirement { bound, target, known: Vec::new(), settings: None });
+                found.push(Requirement { bound, target, known: Vec::new(), settings: None, parts: Vec::new() });
             }
             Subject::Metric { query, bounds, .. } => {
                 let limits = bounds.iter().filter_map(|bound| Some((bound.kind, expectation.bound_at(bound, 0)?)));
-                let all = limits.filter_map(|(kind, limit)| Requirement::new(number, query, kind, limit));
                 let settings = loaded.base.has_cases().then(|| expectation.settings.clone());
-                found.extend(all.map(|one| Requirement { settings: settings.clone(), ..one }));
+                found.extend(limits.filter_map(|(kind, limit)| {
+                    let of = |query: &Query| {
+                        Some(Requirement {
+                            settings: settings.clone(),
+                            ..Requirement::new(number, query, kind, limit)?
+                        })
+                    };
+                    let parts = gate::parts(loaded, expectation).into_iter();
+                    let parts = parts.filter_map(|part| of(&part.query).map(|requirement| (part, requirement)));
+                    Some(Requirement { parts: parts.collect(), ..of(query)? })
+                }));
             }
         }
     }
@@ -201,7 +230,7 @@ impl Requirement {
         // That some operation of each run is slow says nothing of a share.
         let percentile = Percentile::of(query).filter(|percentile| percentile.q < 1.0 || bound.is_upper);
         let target = Target::Metric { query: query.clone(), kind, limit, percentile };
-        Some(Requirement { bound, target, known: Vec::new(), settings: None })
+        Some(Requirement { bound, target, known: Vec::new(), settings: None, parts: Vec::new() })
     }
 
     /// Whether it is a bound on nines, which no run measures.
@@ -230,11 +259,17 @@ impl Requirement {
 
     /// The operations of a run that fail or are slower than the limit of a percentile. Doubt counts against the bound.
     pub fn beyond(&self, latencies: &Distributions) -> Option<Events> {
+        self.read_latencies(latencies)?.events()
+    }
+
+    /// What the latencies of a run say of a percentile; `None` if it has none.
+    pub fn read_latencies(&self, latencies: &Distributions) -> Option<Reading> {
         let Target::Metric { kind, limit, percentile: Some(percentile), .. } = &self.target else { return None };
         let from = ((limit * 1e6).round() as u64)
             .saturating_add(u64::from(matches!(kind, BoundKind::AtMost | BoundKind::Above)));
         let times = latencies.times(percentile)?;
-        Some(Events { count: times.count_from(from, self.bound.is_upper), operations: times.operations() })
+        let beyond = Events { count: times.count_from(from, self.bound.is_upper), operations: times.operations() };
+        Some(Reading::Slow { beyond, near: times.count_near(from) })
     }
 
     /// What is measured; `None` for a property.
@@ -252,12 +287,12 @@ impl Requirement {
             _ if self.is_of_nines() => self.known.get(run.setting as usize).copied().unwrap_or(Reading::Unknown),
             _ if run.failed.is_some() => Reading::Unknown,
             Target::Metric { query, percentile, .. } => {
-                let answer = checks.queries.iter().zip(&run.answers).find(|(asked, _)| *asked == query);
-                match answer.map(|(_, value)| *value) {
+                let auxiliary = |metric: &Metric| gate::answered(checks, run, &gate::auxiliary(metric, &query.narrow));
+                match gate::answered(checks, run, query).or_else(|| auxiliary(&query.metric)) {
                     Some(MetricValue::NothingToMeasure) => Reading::Absent,
-                    _ if percentile.is_some() => self.beyond(latencies).map_or(Reading::NotStored, Reading::Events),
+                    _ if percentile.is_some() => self.read_latencies(latencies).unwrap_or(Reading::NotStored),
                     Some(MetricValue::Number(value)) => {
-                        let events = counts(query, value, row).map(|events| events.simulated(row.sample()));
+                        let events = counts(query, value, row, &auxiliary).map(|events| events.simulated(row.sample()));
                         events.map_or(Reading::Value(value), Reading::Events)
                     }
                     Some(MetricValue::Never) => Reading::Value(f64::INFINITY),
@@ -309,12 +344,12 @@ impl Requirement {
         if readings.first() == Some(&Reading::Exempt) {
             let (value, low, high, failed, note) = (None, None, None, None, "does not apply".into());
             let verdict = BoundFit { fit: Fit::Meets, value, low, high, violated_runs: 0, note, failed };
-            return Look { verdict, is_stuck: false, is_open: false };
+            return Look { verdict, is_stuck: false, is_open: false, part: None };
         }
         let values: Vec<f64> = readings.iter().filter_map(|reading| self.value(*reading)).collect();
         let needed = self.percentile().map_or(0, |percentile| percentile.metric.samples_needed());
         let is_violated = |reading: &&Reading| {
-            let is_short = matches!(reading, Reading::Events(events) if events.operations < needed);
+            let is_short = reading.events().is_some_and(|events| events.operations < needed);
             !is_short && self.value(**reading).is_some_and(|value| !self.allows_reading(value))
         };
         let violated_runs = readings.iter().filter(is_violated).count();
@@ -337,6 +372,7 @@ impl Requirement {
             verdict: BoundFit { fit, value, low, high, violated_runs, note, failed: None },
             is_stuck: gap.is_some(),
             is_open: sides.is_some_and(|[low, high]| low != high),
+            part: None,
         }
     }
 
@@ -352,7 +388,7 @@ impl Requirement {
         };
         let verdict =
             BoundFit { fit, value, low: value, high: most, violated_runs: 0, note: note.into(), failed: None };
-        Look { verdict, is_stuck: fit == Fit::Undecided, is_open: false }
+        Look { verdict, is_stuck: fit == Fit::Undecided, is_open: false, part: None }
     }
 
     /// Gives the verdict on a percentile its time in place of its share. The interval has the limit exactly if the verdict
@@ -395,7 +431,7 @@ impl Requirement {
     fn value(&self, reading: Reading) -> Option<f64> {
         match reading {
             Reading::Events(events) if self.counts_failures() => Some(1.0 - events.fraction()),
-            Reading::Events(events) => Some(events.fraction()),
+            Reading::Events(events) | Reading::Slow { beyond: events, .. } => Some(events.fraction()),
             Reading::Value(value) | Reading::AtLeast(value) => Some(value),
             Reading::Absent | Reading::TooFewSamples | Reading::Unknown | Reading::NotStored => None,
             Reading::Impossible | Reading::Exempt => None,
@@ -403,13 +439,12 @@ impl Requirement {
     }
 
     fn estimate(&self, readings: &[Reading], values: &[f64], tail: f64) -> Estimate {
-        let events = readings.iter().filter_map(|reading| match reading {
-            Reading::Events(events) => Some(*events),
-            _ => None,
-        });
-        let events: Vec<Events> = events.collect();
+        let events: Vec<Events> = readings.iter().filter_map(|reading| reading.events()).collect();
         if events.len() == values.len() {
             let Estimate { value, interval } = pooled(&events, tail);
+            let near: Vec<Events> = readings.iter().filter_map(|reading| reading.near()).collect();
+            let most = most_slow(value, &events, &near, tail).filter(|_| self.bound.is_upper);
+            let interval = interval.map(|(low, high)| (low, most.unwrap_or(high)));
             return match self.counts_failures() {
                 true => Estimate { value: 1.0 - value, interval: interval.map(|(low, high)| (1.0 - high, 1.0 - low)) },
                 false => Estimate { value, interval },
@@ -444,14 +479,18 @@ pub fn subject(query: &Query) -> String {
     std::iter::once(query.metric.to_string()).chain(parts).collect()
 }
 
-/// The counts behind a share, where the row has them.
-fn counts(query: &Query, share: f64, row: &Row) -> Option<Events> {
-    let window = query.narrow.window.as_deref();
+/// The counts behind a share, where the run has them. Its row has those of all clients.
+fn counts(query: &Query, share: f64, row: &Row, auxiliary: &dyn Fn(&Metric) -> Option<MetricValue>) -> Option<Events> {
+    let number = |metric: Metric| match query.narrow.client {
+        Some(_) => auxiliary(&metric)?.number(),
+        None => number(row, query.narrow.window.as_deref(), &metric),
+    };
     let (share, operations) = match query.metric {
-        _ if query.narrow.client.is_some() => return None,
         Metric::LostFraction => return events(row, HarmKind::LostWrites),
-        Metric::StaleFraction => (share, successes(row, window, MetricOp::Get)?),
-        Metric::Success(op) => (1.0 - share, number(row, window, &Metric::Count(op))?),
+        Metric::StaleFraction => {
+            (share, number(Metric::Count(MetricOp::Get))? * number(Metric::Success(MetricOp::Get))?)
+        }
+        Metric::Success(op) => (1.0 - share, number(Metric::Count(op))?),
         _ => return None,
     };
     Some(Events { count: (share * operations).round() as u64, operations: operations.round() as u64 })

@@ -95,6 +95,12 @@ pub fn exact(share: f64, independent: f64, tail: f64) -> (f64, f64) {
     (low, if share >= 1.0 { 1.0 } else { beta_p_inverse(count + 1.0, independent - count, 1.0 - tail) })
 }
 
+/// The upper end of the interval of a share of slow operations. They are worth as few independent ones as their own spread
+/// between runs says, or that of the operations that are `near` to being slow.
+pub(super) fn most_slow(share: f64, slow: &[Events], near: &[Events], tail: f64) -> Option<f64> {
+    Some(exact(share, independent(slow, tail)?.min(independent(near, tail)?), tail).1)
+}
+
 /// The share of all operations.
 pub fn pooled(runs: &[Events], tail: f64) -> Estimate {
     let value = Events::sum(runs).fraction();

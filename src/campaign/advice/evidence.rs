@@ -7,6 +7,7 @@ use super::estimate::{Events, mean_and_error};
 use super::harms::HarmKind;
 use super::latency::{self, Latency};
 use super::ranking::RankBy;
+use super::saturation::Strain;
 use crate::campaign::fold::{Aggregate, Distributions, Row};
 use crate::campaign::play::{Checks, RunSummary};
 use crate::campaign::pool::Percentile;
@@ -36,6 +37,9 @@ pub struct Sample {
     pub unavailability: Option<f64>,
     /// What it says of each requirement.
     pub readings: Vec<Reading>,
+    /// The same of each part of each requirement.
+    pub(super) parts: Vec<Vec<Reading>>,
+    pub(super) strain: Strain,
     /// The metric that settings are ranked by.
     pub rank: Option<f64>,
     /// As in [`Row`].
@@ -148,7 +152,8 @@ impl Questions<'_> {
     /// The percentiles that have a bound.
     fn percentiles(&self) -> Vec<Percentile> {
         let mut all = Vec::new();
-        for percentile in self.requirements.iter().filter_map(Requirement::percentile) {
+        let parts = self.requirements.iter().flat_map(|whole| &whole.parts).map(|(_, part)| part);
+        for percentile in self.requirements.iter().chain(parts).filter_map(Requirement::percentile) {
             if !all.contains(percentile) {
                 all.push(percentile.clone());
             }
@@ -209,8 +214,11 @@ impl Evidence {
     pub(crate) fn add(&mut self, run: &RunSummary, row: &Row, latencies: &Distributions, questions: Questions<'_>) {
         let Some(samples) = self.settings.get_mut(run.setting as usize) else { return };
         let Questions { checks, requirements, rank_by } = questions;
+        let read = |requirement: &Requirement| requirement.read(run, row, latencies, checks);
         let sample = Sample {
-            readings: requirements.iter().map(|requirement| requirement.read(run, row, latencies, checks)).collect(),
+            readings: requirements.iter().map(read).collect(),
+            parts: requirements.iter().map(|whole| whole.parts.iter().map(|(_, part)| read(part)).collect()).collect(),
+            strain: Strain::of(run, row, checks),
             rank: rank_by.and_then(RankBy::query).and_then(|by| number(row, by.narrow.window.as_deref(), &by.metric)),
             ..Sample::of(run, row)
         };

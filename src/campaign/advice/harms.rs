@@ -105,6 +105,8 @@ impl Harm {
     pub fn text(&self) -> String {
         let runs = counted(self.runs, "run");
         match self.total {
+            // One run bounds nothing.
+            0 if self.runs == 1 => format!("0 in {runs}"),
             0 => format!("0 in {runs}; up to {} of runs may have some", share(self.high)),
             total => {
                 let rough = if self.is_rough() { "; too few runs for a reliable interval" } else { "" };

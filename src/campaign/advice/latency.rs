@@ -44,8 +44,18 @@ impl Latency {
 
 /// Estimates percentiles from the sum of some runs, and then from each of them for the intervals.
 pub struct Estimator<'a> {
-    /// Each percentile with all its operations, its estimate in nanoseconds, and the operations of each run above that.
-    parts: Vec<(Percentile, Times<'a>, Option<u64>, Vec<Events>)>,
+    parts: Vec<Pooled<'a>>,
+}
+
+/// One percentile with all its operations.
+struct Pooled<'a> {
+    percentile: Percentile,
+    times: Times<'a>,
+    /// In nanoseconds.
+    estimate: Option<u64>,
+    /// The operations of each run above the estimate, and those near it or above.
+    above: Vec<Events>,
+    near: Vec<Events>,
 }
 
 impl<'a> Estimator<'a> {
@@ -54,33 +64,39 @@ impl<'a> Estimator<'a> {
         let part = |percentile: Percentile| {
             let times = all.times(&percentile)?;
             let estimate = times.quantile(percentile.q);
-            Some((percentile, times, estimate, Vec::new()))
+            Some(Pooled { percentile, times, estimate, above: Vec::new(), near: Vec::new() })
         };
         Estimator { parts: percentiles.into_iter().filter_map(part).collect() }
     }
 
     /// Takes in one of the runs.
     pub fn add(&mut self, run: &Distributions) {
-        for (percentile, _, estimate, above) in &mut self.parts {
-            above.extend(run.times(percentile).map(|times| Events {
-                count: estimate.map_or(times.failed, |ns| times.count_from(ns + 1, true)),
-                operations: times.operations(),
-            }));
+        for Pooled { percentile, estimate, above, near, .. } in &mut self.parts {
+            let Some(times) = run.times(percentile) else { continue };
+            let events =
+                |count: Option<u64>| Events { count: count.unwrap_or(times.failed), operations: times.operations() };
+            above.push(events(estimate.map(|ns| times.count_from(ns + 1, true))));
+            near.push(events(estimate.map(|ns| times.count_near(ns + 1))));
         }
     }
 
     /// `tail` is that of a verdict.
     pub fn finish(self, tail: f64) -> Vec<Latency> {
-        let latency = |(percentile, times, _, above): (Percentile, Times<'_>, _, Vec<Events>)| {
+        let latency = |Pooled { percentile, times, above, near, .. }: Pooled<'_>| {
             let interval = |tail: f64| {
                 let (least, most) = exact(1.0 - percentile.q, independent(&above, tail)?, tail);
                 (percentile.q < 1.0).then(|| (milliseconds(times, 1.0 - most), milliseconds(times, 1.0 - least)))
+            };
+            // A verdict allows for bursts that the runs have missed, which would put the estimate too low.
+            let with_bursts = |(low, high): (f64, f64)| {
+                let worth = independent(&near, tail).map(|worth| exact(1.0 - percentile.q, worth, tail));
+                (low, worth.map_or(high, |(least, _)| high.max(milliseconds(times, 1.0 - least))))
             };
             Latency {
                 value: milliseconds(times, percentile.q),
                 failed: Events { count: times.failed, operations: times.operations() },
                 interval: interval(TAIL),
-                joint_interval: interval(tail),
+                joint_interval: interval(tail).map(with_bursts),
                 percentile,
             }
         };

@@ -15,6 +15,7 @@ pub(crate) mod precision;
 pub(crate) mod promise;
 pub(crate) mod ranking;
 pub mod sampling;
+mod saturation;
 pub mod trial;
 
 use super::{Campaign, recovery};

@@ -41,6 +41,35 @@ impl RankBy {
         RankBy::Axis { name: written_name(&axis.name).into(), is_numeric: unit.is_some(), places: places.collect() }
     }
 
+    /// The order in words: `lowest put.latency.p99`, `fewest nodes`.
+    fn words(&self) -> String {
+        match self {
+            RankBy::Metric(query) if is_more_better(&query.metric) => format!("highest {}", subject(query)),
+            RankBy::Metric(query) => format!("lowest {}", subject(query)),
+            RankBy::Axis { name, .. } if self.counts_things() => format!("fewest {name}"),
+            RankBy::Axis { name, is_numeric: true, .. } => format!("lowest {name}"),
+            RankBy::Axis { name, .. } => format!("first listed {name}"),
+        }
+    }
+
+    /// Whether it is an axis of whole numbers with a name in the plural, such as `nodes`.
+    pub(super) fn counts_things(&self) -> bool {
+        matches!(self, RankBy::Axis { name, is_numeric: true, places }
+            if name.ends_with('s') && !name.ends_with("ss") && places.iter().all(|place| place.fract() == 0.0))
+    }
+
+    /// That a setting with this name comes first, as the words before "the bounds".
+    pub(super) fn claim(&self, setting: usize, called: &str) -> String {
+        match self {
+            RankBy::Axis { name, places, .. }
+                if self.counts_things() && places[setting] > 1.0 && called == format!("{name}={}", places[setting]) =>
+            {
+                format!("{} {name} are the fewest that meet", places[setting])
+            }
+            _ => format!("{called} has the {} of the settings that meet", self.words()),
+        }
+    }
+
     pub(crate) fn query(&self) -> Option<&Query> {
         match self {
             RankBy::Metric(query) => Some(query),
@@ -85,10 +114,7 @@ impl<'a> Ranking<'a> {
     /// In words; empty if all settings are alike.
     pub fn order(&self) -> String {
         match self.by {
-            Some(RankBy::Metric(query)) if is_more_better(&query.metric) => format!("highest {}", subject(query)),
-            Some(RankBy::Metric(query)) => format!("lowest {}", subject(query)),
-            Some(RankBy::Axis { name, is_numeric: true, .. }) => format!("lowest value of {name}"),
-            Some(RankBy::Axis { name, .. }) => format!("earliest value of {name}"),
+            Some(by) => by.words(),
             None if self.keys.windows(2).all(|pair| pair[0] == pair[1]) => String::new(),
             None => "fewest copies, then fewest answers waited for".into(),
         }

@@ -4,8 +4,10 @@ use super::bounds::{BoundFit, Fit, Look, Reading, Requirement, subject};
 use super::estimate::{SEEDS_MIN, TAIL};
 use super::evidence::Sample;
 use super::latency::Latency;
-use crate::measure::metrics::{MetricOp, Unit};
-use crate::measure::wording::{beside, count, counted, interval, limit, share};
+use super::saturation::unsettled;
+use crate::campaign::gate;
+use crate::measure::metrics::Narrowing;
+use crate::measure::wording::{beside, count, counted, interval, limit};
 
 pub(super) const NOT_CONFIRMED: &str = "not confirmed";
 
@@ -30,9 +32,11 @@ pub struct Standing {
 }
 
 impl<'a> Trial<'a> {
-    /// The chance of an error is divided among all settings, bounds and looks (Bonferroni).
+    /// The chance of an error is divided among all settings, bounds, regions and looks (Bonferroni).
     pub fn new(requirements: &'a [Requirement], settings: usize, looks: Vec<usize>) -> Trial<'a> {
-        let bounds = requirements.iter().filter(|one| one.query().is_some() && !one.is_of_nines()).count();
+        let bounds = requirements.iter().filter(|one| one.query().is_some() && !one.is_of_nines());
+        let regions = |one: &Requirement| one.parts.iter().filter(|(part, _)| part.is_binding).count();
+        let bounds: usize = bounds.map(|one| 1 + regions(one)).sum();
         let tail = TAIL / (settings * bounds * looks.len().max(1)).max(1) as f64;
         Trial { requirements, looks, tail }
     }
@@ -44,7 +48,7 @@ impl<'a> Trial<'a> {
 
     /// The verdict on a setting. One that has failed gets no more seeds, so its earlier looks need no second thought.
     pub fn judge(&self, samples: &[Sample]) -> Standing {
-        self.standing(&self.look(samples), samples.len())
+        self.standing(&self.look(samples, None), samples.len())
     }
 
     pub(super) fn standing(&self, looks: &[Look], seeds: usize) -> Standing {
@@ -53,21 +57,63 @@ impl<'a> Trial<'a> {
         Standing { fit, next_look: self.looks.iter().copied().find(|look| *look > seeds).filter(|_| can_change) }
     }
 
-    /// The verdict on each bound.
-    pub(super) fn look(&self, samples: &[Sample]) -> Vec<Look> {
-        let is_last = self.looks.last().is_none_or(|budget| samples.len() >= *budget);
+    /// The verdict on each bound: the worst of that on all clients and those on each region. With the pooled `latencies`,
+    /// percentiles have their times.
+    pub(super) fn look(&self, samples: &[Sample], latencies: Option<&[Latency]>) -> Vec<Look> {
+        let is_last = self.is_last(samples);
+        let unsettled = unsettled(samples, is_last);
         let look = |(bound, requirement): (usize, &Requirement)| {
             let readings: Vec<Reading> = samples.iter().map(|sample| sample.readings[bound]).collect();
-            requirement.look(&readings, self.tail, is_last)
+            let mut whole = requirement.look(&readings, self.tail, is_last);
+            // Longer runs could only confirm a value that is beyond the limit already.
+            let is_within = whole.verdict.value.is_some_and(|value| requirement.allows_reading(value));
+            let is_of_clients = requirement.query().is_some_and(|query| query.metric.narrowing() == Narrowing::Client);
+            if let Some(note) = unsettled.as_ref().filter(|_| is_of_clients && is_within && !whole.is_stuck) {
+                (whole.verdict.fit, whole.verdict.note, whole.is_stuck) = (Fit::Undecided, note.clone(), true);
+            }
+            latencies.inspect(|latencies| requirement.in_time(&mut whole, latencies));
+            let badness = |look: &Look| {
+                let value = look.verdict.value.map(|value| if requirement.bound.is_upper { value } else { -value });
+                (look.verdict.fit, look.is_stuck, look.verdict.failed, value)
+            };
+            let regions = self.look_at_parts(samples, latencies, bound, true);
+            regions.into_iter().fold(whole, |worst, own| if badness(&own) > badness(&worst) { own } else { worst })
         };
         self.requirements.iter().enumerate().map(look).collect()
     }
 
-    /// The same with the times of percentiles.
-    pub(super) fn verdicts(&self, samples: &[Sample], latencies: &[Latency]) -> Vec<Look> {
-        let mut looks = self.look(samples);
-        looks.iter_mut().zip(self.requirements).for_each(|(look, requirement)| requirement.in_time(look, latencies));
-        looks
+    fn is_last(&self, samples: &[Sample]) -> bool {
+        self.looks.last().is_none_or(|budget| samples.len() >= *budget)
+    }
+
+    /// The verdicts on the parts of a bound that are binding, or on the others, as far as they have operations.
+    fn look_at_parts(
+        &self,
+        samples: &[Sample],
+        latencies: Option<&[Latency]>,
+        bound: usize,
+        is_binding: bool,
+    ) -> Vec<Look> {
+        let parts =
+            self.requirements[bound].parts.iter().enumerate().filter(|(_, (part, _))| part.is_binding == is_binding);
+        let looks = parts.filter_map(|(at, (_, requirement))| {
+            let readings: Vec<Reading> = samples.iter().map(|sample| sample.parts[bound][at]).collect();
+            readings.iter().find(|reading| !matches!(reading, Reading::Absent | Reading::Exempt))?;
+            let mut look = requirement.look(&readings, self.tail, self.is_last(samples));
+            latencies.inspect(|latencies| requirement.in_time(&mut look, latencies));
+            Some(Look { part: Some(at), ..look })
+        });
+        looks.collect()
+    }
+
+    /// How single groups of clients fail bounds. A share of all operations hides a small group for which nothing works.
+    pub(super) fn failing_groups(&self, samples: &[Sample], latencies: &[Latency]) -> Vec<String> {
+        let of_bound = |(bound, requirement)| {
+            let looks = self.look_at_parts(samples, Some(latencies), bound, false).into_iter();
+            let failing = looks.filter(|look| look.verdict.fit == Fit::Fails);
+            failing.filter_map(move |look| self.phrase(requirement, &look, samples.len(), false))
+        };
+        self.requirements.iter().enumerate().flat_map(of_bound).collect()
     }
 
     /// What decides the verdict on a setting.
@@ -83,7 +129,8 @@ impl<'a> Trial<'a> {
 
     fn phrase(&self, requirement: &Requirement, look: &Look, seeds: usize, is_left: bool) -> Option<String> {
         let BoundFit { fit, value, low, high, violated_runs, note, failed } = &look.verdict;
-        let name = self.short_name(requirement);
+        let clients = look.part.map_or(String::new(), |at| format!(" {}", requirement.parts[at].0.words));
+        let name = self.short_name(requirement) + &clients;
         let violated = format!("violated in {} of {}", count(*violated_runs as u64), counted(seeds, "run"));
         if *fit == Fit::Meets {
             return (*violated_runs > 0).then(|| format!("{name}: met by all runs together, but {violated}"));
@@ -93,20 +140,15 @@ impl<'a> Trial<'a> {
         }
         let measured = requirement.query().zip(requirement.bound.limit).filter(|_| !requirement.forbids_any());
         let Some((query, bound)) = measured else {
-            return (*violated_runs > 0).then(|| format!("{}: {violated}", requirement.bound.text));
+            return (*violated_runs > 0).then(|| format!("{}{clients}: {violated}", requirement.bound.text));
         };
         let unit = query.metric.unit();
         let (shown, limit) = (|value: f64| beside(value, bound, unit), limit(bound, unit));
         let side = if requirement.bound.is_upper { "above" } else { "below" };
         if let Some((failed, percentile)) = failed.zip(requirement.percentile()).filter(|_| requirement.bound.is_upper)
         {
-            let operations = match percentile.population.op {
-                MetricOp::Ops => "operation",
-                op => op.word(),
-            };
-            let (allowed, doubt) = (1.0 - percentile.q, if *fit == Fit::Fails { "" } else { " so far" });
-            let failed = beside(failed, allowed, Unit::Fraction);
-            return Some(format!("{name}: {failed} of {operations}s failed{doubt}, and it allows {}", share(allowed)));
+            let doubt = if *fit == Fit::Fails { "" } else { " so far" };
+            return Some(format!("{name}: {}", gate::failures(percentile, failed, doubt)));
         }
         let (value, is_open) = (value.unwrap_or(f64::INFINITY), look.is_open && seeds >= SEEDS_MIN && !is_left);
         match fit {

@@ -3,7 +3,7 @@
 #[doc(hidden)]
 pub use self::{Candidate as Ready, CandidateResult as Ran};
 use super::search::Verdict;
-use crate::campaign::{Checks, RunResult, RunSummaries, expect, play};
+use crate::campaign::{RunResult, RunSummaries, expect, gate, play};
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::Expectation;
 use crate::check::properties::{Finding, Property, PropertyGroup};
@@ -64,9 +64,11 @@ pub(super) fn ran(files: &dyn Source, spec: &Spec) -> Option<CandidateResult> {
 
 fn run(ready: Candidate) -> Option<CandidateResult> {
     let expectations = expect::expectations(&ready.loaded).ok()?;
-    let wanted = Checks::of(&expectations);
+    let wanted = gate::checks(&ready.loaded, &expectations);
     let played = play(&ready.built.config, 0, &wanted, false);
-    let judgements = evaluate(&expectations, &RunSummaries::new(&wanted, [played.kept()]));
+    let kept = RunSummaries::new(&wanted, [played.kept()]);
+    let mut judgements = evaluate(&expectations, &kept);
+    gate::apply(&ready.loaded, &expectations, &kept, &mut judgements);
     Some(CandidateResult { ready, played, judgements })
 }
 

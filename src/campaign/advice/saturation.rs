@@ -1,0 +1,62 @@
+//! Whether the runs of a setting are too short to stand for a longer time, because its queues have not settled.
+
+use super::estimate::{SEEDS_MIN, mean, mean_and_error};
+use super::evidence::Sample;
+use crate::campaign::fold::Row;
+use crate::campaign::outlook::percent;
+use crate::campaign::play::{Checks, RunSummary};
+use crate::campaign::{backlog, gate};
+use crate::measure::{Metric, MetricValue};
+
+/// An M/M/1 queue at this load takes about 1,500 service times to forget how it began: 1/(1 − √ρ)².
+const SATURATED: f64 = 0.95;
+
+/// The chance that queues which have settled are said to grow.
+const FALSE_GROWTH: f64 = 0.001;
+
+/// Evenly spaced operations differ by one between any two instants, in every run alike.
+const GROWTH_MIN: f64 = 2.0;
+
+const RESOURCES: [(Metric, &str); 3] =
+    [(Metric::StorageUtilization, "disk"), (Metric::CpuUtilization, "CPU"), (Metric::NetworkUtilization, "link")];
+
+/// How near one run was to its capacity.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Strain {
+    /// Of the busiest of each of [`RESOURCES`].
+    utilization: [f64; 3],
+    /// See [`backlog::growth`].
+    growth: Option<f64>,
+}
+
+impl Strain {
+    pub fn of(run: &RunSummary, row: &Row, checks: &Checks) -> Strain {
+        match gate::answered(checks, run, &backlog::growth_query()) {
+            // Closed clients keep a cluster busy without any queue growing.
+            Some(MetricValue::NothingToMeasure) => Strain::default(),
+            growth => Strain {
+                utilization: RESOURCES.map(|(metric, _)| row.number(&metric).unwrap_or(0.0)),
+                growth: growth.and_then(MetricValue::number),
+            },
+        }
+    }
+}
+
+/// Why longer runs would be worse than these, if they would. Growth is tested once, at the last look.
+pub(super) fn unsettled(samples: &[Sample], is_last: bool) -> Option<String> {
+    if samples.len() < SEEDS_MIN {
+        return None;
+    }
+    let saturated = RESOURCES.iter().enumerate().find_map(|(at, (_, resource))| {
+        let (busy, _) = mean_and_error(&samples.iter().map(|run| run.strain.utilization[at]).collect::<Vec<_>>());
+        (busy >= SATURATED).then(|| {
+            format!("the busiest {resource} is in use {} of the time, so longer runs would be slower", percent(busy))
+        })
+    });
+    saturated.or_else(|| {
+        let growth: Vec<f64> = samples.iter().filter_map(|run| run.strain.growth).filter(|_| is_last).collect();
+        let (least, _) = (growth.len() >= SEEDS_MIN).then(|| mean(&growth, FALSE_GROWTH))?.interval?;
+        (least > 0.0 && mean_and_error(&growth).0 >= GROWTH_MIN)
+            .then(|| "queues still grow when the load ends, so longer runs would be slower: raise `duration`".into())
+    })
+}

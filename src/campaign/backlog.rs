@@ -1,0 +1,75 @@
+//! Whether the operations in progress still pile up when the load ends.
+//!
+//! A queue that grows makes a run look the better the shorter it is. The utilisation of a whole run does not show one that
+//! began late, or one at a single partition of a node.
+
+use super::gate::auxiliary;
+use crate::check::expectation::{Narrow, Query};
+use crate::cluster::config::RunConfig;
+use crate::kernel::time::SimTime;
+use crate::measure::metrics::MetricOp;
+use crate::measure::{Measured, Metric, MetricValue};
+use crate::workload::config::{Arrival, GroupConfig, OperationKind};
+use crate::workload::rate_at;
+
+/// The query that [`growth`] answers.
+pub(crate) fn growth_query() -> Query {
+    auxiliary(&Metric::Unfinished(MetricOp::Ops), &Narrow::default())
+}
+
+/// By how many the gets and puts in progress grew in the last third of the time after the last fault or change of load.
+///
+/// There is nothing to measure if all clients are closed, since they wait for their answers. There are too few samples if
+/// that time holds no whole bucket of the timeline, or if the mix of operations is not known in advance.
+pub(super) fn growth(config: &RunConfig, measured: &Measured) -> MetricValue {
+    if config.groups.iter().all(|group| matches!(group.arrival, Arrival::Closed { .. })) {
+        return MetricValue::NothingToMeasure;
+    }
+    let load_ends = measured.end().load_ended_at.unwrap_or(measured.end().ended_at);
+    let steady = last_change(config, measured, load_ends);
+    let last_third = SimTime(load_ends.0 - load_ends.since(steady).0 / 3);
+    // The bucket in which the change falls has its step, which is no growth.
+    let rows = measured.timeline().iter().filter(|row| steady < row.at && row.to <= load_ends);
+    let last = rows.clone().next_back().map(|row| row.at);
+    let (Some(last), Some(requests)) = (last, requests_per_operation(config, steady)) else {
+        return MetricValue::TooFewSamples;
+    };
+    let rows = rows.filter(|row| row.at >= last_third.min(last));
+    let (started, ended) =
+        rows.fold((0, 0), |sum, row| (sum.0 + row.started, sum.1 + row.ended[0][0] + row.ended[1][0]));
+    MetricValue::Number(started as f64 * requests - ended as f64)
+}
+
+/// When a fault, a change of the members or a rate of the clients last began or ended.
+fn last_change(config: &RunConfig, measured: &Measured, load_ends: SimTime) -> SimTime {
+    let end = measured.end();
+    let faults = end.faults.iter().flat_map(|fault| [Some(fault.from), fault.to]);
+    let moves = end.moves.iter().flat_map(|change| [Some(change.from), change.to]);
+    let rates = config.groups.iter().flat_map(|group| {
+        let next = |at: &SimTime| Some(rate_at(group, *at).1).filter(|next| at < next && *next < load_ends);
+        [std::iter::successors(Some(group.start), next).last(), Some(group.stop)]
+    });
+    faults.chain(moves).chain(rates).flatten().filter(|at| *at < load_ends).max().unwrap_or(SimTime::ZERO)
+}
+
+/// The mean gets and puts of an operation: the timeline counts operations as they begin, but gets and puts as they end.
+fn requests_per_operation(config: &RunConfig, at: SimTime) -> Option<f64> {
+    let of_kind = |kind: OperationKind| match kind {
+        OperationKind::Delete => 0.0,
+        OperationKind::Get | OperationKind::Put => 1.0,
+        OperationKind::Update | OperationKind::Remove | OperationKind::WriteThenRead => 2.0,
+    };
+    let of_group = |group: &GroupConfig| {
+        let requests: f64 = group.mix.iter().map(|(kind, weight)| weight * of_kind(*kind)).sum();
+        requests / group.mix.iter().map(|(_, weight)| weight).sum::<f64>()
+    };
+    let open = config.groups.iter().map(|group| (rate_at(group, at).0, group)).filter(|(rate, _)| *rate > 0.0);
+    let (requests, rate) = open.fold((0.0, 0.0), |sum, (rate, group)| (sum.0 + rate * of_group(group), sum.1 + rate));
+    let mean = requests / rate;
+    let keeps_the_mean = |group: &GroupConfig| match group.arrival {
+        Arrival::Open { .. } => true,
+        Arrival::Closed { .. } => (of_group(group) - mean).abs() < 1e-9,
+        Arrival::Trace(_) => false,
+    };
+    (rate > 0.0 && config.groups.iter().all(keeps_the_mean)).then_some(mean)
+}

@@ -1,0 +1,268 @@
+//! The rule by which every command judges a bound.
+//!
+//! - An operation that failed or never ended is slower than any upper limit on a percentile. Otherwise a cluster that
+//!   refuses every request at once would be the fastest.
+//! - In a scenario with cases, such as drills, a bound on what clients get holds for the clients of each region.
+//!
+//! The metrics of a run do not tell that, so each run answers some further queries, which are called auxiliary here.
+
+use super::backlog;
+use super::fold::Distributions;
+use super::play::{Checks, REGION, RunSummary, scope};
+use super::pool::{Percentile, Pool, Times};
+use crate::campaign::advice::ranking::is_more_better;
+use crate::check::expectation::{BoundKind, Expectation, Narrow, Query, Subject};
+use crate::check::{self, Finding, Judgement, Property, Runs, Verdict};
+use crate::cluster::config::RunConfig;
+use crate::measure::metrics::{MetricOp, Narrowing, Unit};
+use crate::measure::wording::{beside, share};
+use crate::measure::{Measured, Metric, MetricValue};
+use crate::scenario::Loaded;
+use crate::scenario::world::World;
+
+/// What an auxiliary query has in the place of a step. No name has a colon.
+const AUXILIARY: &str = "for:bound";
+
+/// The auxiliary query for a metric of the same window and clients.
+pub(crate) fn auxiliary(metric: &Metric, narrow: &Narrow) -> Query {
+    Query { metric: metric.clone(), narrow: Narrow { step: Some(AUXILIARY.into()), ..narrow.clone() } }
+}
+
+pub(crate) fn is_auxiliary(query: &Query) -> bool {
+    query.narrow.step.as_deref() == Some(AUXILIARY)
+}
+
+fn plain(query: &Query) -> Query {
+    Query { metric: query.metric.clone(), narrow: Narrow { step: None, ..query.narrow.clone() } }
+}
+
+/// The query of an expectation that asks for a good latency, success or freshness, and for nothing else. One with a range,
+/// `close_to` or `versus` describes the stored metric.
+fn bounded(expectation: &Expectation) -> Option<&Query> {
+    let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
+    let good_side = match is_more_better(&query.metric) {
+        true => [BoundKind::Above, BoundKind::AtLeast],
+        false => [BoundKind::Below, BoundKind::AtMost],
+    };
+    // A count or a rate of all clients sets no limit for some of them.
+    let is_of_each_operation = matches!(
+        query.metric,
+        Metric::Success(_)
+            | Metric::Latency(..)
+            | Metric::LatencyOk(..)
+            | Metric::LatencySent(..)
+            | Metric::StaleFraction
+            | Metric::FreshAt(_)
+            | Metric::Visibility(_)
+            | Metric::WithinVersions(_)
+            | Metric::WithinVersionsAt(..)
+    );
+    (is_of_each_operation && bounds.iter().all(|bound| good_side.contains(&bound.kind))).then_some(query)
+}
+
+/// Some of the clients that a bound is about.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Part {
+    /// The query of the bound, for these clients.
+    pub query: Query,
+    /// `in region eu`, `of clients batch`.
+    pub words: String,
+    /// Whether the bound must hold for them alone. Otherwise an answer only warns that it does not.
+    pub is_binding: bool,
+}
+
+/// The regions and the groups of clients that a bound is also measured for.
+pub(crate) fn parts(loaded: &Loaded, expectation: &Expectation) -> Vec<Part> {
+    let Some(query) = bounded(expectation).filter(|query| query.narrow.client.is_none()) else { return Vec::new() };
+    let part = |client: String, words: String, is_binding: bool| {
+        let narrow = Narrow { client: Some(client), ..query.narrow.clone() };
+        Part { query: Query { narrow, ..query.clone() }, words, is_binding }
+    };
+    let mut regions: Vec<String> = Vec::new();
+    for setting in loaded.settings.iter().filter(|_| loaded.base.has_cases()) {
+        let mut own = World::of(&setting.spec).regions;
+        own.retain(|region| !regions.contains(region));
+        regions.extend(own);
+    }
+    let mut parts = Vec::new();
+    if regions.len() > 1 {
+        parts.extend(regions.iter().map(|name| part(format!("{REGION}{name}"), format!("in region {name}"), true)));
+        parts.push(part(REGION.into(), "of clients in no region".into(), true));
+    }
+    if loaded.base.clients.len() > 1 {
+        let groups = loaded.base.clients.iter().map(|group| &group.name);
+        parts.extend(groups.map(|name| part(name.to_string(), format!("of clients {name}"), false)));
+    }
+    parts
+}
+
+/// The kind of operation whose counts make a share, or whose failures rank last in a percentile.
+pub(crate) fn counted_op(metric: &Metric) -> Option<MetricOp> {
+    match *metric {
+        Metric::Success(op) | Metric::Latency(op, _) | Metric::LatencySent(op, _) => Some(op),
+        Metric::StaleFraction => Some(MetricOp::Get),
+        _ => None,
+    }
+}
+
+/// What each run must answer for these expectations.
+pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
+    let mut checks = Checks::of(expectations);
+    if checks.queries.iter().any(|query| query.metric.narrowing() == Narrowing::Client) {
+        checks.queries.insert(backlog::growth_query());
+    }
+    for expectation in expectations {
+        let parts = parts(loaded, expectation);
+        for Query { metric, narrow } in bounded(expectation).into_iter().chain(parts.iter().map(|part| &part.query)) {
+            let counts = counted_op(metric).into_iter().flat_map(|op| [Metric::Count(op), Metric::Success(op)]);
+            checks.queries.extend(counts.chain([metric.clone()]).map(|metric| auxiliary(&metric, narrow)));
+        }
+    }
+    checks
+}
+
+/// What a run answers to an auxiliary query.
+pub(super) fn answer(config: &RunConfig, measured: &Measured, query: &Query) -> MetricValue {
+    if *query == backlog::growth_query() {
+        return backlog::growth(config, measured);
+    }
+    let Some(scope) = scope(config, &plain(query).narrow) else { return MetricValue::NothingToMeasure };
+    let value = measured.value(&query.metric, &scope);
+    let Some(percentile) = Percentile::of(query).filter(|_| measured.has_full_load()) else { return value };
+    let pool = Pool::of(measured.tally(scope.window, scope.client), &percentile.population);
+    with_failures_last(&percentile, Times { ok: &pool.ok, failed: pool.failed }).unwrap_or(value)
+}
+
+/// `None` if no operation failed, so that the metric has the value.
+fn with_failures_last(percentile: &Percentile, times: Times<'_>) -> Option<MetricValue> {
+    let (times, needed) =
+        (Some(percentile.among(times)).filter(|times| times.failed > 0)?, percentile.metric.samples_needed());
+    // So many failures reach the percentile even if all the samples that are missing were fast.
+    let are_too_many = times.failed as f64 > (1.0 - percentile.q) * needed as f64 * (1.0 + 1e-9);
+    Some(match times.quantile(percentile.q) {
+        _ if times.operations() < needed && !are_too_many => MetricValue::TooFewSamples,
+        Some(ns) => MetricValue::Number(ns as f64 * 1e-6),
+        None => MetricValue::Never,
+    })
+}
+
+/// What a run answered, if it was asked.
+pub(crate) fn answered(checks: &Checks, run: &RunSummary, query: &Query) -> Option<MetricValue> {
+    checks.queries.iter().zip(&run.answers).find(|(asked, _)| *asked == query).map(|(_, value)| *value)
+}
+
+/// Whether a run lacks auxiliary answers, as those of earlier formats do.
+pub(super) fn is_incomplete(checks: &Checks, run: &RunSummary) -> bool {
+    checks
+        .queries
+        .iter()
+        .zip(&run.answers)
+        .any(|(query, value)| is_auxiliary(query) && *value == MetricValue::NotJudged)
+}
+
+/// Such a run, with the answers that its metrics and its stored latencies give.
+pub(super) fn completed(checks: &Checks, run: &RunSummary, latencies: &Distributions) -> RunSummary {
+    let complete = |(query, value): (&Query, &MetricValue)| {
+        if !is_auxiliary(query) || *value != MetricValue::NotJudged || *query == backlog::growth_query() {
+            return *value;
+        }
+        let ranked = Percentile::of(query).and_then(|one| with_failures_last(&one, latencies.times(&one)?));
+        ranked.or_else(|| answered(checks, run, &plain(query))).unwrap_or(*value)
+    };
+    RunSummary { answers: checks.queries.iter().zip(&run.answers).map(complete).collect(), ..run.clone() }
+}
+
+/// Judges the bounds among these expectations again, by the rule. The runs were asked [`checks`].
+pub(crate) fn apply(loaded: &Loaded, expectations: &[Expectation], runs: &dyn Runs, judgements: &mut [Judgement]) {
+    for (expectation, number) in expectations.iter().zip(0..) {
+        let Some(whole) = bounded(expectation) else { continue };
+        let of_all = Clients { runs, whole, own: whole }.judge(expectation);
+        let mut worst = of_all.clone();
+        for part in parts(loaded, expectation).iter().filter(|part| part.is_binding) {
+            let own = Clients { runs, whole, own: &part.query }.judge(expectation);
+            let differing = worst.iter_mut().zip(own).zip(&of_all).filter(|((_, own), all)| own != *all);
+            for ((worst, own), _) in differing.filter(|((worst, own), _)| is_no_better(own, worst, &whole.metric)) {
+                let because =
+                    if own.because.is_empty() { String::new() } else { format!("{}: {}", part.words, own.because) };
+                *worst = Judgement { because, ..own };
+            }
+        }
+        for (judgement, worst) in judgements.iter_mut().filter(|one| one.expectation == number).zip(worst) {
+            *judgement = Judgement { expectation: number, ..worst };
+        }
+    }
+}
+
+fn is_no_better(one: &Judgement, other: &Judgement, metric: &Metric) -> bool {
+    let badness = |of: &Judgement| of.value.map(|value| if is_more_better(metric) { -value } else { value });
+    // Failures may reach the percentile of all clients too, and then the region says more.
+    (one.verdict, badness(one)) >= (other.verdict, badness(other))
+}
+
+/// The runs as some clients saw them. A run without these clients answers for all.
+struct Clients<'a> {
+    runs: &'a dyn Runs,
+    whole: &'a Query,
+    own: &'a Query,
+}
+
+impl Clients<'_> {
+    /// The judgements of an expectation, one for each of its settings.
+    fn judge(&self, expectation: &Expectation) -> Vec<Judgement> {
+        let mut judgements = check::evaluate(std::slice::from_ref(expectation), self);
+        judgements.iter_mut().filter(|one| one.verdict == Verdict::Broken).for_each(|one| self.explain(one));
+        judgements
+    }
+
+    /// Says so where failures have made a percentile slower than the metric is.
+    fn explain(&self, judgement: &mut Judgement) {
+        let Some((percentile, op)) = Percentile::of(self.own).zip(counted_op(&self.own.metric)) else { return };
+        let success =
+            judgement.broken_by.and_then(|seed| self.answer(judgement.setting, seed, &Metric::Success(op)).number());
+        let failed = success.map(|success| 1.0 - success).filter(|failed| *failed > 0.0);
+        let (measured, runs) =
+            judgement.because.split_at(judgement.because.find(" (").unwrap_or(judgement.because.len()));
+        let reason = match (judgement.value == Some(f64::INFINITY), failed) {
+            (true, Some(failed)) => failures(&percentile, failed, ""),
+            (true, None) => "failed operations reach the percentile".into(),
+            (false, Some(failed)) => format!("{measured}, with the {} that failed counted as slowest", share(failed)),
+            (false, None) => return,
+        };
+        judgement.because = reason + runs;
+    }
+
+    fn answer(&self, setting: u32, seed: u32, metric: &Metric) -> MetricValue {
+        match self.runs.value(setting, seed, &auxiliary(metric, &self.own.narrow)) {
+            MetricValue::NothingToMeasure => self.runs.value(setting, seed, &auxiliary(metric, &self.whole.narrow)),
+            value => value,
+        }
+    }
+}
+
+impl Runs for Clients<'_> {
+    fn seeds(&self, setting: u32) -> u32 {
+        self.runs.seeds(setting)
+    }
+
+    fn value(&self, setting: u32, seed: u32, query: &Query) -> MetricValue {
+        self.answer(setting, seed, &query.metric)
+    }
+
+    fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
+        self.runs.finding(setting, seed, property)
+    }
+}
+
+/// `6% of gets failed, and it allows 1%`. `when` follows the verb.
+pub(crate) fn failures(percentile: &Percentile, failed: f64, when: &str) -> String {
+    let operation = match percentile.population.op {
+        MetricOp::Ops => "operation",
+        op => op.word(),
+    };
+    let allowed = 1.0 - percentile.q;
+    format!(
+        "{} of {operation}s failed{when}, and it allows {}",
+        beside(failed, allowed, Unit::Fraction),
+        share(allowed)
+    )
+}

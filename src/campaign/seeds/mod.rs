@@ -138,6 +138,6 @@ impl<'a> Check<'a> {
     /// Judges what is about all seeds together. All marks must be reached if the whole built-in profile was played often
     /// enough.
     pub fn finish(&self, seeds: &Seeds) -> Outcome {
-        seeds.finish(&self.campaign.expectations, self.swarm.is_whole_profile() && seeds.seeds >= SEEDS_FOR_MARKS)
+        seeds.finish(&self.campaign, self.swarm.is_whole_profile() && seeds.seeds >= SEEDS_FOR_MARKS)
     }
 }

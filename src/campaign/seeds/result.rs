@@ -87,7 +87,8 @@ pub(super) fn judge_seed(
         .filter(|expectation| matches!(expectation.subject, Subject::Metric { .. }))
         .cloned()
         .collect();
-    let judgements = evaluate(&of_metrics, &kept);
+    let mut judgements = evaluate(&of_metrics, &kept);
+    crate::campaign::gate::apply(loaded, &of_metrics, &kept, &mut judgements);
     let all = runs.iter().zip(&loaded.settings);
     all.map(|((config, run), setting)| {
         let run = match run {
@@ -202,7 +203,8 @@ impl SeedResult {
             match &expectation.subject {
                 Subject::Metric { query, versus, .. } => {
                     let queries = [Some(query), versus.as_ref().map(|versus| &versus.query)];
-                    for query in queries.into_iter().flatten() {
+                    let auxiliary = run.answers.keys().filter(|query| crate::campaign::gate::is_auxiliary(query));
+                    for query in queries.into_iter().flatten().chain(auxiliary) {
                         if let Some(value) = run.answers.get(query) {
                             self.answers.insert(query.clone(), *value);
                         }

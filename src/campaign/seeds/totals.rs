@@ -150,9 +150,11 @@ impl Seeds {
     }
 
     /// Judges what is about several seeds. `marks_needed`: that a mark is never reached breaks the whole.
-    pub(super) fn finish(&self, expectations: &[Expectation], marks_needed: bool) -> Outcome {
+    pub(super) fn finish(&self, campaign: &crate::campaign::Campaign, marks_needed: bool) -> Outcome {
+        let expectations = &campaign.expectations;
         let over_seeds: Vec<Expectation> = expectations.iter().filter(|one| is_over_seeds(one)).cloned().collect();
-        let judgements = evaluate(&over_seeds, self);
+        let mut judgements = evaluate(&over_seeds, self);
+        crate::campaign::gate::apply(&campaign.loaded, &over_seeds, self, &mut judgements);
         let missing: Vec<Mark> = self.marks.iter().filter(|(_, (runs, _))| *runs == 0).map(|(mark, _)| *mark).collect();
         let verdict = |wanted: Verdict| judgements.iter().any(|judgement| judgement.verdict == wanted);
         let status = if self.failed_runs > 0 {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use super::head::{Schema, query_name};
 use crate::campaign::fold::{Row, UnknownValues, Values};
+use crate::campaign::gate::is_auxiliary;
 use crate::campaign::play::Checks;
 use crate::check::expectation::{Narrow, Query};
 use crate::check::{Finding, Property};
@@ -63,7 +64,11 @@ impl Layout {
                 (names.len() == stored.len()).then(|| wanted.queries.iter().map(answer).collect())
             }
             // Queries are sorted, and the metrics of the releases keep their order.
-            None if stored.len() == wanted.queries.len() => Some(stored),
+            None if stored.len() == wanted.queries.iter().filter(|query| !is_auxiliary(query)).count() => {
+                let mut stored = stored.into_iter();
+                let answer = |query| if is_auxiliary(query) { Some(MetricValue::NotJudged) } else { stored.next() };
+                wanted.queries.iter().map(answer).collect()
+            }
             None => self.released_properties.is_some().then(|| wanted.queries.iter().map(of_row).collect()),
         }
     }

@@ -45,6 +45,30 @@ impl Host for Impatient {
     }
 }
 
+/// Counts the reports that expect 45 runs, and the others.
+#[derive(Default)]
+struct Waiting([AtomicUsize; 2]);
+
+impl Host for Waiting {
+    fn progress(&self, progress: Progress<'_>) {
+        if let Progress::Runs { expected, .. } = progress {
+            self.0[usize::from(expected != 45)].fetch_add(1, Ordering::Relaxed);
+        }
+    }
+}
+
+#[test]
+fn a_choice_expects_from_its_first_run_that_one_setting_gets_all_seeds() {
+    let host = Arc::new(Waiting::default());
+    let scenario =
+        Scenario::from_text(QUICK).unwrap().axis("r", "cluster.replication.r", [1, 2]).unwrap().host(host.clone());
+    let chosen = scenario.require("get.latency.p50<9ms").unwrap().budget(40).choose().unwrap();
+    // Five seeds for both settings, and 35 more for the first.
+    assert_eq!(chosen.digests().len(), 45);
+    let [right, wrong] = host.0.each_ref().map(|count| count.load(Ordering::Relaxed));
+    assert!(right > 45 && wrong == 0, "{right} right, {wrong} wrong");
+}
+
 #[test]
 fn choose_tries_the_usual_quorums_and_adds_seeds_only_to_what_may_be_the_answer() {
     let place = quick();

@@ -65,9 +65,10 @@ pub enum Progress<'a> {
     Time(f64),
     /// Its clients have stopped, and it has simulated this share of its `settle`.
     Settling(f64),
-    /// A sweep begins, or one of its runs has ended.
+    /// A sweep begins, or one of its runs has ended. `total` runs are certain. A choice adds more in rounds, and probably ends
+    /// with `expected`.
     #[non_exhaustive]
-    Runs { done: usize, total: usize },
+    Runs { done: usize, total: usize, expected: usize },
     /// A check begins, or has judged another seed. If that one failed, `lines` describes it.
     #[non_exhaustive]
     Seeds { done: u64, total: u64, failing: u64, lines: Option<&'a str> },

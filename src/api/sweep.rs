@@ -58,7 +58,7 @@ impl Plan {
         let (mut folded, mut texts, codec) = (Aggregate::default(), BTreeMap::new(), Codec::new(&self.campaign));
         let mut rounds = Rounds::default();
         while let jobs @ [_, ..] = &self.round(None, &folded, &mut rounds)?[..] {
-            self.simulate(jobs, folded.count(), |record| {
+            self.simulate(jobs, folded.count(), &mut rounds, |record| {
                 texts.insert((record.kept.setting, record.kept.seed), codec.text(&record));
                 folded.add(record);
                 Ok(())

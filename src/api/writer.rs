@@ -113,10 +113,12 @@ impl Plan {
         &self,
         jobs: &[Job],
         mut done: usize,
+        rounds: &mut Rounds,
         mut keep: impl FnMut(Record) -> Result<(), Error>,
     ) -> Result<(), Error> {
         let (host, total) = (&*self.scenario.host, done + jobs.len());
-        host.progress(Progress::Runs { done, total });
+        let expected = total + rounds.expected_after(&self.campaign, jobs.iter().map(|job| (job.setting, job.seed)));
+        host.progress(Progress::Runs { done, total, expected });
         host.for_each(
             jobs,
             |job| self.record(host, *job),
@@ -125,7 +127,7 @@ impl Plan {
                 self.report_bug(&record.kept);
                 keep(record)?;
                 done += 1;
-                host.progress(Progress::Runs { done, total });
+                host.progress(Progress::Runs { done, total, expected });
                 Ok(())
             },
         )
@@ -226,7 +228,7 @@ impl SweepWriter {
     pub fn simulate_pending(&mut self) -> Result<(), Error> {
         while self.missing > 0 {
             let (jobs, done) = (self.pending(), self.ongoing.folded.count());
-            let ended = self.plan.simulate(&jobs, done, |record| {
+            let ended = self.plan.simulate(&jobs, done, &mut self.rounds, |record| {
                 self.ongoing.add(record)?;
                 self.missing -= 1;
                 Ok(())

@@ -110,8 +110,9 @@ impl Terminal {
             Progress::Settling(share) if self.display == Display::Time => Some(of_run("settling", share)),
             Progress::Time(share) => runs.advance(share),
             Progress::Settling(_) => runs.advance(1.0),
-            Progress::Runs { done, total } => {
-                Some(runs.count(done as u64, total as u64, format!("{done} of {total} runs")))
+            Progress::Runs { done, total, expected } => {
+                let about = if expected > total { "about " } else { "" };
+                Some(runs.count(done as u64, expected as u64, format!("{done} of {about}{expected} runs")))
             }
             Progress::Seeds { done, total, failing, .. } => {
                 Some(runs.count(done, total, format!("{done} of {total} seeds, {failing} failing")))
@@ -155,7 +156,7 @@ impl Host for Terminal {
     fn progress(&self, progress: Progress<'_>) {
         match progress {
             Progress::Message(line) => say(line),
-            Progress::Runs { done, total } => stop::listen(done < total),
+            Progress::Runs { done, total, .. } => stop::listen(done < total),
             Progress::Fitting { .. } | Progress::Shrinking { .. } => stop::listen(true),
             Progress::Seeds { lines: Some(lines), .. } if self.display == Display::FailingSeeds => {
                 if let Err(stop) = print_data(lines.as_bytes()) {

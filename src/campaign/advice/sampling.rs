@@ -102,6 +102,29 @@ impl Rounds {
         Ok(jobs.filter(|(setting, seed)| !folded.has(*setting as u32, *seed)).collect())
     }
 
+    /// The runs that are expected after a round, given by their setting and seed. A choice is confirmed only with all seeds, so
+    /// one candidate of each load in the round is expected to get them.
+    pub fn expected_after(&mut self, campaign: &Campaign, round: impl Iterator<Item = (usize, u64)>) -> usize {
+        if campaign.sampling != Sampling::Choice || self.meet_contenders(campaign).is_err() {
+            return 0;
+        }
+        // Seeds ascend, so the last one of each setting stays.
+        let left: BTreeMap<usize, u64> = round.map(|(setting, seed)| (setting, campaign.seeds.1 - seed)).collect();
+        let mut by_load: BTreeMap<&str, u64> = BTreeMap::new();
+        for cases in candidates(&self.contenders) {
+            let most = by_load.entry(&self.contenders[cases[0]].load).or_default();
+            *most = cases.iter().filter_map(|setting| left.get(setting)).sum::<u64>().max(*most);
+        }
+        by_load.values().sum::<u64>() as usize
+    }
+
+    fn meet_contenders(&mut self, campaign: &Campaign) -> io::Result<()> {
+        if self.contenders.is_empty() {
+            self.contenders = Contender::all(&campaign.loaded, campaign.seeds.0).map_err(io::Error::other)?;
+        }
+        Ok(())
+    }
+
     fn catch_up(&mut self, campaign: &Campaign, folded: &Aggregate) -> io::Result<Vec<usize>> {
         if self.evidence.settings.is_empty() {
             self.evidence = Evidence::new(campaign.loaded.settings.len());
@@ -112,9 +135,7 @@ impl Rounds {
     /// For each load, gives its next look to the first setting that can still meet the bounds.
     fn confirm(&mut self, campaign: &Campaign, folded: &Aggregate, seeds: &mut [usize]) -> io::Result<()> {
         self.catch_up(campaign, folded)?;
-        if self.contenders.is_empty() {
-            self.contenders = Contender::all(&campaign.loaded, campaign.seeds.0).map_err(io::Error::other)?;
-        }
+        self.meet_contenders(campaign)?;
         let (trial, ranking) =
             (campaign.trial(), Ranking::new(&self.contenders, &self.evidence, campaign.rank_by.as_ref()));
         let mut loads: BTreeMap<&str, Vec<Vec<usize>>> = BTreeMap::new();

@@ -83,6 +83,8 @@ record! {
         pub to_ms: Option<f64>,
         /// How often it took effect.
         pub hits: u64,
+        /// Whether it is a crash that takes data, so that its hits include keys. Since format 7.
+        pub loses_data: bool [Sparse],
         /// The operations that failed while it lasted.
         pub failures: Option<u64> [Sparse],
         /// `recovery.time`: from its end until all copies were restored; null if that did not happen.

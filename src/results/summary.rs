@@ -12,12 +12,13 @@ use crate::campaign::play::{RunResult, group_names, step_name};
 use crate::campaign::recovery::is_cut_short;
 use crate::campaign::{Campaign, Status, expect};
 use crate::check::{Finding, Judgement, Verdict};
-use crate::cluster::config::{Action, RunConfig, ScriptedKind};
+use crate::cluster::config::{Action, Fault, RunConfig, ScriptedKind};
 use crate::cluster::outcome::{FaultResult, StepResult};
 use crate::encoding::{Encoded, Named};
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::measure::metrics::{Narrowing, Unit};
 use crate::measure::{Measured, Metric, Scope};
+use crate::protocol::disk::DiskFate;
 use crate::scenario::decode::Decode;
 use crate::scenario::spec::Spec;
 
@@ -187,6 +188,10 @@ fn fault(config: &RunConfig, fault: &FaultResult, measured: &Measured) -> FaultO
         from_ms: with_six_decimals(fault.from.as_ms()),
         to_ms: fault.to.map(|to| with_six_decimals(to.as_ms())),
         hits: fault.hits,
+        loses_data: config.steps.get(fault.step as usize).is_some_and(|step| match step.action {
+            Action::Fault(Fault::Crash { disk, .. }) => disk != DiskFate::Kept || config.node.storage.buffer.is_some(),
+            _ => false,
+        }),
         failures: Some(measured.failures_during(fault) * measured.sample()),
         recovery_ms: measured.recovery_from(fault).map(|took| Value::of(took.number(), Unit::Ms)),
         cut_short: is_cut_short(config, measured, fault),

@@ -156,6 +156,7 @@ fn fault(run: &SummaryOfRun, fault: &FaultOutcome) -> String {
         (_, 0) => format!("{YELLOW}had no effect{RESET}"),
         // Hits mix what is sampled with what is not, such as heartbeats.
         _ if run.metric(&Metric::RunSample).is_some() => "took effect".into(),
+        (_, hits) if fault.loses_data => format!("affected {} keys and requests", count(hits)),
         ("cut", hits) => format!("dropped {}", counted(hits, "message")),
         ("link", hits) => format!("affected {}", counted(hits, "message")),
         ("wipe", hits) => format!("deleted {}", counted(hits, "key")),

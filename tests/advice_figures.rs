@@ -119,7 +119,7 @@ fn a_sweep_over_load_has_a_curve_and_says_where_its_bound_breaks() {
     assert_eq!((&axis["unit"], &axis["numbers"]), (&json!("per_s"), &json!([4_000.0, 500.0, 1_000.0])));
 }
 
-/// The example of quorums with N = 3, a hundredth of its operations, and bounds.
+/// The example of quorums with N = 3, a thirtieth of its operations, and bounds.
 fn small_quorum_example() -> Json {
     let mut scenario = read_json("scenarios/nrw-tradeoff.json");
     for (field, value) in [("warmup", "100ms"), ("duration", "1.5s"), ("settle", "1s")] {

@@ -91,7 +91,7 @@ fn a_gap_is_named_only_for_its_store_and_where_it_is_reached() {
     let notices = |store: Json, r: &str| {
         let scenario = with(with(two_regions(), "store", store), "script", [get("E4", r)]);
         let scenario = with(scenario, "cluster.replication.n.per_region", 3);
-        open(&scenario).run().unwrap().notices().iter().filter(|notice| notice.starts_with("not modelled")).count()
+        open(&scenario).run().unwrap().notices().iter().filter(|notice| notice.starts_with("differs from")).count()
     };
     assert_eq!(notices(json!("scylladb-6"), "each_quorum"), 1);
     assert_eq!(notices(json!("scylladb-6"), "quorum"), 0);

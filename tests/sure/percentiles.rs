@@ -31,6 +31,8 @@ fn bursts_that_the_runs_have_missed_do_not_make_a_percentile_meet_its_bound() {
     let answer = chosen(field("busy-queue"), "get.latency.p999<17.2ms", 61);
     assert_eq!(answer.settings[0].fit, Fit::Undecided, "{}", answer.statement);
     assert!(answer.settings[0].bounds[0].value < Some(17.2), "{answer:?}");
+    let distant = &chosen(field("busy-queue"), "get.latency.p999<26ms", 1).settings[0];
+    assert!(distant.text.ends_with("these runs may have missed rare slow operations"), "{distant:?}");
 }
 
 #[test]

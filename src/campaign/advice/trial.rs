@@ -11,6 +11,9 @@ use crate::measure::wording::{beside, count, counted, interval, limit};
 
 pub(super) const NOT_CONFIRMED: &str = "not confirmed";
 
+/// A value from this share of its limit on is called close to it.
+const CLOSE: f64 = 0.9;
+
 /// Judges settings by bounds, after each of some numbers of seeds. A setting can fail at any look, and meet the bounds only
 /// at the last.
 #[derive(Clone, Debug)]
@@ -155,6 +158,13 @@ impl<'a> Trial<'a> {
             Fit::Fails if value == f64::INFINITY => Some(format!("{name}: never reached in some runs")),
             Fit::Fails if value == bound => Some(format!("{name} is exactly {limit}")),
             Fit::Fails => Some(format!("{name} {} is {side} {limit}", shown(value))),
+            // The interval of a percentile ends at the slowest operation that was seen, which may be far below the limit.
+            _ if is_open && *high == Some(bound) && requirement.percentile().is_some() && value < CLOSE * bound => {
+                Some(format!(
+                    "{name} {} is below {limit} so far, but these runs may have missed rare slow operations",
+                    shown(value)
+                ))
+            }
             _ if is_open && [*low, *high].contains(&Some(bound)) => {
                 Some(format!("{name} {} is too close to {limit} to tell", shown(value)))
             }

@@ -325,9 +325,19 @@ pub struct Driver {
     /// If clients learn of failures only by their effects: how often they try to reconnect to a node that they have
     /// given up. `None`: they know at once whom they can reach.
     pub reconnect: Option<Span>,
+    /// How long it then keeps a node that is silent.
+    pub patience: Patience,
     pub retry: RetryRule,
     /// When a get is sent to a second node as well.
     pub hedge: Hedge,
+}
+
+/// When a driver gives up a node whose requests time out. By default it does so at the first.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Patience {
+    pub silent_for: Span,
+    /// It also does when more requests than this have timed out.
+    pub abandoned_max: Option<u32>,
 }
 
 impl Driver {

@@ -122,6 +122,10 @@ fn driver(group: &from::ClientGroup) -> to::Driver {
             from::FailuresKnown::AtOnce => None,
             from::FailuresKnown::ByEffects(driver) => Some(driver.reconnect),
         },
+        patience: match &group.failures_known {
+            from::FailuresKnown::AtOnce => to::Patience::default(),
+            from::FailuresKnown::ByEffects(effects) => effects.driver.patience(group.timeout.0),
+        },
         retry: group.retry_rule.clone(),
         hedge: group.hedge,
     }

@@ -9,7 +9,7 @@ use super::super::json::{Node, Value};
 use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
 pub use crate::workload::config::{Backoff, RetryRule};
-use crate::workload::config::{Budget, Jitter, ReplicaOrder, RetryTo};
+use crate::workload::config::{Budget, Jitter, Patience, ReplicaOrder, RetryTo};
 
 object! {
     /// Which failures a client retries, where and when.
@@ -100,8 +100,8 @@ choice! {
     pub enum FailuresKnown {
         /// They always know which nodes they can reach.
         at_once => AtOnce,
-        /// As drivers do: a crashed node refuses a request, which then goes to another node; a paused or cut-off one is
-        /// given up when a request has timed out.
+        /// As drivers do: a killed node refuses a request, which then goes to another node. One that is paused, cut off or
+        /// without power is silent, and requests to it time out.
         by_effects => ByEffects(ByEffects),
     }
 }
@@ -111,6 +111,36 @@ object! {
     pub struct ByEffects {
         /// How often it tries to reconnect to a node that it has given up.
         reconnect: Span = "1s",
+        /// When it gives up a silent node: at the first timeout, or as one of these drivers does.
+        driver: DriverKind = "ideal",
+    }
+}
+
+words! {
+    /// What a driver does with a node that is silent.
+    pub enum DriverKind {
+        /// It gives the node up at the first timeout, as no real driver does.
+        Ideal = "ideal",
+        /// The Java driver 4: after 35 s, or when more than 256 requests have timed out.
+        Java4 = "java-4",
+        /// The Java driver 3: after 30 s and one more timeout.
+        Java3 = "java-3",
+        /// The Python driver: after 75 s.
+        Python = "python",
+    }
+}
+
+impl DriverKind {
+    /// By the defaults of each: a heartbeat follows 30 s of silence, and has a timeout of its own.
+    pub(crate) fn patience(self, timeout: Option<Span>) -> Patience {
+        let after = |seconds, more| Patience { silent_for: Span::from_secs(seconds) + more, abandoned_max: None };
+        match self {
+            DriverKind::Ideal => Patience::default(),
+            DriverKind::Java4 => Patience { abandoned_max: Some(256), ..after(35, Span::ZERO) },
+            DriverKind::Java3 => after(30, timeout.unwrap_or(Span::ZERO)),
+            // Its thread looks every 30 s, so the heartbeat comes after 30 to 60 s. It has 30 s.
+            DriverKind::Python => after(75, Span::ZERO),
+        }
     }
 }
 

@@ -82,7 +82,7 @@ const GAPS: &[Gap] = &[
         Sign::Run(|config, run| {
             !config.groups.is_empty() && failures(run, MetricOp::Get, FailureReason::Timeout) > 0.0
         }),
-        "drivers retry some reads that time out, and Java's avoids a replica that has stopped answering; here neither",
+        "drivers retry some reads that time out at their coordinator; here they do not",
     ),
     gap(
         SCYLLADB,

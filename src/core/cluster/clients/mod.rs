@@ -12,6 +12,7 @@ mod pacing;
 mod pool;
 mod resending;
 mod routing;
+mod silence;
 mod unfinished;
 
 use std::rc::Rc;

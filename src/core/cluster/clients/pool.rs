@@ -1,6 +1,6 @@
 //! The nodes that drivers have given up, where they learn of failures only by their effects.
 //!
-//! A driver gives up a node that refuses its connection, or that is silent when a request has timed out. It then tries to
+//! A driver gives up a node that refuses its connection, or that has been silent for too long (`silence`). It then tries to
 //! reconnect at a fixed period. The sessions of a group in one region share what they know.
 
 use std::collections::BTreeMap;

@@ -21,6 +21,7 @@ use crate::workload::session::scale;
 
 use super::operation::PendingOperation;
 use super::pool::{GivenUp, Pool};
+use super::silence::Silences;
 
 /// The ring as a group of clients knows it.
 struct Known {
@@ -36,6 +37,7 @@ pub(super) struct Router {
     available: Map<(GroupId, u32), Vec<NodeId>>,
     connections: u64,
     given_up: GivenUp,
+    silences: Silences,
     /// The numbers of the connections whose open requests are counted, from 1.
     counted: Map<(Pool, NodeId), u32>,
     /// How often ring-aware clients refreshed a stale ring.
@@ -50,6 +52,7 @@ impl Router {
             available: Map::default(),
             connections: 0,
             given_up: GivenUp::default(),
+            silences: Silences::default(),
             counted: Map::default(),
             redirects: 0,
         }
@@ -60,6 +63,9 @@ impl Router {
         if let Some(via) = op.via {
             // A process that is down refuses the connection.
             return (!env.processes.is_down(via)).then_some(via);
+        }
+        if !self.silences.is_empty() {
+            self.give_up_silent(env, op);
         }
         if !self.given_up.is_empty() {
             self.reconnect(env, op);
@@ -101,9 +107,24 @@ impl Router {
         }
     }
 
-    /// A request has timed out: its node is given up unless it answers a heartbeat.
+    /// A request has timed out. A node that would answer a heartbeat is only slow.
     pub fn on_timeout(&mut self, env: &Environment<'_>, op: &PendingOperation, attempt: u16) {
+        let Some(group) = env.config.groups.get(op.group.index()).filter(|group| group.driver.reconnect.is_some())
+        else {
+            return;
+        };
         if let Some(node) = op.node_of(attempt).filter(|&node| node.index() < env.members && !answers(env, op, node)) {
+            let sent_at = SimTime(env.now.0 - group.timeout.map_or(0, |timeout| timeout.0));
+            self.silences.abandon(pool_of(env, op), node, sent_at);
+            self.give_up_silent(env, op);
+        }
+    }
+
+    #[cold]
+    fn give_up_silent(&mut self, env: &Environment<'_>, op: &PendingOperation) {
+        let Some(group) = env.config.groups.get(op.group.index()) else { return };
+        let is_silent = |node| !answers(env, op, node);
+        for node in self.silences.take_lost(pool_of(env, op), env.now, group.driver.patience, is_silent) {
             self.give_up(env, op, node);
         }
     }

@@ -351,13 +351,20 @@ impl Names<'_> {
     fn fault(&self, fault: &Fault) -> String {
         let all = |nodes: &[NodeId]| listed(nodes.iter().map(|node| self.node(*node)), ", ");
         match fault {
-            Fault::Crash { nodes, disk, announced } => {
+            Fault::Crash { nodes, disk, announced, silent } => {
                 let disk = match disk {
                     DiskFate::Kept => "",
                     DiskFate::TailLost => ", unflushed writes lost",
                     DiskFate::Lost => ", disk lost",
                 };
-                format!("{} of {}{disk}", if *announced { "shutdown" } else { "crash" }, all(nodes))
+                let what = if *announced {
+                    "shutdown"
+                } else if *silent {
+                    "power failure"
+                } else {
+                    "crash"
+                };
+                format!("{what} of {}{disk}", all(nodes))
             }
             Fault::Wipe { nodes, what } => {
                 let what = match what {

@@ -51,8 +51,8 @@ fn written(config: &RunConfig, step: &config::Step, chaos: &Chaos) -> Vec<Step> 
 fn actions(config: &RunConfig, fault: &Fault, chaos: &Chaos) -> Vec<Action> {
     let nodes = |nodes: &[NodeId]| selector(config, &EndSet { nodes: nodes.to_vec(), ..EndSet::default() });
     vec![match fault {
-        Fault::Crash { nodes: which, disk, announced } => {
-            Action::Crash(Crash { nodes: nodes(which), disk: *disk, announced: *announced })
+        Fault::Crash { nodes: which, disk, announced, silent } => {
+            Action::Crash(Crash { nodes: nodes(which), disk: *disk, announced: *announced, silent: *silent })
         }
         Fault::Wipe { nodes: which, what } => {
             let fraction = match what {

@@ -129,6 +129,8 @@ pub enum Fault {
         disk: DiskFate,
         /// Whether they shut down cleanly and tell their peers.
         announced: bool,
+        /// Whether the machines lose power, so that nothing refuses a connection.
+        silent: bool,
     },
     /// Running nodes lose data.
     Wipe {

@@ -114,9 +114,9 @@ impl Faults {
         env.end_calm_time_by(fault, turn == Turn::Begins);
         env.commons.calm.on_fault(env.now, touched, turn == Turn::Begins);
         match (fault, turn) {
-            (Fault::Crash { nodes, disk, announced }, Turn::Begins) => {
+            (Fault::Crash { nodes, disk, announced, silent }, Turn::Begins) => {
                 for &node in nodes {
-                    let is_known = env.config.node.coordination.crashed_peers == CrashedPeers::Known;
+                    let is_known = env.config.node.coordination.crashed_peers == CrashedPeers::Known && !silent;
                     if (*announced || is_known) && env.processes.is_up(node) {
                         env.give(script, node, if *announced { Input::Stop } else { Input::Killed });
                     }
@@ -126,6 +126,9 @@ impl Faults {
                         count_unflushed_hints(env, node);
                     }
                     self.begun[number as usize].hits += crash(env, node, *disk, number);
+                    if *silent {
+                        env.processes.lose_power(node);
+                    }
                     script.repairs.on_crash(env, node);
                 }
             }

@@ -43,6 +43,8 @@ struct Process {
     life: u32,
     inbox: Vec<Waiting>,
     stops: Vec<Stop>,
+    /// Whether its machine has lost power since the last crash.
+    is_without_power: bool,
 }
 
 /// The processes of all nodes, hidden coordinators included.
@@ -57,7 +59,7 @@ pub(super) struct Processes {
 
 impl Processes {
     pub fn new(count: usize) -> Processes {
-        let process = |_| Process { life: 0, inbox: Vec::new(), stops: Vec::new() };
+        let process = |_| Process { life: 0, inbox: Vec::new(), stops: Vec::new(), is_without_power: false };
         Processes { states: vec![State::Up; count], all: (0..count).map(process).collect(), hits: Map::default() }
     }
 
@@ -101,7 +103,17 @@ impl Processes {
         let process = &mut self.all[node.index()];
         self.states[node.index()] = State::Down;
         process.life += 1;
+        process.is_without_power = false;
         process.stops = vec![Stop { fault, passed_over }];
+    }
+
+    /// The machine of a crashed process is off until the restart.
+    pub fn lose_power(&mut self, node: NodeId) {
+        self.all[node.index()].is_without_power = true;
+    }
+
+    pub fn is_without_power(&self, node: NodeId) -> bool {
+        self.is_down(node) && self.all[node.index()].is_without_power
     }
 
     /// Removes a fault from a process. Returns the former state if the process runs again.

@@ -233,7 +233,7 @@ impl Timeline {
         }
         if !nodes.is_empty() {
             let disk = if loses_disk { DiskFate::Lost } else { DiskFate::Kept };
-            let crash = Action::Crash(Crash { nodes: Selector(nodes), disk, announced: false });
+            let crash = Action::Crash(Crash { nodes: Selector(nodes), disk, announced: false, silent: false });
             self.steps.push((cause, Step { for_: (!is_for_good).then(|| until - at), ..Step::at(at, crash) }));
         }
     }

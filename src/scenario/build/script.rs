@@ -118,6 +118,7 @@ impl Builder<'_> {
                 nodes: self.nodes(&path, &crash.nodes),
                 disk: crash.disk,
                 announced: crash.announced,
+                silent: crash.silent,
             },
             from::Action::Wipe(wipe) => to::Fault::Wipe {
                 nodes: self.nodes(&path, &wipe.nodes),

@@ -59,15 +59,16 @@ enum Runs {
     Always,
     /// Unless others are named; it is listed if it does not apply.
     ByDefault,
-    /// The same, but the assumptions say what its absence means.
+    /// The same, but it is not listed: another drill or the assumptions stand for it.
     IfItApplies,
     /// At an assumed load it says little.
     IfNamed,
 }
 
-const DRILLS: [(&str, Runs, Target, Writer); 14] = [
+const DRILLS: [(&str, Runs, Target, Writer); 15] = [
     ("none", Runs::Always, Target::Cluster, short::none),
     ("node-down", Runs::ByDefault, Target::Node, short::node_down),
+    ("node-killed", Runs::IfItApplies, Target::Node, short::node_killed),
     ("node-pause", Runs::ByDefault, Target::Node, short::node_pause),
     ("node-slow", Runs::ByDefault, Target::Node, short::node_slow),
     ("rolling-restart", Runs::ByDefault, Target::Region, short::rolling_restart),

@@ -4,7 +4,7 @@ use serde_json::{Value as Json, json};
 
 use super::{AFTER, Case, START, Subject, span, until_recovered};
 use crate::kernel::time::Span;
-use crate::protocol::config::Flush;
+use crate::protocol::config::{CrashedPeers, Flush};
 use crate::scenario::spec::{Arrival, KeyChoice};
 use crate::scenario::world::NodeInfo;
 
@@ -35,7 +35,7 @@ fn outage(subject: &Subject<'_>, length: Option<Span>) -> Span {
     length.unwrap_or(Span::from_secs((2.0 * subject.detection_time().as_secs()).ceil().clamp(60.0, 3_600.0) as u64))
 }
 
-/// A power failure.
+/// Processes are killed, and lose what was not flushed.
 pub(super) fn crash(subject: &Subject<'_>, nodes: Json) -> Json {
     match subject.config.node.storage.flush {
         Flush::BeforeAck => json!({ "nodes": nodes }),
@@ -43,7 +43,24 @@ pub(super) fn crash(subject: &Subject<'_>, nodes: Json) -> Json {
     }
 }
 
+/// A power failure, which closes no connection.
+fn power_failure(subject: &Subject<'_>, length: Option<Span>, nodes: Json) -> Result<Case, &'static str> {
+    let mut crash = crash(subject, nodes);
+    crash["silent"] = json!(true);
+    case(outage(subject, length), 1, json!({ "crash": crash }))
+}
+
 pub(super) fn node_down(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+    power_failure(subject, length, json!(subject.victim.name))
+}
+
+pub(super) fn node_killed(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+    let config = subject.config;
+    if config.node.coordination.crashed_peers == CrashedPeers::Silent
+        && config.groups.iter().all(|group| group.driver.reconnect.is_none())
+    {
+        return Err("neither nodes nor clients notice a refused connection, so it is `node-down`");
+    }
     case(outage(subject, length), 1, json!({ "crash": crash(subject, json!(subject.victim.name)) }))
 }
 
@@ -75,7 +92,7 @@ pub(super) fn rack_down(subject: &Subject<'_>, length: Option<Span>) -> Result<C
         return Err(if subject.world.regions.len() > 1 { "the region has one rack" } else { "there is one rack" });
     }
     let nodes = subject.selector(format!("rack:{}", subject.victim.rack), &nodes);
-    case(outage(subject, length), 1, json!({ "crash": crash(subject, nodes) }))
+    power_failure(subject, length, nodes)
 }
 
 pub(super) fn region_down(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
@@ -83,7 +100,7 @@ pub(super) fn region_down(subject: &Subject<'_>, length: Option<Span>) -> Result
     if nodes.len() == subject.members().count() {
         return Err(ONE_REGION);
     }
-    case(outage(subject, length), 1, json!({ "crash": crash(subject, region(subject, &nodes)) }))
+    power_failure(subject, length, region(subject, &nodes))
 }
 
 pub(super) fn region_cut(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {

@@ -182,7 +182,7 @@ impl Failures {
 
     /// One action of each kind that the failures may become. They name no nodes.
     pub fn actions(&self) -> impl Iterator<Item = Action> {
-        let crash = |disk| Action::Crash(Crash { nodes: Selector(Vec::new()), disk, announced: false });
+        let crash = |disk| Action::Crash(Crash { nodes: Selector(Vec::new()), disk, announced: false, silent: false });
         let replace = || Action::Replace(Replace { node: Name(String::new()), with: Name(String::new()), via: None });
         let disk = self.loses_disks().then(|| crash(DiskFate::Lost));
         let machine = self.entries().iter().any(|entry| !entry.loses_disks).then(|| crash(DiskFate::Kept));

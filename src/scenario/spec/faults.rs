@@ -23,6 +23,18 @@ object! {
         disk: DiskFate = "kept",
         /// Whether the processes shut down cleanly: they write out their buffers and tell their peers.
         announced: bool = false,
+        /// Whether the machines lose power. Then nothing refuses a connection, and requests wait for their timeout.
+        silent: bool = false,
+    }
+    check check_crash;
+}
+
+fn check_crash(crash: &Crash, node: &Node, cx: &mut Errors) {
+    if crash.announced && crash.silent {
+        let origin = node.get("silent").map_or(&node.origin, |silent| &silent.origin);
+        cx.within("silent", |cx| {
+            cx.error(origin, "a shutdown that is `announced` is not silent – remove one of the two")
+        });
     }
 }
 

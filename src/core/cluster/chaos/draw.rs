@@ -86,7 +86,7 @@ impl Plan<'_> {
             self.each((1, "crash"), &crash.occurs, |plan, stream, draw| {
                 let disk = crash.disk[weighted(stream, &weights)].0;
                 let announced = crash.announced > 0.0 && stream.chance(crash.announced);
-                plan.goes_down(&draw).then(|| Fault::Crash { nodes: vec![draw.node], disk, announced })
+                plan.goes_down(&draw).then(|| Fault::Crash { nodes: vec![draw.node], disk, announced, silent: false })
             });
         }
         if let Some(occurs) = &config.pause {

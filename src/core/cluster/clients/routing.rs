@@ -61,8 +61,8 @@ impl Router {
     /// The node to contact; `None` if no node accepts the connection.
     pub fn route(&mut self, env: &mut Environment<'_>, op: &PendingOperation) -> Option<NodeId> {
         if let Some(via) = op.via {
-            // A process that is down refuses the connection.
-            return (!env.processes.is_down(via)).then_some(via);
+            // The machine of a process that is down refuses the connection, if it runs.
+            return (!env.processes.is_down(via) || env.processes.is_without_power(via)).then_some(via);
         }
         if !self.silences.is_empty() {
             self.give_up_silent(env, op);

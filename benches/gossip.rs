@@ -70,6 +70,7 @@ fn config() -> Config {
             replaced_nodes: ReplacedNodes::Admitted,
             commands: Commands::Forced,
             after_restart: AfterRestart::Trusts,
+            admits_clients_after: Span::ZERO,
             gossip_every: Some(Span::from_secs(1)),
             mode: GossipMode::PushPull,
             fan_out: 1,

@@ -330,6 +330,7 @@ fn go_on(env: &mut Environment<'_>, script: &mut Script, node: NodeId, fault: u3
     let Some(was) = env.processes.release(node, fault, env.passed_over(node)) else { return };
     if was == State::Down {
         env.forget_peers(node);
+        env.processes.admit_clients_at(node, env.now, env.now + env.config.node.membership.admits_clients_after);
     }
     env.on_process_changed(node);
     if was == State::Down {

@@ -2,6 +2,7 @@
 
 use crate::kernel::ids::NodeId;
 use crate::kernel::map::Map;
+use crate::kernel::time::SimTime;
 use crate::node::outputs::{Input, Timer, Wake};
 
 use super::event::Delivery;
@@ -55,12 +56,19 @@ pub(super) struct Processes {
     all: Vec<Process>,
     /// The hits of each fault: messages to processes that it has stopped, and requests that skipped their nodes.
     hits: Map<u32, u64>,
+    /// Restarted processes, and when each admits clients.
+    starting: Vec<(NodeId, SimTime)>,
 }
 
 impl Processes {
     pub fn new(count: usize) -> Processes {
         let process = |_| Process { life: 0, inbox: Vec::new(), stops: Vec::new(), is_without_power: false };
-        Processes { states: vec![State::Up; count], all: (0..count).map(process).collect(), hits: Map::default() }
+        Processes {
+            states: vec![State::Up; count],
+            all: (0..count).map(process).collect(),
+            hits: Map::default(),
+            starting: Vec::new(),
+        }
     }
 
     #[inline]
@@ -114,6 +122,18 @@ impl Processes {
 
     pub fn is_without_power(&self, node: NodeId) -> bool {
         self.is_down(node) && self.all[node.index()].is_without_power
+    }
+
+    /// A process has restarted, and admits clients from this time on.
+    pub fn admit_clients_at(&mut self, node: NodeId, now: SimTime, at: SimTime) {
+        self.starting.retain(|&(other, at)| other != node && now < at);
+        self.starting.extend((now < at).then_some((node, at)));
+    }
+
+    /// The restarted processes that do not admit clients yet.
+    #[inline]
+    pub fn starting(&self, now: SimTime) -> impl Iterator<Item = NodeId> {
+        self.starting.iter().filter(move |(_, at)| now < *at).map(|(node, _)| *node)
     }
 
     /// Removes a fault from a process. Returns the former state if the process runs again.

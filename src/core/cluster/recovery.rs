@@ -1,4 +1,4 @@
-//! When the cluster has recovered from a step: the step is over, its nodes are trusted again, and no hint for it is left.
+//! When the cluster has recovered from a step: the step is over, its nodes are trusted again and admit clients, and no hint for it is left.
 //!
 //! Keys that still differ then wait for a repair, and writes that are not flushed yet are no concern of it. Nodes are
 //! only looked at, so a run is the same whether anything waits for a recovery or not.
@@ -56,7 +56,8 @@ impl Recoveries {
         if hinted_until.is_none() && waited >= late_hints(env.config, step) && !concern.has_suspicion() {
             *hinted_until = Some(env.now);
         }
-        if hinted_until.is_some_and(|until| !concern.has_hint(until)) {
+        let is_starting = env.processes.starting(env.now).any(|node| concern.nodes.contains(&node));
+        if !is_starting && hinted_until.is_some_and(|until| !concern.has_hint(until)) {
             self.results[number as usize].to = Some(env.now);
             self.pending_count -= 1;
             return Some(step);

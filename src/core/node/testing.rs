@@ -75,6 +75,7 @@ pub fn config(n: u8) -> Config {
             replaced_nodes: ReplacedNodes::Admitted,
             commands: Commands::Forced,
             after_restart: AfterRestart::Trusts,
+            admits_clients_after: Span::ZERO,
         },
         detector: Detector::Local { failures: 1, retry_every: Span::from_secs(1) },
         transfer: TRANSFER,

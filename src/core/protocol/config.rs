@@ -480,6 +480,8 @@ pub struct Membership {
     pub replaced_nodes: ReplacedNodes,
     pub commands: Commands,
     pub after_restart: AfterRestart,
+    /// How long after a restart a node takes requests from its peers only.
+    pub admits_clients_after: Span,
 }
 
 /// Failure detection (Dynamo §4.8.3).

@@ -117,6 +117,7 @@ impl Builder<'_> {
             replaced_nodes: membership.replaced_nodes,
             commands: membership.commands,
             after_restart: membership.after_restart,
+            admits_clients_after: membership.admits_clients_after,
         }
     }
 

@@ -254,6 +254,8 @@ object! {
         replaced_nodes: ReplacedNodes = "admitted",
         /// Whether a restarted node trusts members that it has not heard yet, or suspects them until they answer.
         after_restart: AfterRestart = "trusts",
+        /// How long a restarted node serves its peers before groups of clients can connect to it.
+        admits_clients_after: Span = "0s",
         /// Whether a join, leave, replace or repair is always carried out, or refused where Cassandra (`"checked"`) or
         /// ScyllaDB (`"queued"`) refuses it.
         commands: Commands = "forced",

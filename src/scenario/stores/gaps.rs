@@ -11,7 +11,7 @@ use crate::protocol::disk::{DiskFate, FailingAccess};
 use crate::protocol::level::Scope as Of;
 use crate::scenario::decode::Decode;
 use crate::scenario::levels::Demands;
-use crate::scenario::spec::{Action, Mechanism, PutContext, Spec};
+use crate::scenario::spec::{Action, PutContext, Spec};
 use crate::scenario::world::{World, any_action};
 use crate::workload::config::ContextRule;
 
@@ -63,9 +63,10 @@ const GAPS: &[Gap] = &[
         "a member that has lost its disk does not start again and must be replaced; here it restarts empty and serves",
     ),
     gap(
-        CASSANDRA,
-        Sign::Scenario(|spec| !spec.clients.is_empty() && restarts(spec)),
-        "a restarted node admits clients after 8 s at the earliest; here it does so immediately",
+        BOTH,
+        Sign::Run(|config, run| !config.steps.is_empty() && run.stats(&Scope::default()).tombstones_reaped > 0),
+        "an expired tombstone is streamed until it is compacted, so a repair may still delete what it covers; here it is gone \
+         immediately, which is the worst case",
     ),
     gap(
         BOTH,
@@ -193,10 +194,6 @@ fn restarts_after(spec: &Spec, is_it: impl Fn(DiskFate) -> bool) -> bool {
     let has_restart = any_action(spec, |action| matches!(action, Action::Restart(_)));
     let ends = |step: &crate::scenario::spec::Step| step.for_.is_some() || has_restart;
     spec.script.iter().any(|step| matches!(&step.action, Action::Crash(crash) if is_it(crash.disk) && ends(step)))
-}
-
-fn restarts(spec: &Spec) -> bool {
-    restarts_after(spec, |_| true) || spec.chaos.as_ref().is_some_and(|chaos| chaos.crash != Mechanism::Off)
 }
 
 fn restarts_without_disk(spec: &Spec) -> bool {

@@ -154,7 +154,7 @@ impl Clients {
                 && (world.is_disturbed_since(if group.driver.reconnect.is_some() {
                     SimTime::ZERO
                 } else {
-                    operation.began_at
+                    SimTime(operation.began_at.0.saturating_sub(at.protocol().membership.admits_clients_after.0))
                 }) || has_no_nodes(at.config, group));
             let waited = length(at.now.since(operation.began_at));
             return require!(

@@ -46,6 +46,8 @@ pub(super) struct Conditions {
     last_fork: Option<SimTime>,
     /// Whether only a fault can make an operation time out.
     is_prompt: bool,
+    /// How long after a fault an operation may still fail by it.
+    grace: Span,
     /// Whether messages are lost only by faults.
     lossless: bool,
     /// Scripted clients whose messages have fates given by the script.
@@ -73,18 +75,19 @@ impl Conditions {
             down_since: vec![None; nodes],
             crashed: vec![false; nodes],
             is_prompt: is_prompt(config),
+            grace: GRACE + config.node.membership.admits_clients_after,
             lossless: config.network.loss == 0.0 && config.network.links.iter().all(|link| link.loss.is_none()),
             ..Conditions::default()
         }
     }
 
-    /// Whether there has been no fault since [`GRACE`] before `began`.
+    /// Whether there has been no fault since shortly before `began`.
     pub fn was_quiet_since(&self, began: SimTime) -> bool {
         self.lossless
             && self.faults.is_empty()
             && self.waiting.is_empty()
             && !self.forks.is_open
-            && self.last_fault.max(self.last_fork).is_none_or(|last| last + GRACE <= began)
+            && self.last_fault.max(self.last_fork).is_none_or(|last| last + self.grace <= began)
     }
 
     /// Whether only a fault can explain this outcome. A timeout may also come from load.

@@ -35,7 +35,8 @@ pub(super) struct Router {
     turns: Vec<u64>,
     /// The available nodes by (group, region), as of `connections`.
     available: Map<(GroupId, u32), Vec<NodeId>>,
-    connections: u64,
+    /// The number of changes of connections, and of the nodes that did not admit clients yet.
+    connections: (u64, usize),
     given_up: GivenUp,
     silences: Silences,
     /// The numbers of the connections whose open requests are counted, from 1.
@@ -50,7 +51,7 @@ impl Router {
             known: config.groups.iter().map(|_| None).collect(),
             turns: vec![0; config.groups.len() + config.scripted.len()],
             available: Map::default(),
-            connections: 0,
+            connections: (0, 0),
             given_up: GivenUp::default(),
             silences: Silences::default(),
             counted: Map::default(),
@@ -148,8 +149,8 @@ impl Router {
         (pick, failover): (Pick, Failover),
         bits: u64,
     ) -> Option<NodeId> {
-        if self.connections != env.connections {
-            self.connections = env.connections;
+        let connections = (env.connections, env.processes.starting(env.now).count());
+        if std::mem::replace(&mut self.connections, connections) != connections {
             self.available.clear();
         }
         let (network, given_up) = (&env.transport.network, &self.given_up);
@@ -320,6 +321,9 @@ fn answers(env: &Environment<'_>, op: &PendingOperation, node: NodeId) -> bool {
 
 /// Whether a client can open a connection to a node, as far as it knows.
 fn is_in_reach(env: &Environment<'_>, given_up: &GivenUp, op: &PendingOperation, node: NodeId) -> bool {
+    if env.processes.starting(env.now).any(|starting| starting == node) && op.group.index() < env.config.groups.len() {
+        return false;
+    }
     if reconnect_period(env, op).is_some() {
         return given_up.is_empty() || !given_up.has(pool_of(env, op), node);
     }

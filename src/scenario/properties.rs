@@ -383,6 +383,8 @@ impl<'a> Facts<'a> {
                     // Requests come until the owner is trusted again, for which as long again is allowed.
                     Deliver::Idle(time) => HINT_SCANS + time.0.saturating_mul(3).div_ceil(every.0.max(1)),
                 };
+                let scans =
+                    |hints: &Hints, every: Span| scans(hints, every) + hints.flush_every.0.div_ceil(every.0.max(1));
                 hints.is_some_and(|it| it.scan_every.is_none_or(|every| self.settles_in(every) < scans(it, every)))
             }
             HintsOfLeavers => {

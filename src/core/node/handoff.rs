@@ -6,6 +6,7 @@
 //! them lacks a write cannot be seen from outside: each of them is offered the hint, takes it if it lacks it, and
 //! the hint is deleted when all of them have it.
 
+pub(super) mod buffer;
 mod idleness;
 pub(super) mod recovery;
 
@@ -131,7 +132,7 @@ impl Handoff {
         for owner in cx.disk.hints.owners() {
             self.hand_over(cx, owner);
             if config.deliver == Deliver::SecondScan && (cx.trusts(owner) || has_left(cx, owner)) {
-                self.closed.insert(owner, cx.disk.hints.next_seq());
+                self.closed.insert(owner, cx.hints_flushed());
             }
         }
     }
@@ -255,7 +256,13 @@ impl Handoff {
         let waits_for_scan = cx.commons.config.hints.is_some_and(|hints| hints.deliver == Deliver::SecondScan)
             && !self.callers.contains_key(&way.owner)
             && !mutant::is(Mutant::M72);
-        let closed = if waits_for_scan { self.closed.get(&way.owner).copied().unwrap_or(0) } else { u64::MAX };
+        let closed = if waits_for_scan {
+            self.closed.get(&way.owner).copied().unwrap_or(0)
+        } else if self.callers.contains_key(&way.owner) {
+            u64::MAX
+        } else {
+            cx.hints_flushed()
+        };
         let is_for_receiver = |at: &HintKey| {
             way.to == way.owner
                 || ring.replicas_of(cx.commons.keys.segment(at.key), ring.replicas()).contains(&way.to)
@@ -424,6 +431,7 @@ impl Context<'_> {
             self.out.note(|| Note::HintPastWindow { owner, key, version: version.clone() });
             return Added::Dropped;
         }
+        self.flush_hints_if_due();
         self.stands_in_for(key);
         self.disk.note_tombstones(self.commons, key, std::slice::from_ref(version));
         self.await_tombstones();

@@ -342,6 +342,8 @@ pub struct Hints {
     /// Period of the scan; `None`: never.
     pub scan_every: Option<Span>,
     pub deliver: Deliver,
+    /// Hints wait in a buffer that is flushed at this period, and no scan sees them there; 0 for none.
+    pub flush_every: Span,
     /// After this a hint expires; `None`: never.
     pub ttl: Option<Span>,
     /// Whether `ttl` is the lifetime of tombstones. Then no hint is sent after it, not even between two scans.

@@ -193,6 +193,8 @@ object! {
         /// When hints are delivered: at each scan; also as soon as the owner is seen again; at the second scan that finds
         /// the owner up, as in Cassandra; or with `{"idle": "60s"}` at a scan after their range has been idle, as in Riak.
         deliver: Deliver = "scan",
+        /// Hints wait in a buffer that is flushed this often, and are not delivered before. With 0 there is none.
+        flush_every: Span = "0s",
         /// A hint expires after this time; with `"as_tombstones"` after `deletes.tombstone.keep`.
         ttl: Option<Span> as HintTtl and ttl_follows_tombstones: bool = "never",
         /// Whether a hint replaces the older ones of its key, or all are kept and sent, as from a log.

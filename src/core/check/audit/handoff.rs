@@ -352,9 +352,12 @@ impl Deliveries {
             let waits_for_scan = config.deliver == Deliver::SecondScan && !self.callers.contains(&owner);
             let closed_at =
                 if waits_for_scan { self.scanned_at.get(&owner).copied().unwrap_or_default() } else { at.now };
+            let buffered = if self.callers.contains(&owner) { Span::ZERO } else { config.flush_every };
             let has_left = at.has_left(owner);
             let mut receivers: SmallVec<[NodeId; 4]> = SmallVec::new();
-            for (key, hint) in kept.of(owner).filter(|(key, hint)| *key >= first && hint.stored_at < closed_at) {
+            for (key, hint) in
+                kept.of(owner).filter(|(key, hint)| *key >= first && hint.stored_at + buffered < closed_at)
+            {
                 let heirs = if has_left { at.owners(key) } else { std::slice::from_ref(&owner) };
                 let is_new = |heir: &&NodeId| !hint.taken_by.contains(heir) && !receivers.contains(heir);
                 let new: SmallVec<[NodeId; 4]> = heirs.iter().filter(is_new).copied().collect();

@@ -553,6 +553,8 @@ pub enum Sources {
     One,
     /// All live ones; of its own region, if that has any (ScyllaDB).
     All,
+    /// The nearest live one: of its region, of its rack, then in the order of the ring (Cassandra).
+    Nearest,
 }
 
 /// Moving ranges to new owners (Dynamo §4.9).

@@ -327,7 +327,8 @@ object! {
         joins: Joins = "with_data",
         /// Whether a node deletes keys that it no longer owns once their owners have them, or keeps them until a `cleanup`.
         leftovers: Leftovers = "handed_over",
-        /// Whether a replacement takes each range from one former owner, or from all live ones (of its region, if any).
+        /// Whether a replacement takes each range from the first owner that offers it, from the nearest live one, or from all live
+        /// ones (of its region, if any).
         sources: Sources = "one",
         /// How long nodes know of a change before they stream for it.
         wait: Span = "0s",
@@ -477,7 +478,7 @@ words! {
     AfterRestart { Trusts = "trusts", Suspects = "suspects" }
     Commands { Forced = "forced", Checked = "checked", Queued = "queued" }
     Heartbeats { Direct = "direct", Gossiped = "gossiped" }
-    Sources { One = "one", All = "all" }
+    Sources { One = "one", All = "all", Nearest = "nearest" }
     ReplacedNodes { Admitted = "admitted", Banned = "banned" }
     Joins { WithData = "with_data", Empty = "empty" }
     Leftovers { HandedOver = "handed_over", Kept = "kept" }

@@ -119,14 +119,15 @@ impl Receiver {
         self.heard_at.insert(from, cx.now);
         let mut unconfirmed: BTreeMap<u32, Vec<SegmentId>> = BTreeMap::new();
         for &(segment, gives_up) in segments {
-            let wanted = self.wanted_sources(cx, step, segment);
+            let (wanted, nearest) = (self.wanted_sources(cx, step, segment), self.nearest_source(cx, step, segment));
             let Some(incoming) = self.waiting_for(segment) else { continue };
             if incoming.source == Some(from) {
                 // It does not know that it was confirmed, or it has been down since.
                 unconfirmed.entry(incoming.request).or_default().push(segment);
             }
-            if wanted.is_empty() || wanted.contains(&from) {
-                incoming.add_offer(from, gives_up);
+            if nearest.map_or(wanted.is_empty() || wanted.contains(&from), |nearest| nearest == from) {
+                // No better offer than that of the nearest will come.
+                incoming.add_offer(from, gives_up || nearest.is_some());
             }
         }
         for (request, segments) in unconfirmed {
@@ -211,23 +212,36 @@ impl Receiver {
     /// The owners that must all have sent a segment, where a replacement takes it from all: the live ones of its region,
     /// or else of any.
     fn wanted_sources(&self, cx: &Context, step: &Step, segment: SegmentId) -> SmallVec<[NodeId; 4]> {
-        let replaces = || step.changes.iter().any(|&change| cx.commons.changes.get(change).kind.replaces());
-        let Some(before) =
-            step.before.as_ref().filter(|_| cx.commons.config.transfer.sources == Sources::All && replaces())
-        else {
+        if cx.commons.config.transfer.sources != Sources::All || !replaces(cx, step) {
             return SmallVec::new();
-        };
-        let is_live = |&node: &NodeId| {
-            cx.trusts(node) && !self.is_silent(cx.now, node) && !cx.commons.changes.is_removed(&cx.disk.view, node)
-        };
-        let mut live: SmallVec<[NodeId; 4]> =
-            before.replicas_of(segment, before.replicas()).iter().copied().filter(is_live).collect();
+        }
+        let mut live = self.live_owners(cx, step, segment);
         let is_near =
             |node: NodeId| cx.commons.geography.regions[node.index()] == cx.commons.geography.regions[cx.id.index()];
         if live.iter().any(|&node| is_near(node)) {
             live.retain(|node| is_near(*node));
         }
         live
+    }
+
+    /// The only owner that a segment is taken from, where that goes by distance and the node that gives it up does not send it.
+    fn nearest_source(&self, cx: &Context, step: &Step, segment: SegmentId) -> Option<NodeId> {
+        let sends = |&loser: &NodeId| cx.trusts(loser) && !self.is_silent(cx.now, loser);
+        let is_orphaned = || step.move_of(segment).is_some_and(|m| !m.losers.is_empty() && !m.losers.iter().any(sends));
+        if cx.commons.config.transfer.sources != Sources::Nearest || !(replaces(cx, step) || is_orphaned()) {
+            return None;
+        }
+        let remoteness = |node: &NodeId| cx.commons.geography.remoteness(cx.id, OpId::background(cx.id, 0), *node).0;
+        self.live_owners(cx, step, segment).into_iter().filter(|node| *node != cx.id).min_by_key(remoteness)
+    }
+
+    /// The former owners of a segment that stay and can be heard, in the order of the ring.
+    fn live_owners(&self, cx: &Context, step: &Step, segment: SegmentId) -> SmallVec<[NodeId; 4]> {
+        let is_live = |&node: &NodeId| {
+            cx.trusts(node) && !self.is_silent(cx.now, node) && !cx.commons.changes.is_removed(&cx.disk.view, node)
+        };
+        let owners = step.before.iter().flat_map(|before| before.replicas_of(segment, before.replicas()));
+        owners.copied().filter(is_live).collect()
     }
 
     /// Stops waiting for further sources that have fallen silent, and for segments that only silent nodes hold which are
@@ -278,6 +292,10 @@ impl Receiver {
         }
         self.confirm(cx, step);
     }
+}
+
+fn replaces(cx: &Context, step: &Step) -> bool {
+    step.changes.iter().any(|&change| cx.commons.changes.get(change).kind.replaces())
 }
 
 /// Stores keys that were sent here.

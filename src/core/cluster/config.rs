@@ -446,6 +446,18 @@ pub struct RunConfig {
 }
 
 impl RunConfig {
+    /// An upper estimate of a percentile of reads that take so many messages in a row, without faults and queues. It is at most
+    /// half of the shortest timeout, so that a hedge after it comes in time.
+    pub fn slow_read(&self, percentile: f64, messages: u32) -> Span {
+        let timeouts =
+            self.groups.iter().map(|group| group.timeout).chain(self.node.profiles.iter().map(|it| it.timeout));
+        let latest = timeouts.flatten().min().map_or(Span::MAX, |timeout| Span(timeout.0 / 2));
+        let tail = (1.0 - percentile).clamp(1e-9, 1.0 - 1e-9);
+        let read =
+            f64::from(messages) * self.network.delay_exceeded(tail) + self.node.storage.read.upper_quantile(tail);
+        Span(read as u64).min(latest)
+    }
+
     /// The fixed part of its ring.
     pub fn layout(&self) -> ring::Layout {
         ring::Layout::new(self.ring.clone()).with_copies_per_region(&self.node.per_region)

@@ -10,6 +10,7 @@ use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::rng::Keyed;
 use crate::kernel::sampler::Sampler;
+use crate::kernel::time::Span;
 use crate::node::anti_entropy::OwnedRanges;
 use crate::node::geography::Geography;
 use crate::node::members::calm::CalmLinks;
@@ -53,6 +54,8 @@ pub struct Commons {
     /// By node: requests that passed it over because their coordinator did not trust it.
     pub passed_over: Vec<u64>,
     pub(crate) calm: CalmLinks,
+    /// What a read takes at the percentile of a hedge, without faults and queues.
+    pub(crate) slow_read: Span,
     /// The rings that follow from views of the membership.
     pub rings: Rings,
     /// Which ranges each node owns under them.
@@ -93,6 +96,7 @@ impl Commons {
             hit_time,
             instant_storage,
             calm: CalmLinks::default(),
+            slow_read: Span::ZERO,
             rings: Rings::default(),
             owned: OwnedRanges::default(),
             config,

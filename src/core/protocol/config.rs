@@ -167,6 +167,8 @@ pub struct HedgePercentile {
     /// The weight of a sample halves in this time.
     pub half_life: Span,
     pub of: HedgeSamples,
+    /// Whether the run begins with the delay of a cluster that has been running.
+    pub warm: bool,
 }
 
 /// When a read asks one replica more than it needs: speculative retry.

@@ -194,17 +194,14 @@ pub(super) fn run_config(spec: &Spec, sample: u32, seed: u64, files: &Files) -> 
 /// Gives a fixed delay to the hedges that follow a percentile, for which a sample has too few reads. Without latencies it
 /// matters only that a hedge is rare, and in time to save a read from a silent replica.
 fn fix_hedges(config: &mut RunConfig) {
-    let timeouts =
-        config.groups.iter().map(|group| group.timeout).chain(config.node.profiles.iter().map(|it| it.timeout));
-    let latest = timeouts.flatten().min().map_or(Span::MAX, |timeout| Span(timeout.0 / 2));
-    let (network, read) = (&config.network, &config.node.storage.read);
-    let of_clients = config.groups.iter_mut().map(|group| (&mut group.driver.hedge, 4.0));
-    for (hedge, legs) in of_clients.chain([(&mut config.node.reads.hedge, 2.0)]) {
-        if let Hedge::Percentile(rules) = *hedge {
-            let tail = (1.0 - rules.percentile).max(1e-9);
-            let healthy = Span((legs * network.delay_exceeded(tail) + read.upper_quantile(tail)) as u64);
-            *hedge = Hedge::After(healthy.min(latest).max(rules.at_least).min(rules.at_most.unwrap_or(Span::MAX)));
-        }
+    let fixed = |config: &RunConfig, hedge: Hedge, messages: u32| {
+        let Hedge::Percentile(rules) = hedge else { return hedge };
+        let delay = config.slow_read(rules.percentile, messages).max(rules.at_least);
+        Hedge::After(delay.min(rules.at_most.unwrap_or(Span::MAX)))
+    };
+    config.node.reads.hedge = fixed(config, config.node.reads.hedge, 2);
+    for group in 0..config.groups.len() {
+        config.groups[group].driver.hedge = fixed(config, config.groups[group].driver.hedge, 4);
     }
 }
 

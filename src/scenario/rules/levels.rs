@@ -212,7 +212,7 @@ fn reads(rules: &mut Rules<'_>) {
 /// A coordinator that has been running knows its percentile. One that has just begun waits for half of the timeout.
 fn early_fault(rules: &mut Rules<'_>) {
     let spec = rules.spec;
-    let Hedge::Percentile(HedgePercentile { every, of: HedgeSamples::Reads, at_most: None, .. }) =
+    let Hedge::Percentile(HedgePercentile { every, of: HedgeSamples::Reads, at_most: None, warm: false, .. }) =
         spec.cluster.reads.hedge
     else {
         return;

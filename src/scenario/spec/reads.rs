@@ -123,6 +123,8 @@ object! {
         half_life: Span = "60s",
         /// Whether a sample is a whole read, or its longest round trip to a replica; then the delay begins at `at_least`.
         of: HedgeSamples = "reads",
+        /// Whether the run begins with the delay of a slow read, as in a cluster that has been running. A restarted node never does.
+        warm: bool = false,
     }
 }
 

@@ -68,6 +68,11 @@ impl HedgeDelay {
         HedgeDelay { rules, buckets, weights: BTreeMap::new(), delay, renews_at: next_multiple(now, rules.every) }
     }
 
+    /// Begins with the delay of a slow read, if the rules say so.
+    pub fn warmed(self, slow_read: Span) -> HedgeDelay {
+        HedgeDelay { delay: if self.rules.warm { Some(slow_read) } else { self.delay }, ..self }
+    }
+
     /// A read has ended, whatever its outcome.
     pub fn record(&mut self, now: SimTime, latency: Span) {
         self.advance(now);
@@ -112,6 +117,7 @@ mod tests {
         every: Span::from_secs(5),
         half_life: Span::from_secs(60),
         of: HedgeSamples::Reads,
+        warm: false,
     };
 
     fn at(seconds: u64) -> SimTime {

@@ -318,36 +318,35 @@ fn draw_tokens(config: &Config) -> Vec<(u128, NodeId)> {
             tokens.push((high << 64 | u128::from(stream.bits()), node));
         }
     };
+    nodes().zip(drawn_counts(config)).filter(|(_, count)| *count > 0).for_each(|(node, count)| draw(node, count));
+    if let RingKind::Tokens(given) = &config.kind {
+        tokens.extend(given.iter().flat_map(|(&node, positions)| positions.iter().map(move |&at| (at, node))));
+    }
+    tokens.sort_unstable();
+    tokens
+}
+
+/// By node: how many tokens it gets that the configuration does not give.
+pub(super) fn drawn_counts(config: &Config) -> Vec<u32> {
+    let nodes = (0..).map(NodeId).zip(&config.nodes);
     match &config.kind {
         RingKind::RandomTokens { per_node } | RingKind::RandomTokensOverPartitions { per_node, .. } => {
             let mean = mean_capacity(config);
-            for node in nodes() {
-                let capacity = config.nodes[node.index()].capacity;
-                let count = match config.by_capacity {
-                    _ if capacity == 0.0 => 0,
-                    true => ((f64::from(*per_node) * capacity / mean).round() as u32).max(1),
-                    false => *per_node,
-                };
-                draw(node, count);
-            }
+            let count = |capacity: f64| match config.by_capacity {
+                _ if capacity == 0.0 => 0,
+                true => ((f64::from(*per_node) * capacity / mean).round() as u32).max(1),
+                false => *per_node,
+            };
+            nodes.map(|(_, spec)| count(spec.capacity)).collect()
         }
         RingKind::Tokens(given) => {
             let listed: usize = given.values().map(Vec::len).sum();
             let average = (listed / given.len().max(1)).max(1) as u32;
-            for node in nodes() {
-                let spare = !given.contains_key(&node) && !config.initial_members.contains(&node);
-                if spare && config.nodes[node.index()].capacity > 0.0 {
-                    draw(node, average);
-                }
-            }
-            for (&node, positions) in given {
-                tokens.extend(positions.iter().map(|&at| (at, node)));
-            }
+            let is_spare = |node: NodeId| !given.contains_key(&node) && !config.initial_members.contains(&node);
+            nodes.map(|(node, spec)| if is_spare(node) && spec.capacity > 0.0 { average } else { 0 }).collect()
         }
-        RingKind::EqualPartitions { .. } | RingKind::Owners(_) | RingKind::Modulo => {}
+        RingKind::EqualPartitions { .. } | RingKind::Owners(_) | RingKind::Modulo => vec![0; config.nodes.len()],
     }
-    tokens.sort_unstable();
-    tokens
 }
 
 /// Mean capacity of the initial members that hold data.

@@ -8,6 +8,7 @@
 //! Administrators announce changes of the membership in a `ChangeLog`; a [`View`] is the set of changes that a node
 //! knows, and a [`Placement`] is the ring that follows from a view (Dynamo §4.8.1).
 
+mod allocation;
 mod balance;
 mod change;
 mod directory;
@@ -24,6 +25,7 @@ mod trial;
 mod view;
 mod walk;
 
+pub use allocation::with_allocated_tokens;
 pub(crate) use balance::jain;
 pub use balance::{cv, efficiency, max_over_mean, shares_any, shares_primary, spread_violations};
 pub(crate) use directory::Directory;

@@ -148,7 +148,7 @@ impl Builder<'_> {
             region: self.region(&node.region).unwrap_or(0),
         });
         let nodes: Vec<ring::NodeSpec> = nodes.collect();
-        ring::Config {
+        let config = ring::Config {
             kind: self.ring_kind(),
             nodes,
             hash: cluster.placement.hash,
@@ -158,6 +158,10 @@ impl Builder<'_> {
             replicas: cluster.replication.n,
             seed: self.seed,
             initial_members: self.members(),
+        };
+        match cluster.placement.tokens {
+            from::TokenChoice::Random => config,
+            from::TokenChoice::Allocated => ring::with_allocated_tokens(config),
         }
     }
 

@@ -15,6 +15,7 @@ use crate::scenario::build::run_config;
 use crate::scenario::input_error::InputError;
 use crate::scenario::levels::Replicas;
 use crate::scenario::operator::Place;
+use crate::scenario::spec::TokenChoice;
 
 /// How far a printed share may be from the true one, in per cent.
 pub(super) const ROUNDING: f64 = 0.0501;
@@ -40,7 +41,9 @@ impl<'a> Shares<'a> {
     /// # Errors
     /// The scenario makes no run.
     pub fn of(loaded: &Loaded, printed: &'a [f64]) -> Result<Option<Shares<'a>>, InputError> {
-        let spec = &loaded.settings[0].spec;
+        // Tokens that are allocated would look like given ones.
+        let spec = &mut loaded.settings[0].spec.clone();
+        spec.cluster.placement.tokens = TokenChoice::Random;
         let built = run_config(spec, 1, &loaded.files).map_err(|wrong| InputError::new(wrong.join("\n")))?;
         let (per_region, config) = (Replicas::of(spec, &built.world).per_region, built.config.ring);
         let copies = if printed.iter().sum::<f64>() < 150.0 { 1 } else { config.replicas };

@@ -38,6 +38,24 @@ pub(super) struct Topology<'a> {
     pub regions: Vec<(String, String)>,
 }
 
+const TOKEN_CHOICE: &str = "cluster.placement.tokens";
+
+/// What the settings say of the allocation of tokens.
+enum Allocation<'a> {
+    /// There is no whole file, so the store's default holds.
+    Preset,
+    Set(&'a Setting),
+    /// This whole file does not ask for it.
+    None(&'a Place),
+}
+
+fn allocation(contents: &Contents) -> Allocation<'_> {
+    let names = ["allocate_tokens_for_local_replication_factor", "allocate_tokens_for_keyspace"];
+    let whole = contents.settings.iter().find(|settings| settings.is_whole);
+    let absent = whole.map_or(Allocation::Preset, |settings| Allocation::None(&settings.place));
+    names.into_iter().find_map(|name| setting(contents, name)).map_or(absent, Allocation::Set)
+}
+
 impl<'a> Topology<'a> {
     pub fn of(contents: &'a Contents, writer: &mut Writer) -> Result<Topology<'a>, InputError> {
         let (of_ring, of_status) = (nodes(&contents.ring, true, writer)?, nodes(&contents.status, false, writer)?);
@@ -286,6 +304,7 @@ impl<'a> Topology<'a> {
 
     fn write_token_count(&self, contents: &Contents, writer: &mut Writer) {
         const PATH: &str = "cluster.ring.random_tokens.per_node";
+        Self::write_allocation(contents, writer);
         let of_settings = ["num_tokens", "initial_token"].into_iter().find_map(|name| match setting(contents, name)? {
             own @ Setting { value: SettingValue::Count(count), .. } => Some((*count, &own.place)),
             _ => None,
@@ -314,17 +333,32 @@ impl<'a> Topology<'a> {
         if self.has_tokens {
             return;
         }
-        let how = if are_placed { "made up to give the printed shares" } else { "random" };
+        let is_allocated = matches!(allocation(contents), Allocation::Preset | Allocation::Set(_));
+        let how = match are_placed {
+            true => "made up to give the printed shares",
+            false if is_allocated && writer.default(TOKEN_CHOICE) == "allocated" => "allocated for 3 copies",
+            false => "random",
+        };
         writer.assume_field("positions of tokens", "cluster.ring", how, "nodetool ring");
-        let allocation =
-            ["allocate_tokens_for_local_replication_factor", "allocate_tokens_for_keyspace", "initial_token"];
-        if let Some(own) = allocation.into_iter().find_map(|name| setting(contents, name)).filter(|_| !are_placed) {
-            let how = match (&own.value, own.key == allocation[0]) {
-                (SettingValue::Count(copies), true) => format!("tokens allocated for {copies} copies"),
-                _ => "allocated tokens".into(),
-            };
-            let text = format!("{how} are more even than random ones; add `nodetool ring`");
-            writer.leave_out("token allocation", text, &own.place);
+        let unlike = match allocation(contents) {
+            Allocation::Set(own) if !matches!(own.value, SettingValue::Count(3)) => Some(own),
+            Allocation::Set(own) => Some(own).filter(|_| writer.default(TOKEN_CHOICE) != "allocated"),
+            Allocation::Preset | Allocation::None(_) => setting(contents, "initial_token"),
+        };
+        if let Some(own) = unlike.filter(|_| !are_placed) {
+            writer.leave_out(
+                "token allocation",
+                "the real tokens may be more even or less; add `nodetool ring`",
+                &own.place,
+            );
+        }
+    }
+
+    /// Cassandra allocates tokens only if its settings say so, as the shipped ones do.
+    fn write_allocation(contents: &Contents, writer: &mut Writer) {
+        if let (Allocation::None(place), true) = (allocation(contents), writer.default(TOKEN_CHOICE) == "allocated") {
+            writer.take("new tokens", "random", place);
+            writer.set(TOKEN_CHOICE, json!("random"));
         }
     }
 

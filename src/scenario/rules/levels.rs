@@ -229,7 +229,12 @@ fn early_fault(rules: &mut Rules<'_>) {
 }
 
 fn hedge(rules: &mut Rules<'_>, path: &str, hedge: Hedge) {
-    let Hedge::Percentile(HedgePercentile { at_least, at_most, every, half_life, of, .. }) = hedge else { return };
+    let Hedge::Percentile(HedgePercentile { at_least, at_most, every, half_life, of, warm, .. }) = hedge else {
+        return;
+    };
+    if warm && path.starts_with("clients") {
+        rules.fail(format!("{path}.warm"), "only the hedge of a coordinator can begin warm: use `warmup`");
+    }
     if of == HedgeSamples::Replies && path.starts_with("clients") {
         rules.fail(format!("{path}.of"), "only a coordinator sees the replies of replicas: use `cluster.reads.hedge`");
     }

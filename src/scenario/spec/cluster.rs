@@ -222,6 +222,18 @@ object! {
         spread: Spread = "regions",
         /// Whether nodes get tokens in proportion to their capacity.
         by_capacity: bool = true,
+        /// How the tokens of `random_tokens` are chosen, and those of spares that `tokens` does not list.
+        tokens: TokenChoice = "random",
+    }
+}
+
+words! {
+    /// How the tokens are chosen that a file does not give.
+    pub enum TokenChoice {
+        /// Each at a random position.
+        Random = "random",
+        /// So that the nodes of a region have even shares of three copies, as in Cassandra 4 and 5.
+        Allocated = "allocated",
     }
 }
 

@@ -6,7 +6,7 @@ use crate::kernel::time::Span;
 use crate::measure::metrics::{FailureReason, MetricOp, Stat};
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::admin::{Admin, Task};
-use crate::protocol::config::Quorum;
+use crate::protocol::config::{Deletes, Quorum};
 use crate::protocol::disk::{DiskFate, FailingAccess};
 use crate::protocol::level::Scope as Of;
 use crate::scenario::decode::Decode;
@@ -64,7 +64,7 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         BOTH,
-        Sign::Run(|config, run| !config.steps.is_empty() && run.stats(&Scope::default()).tombstones_reaped > 0),
+        Sign::Scenario(repairs_after_tombstones_expire),
         "an expired tombstone is streamed until it is compacted, so a repair may still delete what it covers; here it is gone \
          immediately, which is the worst case",
     ),
@@ -125,7 +125,7 @@ const GAPS: &[Gap] = &[
     ),
     gap(BOTH, Sign::None, "compaction, garbage collection and disk time by size; `slow` and `pause` come near"),
     gap(BOTH, Sign::None, "TTLs, batches, lightweight transactions, timestamps per cell, a retry at a lower level"),
-    gap(BOTH, Sign::None, "incremental repair and its segments, token allocation, clock drift"),
+    gap(BOTH, Sign::None, "incremental repair and its segments, clock drift"),
     gap(
         BOTH,
         Sign::None,
@@ -207,6 +207,13 @@ fn repairs(spec: &Spec) -> bool {
         other => matches!(other, Action::Repair(_)),
     };
     any_action(spec, starts) || spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.every.is_some())
+}
+
+fn repairs_after_tombstones_expire(spec: &Spec) -> bool {
+    let Deletes::Tombstone { keep: Some(keep), .. } = spec.cluster.deletes else { return false };
+    let deletes = spec.clients.iter().any(|group| group.mix.delete > 0.0)
+        || any_action(spec, |action| matches!(action, Action::Delete(_)));
+    deletes && repairs(spec) && spec.duration.is_none_or(|duration| keep < duration + spec.settle)
 }
 
 fn fails_writes(spec: &Spec) -> bool {

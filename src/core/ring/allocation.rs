@@ -1,0 +1,236 @@
+//! Tokens that are chosen to even out the shares of nodes, as Cassandra 4 and 5 do with
+//! `allocate_tokens_for_local_replication_factor: 3`.
+//!
+//! The rule is our own, and gives the same balance (`docs/stores.md`). Nodes come one by one. Each token is the best of some
+//! random positions: the one that leaves the smallest sum of squared shares. Regions are balanced apart.
+
+use std::collections::BTreeMap;
+
+use smallvec::SmallVec;
+
+use super::layout::{Config, RingKind, drawn_counts};
+use crate::kernel::ids::NodeId;
+use crate::kernel::rng::{Purpose, Stream};
+use crate::kernel::sort;
+
+/// The copies that tokens are allocated for, whatever a keyspace has.
+const COPIES: usize = 3;
+/// The positions that are tried for one token.
+const CANDIDATES: usize = 32;
+const CIRCLE: f64 = u64::MAX as f64;
+
+/// The ring with allocated tokens in the place of all that it would draw. Rings whose ranges do not follow tokens stay as
+/// they are.
+pub fn with_allocated_tokens(config: Config) -> Config {
+    let mut tokens = match &config.kind {
+        RingKind::RandomTokens { .. } => BTreeMap::new(),
+        RingKind::Tokens(given) => given.clone(),
+        _ => return config,
+    };
+    let counts = drawn_counts(&config);
+    let is_member = |node: NodeId| config.initial_members.contains(&node);
+    let mut regions: BTreeMap<u32, Vec<NodeId>> = BTreeMap::new();
+    for (node, spec) in (0..).map(NodeId).zip(&config.nodes).filter(|(_, spec)| spec.capacity > 0.0) {
+        regions.entry(spec.region).or_default().push(node);
+    }
+    for nodes in regions.values().filter(|nodes| nodes.iter().any(|node| counts[node.index()] > 0)) {
+        let rack = |node: NodeId| config.nodes[node.index()].rack;
+        // Members come first, rack by rack in turn, and then the spares in their order.
+        let mut sizes: BTreeMap<u32, usize> = BTreeMap::new();
+        let mut turns: Vec<(bool, usize, NodeId)> = Vec::new();
+        for &node in nodes {
+            let turn =
+                if is_member(node) { *sizes.entry(rack(node)).and_modify(|size| *size += 1).or_default() } else { 0 };
+            turns.push((!is_member(node), turn, node));
+        }
+        sort::ascending(&mut turns);
+        // Three racks hold one copy each, so each is balanced alone. Among fewer, copies go to distinct nodes.
+        let (are_apart, has_racks) = (sizes.len() == COPIES, sizes.len() > COPIES);
+        let mut circles: BTreeMap<u32, Circle> = BTreeMap::new();
+        for (_, _, node) in turns {
+            let new = || Circle::new(if are_apart { 1 } else { COPIES });
+            let circle = circles.entry(if are_apart { rack(node) } else { 0 }).or_insert_with(new);
+            let domain = if has_racks { rack(node) } else { node.0 };
+            match (counts[node.index()], tokens.get(&node)) {
+                (0, Some(given)) if is_member(node) => circle.add_given(domain, given),
+                (0, _) => {}
+                (count, _) => {
+                    let mut stream = Stream::new(config.seed, Purpose::Placement, u64::from(node.0));
+                    tokens.insert(node, circle.allocate(domain, count, &mut stream));
+                }
+            }
+        }
+    }
+    Config { kind: RingKind::Tokens(tokens), ..config }
+}
+
+/// A token, between its neighbours.
+#[derive(Clone, Copy)]
+struct Token {
+    at: u64,
+    owner: usize,
+    previous: usize,
+    next: usize,
+}
+
+/// A node on a circle.
+struct Owner {
+    /// Its rack or itself: no two copies are in one.
+    domain: u32,
+    tokens: u32,
+    /// Its share of the circle, copies included.
+    share: f64,
+}
+
+/// The nodes that are balanced together. Positions are the upper halves of tokens.
+struct Circle {
+    copies: usize,
+    tokens: Vec<Token>,
+    by_position: BTreeMap<u64, usize>,
+    owners: Vec<Owner>,
+    domains: Vec<u32>,
+}
+
+/// How much each of some owners gains.
+type Gains = SmallVec<[(usize, f64); 12]>;
+
+impl Circle {
+    fn new(copies: usize) -> Circle {
+        Circle { copies, tokens: Vec::new(), by_position: BTreeMap::new(), owners: Vec::new(), domains: Vec::new() }
+    }
+
+    /// Adds a node without tokens. Returns whether there are more nodes than copies, so that shares can differ.
+    fn add_owner(&mut self, domain: u32, tokens: u32) -> bool {
+        self.owners.push(Owner { domain, tokens, share: 0.0 });
+        if self.domains.len() < self.copies && !self.domains.contains(&domain) {
+            self.domains.push(domain);
+        }
+        self.owners.len() > self.copies
+    }
+
+    fn add_given(&mut self, domain: u32, tokens: &[u128]) {
+        self.add_owner(domain, tokens.len() as u32);
+        tokens.iter().for_each(|token| self.insert((token >> 64) as u64));
+    }
+
+    /// Adds a node with so many tokens, and returns them.
+    fn allocate(&mut self, domain: u32, count: u32, stream: &mut Stream) -> Vec<u128> {
+        let can_differ = self.add_owner(domain, count);
+        self.count_shares();
+        let all: u32 = self.owners.iter().map(|owner| owner.tokens).sum();
+        let fair = self.domains.len() as f64 * f64::from(count) / f64::from(all);
+        let mut chosen = Vec::new();
+        for placed in 1..=count {
+            let at = if can_differ {
+                // The newcomer is credited with what its later tokens will bring, or its first would take too much.
+                self.best_position(fair * f64::from(count - placed) / f64::from(count), stream)
+            } else {
+                self.in_widest_gap(stream)
+            };
+            if can_differ {
+                self.gains(at).into_iter().for_each(|(owner, gain)| self.owners[owner].share += gain);
+            }
+            self.insert(at);
+            chosen.push(u128::from(at) << 64 | u128::from(stream.bits()));
+        }
+        chosen
+    }
+
+    /// A random point in the middle third of the widest gap.
+    fn in_widest_gap(&self, stream: &mut Stream) -> u64 {
+        let Some(token) = self.tokens.iter().max_by_key(|token| self.length(token)) else { return stream.bits() };
+        let third = self.length(token) / 3;
+        token.at.wrapping_sub(third + stream.below(third.max(1)))
+    }
+
+    fn best_position(&self, credit: f64, stream: &mut Stream) -> u64 {
+        let newcomer = self.owners.len() - 1;
+        // Squares are divided by the tokens, so that a node with twice as many is to have twice the share.
+        let growth = |&(owner, gain): &(usize, f64)| {
+            let share = self.owners[owner].share + if owner == newcomer { credit } else { 0.0 };
+            gain * (2.0 * share + gain) / f64::from(self.owners[owner].tokens)
+        };
+        let candidates = (0..CANDIDATES).map(|_| stream.bits());
+        let scored = candidates.map(|at| (self.gains(at).iter().map(growth).sum::<f64>(), at));
+        scored.min_by(|one, other| one.0.total_cmp(&other.0)).expect("there are candidates").1
+    }
+
+    /// The length of the range that ends at a token.
+    fn length(&self, token: &Token) -> u64 {
+        token.at.wrapping_sub(self.tokens[token.previous].at).wrapping_sub(1)
+    }
+
+    /// The first token at or after a position.
+    fn successor(&self, at: u64) -> Option<usize> {
+        self.by_position.range(at..).next().or(self.by_position.first_key_value()).map(|(_, token)| *token)
+    }
+
+    /// Adds a token of the last owner.
+    fn insert(&mut self, at: u64) {
+        let new = self.tokens.len();
+        let (previous, next) = self.successor(at).map_or((new, new), |next| (self.tokens[next].previous, next));
+        self.tokens.push(Token { at, owner: self.owners.len() - 1, previous, next });
+        (self.tokens[previous].next, self.tokens[next].previous) = (new, new);
+        self.by_position.insert(at, new);
+    }
+
+    /// The owners of the tokens from one on, once round the circle.
+    fn walk(&self, first: usize) -> impl Iterator<Item = usize> {
+        std::iter::successors(Some(first), |&token| Some(self.tokens[token].next))
+            .take(self.tokens.len())
+            .map(|token| self.tokens[token].owner)
+    }
+
+    /// Those of some owners that get a copy.
+    fn replicas(&self, owners: impl Iterator<Item = usize>) -> SmallVec<[usize; COPIES]> {
+        let mut replicas = SmallVec::new();
+        for owner in owners {
+            if replicas.iter().all(|&other: &usize| self.owners[other].domain != self.owners[owner].domain) {
+                replicas.push(owner);
+            }
+            if replicas.len() == self.domains.len() {
+                break;
+            }
+        }
+        replicas
+    }
+
+    /// Works out the shares, unless they have been kept up to date since there are more nodes than copies.
+    fn count_shares(&mut self) {
+        if self.owners.iter().rev().nth(1).is_some_and(|last| last.share > 0.0) {
+            return;
+        }
+        self.owners.iter_mut().for_each(|owner| owner.share = 0.0);
+        for token in 0..self.tokens.len() {
+            let length = self.length(&self.tokens[token]) as f64 / CIRCLE;
+            if self.owners.len() > self.copies {
+                self.replicas(self.walk(token)).into_iter().for_each(|owner| self.owners[owner].share += length);
+            }
+        }
+    }
+
+    /// What a token of the last owner at this position would change.
+    fn gains(&self, at: u64) -> Gains {
+        let (newcomer, mut gains) = (self.owners.len() - 1, Gains::new());
+        let Some(next) = self.successor(at) else { return Gains::from_slice(&[(newcomer, 1.0)]) };
+        let mut add = |owner: usize, gain: f64| match gains.iter_mut().find(|(known, _)| *known == owner) {
+            Some((_, sum)) => *sum += gain,
+            None => gains.push((owner, gain)),
+        };
+        // The ranges before the position, until one has all its copies before it.
+        let (mut first, mut end) = (next, at);
+        for between in 0..self.tokens.len() {
+            let previous = self.tokens[first].previous;
+            let length = end.wrapping_sub(self.tokens[previous].at) as f64 / CIRCLE;
+            let before = self.replicas(self.walk(first));
+            let after = self.replicas(self.walk(first).take(between).chain([newcomer]).chain(self.walk(next)));
+            if between > 0 && before == after {
+                break;
+            }
+            before.into_iter().for_each(|owner| add(owner, -length));
+            after.into_iter().for_each(|owner| add(owner, length));
+            (first, end) = (previous, self.tokens[previous].at);
+        }
+        gains
+    }
+}

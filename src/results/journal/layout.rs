@@ -64,6 +64,7 @@ impl Layout {
                 (names.len() == stored.len()).then(|| wanted.queries.iter().map(answer).collect())
             }
             // Queries are sorted, and the metrics of the releases keep their order.
+            None if stored.len() == wanted.queries.len() => Some(stored),
             None if stored.len() == wanted.queries.iter().filter(|query| !is_auxiliary(query)).count() => {
                 let mut stored = stored.into_iter();
                 let answer = |query| if is_auxiliary(query) { Some(MetricValue::NotJudged) } else { stored.next() };

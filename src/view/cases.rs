@@ -107,7 +107,10 @@ fn stale(reads: Option<StaleReads>, sample: u64) -> String {
         (0, _) => format!("<{}", percent(significant(3.0 / reads.reads as f64, 1))),
         (1..EVENTS_FEW, 1) => counted(reads.stale, "read"),
         // The count of a sample means nothing without its size.
-        (1..EVENTS_FEW, _) => format!("{} of {}", reads.stale, rough(reads.reads as f64)),
+        (1..EVENTS_FEW, _) => match significant(reads.reads as f64, 2) {
+            thousands @ 1e4.. => format!("{} of {}k", reads.stale, thousands / 1e3),
+            few => format!("{} of {}", reads.stale, rough(few)),
+        },
         _ => percent(reads.fraction()),
     }
 }

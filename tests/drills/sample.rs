@@ -91,7 +91,7 @@ fn cold_keys_are_moved_and_not_used() {
 fn a_sample_that_would_have_too_few_keys_has_more_and_says_so() {
     let folder = with(&outage(json!({ "uniform": { "count": 1_000 } })));
     let said = folder.exits("run x.json --set sample=1000 -o out", 0, &[]);
-    assert!(said.contains("the 500 simulated keys of app are written less often"), "{said}");
+    assert!(said.contains("keys get too few writes"), "{said}");
 }
 
 /// At LOCAL_QUORUM a hedge saves every read that goes to the silent node. A coordinator that has seen no read yet would wait

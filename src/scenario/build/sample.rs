@@ -13,7 +13,6 @@ use crate::cluster::config::{Action, Bulk, Fault, RunConfig};
 use crate::cluster::known_keys::FirstValue;
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::Span;
-use crate::measure::wording::count;
 use crate::protocol::config::{Detector, Fanout, Hedge};
 use crate::scenario::files::Files;
 use crate::scenario::rules::KEYS;
@@ -105,18 +104,6 @@ impl GroupKeys {
         Some(GroupKeys { used: used as u32, weight, all: all.round().max(used) as u32 })
     }
 
-    /// What is off where a sample has more keys than its share of them.
-    fn notice(&self, group: &ClientGroup, sample: u32) -> Option<String> {
-        let rarer = f64::from(sample) / f64::from(self.weight);
-        (rarer >= 1.5).then(|| {
-            let (name, keys) = (&group.name, count(self.used.into()));
-            format!(
-                "sample: the {keys} simulated keys of {name} are written less often than real ones, so stale reads after an \
-                 outage and counts of keys are too high"
-            )
-        })
-    }
-
     /// The choice among the keys in use.
     fn choice(&self, spec: &Spec, group: &ClientGroup, seed: u64) -> Option<to::KeyChoice> {
         let (count, share_max) = (u64::from(self.used), share_max(spec, group));
@@ -179,10 +166,12 @@ pub(super) fn run_config(spec: &Spec, sample: u32, seed: u64, files: &Files) -> 
         let Some(keys) = GroupKeys::of(spec, files, real, sample) else { continue };
         keys.choice(spec, real, seed).into_iter().for_each(|choice| group.keys = choice);
         weight = weight.min(keys.weight.into());
-        built.notices.extend(keys.notice(real, sample));
     }
     if config.steps.iter().any(|step| matches!(step.action, Action::Admin { .. })) {
         move_real_data(spec, config, weight, &mut built.notices)?;
+    }
+    if f64::from(sample) >= 1.5 * weight {
+        built.notices.push("sample: keys get too few writes, so stale reads are rough".into());
     }
     if sample > 1 {
         fix_hedges(config);

@@ -120,7 +120,7 @@ def main() -> None:
                 "",
                 "Measured by `scripts/reference.sh scale`, which writes this page, on two cores of a shared virtual machine: compare the rows, not the",
                 "machine. *Played* is `sweep --shard 1/1`, *joined* is `merge`. *Tiny* is a hundred operations on three nodes (`benches/tiny.json`), *N, R, W* is",
-                "`scenarios/nrw-tradeoff.json` (40,000 operations and a judge), *chaos* is `scenarios/chaos.json` (800 operations, random faults, all properties).",
+                "`scenarios/nrw-tradeoff.json` (34,000 operations and a judge), *chaos* is `scenarios/chaos.json` (800 operations, random faults, all properties).",
                 "",
                 "| case | runs | played, CPU ms a run | memory, MB | shard, bytes a run | joined, CPU ms a run | memory, MB | results, bytes a run |",
                 "|---|---|---|---|---|---|---|---|",

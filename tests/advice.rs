@@ -230,7 +230,7 @@ fn choose_finds_the_answer_to_the_objectives_in_a_fifth_of_the_runs() {
 }
 
 #[test]
-#[ignore = "simulates 104 runs of 40,000 operations"]
+#[ignore = "simulates 104 runs of 34,000 operations"]
 fn the_example_of_quorums_has_four_dominated_settings() {
     let sweep = swept(&Scenario::example("nrw-tradeoff").expect("it is built in").seeds(8));
     let name = |setting: u32| {

@@ -212,8 +212,11 @@ fn losing(host: &Arc<Impatient>) -> Scenario {
 fn a_check_that_fails_fast_plays_no_seed_after_the_first_that_fails() {
     let (host, mut options) = (Arc::default(), CheckOptions::default());
     options.fail_fast = Some(1);
-    assert_eq!(losing(&host).check_with(&options).unwrap().seed_count(), 1);
-    assert_eq!(host.caught.load(Relaxed), 2, "the seed, and its run");
+    let check = losing(&host).check_with(&options).unwrap();
+    assert_eq!(check.seed_count(), 1);
+    let json: serde_json::Value = serde_json::from_str(&check.json()).unwrap();
+    let experiments = json["experiment_runs"].as_u64().expect("it has looked for causes") as u32;
+    assert_eq!(host.caught.load(Relaxed), 2 * (1 + experiments), "the seed and each experiment, and their runs");
 }
 
 #[test]

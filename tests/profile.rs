@@ -29,7 +29,16 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
     ("it reads a file", &["clients.arrival.trace", "network.round_trips"]),
     (
         "it stands for fields that are drawn; CI checks the profile with each store",
-        &["store", "cluster.hints.ttl.as_tombstones"],
+        &[
+            "store",
+            "cluster.hints.ttl.as_tombstones",
+            "cluster.hints.flush_every",
+            "cluster.membership.admits_clients_after",
+            "cluster.placement.tokens",
+            "cluster.reads.hedge.warm",
+            "cluster.transfer.sources.nearest",
+            "clients.failures_known.by_effects.driver",
+        ],
     ),
     ("it becomes crashes and replacements before a run begins", &["failures"]),
     (
@@ -88,7 +97,8 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
         "a client that coordinates contacts no node",
         &["clients.routing.client_driven.among", "clients.routing.client_driven.order"],
     ),
-    ("it is refused there", &["clients.hedge.of"]),
+    ("it is refused there", &["clients.hedge.of", "clients.hedge.warm"]),
+    ("it loses the messages that a cut would lose", &["script.crash.silent"]),
     ("a success is never retried", &["clients.retries.on.ok"]),
     (
         "it is drawn for the field above it",

@@ -36,7 +36,8 @@ impl Drilled {
 #[test]
 fn without_a_rack_each_key_keeps_two_of_three_copies() {
     let scenario = cluster(&["east"], 100, 1_000);
-    assert_eq!(drill(&scenario, "rack-down").shares("failed", "operations"), [0.0]);
+    // Of 6,000 operations a few go to a silent node, before the driver avoids it.
+    assert!(drill(&scenario, "rack-down").shares("failed", "operations")[0] < 10.0 / 6_000.0);
     assert_eq!(drill(&scenario, &format!("rack-down {AT_ALL}")).shares("failed", "operations"), [1.0]);
 }
 

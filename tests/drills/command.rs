@@ -116,6 +116,7 @@ fn the_choice_survives_every_case() {
     let mut scenario = cluster(&["east"], 100, 50);
     let crash = json!([{ "at": "1s", "for": "2s", "crash": { "nodes": "rack:east-0", "announced": true } }]);
     scenario["duration"] = "6s".into();
+    scenario["cluster"]["membership"] = json!({ "admits_clients_after": "0s" });
     scenario["sweep"] = json!({ "axes": [
         { "name": "r", "path": "cluster.replication.r", "values": [1, 3, 2] },
         { "name": "case", "cases": true,

@@ -13,6 +13,7 @@ fn with_cases(cases: &[(&str, Json)]) -> Json {
         json!({ "label": label, "set": { "script": [crash] } })
     };
     scenario["duration"] = "4s".into();
+    scenario["cluster"]["membership"] = json!({ "admits_clients_after": "0s" });
     scenario["sweep"] =
         json!({ "axes": [{ "name": "drill", "cases": true, "points": cases.iter().map(point).collect::<Vec<_>>() }] });
     scenario

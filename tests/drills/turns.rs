@@ -39,7 +39,7 @@ fn a_turn_and_a_step_begin_when_the_cluster_has_recovered() {
     assert_eq!(nodes, [&[0, 3][..], &[1, 4], &[2, 5], &[0]]);
     for (pair, recovery) in faults.windows(2).zip(&end.recoveries) {
         assert_eq!(recovery.to.map(|at| at.0 as f64 / 1e9), Some(pair[1].1));
-        // Cassandra looks for hints every 10 s and delivers them at the second look.
-        assert!((10.0..25.0).contains(&(pair[1].1 - pair[0].2)), "{faults:?}");
+        // Cassandra flushes hints every 10 s, looks for them as often, and delivers them at the second look.
+        assert!((10.0..35.0).contains(&(pair[1].1 - pair[0].2)), "{faults:?}");
     }
 }

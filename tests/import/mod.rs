@@ -97,7 +97,7 @@ fn the_account_names_lines_options_and_what_is_not_simulated() {
         assert!(options.contains(&option), "{option} is not in {options:?}");
     }
     assert!(text_of(import.assumed(), "storage tail").contains("P99.9 is not measured"));
-    assert!(text_of(import.not_simulated(), "token allocation").contains("nodetool ring"));
+    assert!(text_of(import.taken(), "token allocation").contains("for 3 copies"));
     assert!(text_of(import.not_simulated(), "down").starts_with("n3:"));
     assert!(import.not_simulated().iter().all(|finding| finding.subject != "counter"));
     assert_eq!(import.unknown_delays(), ["network"]);

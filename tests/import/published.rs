@@ -47,7 +47,7 @@ fn shipped_configurations_have_the_known_defaults() {
     ];
     let new =
         import("cassandra-4.1.yaml", &[&both[..], &[("tokens", "16 for each node"), ("snitch badness", "1")]].concat());
-    assert!(text_of(new.not_simulated(), "token allocation").contains("for 3 copies"));
+    assert!(text_of(new.taken(), "token allocation").contains("for 3 copies"));
     assert!(text_of(new.not_simulated(), "SimpleSnitch").contains("ring order"));
     assert_eq!(Vec::from_iter(tree(&new)["cluster"].as_object().unwrap().keys()), ["nodes", "replication", "storage"]);
     let old = import(

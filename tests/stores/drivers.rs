@@ -48,16 +48,17 @@ fn a_retry_can_stay_with_its_node() {
 
 #[test]
 fn a_driver_learns_of_a_crash_by_one_refusal_and_reconnects() {
-    let story = story(app(200, "one"), &[with(silent("E1"), "for", "10s")]);
+    let story = story(app(280, "one"), &[with(silent("E1"), "for", "10s")]);
     let seconds =
         story.sent.iter().filter(|sent| sent.from == "client" && sent.to == "E1").map(|sent| sent.at.0 / 1_000_000_000);
     let (before, after): (Vec<u64>, Vec<u64>) = seconds.partition(|second| *second < 10);
-    assert!(before.len() == 1 && after[0] <= 11, "{before:?} {after:?}");
-    assert_eq!(story.end.nodes.iter().map(|node| node.puts_coordinated).sum::<u64>(), 200);
+    // The node admits clients 10 s after its restart.
+    assert!(before.len() == 1 && (20..=21).contains(&after[0]), "{before:?} {after:?}");
+    assert_eq!(story.end.nodes.iter().map(|node| node.puts_coordinated).sum::<u64>(), 280);
 }
 
 #[test]
-fn a_driver_gives_up_a_paused_node_after_a_timeout() {
+fn a_driver_avoids_a_paused_node_after_a_timeout() {
     let story = story(app(100, "one"), &[json!({ "at": "0s", "pause": { "nodes": "E1" } })]);
     assert_eq!(count(&story, "E1"), 1);
 }

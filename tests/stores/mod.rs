@@ -11,6 +11,7 @@ mod operations;
 mod placement;
 mod reads;
 mod riak;
+mod running;
 
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
 use dynamo_sim::cluster::outcome::RunEnd;
@@ -150,7 +151,7 @@ const UNAVAILABLE: (&str, u64) = ("too_few_replicas", 0);
 #[test]
 fn reports_of_users_come_out_as_in_their_stores() {
     let files = json_files("tests/field/stores");
-    assert_eq!(files.len(), 16);
+    assert_eq!(files.len(), 19);
     let fails = |file| {
         let sweep = Scenario::load(file).unwrap().sweep().unwrap();
         (sweep.status() != Status::Passed).then(|| format!("{}: {:#?}", sweep.name(), sweep.expectations()))

@@ -114,13 +114,15 @@ fn words_of_the_stores_are_refused_as_not_modelled() {
 
 #[test]
 fn a_fault_before_the_first_delay_of_speculation_asks_for_a_warm_up() {
-    let warns = |store: &str, at: &str| {
-        let scenario = json!({ "version": 1, "store": store, "duration": "8s", "cluster": { "nodes": 3 },
+    let warns = |store: &str, is_warm: bool, at: &str| {
+        let scenario = json!({ "version": 1, "store": store, "duration": "8s",
+            "cluster": { "nodes": 3, "reads": { "hedge": { "warm": is_warm } } },
             "clients": [{ "name": "app", "arrival": { "open": { "rate": "1/s" } }, "mix": { "get": 1 } }],
             "script": [{ "at": at, "crash": { "nodes": "n1" } }] });
         open(&scenario).run().unwrap().notices().iter().any(|notice| notice.contains("warm up"))
     };
-    assert!(warns("cassandra-4.1", "4s") && !warns("cassandra-4.1", "5s") && !warns("scylladb-6", "0s"));
+    assert!(warns("cassandra-4.1", false, "4s") && !warns("cassandra-4.1", false, "5s"));
+    assert!(!warns("cassandra-4.1", true, "4s") && !warns("scylladb-6", false, "0s"));
 }
 
 #[test]

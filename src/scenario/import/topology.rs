@@ -356,9 +356,16 @@ impl<'a> Topology<'a> {
 
     /// Cassandra allocates tokens only if its settings say so, as the shipped ones do.
     fn write_allocation(contents: &Contents, writer: &mut Writer) {
-        if let (Allocation::None(place), true) = (allocation(contents), writer.default(TOKEN_CHOICE) == "allocated") {
-            writer.take("new tokens", "random", place);
-            writer.set(TOKEN_CHOICE, json!("random"));
+        match allocation(contents) {
+            _ if writer.default(TOKEN_CHOICE) != "allocated" => {}
+            Allocation::None(place) => {
+                writer.take("token allocation", "none", place);
+                writer.set(TOKEN_CHOICE, json!("random"));
+            }
+            Allocation::Set(own @ Setting { value: SettingValue::Count(3), .. }) => {
+                writer.take("token allocation", "for 3 copies", &own.place)
+            }
+            Allocation::Set(_) | Allocation::Preset => {}
         }
     }
 

@@ -1,0 +1,107 @@
+//! The rules that a running Cassandra has taught us, by their arithmetic. `scripts/cassandra/` compares with the measurements.
+
+use dynamo_sim::Scenario;
+use serde_json::{Value as Json, json};
+
+/// So many nodes with three copies, or one on each, and 50 writes a second at ONE.
+fn cluster(nodes: u32, duration: &str, script: Json) -> Json {
+    json!({ "version": 1, "store": "cassandra-4.1", "warmup": "0s", "duration": duration, "settle": "5s",
+        "cluster": { "nodes": nodes, "replication": { "n": nodes.min(3), "r": "one", "w": "one" } },
+        "clients": [ { "name": "app", "count": 1, "arrival": { "open": { "rate": "50/s" } }, "mix": { "put": 1 }, "timeout": "2s",
+            "keys": { "uniform": { "count": 1_000 } } } ],
+        "script": script })
+}
+
+/// The mean of a metric over some seeds.
+fn mean(scenario: &Json, metric: &str, seeds: u64) -> f64 {
+    let scenario = Scenario::from_text(&scenario.to_string()).expect("it is a scenario");
+    let value = |seed| scenario.clone().seed(seed).run().expect("it runs").metric(metric).expect("it is measured");
+    (1..=seeds).map(value).sum::<f64>() / seeds as f64
+}
+
+#[track_caller]
+fn assert_near(what: &str, found: f64, wanted: f64, tolerance: f64) {
+    assert!((found / wanted - 1.0).abs() <= tolerance, "{what}: {found} is not within {tolerance} of {wanted}");
+}
+
+fn failed(scenario: &Json) -> f64 {
+    mean(scenario, "ops.count", 2) * (1.0 - mean(scenario, "ops.success", 2))
+}
+
+/// Of two replicas a driver takes either, so 25 requests a second time out until it gives the node up.
+#[test]
+fn each_driver_keeps_a_paused_node_for_its_own_time() {
+    let mut scenario = cluster(2, "90s", json!([{ "at": "1s", "pause": { "nodes": "n1" } }]));
+    for (driver, wanted) in
+        [("ideal", 25.0 * 2.0), ("java-4", 257.0 + 25.0 * 2.0), ("java-3", 25.0 * 32.0), ("python", 25.0 * 75.0)]
+    {
+        scenario["clients"][0]["failures_known"] = json!({ "by_effects": { "driver": driver } });
+        assert_near(driver, failed(&scenario), wanted, if driver == "ideal" { 0.3 } else { 0.08 });
+    }
+    // Ten abandoned requests a second never reach the limit of 256 within 35 s.
+    scenario["clients"][0]["failures_known"] = json!("by_effects");
+    scenario["clients"][0]["arrival"]["open"]["rate"] = json!("10/s");
+    assert_near("few requests", failed(&scenario), 5.0 * 35.0, 0.15);
+}
+
+/// A request that has timed out still counts as in flight, so the node loses every comparison with an idle one.
+#[test]
+fn the_java_driver_avoids_the_silent_one_of_three_replicas() {
+    assert!(failed(&cluster(3, "30s", json!([{ "at": "1s", "pause": { "nodes": "n1" } }]))) < 4.0);
+}
+
+#[test]
+fn a_machine_without_power_is_as_silent_as_a_pause_and_a_killed_process_is_not() {
+    let with = |silent: bool| {
+        cluster(2, "30s", json!([{ "at": "1s", "for": "20s", "crash": { "nodes": "n1", "silent": silent } }]))
+    };
+    assert_near("without power", failed(&with(true)), 257.0 + 25.0 * 2.0, 0.08);
+    assert!(failed(&with(false)) < 1.0);
+}
+
+#[test]
+fn the_only_node_serves_no_client_for_10_s_after_its_restart() {
+    let mut scenario = cluster(1, "40s", json!([{ "at": "1s", "for": "2s", "crash": { "nodes": "n1" } }]));
+    scenario["expect"] = json!([{ "property": "failures_are_explained" }, { "property": "available_when_reachable" }]);
+    assert_near("failed", failed(&scenario), 50.0 * (2.0 + 10.0), 0.08);
+    assert_eq!(Scenario::from_text(&scenario.to_string()).unwrap().run().unwrap().status(), dynamo_sim::Status::Passed);
+}
+
+/// The last hint waits for a flush and a scan, each after 0 to 10 s, and for the second scan 10 s later. The later of two such
+/// holders takes 10 + 12.3 s on average, and without the buffer 10 + 6.7 s. Nodes trust each other again within a second.
+#[test]
+fn the_last_hint_waits_for_a_flush_and_two_scans() {
+    let mut scenario =
+        cluster(3, "1s", json!([{ "at": "1s", "for": "5s", "crash": { "nodes": "n1", "announced": true } }]));
+    scenario["duration"] = json!({ "after_recovery": "1s", "at_most": "60s" });
+    assert_near("with the buffer", mean(&scenario, "recovered.after", 30), 22_300.0, 0.1);
+    scenario["cluster"]["hints"] = json!({ "flush_every": "0s" });
+    assert_near("without", mean(&scenario, "recovered.after", 30), 16_700.0, 0.1);
+}
+
+/// C has the ranges of the lists ABC, BCD and CDA, a quarter of 40 MB each. Their first live owners are A, B and D, which send
+/// 1 MB/s side by side, after the ring delay of 30 s.
+#[test]
+fn a_replacement_takes_each_range_from_the_first_live_owner() {
+    let script = json!([{ "at": "1s", "crash": { "nodes": "C", "disk": "lost" } }, { "at": "40s", "replace": { "node": "C", "with": "E" } }]);
+    let mut scenario = cluster(4, "150s", script);
+    scenario["sample"] = json!(2);
+    scenario["cluster"] = json!({ "nodes": ["A", "B", "C", "D", { "name": "E", "member": false }], "ring": { "owners": ["A", "B", "C", "D"] },
+        "data": "40MB", "transfer": { "throttle": "1MB/s" } });
+    assert_near("time", mean(&scenario, "movement.time", 1), 30_000.0 + 10_000.0, 0.1);
+}
+
+/// Cassandra's allocator leaves the fullest of 12 nodes with 1.02 to 1.03 times the mean, and random tokens with 1.24 to 1.43.
+#[test]
+fn allocated_tokens_are_even_with_any_racks_and_in_each_region() {
+    for (racks, regions) in
+        [(1, json!(["east"])), (3, json!(["east"])), (6, json!(["east"])), (6, json!(["east", "west"]))]
+    {
+        let mut scenario = json!({ "version": 1, "store": "cassandra-4.1", "cluster": { "nodes": 12, "racks": racks, "regions": regions } });
+        scenario["network"] = json!({ "between_regions": "30ms" });
+        let allocated = mean(&scenario, "ring.max_over_mean", 6);
+        scenario["cluster"]["placement"] = json!({ "tokens": "random" });
+        let random = mean(&scenario, "ring.max_over_mean", 6);
+        assert!(allocated < 1.07 && random > 1.1, "{racks} racks in {regions}: {allocated} and {random}");
+    }
+}

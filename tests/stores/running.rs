@@ -79,6 +79,18 @@ fn the_last_hint_waits_for_a_flush_and_two_scans() {
     assert_near("without", mean(&scenario, "recovered.after", 30), 16_700.0, 0.1);
 }
 
+/// A kill is noticed after 18 s, so scans have closed files before. With them all hints go at the first scan after the return:
+/// the later of two holders scans after 6.7 s on average.
+#[test]
+fn after_a_kill_hints_go_at_the_first_scan() {
+    let mut scenario = cluster(3, "1s", json!([{ "at": "1s", "for": "40s", "crash": { "nodes": "n1" } }]));
+    scenario["duration"] = json!({ "after_recovery": "1s", "at_most": "90s" });
+    scenario["clients"][0]["arrival"]["open"]["rate"] = json!("10/s");
+    (scenario["cluster"]["hints"], scenario["cluster"]["membership"]) =
+        (json!({ "flush_every": "0s" }), json!({ "admits_clients_after": "0s" }));
+    assert_near("recovery", mean(&scenario, "recovered.after", 30), 7_200.0, 0.2);
+}
+
 /// C has the ranges of the lists ABC, BCD and CDA, a quarter of 40 MB each. Their first live owners are A, B and D, which send
 /// 1 MB/s side by side, after the ring delay of 30 s.
 #[test]

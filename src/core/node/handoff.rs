@@ -130,8 +130,15 @@ impl Handoff {
         let hints = &cx.disk.hints;
         self.taken.retain(|at| hints.get(*at).is_some());
         for owner in cx.disk.hints.owners() {
+            let closes = config.deliver == Deliver::SecondScan && (cx.trusts(owner) || has_left(cx, owner));
+            // Cassandra's dispatcher goes on until no closed file is left. If it has an older one to send, as after a kill
+            // that the first scans had not noticed, it also finds the one that this scan closes.
+            let closed = self.closed.get(&owner).copied().unwrap_or(0);
+            if closes && cx.disk.hints.of_owner(owner).any(|(at, _)| at.seq < closed) {
+                self.closed.insert(owner, cx.hints_flushed());
+            }
             self.hand_over(cx, owner);
-            if config.deliver == Deliver::SecondScan && (cx.trusts(owner) || has_left(cx, owner)) {
+            if closes {
                 self.closed.insert(owner, cx.hints_flushed());
             }
         }

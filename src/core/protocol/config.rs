@@ -315,7 +315,8 @@ pub enum Deliver {
     Scan,
     /// Also as soon as the owner is trusted again.
     Recovery,
-    /// One scan that finds the owner trusted closes its file of hints, and the next one sends it (Cassandra).
+    /// One scan that finds the owner trusted closes its file of hints, and the next one sends it. Behind an older file it goes
+    /// immediately (Cassandra).
     SecondScan,
     /// At a scan, once their range has had no request for one to two times this (Riak).
     Idle(Span),

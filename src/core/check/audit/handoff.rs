@@ -287,10 +287,11 @@ impl Deliveries {
                 let mut kept = kept.hints.get(&(owner, *key)).into_iter().flatten();
                 kept.any(|hint| hint.version == *version && Some(hint.stored_at) > scanned_at)
             };
+            let follows_older = is_scan(at) && kept.of(owner).any(|(_, hint)| Some(hint.stored_at) <= scanned_at);
             require!(
                 at,
                 HintsAreHandedOver,
-                !hints.iter().any(is_new),
+                follows_older || !hints.iter().any(is_new),
                 "sent hints to {name} before their second scan"
             );
         }

@@ -328,9 +328,10 @@ pub fn step_name(config: &RunConfig, step: u32) -> String {
 /// The runs of one campaign, setting by setting and seed by seed.
 #[derive(Clone, Debug, Default)]
 pub struct RunSummaries {
-    queries: Vec<Query>,
+    /// What the runs have answers to.
+    answered: Vec<Query>,
     /// The same without the auxiliary ones.
-    written: Vec<Query>,
+    queries: Vec<Query>,
     properties: Vec<Property>,
     runs: Vec<Arc<RunSummary>>,
 }
@@ -342,7 +343,7 @@ impl RunSummaries {
         sort::by_key(&mut runs, |run| (run.setting, run.seed));
         let (queries, properties) = (wanted.queries.iter().cloned(), wanted.properties.iter().copied());
         let written = queries.clone().filter(|query| !gate::is_auxiliary(query)).collect();
-        RunSummaries { queries: queries.collect(), written, properties: properties.collect(), runs }
+        RunSummaries { answered: queries.collect(), queries: written, properties: properties.collect(), runs }
     }
 
     /// In the order of settings, then of seeds.
@@ -352,7 +353,7 @@ impl RunSummaries {
 
     /// What the expectations asked of each run.
     pub fn queries(&self) -> &[Query] {
-        &self.written
+        &self.queries
     }
 
     /// The runs of a setting, in the order of seeds.
@@ -400,7 +401,7 @@ impl Runs for RunSummaries {
 
     fn value(&self, setting: u32, seed: u32, query: &Query) -> MetricValue {
         let answers = self.of(setting).get(seed as usize).map(|run| &run.answers);
-        let answer = answers.zip(self.queries.binary_search(query).ok()).map(|(answers, place)| answers[place]);
+        let answer = answers.zip(self.answered.binary_search(query).ok()).map(|(answers, place)| answers[place]);
         answer.unwrap_or(MetricValue::NothingToMeasure)
     }
 

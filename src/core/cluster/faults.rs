@@ -115,11 +115,8 @@ impl Faults {
         env.commons.calm.on_fault(env.now, touched, turn == Turn::Begins);
         match (fault, turn) {
             (Fault::Crash { nodes, disk, announced, silent }, Turn::Begins) => {
-                for &node in nodes {
-                    let is_known = env.config.node.coordination.crashed_peers == CrashedPeers::Known && !silent;
-                    if (*announced || is_known) && env.processes.is_up(node) {
-                        env.give(script, node, if *announced { Input::Stop } else { Input::Killed });
-                    }
+                if !silent {
+                    tell_peers(env, script, nodes, *announced);
                 }
                 for &node in nodes {
                     if !*announced && *disk != DiskFate::Lost {
@@ -291,6 +288,16 @@ fn count_unflushed_hints(env: &mut Environment<'_>, node: NodeId) {
     let holder = &mut env.nodes[node.index()];
     let young = holder.hints().iter().filter(|(_, hint)| env.now.since(hint.created_at) < period).count();
     holder.stats.hints_unflushed_at_crash += young as u64;
+}
+
+/// Processes that are about to stop tell their peers, if they shut down cleanly or their death is known immediately.
+fn tell_peers(env: &mut Environment<'_>, script: &mut Script, nodes: &[NodeId], is_announced: bool) {
+    let is_known = env.config.node.coordination.crashed_peers == CrashedPeers::Known;
+    for &node in nodes {
+        if (is_announced || is_known) && env.processes.is_up(node) {
+            env.give(script, node, if is_announced { Input::Stop } else { Input::Killed });
+        }
+    }
 }
 
 /// Stops a process; returns the number of keys and hints that the node loses with it.

@@ -133,6 +133,7 @@ mod tests {
     fn world() -> (World, KeyId, Version) {
         let mut config = config(3);
         config.hints = Some(Hints {
+            flush_every: Span::ZERO,
             ttl_follows_tombstones: false,
             keeps: crate::protocol::config::KeptHints::Newest,
             scan_every: None,

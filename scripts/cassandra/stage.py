@@ -1,0 +1,183 @@
+"""Runs a plan on a real cluster, and writes its history.
+
+It is the first process of namespaces that play.py makes, so the kernel ends every node and rule when it ends.
+"""
+
+import itertools
+import json
+import os
+import re
+import signal
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor, as_completed
+from pathlib import Path
+
+from history import Event, Operation
+from processes import FIRST_GROUP, FOUNDING, Process, start_clients, start_node
+from simulator import Json
+from tools import Failure, call
+
+GOSSIP, CQL = "Starting up server gossip", "Starting listening for CQL clients"
+# A node that starts asks its peers about the ring, and sleeps this long before it looks at their answer.
+SHADOW_ROUND = 1
+LOGGED = {
+    CQL: "cql_open",
+    "Not marking nodes down due to local pause": "local_pause",
+    "Prepare completed. Receiving": "range_arrived",
+    "All sessions completed": "range_arrived",
+}
+OUTCOMES = {"Timeout": "timeout", "Unavailable": "unavailable", "NoNodeAvailable": "no_coordinator"}
+
+
+class Stage:
+    def __init__(self, work: Path) -> None:
+        self.work = work
+        self.plan = json.loads((work / "plan.json").read_text())
+        self.nodes = {node["name"]: node for node in self.plan["nodes"]}
+        self.running: dict[str, Process] = {}
+        self.started: list[tuple[str, Process]] = []
+        self.marks: list[Event] = []
+        self.zero = 0.0
+
+    def start(self, name: str, options: list[str]) -> Process:
+        self.running[name] = start_node(self.plan, self.work, self.nodes[name], options)
+        self.started.append((name, self.running[name]))
+        return self.running[name]
+
+    def found_cluster(self) -> None:
+        call("ip", "link", "set", "lo", "up")
+        members = [name for name, node in self.nodes.items() if node["member"]]
+        for name in members:
+            self.start(name, FOUNDING).release()
+        for step in self.plan["steps"]:
+            if step["action"] in ("join", "replace"):
+                old = self.nodes.get(step["replaces"])
+                options = [f"-Dcassandra.replace_address_first_boot={old['address']}"] if old else []
+                self.start(step["sides"][0][0], options).wait_for("HELD")
+        for name in members:
+            self.running[name].wait_for(CQL)
+        for name, peer in itertools.permutations(members, 2):
+            self.running[name].wait_for(f"{self.nodes[peer]['address']}:7000 is now UP")
+
+    def mark_connections(self) -> None:
+        marks = [f"meta skgid {FIRST_GROUP + n['number']} ct state new ct mark set {n['number']}" for n in self.plan["nodes"]]
+        call("nft", "-f", "-", stdin=table("marks", "output", marks))
+
+    def drop(self, name: str, step: Json) -> None:
+        """Drops packets on arrival, so that their sender notices nothing."""
+        sides = [[self.nodes[name] for name in side] for side in step["sides"]]
+        if step["action"] == "power":
+            rules = [f"ct mark {node['number']} drop" for node in sides[0]]
+            rules += [f"ip {end} {node['address']} drop" for node in sides[0] for end in ("saddr", "daddr")]
+        else:
+            pairs = [pair for two in itertools.permutations(sides, 2) for pair in itertools.product(*two)]
+            rules = [f"ct mark {a['number']} ip {end} {b['address']} drop" for a, b in pairs for end in ("saddr", "daddr")]
+        call("nft", "-f", "-", stdin=table(name, "input", rules))
+
+    def sleep_until(self, second: float) -> None:
+        time.sleep(max(0, self.zero + second - time.monotonic()))
+
+    def mark(self, what: str, at: float | None = None) -> None:
+        self.marks.append(Event((at or time.monotonic()) - self.zero, what))
+
+    def send(self, names: list[str], number: signal.Signals) -> None:
+        for name in names:
+            self.running[name].child.send_signal(number)
+
+    def perform(self, index: int, step: Json) -> None:
+        action, names, end, rules = step["action"], step["sides"][0], step["end"], f"step{index}"
+        self.sleep_until(step["begin"])
+        if action in ("join", "replace"):
+            self.mark("change_begins")
+            self.running[names[0]].release()
+            return
+        self.mark("fault_begins")
+        drops = action in ("cut", "power")
+        if drops:
+            self.drop(rules, step)
+        if action != "cut":
+            self.send(names, {"pause": signal.SIGSTOP, "drain": signal.SIGTERM}.get(action, signal.SIGKILL))
+        if end is None:
+            return
+        restarts = action not in ("cut", "pause")
+        if restarts:
+            for name in names:
+                self.running[name].child.wait(120)
+                self.start(name, [])
+            for name in names:
+                self.running[name].wait_for("HELD")
+        self.sleep_until(end - SHADOW_ROUND * restarts)
+        if drops:
+            call("nft", "delete", "table", "ip", rules)
+        if action == "pause":
+            self.send(names, signal.SIGCONT)
+        if restarts:
+            for name in names:
+                self.running[name].release()
+        self.mark("fault_ends", max(self.running[name].wait_for(GOSSIP) for name in names) if restarts else None)
+
+    def name_in(self, text: str) -> str:
+        return next((name for name, node in self.nodes.items() if f"{node['address']}:" in text), "")
+
+    def events(self) -> list[Event]:
+        events = list(self.marks)
+        for name, process in self.started:
+            for clock, line in list(process.lines):
+                at = clock - self.zero
+                if counted := re.search(r"COUNT (\w+) (\d+)", line):
+                    events.append(Event(at, counted[1], name, amount=int(counted[2])))
+                elif verdict := re.search(r"is now (UP|DOWN)", line):
+                    events.append(Event(at, "trusted" if verdict[1] == "UP" else "suspected", name, self.name_in(line)))
+                else:
+                    events += [Event(at, what, name, amount=0) for text, what in LOGGED.items() if text in line]
+        return sorted(event for event in events if event.at >= 0)
+
+    def run(self) -> Json:
+        if any(step["action"] in ("cut", "power") for step in self.plan["steps"]):
+            self.mark_connections()
+        self.found_cluster()
+        clients = start_clients(self.plan, self.work)
+        clients.wait_for("READY")
+        print(f"The cluster is up. The load runs for {self.plan['seconds']:.0f} s.", file=sys.stderr)
+        self.zero = time.monotonic()
+        clients.release()
+        pool = ThreadPoolExecutor(len(self.plan["steps"]) + 1)
+        steps = [step for step in self.plan["steps"] if step["begin"] < self.plan["seconds"]]
+        for done in as_completed([pool.submit(self.perform, *step) for step in enumerate(steps)]):
+            done.result()
+        clients.wait_for("DONE", self.plan["seconds"] + 120)
+        self.sleep_until(self.plan["seconds"])
+        operations, late = [], 0.0
+        for _, line in clients.lines:
+            if line.startswith("OP\t"):
+                _, kind, group, key, due, begin, end, error, version, address = line.split("\t")
+                outcome = next((name for text, name in OUTCOMES.items() if text in error), error)
+                times = int(begin) / 1e6, int(end) / 1e6
+                operations.append(Operation(*times, group, kind, key, 0, outcome, int(version) / 1e6, self.name_in(address)))
+                late = max(late, (int(begin) - int(due)) / 1e6)
+        return {"operations": sorted(operations), "events": self.events(), "late_s": late}
+
+
+def table(name: str, hook: str, rules: list[str]) -> str:
+    return "\n".join([f"table ip {name} {{", "chain rules {", f"type filter hook {hook} priority 0", *rules, "}", "}", ""])
+
+
+def main() -> int:
+    if os.getpid() != 1:
+        print("stage.py changes the firewall, so it runs only in the namespaces of play.py", file=sys.stderr)
+        return 2
+    work = Path(sys.argv[1])
+    try:
+        (work / "history.json").write_text(json.dumps(Stage(work).run()))
+    except Failure as failure:
+        print(failure, file=sys.stderr)
+        return 1
+    except KeyboardInterrupt:
+        return 130
+    return 0
+
+
+if __name__ == "__main__":
+    # An ordinary exit would wait for the threads of steps that are still asleep.
+    os._exit(main())

@@ -5,7 +5,7 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
-from history import Operation
+from histories import Operation
 from simulator import Json
 from tools import Failure
 
@@ -98,7 +98,7 @@ def nodes(scenario: Json) -> list[Json]:
         if len(regions) > 1 and "region" not in node:
             raise Failure(f"cluster.nodes.{index}: with several regions, each node must name its own")
         if not all(isinstance(token, int) for token in tokens):
-            raise Failure(f"cluster.ring.tokens.{node['name']}: a real node needs Cassandra's tokens, which are integers")
+            raise Failure(f"cluster.ring.tokens.{node['name']}: a real node needs tokens that are integers")
         usual = {"region": regions[0], "rack": "rack1", "member": True}
         found.append({**usual, **node, "number": index + 1, "address": f"127.0.0.{index + 11}", "tokens": tokens})
     return found
@@ -160,7 +160,7 @@ def load(scenario: Json, operations: list[Operation]) -> str:
     regions = scenario["cluster"].get("regions", ["local"])
     replication = scenario["cluster"]["replication"]
     lines: list[list[Any]] = []
-    keys = {}
+    keys: dict[str, tuple[str, int]] = {}
     for index, group in enumerate(scenario["clients"]):
         place = f"clients.{index}"
         region = regions[0] if len(regions) == 1 else group.get("location", "").removeprefix("region:")

@@ -13,7 +13,7 @@ from pathlib import Path
 import plan
 import simulator
 import tools
-from history import Event, History, Measures, Operation, measures, per_second
+from histories import Event, History, Measures, Operation, measures, per_second
 from simulator import Json
 from tools import Failure
 
@@ -81,11 +81,12 @@ def play(file: str, version: str, record: Path | None) -> None:
     (work / "predicted.json").write_text(json.dumps(predicted))
     print(f"Starting Cassandra {version}. The prediction and the logs are in {work}.", file=sys.stderr)
     run_for_real(scenario, load, version, work)
-    run = {"cassandra": version, "driver": f"Java {tools.DRIVER}", **reduce_real(work, victims)}
+    run = {"cassandra": version, "driver": f"Java {tools.DRIVER}", "victims": victims, **reduce_real(work, victims)}
     print_table(run["real"], predicted)
     if record:
         with record.open("a") as out:
-            print(json.dumps({**run, "predicted": predicted}, separators=(",", ":")), file=out)
+            prediction = {"predicted_by": simulator.program("--version").strip(), "predicted": predicted}
+            print(json.dumps(run | prediction, separators=(",", ":")), file=out)
 
 
 def main() -> None:

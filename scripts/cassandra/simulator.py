@@ -6,7 +6,7 @@ import os
 import re
 from typing import Any
 
-from history import Event, History, Operation
+from histories import Event, History, Operation
 from tools import ROOT, Failure, call
 
 Json = dict[str, Any]
@@ -58,7 +58,8 @@ def simulate(scenario: Json, seed: int) -> History:
     for line in map(json.loads, trace("--format", "json", "--all", "--kind", "hints,detector,faults,membership")):
         at, what = line["at_ms"] / 1000, line["event"]
         if what in EVENTS:
-            events.append(Event(at, what, line.get("node", ""), line.get("peer", ""), line.get("bytes", 1)))
+            amount = line.get("bytes", 1) * scenario.get("sample", 1)
+            events.append(Event(at, what, line.get("node", ""), line.get("peer", ""), amount))
         elif what == "view_changed":
             events.append(Event(at, "change_begins"))
     return History(sorted(operations), events)

@@ -13,7 +13,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 
-from history import Event, Operation
+from histories import Event, Operation
 from processes import FIRST_GROUP, FOUNDING, Process, start_clients, start_node
 from simulator import Json
 from tools import Failure, call
@@ -27,7 +27,14 @@ LOGGED = {
     "Prepare completed. Receiving": "range_arrived",
     "All sessions completed": "range_arrived",
 }
-OUTCOMES = {"Timeout": "timeout", "Unavailable": "unavailable", "NoNodeAvailable": "no_coordinator"}
+# By a part of the name of the driver's exception.
+OUTCOMES = {
+    "Timeout": "timeout",
+    "Unavailable": "unavailable",
+    "NoNodeAvailable": "no_coordinator",
+    "ClosedConnection": "connection_closed",
+    "Failure": "replica_failed",
+}
 
 
 class Stage:
@@ -61,18 +68,20 @@ class Stage:
             self.running[name].wait_for(f"{self.nodes[peer]['address']}:7000 is now UP")
 
     def mark_connections(self) -> None:
-        marks = [f"meta skgid {FIRST_GROUP + n['number']} ct state new ct mark set {n['number']}" for n in self.plan["nodes"]]
+        numbers = [node["number"] for node in self.plan["nodes"]]
+        marks = [f"meta skgid {FIRST_GROUP + number} ct state new ct mark set {number}" for number in numbers]
         call("nft", "-f", "-", stdin=table("marks", "output", marks))
 
     def drop(self, name: str, step: Json) -> None:
         """Drops packets on arrival, so that their sender notices nothing."""
         sides = [[self.nodes[name] for name in side] for side in step["sides"]]
+        ends = ("saddr", "daddr")
         if step["action"] == "power":
             rules = [f"ct mark {node['number']} drop" for node in sides[0]]
-            rules += [f"ip {end} {node['address']} drop" for node in sides[0] for end in ("saddr", "daddr")]
+            rules += [f"ip {end} {node['address']} drop" for node in sides[0] for end in ends]
         else:
             pairs = [pair for two in itertools.permutations(sides, 2) for pair in itertools.product(*two)]
-            rules = [f"ct mark {a['number']} ip {end} {b['address']} drop" for a, b in pairs for end in ("saddr", "daddr")]
+            rules = [f"ct mark {a['number']} ip {end} {b['address']} drop" for a, b in pairs for end in ends]
         call("nft", "-f", "-", stdin=table(name, "input", rules))
 
     def sleep_until(self, second: float) -> None:
@@ -153,14 +162,14 @@ class Stage:
             if line.startswith("OP\t"):
                 _, kind, group, key, due, begin, end, error, version, address = line.split("\t")
                 outcome = next((name for text, name in OUTCOMES.items() if text in error), error)
-                times = int(begin) / 1e6, int(end) / 1e6
-                operations.append(Operation(*times, group, kind, key, 0, outcome, int(version) / 1e6, self.name_in(address)))
+                times, node = (int(begin) / 1e6, int(end) / 1e6), self.name_in(address)
+                operations.append(Operation(*times, group, kind, key, 0, outcome, int(version) / 1e6, node))
                 late = max(late, (int(begin) - int(due)) / 1e6)
         return {"operations": sorted(operations), "events": self.events(), "late_s": late}
 
 
 def table(name: str, hook: str, rules: list[str]) -> str:
-    return "\n".join([f"table ip {name} {{", "chain rules {", f"type filter hook {hook} priority 0", *rules, "}", "}", ""])
+    return "\n".join([f"table ip {name} {{\nchain rules {{\ntype filter hook {hook} priority 0", *rules, "}\n}\n"])
 
 
 def main() -> int:

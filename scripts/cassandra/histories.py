@@ -4,6 +4,7 @@ import bisect
 import itertools
 from collections import Counter, defaultdict
 from dataclasses import dataclass
+from math import inf
 from typing import NamedTuple
 
 Measures = dict[str, float]
@@ -46,7 +47,7 @@ class History:
 
     def fault(self) -> tuple[float, float]:
         """When the first fault begins and the last one ends; infinity if that never happens."""
-        return min(self.times("fault_begins"), default=float("inf")), max(self.times("fault_ends"), default=float("inf"))
+        return min(self.times("fault_begins"), default=inf), max(self.times("fault_ends"), default=inf)
 
     def stale_reads(self) -> list[Operation]:
         """The reads that return less than a write that was acknowledged before they were sent."""
@@ -67,7 +68,7 @@ class History:
 def measures(history: History, victims: list[str]) -> Measures:
     """docs/methods/cassandra.md says what each name means."""
     found = {**of_nodes(history, victims), **of_clients(history, victims)}
-    return {name: round(value, 1) for name, value in found.items() if abs(value) != float("inf")}
+    return {name: round(value, 1) for name, value in found.items() if abs(value) != inf}
 
 
 def of_nodes(history: History, victims: list[str]) -> Measures:
@@ -107,8 +108,10 @@ def of_clients(history: History, victims: list[str]) -> Measures:
             found[f"{group}_{outcome}"] = count
         if failed:
             found[f"{group}_failing_s"] = max(op.begin for op in failed) - begin
-        found[f"{group}_ok_over_1s"] = sum(op.outcome == "ok" and op.end - op.begin > 1 for op in mine)
-        found[f"{group}_stale_during"] = sum(op.group == group and begin <= op.begin < end for op in stale)
+        found[f"{group}_slow"] = sum(op.outcome == "ok" and op.end - op.begin > 1 for op in mine)
+        if during := [op.outcome != "ok" for op in mine if begin <= op.begin < end]:
+            found[f"{group}_failed_percent"] = 100 * sum(during) / len(during)
+        found[f"{group}_stale"] = sum(op.group == group for op in stale)
         found[f"{group}_stale_after"] = sum(op.group == group and op.begin >= end for op in stale)
     served = [op.begin for op in history.operations if op.coordinator in victims and op.outcome == "ok"]
     if after := [at for at in served if at >= end]:

@@ -1,7 +1,7 @@
 """Draws the real and the simulated course of a fault as an SVG figure."""
 
 PANELS = {"failed": "Failed operations a second", "hints": "Hints that wait", "stale": "Stale reads a second"}
-LINES = {"real": 'stroke="#222" stroke-width="1.6"', "simulated": 'stroke="#d55e00" stroke-width="1.6"'}
+LINES = {"real": 'stroke="#8aa4bd" stroke-width="4.5"', "simulated": 'stroke="#a33b00" stroke-width="1.4"'}
 LEFT, TOP, WIDTH, HEIGHT, GAP = 50, 56, 640, 100, 40
 
 

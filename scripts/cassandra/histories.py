@@ -73,6 +73,7 @@ def measures(history: History, victims: list[str]) -> Measures:
 
 def of_nodes(history: History, victims: list[str]) -> Measures:
     begin, end = history.fault()
+    command = min(history.times("change_begins"), default=inf)
     found: Measures = {}
 
     def span(name: str, times: list[float], zero: float) -> None:
@@ -82,6 +83,9 @@ def of_nodes(history: History, victims: list[str]) -> Measures:
     def verdicts(what: str, since: float) -> list[float]:
         first: dict[tuple[str, str], float] = {}
         for event in sorted(history.events):
+            # A node that joins learns who is down when it first gossips, which says nothing about the detector.
+            if event.at >= command:
+                break
             if event.what == what and event.peer in victims and event.node not in victims and event.at >= since:
                 first.setdefault((event.node, event.peer), event.at)
         return list(first.values())
@@ -90,8 +94,8 @@ def of_nodes(history: History, victims: list[str]) -> Measures:
     span("up", verdicts("trusted", end - 2), end)
     found["hints"], found["hints_delivered"] = history.total("hint_stored"), history.total("hint_delivered")
     span("replay", [at for at in history.times("hint_delivered") if at > end - 2], end)
-    if (arrivals := history.times("range_arrived")) and (commands := history.times("change_begins")):
-        found["stream_wait_s"], found["stream_s"] = arrivals[0] - commands[0], arrivals[-1] - arrivals[0]
+    if arrivals := history.times("range_arrived"):
+        found["stream_wait_s"], found["stream_s"] = arrivals[0] - command, arrivals[-1] - arrivals[0]
         found["stream_MB"] = history.total("range_arrived") / 1e6
     return found
 

@@ -57,7 +57,7 @@ def refuse_the_rest(scenario: Json, preset: Json) -> None:
     for index, node in enumerate(listed_nodes(scenario)):
         fields += refused(node, OF_NODE, {}, f"cluster.nodes.{index}.")
     if scenario["cluster"].get("versioning") != preset["cluster"]["versioning"]:
-        raise Failure('this is no scenario of Cassandra: it needs "store": "cassandra-4.1" and its versioning')
+        raise Failure('this is no scenario of Cassandra: it needs a "store" such as "cassandra-4.1"')
     if fields:
         raise Failure("a real cluster cannot follow these fields:\n  " + "\n  ".join(fields))
     if not scenario.get("clients"):

@@ -66,7 +66,7 @@ def print_table(real: Measures, predicted: list[Measures]) -> None:
 
 def play(file: str, version: str, record: Path | None) -> None:
     scenario = simulator.expand(file)
-    plan.refuse_the_rest(scenario, simulator.preset())
+    plan.refuse_the_rest(scenario, simulator.preset(version))
     if "tokens" not in scenario["cluster"]["ring"]:
         print("The scenario lists no tokens, so both sides get the same random ones.", file=sys.stderr)
     scenario = plan.with_tokens(scenario)
@@ -91,7 +91,7 @@ def play(file: str, version: str, record: Path | None) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, epilog="docs/methods/cassandra.md explains the measures.")
-    parser.add_argument("scenario", help='a scenario file with "store": "cassandra-4.1"')
+    parser.add_argument("scenario", help='a scenario file with "store": "cassandra-4.1" or "cassandra-5.0"')
     parser.add_argument("--version", default="4.1.10", choices=["4.1.10", "5.0.5"], help="of Cassandra (%(default)s)")
     parser.add_argument("--record", type=Path, metavar="FILE", help="append the measures to FILE, as a line of JSON")
     arguments = parser.parse_args()

@@ -2,6 +2,7 @@
 """Writes results/reference/cassandra.md and its figure from the recorded runs and the simulator. Needs no Cassandra."""
 
 import argparse
+import copy
 import json
 import sys
 from dataclasses import dataclass
@@ -11,13 +12,14 @@ from string import Template
 import figure
 import plan
 import simulator
-from histories import History, Measures, measures, per_second
+from histories import Measures, measures, per_second
 from simulator import Json
 from tools import HERE, ROOT, Failure
 
 DATA = ROOT / "tests" / "cassandra"
+STALE_SEEDS = 5
 # Every experiment shows these, if it has them. A measure of clients has the name of its group in front.
-OF_CLIENTS = {"failed": "failed", "slow": "succeeded after over 1 s", "stale": "stale reads"}
+OF_CLIENTS = {"failed": "failed", "timeout": "timed out", "slow": "succeeded after over 1 s"}
 OF_NODES = {
     "down_last_s": "marked down by all, s",
     "hints": "hints",
@@ -39,52 +41,55 @@ class Row:
     simulated: list[float]
 
     def agrees(self) -> bool:
-        if self.measure.endswith("_stale"):
+        if self.measure == "stale":
             pairs = zip(self.real, self.simulated, strict=True)
             return all(abs(one - other) <= 10 or max(one, other) <= 2 * min(one, other) for one, other in pairs)
         real, simulated = mean(self.real), mean(self.simulated)
-        slack = max(0.25 * real, 10 if self.measure.endswith(("_failed", "_slow")) else 0)
-        return abs(simulated - real) <= slack or min(self.real) <= simulated <= max(self.real)
+        least = 1 if self.measure.endswith("_s") else 10 if self.measure.endswith(tuple(OF_CLIENTS)) else 0
+        return abs(simulated - real) <= max(0.25 * real, least) or min(self.real) <= simulated <= max(self.real)
 
 
-@dataclass
 class Experiment:
-    """The recorded runs of a scenario, and a simulated one beside each."""
+    """The recorded runs of a scenario, and a simulated one."""
 
-    name: str
-    scenario: Json
-    runs: list[Json]
-    histories: list[History]
+    def __init__(self, name: str) -> None:
+        self.name = name
+        self.scenario = plan.with_tokens(simulator.expand(str(DATA / "scenarios" / f"{name}.json")))
+        self.runs = [json.loads(line) for line in (DATA / "measured" / f"{name}.jsonl").read_text().splitlines()]
+        self.history = simulator.simulate(self.like(self.runs[0]["real"]), seed=1)
 
-    @staticmethod
-    def read(name: str) -> "Experiment":
-        scenario = plan.with_tokens(simulator.expand(str(DATA / "scenarios" / f"{name}.json")))
-        runs = [json.loads(line) for line in (DATA / "measured" / f"{name}.jsonl").read_text().splitlines()]
-        # How long a node takes to open its port for clients depends on the machine, so each run gives its own time.
-        delays = [run["real"].get("cql_open_s") for run in runs]
-        histories = {}
-        for delay in dict.fromkeys(delays):
-            if delay:
-                scenario["cluster"]["membership"]["admits_clients_after"] = f"{delay}s"
-            histories[delay] = simulator.simulate(scenario, seed=1)
-        return Experiment(name, scenario, runs, [histories[delay] for delay in delays])
+    def like(self, real: Measures) -> Json:
+        """The scenario with a real run's time until a node admits clients, which depends on the machine."""
+        scenario = copy.deepcopy(self.scenario)
+        if "cql_open_s" in real:
+            scenario["cluster"]["membership"]["admits_clients_after"] = f"{real['cql_open_s']}s"
+        return scenario
 
     def rows(self) -> list[Row]:
         real: list[Measures] = [run["real"] for run in self.runs]
-        predicted: list[Measures] = self.runs[0]["predicted"]
-        simulated = [measures(history, self.runs[0]["victims"]) for history in self.histories]
+        sides = real, self.runs[0]["predicted"], [measures(self.history, self.runs[0]["victims"])]
         groups = [group["name"] for group in self.scenario["clients"]]
-        labels = {f"{group}_{name}": f"`{group}`: {label}" for name, label in OF_CLIENTS.items() for group in groups}
+        labels = {f"{group}_{name}": f"`{group}`: {label}" for group in groups for name, label in OF_CLIENTS.items()}
         if not any(name in real[0] for name in labels):
             labels = {f"{group}_failed_percent": f"`{group}`: failed during the fault, %" for group in groups}
+
+        def values(name: str) -> list[list[float]]:
+            return [[run.get(name, 0) for run in runs] for runs in sides]
+
         rows = []
         for name, label in (labels | OF_NODES).items():
-            values = [[run.get(name, 0) for run in runs] for runs in (real, predicted, simulated)]
-            # The runs of other drivers come from another generator, which recorded fewer measures.
-            measured = any(name in run for run in real) or "per_second" in self.runs[0]
-            repeats = name == "hints_delivered" and all(run.get(name) == run.get("hints") for run in real + simulated)
-            if measured and not repeats and any(map(any, values)):
-                rows.append(Row(self.name, name, label, *values))
+            # The runs with other drivers come from another generator, which recorded fewer measures.
+            measured = name in real[0] or "per_second" in self.runs[0]
+            whole = name.replace("_timeout", "_failed").replace("_delivered", "")
+            repeats = whole != name and (values(name) == values(whole) or max(map(max, values(name))) <= 10)
+            if measured and not repeats and any(map(any, values(name))):
+                rows.append(Row(self.name, name, label, *values(name)))
+        stale = [[sum(run.get(f"{group}_stale", 0) for group in groups) for run in runs] for runs in sides]
+        if any(map(any, stale)):
+            # They follow the phases of the timers that deliver hints, so one seed says little.
+            scenarios = [json.dumps(self.like(run)) for run in real]
+            means = {text: round(mean(simulator.stale_reads(text, STALE_SEEDS))) for text in set(scenarios)}
+            rows.append(Row(self.name, "stale", "stale reads", stale[0], stale[1], [means[text] for text in scenarios]))
         return rows
 
 
@@ -99,24 +104,16 @@ def extent(values: list[float]) -> str:
 class Page:
     def __init__(self) -> None:
         self.index = json.loads((DATA / "experiments.json").read_text())
-        self.experiments = {name: Experiment.read(name) for name in self.index["known"] + self.index["predicted"]}
+        self.experiments = {name: Experiment(name) for name in self.index["known"] + self.index["predicted"]}
         self.rows = [row for experiment in self.experiments.values() for row in experiment.rows()]
         self.causes = {place: n for n, miss in enumerate(self.index["misses"], 1) for place in miss["rows"]}
 
     def is_corrected(self, row: Row) -> bool:
         return row.experiment in self.index["corrected"].get(row.measure, [])
 
-    def agrees(self, row: Row) -> bool:
-        if row.agrees() or row.measure != "replay_last_s":
-            return row.agrees()
-        # The last hint follows the phases of timers of 10 s, so the spread is that of all outages of one node.
-        alike = [other for other in self.rows if other.measure == row.measure and self.is_corrected(other)]
-        spread = [value for other in alike for value in other.real]
-        return min(spread) <= mean(row.simulated) <= max(spread)
-
     def faults(self) -> list[str]:
         """Misses that have no named cause, and named misses that are none."""
-        missed = {f"{row.experiment} {row.measure}": row for row in self.rows if not self.agrees(row)}
+        missed = {f"{row.experiment} {row.measure}": row for row in self.rows if not row.agrees()}
         found = [
             f"{place}: real {extent(row.real)}, simulated {extent(row.simulated)}, and no miss of that name is listed"
             for place, row in missed.items()
@@ -132,7 +129,7 @@ class Page:
             title = f"{link}. Cassandra {versions}, {experiment.runs[0]['driver']}"
             for row in (row for row in self.rows if row.experiment == experiment.name):
                 simulated = extent(row.simulated)
-                if not self.agrees(row):
+                if not row.agrees():
                     simulated = f"**{simulated}** †{self.causes.get(f'{row.experiment} {row.measure}', '')}"
                 label = row.label + " ●" * self.is_corrected(row)
                 cells = [title, label, "; ".join(map(number, row.real)), extent(row.predicted), simulated]
@@ -144,7 +141,7 @@ class Page:
         counts = {}
         for part in ("known", "predicted"):
             rows = [row for row in self.rows if row.experiment in self.index[part]]
-            counts[f"{part}_agree"] = f"{sum(map(self.agrees, rows))} of {len(rows)}"
+            counts[f"{part}_agree"] = f"{sum(map(Row.agrees, rows))} of {len(rows)}"
             counts[f"{part}_count"] = str(len(self.index[part]))
         return Template((HERE / "page.md").read_text()).substitute(
             counts,
@@ -155,8 +152,8 @@ class Page:
 
     def figure(self) -> str:
         experiment = self.experiments[self.index["figure"]]
-        courses = {"real": experiment.runs[0]["per_second"], "simulated": per_second(experiment.histories[0])}
-        return figure.draw(experiment.scenario["about"], experiment.histories[0].fault(), courses)
+        courses = {"real": experiment.runs[0]["per_second"], "simulated": per_second(experiment.history)}
+        return figure.draw(experiment.scenario["about"], experiment.history.fault(), courses)
 
 
 def main() -> None:
@@ -173,7 +170,7 @@ def main() -> None:
             faults.append(f"{path} would differ; run this script without --check")
     if faults:
         raise Failure("\n".join(faults))
-    print(f"{sum(map(page.agrees, page.rows))} measures agree, and {len(page.causes)} are known misses")
+    print(f"{sum(map(Row.agrees, page.rows))} measures agree, and {len(page.causes)} are known misses")
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@ import csv
 import json
 import os
 import re
+import tempfile
 from typing import Any
 
 from histories import Event, History, Operation
@@ -25,11 +26,19 @@ def expand(scenario: str) -> Json:
     return json.loads(program("validate", "--expand", scenario))
 
 
-def preset() -> Json:
-    """What a scenario of Cassandra has if it says nothing."""
+def preset(version: str) -> Json:
+    """What a scenario of this version of Cassandra has if it says nothing."""
     group = {"name": "any", "arrival": {"open": {"rate": "1/s"}}}
-    least = {"version": 1, "store": "cassandra-4.1", "duration": "1s", "cluster": {"nodes": 3}, "clients": [group]}
+    store = f"cassandra-{version[:3]}"
+    least = {"version": 1, "store": store, "duration": "1s", "cluster": {"nodes": 3}, "clients": [group]}
     return json.loads(program("validate", "--expand", "-", stdin=json.dumps(least)))
+
+
+def stale_reads(scenario: str, seeds: int) -> list[int]:
+    """The program's own count for each seed, which costs a fifth of a history."""
+    with tempfile.TemporaryDirectory() as out:
+        table = program("run", "-", "--seeds", f"1..{seeds}", "--format", "csv", "--out", out, stdin=scenario)
+    return [int(row["stale.reads"]) for row in csv.DictReader(table.splitlines())]
 
 
 def simulate(scenario: Json, seed: int) -> History:
@@ -58,8 +67,7 @@ def simulate(scenario: Json, seed: int) -> History:
     for line in map(json.loads, trace("--format", "json", "--all", "--kind", "hints,detector,faults,membership")):
         at, what = line["at_ms"] / 1000, line["event"]
         if what in EVENTS:
-            amount = line.get("bytes", 1) * scenario.get("sample", 1)
-            events.append(Event(at, what, line.get("node", ""), line.get("peer", ""), amount))
+            events.append(Event(at, what, line.get("node", ""), line.get("peer", ""), line.get("bytes", 1)))
         elif what == "view_changed":
             events.append(Event(at, "change_begins"))
     return History(sorted(operations), events)

@@ -5,7 +5,7 @@ import argparse
 import copy
 import json
 import sys
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from statistics import mean
 from string import Template
 
@@ -48,6 +48,9 @@ class Row:
         least = 1 if self.measure.endswith("_s") else 10 if self.measure.endswith(tuple(OF_CLIENTS)) else 0
         return abs(simulated - real) <= max(0.25 * real, least) or min(self.real) <= simulated <= max(self.real)
 
+    def was_predicted(self) -> bool:
+        return replace(self, simulated=[mean(self.predicted)] * len(self.real)).agrees()
+
 
 class Experiment:
     """The recorded runs of a scenario, and a simulated one."""
@@ -76,13 +79,15 @@ class Experiment:
         def values(name: str) -> list[list[float]]:
             return [[run.get(name, 0) for run in runs] for runs in sides]
 
+        # That nothing fails is the very result for a group that hedges.
+        always = [f"{group['name']}_failed" for group in self.scenario["clients"] if "hedge" in group]
         rows = []
         for name, label in (labels | OF_NODES).items():
             # The runs with other drivers come from another generator, which recorded fewer measures.
             measured = name in real[0] or "per_second" in self.runs[0]
             whole = name.replace("_timeout", "_failed").replace("_delivered", "")
             repeats = whole != name and (values(name) == values(whole) or max(map(max, values(name))) <= 10)
-            if measured and not repeats and any(map(any, values(name))):
+            if measured and not repeats and (name in always or any(map(any, values(name)))):
                 rows.append(Row(self.name, name, label, *values(name)))
         stale = [[sum(run.get(f"{group}_stale", 0) for group in groups) for run in runs] for runs in sides]
         if any(map(any, stale)):
@@ -111,9 +116,15 @@ class Page:
     def is_corrected(self, row: Row) -> bool:
         return row.experiment in self.index["corrected"].get(row.measure, [])
 
+    def last_hint(self) -> Row:
+        """The mean over all experiments in which real hints arrived, where the phases of the timers cancel out."""
+        rows = [row for row in self.rows if row.measure == "replay_last_s" and any(row.real)]
+        real, simulated = mean(mean(row.real) for row in rows), mean(mean(row.simulated) for row in rows)
+        return Row("all", "replay_last_s", "", [real], [], [simulated])
+
     def faults(self) -> list[str]:
         """Misses that have no named cause, and named misses that are none."""
-        missed = {f"{row.experiment} {row.measure}": row for row in self.rows if not row.agrees()}
+        missed = {f"{row.experiment} {row.measure}": row for row in [*self.rows, self.last_hint()] if not row.agrees()}
         found = [
             f"{place}: real {extent(row.real)}, simulated {extent(row.simulated)}, and no miss of that name is listed"
             for place, row in missed.items()
@@ -141,10 +152,13 @@ class Page:
         counts = {}
         for part in ("known", "predicted"):
             rows = [row for row in self.rows if row.experiment in self.index[part]]
-            counts[f"{part}_agree"] = f"{sum(map(Row.agrees, rows))} of {len(rows)}"
-            counts[f"{part}_count"] = str(len(self.index[part]))
+            agreeing = [sum(map(test, rows)) for test in (Row.was_predicted, Row.agrees)]
+            counts[f"{part}_counts"] = " | ".join(map(str, [len(self.index[part]), len(rows), *agreeing]))
+        last_hint = self.last_hint()
         return Template((HERE / "page.md").read_text()).substitute(
             counts,
+            last_hint_real=number(last_hint.real[0]),
+            last_hint_simulated=number(last_hint.simulated[0]),
             known=self.table(self.index["known"]),
             predicted=self.table(self.index["predicted"]),
             misses="\n".join(f"{n}. {miss['cause']}" for n, miss in enumerate(self.index["misses"], 1)),

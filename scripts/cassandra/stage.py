@@ -116,6 +116,8 @@ class Stage:
                 self.start(name, [])
             for name in names:
                 self.running[name].wait_for("HELD")
+        if (late := time.monotonic() - self.zero - end) > 1:
+            print(f"warning: script.{index} lasts {late:.0f} s too long, since the JVM starts slowly", file=sys.stderr)
         self.sleep_until(end - SHADOW_ROUND * restarts)
         if drops:
             call("nft", "delete", "table", "ip", rules)

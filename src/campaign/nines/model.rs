@@ -27,7 +27,7 @@ use crate::scenario::decode::defaults;
 use crate::scenario::files::Files;
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{
-    Cluster, Detector, Failures, Link, Map, Mechanism, OrNever, OrUnlimited, Ring, Select, Spec,
+    Cluster, Detector, Failures, Link, Map, Mechanism, OrNever, OrUnlimited, Ring, Select, Spec, TokenChoice,
 };
 use crate::scenario::world::World;
 
@@ -101,6 +101,8 @@ impl<'a> Model<'a> {
             throttle(&spec).filter(|_| data > 0.0).map(|rate| rate / stretch * factor * self.ranges.bytes() / data);
         let period = |period: Span| Span((period.0 as f64 / factor) as u64).max(period.min(PERIOD_MIN));
         let cluster = &mut spec.cluster;
+        // Episodes take the tokens of the model, so allocating their own would only cost time.
+        cluster.placement.tokens = TokenChoice::Random;
         (cluster.transfer.throttle, cluster.transfer.batch) = (rate, 1);
         cluster.membership.gossip_every.0 = cluster.membership.gossip_every.0.map(period);
         if let Mechanism::On(repair) = &mut cluster.anti_entropy {
@@ -118,7 +120,7 @@ impl<'a> Model<'a> {
         let mut config = run_config(&spec, seed, self.files).expect("the setting has made a run before").config;
         scale_network(&mut config.network, scaled.factor);
         // Every episode has the same ring, and its own delays and phases.
-        config.ring.seed = self.spec.seed.0;
+        (config.ring.seed, config.ring.kind) = (self.spec.seed.0, self.config.ring.kind.clone());
         (config.keys, config.texts) = (self.config.keys.clone(), self.config.texts.clone());
         config.precomputed = Arc::clone(&scaled.precomputed);
         let is_over = Cell::new(false);

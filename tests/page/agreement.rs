@@ -111,22 +111,22 @@ fn recovery_and_the_return_of_all_copies_have_two_names() {
 
 #[test]
 fn a_sweep_names_the_settings_that_a_notice_of_their_scenario_or_of_their_runs_concerns() {
-    const RESTART: &str = "a restarted node admits clients after 8 s at the earliest; here it does so immediately";
-    const TIMEOUT: &str = "here neither";
+    const REPAIR: &str = "here it costs only what differs";
+    const TIMEOUT: &str = "here they do not";
     let folder = field("outage");
     // At ALL, a paused replica lets reads time out.
-    let set = "--set clients.app.arrival.open.rate=20/s --set cluster.replication.r=all";
-    let says = [format!("differs from Cassandra 4.1: {RESTART} (node-down, region-down)"), format!("{TIMEOUT} (")];
-    let command = format!("drill x.json none=1s node-down=2s node-pause region-down=2s {set} -j 1 -o out");
+    let set = "--set clients.app.arrival.open.rate=20/s --set cluster.replication.r=all --set cluster.data=1MB";
+    let says = [format!("{REPAIR} (long-outage)"), format!("{TIMEOUT} (")];
+    let command = format!("drill x.json none=1s node-pause long-outage=2s {set} -j 1 -o out");
     let said = folder.exits(&command, 0, &says.each_ref().map(String::as_str));
-    assert_eq!([RESTART, TIMEOUT].map(|notice| said.matches(notice).count()), [1, 1]);
+    assert_eq!([REPAIR, TIMEOUT].map(|notice| said.matches(notice).count()), [1, 1]);
     let results = dynamo_sim::Results::open(folder.join("out")).expect("they open");
     let has = |drill: &str, notice: &str| {
         let setting = results.settings().iter().find(|setting| setting.value("drill") == Some(drill));
         setting.expect("it has run").notices().iter().any(|own| own.ends_with(notice))
     };
-    assert!(has("region-down", RESTART) && has("node-pause", TIMEOUT));
-    assert!(!has("node-pause", RESTART) && !has("none", RESTART) && !has("none", TIMEOUT));
+    assert!(has("long-outage", REPAIR) && has("node-pause", TIMEOUT));
+    assert!(!has("node-pause", REPAIR) && !has("none", REPAIR) && !has("none", TIMEOUT));
 }
 
 #[test]

@@ -67,14 +67,14 @@ fn the_only_node_serves_no_client_for_10_s_after_its_restart() {
     assert_eq!(Scenario::from_text(&scenario.to_string()).unwrap().run().unwrap().status(), dynamo_sim::Status::Passed);
 }
 
-/// The last hint waits for a flush and a scan, each after 0 to 10 s, and for the second scan 10 s later. The later of two such
-/// holders takes 10 + 12.3 s on average, and without the buffer 10 + 6.7 s. Nodes trust each other again within a second.
+/// A holder scans s = 0 to 10 s after the return. If it has flushed a hint by then, which has the chance (1 + s)/10, all go at the
+/// next scan, and otherwise at the one after. The later of two holders takes 21.3 s on average, and without the buffer 16.7 s.
 #[test]
 fn the_last_hint_waits_for_a_flush_and_two_scans() {
     let mut scenario =
-        cluster(3, "1s", json!([{ "at": "1s", "for": "5s", "crash": { "nodes": "n1", "announced": true } }]));
+        cluster(3, "1s", json!([{ "at": "1s", "for": "1s", "crash": { "nodes": "n1", "announced": true } }]));
     scenario["duration"] = json!({ "after_recovery": "1s", "at_most": "60s" });
-    assert_near("with the buffer", mean(&scenario, "recovered.after", 30), 22_300.0, 0.1);
+    assert_near("with the buffer", mean(&scenario, "recovered.after", 30), 21_300.0, 0.1);
     scenario["cluster"]["hints"] = json!({ "flush_every": "0s" });
     assert_near("without", mean(&scenario, "recovered.after", 30), 16_700.0, 0.1);
 }

@@ -28,6 +28,15 @@ fn a_driver_contacts_local_replicas_and_then_other_local_nodes_only() {
 }
 
 #[test]
+fn a_driver_that_fetches_the_ring_from_another_region_sends_no_request_there() {
+    let mut scenario = app(20, "one");
+    scenario["clients"][0]["routing"] = json!({ "ring_aware": { "among": "near", "poll": "1ms" } });
+    let story = story(scenario, &[down(&["E1", "E2", "E3", "E4"])]);
+    assert_eq!(["W1", "W2", "W3"].map(|node| count(&story, node)), [0, 0, 0]);
+    assert_eq!(["E1", "E2", "E3", "E4"].map(|node| count(&story, node)), [1, 1, 1, 1]);
+}
+
+#[test]
 fn unavailable_is_retried_once_at_another_node() {
     let story = story(app(1, "all"), &[down(&["W1"])]);
     assert!(matches!(contacted(&story)[..], [first, second] if first != second), "{:?}", contacted(&story));

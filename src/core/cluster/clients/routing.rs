@@ -33,8 +33,9 @@ struct Known {
 pub(super) struct Router {
     known: Vec<Option<Known>>,
     turns: Vec<u64>,
-    /// The available nodes by (group, region), as of `connections`.
-    available: Map<(GroupId, u32), Vec<NodeId>>,
+    /// The available nodes by group, region and whether other regions are ruled out, as of `connections`. A driver that stays
+    /// in its region still fetches the ring from any.
+    available: Map<(GroupId, u32, bool), Vec<NodeId>>,
     /// The number of changes of connections, and of the nodes that did not admit clients yet.
     connections: (u64, usize),
     given_up: GivenUp,
@@ -155,7 +156,8 @@ impl Router {
         }
         let (network, given_up) = (&env.transport.network, &self.given_up);
         let region = network.region_of(Endpoint::client(op.session()), op.group);
-        let nodes = self.available.entry((op.group, region.unwrap_or(u32::MAX))).or_insert_with(|| {
+        let stays = failover == Failover::Never;
+        let nodes = self.available.entry((op.group, region.unwrap_or(NOWHERE), stays)).or_insert_with(|| {
             if let Some(nodes) = among {
                 return nodes.iter().copied().filter(|&node| is_in_reach(env, given_up, op, node)).collect();
             }
@@ -163,7 +165,7 @@ impl Router {
             let open: Vec<NodeId> = all.filter(|&node| is_in_reach(env, given_up, op, node)).collect();
             let region_of = |node: NodeId| network.region_of(Endpoint::node(node), op.group);
             let is_served = region.is_none() || open.iter().any(|&node| region_of(node) == region);
-            let chosen = if is_served || failover == Failover::Never {
+            let chosen = if is_served || stays {
                 region
             } else {
                 let client = Endpoint::client(op.session());

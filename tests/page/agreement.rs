@@ -114,8 +114,9 @@ fn a_sweep_names_the_settings_that_a_notice_of_their_scenario_or_of_their_runs_c
     const REPAIR: &str = "here it costs only what differs";
     const TIMEOUT: &str = "here they do not";
     let folder = field("outage");
-    // At ALL, a paused replica lets reads time out.
-    let set = "--set clients.app.arrival.open.rate=20/s --set cluster.replication.r=all --set cluster.data=1MB";
+    // At ALL, a paused replica lets reads time out at their coordinator after 5 s, which these clients wait for.
+    let set = "--set clients.app.arrival.open.rate=20/s --set cluster.replication.r=all --set cluster.data=1MB \
+        --set clients.app.timeout=6s";
     let says = [format!("{REPAIR} (long-outage)"), format!("{TIMEOUT} (")];
     let command = format!("drill x.json none=1s node-pause long-outage=2s {set} -j 1 -o out");
     let said = folder.exits(&command, 0, &says.each_ref().map(String::as_str));

@@ -80,9 +80,7 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         BOTH,
-        Sign::Run(|config, run| {
-            !config.groups.is_empty() && failures(run, MetricOp::Get, FailureReason::Timeout) > 0.0
-        }),
+        Sign::Run(reads_time_out_at_coordinators),
         "drivers retry some reads that time out at their coordinator; here they do not",
     ),
     gap(
@@ -168,6 +166,15 @@ fn number(run: &Measured, metric: Metric) -> f64 {
 
 fn failures(run: &Measured, op: MetricOp, reason: FailureReason) -> f64 {
     number(run, Metric::Failures(op, reason))
+}
+
+/// A driver that gives up first never sees the coordinator's timeout.
+fn reads_time_out_at_coordinators(config: &RunConfig, run: &Measured) -> bool {
+    let outwaits_coordinator = config.groups.iter().any(|group| {
+        let coordinator = config.node.profiles[usize::from(group.profile.0)].timeout;
+        coordinator.is_some_and(|coordinator| group.timeout.is_none_or(|own| own > coordinator))
+    });
+    outwaits_coordinator && failures(run, MetricOp::Get, FailureReason::Timeout) > 0.0
 }
 
 fn removes_after_hints(_: &RunConfig, run: &Measured) -> bool {

@@ -59,9 +59,16 @@ fn remote_writes(rows: &[NamedRow<'_>]) -> Option<String> {
             Some(format!("In each row, at least {}% of the stale reads {WHAT}", (100.0 * least).floor()))
         }
         _ => {
-            let some = shares.iter().filter(|(_, share)| *share > 0.0);
-            let some: Vec<String> = some.map(|(name, share)| format!("{} in {name}", percent(*share))).collect();
-            listed(&format!("Stale reads that {WHAT}"), &some)
+            let named = |is_named: fn(f64) -> bool| -> Vec<String> {
+                let some = shares.iter().filter(|(_, share)| is_named(*share));
+                some.map(|(name, share)| format!("{} in {name}", percent(*share))).collect()
+            };
+            let exceptions = named(|share| share < NEARLY_ALL);
+            if 2 * exceptions.len() < shares.len() {
+                listed(&format!("Nearly all stale reads {WHAT}, except"), &exceptions)
+            } else {
+                listed(&format!("Stale reads that {WHAT}"), &named(|share| share > 0.0))
+            }
         }
     }
 }

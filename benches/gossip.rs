@@ -52,7 +52,13 @@ fn config() -> Config {
         profiles: vec![Profile::new((3, 2, 2), Quorum::Sloppy, None)],
         stand_in_acks: Counting::Count,
         own_ack: Counting::Count,
-        versioning: Versioning { scheme: Scheme::Dotted, new_id_after_wipe: true, stamp: StampClock::Node, tick: 1 },
+        versioning: Versioning {
+            scheme: Scheme::Dotted,
+            new_id_after_wipe: true,
+            stamp: StampClock::Node,
+            tick: 1,
+            follows_context: false,
+        },
         coordination: Coordination {
             write_coordinator: WriteCoordinator::AnyOfList,
             peer_timeout: None,

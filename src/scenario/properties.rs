@@ -267,7 +267,7 @@ impl<'a> Facts<'a> {
         match &self.spec.cluster.versioning {
             Versioning::VectorClock(clock) => !clock.new_id_after_wipe,
             Versioning::Dotted(dotted) => !dotted.new_id_after_wipe,
-            Versioning::LastWriteWins(_) => false,
+            Versioning::LastWriteWins(_) | Versioning::NewestSibling => false,
         }
     }
 
@@ -311,7 +311,7 @@ impl<'a> Facts<'a> {
         let cluster = &self.spec.cluster;
         let hints = cluster.hints.as_on();
         let expires = cluster.deletes.are_forgotten();
-        let last_write_wins = matches!(cluster.versioning, Versioning::LastWriteWins(_));
+        let last_write_wins = cluster.versioning.keeps_one_version();
         let vector_clock = matches!(cluster.versioning, Versioning::VectorClock(_));
         let has_next = |next| matches!(&cluster.versioning, Versioning::VectorClock(clock) if clock.next == next);
         let gossip_every = cluster.membership.gossip_every.0;
@@ -342,6 +342,7 @@ impl<'a> Facts<'a> {
             CoordinatedTwice => self.coordinates_twice(),
             BlindWrites => contexts(self.spec).contains(&ContextRule::None),
             OwnWritesUnseen => contexts(self.spec).contains(&ContextRule::LastRead),
+            SiblingsDiscarded => cluster.versioning == Versioning::NewestSibling,
             TimestampsDiscard => last_write_wins && self.has_updates(),
             TimestampsSkewed => self.has_skewed_timestamps(),
             TimestampsTie => self.has_tied_timestamps(),

@@ -44,6 +44,7 @@ pub(super) fn in_configuration(kind: CheckHarmKind, spec: &Spec, is_reached: &dy
     let fails = kind == FailedOperations;
     let clocks = match cluster.versioning {
         Versioning::LastWriteWins(_) => "last write wins discards one of two concurrent writes",
+        Versioning::NewestSibling => "nodes keep only the newest of two concurrent writes",
         _ => "vector clocks can mistake a concurrent write for an older one",
     };
     let all = [

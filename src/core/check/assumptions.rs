@@ -115,6 +115,7 @@ threats! {
     TimestampsTie = "a write may get the timestamp of one that has ended, since a client's message may take less than a `tick`",
     TimestampsCount = "a Lamport clock may give a later write the smaller timestamp",
     TimestampsRenewed = "a write that is sent or coordinated again gets a later timestamp",
+    SiblingsDiscarded = "nodes keep only the newest of two concurrent writes",
 }
 
 use Threat::*;
@@ -125,7 +126,8 @@ const LOSS: &[Threat] = &[DisksLoseData, CrashesLoseAcked, Cleanups, CopiesChang
 const ALIKE: &[Threat] =
     &[ServerIdsOfSeveralWriters, ServerIdsOfLateWrites, ServerIdsOfOwnWrites, ServerIdsOfStaleReads];
 /// Under last write wins a version may have the greater timestamp without standing for the other.
-const MISORDERED: &[Threat] = &[TimestampsDiscard, TimestampsSkewed, TimestampsTie, TimestampsCount, TimestampsRenewed];
+const MISORDERED: &[Threat] =
+    &[SiblingsDiscarded, TimestampsDiscard, TimestampsSkewed, TimestampsTie, TimestampsCount, TimestampsRenewed];
 /// Threats that keep replicas from converging.
 const UNREPAIRED: &[Threat] = &[FaultsStay, NoAntiEntropy, FewRepairRounds, LossStays, ChangesUntold, FewGossipRounds];
 /// Threats that leave a write at a node that never hands it to the owners.

@@ -22,7 +22,6 @@ use crate::kernel::time::Span;
 use crate::protocol::config::{Hedge, Queue};
 use crate::protocol::marks::Marks;
 use crate::protocol::stats::Stats;
-use crate::version::Scheme;
 
 /// The value of a metric.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -145,7 +144,7 @@ impl Measured {
             has_retries: config.groups.iter().any(|group| group.retries > 0),
             has_hedges: config.groups.iter().any(|group| group.driver.hedge != Hedge::Never),
             has_budget: config.groups.iter().any(|group| group.driver.retry.budget.is_some()),
-            has_overwrites: config.node.versioning.scheme == Scheme::LastWriteWins,
+            has_overwrites: config.node.versioning.puts_overwrite(),
             has_hints: config.node.hints.is_some(),
             has_read_repair: config.node.read_repair.is_some(),
             has_anti_entropy: config.has_anti_entropy(),

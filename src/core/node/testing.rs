@@ -52,6 +52,7 @@ pub fn config(n: u8) -> Config {
             new_id_after_wipe: true,
             stamp: StampClock::Node,
             tick: 1,
+            follows_context: false,
         },
         coordination: Coordination {
             write_coordinator: WriteCoordinator::AnyOfList,

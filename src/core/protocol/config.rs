@@ -253,6 +253,16 @@ pub struct Versioning {
     pub stamp: StampClock,
     /// Resolution of stamps, in nanoseconds, at least 1.
     pub tick: u64,
+    /// Whether a stamp of the wall clock is raised above those in the write's context. Then a write replaces what it has seen,
+    /// and time decides only between concurrent writes (Riak's `allow_mult: false`).
+    pub follows_context: bool,
+}
+
+impl Versioning {
+    /// Whether a put is meant to replace what its client has not seen. Otherwise such a write is lost.
+    pub(crate) fn puts_overwrite(&self) -> bool {
+        self.scheme == Scheme::LastWriteWins && !self.follows_context
+    }
 }
 
 /// Who coordinates a write (Dynamo §6.4 and §5).

@@ -201,8 +201,13 @@ impl Builder<'_> {
 }
 
 fn versioning(versioning: &from::Versioning) -> to::Versioning {
-    let plain =
-        to::Versioning { scheme: Scheme::Dotted, new_id_after_wipe: true, stamp: to::StampClock::Node, tick: 1 };
+    let plain = to::Versioning {
+        scheme: Scheme::Dotted,
+        new_id_after_wipe: true,
+        stamp: to::StampClock::Node,
+        tick: 1,
+        follows_context: false,
+    };
     match versioning {
         from::Versioning::VectorClock(clock) => to::Versioning {
             scheme: Scheme::VectorClock { next: clock.next, max_entries: clock.max_entries.0 },
@@ -210,6 +215,12 @@ fn versioning(versioning: &from::Versioning) -> to::Versioning {
             ..plain
         },
         from::Versioning::Dotted(dotted) => to::Versioning { new_id_after_wipe: dotted.new_id_after_wipe, ..plain },
+        from::Versioning::NewestSibling => to::Versioning {
+            scheme: Scheme::LastWriteWins,
+            stamp: to::StampClock::Wall,
+            follows_context: true,
+            ..plain
+        },
         from::Versioning::LastWriteWins(last) => to::Versioning {
             scheme: Scheme::LastWriteWins,
             stamp: last.clock,

@@ -19,7 +19,7 @@ impl Facts<'_> {
     fn timestamps(&self) -> Option<&LastWriteWins> {
         match &self.spec.cluster.versioning {
             Versioning::LastWriteWins(timestamps) => Some(timestamps),
-            Versioning::VectorClock(_) | Versioning::Dotted(_) => None,
+            Versioning::VectorClock(_) | Versioning::Dotted(_) | Versioning::NewestSibling => None,
         }
     }
 

@@ -251,7 +251,7 @@ fn mechanisms(rules: &mut Rules<'_>) {
             rules.positive("cluster.versioning.vector_clock.max_entries", most);
         }
         Versioning::LastWriteWins(clock) => rules.lasting("cluster.versioning.last_write_wins.tick", clock.tick),
-        Versioning::Dotted(_) => {}
+        Versioning::Dotted(_) | Versioning::NewestSibling => {}
     }
     detector(rules);
     let periods = [

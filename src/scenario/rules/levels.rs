@@ -174,7 +174,7 @@ fn driver(rules: &mut Rules<'_>, group: &ClientGroup) {
         rules.positive(format!("{path}.retries.budget.burst"), budget.burst);
     }
     let Routing::ClientDriven(polling) = &group.routing else { return };
-    let coordinates_writes = matches!(cluster.versioning, Versioning::LastWriteWins(_));
+    let coordinates_writes = cluster.versioning.keeps_one_version();
     if coordinates_writes && polling.among == Reach::Near {
         rules.notice(&format!("{path}.routing"), "`among` has no effect: these clients coordinate reads and writes");
     }

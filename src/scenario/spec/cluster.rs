@@ -267,6 +267,15 @@ choice! {
         dotted => Dotted(Dotted),
         /// The latest timestamp wins.
         last_write_wins => LastWriteWins(LastWriteWins),
+        /// A write replaces what it has seen, and of concurrent writes nodes keep the newest: Riak's `allow_mult: false`.
+        newest_sibling => NewestSibling,
+    }
+}
+
+impl Versioning {
+    /// Whether timestamps leave a key one version.
+    pub(crate) fn keeps_one_version(&self) -> bool {
+        matches!(self, Versioning::LastWriteWins(_) | Versioning::NewestSibling)
     }
 }
 

@@ -59,6 +59,9 @@ impl Versions {
         let rounded = |time: u64| time - time % versioning.tick;
         let clock = rounded(at.clock_of(at.here).0);
         match (versioning.stamp, self.last_stamp) {
+            (StampClock::Wall, _) if versioning.follows_context => {
+                stamp == put.context.iter().map(|seen| seen.stamp() + 1).fold(clock.max(1), u64::max)
+            }
             (StampClock::Wall, _) => stamp == clock,
             (StampClock::Client, _) => stamp == rounded(put.client_stamp),
             (StampClock::Node, Some(last)) => stamp == clock.max(last + 1),

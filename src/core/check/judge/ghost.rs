@@ -391,6 +391,8 @@ pub(super) struct Made<'a> {
     pub fate: Fate,
     /// Whether its client has given up, and nobody has read it.
     pub is_unsettled: bool,
+    /// Whether puts outside updates are meant to replace what they have not seen.
+    pub may_overwrite: bool,
     pub began: SimTime,
     /// The windows that were open then, and the group of the client.
     pub place: (u64, GroupId),

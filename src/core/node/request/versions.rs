@@ -28,6 +28,7 @@ pub(super) fn make(cx: &mut Context, key: KeyId, local: &Siblings, put: &Put, wr
     let stamp = match versioning.stamp {
         // As Cassandra's coordinators do: where the clock was set back, or has not ticked since, stamps count on.
         StampClock::Node => (clock / versioning.tick * versioning.tick).max(cx.disk.last_stamp + 1),
+        StampClock::Wall if versioning.follows_context => clock.max(version::newest_stamp(&[], &put.context) + 1),
         StampClock::Wall => clock / versioning.tick * versioning.tick,
         StampClock::Client if mutant::is(Mutant::M75) => clock / versioning.tick * versioning.tick,
         StampClock::Client => put.client_stamp / versioning.tick * versioning.tick,

@@ -81,7 +81,7 @@ impl KeyGhost {
         let is_of_update = !made.op.number().is_multiple_of(2);
         let oldest = self.log.writes.iter().find(|write| write.remembered_until > self.log.ended);
         match () {
-            () if is_of_update => 0,
+            () if is_of_update || !made.may_overwrite => 0,
             () if made.is_unsettled => UNSETTLED,
             () => oldest.map_or(self.log.next_event(), |write| write.put),
         }

@@ -52,6 +52,7 @@ impl Story {
             seen.apply(version, self.scheme, crate::version::siblings::Whole::Stored);
         }
         let made = Made {
+            may_overwrite: true,
             op,
             version: &version,
             context: &seen,

@@ -279,9 +279,21 @@ impl<'a> Facts<'a> {
         every.is_some_and(|every| self.settles_in(every) < ROUNDS.max((ROUNDS * peers).div_ceil(6)))
     }
 
+    /// How long connections may stay stalled after the last cut.
+    fn longest_stall(&self) -> Span {
+        let cuts = self.does(|action| matches!(action, Action::Cut(_)), |chaos| chaos.cut != Mechanism::Off);
+        let connections = self.spec.network.connections.as_on().filter(|_| cuts);
+        connections.map_or(Span::ZERO, |rules| rules.longest_wait(self.spec.duration.unwrap_or(Span::MAX)))
+    }
+
+    /// The part of `settle` in which nodes are sure to reach each other.
+    fn settling_time(&self) -> u64 {
+        self.spec.settle.0.saturating_sub(self.longest_stall().0)
+    }
+
     /// Rounds of this period while the cluster settles.
     fn settles_in(&self, every: Span) -> u64 {
-        self.spec.settle.0 / every.0.max(1)
+        self.settling_time() / every.0.max(1)
     }
 
     /// Whether what was begun last, and all tries of it, has ended for everybody when the run ends.
@@ -301,7 +313,7 @@ impl<'a> Facts<'a> {
                 each.saturating_mul(u64::from(group.retries) + 1).saturating_add(waits.0)
             };
             let last = self.spec.clients.iter().map(tries).max().unwrap_or(0);
-            self.spec.settle.0 > last.saturating_add(timeout.0.saturating_mul(requests))
+            self.settling_time() > last.saturating_add(timeout.0.saturating_mul(requests))
         })
     }
 
@@ -402,6 +414,7 @@ impl<'a> Facts<'a> {
                     || any_action(self.spec, |action| matches!(action, Action::Update(update) if picks(update.merge)))
             }
             Shedding => cluster.storage.queue.sheds(),
+            ConnectionsStall => self.longest_stall() > Span::ZERO,
             CpuQueues => cluster.cpu != Span::ZERO,
             ReachUnknown | DelaysUnbounded => cluster.detector != Detector::Perfect,
             ConflictsRefused => cluster.coordination.conflicts == Conflicts::Refused,

@@ -105,6 +105,9 @@ impl Trace<'_> {
 
     pub(super) fn on_sent(&mut self, now: SimTime, header: Header, message: &Message, fate: MessageFate) {
         // What a node says to itself goes over no wire.
+        if let (MessageFate::Deliver(at), Some(_)) = (fate, self.names.config.network.connections) {
+            self.due.insert(header.number, at);
+        }
         let about = self.about_message("sent", header, message).detail(header.from == header.to);
         if !self.wants(now, &about) {
             return;
@@ -117,7 +120,8 @@ impl Trace<'_> {
         let fate = match fate {
             MessageFate::Deliver(at) => {
                 fields.push(("arrives_ms", json!(at.as_ms())));
-                format!("arrives {}", instant(at))
+                let may_be_held = self.holding_cuts > 0 && header.from.as_node().and(header.to.as_node()).is_some();
+                format!("arrives {}{}", instant(at), if may_be_held { " unless the cut stops it" } else { "" })
             }
             MessageFate::Twice(first, second) => {
                 fields.push(("arrives_ms", json!(first.as_ms())));
@@ -151,7 +155,9 @@ impl Trace<'_> {
             }
             Reception::Stopped => false,
         };
-        let about = self.about_message("arrived", header, message).detail(end == Reception::Taken && !has_waited);
+        let was_held = self.due.remove(&header.number).is_some_and(|due| due < now);
+        let about =
+            self.about_message("arrived", header, message).detail(end == Reception::Taken && !has_waited && !was_held);
         if !self.wants(now, &about) {
             return;
         }
@@ -159,6 +165,8 @@ impl Trace<'_> {
         let to = self.names.end(header.to);
         let (word, what) = match end {
             Reception::Taken if has_waited => ("taken", format!("received, {to} resumes")),
+            Reception::Taken if was_held => ("taken", format!("received by retransmission, sent {}", instant(sent_at))),
+            Reception::Stopped if was_held => ("stopped", "LOST, held by a cut for too long".to_string()),
             Reception::Taken => ("taken", "received".to_string()),
             Reception::Stopped => ("stopped", "LOST, cut in flight".to_string()),
             Reception::ReceiverDown => ("receiver_down", format!("LOST, {to} is down")),

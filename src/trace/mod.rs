@@ -66,6 +66,10 @@ pub struct Trace<'a> {
     gathered: Option<Gathered>,
     /// Messages that wait at paused nodes.
     waiting: BTreeSet<Waiting>,
+    /// The active cuts, where connections hold what they stop.
+    holding_cuts: u32,
+    /// There also when each message in flight is due, by its number.
+    due: crate::kernel::map::Map<u32, SimTime>,
     /// The fault that began last: who stops now stops by it.
     fault: Option<u32>,
     paused: Vec<bool>,
@@ -145,6 +149,8 @@ impl<'a> Trace<'a> {
             held: None,
             gathered: None,
             waiting: BTreeSet::new(),
+            holding_cuts: 0,
+            due: Default::default(),
             fault: None,
             paused: vec![false; nodes as usize],
             views: (0..nodes)

@@ -36,6 +36,12 @@ impl Trace<'_> {
     }
 
     pub(super) fn on_fault(&mut self, now: SimTime, step: u32, begins: bool) {
+        let config = self.names.config;
+        if config.network.connections.is_some()
+            && matches!(config.steps[step as usize].action, Action::Fault(Fault::Cut(_)))
+        {
+            self.holding_cuts = if begins { self.holding_cuts + 1 } else { self.holding_cuts - 1 };
+        }
         let text = self.names.action(&self.names.config.steps[step as usize].action);
         let (event, text) = if begins {
             self.fault = Some(step);

@@ -116,6 +116,7 @@ threats! {
     TimestampsCount = "a Lamport clock may give a later write the smaller timestamp",
     TimestampsRenewed = "a write that is sent or coordinated again gets a later timestamp",
     SiblingsDiscarded = "nodes keep only the newest of two concurrent writes",
+    ConnectionsStall = "after a cut, connections wait for their next retransmission",
 }
 
 use Threat::*;
@@ -196,7 +197,7 @@ impl Property {
             // A coordinator that has not heard of a change may be sent on to a replica whose region does not count.
             AvailableWhenReachable => &[
                 &[Suffering, ReachUnknown, ConflictsRefused, OwnAckIgnored, NotFoundEarly, RegionsMove, Shedding],
-                &[ShortRegions, PendingAwaited, CopiesChange, CpuQueues],
+                &[ShortRegions, PendingAwaited, CopiesChange, CpuQueues, ConnectionsStall],
             ],
             // Versions that one replica has lost, expired or handed over come back from another.
             ReplicasNeverGoBack | SecondExchangeIsQuiet => &[LOSS, &[MembersChange, TombstonesExpire]],

@@ -52,6 +52,10 @@ fn can_end_an_operation(env: &Environment<'_>, faults: &Faults, due: Due<&Event,
         Due::Event(Event::Wake { node, wake: Wake::Storage(_), .. }) => {
             env.nodes[node.index()].operations_in_storage().filter(|(op, _)| !op.is_background()).any(is_awaited)
         }
+        Due::Event(Event::Retransmit(_)) => env
+            .stalls
+            .held()
+            .any(|held| !held.header.op.is_background() && is_awaited((held.header.op, held.header.attempt))),
         Due::Event(Event::Cpu { node, .. }) => env.backlogs[node.index()]
             .iter()
             .any(|(_, waiting)| is_awaited((waiting.header.op, waiting.header.attempt))),

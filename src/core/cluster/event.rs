@@ -13,6 +13,8 @@ use crate::version::Version;
 #[derive(Debug)]
 pub(super) enum Event {
     Deliver(Delivery),
+    /// A connection that a cut has stalled tries again.
+    Retransmit(super::connections::Direction),
     /// Work that a node has scheduled; void if the process has crashed since.
     Wake {
         node: NodeId,

@@ -6,6 +6,7 @@ pub mod chaos;
 mod clients;
 mod commands;
 pub mod config;
+mod connections;
 mod drain;
 mod environment;
 mod event;

@@ -53,7 +53,11 @@ impl Recoveries {
         let RecoveryResult { step, from, .. } = self.results[number as usize];
         let (concern, waited) = (Concern::of(env, step), env.now.since(from));
         let hinted_until = &mut self.hinted_until[number as usize];
-        if hinted_until.is_none() && waited >= late_hints(env.config, step) && !concern.has_suspicion() {
+        if hinted_until.is_none()
+            && waited >= late_hints(env.config, step)
+            && !concern.has_suspicion()
+            && !concern.has_stall()
+        {
             *hinted_until = Some(env.now);
         }
         let is_starting = env.processes.starting(env.now).any(|node| concern.nodes.contains(&node));
@@ -133,6 +137,10 @@ impl<'e, 'a> Concern<'e, 'a> {
 
     fn has_suspicion(&self) -> bool {
         self.serving().any(|node| self.env.nodes[node.index()].suspects().any(|peer| self.covers(node, peer)))
+    }
+
+    fn has_stall(&self) -> bool {
+        self.env.stalls.waiting().any(|(node, peer)| self.covers(node, peer))
     }
 
     fn has_hint(&self, until: SimTime) -> bool {

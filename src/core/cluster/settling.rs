@@ -42,6 +42,7 @@ pub(super) fn is_settled(env: &mut Environment<'_>, initial: &Rc<InitialValues>,
     let is_repaired = env.config.node.anti_entropy.is_some_and(|config| config.every.is_some());
     let tables = nodes.iter().map(|node| (node.id(), node.table()));
     placement.pending.is_empty()
+        && env.stalls.is_empty()
         && env.views.groups() <= 1
         && (0..env.members as u32).map(NodeId).all(is_at_rest)
         && env.agenda.earliest(is_awaited).is_none()

@@ -7,6 +7,7 @@
 
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::{GroupId, NodeId};
+use crate::kernel::time::Span;
 
 use super::leg::Leg;
 use super::topology::Topology;
@@ -141,6 +142,32 @@ pub struct Config {
     pub bandwidth: Option<f64>,
     /// Whether messages of one sender to one receiver keep their order.
     pub fifo: bool,
+    /// Without them a cut drops messages for good.
+    pub connections: Option<Connections>,
+}
+
+/// When nodes give up a connection that a cut has stalled. Until then it holds their messages.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Connections {
+    /// After it has stalled for so long.
+    pub give_up_after: Span,
+    /// Whether also as soon as one end suspects the other.
+    pub give_up_suspects: bool,
+}
+
+impl Connections {
+    /// Linux's least and greatest retransmission timeout, `TCP_RTO_MIN` and `TCP_RTO_MAX`.
+    const WAITS: [Span; 2] = [Span::from_ms(200), Span::from_secs(120)];
+
+    /// The time until a connection that has stalled for so long retransmits, or is given up. Each wait doubles the stall.
+    pub(crate) fn next_wait(self, stalled_for: Span) -> Span {
+        self.longest_wait(stalled_for).min(Span(self.give_up_after.0.saturating_sub(stalled_for.0)))
+    }
+
+    /// How long after the heal a connection may still be stalled, if it has been for at most so long.
+    pub fn longest_wait(self, stalled_for: Span) -> Span {
+        stalled_for.clamp(Connections::WAITS[0], Connections::WAITS[1]).min(self.give_up_after)
+    }
 }
 
 impl Config {
@@ -168,6 +195,7 @@ impl Config {
             duplicate: 0.0,
             bandwidth: None,
             fifo: false,
+            connections: None,
         }
     }
 }

@@ -52,6 +52,7 @@ impl Builder<'_> {
             duplicate: network.duplicate.0,
             bandwidth: throughput(&network.bandwidth),
             fifo: network.fifo,
+            connections: network.connections.as_on().copied(),
         }
     }
 

@@ -1,12 +1,13 @@
 //! Delays and losses between nodes and clients (`docs/reference/network.md`).
 
-use super::super::containers::OrUnlimited;
+use super::super::containers::{Mechanism, OrUnlimited};
 use super::super::decode::object;
 use super::super::names::Selector;
 use super::super::numbers::Fraction;
 use super::super::scalars::Throughput;
 use super::distribution::{DistSpec, FileRef};
 use crate::kernel::time::Span;
+use crate::network::Connections;
 
 /// One way from one end of a link to the other.
 pub type Delay = DistSpec<Span>;
@@ -34,8 +35,20 @@ object! {
         bandwidth: OrUnlimited<Throughput> = "unlimited",
         /// Whether each link delivers messages in order.
         fifo: bool = false,
+        /// Whether what nodes send into a cut is held and delivered after the heal, as by TCP. Otherwise it is lost.
+        connections: Mechanism<Connections> = "off",
     }
     at_most_one ["between_regions", "round_trips"];
+}
+
+object! {
+    /// When nodes give up a connection that a cut has stalled, and lose what it holds.
+    spells Connections {
+        /// After it has stalled this long. The default is about that of Linux.
+        give_up_after: Span = "15min",
+        /// Whether also as soon as one end suspects the other.
+        give_up_suspects: bool = false,
+    }
 }
 
 object! {

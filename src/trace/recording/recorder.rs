@@ -436,9 +436,14 @@ impl<'a> Recorder<'a> {
         handled.filter(|cause| !is_own_wish(&self.recording.messages[*cause as usize]))
     }
 
-    fn on_arrived(&mut self, header: Header, end: Reception) {
+    fn on_arrived(&mut self, now: SimTime, header: Header, end: Reception) {
         let Header { from, to, op, leg, number, .. } = header;
-        self.recording.messages[number as usize].end = MessageEnd::Arrived(end);
+        let message = &mut self.recording.messages[number as usize];
+        // A stalled connection may have held it. One that has waited for a paused node arrived earlier.
+        if end != Reception::Stopped && !matches!(message.end, MessageEnd::Arrived(_)) {
+            message.arrives = now;
+        }
+        message.end = MessageEnd::Arrived(end);
         if end != Reception::Taken {
             return;
         }
@@ -562,7 +567,7 @@ impl Observer for Recorder<'_> {
             Observation::Node { node, note, nodes } => self.on_note((now, node), note, nodes),
             Observation::Placed { placement, nodes } => self.on_placed(now, placement, nodes),
             Observation::Sent { header, message, fate, cause } => self.on_sent(now, header, message, fate, cause),
-            Observation::Arrived { header, end, .. } => self.on_arrived(header, end),
+            Observation::Arrived { header, end, .. } => self.on_arrived(now, header, end),
             Observation::StepBegins { step } => {
                 self.recording.steps.push((now, step));
                 if let crate::cluster::config::Action::Operation(operation) = &self.config.steps[step as usize].action {

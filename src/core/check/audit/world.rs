@@ -1,7 +1,7 @@
 //! The faults of a run: every lost message has one as its cause, and without one a membership change does not stall.
 
 use super::moment::Witness;
-use crate::check::judge::lies_between;
+use crate::check::judge::{lies_between, stalled_until};
 use crate::check::properties::Property;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::observation::{Ending, Header, Reception};
@@ -117,7 +117,7 @@ impl World {
         let has_cause = match end {
             Reception::Taken | Reception::ReceiverPaused => return,
             Reception::Stopped => self.faults.iter().rev().any(|fault| {
-                fault.ended_at.is_none_or(|at| at >= sent_at)
+                fault.ended_at.is_none_or(|end| stalled_until(at.config, fault.step, end) >= sent_at)
                     && lies_between(at.config, fault.step, header.from, header.to)
             }),
             // The inbox of a paused process is lost as its crash begins.
@@ -148,6 +148,8 @@ impl World {
         };
         let patience = Span(STALL.0.max(ROUNDS * period.0)) + config.transfer.wait;
         let since = self.moved_at.max(self.throttled_until).max(self.changed_at.unwrap_or_default());
+        let stalls = self.faults.iter().filter_map(|fault| Some(stalled_until(at.config, fault.step, fault.ended_at?)));
+        let since = stalls.fold(since, SimTime::max);
         let is_free = !self.is_lossy && at.config.network.bandwidth.is_none() && self.active_steps().all(is_harmless);
         if !placement.pending.is_empty() && is_free && at.now > since + patience {
             let text = format!("a membership change has made no progress since {}", instant(since));

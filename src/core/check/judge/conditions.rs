@@ -38,6 +38,8 @@ pub(super) struct Conditions {
     /// The steps whose faults are active, and since when.
     faults: Vec<(u32, SimTime)>,
     last_fault: Option<SimTime>,
+    /// Until when a cut that has healed may still stall connections.
+    stalled_until: Option<SimTime>,
     /// Restarted nodes that do not answer reads until they have their hints: as good as down.
     waiting: BTreeSet<NodeId>,
     /// A fork of the rings counts as a fault.
@@ -87,7 +89,7 @@ impl Conditions {
             && self.faults.is_empty()
             && self.waiting.is_empty()
             && !self.forks.is_open
-            && self.last_fault.max(self.last_fork).is_none_or(|last| last + self.grace <= began)
+            && self.last_fault.max(self.last_fork).max(self.stalled_until).is_none_or(|last| last + self.grace <= began)
     }
 
     /// Whether only a fault can explain this outcome. A timeout may also come from load.
@@ -163,6 +165,8 @@ impl Judge<'_> {
             self.conditions.faults.swap_remove(place);
             self.conditions.last_heal = Some(self.now);
             self.conditions.last_change = self.now;
+            self.conditions.stalled_until =
+                self.conditions.stalled_until.max(Some(stalled_until(self.config, step, self.now)));
             self.recovers_from(step);
         }
         self.conditions.last_fault = Some(self.now);
@@ -222,7 +226,9 @@ impl Judge<'_> {
 
     /// A message was sent: its sender must be running, and no cut may separate it from the receiver.
     pub(super) fn on_sent(&mut self, header: Header, fate: MessageFate, is_refusal: bool) {
-        if !matches!(fate, MessageFate::Lost(_)) {
+        let may_be_held =
+            self.config.network.connections.is_some() && header.from.as_node().and(header.to.as_node()).is_some();
+        if !matches!(fate, MessageFate::Lost(_)) && !may_be_held {
             self.crosses_no_cut(header);
         }
         // A connection is refused by the machine, not by the process.
@@ -267,6 +273,12 @@ impl Judge<'_> {
             });
         }
     }
+}
+
+/// Until when a fault that ends at some time may keep messages back.
+pub(in crate::check) fn stalled_until(config: &RunConfig, step: u32, end: SimTime) -> SimTime {
+    let is_cut = matches!(config.steps[step as usize].action, Action::Fault(Fault::Cut(_)));
+    config.network.connections.filter(|_| is_cut).map_or(end, |rules| end + rules.longest_wait(Span(end.0)))
 }
 
 /// Whether a step is a cut that drops messages from `from` to `to`.

@@ -1,0 +1,155 @@
+//! Connections between nodes, as TCP has them: what a cut stops is held, and arrives in order with the first retransmission
+//! after the heal, unless the connection has been given up by then.
+//!
+//! Each direction stalls by itself, so that a one-way cut stays one-way. Clients have the rules of their drivers instead.
+
+use std::collections::BTreeMap;
+
+use crate::kernel::ids::{Endpoint, GroupId, NodeId};
+use crate::kernel::sort;
+use crate::kernel::time::SimTime;
+use crate::network::Connections;
+
+use super::environment::{Environment, Listener};
+use super::event::{Delivery, Event};
+use super::observation::Reception;
+
+/// A sender and a receiver.
+pub(super) type Direction = (NodeId, NodeId);
+
+/// A direction that a cut has stopped.
+struct Stall {
+    since: SimTime,
+    /// The incarnations of both ends. A connection ends with either.
+    lives: [u32; 2],
+    /// `None` once it has been given up: then the cut drops messages.
+    retransmits_at: Option<SimTime>,
+    held: Vec<Delivery>,
+}
+
+/// The stalled directions of a run.
+#[derive(Default)]
+pub(super) struct Stalls(BTreeMap<Direction, Stall>);
+
+impl Stalls {
+    #[inline(always)]
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub fn held(&self) -> impl Iterator<Item = &Delivery> {
+        self.0.values().flat_map(|stall| &stall.held)
+    }
+
+    /// The directions that hold messages.
+    pub fn waiting(&self) -> impl Iterator<Item = Direction> {
+        self.0.iter().filter(|(_, stall)| stall.retransmits_at.is_some()).map(|(direction, _)| *direction)
+    }
+}
+
+impl Environment<'_> {
+    /// Whether a message arrives now, while there are cuts or stalls. Otherwise it is held or lost.
+    #[inline(never)]
+    pub(super) fn passes_cuts(&mut self, delivery: &mut Delivery) -> bool {
+        let is_cut = self.transport.meets_cut(self.now, delivery.sent_at, &delivery.header);
+        let between_nodes = delivery.header.from.as_node().zip(delivery.header.to.as_node());
+        if let Some((rules, (from, to))) = self.config.network.connections.zip(between_nodes) {
+            self.give_up_if_due(rules, (from, to));
+            // This message may end the suspicion that has closed the other direction.
+            self.give_up_if_due(rules, (to, from));
+            if is_cut && !self.stalls.0.contains_key(&(from, to)) {
+                self.stall(rules, (from, to));
+            }
+            if let Some(stall) = self.stalls.0.get_mut(&(from, to)).filter(|stall| stall.retransmits_at.is_some()) {
+                stall.held.push(Delivery { message: delivery.message.take(), ..*delivery });
+                return false;
+            }
+        }
+        if is_cut {
+            self.lose_to_cut(delivery);
+        }
+        !is_cut
+    }
+
+    /// A sender tries again: all that it holds arrives, unless the cut is still there.
+    pub(super) fn retransmit(&mut self, listener: &mut impl Listener, direction: Direction) {
+        let Some(rules) = self.config.network.connections else { return };
+        self.give_up_if_due(rules, direction);
+        if self.stalls.0.get(&direction).is_none_or(|stall| stall.retransmits_at != Some(self.now)) {
+            return;
+        }
+        if self.is_cut(direction) {
+            return self.back_off(rules, direction);
+        }
+        let mut held = self.stalls.0.remove(&direction).expect("it was found just now").held;
+        let place = |delivery: &Delivery| (delivery.sent_at, delivery.header.number);
+        sort::by(&mut held, |one, other| place(one).cmp(&place(other)));
+        for mut delivery in held {
+            // A store that drops requests at their timeout counts it from their sending (Cassandra's `internode_timeout`).
+            let protocol = &self.commons.config;
+            let timeout =
+                delivery.message.expires_after(protocol).filter(|_| protocol.storage.queue.expires_at_timeout);
+            if timeout.is_some_and(|timeout| self.now.since(delivery.sent_at) > timeout) {
+                self.lose_to_cut(&delivery);
+            } else {
+                self.arrived += 1;
+                self.hand_over(listener, direction.1, &mut delivery);
+            }
+        }
+    }
+
+    /// A fault has ended: connections that were given up open anew, so the next cut holds messages again.
+    pub(super) fn reconnect(&mut self) {
+        let mut stalls = std::mem::take(&mut self.stalls.0);
+        stalls.retain(|&direction, stall| stall.retransmits_at.is_some() || self.is_cut(direction));
+        self.stalls.0 = stalls;
+    }
+
+    fn stall(&mut self, rules: Connections, direction: Direction) {
+        let stall = Stall { since: self.now, lives: self.lives(direction), retransmits_at: None, held: Vec::new() };
+        self.stalls.0.insert(direction, stall);
+        self.back_off(rules, direction);
+        self.give_up_if_due(rules, direction);
+    }
+
+    fn back_off(&mut self, rules: Connections, direction: Direction) {
+        let stall = self.stalls.0.get_mut(&direction).expect("the caller found it");
+        let at = self.now + rules.next_wait(self.now.since(stall.since));
+        stall.retransmits_at = Some(at);
+        self.agenda.schedule(at, Event::Retransmit(direction));
+    }
+
+    fn give_up_if_due(&mut self, rules: Connections, direction @ (from, to): Direction) {
+        let Some(stall) = self.stalls.0.get(&direction).filter(|stall| stall.retransmits_at.is_some()) else { return };
+        let has_closed = |node: NodeId, peer| {
+            self.processes.is_down(node) || rules.give_up_suspects && !self.nodes[node.index()].trusts(peer)
+        };
+        let is_due = self.now.since(stall.since) >= rules.give_up_after
+            || stall.lives != self.lives(direction)
+            || has_closed(from, to)
+            || has_closed(to, from);
+        if !is_due {
+            return;
+        }
+        let mut stall = self.stalls.0.remove(&direction).expect("it was found just now");
+        std::mem::take(&mut stall.held).iter().for_each(|delivery| self.lose_to_cut(delivery));
+        if self.is_cut(direction) {
+            self.stalls.0.insert(direction, Stall { retransmits_at: None, ..stall });
+        }
+    }
+
+    fn lose_to_cut(&mut self, delivery: &Delivery) {
+        self.transport.network.lose_in_flight(delivery.header.leg);
+        if self.interest.messages {
+            self.notify_arrived(delivery, Reception::Stopped);
+        }
+    }
+
+    fn is_cut(&self, (from, to): Direction) -> bool {
+        self.transport.network.cut_between(Endpoint::node(from), Endpoint::node(to), GroupId(0))
+    }
+
+    fn lives(&self, (from, to): Direction) -> [u32; 2] {
+        [from, to].map(|node| self.processes.life(node))
+    }
+}

@@ -12,7 +12,7 @@ use crate::check::properties::Property;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::protocol::config::{
-    Conflicts, Counting, Deliver, Flush, Joins, KeptFrom, Leftovers, Pending, Quorum, RepairMode, ReplacedNodes,
+    Conflicts, Counting, Deliver, Flush, Joins, KeptFrom, Leftovers, Pairs, Pending, Quorum, RepairMode, ReplacedNodes,
     WriteCoordinator,
 };
 use crate::protocol::disk::DiskFate;
@@ -274,9 +274,20 @@ impl<'a> Facts<'a> {
     /// Whether after all faults there are fewer rounds of anti-entropy than replicas need to meet: peers are drawn, and of
     /// more peers each is drawn more seldom.
     fn has_few_repairs(&self) -> bool {
-        let every = self.spec.cluster.anti_entropy.as_on().and_then(|repair| repair.every);
+        let cluster = &self.spec.cluster;
+        let Some(repair) = cluster.anti_entropy.as_on() else { return false };
         let peers = self.world().nodes.len().saturating_sub(1) as u64;
-        every.is_some_and(|every| self.settles_in(every) < ROUNDS.max((ROUNDS * peers).div_ceil(6)))
+        let partitions = match &cluster.ring {
+            Ring::Owners(owners) => Some(owners.len() as u32),
+            ring => ring.counts().1,
+        };
+        let rounds = match repair.pairs {
+            // Three passes over all pairs of owners. Tokens make so many ranges that no run is long enough.
+            Pairs::OneRange => partitions
+                .map_or(u64::MAX, |count| 3 * u64::from(count) * u64::from(cluster.replication.n.saturating_sub(1))),
+            Pairs::Random | Pairs::InTurn | Pairs::All => ROUNDS.max((ROUNDS * peers).div_ceil(6)),
+        };
+        repair.every.is_some_and(|every| self.settles_in(every) < rounds)
     }
 
     /// How long connections may stay stalled after the last cut.
@@ -288,7 +299,8 @@ impl<'a> Facts<'a> {
 
     /// The part of `settle` in which nodes are sure to reach each other.
     fn settling_time(&self) -> u64 {
-        self.spec.settle.0.saturating_sub(self.longest_stall().0)
+        let distrust = self.spec.cluster.detector.announces_within().filter(|_| self.has_faults()).unwrap_or_default();
+        self.spec.settle.0.saturating_sub(self.longest_stall().0).saturating_sub(distrust.0)
     }
 
     /// Rounds of this period while the cluster settles.
@@ -393,8 +405,12 @@ impl<'a> Facts<'a> {
                 let scans = |hints: &Hints, every: Span| match hints.deliver {
                     Deliver::Scan | Deliver::Recovery => HINT_SCANS,
                     Deliver::SecondScan => HINT_SCANS + 1,
-                    // Requests come until the owner is trusted again, for which as long again is allowed.
-                    Deliver::Idle(time) => HINT_SCANS + time.0.saturating_mul(3).div_ceil(every.0.max(1)),
+                    // Requests come until the owner is trusted again, for which one more idle time is allowed.
+                    Deliver::Idle(rule) => {
+                        HINT_SCANS
+                            + (rule.longest().map_or(Span::MAX, |wait| wait.min(Span::MAX)).0 + rule.idle.0)
+                                .div_ceil(every.0.max(1))
+                    }
                 };
                 let scans =
                     |hints: &Hints, every: Span| scans(hints, every) + hints.flush_every.0.div_ceil(every.0.max(1));

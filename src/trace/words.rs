@@ -185,6 +185,9 @@ impl Names<'_> {
                 let passes = if *forwarded == crate::protocol::operation::RequestId::NONE { "" } else { "forwards: " };
                 format!("{passes}{what}{}", self.context(&put.context, "context"))
             }
+            Message::Poll { .. } => "poll for a coordinator".into(),
+            Message::PollAck { .. } => "can coordinate".into(),
+            Message::Announcement { .. } => "announces that it serves".into(),
             Message::ForwardAck { .. } => "coordinates the forwarded write".into(),
             Message::GetReply { outcome: Outcome::Ok, siblings, .. } => {
                 format!("response: {}", self.versions(siblings))

@@ -55,7 +55,12 @@ impl Writes {
         let round = spec.cluster.anti_entropy.as_on().and_then(|repair| {
             // An exchange compares one range. A node begins one in each period, and is asked for another.
             let ranges = (model.ranges.all.len() * model.ranges.copies()) as f64 / model.ranges.members.len() as f64;
-            Some(repair.every?.0 as f64 * if repair.pairs == Pairs::All { 0.5 } else { ranges / 2.0 })
+            let rounds = match repair.pairs {
+                Pairs::All => 1.0,
+                Pairs::Random | Pairs::InTurn => ranges,
+                Pairs::OneRange => ranges * (model.ranges.copies() - 1) as f64,
+            };
+            Some(repair.every?.0 as f64 * (rounds / 2.0))
         });
         Writes {
             short: ShortWrites::new(model, classes),

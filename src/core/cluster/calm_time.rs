@@ -66,13 +66,17 @@ fn quiet_time(config: &RunConfig) -> Option<Span> {
         Detector::Ping { timeout, .. } if 2.0 * config.network.delay_exceeded(1e-12) >= timeout.0 as f64 => {
             return None;
         }
-        Detector::Ping { every, timeout, failures } => times(every, u64::from(failures) + 2).saturating_add(timeout.0),
+        Detector::Ping { every, timeout, failures, .. } => {
+            times(every, u64::from(failures) + 2).saturating_add(timeout.0)
+        }
         Detector::Local { .. } | Detector::Gossiped { .. } | Detector::Perfect => 0,
         Detector::Policy { .. } => return None,
     };
     let gossip = config.node.membership.gossip_every.map_or(0, |period| times(period, QUIET_ROUNDS));
     let probes = probe_period(&config.node).map_or(0, |period| times(period, 3));
-    Some(Span(detection.max(gossip).max(probes))).filter(|quiet| (1..=Span::MAX.0).contains(&quiet.0))
+    let announcements = config.node.detector.announces_within().map_or(0, |period| times(period, 2));
+    Some(Span(detection.max(gossip).max(announcements).max(probes)))
+        .filter(|quiet| (1..=Span::MAX.0).contains(&quiet.0))
 }
 
 impl Environment<'_> {

@@ -295,9 +295,10 @@ fn coordinators(
 fn beside(config: &RunConfig) -> CoordinatorPlace {
     match config.node.coordination.write_coordinator {
         WriteCoordinator::First => CoordinatorPlace::BesideFirst,
-        WriteCoordinator::AnyOfList | WriteCoordinator::FastestReader | WriteCoordinator::Contacted => {
-            CoordinatorPlace::BesideReplica
-        }
+        WriteCoordinator::AnyOfList
+        | WriteCoordinator::Polled
+        | WriteCoordinator::FastestReader
+        | WriteCoordinator::Contacted => CoordinatorPlace::BesideReplica,
     }
 }
 

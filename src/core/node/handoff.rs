@@ -7,7 +7,7 @@
 //! the hint is deleted when all of them have it.
 
 pub(super) mod buffer;
-mod idleness;
+pub(super) mod idleness;
 pub(super) mod recovery;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

@@ -276,6 +276,8 @@ pub enum WriteCoordinator {
     FastestReader,
     /// The node that the client contacted, even outside the list.
     Contacted,
+    /// Any of the top N. Another node polls them, and forwards to the first that answers (Riak).
+    Polled,
 }
 
 /// How a coordinator handles a write that would create siblings.
@@ -309,6 +311,18 @@ pub struct Coordination {
     pub own_copy: OwnCopy,
 }
 
+impl Coordination {
+    /// How long a poll waits for its first answer, and a polled node has to take a write over. Source: `riak_kv_put_fsm`.
+    pub(crate) const POLL_TIMEOUT: Span = Span::from_ms(100);
+    pub const POLLED_TIMEOUT: Span = Span::from_secs(3);
+
+    /// After this a forwarded write goes to another node; `None`: never.
+    pub(crate) fn forward_timeout(&self) -> Option<Span> {
+        self.peer_timeout
+            .or((self.write_coordinator == WriteCoordinator::Polled).then_some(Coordination::POLLED_TIMEOUT))
+    }
+}
+
 /// Who keeps the write for an owner that has not got it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum HintHolder {
@@ -328,8 +342,29 @@ pub enum Deliver {
     /// One scan that finds the owner trusted closes its file of hints, and the next one sends it. Behind an older file it goes
     /// immediately (Cassandra).
     SecondScan,
-    /// At a scan, once their range has had no request for one to two times this (Riak).
-    Idle(Span),
+    /// At a scan, once their range has been idle (Riak).
+    Idle(Idle),
+}
+
+/// When the range of a stand-in counts as idle.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Idle {
+    /// Nothing must have happened for one to two times this.
+    pub idle: Span,
+    /// The mean period of the storage engine's housekeeping, which restarts that wait as a request does; `None`: never.
+    pub restarted_every: Option<Span>,
+}
+
+impl Idle {
+    /// Each period of housekeeping differs from the mean by up to this share, as that of bitcask's merge check does.
+    pub(crate) const JITTER: f64 = 0.3;
+
+    /// The longest wait after the last request; `None` if housekeeping can restart it again and again.
+    pub fn longest(self) -> Option<Span> {
+        let once = self.idle.0.saturating_mul(2);
+        let Some(period) = self.restarted_every else { return Some(Span(once)) };
+        (once as f64 <= period.0 as f64 * (1.0 - Idle::JITTER)).then_some(Span(once.saturating_mul(2)))
+    }
 }
 
 /// Which writes of a key are kept for an owner.
@@ -415,6 +450,8 @@ pub enum Pairs {
     InTurn,
     /// A round is a repair of the ranges that the node is first for, with all their owners.
     All,
+    /// A round compares one range with one other owner, in the order of the ring (Riak).
+    OneRange,
 }
 
 /// Merkle anti-entropy (Dynamo §4.7).
@@ -528,6 +565,8 @@ pub enum Detector {
         timeout: Span,
         /// Unanswered pings in a row.
         failures: u32,
+        /// The period of the announcements that alone clear a suspicion; `None`: any message does.
+        announce_every: Option<Span>,
     },
     /// As `Local`, and suspicion is gossiped.
     Gossiped {
@@ -540,6 +579,14 @@ pub enum Detector {
     Perfect,
     /// As [`Config::detection`] decides, with heartbeats and probes of suspects at this period.
     Policy { every: Span },
+}
+
+impl Detector {
+    /// The longest time between two announcements to a suspect; `None` if there are none.
+    pub fn announces_within(self) -> Option<Span> {
+        let Detector::Ping { every, announce_every, .. } = self else { return None };
+        Some(Span(announce_every?.0.saturating_add(every.0)).min(Span::MAX))
+    }
 }
 
 /// When a node that joins becomes an owner.

@@ -109,7 +109,7 @@ impl<'a> Subject<'a> {
             Detector::Phi { threshold, heartbeat_every, .. } => {
                 Span((threshold * ln(10.0) * heartbeat_every.0 as f64) as u64)
             }
-            Detector::Ping { every, timeout, failures } => every * failures.into() + timeout,
+            Detector::Ping { every, timeout, failures, .. } => every * failures.into() + timeout,
             Detector::Local { .. } | Detector::Gossiped { .. } | Detector::Perfect | Detector::Policy { .. } => {
                 Span::ZERO
             }

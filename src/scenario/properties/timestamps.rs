@@ -91,7 +91,9 @@ impl Facts<'_> {
     fn forwards_again(&self) -> bool {
         let (coordination, network) = (&self.spec.cluster.coordination, &self.spec.network);
         let forwards = coordination.write_coordinator != WriteCoordinator::Contacted;
-        let Some(timeout) = coordination.peer_timeout.0.filter(|_| forwards) else { return false };
+        let of_poll = (coordination.write_coordinator == WriteCoordinator::Polled)
+            .then_some(crate::protocol::config::Coordination::POLLED_TIMEOUT);
+        let Some(timeout) = coordination.peer_timeout.0.or(of_poll).filter(|_| forwards) else { return false };
         let general = [Some(&network.within_region), network.within_rack.as_ref(), network.between_regions.as_ref()];
         let mut delays =
             general.into_iter().flatten().chain(network.links.iter().filter_map(|link| link.delay.as_ref()));

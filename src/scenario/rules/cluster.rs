@@ -5,7 +5,7 @@ use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::measure::wording::{self, counted};
 use crate::network::Leg;
-use crate::protocol::config::{Counting, Flush, HintHolder};
+use crate::protocol::config::{Counting, Deliver, Flush, HintHolder};
 use crate::scenario::errors::suggestion;
 use crate::scenario::levels::{Own, Replicas};
 use crate::scenario::properties::{has_writes, weakest_quorum};
@@ -254,7 +254,12 @@ fn mechanisms(rules: &mut Rules<'_>) {
         Versioning::Dotted(_) | Versioning::NewestSibling => {}
     }
     detector(rules);
+    let restarts = cluster
+        .hints
+        .as_on()
+        .and_then(|hints| if let Deliver::Idle(idle) = hints.deliver { idle.restarted_every } else { None });
     let periods = [
+        ("cluster.hints.deliver.restarted_every", restarts),
         ("cluster.hints.scan_every", cluster.hints.as_on().and_then(|hints| hints.scan_every)),
         ("cluster.anti_entropy.every", cluster.anti_entropy.as_on().and_then(|repair| repair.every)),
         ("cluster.membership.gossip_every", cluster.membership.gossip_every.0),
@@ -296,7 +301,8 @@ fn detector(rules: &mut Rules<'_>) {
             rules.positive("cluster.detector.phi.window", *window);
             rules.lasting("cluster.detector.phi.heartbeat_every", *heartbeat_every);
         }
-        Detector::Ping { every, timeout, failures } => {
+        Detector::Ping { every, timeout, failures, announce_every } => {
+            announce_every.iter().for_each(|period| rules.lasting("cluster.detector.ping.announce_every", *period));
             rules.lasting("cluster.detector.ping.every", *every);
             rules.lasting("cluster.detector.ping.timeout", *timeout);
             rules.positive("cluster.detector.ping.failures", *failures);

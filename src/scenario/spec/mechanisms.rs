@@ -11,7 +11,7 @@ use super::distribution::DistSpec;
 use super::policy::Pluggable;
 use crate::kernel::time::Span;
 use crate::protocol::config::{
-    AfterRestart, Commands, Conflicts, CrashedPeers, Deliver, Flush, GossipMode, Heartbeats, HintHolder, Joins,
+    AfterRestart, Commands, Conflicts, CrashedPeers, Deliver, Flush, GossipMode, Heartbeats, HintHolder, Idle, Joins,
     KeptFrom, KeptHints, Leftovers, OwnCopy, Pairs, RemoteWrites, RepairMode, ReplacedNodes, Rounds, Sources, StandIns,
     Suspects, Unavailable, WriteCoordinator,
 };
@@ -23,7 +23,7 @@ object! {
     /// Which node coordinates a request, and its timeouts.
     pub struct Coordination {
         /// Who coordinates a write: any owner; the first healthy node of the preference list; the node that answered the
-        /// preceding read first; or the contacted node, even outside the list.
+        /// preceding read first; the contacted node, even outside the list; or the owner that answers a poll first.
         write_coordinator: WriteCoordinator = "any_of_list",
         /// Time until the request fails; `{"get": "5s", "put": "2s"}` has one for each.
         timeout: OrNever as WrittenTimeouts and put_timeout: Option<OrNever> = "1s",
@@ -153,9 +153,11 @@ time_or_word! {
 
 object! {
     /// Handoff after idleness.
-    pub struct Idle {
+    spells Idle {
         /// The hints of a range go when it has had no request for a time drawn from this to twice this.
         idle: Span,
+        /// Housekeeping of the storage engine restarts that time about this often (± 30 %), as bitcask's merge check does.
+        restarted_every: Option<Span> as OrNever = "never",
     }
 }
 
@@ -165,13 +167,13 @@ const DELIVERIES: [(&str, Deliver); 3] =
 impl Decode for Deliver {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         match node.value {
-            Value::Map(_) => Idle::decode(node, cx).map(|after| Deliver::Idle(after.idle)),
+            Value::Map(_) => Idle::decode(node, cx).map(Deliver::Idle),
             _ => decode_word_or(node, &DELIVERIES, "{\"idle\": …}", cx),
         }
     }
     fn encode(&self) -> serde_json::Value {
         match *self {
-            Deliver::Idle(idle) => Idle { idle }.encode(),
+            Deliver::Idle(idle) => idle.encode(),
             word => DELIVERIES.iter().find(|(_, it)| *it == word).map(|(word, _)| *word).into(),
         }
     }
@@ -230,7 +232,7 @@ object! {
         /// How often each node starts an exchange.
         every: Option<Span> as OrNever = "1min",
         /// Whether the peer is chosen at random or round robin. With `"all"` a round is a repair: it makes all owners agree
-        /// on the ranges that the node is first for.
+        /// on the ranges that the node is first for. With `"one_range"` it compares one range with one peer, as in Riak.
         pairs: Pairs = "random",
         /// Levels below the root of a range's tree.
         depth: u8 = 10,
@@ -295,6 +297,9 @@ choice! {
             timeout: Span = "2s",
             /// Consecutive unanswered pings that cause suspicion.
             failures: u32 = 10,
+            /// Nodes announce themselves at a restart and this often, and only that clears a suspicion, as in Riak. With
+            /// `"never"` any message does.
+            announce_every: Option<Span> as OrNever = "never",
         },
         /// Like `local`, and suspicion is gossiped.
         gossiped => Gossiped {
@@ -485,7 +490,7 @@ words! {
     KeptFrom { Delete = "delete", AllHaveIt = "all_have_it" }
     StandIns { Repaired = "repaired", PassedOver = "passed_over" }
     RepairMode { Async = "async", Blocking = "blocking" }
-    Pairs { Random = "random", InTurn = "in_turn", All = "all" }
+    Pairs { Random = "random", InTurn = "in_turn", All = "all", OneRange = "one_range" }
     GossipMode { PushPull = "push_pull", Push = "push", Pull = "pull" }
     Rounds { Spread = "spread", Together = "together" }
     WriteCoordinator {
@@ -493,5 +498,6 @@ words! {
         First = "first",
         FastestReader = "fastest_reader",
         Contacted = "contacted",
+        Polled = "polled",
     }
 }

@@ -140,11 +140,17 @@ impl Suspicions {
         peer.silent_since.iter_mut().for_each(|(_, last)| *last = at.now);
         let is_trusted = at.trusts(from);
         let is_accused = rumours_in(at).iter().any(|rumour| rumour.node == from && rumour.suspected);
-        let may_be_old = peer.has_shut_down && !matches!(mail.message, Message::ProbeAck);
+        let is_announced = matches!(mail.message, Message::Announcement { .. });
+        let may_be_old = peer.has_shut_down && !matches!(mail.message, Message::ProbeAck) && !is_announced;
+        let must_wait = detector.announces_within().is_some()
+            && !at.is_within_client()
+            && !is_announced
+            && peer.suspected_at.is_some();
+        require!(at, SuspicionsFollowEvidence, !(must_wait && is_trusted), "trusts {name} before its announcement");
         require!(
             at,
             SuspicionsFollowEvidence,
-            is_trusted || is_accused || may_be_old,
+            is_trusted || is_accused || may_be_old || must_wait,
             "suspects {name} despite a message"
         );
         peer.timeouts = (0, if is_trusted { 0 } else { peer.timeouts.1 });

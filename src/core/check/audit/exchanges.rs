@@ -4,7 +4,7 @@ use super::copies::Copies;
 use super::detector::Suspicions;
 use super::moment::{Mail, Moment};
 use super::throttle::Throttle;
-use crate::kernel::ids::{KeyId, NodeId, OpId};
+use crate::kernel::ids::{KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::anti_entropy::ExchangeMessage;
 use crate::node::message::{Message, siblings_bytes};
@@ -82,7 +82,13 @@ impl Conversations {
                 let shares = keys.filter(|owners| owners.len() > 1).any(|owners| covers(at, owners, at.me));
                 // The repair of the last round may be between two exchanges.
                 let is_repairing = config.pairs == Pairs::All && self.closed_at == at.now;
-                require!(at, ExchangesRepair, !shares || is_repairing, "began no exchange in its anti-entropy round");
+                let may_be_peers_turn = config.pairs == Pairs::OneRange;
+                require!(
+                    at,
+                    ExchangesRepair,
+                    !shares || is_repairing || may_be_peers_turn,
+                    "began no exchange in its anti-entropy round"
+                );
             }
             Some(Wake::Exchange(_))
                 if self.open < open_before
@@ -111,6 +117,8 @@ struct Undisturbed {
     began_at: SimTime,
     /// The hash of the view that both have.
     view: u128,
+    /// Its range, where a round has only one.
+    only: Option<SegmentId>,
 }
 
 /// The exchanges of all nodes.
@@ -133,7 +141,8 @@ impl Exchanges {
         }
         for mail in &at.sent {
             match exchange_of(mail) {
-                Some(ExchangeMessage::Roots(_)) => {
+                Some(ExchangeMessage::Roots(roots)) => {
+                    let has_one = at.protocol().anti_entropy.is_some_and(|it| it.pairs == Pairs::OneRange);
                     let (peer, view) = (at.nodes.of(mail.node()), at.here.view().hash());
                     if at.here.exchanges_open() == 1 && peer.exchanges_open() == 0 && peer.view().hash() == view {
                         self.undisturbed.push(Undisturbed {
@@ -141,6 +150,7 @@ impl Exchanges {
                             nodes: [at.me, mail.node()],
                             began_at: at.now,
                             view,
+                            only: roots.first().filter(|_| has_one).map(|root| root.range),
                         });
                     }
                 }
@@ -165,6 +175,7 @@ impl Exchanges {
         for key in (0..count.min(COMPARED)).map(|step| KeyId((self.next_key + step) % count)) {
             if !exchange.nodes.iter().all(|node| at.owners(key).contains(node))
                 || !covers(at, at.owners(key), exchange.nodes[0])
+                || exchange.only.is_some_and(|range| range != at.segment(key))
                 || one.versions(key) == other.versions(key)
             {
                 continue;

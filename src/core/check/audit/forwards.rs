@@ -11,7 +11,7 @@ use crate::kernel::time::SimTime;
 use crate::measure::wording::instant;
 use crate::node::message::Message;
 use crate::node::outputs::{Input, Timer};
-use crate::protocol::config::{Detector, Profile, Quorum, Unavailable, WriteCoordinator};
+use crate::protocol::config::{Coordination, Detector, Profile, Quorum, Unavailable, WriteCoordinator};
 use crate::protocol::note::Note;
 use crate::protocol::operation::{Outcome, RequestId};
 
@@ -51,7 +51,9 @@ pub(super) fn is_to_coordinate(at: &Moment<'_>) -> bool {
         _ if forwarded != RequestId::NONE || at.is_within_client() => true,
         WriteCoordinator::Contacted => true,
         WriteCoordinator::First => able().first() == Some(&at.me),
-        WriteCoordinator::AnyOfList | WriteCoordinator::FastestReader => able().contains(&at.me),
+        WriteCoordinator::AnyOfList | WriteCoordinator::Polled | WriteCoordinator::FastestReader => {
+            able().contains(&at.me)
+        }
     }
 }
 
@@ -97,6 +99,9 @@ impl Forwards {
                     self.0.remove(&forwarded).into_iter().for_each(|forward| self.send_again(at, forward));
                 }
             }
+            Input::Message { message: Message::PollAck { request: id }, .. } | Input::Timer(Timer::Late(id)) => {
+                self.0.remove(id).into_iter().for_each(|forward| self.send(at, forward));
+            }
             Input::Timer(Timer::Peer(id)) => {
                 let Some(forward) = self.0.remove(id) else { return };
                 let is_on_time = forward.due.is_some_and(|due| at.is_on_time(due));
@@ -128,6 +133,15 @@ impl Forwards {
         }
     }
 
+    /// The step polls all that may coordinate the write.
+    fn poll(&mut self, at: &Moment<'_>, forward: Forward, able: &[NodeId]) {
+        let polls_all = able.iter().all(|&node| at.has_sent(node, |message| matches!(message, Message::Poll { .. })));
+        require!(at, RequestsReachReplicas, polls_all, "did not poll all that may coordinate a write");
+        if let Some(&Message::Poll { request }) = at.sent.last().map(|mail| mail.message) {
+            self.0.insert(request, Forward { due: Some(at.now + Coordination::POLL_TIMEOUT), ..forward });
+        }
+    }
+
     /// The step sends the write to a node that may coordinate it, or says that there is none.
     fn send(&mut self, at: &Moment<'_>, mut forward: Forward) {
         let (coordination, name) = (at.protocol().coordination, at.names().key(forward.key));
@@ -144,6 +158,14 @@ impl Forwards {
             (WriteCoordinator::FastestReader, Some(fastest)) if able.contains(&fastest) => {
                 able.retain(|node| *node == fastest)
             }
+            (WriteCoordinator::Polled, _) => match at.input {
+                Input::Message { from, message: Message::PollAck { .. }, .. } => {
+                    able = from.as_node().into_iter().collect()
+                }
+                Input::Timer(Timer::Late(_)) => {}
+                _ if able.is_empty() => {}
+                _ => return self.poll(at, forward, &able),
+            },
             _ => {}
         }
         let sent = at.sent.iter().find_map(|mail| match *mail.message {
@@ -162,7 +184,7 @@ impl Forwards {
         };
         require!(at, RequestsReachReplicas, able.contains(&to), "forwarded {name} to {}", at.names().node(to));
         forward.tried.push(to);
-        forward.due = coordination.peer_timeout.or(forward.profile.put_timeout).map(|timeout| at.now + timeout);
+        forward.due = coordination.forward_timeout().or(forward.profile.put_timeout).map(|timeout| at.now + timeout);
         self.0.insert(id, forward);
     }
 }

@@ -146,7 +146,9 @@ impl World {
             };
             matches!(fault_of(at.config, step), Some(Fault::Crash { nodes, .. }) if nodes.iter().all(is_going))
         };
-        let patience = Span(STALL.0.max(ROUNDS * period.0)) + config.transfer.wait;
+        let patience = Span(STALL.0.max(ROUNDS * period.0))
+            + config.transfer.wait
+            + config.detector.announces_within().unwrap_or_default();
         let since = self.moved_at.max(self.throttled_until).max(self.changed_at.unwrap_or_default());
         let stalls = self.faults.iter().filter_map(|fault| Some(stalled_until(at.config, fault.step, fault.ended_at?)));
         let since = stalls.fold(since, SimTime::max);

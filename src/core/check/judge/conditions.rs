@@ -77,7 +77,9 @@ impl Conditions {
             down_since: vec![None; nodes],
             crashed: vec![false; nodes],
             is_prompt: is_prompt(config),
-            grace: GRACE + config.node.membership.admits_clients_after,
+            grace: GRACE
+                + config.node.membership.admits_clients_after
+                + config.node.detector.announces_within().unwrap_or_default(),
             lossless: config.network.loss == 0.0 && config.network.links.iter().all(|link| link.loss.is_none()),
             ..Conditions::default()
         }

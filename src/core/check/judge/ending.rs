@@ -174,7 +174,10 @@ impl Judge<'_> {
             for suspect in node.suspects() {
                 let since = self.conditions.suspected.get(&(node.id(), suspect)).copied().unwrap_or(SimTime::ZERO);
                 let age = self.now.since(since).min(quiet_for);
-                if self.conditions.is_up(suspect) && placement.ring.is_member(suspect) && age >= STUBBORN {
+                if self.conditions.is_up(suspect)
+                    && placement.ring.is_member(suspect)
+                    && age >= STUBBORN + self.config.node.detector.announces_within().unwrap_or_default()
+                {
                     let (node, suspect) = (self.node_name(node.id()), self.node_name(suspect));
                     self.found.add(Property::DetectorIsSound, || {
                         format!("at the end {node} suspects {suspect}, which has been healthy for {}", length(age))

@@ -267,7 +267,7 @@ impl Router {
                 _ if op.reads() => any,
                 WriteCoordinator::First => able[0],
                 WriteCoordinator::FastestReader => op.fastest.filter(|node| able.contains(node)).unwrap_or(any),
-                WriteCoordinator::AnyOfList | WriteCoordinator::Contacted => any,
+                WriteCoordinator::AnyOfList | WriteCoordinator::Polled | WriteCoordinator::Contacted => any,
             };
             // A node that does not own the key by its own ring rejects the request, and the client refreshes its ring.
             let owns = known.view.hash() == env.nodes[node.index()].view().hash()

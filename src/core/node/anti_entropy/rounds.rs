@@ -23,7 +23,11 @@ impl Exchanges {
 
     /// The periodic round.
     pub fn on_round_time(&mut self, cx: &mut Context) {
-        self.run(cx, None);
+        if cx.commons.config.anti_entropy.is_some_and(|config| config.pairs == Pairs::OneRange) {
+            self.compare_next_range(cx);
+        } else {
+            self.run(cx, None);
+        }
         if let Some(period) = cx.commons.config.anti_entropy.and_then(|config| config.every) {
             cx.out.wake(period, Wake::AntiEntropy);
         }
@@ -35,6 +39,30 @@ impl Exchanges {
             self.order(cx, Order { number: None, with: None });
         } else if let Some(peer) = with.or_else(|| self.choose_peer(cx)) {
             self.begin(cx, peer);
+        }
+    }
+
+    /// As in `riak_kv_entropy_manager`, each pair of owners of a range takes a round at both, and only the earlier one in the
+    /// preference list uses it.
+    fn compare_next_range(&mut self, cx: &mut Context) {
+        if cx.commons.keys.is_empty() {
+            return;
+        }
+        let (placement, me) = (cx.placement(), cx.id);
+        let (ring, owned) = (&placement.ring, ranges::owned(cx, &placement));
+        let mut pairs = owned[me.index()].iter().flat_map(|&range| {
+            let owners = ring.replicas_of(range, ring.replicas());
+            let others = owners.iter().enumerate().filter(move |(_, peer)| **peer != me);
+            others.map(move |(place, &peer)| owners[..place].contains(&me).then_some((range, peer)))
+        });
+        let turn = self.rounds as usize % pairs.clone().count().max(1);
+        self.rounds += 1;
+        if let Some((range, peer)) = pairs.nth(turn).flatten()
+            && cx.trusts(peer)
+            && !self.has_begun_with(peer)
+            && !self.is_comparing(range)
+        {
+            self.compare(cx, peer, vec![range], false);
         }
     }
 
@@ -66,7 +94,7 @@ impl Exchanges {
                 let others = owners(range).count();
                 if others == 0 { None } else { owners(range).nth(draw(2, others)) }
             }
-            Pairs::InTurn | Pairs::All => {
+            Pairs::InTurn | Pairs::All | Pairs::OneRange => {
                 // A round with a peer covers all that is shared with it, so it is peers that take turns, in the
                 // order in which the ranges meet them.
                 let mut peers: Vec<NodeId> = Vec::new();

@@ -1,34 +1,63 @@
 //! Handoff after idleness, as in Riak: a stand-in keeps the hints of a range as long as requests for it come.
 
 use crate::kernel::ids::{KeyId, SegmentId};
-use crate::kernel::rng::{Purpose, tag};
-use crate::kernel::time::Span;
+use crate::kernel::rng::{Purpose, derive, tag, unit};
+use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
-use crate::protocol::config::Deliver;
+use crate::protocol::config::{Deliver, Idle};
 
-fn idle_time(cx: &Context) -> Option<Span> {
+/// What keeps the range of a stand-in from being idle.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Activity {
+    requested_at: SimTime,
+    /// The first housekeeping after that request.
+    housekeeping_at: SimTime,
+}
+
+fn rule_of(cx: &Context) -> Option<Idle> {
     match cx.commons.config.hints?.deliver {
-        Deliver::Idle(time) => Some(time),
+        Deliver::Idle(rule) => Some(rule),
         Deliver::Scan | Deliver::Recovery | Deliver::SecondScan => None,
     }
+}
+
+/// The housekeeping that follows one at some time, in a range with these random bits.
+fn housekeeping_after(rule: Idle, bits: u64, last: SimTime) -> SimTime {
+    let factor = 1.0 + Idle::JITTER * (2.0 * unit(derive(bits, last.0)) - 1.0);
+    rule.restarted_every.map_or(SimTime::MAX, |period| last + Span((period.0 as f64 * factor).ceil() as u64))
 }
 
 impl Context<'_> {
     /// This node serves a request for a key as a stand-in.
     #[cold]
     pub(in crate::node) fn stands_in_for(&mut self, key: KeyId) {
-        if idle_time(self).is_some() {
-            self.memory.stood_in_at.insert(self.commons.keys.segment(key), self.now);
+        let Some(rule) = rule_of(self) else { return };
+        let segment = self.commons.keys.segment(key);
+        let mut housekeeping_at = self.memory.stood_in.get(&segment).map_or(self.now, |it| it.housekeeping_at);
+        while housekeeping_at <= self.now {
+            housekeeping_at = housekeeping_after(rule, self.bits_of(segment), housekeeping_at);
         }
+        self.memory.stood_in.insert(segment, Activity { requested_at: self.now, housekeeping_at });
     }
 
-    /// Whether the hints of a range may go: it has had no request for its time, drawn once from one to two idle times.
+    /// Whether the hints of a range may go: since its last request it has been undisturbed for its time, drawn once from one
+    /// to two idle times. Housekeeping does not stop a handoff that has begun.
     pub(super) fn is_idle(&self, segment: SegmentId) -> bool {
-        let Some(time) = idle_time(self) else { return true };
+        let Some(rule) = rule_of(self) else { return true };
+        let (bits, started_at) = (self.bits_of(segment), self.memory.started_at);
+        let wait = rule.idle.0.saturating_add(((u128::from(bits) * u128::from(rule.idle.0)) >> 64) as u64);
+        let (mut since, mut next) = match self.memory.stood_in.get(&segment) {
+            Some(activity) => (activity.requested_at, activity.housekeeping_at),
+            None => (started_at, housekeeping_after(rule, bits, started_at)),
+        };
+        while next <= self.now && next.since(since).0 < wait {
+            (since, next) = (next, housekeeping_after(rule, bits, next));
+        }
+        self.now.since(since).0 >= wait
+    }
+
+    fn bits_of(&self, segment: SegmentId) -> u64 {
         let entity = u64::from(self.id.0) << 32 | u64::from(segment.0);
-        let bits = self.commons.draws.bits(Purpose::Idleness, entity, tag(0, self.disk.lives, 0));
-        let more = Span(((u128::from(bits) * u128::from(time.0)) >> 64) as u64);
-        let since = self.memory.stood_in_at.get(&segment).copied().unwrap_or(self.memory.started_at);
-        self.now.since(since).0 >= time.0.saturating_add(more.0)
+        self.commons.draws.bits(Purpose::Idleness, entity, tag(0, self.disk.lives, 0))
     }
 }

@@ -7,7 +7,7 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::Span;
 use crate::node::Context;
-use crate::node::members::{counters, verdicts};
+use crate::node::members::{counters, ping, verdicts};
 use crate::node::message::Message;
 use crate::node::outputs::Wake;
 use crate::protocol::config::{AfterRestart, Config, CrashedPeers, Detector};
@@ -59,6 +59,8 @@ pub fn on_shutdown_of(cx: &mut Context, peer: NodeId, life: u32) {
 pub fn shows_life(cx: &mut Context, peer: NodeId, message: &Message) -> bool {
     let shows = match (message, cx.memory.shut_down.get(&peer)) {
         (Message::Refused(_) | Message::ShuttingDown { .. }, _) => false,
+        (Message::Announcement { .. }, _) => true,
+        _ if ping::awaits_announcements(cx) && !cx.trusts(peer) => false,
         (Message::ProbeAck, _) => true,
         _ if cx.commons.config.gossips_heartbeats() => false,
         (Message::Heartbeat { life }, Some(ended)) => life > ended,
@@ -97,7 +99,9 @@ pub fn probe_period(config: &Config) -> Option<Span> {
 
 /// Sets the first probes of a suspect, unless probes are due anyway.
 pub fn begin_probing(cx: &mut Context) {
-    let Some(retry_every) = probe_period(&cx.commons.config) else { return };
+    let Some(retry_every) = probe_period(&cx.commons.config).filter(|_| !ping::awaits_announcements(cx)) else {
+        return;
+    };
     if !std::mem::replace(&mut cx.memory.detector.is_probing, true) {
         cx.out.wake(retry_every, Wake::Probe);
     }
@@ -123,6 +127,7 @@ pub fn start(cx: &mut Context) {
     {
         cx.out.wake(cx.phase(2, every), Wake::Heartbeat);
     }
+    ping::start(cx);
     if cx.disk.lives > 0 && cx.commons.config.membership.after_restart == AfterRestart::Suspects && !cx.commons.certain
     {
         suspect_all(cx);
@@ -145,7 +150,7 @@ pub fn on_time(cx: &mut Context) {
     let (Detector::Phi { heartbeat_every, .. } | Detector::Policy { every: heartbeat_every }) =
         cx.commons.config.detector
     else {
-        return super::ping::on_time(cx);
+        return ping::on_time(cx);
     };
     cx.out.wake(heartbeat_every, Wake::Heartbeat);
     let (placement, me) = (cx.placement(), cx.id);

@@ -1,5 +1,6 @@
 //! Failure detection by pings, as in ScyllaDB and Garage: each node pings all members, and suspects one after some
-//! unanswered pings in a row. Any message of a suspect clears the suspicion.
+//! unanswered pings in a row. Any message of a suspect clears the suspicion, or only its announcement, as in
+//! `riak_core_node_watcher`. A node announces itself when it restarts, periodically, and in answer to another.
 
 use std::collections::VecDeque;
 
@@ -18,12 +19,43 @@ pub(crate) struct Pings {
     /// The rounds that wait for their timeout: when each began, and whom it pinged.
     rounds: VecDeque<(SimTime, Vec<NodeId>)>,
     answered_at: Map<NodeId, SimTime>,
+    /// The first round from this time on comes with announcements.
+    announces_at: SimTime,
+}
+
+/// Whether only announcements clear the suspicions of this node. A client has no rounds, and probes instead.
+pub fn awaits_announcements(cx: &Context) -> bool {
+    cx.commons.config.detector.announces_within().is_some() && !cx.is_within_client()
+}
+
+/// A process starts.
+pub fn start(cx: &mut Context) {
+    let Detector::Ping { announce_every: Some(period), .. } = cx.commons.config.detector else { return };
+    cx.memory.pings.announces_at = cx.now + cx.phase(9, period);
+    if cx.disk.lives > 0 {
+        let placement = cx.placement();
+        announce(cx, &placement.watched(true));
+    }
+}
+
+fn announce(cx: &mut Context, peers: &[NodeId]) {
+    let (op, me) = (cx.conversation(), cx.id);
+    for &peer in peers.iter().filter(|&&peer| peer != me) {
+        cx.out.send_node(peer, op, Message::Announcement { answers: false });
+    }
 }
 
 /// Pings all other members. A ping over a calm link counts as answered.
 pub fn on_time(cx: &mut Context) {
-    let Detector::Ping { every, timeout, .. } = cx.commons.config.detector else { return };
+    let Detector::Ping { every, timeout, announce_every, .. } = cx.commons.config.detector else { return };
     cx.out.wake(every, Wake::Heartbeat);
+    let due = cx.memory.pings.announces_at;
+    if let Some(period) = announce_every.filter(|_| due <= cx.now) {
+        cx.memory.pings.announces_at = due + period * (cx.now.since(due).0 / period.0 + 1);
+        // To the others it would be no news.
+        let suspects: Vec<NodeId> = cx.memory.detector.suspects().collect();
+        announce(cx, &suspects);
+    }
     let placement = cx.placement();
     let op = cx.conversation();
     // A banned node gets no answer, however calm its links are.

@@ -13,7 +13,7 @@ use crate::node::message::{Message, Put};
 use crate::node::outputs::{Asked, Timer};
 use crate::node::request::tally::{Request, Work};
 use crate::node::request::{Requests, profile, profile_on};
-use crate::protocol::config::{Profile, ProfileId, Quorum, Unavailable, WriteCoordinator};
+use crate::protocol::config::{Coordination, Profile, ProfileId, Quorum, Unavailable, WriteCoordinator};
 use crate::protocol::marks::Mark;
 use crate::protocol::operation::{Outcome, RequestId};
 use crate::ring::Placement;
@@ -72,26 +72,33 @@ fn may_coordinate(cx: &Context, placement: &Placement, key: KeyId, id: ProfileId
     match cx.commons.config.coordination.write_coordinator {
         WriteCoordinator::Contacted => true,
         WriteCoordinator::First => able.next() == Some(cx.id),
-        WriteCoordinator::AnyOfList | WriteCoordinator::FastestReader => able.any(|node| node == cx.id),
+        WriteCoordinator::AnyOfList | WriteCoordinator::Polled | WriteCoordinator::FastestReader => {
+            able.any(|node| node == cx.id)
+        }
     }
 }
 
+/// The nodes that a write can be forwarded to, among those that have not been tried.
+#[inline(never)]
+fn candidates(cx: &Context, placement: &Placement, asked: Asked, tried: &[NodeId]) -> SmallVec<[NodeId; 8]> {
+    let (ring, segment) = (&placement.ring, cx.commons.keys.segment(asked.key));
+    let among = |passes: &dyn Fn(NodeId) -> bool| -> SmallVec<[NodeId; 8]> {
+        let passes = |node| passes(node) && !tried.contains(&node);
+        able_to_coordinate(ring.list(segment), profile_on(cx, placement, asked.profile), passes).collect()
+    };
+    let healthy = among(&|node| cx.trusts(node));
+    let tries_suspects = !cx.commons.certain && cx.commons.config.coordination.unavailable == Unavailable::Tried;
+    if healthy.is_empty() && tries_suspects { among(&|_| true) } else { healthy }
+}
+
 /// Chooses who is to coordinate a write that this node may not, among those that have not been tried.
+#[inline(always)]
 fn choose_coordinator(cx: &Context, placement: &Placement, arrival: &Arrival, tried: &[NodeId]) -> Option<NodeId> {
     let Asked { op, attempt, key, .. } = arrival.asked;
-    let profile = profile_on(cx, placement, arrival.asked.profile);
-    let list = placement.ring.list(cx.commons.keys.segment(key));
-    let is_new = |node: NodeId| !tried.contains(&node);
-    let mut healthy: SmallVec<[NodeId; 8]>;
     let able = if tried.is_empty() && cx.memory.detector.calm() {
-        &list[..list.len().min(profile.n.into())]
+        placement.ring.replicas_of(cx.commons.keys.segment(key), profile(cx, arrival.asked.profile).n.into())
     } else {
-        healthy = able_to_coordinate(list, profile, |node| cx.trusts(node) && is_new(node)).collect();
-        if healthy.is_empty() && !cx.commons.certain && cx.commons.config.coordination.unavailable == Unavailable::Tried
-        {
-            healthy = able_to_coordinate(list, profile, is_new).collect();
-        }
-        &healthy
+        &candidates(cx, placement, arrival.asked, tried)[..]
     };
     match cx.commons.config.coordination.write_coordinator {
         _ if able.is_empty() => None,
@@ -99,7 +106,10 @@ fn choose_coordinator(cx: &Context, placement: &Placement, arrival: &Arrival, tr
         WriteCoordinator::FastestReader if arrival.put.preferred.is_some_and(|node| able.contains(&node)) => {
             arrival.put.preferred
         }
-        WriteCoordinator::AnyOfList | WriteCoordinator::FastestReader | WriteCoordinator::Contacted => {
+        WriteCoordinator::AnyOfList
+        | WriteCoordinator::FastestReader
+        | WriteCoordinator::Polled
+        | WriteCoordinator::Contacted => {
             let bits = cx.commons.draws.bits(Purpose::Coordinator, cx.commons.luck(op), tag(0, 0, attempt));
             Some(able[((u128::from(bits) * able.len() as u128) >> 64) as usize])
         }
@@ -118,8 +128,47 @@ impl Requests {
     }
 
     /// Passes a write on to a node that may coordinate it.
-    fn forward(&mut self, cx: &mut Context, placement: &Placement, arrival: Arrival, mut tried: SmallVec<[NodeId; 3]>) {
+    fn forward(&mut self, cx: &mut Context, placement: &Placement, arrival: Arrival, tried: SmallVec<[NodeId; 3]>) {
         let chosen = choose_coordinator(cx, placement, &arrival, &tried);
+        if chosen.is_some() && cx.commons.config.coordination.write_coordinator == WriteCoordinator::Polled {
+            self.poll(cx, placement, arrival, tried);
+        } else {
+            self.forward_to(cx, chosen, arrival, tried);
+        }
+    }
+
+    /// Asks all nodes that may coordinate a write whether they are there.
+    #[inline(never)]
+    fn poll(&mut self, cx: &mut Context, placement: &Placement, arrival: Arrival, tried: SmallVec<[NodeId; 3]>) {
+        let Arrival { asked, began_at, put, .. } = arrival;
+        let polled = candidates(cx, placement, asked, &tried);
+        let request =
+            self.open.insert(Request::new(asked, 1, began_at, (SmallVec::new(), 0), Work::Forward { put, tried }));
+        for node in polled {
+            cx.out.send(Endpoint::node(node), asked.op, asked.attempt, Message::Poll { request });
+        }
+        cx.out.set_timer(Coordination::POLL_TIMEOUT, Timer::Late(request));
+    }
+
+    /// The write goes to the node that has answered its poll first, or after the poll's timeout to any.
+    pub(in crate::node) fn end_poll(&mut self, cx: &mut Context, id: RequestId, first: Option<NodeId>) {
+        let Some(Request { asked, began_at, work: Work::Forward { put, tried }, .. }) = self.open.remove(id) else {
+            return;
+        };
+        let (placement, again) = (cx.placement(), !tried.is_empty());
+        let arrival = Arrival { asked, forwarded: RequestId::NONE, began_at, again, put };
+        let chosen = first.or_else(|| choose_coordinator(cx, &placement, &arrival, &tried));
+        self.forward_to(cx, chosen, arrival, tried);
+    }
+
+    #[inline(always)]
+    fn forward_to(
+        &mut self,
+        cx: &mut Context,
+        chosen: Option<NodeId>,
+        arrival: Arrival,
+        mut tried: SmallVec<[NodeId; 3]>,
+    ) {
         let Arrival { asked, began_at, again, put, .. } = arrival;
         let Some(to) = chosen else {
             cx.out.answer(asked, did_not_happen(Outcome::NoCoordinator, again));
@@ -132,7 +181,8 @@ impl Requests {
         let Asked { op, attempt, key, profile: profile_id, .. } = asked;
         let message = Message::Put { key, profile: profile_id, forwarded: id, again, put };
         cx.out.send(Endpoint::node(to), op, attempt, message);
-        if let Some(timeout) = cx.commons.config.coordination.peer_timeout.or(profile(cx, profile_id).put_timeout) {
+        if let Some(timeout) = cx.commons.config.coordination.forward_timeout().or(profile(cx, profile_id).put_timeout)
+        {
             cx.out.set_timer(timeout, Timer::Peer(id));
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::kernel::ids::NodeId;
+use crate::kernel::ids::{Endpoint, GroupId, NodeId};
 use crate::node::outputs::Input;
 use crate::protocol::admin::Admin;
 use crate::protocol::config::{Commands, Joins};
@@ -31,6 +31,16 @@ fn leaves_too_few(env: &Environment<'_>, placement: &Placement, node: NodeId) ->
     placement.ring.holders().contains(&node) && placement.ring.holders().iter().filter(stays).count() < copies as usize
 }
 
+/// Why a node cannot commit a change of members or schema, where that takes a Raft majority of all members (ScyllaDB).
+pub(super) fn lacks_majority(env: &Environment<'_>, placement: &Placement, via: NodeId) -> Option<String> {
+    let members = placement.ring.members();
+    let is_in_reach =
+        |node: NodeId| env.transport.network.reachable(Endpoint::node(via), Endpoint::node(node), GroupId(0));
+    let votes = members.iter().filter(|&&node| !is_down(env, via, node) && is_in_reach(node)).count();
+    (env.config.node.membership.commands == Commands::Queued && 2 * votes <= members.len())
+        .then(|| format!("it needs more than half of the {} members, and reaches {votes}", members.len()))
+}
+
 impl Script {
     /// Why a command is refused, if it is.
     pub fn refusal(&mut self, env: &mut Environment<'_>, command: Admin, via: NodeId) -> Option<String> {
@@ -40,6 +50,9 @@ impl Script {
             return None;
         }
         let placement = env.newest_placement()?;
+        if let Some(reason) = lacks_majority(env, &placement, via) {
+            return Some(reason);
+        }
         let (ring, is_empty) = (&placement.ring, env.config.node.transfer.joins == Joins::Empty);
         match (command, rules) {
             (Admin::Replace { old, .. }, _) => (!is_down(env, via, old)).then(|| "that node is alive".into()),

@@ -1,7 +1,9 @@
 //! `replicate` steps: a new replication factor holds on all nodes from one instant on, and moves no data.
 
+use super::commands::lacks_majority;
 use crate::kernel::ids::NodeId;
 use crate::node::outputs::Wake;
+use crate::protocol::config::Commands;
 use crate::ring::{ChangeKind, Standing};
 
 use super::environment::Environment;
@@ -13,6 +15,19 @@ impl Script {
         if !self.changes.is_empty() {
             self.notice(env.config, step, "the new replication factor is refused while a node joins or leaves");
             return false;
+        }
+        if let Some(placement) = env.newest_placement() {
+            let mut running = placement.ring.members().iter().filter(|&&node| env.processes.is_up(node));
+            if env.config.node.membership.commands == Commands::Queued
+                && running.all(|&via| lacks_majority(env, &placement, via).is_some())
+            {
+                self.notice(
+                    env.config,
+                    step,
+                    "the new replication factor is refused: it needs more than half of the members",
+                );
+                return false;
+            }
         }
         let commons = &mut env.commons;
         commons.config.replicate(n, per_region);

@@ -499,7 +499,7 @@ pub enum Commands {
     Forced,
     /// It is refused by Cassandra's rules.
     Checked,
-    /// Changes wait for each other, and are refused while another member is down (ScyllaDB).
+    /// Changes wait for each other, need a majority of the members, and are refused while another member is down (ScyllaDB).
     Queued,
 }
 
@@ -607,7 +607,7 @@ pub enum Leftovers {
     Kept,
 }
 
-/// How many former owners a replacement takes each range from.
+/// How many former owners each range of a replaced or dead node is taken from.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Sources {
     One,

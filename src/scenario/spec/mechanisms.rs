@@ -332,8 +332,8 @@ object! {
         joins: Joins = "with_data",
         /// Whether a node deletes keys that it no longer owns once their owners have them, or keeps them until a `cleanup`.
         leftovers: Leftovers = "handed_over",
-        /// Whether a replacement takes each range from the first owner that offers it, from the nearest live one, or from all live
-        /// ones (of its region, if any).
+        /// Whether each range of a replaced or dead node is taken from the first owner that offers it, from the nearest live one,
+        /// or from all live ones (of its region, if any).
         sources: Sources = "one",
         /// How long nodes know of a change before they stream for it.
         wait: Span = "0s",

@@ -209,10 +209,10 @@ impl Receiver {
         now.since(heard_at) >= REMOVED_SOURCE_TIMEOUT
     }
 
-    /// The owners that must all have sent a segment, where a replacement takes it from all: the live ones of its region,
+    /// The owners that must all have sent a segment, where an orphaned one is taken from all: the live ones of its region,
     /// or else of any.
     fn wanted_sources(&self, cx: &Context, step: &Step, segment: SegmentId) -> SmallVec<[NodeId; 4]> {
-        if cx.commons.config.transfer.sources != Sources::All || !replaces(cx, step) {
+        if cx.commons.config.transfer.sources != Sources::All || !self.is_orphaned(cx, step, segment) {
             return SmallVec::new();
         }
         let mut live = self.live_owners(cx, step, segment);
@@ -226,13 +226,17 @@ impl Receiver {
 
     /// The only owner that a segment is taken from, where that goes by distance and the node that gives it up does not send it.
     fn nearest_source(&self, cx: &Context, step: &Step, segment: SegmentId) -> Option<NodeId> {
-        let sends = |&loser: &NodeId| cx.trusts(loser) && !self.is_silent(cx.now, loser);
-        let is_orphaned = || step.move_of(segment).is_some_and(|m| !m.losers.is_empty() && !m.losers.iter().any(sends));
-        if cx.commons.config.transfer.sources != Sources::Nearest || !(replaces(cx, step) || is_orphaned()) {
+        if cx.commons.config.transfer.sources != Sources::Nearest || !self.is_orphaned(cx, step, segment) {
             return None;
         }
         let remoteness = |node: &NodeId| cx.commons.geography.remoteness(cx.id, OpId::background(cx.id, 0), *node).0;
         self.live_owners(cx, step, segment).into_iter().filter(|node| *node != cx.id).min_by_key(remoteness)
+    }
+
+    /// Whether the node that gives a segment up does not send it: it is replaced, or removed while it is down.
+    fn is_orphaned(&self, cx: &Context, step: &Step, segment: SegmentId) -> bool {
+        let sends = |&loser: &NodeId| cx.trusts(loser) && !self.is_silent(cx.now, loser);
+        replaces(cx, step) || step.move_of(segment).is_some_and(|m| !m.losers.is_empty() && !m.losers.iter().any(sends))
     }
 
     /// The former owners of a segment that stay and can be heard, in the order of the ring.

@@ -17,6 +17,7 @@ use crate::protocol::config::{
 };
 use crate::protocol::disk::DiskFate;
 use crate::protocol::level::Scope;
+use crate::ring::Assignment;
 use crate::ring::Spread;
 use crate::version::{MergeRule, NextCounter};
 use crate::workload::config::ContextRule;
@@ -135,7 +136,7 @@ impl<'a> Facts<'a> {
     fn spreads_lists(&self) -> bool {
         let differ = |pair: &[NodeInfo]| (&pair[0].rack, &pair[0].region) != (&pair[1].rack, &pair[1].region);
         let cluster = &self.spec.cluster;
-        (cluster.placement.spread != Spread::Nodes || cluster.replication.per_region.is_some())
+        (cluster.placement.spread.minds_racks() || cluster.replication.per_region.is_some())
             && self.world().nodes.windows(2).any(differ)
     }
 
@@ -431,6 +432,11 @@ impl<'a> Facts<'a> {
             }
             Shedding => cluster.storage.queue.sheds(),
             ConnectionsStall => self.longest_stall() > Span::ZERO,
+            SharedNodes => cluster.placement.spread == Spread::Partitions,
+            RingsReclaimed => {
+                self.moves()
+                    && matches!(&cluster.ring, Ring::EqualPartitions(ring) if ring.assignment == Assignment::Claimed)
+            }
             CpuQueues => cluster.cpu != Span::ZERO,
             ReachUnknown | DelaysUnbounded => cluster.detector != Detector::Perfect,
             ConflictsRefused => cluster.coordination.conflicts == Conflicts::Refused,

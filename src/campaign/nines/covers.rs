@@ -50,7 +50,7 @@ impl Covers {
         let step = (ranges.sets.len() * covers(&ranges.sets[0].owners, parts, 0)?.len()).div_ceil(LISTED_MAX).max(1);
         let mut distinct = BTreeMap::<Vec<Part>, BTreeSet<Vec<u32>>>::new();
         for set in ranges.sets.iter().step_by(step) {
-            for mut cover in covers(&set.owners, parts, 0)? {
+            for mut cover in covers(&set.votes, parts, 0)? {
                 crate::kernel::sort::ascending(&mut cover);
                 let (parts, owners) = cover.into_iter().unzip();
                 distinct.entry(parts).or_default().insert(owners);

@@ -98,7 +98,7 @@ impl<'a> Account<'a> {
             if !lacking.contains(&node) {
                 lacking.push(node);
             }
-            if lacking.len() == ranges.copies() {
+            if lacking.len() == ranges.owners(ranges.samples[key as usize].range).len() {
                 if self.lost.is_empty() {
                     self.episode.harms[0] = weight;
                 }

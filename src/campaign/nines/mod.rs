@@ -247,8 +247,8 @@ impl<'a> Experiment<'a> {
         let unthrottled = format!(
             "without `cluster.{mechanism}.throttle` or `failures.receiver_limit`, copying the data takes no time"
         );
-        let has_stand_ins = ranges.members.len() > ranges.copies()
-            && self.questions.iter().any(|question| question.case.quorum == Quorum::Sloppy);
+        let has_stand_ins =
+            ranges.has_stand_ins && self.questions.iter().any(|question| question.case.quorum == Quorum::Sloppy);
         let notes = [
             (has_disks && !has_data, "without `cluster.data`, copying the data takes no time"),
             (has_disks && has_data && model::throttle(spec).is_none(), unthrottled.as_str()),

@@ -67,7 +67,7 @@ impl Quorums {
         };
         let is_unmet = |quota: &Quota| {
             let counts = |owner: &&usize| quota.region.is_none_or(|region| regions[**owner] == region);
-            ranges.sets.iter().any(|set| set.owners.iter().filter(counts).count() < quota.count as usize)
+            ranges.sets.iter().any(|set| set.votes.iter().filter(counts).count() < quota.count as usize)
         };
         let cases_of = |of_writes: bool| {
             let mut groups: Vec<_> = spec.clients.iter().filter(|group| sends(group, of_writes)).map(Some).collect();

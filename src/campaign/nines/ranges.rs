@@ -25,6 +25,8 @@ const HEADER_BYTES: usize = 50;
 pub struct OwnerSet {
     /// Indices of nodes, ascending.
     pub owners: Vec<usize>,
+    /// The same with each as often as its answer counts: a node may have several vnodes of a range.
+    pub votes: Vec<usize>,
     /// Of all data.
     pub share: f64,
 }
@@ -59,6 +61,8 @@ pub struct Ranges {
     pub owned: Vec<Vec<usize>>,
     /// Indices of the initial members.
     pub members: Vec<usize>,
+    /// Whether the ring has more places than owners.
+    pub has_stand_ins: bool,
 }
 
 impl Ranges {
@@ -85,16 +89,19 @@ impl Ranges {
             } else {
                 samples.push(Sample { range, share, bytes: 0 });
             }
-            let mut owners: Vec<usize> =
-                ring.replicas_of(segment, ring.replicas()).iter().map(|node| node.index()).collect();
-            owners.sort_unstable();
+            let mut votes: Vec<usize> =
+                ring.votes_of(segment, ring.replicas()).iter().map(|node| node.index()).collect();
+            votes.sort_unstable();
+            let mut owners = votes.clone();
+            owners.dedup();
             owners.iter().for_each(|&owner| owned[owner].push(range));
-            let set = *numbers.entry(owners.clone()).or_insert(sets.len());
-            sets.extend((set == sets.len()).then_some(OwnerSet { owners, share: 0.0 }));
+            let set = *numbers.entry(votes.clone()).or_insert(sets.len());
+            sets.extend((set == sets.len()).then_some(OwnerSet { owners, votes, share: 0.0 }));
             sets[set].share += share;
             all.push(KeyRange { set, share, position: layout.middle_of(segment), keys: first..samples.len() as u32 });
         }
-        Ranges { all, sets, samples, owned, members: members.iter().map(|node| node.index()).collect() }
+        let has_stand_ins = members.len() > sets[0].votes.len() || layout.config().has_vnodes();
+        Ranges { all, sets, has_stand_ins, samples, owned, members: members.iter().map(|node| node.index()).collect() }
     }
 
     /// Those of the range with this index.
@@ -109,7 +116,7 @@ impl Ranges {
 
     /// The number of copies of a key.
     pub fn copies(&self) -> usize {
-        self.sets[0].owners.len()
+        self.sets[0].votes.len()
     }
 
     /// The size of one copy of all keys, as a throttle counts it.

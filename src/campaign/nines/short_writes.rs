@@ -70,7 +70,7 @@ impl ShortWrites {
         let shared = || short.classes.iter().filter(|(class, _)| width(class) != Width::Node);
         let largest = shared().flat_map(|(_, domains)| domains).map(Vec::len).max().unwrap_or(0);
         let cases = model.quorums.cases(RiskKind::Writes);
-        let has_stand_ins = members > copies && cases.iter().any(|case| case.quorum == Quorum::Sloppy);
+        let has_stand_ins = model.ranges.has_stand_ins && cases.iter().any(|case| case.quorum == Quorum::Sloppy);
         // A single stand-in, or one rack of them, can be down as well.
         let are_plenty = members >= copies + largest.max(2);
         short.is_upper_bound = has_stand_ins && (!are_plenty || shared().any(|(class, _)| class.loses_disks));
@@ -195,8 +195,11 @@ impl Acceptance<'_> {
 /// them, and comes with their number.
 fn subsets(form: &Form, among: &[bool]) -> Vec<(Vec<bool>, f64)> {
     let places: Vec<usize> = (0..among.len()).filter(|&at| among[at]).collect();
-    let are_alike =
-        |one: &usize, other: &usize| form.parts[*one] == form.parts[*other] && form.parts[*one].0 == Width::Node;
+    let are_alike = |one: &usize, other: &usize| {
+        form.parts[*one] == form.parts[*other]
+            && form.parts[*one].0 == Width::Node
+            && form.owners.iter().all(|owners| owners[*one] == owners[*other])
+    };
     let mut all = vec![(vec![false; among.len()], 1.0)];
     for alike in places.chunk_by(are_alike) {
         let with = |(chosen, ways): &(Vec<bool>, f64), count: usize| {

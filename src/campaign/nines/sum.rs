@@ -88,7 +88,7 @@ impl Exposure {
             }
         }
         let sites: Vec<Site> = model.quorums.regions.iter().zip(parts).map(|(at, of)| Site::new(*at, of)).collect();
-        let sets: Vec<(&[usize], f64)> = model.ranges.sets.iter().map(|set| (&set.owners[..], set.share)).collect();
+        let sets: Vec<(&[usize], f64)> = model.ranges.sets.iter().map(|set| (&set.votes[..], set.share)).collect();
         Some(Exposure { cuts: Cuts::find(&sets, &sites, &case.levels)?, classes, nodes })
     }
 

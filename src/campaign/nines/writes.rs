@@ -45,7 +45,7 @@ pub struct Writes {
 impl Writes {
     pub fn new(spec: &Spec, files: &Files, model: &Model<'_>, classes: &[FailureClass]) -> Writes {
         let outages = || classes.iter().filter(|class| !class.loses_disks);
-        let has_stand_ins = model.ranges.members.len() > model.ranges.copies()
+        let has_stand_ins = model.ranges.has_stand_ins
             && model.quorums.cases(RiskKind::Writes).iter().all(|case| case.quorum == Quorum::Sloppy);
         let hints = spec.cluster.hints.as_on().filter(|hints| has_stand_ins || hints.holder == HintHolder::Coordinator);
         let unhinted = hints.filter(|hints| hints.scan_every.is_some()).map_or(1.0, |hints| {

@@ -117,6 +117,8 @@ threats! {
     TimestampsRenewed = "a write that is sent or coordinated again gets a later timestamp",
     SiblingsDiscarded = "nodes keep only the newest of two concurrent writes",
     ConnectionsStall = "after a cut, connections wait for their next retransmission",
+    SharedNodes = "several replicas of a key may be on one node",
+    RingsReclaimed = "Riak's claim may lay the whole ring out anew, or leave it uneven",
 }
 
 use Threat::*;
@@ -193,7 +195,9 @@ impl Property {
             WritesFollowReads => &[SESSION, &[NoWriteBack, BlindWrites]],
             // A node that has stored a write may hand the range over before the other replicas have stored it.
             // A truncated or merged clock may replace the version that covered it without covering it in turn.
-            AcksAreHonest => &[&[EarlyAcks, DisksLoseData, MembersChange, CopiesChange, ClocksTruncated, ClocksMerged]],
+            AcksAreHonest => {
+                &[&[EarlyAcks, DisksLoseData, MembersChange, CopiesChange, ClocksTruncated, ClocksMerged, SharedNodes]]
+            }
             // A coordinator that has not heard of a change may be sent on to a replica whose region does not count.
             AvailableWhenReachable => &[
                 &[Suffering, ReachUnknown, ConflictsRefused, OwnAckIgnored, NotFoundEarly, RegionsMove, Shedding],
@@ -231,17 +235,26 @@ impl Property {
             NothingLeaks => &[&[FaultsStay, RequestsOpen]],
             // The partitions of a leaver go to several nodes: where two of them are neighbours, two nodes enter the
             // preference lists there at once, and a node that stays is pushed out.
-            MinimalMovement => &[&[MembersStay, LeaversScatter, ReplacedElsewhere, JoinersDisplace, CopiesChange]],
+            MinimalMovement => &[&[
+                MembersStay,
+                LeaversScatter,
+                ReplacedElsewhere,
+                JoinersDisplace,
+                CopiesChange,
+                RingsReclaimed,
+                SharedNodes,
+            ]],
             OwnershipKept => &[LOSS, &[UnconfirmedWhileMoving, TombstonesExpireWhileMoving, ReshuffledWhileMoving]],
             // A version that replaced a write at all owners may itself be replaced by one whose clock does not show it.
             ReadyNodesAreWhole => {
                 &[&[MembersStay], LOSS, &[TombstonesExpire, Unconfirmed, Reshuffled, ClocksTruncated, EmptyJoins]]
             }
-            ListsAreDistinct => &[&[FewNodes]],
+            ListsAreDistinct => &[&[FewNodes, SharedNodes]],
+            PlacementIsFair => &[&[RingsReclaimed]],
             MergesKeepItems => &[&[MergesPickOne]],
             RefusedWritesNeverAppear | OneReplyPerRequest | AnswersCountOnce | NoInventedValues | PruningIsSafe => &[],
             HintsConserved | TreesAgree | ReadRepairIsSound | BatchesDeleteWhatTheyCarried | ViewsNeverFall => &[],
-            PlacementIsFair | RangesCoverRing | MessagesConserved | CutsHold | CrashesHold => &[],
+            RangesCoverRing | MessagesConserved | CutsHold | CrashesHold => &[],
             OperationsConserved | LossesAreExplained | StaleReadsAreExplained | FailuresAreExplained => &[],
             PeriodsAreKept | TimeoutsAreKept | LifetimesAreKept | LimitsAreKept | RequestsReachReplicas => &[],
             RepliesFollowAnswers | ReplicasAnswerHonestly | VersionsFollowContexts | StaleReplicasAreRepaired => &[],

@@ -8,7 +8,7 @@ use crate::check::judge::Violations;
 use crate::cluster::config::{Action, RunConfig};
 use crate::kernel::ids::{NodeId, SegmentId};
 use crate::protocol::admin::Admin;
-use crate::ring::{Layout, Ring, RingKind, Spread, movement};
+use crate::ring::{Layout, Ring, RingKind, movement};
 
 /// What a property is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -383,7 +383,7 @@ fn placement_is_fair(rings: &Rings<'_>) -> Finding {
         };
         let mut look_at = |holders: &[NodeId], list: &[NodeId], copies: u32, end: SegmentId| {
             let (all, wanted) = (racks(holders), holders.len().min(copies as usize));
-            let is_spread = ring_config.spread == Spread::Nodes || racks(list) >= all.min(list.len());
+            let is_spread = !ring_config.spread.minds_racks() || racks(list) >= all.min(list.len());
             if !is_spread || list.len() != wanted {
                 let (when, owners, racks) = (when(names, *command), listed(names, list), racks(list));
                 wrong.push(match is_spread {
@@ -394,7 +394,7 @@ fn placement_is_fair(rings: &Rings<'_>) -> Finding {
         };
         for &end in ring.range_ends() {
             let list = ring.replicas_of(end, ring_config.replicas);
-            if layout.per_region().is_empty() && ring_config.spread != Spread::Nodes {
+            if layout.per_region().is_empty() && ring_config.spread.minds_racks() {
                 look_at(ring.holders(), list, ring_config.replicas, end);
             }
             for (&copies, region) in layout.per_region().iter().zip(0..) {

@@ -106,8 +106,8 @@ pub struct Cuts {
 }
 
 impl Cuts {
-    /// `sets` are the owners of ranges, equally many in each, with their share of the data. Requests need the quotas of one
-    /// of the `levels`, in equal shares. `None` if there are too many owners or cuts.
+    /// `sets` are the owners of ranges, equally many in each, with their share of the data. A node may be among them several
+    /// times. Requests need the quotas of one of the `levels`, in equal shares. `None` if there are too many owners or cuts.
     pub fn find(sets: &[(&[usize], f64)], sites: &[Site], levels: &[Vec<Quota>]) -> Option<Cuts> {
         let copies = sets.first().map(|set| set.0.len()).filter(|copies| *copies <= OWNERS_MAX)?;
         let by_size = vec![0.0; copies + 1];
@@ -222,6 +222,8 @@ struct Shape {
     regions: Vec<u32>,
     /// By part, the widest first: the owners that it takes down, as bits.
     masks: Vec<usize>,
+    /// By owner: the first one on the same node.
+    firsts: Vec<usize>,
 }
 
 struct ShapeCuts {
@@ -245,7 +247,8 @@ impl Shape {
             }
             masks[parts.len() - 1] |= 1 << owner;
         }
-        (Shape { regions: nodes.iter().map(|(site, _)| site.region).collect(), masks }, parts)
+        let firsts = nodes.iter().map(|node| nodes.partition_point(|other| other < node)).collect();
+        (Shape { regions: nodes.iter().map(|(site, _)| site.region).collect(), masks, firsts }, parts)
     }
 
     fn cuts(&self, levels: &[Vec<Quota>], steps: &mut u64) -> ShapeCuts {
@@ -259,7 +262,10 @@ impl Shape {
             let quotas: Vec<(usize, u32)> = quotas.iter().map(counted).collect();
             let misses = |down: usize| quotas.iter().any(|(owners, count)| (owners & !down).count_ones() < *count);
             let is_fatal: Vec<bool> = (0..1 << self.regions.len()).map(misses).collect();
-            for down in (0..is_fatal.len()).filter(|&down| is_fatal[down]) {
+            // Owners on one node share the fate of the first, whatever a burst draws for the others.
+            let shared =
+                |down: usize| (0..).zip(&self.firsts).map(|(owner, first)| (down >> first & 1) << owner).sum::<usize>();
+            for down in (0..is_fatal.len()).filter(|&down| is_fatal[shared(down)]) {
                 fatal[down.count_ones() as usize] += weight;
             }
             let relevant = quotas.iter().fold(0, |all, (owners, _)| all | owners);

@@ -129,7 +129,7 @@ pub fn trial_setup(config: &RunConfig, question: &Question) -> Result<TrialSetup
     let ring = layout.initial_ring(&config.ring.initial_members);
     let mut lists: BTreeMap<Vec<u32>, f64> = BTreeMap::new();
     for segment in (0..layout.segments()).map(SegmentId) {
-        let list = ring.replicas_of(segment, u32::from(question.n)).iter().map(|node| node.0).collect();
+        let list = ring.votes_of(segment, u32::from(question.n)).iter().map(|node| node.0).collect();
         *lists.entry(list).or_default() += layout.share_of(segment);
     }
     let lists: Vec<(f64, Vec<u32>)> = lists.into_iter().map(|(list, share)| (share, list)).collect();

@@ -72,11 +72,11 @@ impl Commons {
             && write_time.is_zero()
             && config.storage.cache.is_none()
             && config.storage.buffer.is_none();
-        let asks_suspects = config.coordination.suspects == Suspects::Asked;
+        let asks_first_n = config.coordination.suspects == Suspects::Asked && !layout.config().has_vnodes();
         let waits_for_all = matches!(config.deletes, Deletes::Tombstone { from: KeptFrom::AllHaveIt, .. });
         Commons {
-            has_plain_reads: asks_suspects && config.reads == Reads::OF_ALL && !waits_for_all,
-            has_plain_writes: asks_suspects
+            has_plain_reads: asks_first_n && config.reads == Reads::OF_ALL && !waits_for_all,
+            has_plain_writes: asks_first_n
                 && config.pending == Pending::Ignore
                 && config.coordination.remote_writes == RemoteWrites::Direct
                 && config.coordination.own_copy == OwnCopy::Together

@@ -73,7 +73,7 @@ pub fn spread_violations(layout: &Layout, ring: &Ring, n: u32) -> u32 {
         if (list.len() as u32) < n {
             return true;
         }
-        if racks == 1 || spread == Spread::Nodes {
+        if racks == 1 || !spread.minds_racks() {
             return false;
         }
         let too_few_regions = spread == Spread::Regions

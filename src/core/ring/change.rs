@@ -9,6 +9,7 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::rng::{Purpose, Stream};
 
+use super::claim;
 use super::layout::{Assignment, Layout, RingKind};
 use super::place::Ring;
 use super::trial::Trial;
@@ -29,7 +30,9 @@ impl Layout {
         let mut members = ring.members.clone();
         members.push(node);
         members.sort_unstable();
-        let owners = if self.has_partitions() && self.holds_data(node) {
+        let owners = if let Some(nodes) = self.claimants(&members) {
+            claim::balance(&nodes, ring.owners.clone())
+        } else if self.has_partitions() && self.holds_data(node) {
             self.steal(ring, &members, node)
         } else {
             ring.owners.clone()
@@ -45,7 +48,14 @@ impl Layout {
         assert!(ring.is_member(node), "only a member leaves");
         let mut members = ring.members.clone();
         members.retain(|&member| member != node);
-        let owners = if self.has_partitions() { self.give_back(ring, &members, node) } else { ring.owners.clone() };
+        let owners = if let Some(nodes) = self.claimants(&members) {
+            let mut stream = Stream::new(self.config.seed, Purpose::Placement, STEALS | u64::from(node.0));
+            claim::after_leave(&nodes, ring.owners.clone(), &mut stream)
+        } else if self.has_partitions() {
+            self.give_back(ring, &members, node)
+        } else {
+            ring.owners.clone()
+        };
         self.ring(members, ring.seat.clone(), owners)
     }
 
@@ -73,6 +83,13 @@ impl Layout {
         // Swapped, not copied: should `old` join again, it finds tokens that nobody uses.
         seat.swap(old.index(), new.index());
         self.ring(members, seat, substitute(&ring.owners))
+    }
+
+    /// The members that hold data, if Riak's claim assigns their partitions.
+    fn claimants(&self, members: &[NodeId]) -> Option<Vec<NodeId>> {
+        let RingKind::EqualPartitions { assignment: Assignment::Claimed, .. } = self.config.kind else { return None };
+        let nodes: Vec<NodeId> = members.iter().copied().filter(|&member| self.holds_data(member)).collect();
+        nodes.windows(2).all(|pair| self.weight(pair[0]) == self.weight(pair[1])).then_some(nodes)
     }
 
     fn has_partitions(&self) -> bool {
@@ -191,6 +208,9 @@ fn one_of(stream: &mut Stream, nodes: impl Iterator<Item = NodeId>) -> NodeId {
 /// one if there are enough.
 pub(super) fn assign(layout: &Layout, members: &[NodeId], assignment: Assignment) -> Vec<NodeId> {
     let partitions = layout.segments();
+    if let Some(nodes) = layout.claimants(members) {
+        return claim::initial(&nodes, partitions as usize);
+    }
     let fair = layout.fair_parts(members, partitions as usize);
     let holders: Vec<NodeId> = members.iter().copied().filter(|&member| layout.holds_data(member)).collect();
     let least = u32::from(holders.len() <= partitions as usize);

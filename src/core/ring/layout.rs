@@ -43,6 +43,16 @@ pub enum Spread {
     Racks,
     /// Physical nodes only.
     Nodes,
+    /// None: the replicas are the next N partitions, and stand-ins those after them, even if some are on one node (Riak's
+    /// vnodes). Without equal partitions that nodes own, or with copies by region, it is [`Spread::Nodes`].
+    Partitions,
+}
+
+impl Spread {
+    /// Whether racks have a say in preference lists.
+    pub fn minds_racks(self) -> bool {
+        matches!(self, Spread::Regions | Spread::Racks)
+    }
 }
 
 /// How many equal partitions there are.
@@ -61,6 +71,8 @@ pub enum Assignment {
     Random,
     /// Round robin.
     Striped,
+    /// By Riak's claim, also after joins and leaves. It knows no weights, so where they differ it is [`Assignment::Striped`].
+    Claimed,
 }
 
 /// How keys are placed.
@@ -111,6 +123,13 @@ pub struct Config {
     pub seed: u64,
     /// Members at the start.
     pub initial_members: Vec<NodeId>,
+}
+
+impl Config {
+    /// Whether one node may be several of the replicas of a request.
+    pub fn has_vnodes(&self) -> bool {
+        self.spread == Spread::Partitions && matches!(self.kind, RingKind::EqualPartitions { .. } | RingKind::Owners(_))
+    }
 }
 
 /// A range of the circle. The boundary decides which end belongs to it: with

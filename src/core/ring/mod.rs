@@ -11,6 +11,7 @@
 mod allocation;
 mod balance;
 mod change;
+mod claim;
 mod directory;
 pub(crate) mod hash;
 #[cfg(test)]

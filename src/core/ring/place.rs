@@ -25,6 +25,7 @@ pub struct Ring {
     width: u32,
     /// How many nodes of a list can be owners. Where a region has fewer nodes than copies, that is less than N.
     owners_max: u32,
+    has_vnodes: bool,
     pub(super) rows: Vec<NodeId>,
     /// Segments that end a range: those that end at a member's token (strategy 1), else all.
     range_ends: Vec<SegmentId>,
@@ -85,7 +86,8 @@ impl Layout {
         holders.sort_unstable();
         holders.dedup();
         let (replicas, owners_max) = (self.config.replicas, walk.regional_owners().unwrap_or(width) as u32);
-        Ring { members, holders, seat, owners, replicas, width: width as u32, owners_max, rows, range_ends }
+        let has_vnodes = self.config.has_vnodes() && self.per_region().is_empty();
+        Ring { members, holders, seat, owners, replicas, width: width as u32, owners_max, has_vnodes, rows, range_ends }
     }
 }
 
@@ -97,9 +99,40 @@ impl Ring {
         &self.rows[segment.index() * width..][..width]
     }
 
-    /// The first `n` of the list: the nodes that hold the segment.
+    /// The first `n` of the list: the nodes that hold the segment. They are fewer where a node has several of its vnodes.
+    #[inline]
     pub fn replicas_of(&self, segment: SegmentId, n: u32) -> &[NodeId] {
+        let n = if self.has_vnodes { self.nodes_among(segment, n) } else { n };
         &self.list(segment)[..n.min(self.owners_max) as usize]
+    }
+
+    /// How many distinct nodes have the first `n` vnodes. The list has them in the same order.
+    #[inline(never)]
+    fn nodes_among(&self, segment: SegmentId, n: u32) -> u32 {
+        let list = self.list(segment);
+        self.vnodes(segment)
+            .take(n as usize)
+            .fold(0, |met, node| met + u32::from(list.get(met as usize) == Some(&node)))
+    }
+
+    /// Whether one node may be several of the replicas of a request.
+    pub(crate) fn has_vnodes(&self) -> bool {
+        self.has_vnodes
+    }
+
+    /// Where it may: the owners of all partitions, clockwise from a segment on.
+    pub(crate) fn vnodes(&self, segment: SegmentId) -> impl Iterator<Item = NodeId> {
+        let (before, onward) = self.owners.split_at(segment.index());
+        onward.iter().chain(before).copied()
+    }
+
+    /// As [`Ring::replicas_of`], with each node as often as its answer counts.
+    pub fn votes_of(&self, segment: SegmentId, n: u32) -> Vec<NodeId> {
+        if self.has_vnodes {
+            self.vnodes(segment).take(n as usize).collect()
+        } else {
+            self.replicas_of(segment, n).to_vec()
+        }
     }
 
     /// How many nodes [`Ring::replicas_of`] returns at most.

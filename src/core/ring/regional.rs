@@ -30,7 +30,7 @@ impl RegionalPicks {
             let places = copies.min(racks.len() as u32);
             racks.sort_unstable();
             racks.dedup();
-            let repeats = if spread == Spread::Nodes { copies } else { copies.saturating_sub(racks.len() as u32) };
+            let repeats = if spread.minds_racks() { copies.saturating_sub(racks.len() as u32) } else { copies };
             Vacancies { places, repeats }
         };
         let fresh: Vec<Vacancies> = copies.iter().zip(0..).map(vacancies).collect();

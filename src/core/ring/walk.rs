@@ -71,7 +71,7 @@ impl<'a> Walk<'a> {
             passed,
             distinct: present.len(),
             apart: apart as usize,
-            places: Some(places).filter(|places| spread != Spread::Nodes && places.racks > 1),
+            places: Some(places).filter(|places| spread.minds_racks() && places.racks > 1),
             regional: None,
             nodes,
             met: Vec::new(),

@@ -13,10 +13,10 @@ pub fn missing(reconciled: &[Version], held: &[Version]) -> Siblings {
     Siblings::from(&lacking[..])
 }
 
-/// The versions that each replica lacks, in the order of the replies, without replicas that are up to date.
-pub fn read_repair_plan(scheme: Scheme, replies: &[(NodeId, Siblings)]) -> Vec<(NodeId, Siblings)> {
+/// The versions that each replica lacks, by the place of its reply, without replicas that are up to date.
+pub fn read_repair_plan(scheme: Scheme, replies: &[(NodeId, Siblings)]) -> Vec<(usize, Siblings)> {
     let reconciled = reconcile(scheme, replies.iter().map(|(_, held)| held.versions()));
-    let plan = replies.iter().map(|(node, held)| (*node, missing(&reconciled, held)));
+    let plan = replies.iter().map(|(_, held)| missing(&reconciled, held)).enumerate();
     plan.filter(|(_, lacking)| !lacking.is_empty()).collect()
 }
 
@@ -48,7 +48,8 @@ mod tests {
             Siblings::from(&versions[..])
         };
         let replies: Vec<_> = replies.iter().map(|&(node, clocks)| (NodeId(node), siblings(clocks))).collect();
-        let plan = read_repair_plan(VECTOR, &replies);
+        let plan: Vec<_> =
+            read_repair_plan(VECTOR, &replies).into_iter().map(|(at, lacking)| (replies[at].0, lacking)).collect();
         let expected: Vec<_> = expected.iter().map(|&(node, clocks)| (NodeId(node), siblings(clocks))).collect();
         assert_eq!(plan, expected, "of {replies:?}");
     }
@@ -82,9 +83,9 @@ mod tests {
     fn repairs_make_all_replicas_alike() {
         let mut replies = [(NodeId(1), vec![version(&[1, 1]), version(&[2])]), (NodeId(2), vec![version(&[1])])]
             .map(|(node, versions)| (node, Siblings::from(&versions[..])));
-        for (node, lacking) in read_repair_plan(VECTOR, &replies) {
+        for (at, lacking) in read_repair_plan(VECTOR, &replies) {
             for version in lacking.iter() {
-                replies[node.index() - 1].1.apply(version, VECTOR, crate::version::Whole::Stored);
+                replies[at].1.apply(version, VECTOR, crate::version::Whole::Stored);
             }
         }
         assert_eq!(replies[0].1, replies[1].1);

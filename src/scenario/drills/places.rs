@@ -45,7 +45,7 @@ impl Profile {
         let (config, layout) = (subject.config, subject.config.layout());
         let (ring, mut copies) = (layout.initial_ring(&config.ring.initial_members), Vec::new());
         for segment in (0..ring.segments()).map(SegmentId) {
-            let owners = ring.replicas_of(segment, config.ring.replicas);
+            let owners = ring.votes_of(segment, config.ring.replicas);
             let here = owners.iter().filter(|owner| nodes.binary_search(owner).is_ok()).count();
             copies.resize(copies.len().max(here), 0.0);
             copies[..here].iter_mut().for_each(|share| *share += layout.share_of(segment));

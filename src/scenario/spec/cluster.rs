@@ -205,7 +205,7 @@ object! {
         per_node: Option<u32>,
         /// The number of partitions of the ring; excludes `per_node`.
         partitions: Option<u32>,
-        /// How partitions are assigned at the start.
+        /// How partitions are assigned at the start; with `"claimed"` as by Riak, also when members change.
         assignment: Assignment = "random",
     }
     at_most_one ["per_node", "partitions"];
@@ -219,6 +219,7 @@ object! {
         /// Whether a key belongs to the first token at or after it, or strictly after it.
         boundary: Boundary = "at_or_after",
         /// What a preference list keeps distinct where there are enough; `"regions"` spreads over regions, then racks.
+        /// With `"partitions"` one node may be several replicas or stand-ins, as with Riak's vnodes.
         spread: Spread = "regions",
         /// Whether nodes get tokens in proportion to their capacity.
         by_capacity: bool = true,
@@ -331,9 +332,9 @@ words! {
     Quorum { Sloppy = "sloppy", Strict = "strict" }
     Counting { Count = "count", Ignore = "ignore" }
     StampClock { Node = "node", Wall = "wall", Client = "client", Lamport = "lamport" }
-    Assignment { Random = "random", Striped = "striped" }
+    Assignment { Random = "random", Striped = "striped", Claimed = "claimed" }
     HashKind { Md5 = "md5", Murmur3 = "murmur3", Siphash = "siphash" }
     Boundary { AtOrAfter = "at_or_after", After = "after" }
-    Spread { Regions = "regions", Racks = "racks", Nodes = "nodes" }
+    Spread { Regions = "regions", Racks = "racks", Nodes = "nodes", Partitions = "partitions" }
     NextCounter { LocalMax = "local_max", Context = "context", Merged = "merged" }
 }

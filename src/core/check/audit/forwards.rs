@@ -38,6 +38,10 @@ fn candidates(
     passes: impl Fn(NodeId) -> bool,
 ) -> SmallVec<[NodeId; 4]> {
     let (ring, segment) = (&at.placement.ring, at.segment(key));
+    if ring.has_vnodes() {
+        let within = if profile.quorum == Quorum::Strict { profile.n.into() } else { usize::MAX };
+        return ring.vnodes(segment).take(within).filter(|&node| passes(node)).take(profile.n.into()).collect();
+    }
     let owners = ring.replicas_of(segment, profile.n.into());
     let list = if profile.quorum == Quorum::Strict { owners } else { ring.list(segment) };
     list.iter().copied().filter(|&node| passes(node)).take(owners.len()).collect()

@@ -14,7 +14,7 @@ use crate::kernel::dist::Dist;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::wording::length;
-use crate::node::message::Message;
+use crate::node::message::{Message, RelayedCopy};
 use crate::node::outputs::{Output, Wake};
 use crate::protocol::disk::FailingAccess;
 use crate::protocol::note::Note;
@@ -41,6 +41,9 @@ pub(super) struct Replica {
 }
 
 fn answers(answer: &Message, question: &Message) -> bool {
+    if answer.vnode() != question.vnode() {
+        return false;
+    }
     match (answer, question) {
         (Message::ReadReply { request, part, .. }, Message::Read { request: asked, part: wanted, .. }) => {
             request == asked && part == wanted
@@ -142,9 +145,11 @@ impl Replica {
     }
 
     fn on_question(&mut self, at: &Moment<'_>, mail: Mail<'_>) {
-        let (from, message) = match mail.message {
+        let mut note =
+            |from, message| self.questions.push_back(Question { from, message, came_at: at.now, may_be_lost: false });
+        match mail.message {
             Message::Read { .. } | Message::Write { .. } | Message::Repair { .. } | Message::Hints { .. } => {
-                (mail.node(), mail.message.clone())
+                note(mail.node(), mail.message.clone());
             }
             Message::Relay(relay) => {
                 for copy in relay.copies.iter().filter(|copy| copy.node != at.me) {
@@ -157,13 +162,14 @@ impl Replica {
                         at.names().node(copy.node)
                     );
                 }
-                let Some(copy) = relay.copies.iter().find(|copy| copy.node == at.me) else { return };
-                let (request, key, version) = (relay.request, relay.key, relay.version.clone());
-                (relay.coordinator, Message::Write { request, key, owner: copy.owner, durable: copy.durable, version })
+                for copy in relay.copies.iter().filter(|copy| copy.node == at.me) {
+                    let (request, key, version) = (relay.request, relay.key, relay.version.clone());
+                    let RelayedCopy { vnode, owner, durable, .. } = *copy;
+                    note(relay.coordinator, Message::Write { request, vnode, key, owner, durable, version });
+                }
             }
-            _ => return,
-        };
-        self.questions.push_back(Question { from, message, came_at: at.now, may_be_lost: false });
+            _ => {}
+        }
     }
 
     /// Storage works as long as it has questions.
@@ -279,18 +285,21 @@ fn on_read(at: &Moment<'_>, (key, as_owner): (KeyId, bool), answer: &Message, ri
     };
     require!(at, ReplicasAnswerHonestly, !must_fail, "read {name} from a failing disk");
     require!(at, RecoveryWaitsForHints, !at.here.waits_for_hints(), "served {name} while it waits for its hints");
+    let is_beside_owner =
+        !as_owner && answer.vnode() > 0 && at.protocol().hints.is_some() && at.owners(key).contains(&at.me);
+    let table = if is_beside_owner { &[] } else { at.here.versions(key) };
     let changes = |note: &&Note| matches!(note, Note::Applied { .. } | Note::HintStored { .. } | Note::Reaped { .. });
     require!(
         at,
         ReplicasAnswerHonestly,
-        shows_all(at, key, siblings) || at.notes.iter().any(changes),
+        shows_all(at, key, table, siblings) || at.notes.iter().any(changes),
         "answered for {name} with other than it holds"
     );
 }
 
 /// Whether an answer has all versions of the table and of the hints that a stand-in serves, and no others.
-fn shows_all(at: &Moment<'_>, key: KeyId, answer: &Siblings) -> bool {
-    let (table, hints) = (at.here.versions(key), at.here.hints());
+fn shows_all(at: &Moment<'_>, key: KeyId, table: &[Version], answer: &Siblings) -> bool {
+    let hints = at.here.hints();
     if !hints.has_key(key) || at.protocol().coordinators_hint() {
         return answer.same(table);
     }

@@ -286,18 +286,22 @@ impl Open {
     }
 
     fn on_question(&mut self, at: &Moment<'_>, mail: Mail<'_>) {
+        let replica = (mail.node(), mail.message.vnode());
         let (key, version) = match mail.message {
             Message::Read { key, part, as_owner, .. } => {
-                self.on_part_asked(at, mail.node(), *part);
-                self.targets.on_read(at, mail.node(), *as_owner);
+                self.on_part_asked(at, replica, *part);
+                self.targets.on_read(at, replica, *as_owner);
                 (key, None)
             }
             Message::Write { key, owner, durable, version, .. } => {
-                self.targets.on_write(at, mail.node(), *owner, *durable);
+                self.targets.on_write(at, replica, *owner, *durable);
                 (key, Some(version))
             }
             Message::Relay(relay) => {
-                relay.copies.iter().for_each(|copy| self.targets.on_write(at, copy.node, copy.owner, copy.durable));
+                relay
+                    .copies
+                    .iter()
+                    .for_each(|copy| self.targets.on_write(at, (copy.node, copy.vnode), copy.owner, copy.durable));
                 (&relay.key, Some(&relay.version))
             }
             Message::Repair { key, owner, version, .. } => {
@@ -311,7 +315,7 @@ impl Open {
     }
 
     fn on_answer(&mut self, at: &Moment<'_>, mail: Mail<'_>, shared: &SharedRecords) {
-        let from = mail.node();
+        let from = (mail.node(), mail.message.vnode());
         let is_of_round = |part: &ReadPart| self.partial.is_second_round == (*part == ReadPart::DataAgain);
         match mail.message {
             Message::ReadReply { part, .. } if !is_of_round(part) => {}
@@ -323,12 +327,20 @@ impl Open {
                 let is_late_digest = *part == ReadPart::Digest && (self.gathered.is_some() || self.reply.is_some());
                 if self.targets.settle(from, if counts { State::Answered } else { State::NotFound }) && !is_late_digest
                 {
-                    self.answers.push((from, held.clone()));
+                    self.answers.push((from.0, held.clone()));
                 }
             }
             Message::WriteAck { stored: true, .. } => _ = self.targets.settle(from, State::Answered),
-            Message::RepairAck { version, .. } => self.repairs.on_ack(from, version),
+            Message::RepairAck { version, .. } => self.repairs.on_ack(from.0, version),
             Message::NotOwner { view, .. } => self.on_not_owner(at, from, view, shared),
+            Message::Refused(question) => match &**question {
+                Message::Relay(relay) => relay
+                    .copies
+                    .iter()
+                    .filter(|copy| copy.node == from.0)
+                    .for_each(|copy| self.on_failure(at, (copy.node, copy.vnode))),
+                _ => self.on_failure(at, from),
+            },
             _ => self.on_failure(at, from),
         }
         if self.gathered.is_none() && self.reply.is_none() && self.targets.have_answered(at) && self.knows_values() {
@@ -336,19 +348,19 @@ impl Open {
         }
     }
 
-    fn on_failure(&mut self, at: &Moment<'_>, from: NodeId) {
+    fn on_failure(&mut self, at: &Moment<'_>, from: (NodeId, u8)) {
         if self.targets.settle(from, State::Failed) && self.needs_replicas() {
             self.targets.replace(at, State::Failed);
         }
     }
 
     /// The answer of a former owner does not count, and a new owner is asked in its place.
-    fn on_not_owner(&mut self, at: &Moment<'_>, from: NodeId, view: &View, shared: &SharedRecords) {
-        let own = Some(at.placement).filter(|_| from == at.me);
+    fn on_not_owner(&mut self, at: &Moment<'_>, from: (NodeId, u8), view: &View, shared: &SharedRecords) {
+        let own = Some(at.placement).filter(|_| from.0 == at.me);
         let Some(placement) = own.or_else(|| shared.placements.get(&view.hash())) else { return };
         let n = at.protocol().profiles[usize::from(self.profile_id.0)].n;
         let owners = placement.ring.replicas_of(at.segment(self.key), n.into());
-        if self.is_write() && (owners.contains(&from) || self.targets.has_pending()) {
+        if self.is_write() && (owners.contains(&from.0) || self.targets.has_pending()) {
             self.targets.settle(from, State::Answered);
         } else if !(self.needs_replicas() && self.targets.redirect(at, from, owners)) {
             self.on_failure(at, from);
@@ -405,7 +417,12 @@ impl Open {
         }
         let need = if self.is_write() { self.profile.copies_at_ack() } else { self.profile.r };
         let owners = self.targets.owners.clone();
-        stale.on_quorum(self.op, Quorum { answered, owners, n: self.profile.n, need: if is_met { need } else { 0 } });
+        let shares_nodes =
+            self.targets.all().any(|it| it.vnode > 0 && it.owner.is_some() && answered.contains(&it.node));
+        stale.on_quorum(
+            self.op,
+            Quorum { answered, owners, shares_nodes, n: self.profile.n, need: if is_met { need } else { 0 } },
+        );
     }
 
     fn after_step(&mut self, at: &Moment<'_>, (is_first, is_open): (bool, bool), shared: &mut SharedRecords) {

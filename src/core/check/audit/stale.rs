@@ -28,6 +28,8 @@ pub(super) struct Quorum {
     pub answered: SmallVec<[NodeId; 4]>,
     /// The first N of the coordinator's preference list.
     pub owners: SmallVec<[NodeId; 4]>,
+    /// Whether an answer may be that of a stand-in, which does not see what else its node holds.
+    pub shares_nodes: bool,
     pub n: u8,
     /// The answers that the configuration promises.
     pub need: u8,
@@ -223,14 +225,22 @@ fn has_cause(
         let ring = &placement.ring;
         let owners: SmallVec<[NodeId; 4]> =
             ring.replicas_of(finished.nodes.keys.segment(finished.key), ring.replicas()).into();
-        Quorum { answered: owners.clone(), n: owners.len() as u8, need: owners.len() as u8, owners }
+        Quorum {
+            answered: owners.clone(),
+            shares_nodes: false,
+            n: owners.len() as u8,
+            need: owners.len() as u8,
+            owners,
+        }
     });
     let has_lost = |node: &NodeId| {
         copies[node.index()].get(finished.key).and_then(|copy| copy.lost_at).is_some_and(|at| at >= acked.sent_at)
     };
     let explains = |write: &Quorum, read: &Quorum| {
         let mut common = write.answered.iter().filter(|node| read.answered.contains(node)).peekable();
-        if common.peek().is_some() {
+        if read.shares_nodes || write.shares_nodes {
+            return true;
+        } else if common.peek().is_some() {
             // A coordinator that keeps a hint does not serve it, but then it is not among those that answered.
             return common.all(has_lost);
         }

@@ -52,7 +52,10 @@ impl Judge<'_> {
     pub(super) fn on_counted(&mut self, node: NodeId, asked: Asked, from: &[NodeId], need: u8) {
         let mut replicas: SmallVec<[NodeId; 4]> = from.iter().copied().collect();
         replicas.sort_unstable();
-        replicas.dedup();
+        // The auditor tells the vnodes of one node apart.
+        if !self.config.ring.has_vnodes() {
+            replicas.dedup();
+        }
         let stray = replicas.iter().find(|&&replica| self.answers.has_given(replica, node, asked) == Some(false));
         let (is_short, stray) = (replicas.len() < usize::from(need), stray.map(|&replica| self.node_name(replica)));
         if !is_short && stray.is_none() {

@@ -216,6 +216,7 @@ impl Judge<'_> {
                 && self.conditions.could_answer(config, asker, id, began)
         };
         let needed = if is_write { profile.copies_at_ack() } else { profile.r };
+        let needed = if config.ring.has_vnodes() { needed.min(1) } else { needed };
         let count = (0..config.node_names.len() as u32).map(NodeId).filter(could_answer).take(needed.into()).count();
         if count < usize::from(needed) {
             let (node, key) = (self.node_name(coordinator), self.key_name(key));

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use smallvec::SmallVec;
 
-use crate::kernel::ids::{Endpoint, KeyId, NodeId};
+use crate::kernel::ids::{Endpoint, KeyId, NodeId, SegmentId};
 use crate::kernel::rng::{Purpose, tag};
 use crate::kernel::time::SimTime;
 use crate::node::Context;
@@ -12,11 +12,11 @@ use crate::node::members::heartbeat;
 use crate::node::message::{Message, Put};
 use crate::node::outputs::{Asked, Timer};
 use crate::node::request::tally::{Request, Work};
-use crate::node::request::{Requests, profile, profile_on};
+use crate::node::request::{Requests, profile, profile_on, vnodes};
 use crate::protocol::config::{Coordination, Profile, ProfileId, Quorum, Unavailable, WriteCoordinator};
 use crate::protocol::marks::Mark;
 use crate::protocol::operation::{Outcome, RequestId};
-use crate::ring::Placement;
+use crate::ring::{Placement, Ring};
 
 /// A client's write as it comes in.
 pub(in crate::node) struct Arrival {
@@ -62,12 +62,34 @@ fn able_to_coordinate(
     list.iter().copied().filter(move |&node| is_healthy(node)).take(n)
 }
 
+/// The same where a node may have several of the N places.
+#[inline(never)]
+fn able_vnodes(
+    ring: &Ring,
+    segment: SegmentId,
+    profile: Profile,
+    is_healthy: &dyn Fn(NodeId) -> bool,
+) -> SmallVec<[NodeId; 8]> {
+    let mut able = SmallVec::new();
+    for node in able_to_coordinate(&vnodes::list(ring, segment, profile.n, is_healthy), profile, is_healthy) {
+        if !able.contains(&node) {
+            able.push(node);
+        }
+    }
+    able
+}
+
 /// Whether this node may coordinate a write of the key.
 fn may_coordinate(cx: &Context, placement: &Placement, key: KeyId, id: ProfileId) -> bool {
     if cx.is_within_client() {
         return true;
     }
-    let list = placement.ring.list(cx.commons.keys.segment(key));
+    let (ring, segment) = (&placement.ring, cx.commons.keys.segment(key));
+    let list = if ring.has_vnodes() {
+        &able_vnodes(ring, segment, profile(cx, id), &|node| cx.trusts(node))[..]
+    } else {
+        ring.list(segment)
+    };
     let mut able = able_to_coordinate(list, profile_on(cx, placement, id), |node| cx.trusts(node));
     match cx.commons.config.coordination.write_coordinator {
         WriteCoordinator::Contacted => true,
@@ -84,6 +106,9 @@ fn candidates(cx: &Context, placement: &Placement, asked: Asked, tried: &[NodeId
     let (ring, segment) = (&placement.ring, cx.commons.keys.segment(asked.key));
     let among = |passes: &dyn Fn(NodeId) -> bool| -> SmallVec<[NodeId; 8]> {
         let passes = |node| passes(node) && !tried.contains(&node);
+        if ring.has_vnodes() {
+            return able_vnodes(ring, segment, profile(cx, asked.profile), &passes);
+        }
         able_to_coordinate(ring.list(segment), profile_on(cx, placement, asked.profile), passes).collect()
     };
     let healthy = among(&|node| cx.trusts(node));

@@ -24,6 +24,8 @@ pub struct Repairing {
 pub struct Read {
     /// The answers of this round: who holds what.
     pub replies: SmallVec<[(NodeId, Siblings); 3]>,
+    /// Which of them are of stand-ins, and for whom.
+    pub stand_ins: Vec<(usize, NodeId)>,
     /// What a blocking read waits for, once it has found out that it must.
     pub repairing: Option<Box<Repairing>>,
     /// Whether it repairs what it finds stale.
@@ -51,7 +53,7 @@ fn is_value(target: &Target) -> bool {
 impl Read {
     #[inline(always)]
     pub fn new(repairs: bool) -> Read {
-        Read { replies: SmallVec::new(), repairing: None, repairs, is_second_round: false }
+        Read { replies: SmallVec::new(), stand_ins: Vec::new(), repairing: None, repairs, is_second_round: false }
     }
 
     /// Whether all answers are the same.
@@ -72,6 +74,9 @@ impl Read {
         }
         // A late digest that differs does not tell which version is newer.
         if !is_decided || is_value(target) {
+            if let Some(owner) = target.owner {
+                self.stand_ins.push((self.replies.len(), owner));
+            }
             self.replies.push((target.node, held));
         }
     }
@@ -115,6 +120,7 @@ impl Read {
     pub fn ask_again(&mut self, targets: &mut [Target]) -> SmallVec<[usize; 4]> {
         self.is_second_round = true;
         self.replies.clear();
+        self.stand_ins.clear();
         let mut places = SmallVec::new();
         for (place, target) in targets.iter_mut().enumerate() {
             if !matches!(target.standing, Standing::Failed | Standing::Replaced) {
@@ -154,8 +160,14 @@ mod tests {
         let old = world.version(0, &[], Value::Blob(1));
         let new = world.version(0, std::slice::from_ref(&old), Value::Blob(2));
         let scheme = world.commons.config.versioning.scheme;
-        let target =
-            |(node, &part)| Target { node: NodeId(node), owner: None, counts: true, standing: Standing::Waiting, part };
+        let target = |(node, &part)| Target {
+            node: NodeId(node),
+            vnode: 0,
+            owner: None,
+            counts: true,
+            standing: Standing::Waiting,
+            part,
+        };
         let (client, op) = (Endpoint::node(NodeId(0)), OpId(0));
         let asked = Asked { client, op, attempt: 0, key: KeyId(0), profile: ProfileId(0) };
         let targets = (0..).zip(parts).map(target).collect();
@@ -168,7 +180,7 @@ mod tests {
                 Nothing => Some(Siblings::new()),
                 Error => None,
             };
-            let place = request.add(NodeId(node), held.is_some()).expect("it was asked");
+            let place = request.add((NodeId(node), 0), held.is_some()).expect("it was asked");
             held.into_iter().for_each(|held| read.take(&mut request.targets[place], held, not_found, false));
             request.counted = request.targets.iter().filter(|one| one.standing == Standing::Answered).count() as u8;
             steps.push(match request.enough() {

@@ -8,14 +8,20 @@ use crate::node::message::ReadPart;
 use crate::node::outputs::Asked;
 use crate::node::request::quorum::{self, Access};
 use crate::node::request::selector::Question;
-use crate::node::request::tally::{Standing, Target, Work};
+use crate::node::request::tally::{Replica, Standing, Target, Work};
 use crate::node::request::{Requests, ask, profile, question, set_later_timer};
 use crate::protocol::operation::RequestId;
 use crate::ring::View;
 
 impl Requests {
     /// A replica says that by this view it is no owner.
-    pub(in crate::node) fn on_not_owner(&mut self, cx: &mut Context, from: NodeId, id: RequestId, view: &View) {
+    pub(in crate::node) fn on_not_owner(
+        &mut self,
+        cx: &mut Context,
+        replica @ (from, _): Replica,
+        id: RequestId,
+        view: &View,
+    ) {
         if let Some(selector) = &mut self.selector {
             // The message does not say which round it answers.
             for part in [ReadPart::Data, ReadPart::DataAgain] {
@@ -31,7 +37,7 @@ impl Requests {
         if access == Access::Write && (owners.contains(&from) || is_pending || mutant::is(Mutant::M55)) {
             // An operation with a larger N of its own reaches beyond the owners, and so does one with pending replicas.
             // Those have raised W in the place of whoever gives the range up, who therefore counts.
-            return self.on_write_ack(cx, from, id, true);
+            return self.on_write_ack(cx, replica, id, true);
         }
         let is_needed = access == Access::Write || !request.replied;
         let ask = ask(cx, owners, profile, access);
@@ -43,11 +49,11 @@ impl Requests {
             |&&node: &&NodeId| !request.has_tried(node) && (cx.trusts(node) || !cx.commons.certain) && is_useful(node);
         let Some(&new_owner) = owners.iter().find(may_ask).filter(|_| is_needed) else {
             return match access {
-                Access::Read => self.on_read_reply(cx, from, id, None),
-                Access::Write => self.on_write_ack(cx, from, id, false),
+                Access::Read => self.on_read_reply(cx, replica, id, None),
+                Access::Write => self.on_write_ack(cx, replica, id, false),
             };
         };
-        let Some(index) = request.add(from, false) else { return };
+        let Some(index) = request.add(replica, false) else { return };
         request.targets[index].standing = Standing::Replaced;
         let part = request.targets[index].part;
         let target = Target { part, ..quorum::target(ask, new_owner, None) };

@@ -32,7 +32,12 @@ impl Requests {
         for places in remote.chunk_by(|&one, &other| region_at(one) == region_at(other)) {
             let copy = |&place: &usize| {
                 let target = request.targets[place];
-                RelayedCopy { node: target.node, owner: target.owner, durable: is_durable(cx, place) }
+                RelayedCopy {
+                    node: target.node,
+                    vnode: target.vnode,
+                    owner: target.owner,
+                    durable: is_durable(cx, place),
+                }
             };
             let copies: Vec<RelayedCopy> = places.iter().map(copy).collect();
             // A suspect relays only if all are.
@@ -56,7 +61,9 @@ impl Requests {
         let places: SmallVec<[usize; 4]> =
             (0..request.targets.len()).filter(|&place| is_left_out(request.targets[place].node)).collect();
         self.send_copies(cx, relay.request, places.into_iter());
-        self.on_write_ack(cx, from, relay.request, false);
+        for copy in relay.copies.iter().filter(|copy| copy.node == from) {
+            self.on_write_ack(cx, (from, copy.vnode), relay.request, false);
+        }
     }
 }
 
@@ -69,7 +76,8 @@ pub(in crate::node) fn on_relay(cx: &mut Context, (op, attempt): (OpId, u16), re
         let forwarded = RelayedWrite { coordinator, request, key, version: version.clone(), copies: vec![copy] };
         cx.out.send(Endpoint::node(copy.node), op, attempt, Message::Relay(Box::new(forwarded)));
     }
-    let RelayedCopy { owner, durable, .. } = *copies.iter().find(|copy| copy.node == me).expect("it is for this node");
-    let work = JobWork::Asked(Message::Write { request, key, owner, durable, version });
-    cx.submit(Job { from: coordinator, op, attempt, work });
+    for &RelayedCopy { vnode, owner, durable, .. } in copies.iter().filter(|copy| copy.node == me) {
+        let work = JobWork::Asked(Message::Write { request, vnode, key, owner, durable, version: version.clone() });
+        cx.submit(Job { from: coordinator, op, attempt, work });
+    }
 }

@@ -6,7 +6,7 @@ use crate::node::Context;
 use crate::node::message::{Message, Put};
 use crate::node::outputs::Asked;
 use crate::node::request::read::Read;
-use crate::node::request::tally::{Target, Work};
+use crate::node::request::tally::Work;
 use crate::node::request::{Requests, versions};
 use crate::protocol::config::StandIns;
 use crate::protocol::marks::Mark;
@@ -23,11 +23,11 @@ pub(super) struct Repair {
 }
 
 /// Who lacks what. A stand-in's answer helps to know what is newest, whether or not it is repaired itself.
-pub(super) fn plan_repairs(cx: &mut Context, targets: &[Target], held: &[(NodeId, Siblings)]) -> Vec<Repair> {
+pub(super) fn plan_repairs(cx: &mut Context, Read { replies: held, stand_ins, .. }: &Read) -> Vec<Repair> {
     let passes_over = cx.commons.config.read_repair.is_some_and(|repair| repair.stand_ins == StandIns::PassedOver);
     let mut plan = Vec::new();
-    for (to, lacking) in version::read_repair_plan(cx.commons.config.versioning.scheme, held) {
-        let owner = targets.iter().find(|target| target.node == to).and_then(|target| target.owner);
+    for (place, lacking) in version::read_repair_plan(cx.commons.config.versioning.scheme, held) {
+        let (to, owner) = (held[place].0, stand_ins.iter().find(|(at, _)| *at == place).map(|(_, owner)| *owner));
         if held.iter().any(|(node, _)| Some(*node) == owner) {
             // The owner has answered after all and is repaired directly. It needs no hint.
             continue;

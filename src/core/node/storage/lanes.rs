@@ -69,18 +69,20 @@ impl Context<'_> {
         let storage = &self.commons.config.storage;
         match job.work {
             _ if !storage.workers_per_partition || storage.workers.is_none() => None,
-            JobWork::Asked(Message::Read { key, .. }) => Some(self.partition_of(key, self.id)),
+            JobWork::Asked(Message::Read { key, vnode, .. } | Message::Write { key, vnode, owner: None, .. }) => {
+                Some(self.partition_of(key, self.id, vnode))
+            }
             JobWork::Asked(Message::Write { key, owner, .. } | Message::Repair { key, owner, .. }) => {
-                Some(self.partition_of(key, owner.unwrap_or(self.id)))
+                Some(self.partition_of(key, owner.unwrap_or(self.id), 0))
             }
             JobWork::Asked(_) | JobWork::Background { .. } => None,
         }
     }
 
-    /// The partition by which a node is in the preference list of a key: its first one from the key on.
-    fn partition_of(&mut self, key: KeyId, node: NodeId) -> SegmentId {
+    /// The partition by which a node is in the preference list of a key: its first one from the key on, or a later vnode.
+    fn partition_of(&mut self, key: KeyId, node: NodeId, vnode: u8) -> SegmentId {
         let (placement, first) = (self.placement(), self.commons.keys.segment(key));
-        let mut onward = (first.0..first.0 + REACH).map(|segment| SegmentId(segment % placement.ring.segments()));
-        onward.find(|&segment| placement.ring.list(segment)[0] == node).unwrap_or(first)
+        let onward = (first.0..first.0 + REACH).map(|segment| SegmentId(segment % placement.ring.segments()));
+        onward.filter(|&segment| placement.ring.list(segment)[0] == node).nth(vnode.into()).unwrap_or(first)
     }
 }

@@ -297,6 +297,7 @@ mod tests {
             op: OpId(u64::from(number)),
             attempt: 0,
             work: JobWork::Asked(Message::Read {
+                vnode: 0,
                 request: RequestId(0),
                 key: KeyId(0),
                 as_owner: true,

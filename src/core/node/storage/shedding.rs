@@ -26,10 +26,10 @@ pub(super) fn refuse(cx: &mut Context, job: Job) -> Option<Done> {
     cx.stats.queue_refused += 1;
     cx.out.note(|| note_of(&job, None));
     let answer = match job.work {
-        JobWork::Asked(Message::Read { request, part, .. }) => {
-            Message::ReadReply { request, siblings: None, part, queue_length: 0, service: Span::ZERO }
+        JobWork::Asked(Message::Read { request, vnode, part, .. }) => {
+            Message::ReadReply { request, vnode, siblings: None, part, queue_length: 0, service: Span::ZERO }
         }
-        JobWork::Asked(Message::Write { request, .. }) => Message::WriteAck { request, stored: false },
+        JobWork::Asked(Message::Write { request, vnode, .. }) => Message::WriteAck { request, vnode, stored: false },
         _ => return None,
     };
     respond(cx, job.from, (job.op, job.attempt), answer)

@@ -21,7 +21,7 @@ pub(super) struct PartialRead {
     /// The owners that were trusted when it began and that count for its level, in the order of the preference list.
     candidates: SmallVec<[NodeId; 4]>,
     /// The nodes that were asked for a digest in this round.
-    digests: SmallVec<[NodeId; 4]>,
+    digests: SmallVec<[(NodeId, u8); 4]>,
     pub is_second_round: bool,
     /// The latest time for its speculative retry, until that time has come.
     pub hedge_due: Option<SimTime>,
@@ -44,7 +44,7 @@ impl Open {
     /// How many of the answers that count are values.
     fn values(&self) -> usize {
         let answered = self.targets.all().filter(|target| target.state == State::Answered);
-        answered.filter(|target| !self.partial.digests.contains(&target.node)).count()
+        answered.filter(|target| !self.partial.digests.contains(&(target.node, target.vnode))).count()
     }
 
     /// Whether the answers show what every replica among them holds.
@@ -71,12 +71,12 @@ impl Open {
             && held().iter().all(Version::is_tombstone)
     }
 
-    pub(super) fn on_part_asked(&mut self, at: &Moment<'_>, node: NodeId, part: ReadPart) {
+    pub(super) fn on_part_asked(&mut self, at: &Moment<'_>, replica: (NodeId, u8), part: ReadPart) {
         let name = at.names().key(self.key);
         if part == ReadPart::Digest {
             let is_allowed = at.protocol().reads.digests && !self.partial.is_second_round;
             require!(at, RequestsReachReplicas, is_allowed, "asked for a digest of {name} out of turn");
-            self.partial.digests.push(node);
+            self.partial.digests.push(replica);
         } else if part == ReadPart::DataAgain && !std::mem::replace(&mut self.partial.is_second_round, true) {
             let has_cause = self.is_undecided() && self.targets.have_answered(at);
             require!(at, RequestsReachReplicas, has_cause, "read {name} a second time without a cause");

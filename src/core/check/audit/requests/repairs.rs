@@ -27,7 +27,8 @@ pub(super) struct Repairs {
 
 impl Repairs {
     pub fn on_ack(&mut self, from: NodeId, version: &Version) {
-        self.unacknowledged.retain(|(node, sent)| *node != from || sent != version);
+        let place = self.unacknowledged.iter().position(|(node, sent)| *node == from && sent == version);
+        place.map(|place| self.unacknowledged.swap_remove(place));
     }
 
     pub fn is_blocked(&self) -> bool {

@@ -27,6 +27,7 @@ pub(super) enum State {
 #[derive(Clone, Copy)]
 pub(super) struct Target {
     pub node: NodeId,
+    pub vnode: u8,
     /// The owner that it stands in for; itself if that is not known.
     pub owner: Option<NodeId>,
     pub state: State,
@@ -43,6 +44,8 @@ pub(super) struct Targets {
     is_strict: bool,
     /// The first N of the preference list when the request began.
     pub owners: SmallVec<[NodeId; 4]>,
+    /// The same with each node as often as it owns one of the N vnodes.
+    votes: Vec<NodeId>,
     /// The nodes that were receiving the range then, and whether each has been sent the write.
     gaining: SmallVec<[(NodeId, bool); 2]>,
     /// Whether their answers count.
@@ -86,11 +89,12 @@ impl Targets {
         let gaining =
             gaining.filter(|&&node| at.placement.ring.is_member(node) || !at.here.has_forgotten(config, at.now, node));
         let mut targets = Targets {
-            is_plain: is_plain(config, profile, is_write),
+            is_plain: is_plain(config, profile, is_write) && !at.config.ring.has_vnodes(),
             key,
             is_write,
             is_strict: profile.quorum == Quorum::Strict,
             owners: owners.into(),
+            votes: at.placement.ring.votes_of(segment, profile.n.into()),
             gaining: gaining.map(|&node| (node, false)).collect(),
             adds_pending: config.pending == Pending::Add,
             quotas: profile.level(is_write).quotas(config.copies(profile), at.geography.region_of(at.me, op)),
@@ -123,7 +127,7 @@ impl Targets {
     }
 
     fn add(&mut self, at: &Moment<'_>, node: NodeId, owner: Option<NodeId>) {
-        self.list.push(Target { node, owner, state: State::Waiting, asked_at: at.now, is_sent: false });
+        self.list.push(Target { node, vnode: 0, owner, state: State::Waiting, asked_at: at.now, is_sent: false });
     }
 
     /// Adds the next trusted node of the preference list in the place of an owner, where the quorum has stand-ins.
@@ -156,14 +160,14 @@ impl Targets {
     }
 
     /// Expects one of the new owners to be asked in the place of a former one. Returns whether there is one.
-    pub fn redirect(&mut self, at: &Moment<'_>, from: NodeId, owners: &[NodeId]) -> bool {
+    pub fn redirect(&mut self, at: &Moment<'_>, (from, vnode): (NodeId, u8), owners: &[NodeId]) -> bool {
         let region = |node: NodeId| Some(at.geography.regions[node.index()]);
         let is_regional = self.quotas.iter().any(|quota| quota.region == region(from));
         let counts = |node| self.is_write || node != at.me || at.protocol().own_ack == Counting::Count;
         let is_useful = |node| counts(node) && (!is_regional || region(node) == region(from));
         let may_ask = |&&node: &&NodeId| !self.has(node) && (at.trusts(node) || may_err(at)) && is_useful(node);
         let Some(&new) = owners.iter().find(may_ask) else { return false };
-        if self.settle(from, State::Replaced) {
+        if self.settle((from, vnode), State::Replaced) {
             self.add(at, new, None);
         }
         true
@@ -188,9 +192,10 @@ impl Targets {
     }
 
     /// Takes the answer of a node. Returns whether it was asked, and had not answered.
-    pub fn settle(&mut self, node: NodeId, state: State) -> bool {
-        let is_it =
-            |target: &&mut Target| target.node == node && matches!(target.state, State::Waiting | State::Silent);
+    pub fn settle(&mut self, (node, vnode): (NodeId, u8), state: State) -> bool {
+        let is_it = |target: &&mut Target| {
+            target.node == node && target.vnode == vnode && matches!(target.state, State::Waiting | State::Silent)
+        };
         self.list.iter_mut().find(is_it).map(|target| target.state = state).is_some()
     }
 
@@ -209,9 +214,9 @@ impl Targets {
         }
     }
 
-    pub fn on_read(&mut self, at: &Moment<'_>, node: NodeId, as_owner: bool) {
-        let stands_in = !as_owner && !self.owners.contains(&node);
-        let Some(target) = self.on_question(at, node, stands_in.then_some(node)) else { return };
+    pub fn on_read(&mut self, at: &Moment<'_>, (node, vnode): (NodeId, u8), as_owner: bool) {
+        let stands_in = !as_owner && usize::from(vnode) >= self.votes.iter().filter(|owner| **owner == node).count();
+        let Some(target) = self.on_question(at, (node, vnode), stands_in.then_some(node)) else { return };
         let is_right = if as_owner {
             target.owner.is_none()
         } else {
@@ -220,7 +225,7 @@ impl Targets {
         require!(at, RequestsReachReplicas, is_right, "read from {} in the wrong role", at.names().node(node));
     }
 
-    pub fn on_write(&mut self, at: &Moment<'_>, node: NodeId, owner: Option<NodeId>, durable: bool) {
+    pub fn on_write(&mut self, at: &Moment<'_>, (node, vnode): (NodeId, u8), owner: Option<NodeId>, durable: bool) {
         self.durable -= i32::from(durable);
         let is_due = self.list.iter().any(|target| target.node == node && !target.is_sent);
         if let Some((_, is_sent)) = self.gaining.iter_mut().find(|(other, _)| *other == node) {
@@ -230,7 +235,7 @@ impl Targets {
                 return;
             }
         }
-        let Some(target) = self.on_question(at, node, owner) else { return };
+        let Some(target) = self.on_question(at, (node, vnode), owner) else { return };
         require!(
             at,
             RequestsReachReplicas,
@@ -240,12 +245,13 @@ impl Targets {
         );
     }
 
-    fn on_question(&mut self, at: &Moment<'_>, node: NodeId, owner: Option<NodeId>) -> Option<Target> {
-        if !self.is_plain && !self.has(node) {
-            self.add(at, node, owner);
+    fn on_question(&mut self, at: &Moment<'_>, (node, vnode): (NodeId, u8), owner: Option<NodeId>) -> Option<Target> {
+        let is_it = |target: &Target| target.node == node && target.vnode == vnode;
+        if !self.is_plain && !self.list.iter().any(is_it) {
+            self.list.push(Target { node, vnode, owner, state: State::Waiting, asked_at: at.now, is_sent: false });
         }
         // A write whose relay is refused is sent once more.
-        let target = self.list.iter_mut().find(|target| target.node == node && (!target.is_sent || !self.is_plain));
+        let target = self.list.iter_mut().find(|target| is_it(target) && (!target.is_sent || !self.is_plain));
         let names = at.names();
         require!(
             at,
@@ -341,8 +347,9 @@ impl Targets {
         if self.is_plain {
             return !self.can_begin(at);
         }
-        let trusted = self.owners.iter().copied().chain(self.pending()).filter(|node| at.trusts(*node));
-        let target = |node| Target { node, owner: None, state: State::Waiting, asked_at: at.now, is_sent: false };
+        let trusted = self.votes.iter().copied().chain(self.pending()).filter(|node| at.trusts(*node));
+        let target =
+            |node| Target { node, vnode: 0, owner: None, state: State::Waiting, asked_at: at.now, is_sent: false };
         let trusted: SmallVec<[Target; 4]> = trusted.map(target).collect();
         !self.are_enough(at, trusted.iter())
     }

@@ -1,0 +1,34 @@
+//! Requests that go to partitions rather than to nodes, as Riak's do (`riak_core_apl`). A node may then be asked several
+//! times, as an owner or as a stand-in, and each of its answers counts.
+
+use smallvec::SmallVec;
+
+use crate::kernel::ids::{NodeId, SegmentId};
+use crate::node::request::tally::Target;
+use crate::ring::Ring;
+
+/// The preference list with repeated nodes, long enough for a stand-in in the place of each owner that is not able.
+pub(super) fn list(ring: &Ring, segment: SegmentId, n: u8, is_able: impl Fn(NodeId) -> bool) -> SmallVec<[NodeId; 8]> {
+    let (mut list, mut missing) = (SmallVec::new(), n);
+    for node in ring.vnodes(segment) {
+        if missing == 0 {
+            break;
+        }
+        missing -= u8::from(is_able(node));
+        list.push(node);
+    }
+    list
+}
+
+/// Numbers the targets of each node, so that their answers can be told apart. Owners come first.
+pub(super) fn number(targets: &mut [Target]) {
+    for at in 1..targets.len() {
+        targets[at].vnode = targets[..at].iter().filter(|other| other.node == targets[at].node).count() as u8;
+    }
+}
+
+/// Lets the stand-ins on a node answer a read before its owners where both take equally long: Riak's storage engines find
+/// that a key is missing without reading the disk.
+pub(super) fn ask_stand_ins_first(targets: &mut [Target]) {
+    targets.sort_by_key(|target| target.owner.is_none() || target.vnode == 0);
+}

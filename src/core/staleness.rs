@@ -364,9 +364,12 @@ impl Staleness {
         let shown_version = self.shown(key, read);
         let mut ack = newest;
         let mut is_newest = true;
+        // What the deletes had seen whose effect the read shows. Once their tombstones are gone, no version stands for that.
+        let mut deleted: Vec<&Past> = Vec::new();
         loop {
             if ack.flags & PRESENT != 0 && ack.at <= sent_at {
-                let shown = self.shows(read, shown_version, ack);
+                let shown =
+                    self.shows(read, shown_version, ack) || deleted.iter().rev().any(|past| past.covers(ack.dot));
                 if is_newest {
                     verdict.newest_ack = (ack.flags & FIRST == 0).then_some(ack.at);
                     verdict.shows_newest = shown;
@@ -378,6 +381,8 @@ impl Staleness {
                     verdict.missed += 1;
                 } else if ack.flags & ALONE != 0 {
                     return verdict;
+                } else {
+                    deleted.extend(ack.deleted.as_deref());
                 }
             }
             if !is_newest && ack.all.as_ref().is_some_and(|all| have_seen_all(read, all)) {

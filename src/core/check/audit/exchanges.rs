@@ -82,11 +82,12 @@ impl Conversations {
                 let shares = keys.filter(|owners| owners.len() > 1).any(|owners| covers(at, owners, at.me));
                 // The repair of the last round may be between two exchanges.
                 let is_repairing = config.pairs == Pairs::All && self.closed_at == at.now;
-                let may_be_peers_turn = config.pairs == Pairs::OneRange;
+                // The turn may be the peer's, and all vnodes of a random range may be on this node.
+                let may_pass = config.pairs == Pairs::OneRange || at.placement.ring.has_vnodes();
                 require!(
                     at,
                     ExchangesRepair,
-                    !shares || is_repairing || may_be_peers_turn,
+                    !shares || is_repairing || may_pass,
                     "began no exchange in its anti-entropy round"
                 );
             }

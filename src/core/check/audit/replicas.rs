@@ -205,7 +205,7 @@ impl Replica {
         let Some(place) = self.questions.iter().position(is_it) else {
             return require!(at, ReplicasAnswerHonestly, false, "answered {} without a question", at.names().node(to));
         };
-        // A node may be asked twice for one write: as a pending replica, and as a stand-in.
+        // A node may be asked twice for one write or repair: as a replica, and as a stand-in.
         let is_clear = self.questions.iter().skip(place + 1).all(|question| !is_it(question));
         let Question { message: question, came_at, .. } = self.questions.remove(place).expect("it was found just now");
         if matches!((&question, at.wake), (Message::Read { .. }, Some(Wake::Storage(_)))) {
@@ -216,7 +216,7 @@ impl Replica {
         require!(at, ReplicasAnswerHonestly, is_done, "answered before its storage had done the work");
         match (&question, answer) {
             (Message::Read { key, as_owner, .. }, _) => on_read(at, (*key, *as_owner), answer, rings),
-            (Message::Write { .. }, _) if !is_clear => {}
+            (Message::Write { .. } | Message::Repair { .. }, _) if !is_clear => {}
             (Message::Write { key, owner, version, .. }, _) => {
                 on_write(at, (*key, *owner, version), answer, (rings, hints))
             }

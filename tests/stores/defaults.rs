@@ -55,7 +55,7 @@ fn objects_merge_field_by_field_and_other_forms_replace() {
         (json!("off"), &json!("3h"))
     );
     let ring = field("riak-3", "cluster.ring.equal_partitions", json!({ "per_node": 4 }));
-    assert_eq!(ring, json!({ "per_node": 4, "assignment": "striped" }));
+    assert_eq!(ring, json!({ "per_node": 4, "assignment": "claimed" }));
 }
 
 #[test]

@@ -28,7 +28,6 @@ fn known_mismatches_are_mended_or_named_in_their_run() {
         ("hints-for-a-removed-node", "hints for a node that has been removed"),
         ("each-quorum-read", "reads at `each_quorum`"),
         ("wiped-node-restarts", "lost its disk"),
-        ("fallbacks-share-a-node", "Riak would have answered"),
         ("delete-without-context", "a delete without a context"),
         ("sibling-limit", "100 siblings"),
     ];

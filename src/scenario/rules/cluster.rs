@@ -6,6 +6,7 @@ use crate::kernel::time::Span;
 use crate::measure::wording::{self, counted};
 use crate::network::Leg;
 use crate::protocol::config::{Counting, Deliver, Flush, HintHolder};
+use crate::ring::Spread;
 use crate::scenario::errors::suggestion;
 use crate::scenario::levels::{Own, Replicas};
 use crate::scenario::properties::{has_writes, weakest_quorum};
@@ -201,7 +202,11 @@ fn hints(rules: &mut Rules<'_>) {
             "no hints are stored: a strict quorum has no stand-ins (with `cluster.replication.stand_in_acks` \"ignore\" \
              they store hints that do not count towards W)",
         );
-    } else if has_stand_ins && (are_given || are_needed) && holders == cluster.replication.n as usize {
+    } else if has_stand_ins
+        && (are_given || are_needed)
+        && holders == cluster.replication.n as usize
+        && cluster.placement.spread != Spread::Partitions
+    {
         rules.notice(
             "cluster.hints",
             format!(

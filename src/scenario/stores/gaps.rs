@@ -6,12 +6,12 @@ use crate::kernel::time::Span;
 use crate::measure::metrics::{FailureReason, MetricOp, Stat};
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::admin::{Admin, Task};
-use crate::protocol::config::{Deletes, Quorum};
+use crate::protocol::config::Deletes;
 use crate::protocol::disk::{DiskFate, FailingAccess};
 use crate::protocol::level::Scope as Of;
 use crate::scenario::decode::Decode;
 use crate::scenario::levels::Demands;
-use crate::scenario::spec::{Action, PutContext, Spec};
+use crate::scenario::spec::{Action, PutContext, Spec, Versioning};
 use crate::scenario::world::{World, any_action};
 use crate::workload::config::ContextRule;
 
@@ -90,8 +90,9 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         RIAK,
-        Sign::Run(lacks_stand_ins),
-        "several fallbacks can share a node, so Riak would have answered requests that fail here as `too_few_replicas`",
+        Sign::Scenario(|spec| matches!(spec.cluster.versioning, Versioning::VectorClock(_))),
+        "without dots, a put that overlaps another brings back the siblings that the other replaced; here they stay replaced, so \
+         a contended key has up to five times too few",
     ),
     gap(
         RIAK,
@@ -120,6 +121,21 @@ const GAPS: &[Gap] = &[
         RIAK,
         Sign::Run(|_, run| run.stats(&Scope::default()).hints_delivered > 0),
         "a node takes part in two handoffs at a time, which delay its requests; here any number run beside them",
+    ),
+    gap(
+        RIAK,
+        Sign::Run(|_, run| !run.end().changes.is_empty()),
+        "a join or leave takes about 2 s for each partition that moves, even with little data; here only the data takes time",
+    ),
+    gap(
+        RIAK,
+        Sign::None,
+        "an empty vnode answers sooner than one with the key, so false \"not found\" is up to twice as frequent as here",
+    ),
+    gap(
+        &Store::ALL,
+        Sign::None,
+        "TCP also sends again after random loss, and between clients and nodes; here only after a cut between nodes",
     ),
     gap(BOTH, Sign::None, "compaction, garbage collection and disk time by size; `slow` and `pause` come near"),
     gap(BOTH, Sign::None, "TTLs, batches, lightweight transactions, timestamps per cell, a retry at a lower level"),
@@ -180,15 +196,6 @@ fn reads_time_out_at_coordinators(config: &RunConfig, run: &Measured) -> bool {
 fn removes_after_hints(_: &RunConfig, run: &Measured) -> bool {
     let removes = |change: &Admin| !matches!(change, Admin::Join(_));
     run.end().changes.iter().any(removes) && run.stats(&Scope::default()).hints_created > 0
-}
-
-fn lacks_stand_ins(config: &RunConfig, run: &Measured) -> bool {
-    let needs_owners = |of_writes| config.node.profiles.iter().any(|profile| profile.level(of_writes).has(Of::Owners));
-    let is_sloppy = config.node.profiles.iter().all(|profile| profile.quorum == Quorum::Sloppy);
-    let lacks = |op| failures(run, op, FailureReason::TooFewReplicas) > 0.0;
-    let reads_fail = any_disk_error(config);
-    is_sloppy
-        && (lacks(MetricOp::Get) && !needs_owners(false) && !reads_fail || lacks(MetricOp::Put) && !needs_owners(true))
 }
 
 fn any_disk_error(config: &RunConfig) -> bool {

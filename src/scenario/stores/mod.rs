@@ -57,7 +57,7 @@ impl Store {
     /// All of them.
     pub const ALL: [Store; 4] = [Store::Cassandra41, Store::Cassandra50, Store::ScyllaDb6, Store::Riak3];
 
-    /// Its defaults: `cluster`, and under `clients` those of every group.
+    /// Its defaults: `cluster`, `network`, and under `clients` those of every group.
     pub fn defaults(self) -> serde_json::Value {
         let text = match self {
             Store::Cassandra41 | Store::Cassandra50 => include_str!("cassandra-4.1.json"),
@@ -71,6 +71,17 @@ impl Store {
         defaults
     }
 
+    /// Its defaults in `cluster` for forms that it has only if a file chooses them.
+    fn other_forms(self) -> serde_json::Value {
+        match self {
+            // `riak_object:update` merges the clocks, and `small_vclock` keeps 50 entries.
+            Store::Riak3 => {
+                serde_json::json!({ "versioning": { "vector_clock": { "next": "merged", "max_entries": 50 } } })
+            }
+            Store::Cassandra41 | Store::Cassandra50 | Store::ScyllaDb6 => serde_json::json!({}),
+        }
+    }
+
     /// The store that a tree names, if it names one rightly.
     pub fn of(tree: &Node) -> Option<Store> {
         Store::decode(tree.get("store")?, &mut Errors::default())
@@ -79,13 +90,23 @@ impl Store {
 
 /// The tree with the defaults of its store in the place of `store`; `None` if it names none. They are said where `store` is.
 pub fn expanded(tree: &Node) -> Option<Node> {
-    let defaults = Node::from_json(&Store::of(tree)?.defaults(), &tree.get("store")?.origin);
+    let (store, origin) = (Store::of(tree)?, &tree.get("store")?.origin);
+    let defaults = Node::from_json(&store.defaults(), origin);
     let mut tree = tree.clone();
     let Value::Map(entries) = &mut tree.value else { return None };
     entries.retain(|entry| entry.name != "store");
+    if let Value::Map(sections) = &defaults.value
+        && entries.iter().all(|entry| entry.name != "network")
+    {
+        entries.extend(sections.iter().find(|section| section.name == "network").cloned());
+    }
     for Entry { name, node, .. } in entries {
         match (name.as_str(), defaults.get(name), &mut node.value) {
-            ("cluster", Some(cluster), Value::Map(_)) => lay_under(node, cluster, name),
+            ("cluster", Some(cluster), Value::Map(_)) => {
+                lay_under(node, cluster, name);
+                lay_under(node, &Node::from_json(&store.other_forms(), origin), name);
+            }
+            ("network", Some(network), Value::Map(_) | Value::Null) => lay_under(node, network, name),
             ("clients", Some(group), Value::List(groups)) => {
                 groups.iter_mut().filter(|own| own.value != Value::Null).for_each(|own| lay_under(own, group, name));
             }

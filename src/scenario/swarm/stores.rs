@@ -65,6 +65,9 @@ pub(super) fn draw(draws: &mut Draws, is_register: bool) {
     if draws.stream("stores.operation").chance(0.4) {
         draw_operation(draws);
     }
+    if !knows_reach(draws) && draws.stream("stores.riak").chance(0.15) {
+        draw_riak(draws);
+    }
 }
 
 /// With a store, its defaults take the place of the draws, but for regions, levels and the kinds of faults.
@@ -74,6 +77,7 @@ pub(super) fn draw_for(draws: &mut Draws, store: Store) {
         // Service times are no default, and without anti-entropy replicas need not converge.
         ["cluster", "storage" | "anti_entropy", ..] => false,
         ["cluster", field, ..] => defaults["cluster"].get(field).is_some(),
+        ["network", field, ..] => defaults["network"].get(field).is_some(),
         ["clients", _, field, ..] => defaults["clients"].get(field).is_some(),
         _ => false,
     };
@@ -82,7 +86,7 @@ pub(super) fn draw_for(draws: &mut Draws, store: Store) {
     if defaults["cluster"]["replication"]["quorum"] == "sloppy" {
         draw_owners(draws);
         // Its fallbacks hand off late.
-        put(draws, "settle", json!("5min"));
+        put(draws, "settle", json!("8min"));
         pick(draws, "cluster.reads.not_found", json!([[2, null], [1, "waits"], [1, "majority"]]));
     } else if draws.stream("stores.regions").chance(0.6) {
         draw_regions(draws);
@@ -93,6 +97,28 @@ pub(super) fn draw_for(draws: &mut Draws, store: Store) {
     draw_shutdowns(draws);
     if draws.stream("stores.wait").chance(0.7) {
         put(draws, "cluster.transfer.wait", json!("2s"));
+    }
+}
+
+/// Riak's mechanisms beside those of others, with timers that fit a short run.
+fn draw_riak(draws: &mut Draws) {
+    put(draws, "cluster.ring", json!({ "equal_partitions": { "partitions": 16, "assignment": "claimed" } }));
+    put(draws, "cluster.placement.spread", json!("partitions"));
+    let ping = json!({ "ping": { "every": "500ms", "timeout": "300ms", "failures": 2, "announce_every": "2s" } });
+    let mut choices = vec![("cluster.detector", ping), ("cluster.versioning", json!("newest_sibling"))];
+    if draws.get::<Node>("cluster.coordination.write_coordinator").is_none() {
+        choices.push(("cluster.coordination.write_coordinator", json!("polled")));
+    }
+    if is_on(draws, "cluster.hints") {
+        choices.push(("cluster.hints.deliver", json!({ "idle": "1s", "restarted_every": "3s" })));
+    }
+    if is_on(draws, "cluster.anti_entropy") {
+        choices.push(("cluster.anti_entropy.pairs", json!("one_range")));
+    }
+    for (path, value) in choices {
+        if draws.stream(&format!("stores.riak.{path}")).chance(0.5) {
+            put(draws, path, value);
+        }
     }
 }
 

@@ -114,6 +114,15 @@ fn draw_network(draws: &mut Draws) {
     vary(draws, 8, "network.duplicate", json!([0.01, 0.2]));
     vary(draws, 5, "network.bandwidth", json!(["1MB/s", "10MB/s"]));
     vary(draws, 8, "network.fifo", json!([true]));
+    if !is_available(draws) {
+        let soon = json!({ "give_up_after": "2s" });
+        vary(
+            draws,
+            15,
+            "network.connections",
+            json!(["on", soon, { "give_up_after": "5s", "give_up_suspects": true }]),
+        );
+    }
     let both_ways = json!([{ "between": ["n1", "n2"], "delay": "8ms", "duplicate": 0.1, "fifo": true }]);
     let one_way = json!([{ "from": "n2", "to": "n3", "loss": 0.1, "bandwidth": "200kB/s" }]);
     if !is_available(draws) {

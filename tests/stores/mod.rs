@@ -1,6 +1,7 @@
-//! Cassandra, ScyllaDB and Riak: cases that follow from the rules in their source, reports of their users, and a measured
-//! Garage cluster.
+//! Cassandra, ScyllaDB and Riak: cases that follow from the rules in their source, reports of their users, and measured
+//! clusters of Garage and Riak.
 
+mod connections;
 mod defaults;
 mod drivers;
 mod garage;
@@ -11,7 +12,9 @@ mod operations;
 mod placement;
 mod reads;
 mod riak;
+mod riak_measured;
 mod running;
+mod vnodes;
 
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
 use dynamo_sim::cluster::outcome::RunEnd;
@@ -151,7 +154,7 @@ const UNAVAILABLE: (&str, u64) = ("too_few_replicas", 0);
 #[test]
 fn reports_of_users_come_out_as_in_their_stores() {
     let files = json_files("tests/field/stores");
-    assert_eq!(files.len(), 19);
+    assert_eq!(files.len(), 25);
     let fails = |file| {
         let sweep = Scenario::load(file).unwrap().sweep().unwrap();
         (sweep.status() != Status::Passed).then(|| format!("{}: {:#?}", sweep.name(), sweep.expectations()))

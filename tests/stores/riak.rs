@@ -1,4 +1,4 @@
-//! Riak: answers of primaries, "not found", and the reaping of tombstones.
+//! Riak: answers of primaries, "not found", the reaping of tombstones, and the kinds of buckets.
 
 use super::*;
 
@@ -72,4 +72,72 @@ fn tombstones_of_an_outage_stay_until_a_get_finds_them_at_all_primaries() {
     // The fallback has handed off by then.
     let after = [outage, read("140s")];
     assert_eq!((tombstones(&after, "2.9s"), tombstones(&after, "3.1s")), (3, 0));
+}
+
+fn field(name: &str) -> Scenario {
+    Scenario::load(crate::common::root().join(format!("tests/field/riak/{name}.json"))).unwrap()
+}
+
+#[test]
+fn a_long_cut_loses_updates_unless_siblings_are_kept() {
+    let run = field("allow-mult-false").set("cluster.versioning", "newest_sibling").unwrap().run().unwrap();
+    assert!(run.status() == Status::Violated && (0.15..0.45).contains(&run.metric("lost.fraction").unwrap()));
+    assert_eq!(field("allow-mult-false").run().unwrap().metric("lost.writes"), Some(0.0));
+}
+
+#[test]
+fn a_short_cut_fails_nothing() {
+    assert_eq!(field("short-cut").run().unwrap().metric("ops.success"), Some(1.0));
+}
+
+#[test]
+fn without_dots_nothing_is_lost_and_ten_sessions_make_about_eleven_siblings() {
+    let run = field("no-dvv").run().unwrap();
+    assert!(run.metric("lost.writes") == Some(0.0) && (9.0..13.0).contains(&run.metric("siblings.mean").unwrap()));
+}
+
+/// The clock of A is an hour ahead when it stamps the first write. Bob writes later, through B.
+#[test]
+fn the_newest_sibling_goes_by_time_only_between_concurrent_writes() {
+    let outcome = |versioning: &str, context: &str| {
+        let bob = |at, step| with(with(step, "at", at), "client", "bob");
+        let second = with(with(put("B", 3), "put.value", "newer"), "put.context", context);
+        let skew = json!({ "at": "0s", "skew": { "nodes": "A", "by": "1h" } });
+        let steps = [skew, put("A", 3), bob("2s", get("B", 3)), bob("3s", second), bob("4s", get("B", 3))];
+        story(with(riak(), "cluster.versioning", versioning), &steps).read().join(" ")
+    };
+    assert_eq!(outcome("newest_sibling", "last_read"), "newer");
+    assert_eq!(outcome("newest_sibling", "none"), "new");
+    assert_eq!(outcome("last_write_wins", "last_read"), "new");
+}
+
+#[test]
+fn a_discarded_sibling_is_lost_although_last_write_wins_calls_it_overwritten() {
+    let lost = |versioning: &str| {
+        let script = [put("A", 3), with(with(put("B", 3), "at", "2s"), "client", "bob")];
+        let scenario = with(with(riak(), "cluster.versioning", versioning), "script", script);
+        Scenario::from_text(&scenario.to_string()).unwrap().run().unwrap().metric("lost.writes").unwrap()
+    };
+    assert_eq!(["newest_sibling", "last_write_wins", "dotted"].map(lost), [1.0, 0.0, 0.0]);
+}
+
+#[test]
+fn a_put_goes_to_the_replica_that_answers_the_poll() {
+    let scenario = with(with(riak(), "cluster.coordination", Json::Null), "cluster.detector", Json::Null);
+    for paused in [["A", "B"], ["A", "C"], ["B", "C"]] {
+        let pause = json!({ "at": "0s", "pause": { "nodes": paused } });
+        // A poll, its answer, and the forwarded put.
+        assert_eq!(story(scenario.clone(), &[pause, put("X", 1)]).last(), ("ok", 3));
+    }
+}
+
+/// The second life of the key knows nothing of the first, whose tombstone has gone.
+#[test]
+fn a_key_that_was_deleted_twice_is_not_stale() {
+    let delete = json!({ "client": "ann", "delete": { "key": "K", "via": "A" } });
+    let steps = [get("A", 3), delete.clone(), get("B", 3), put("B", 3), get("B", 3), delete, get("B", 3)];
+    let script: Vec<Json> =
+        steps.into_iter().zip(1..).map(|(step, turn)| with(step, "at", format!("{turn}0s"))).collect();
+    let run = Scenario::from_text(&with(riak(), "script", script).to_string()).unwrap().run().unwrap();
+    assert_eq!(run.metric("stale.reads"), Some(0.0));
 }

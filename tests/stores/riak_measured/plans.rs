@@ -1,0 +1,79 @@
+//! The experiments that the real cluster ran, as scenarios. Times are in seconds.
+
+use super::*;
+
+const ALL: [&str; 5] = ["n1", "n2", "n3", "n4", "n5"];
+pub const FAULT_AT: u64 = 10;
+
+fn seconds(count: u64) -> String {
+    format!("{count}s")
+}
+
+fn group(name: &str, (prefix, keys): (&str, u32), (op, rate): (&str, u32), stop: u64, via: &[&str]) -> Json {
+    json!({ "name": name, "routing": { "load_balancer": { "among": via } }, "value_size": "100B", "context": "last_read",
+        "stop": seconds(stop), "arrival": { "open": { "rate": format!("{rate}/s") } }, "mix": { op: 1 },
+        "keys": { "uniform": { "count": keys } }, "key_prefix": prefix, "preload": true })
+}
+
+fn scenario(end: u64, clients: Vec<Json>, fault: Option<Json>) -> Json {
+    let script: Vec<Json> = fault.into_iter().map(|fault| with(fault, "at", seconds(FAULT_AT))).collect();
+    json!({ "version": 1, "store": "riak-3", "duration": seconds(end), "settle": "0s", "clients": clients, "script": script,
+        "cluster": { "nodes": 5, "storage": { "read": "100us", "write": "200us" } } })
+}
+
+/// Side A has two nodes and side B three. Each has a group of each kind, named as `coldA`. The load ends so long after the heal.
+pub fn cut(length: u64, after: u64, kinds: &[&str]) -> Json {
+    let (sides, stop) = ([&ALL[..2], &ALL[2..]], FAULT_AT + length + after);
+    let primaries = json!([2, { "count": 2, "of": "owners" }]);
+    let mut clients = Vec::new();
+    for (side, via) in ["A", "B"].into_iter().zip(sides) {
+        for &kind in kinds {
+            let name = format!("{kind}{side}");
+            let of_new_keys =
+                with(with(group(&name, (&name, 1), ("put", 3), stop, via), "keys", "new"), "preload", false);
+            clients.push(match kind {
+                "cold" | "nf" => group(&name, (kind, 1500), ("get", 4), stop, via),
+                "pr" => with(group(&name, (kind, 300), ("get", 3), stop, via), "r", primaries.clone()),
+                "new" => of_new_keys,
+                "pw" => with(of_new_keys, "w", primaries.clone()),
+                _ => group(&name, (kind, 200), ("update", 2), stop, via),
+            });
+        }
+    }
+    scenario(stop + 280, clients, Some(json!({ "for": seconds(length), "cut": { "between": sides } })))
+}
+
+pub fn kill() -> Json {
+    let at_one = |name, keys, rate| with(group(name, keys, ("get", rate), 130, &ALL), "r", 1);
+    let clients = vec![
+        at_one("cold1", ("c", 2000), 10),
+        group("cold2", ("d", 2000), ("get", 10), 130, &ALL),
+        group("write", ("h", 1000), ("update", 15), 60, &ALL),
+        at_one("read1", ("h", 1000), 15),
+    ];
+    scenario(330, clients, Some(json!({ "for": "60s", "crash": { "nodes": "n3" } })))
+}
+
+/// The node is back after 35 s. Its keys are read until `stop`.
+pub fn wipe(stop: u64, end: u64) -> Json {
+    let reader = with(group("r1", ("d", 1000), ("get", 15), stop, &ALL), "r", 1);
+    scenario(end, vec![reader], Some(json!({ "for": "35s", "crash": { "nodes": "n3", "disk": "lost" } })))
+}
+
+/// Groups of 2, 5 and 10 sessions get and put two keys each.
+pub fn siblings(kind: &str) -> Json {
+    let of = |sessions: u32| {
+        let name = format!("{kind}{sessions}");
+        let think = json!({ "closed": { "think": { "exponential": { "mean": "300ms" } } } });
+        let group = group(&name, (&format!("{name}k"), 2), ("get", 1), 60, &ALL);
+        with(with(with(group, "count", sessions), "arrival", think), "mix.put", 1)
+    };
+    scenario(62, [2, 5, 10].map(of).into(), None)
+}
+
+/// The fifth node joins or leaves.
+pub fn change(step: &str) -> Json {
+    let clients = vec![with(group("r1", ("c", 2000), ("get", 10), 60, &ALL[..4]), "r", 1)];
+    let (all, spares) = (scenario(60, clients, Some(json!({ step: { "node": "n5" } }))), u32::from(step == "join"));
+    with(with(all, "cluster.nodes", 5 - spares), "cluster.spares", spares)
+}

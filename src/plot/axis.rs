@@ -74,6 +74,27 @@ impl Ruler {
 
     /// Where a value is. What lies outside the axis is at its end.
     pub fn place(&self, value: f64) -> f64 {
+        self.within(value, 0.0)
+    }
+
+    /// Where a value would be if the axis went on.
+    pub fn extended(&self, value: f64) -> f64 {
+        self.within(value, 1e6)
+    }
+
+    /// The least and the greatest place of a value, with a little room for rounding.
+    pub fn span(&self) -> (f64, f64) {
+        let begin = self.zero.unwrap_or(self.begin);
+        (begin.min(self.end) - 0.01, begin.max(self.end) + 0.01)
+    }
+
+    /// Whether a value lies on the axis.
+    pub fn has(&self, value: f64) -> bool {
+        value.is_finite() && (self.extended(value) - self.place(value)).abs() < 0.01
+    }
+
+    /// Where a value is, at most so many lengths of the axis beyond its ends.
+    fn within(&self, value: f64, beyond: f64) -> f64 {
         if value.is_nan() {
             return self.begin;
         }
@@ -83,17 +104,12 @@ impl Ruler {
             Kind::Log { least, most } => decades(*least, value) / decades(*least, *most),
             Kind::Names(names) => (value + 0.5) / names.len().max(1) as f64,
         };
-        self.begin + (self.end - self.begin) * share.clamp(0.0, 1.0)
+        self.begin + (self.end - self.begin) * share.clamp(-beyond, 1.0 + beyond)
     }
 
     /// Where the axis is broken between zeros and the least value.
     pub fn gap(&self) -> Option<f64> {
         self.zero.map(|zero| zero + (self.begin - zero) * 0.8)
-    }
-
-    /// Room above and below where zeros of a logarithmic axis are.
-    pub fn zero_room(&self) -> Option<f64> {
-        Some((self.gap()? - self.zero?).abs())
     }
 
     /// Width of a name's place in pixels; nothing on axes of numbers.
@@ -120,6 +136,20 @@ impl Ruler {
             ticks.insert(0, Tick { at, text: written(0.0, self.form, 0.0) });
         }
         ticks
+    }
+
+    /// The densest labelled ticks, from about `apart` pixels on, whose labels do not touch. `length` measures a label.
+    pub fn legible_ticks(&self, apart: f64, length: &dyn Fn(&str) -> f64) -> Vec<Tick> {
+        let labelled = |factor: f64| {
+            self.ticks(apart * factor).into_iter().filter(|tick| !tick.text.is_empty()).collect::<Vec<_>>()
+        };
+        let touch = |one: &Tick, next: &Tick| 2.0 * (next.at - one.at).abs() < length(&one.text) + length(&next.text);
+        let is_legible = |ticks: &Vec<Tick>| ticks.len() > 1 && !ticks.windows(2).any(|two| touch(&two[0], &two[1]));
+        [1.0, 1.3, 1.7, 2.2, 3.0, 4.0].into_iter().map(labelled).find(is_legible).unwrap_or_else(|| {
+            let mut ticks = labelled(0.5);
+            ticks.dedup_by(|next, one| touch(one, next));
+            ticks
+        })
     }
 
     fn linear_ticks(&self, least: f64, most: f64, most_ticks: f64) -> Vec<Tick> {
@@ -209,7 +239,12 @@ fn log_ends(axis: &Axis, values: impl Iterator<Item = f64> + Clone) -> (f64, f64
     let (least, most) = (asked(axis.least).unwrap_or(least), asked(axis.most).unwrap_or(most));
     // Doubled or with a margin, an end must still be a number that has ticks.
     let (least, most) = (least.clamp(1e-300, 1e300), most.clamp(1e-300, 1e300));
-    if most > least { (least, most) } else { (least / 2.0, least * 2.0) }
+    match (asked(axis.least), asked(axis.most)) {
+        _ if most > least => (least, most),
+        (_, Some(_)) => (most / 4.0, most),
+        (Some(_), None) => (least, least * 4.0),
+        (None, None) => (least / 2.0, least * 2.0),
+    }
 }
 
 fn ends(values: impl Iterator<Item = f64> + Clone, none: (f64, f64)) -> (f64, f64) {
@@ -239,6 +274,12 @@ pub fn written(value: f64, form: Form, step: f64) -> String {
     let text = format!("{:.*}", decimals, value.abs());
     let minus = if value < 0.0 && text.chars().any(|c| ('1'..='9').contains(&c)) { "−" } else { "" };
     format!("{minus}{}{sign}", apart(&text))
+}
+
+/// A value and its interval in three digits.
+pub fn estimate(value: f64, interval: Option<(f64, f64)>, form: Form) -> String {
+    let text = |value: f64| written(value, form, value / 100.0);
+    interval.map_or_else(|| text(value), |(low, high)| format!("{} [{}, {}]", text(value), text(low), text(high)))
 }
 
 #[cfg(test)]

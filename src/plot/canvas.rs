@@ -1,4 +1,4 @@
-//! What a figure is drawn on: an SVG, or pixels by `plotters`.
+//! What a figure is drawn on: an SVG, a PDF, or pixels by `plotters`.
 
 /// A place in pixels from the upper left corner of the figure.
 pub type At = (f64, f64);
@@ -6,7 +6,7 @@ pub type At = (f64, f64);
 /// A colour.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Ink {
-    /// Its variable in the style of a page, which has another value in the dark.
+    /// Its variable in the style of a page, which has another value in the dark; empty if it is the same there.
     pub variable: &'static str,
     /// Red, green and blue in a file.
     pub rgb: (u8, u8, u8),
@@ -37,6 +37,17 @@ pub enum Align {
     Right,
 }
 
+impl Align {
+    /// Where a text of this width begins if it stands at `x`.
+    pub fn left(self, x: f64, width: f64) -> f64 {
+        match self {
+            Align::Left => x,
+            Align::Middle => x - width / 2.0,
+            Align::Right => x - width,
+        }
+    }
+}
+
 /// Lengths of a dash and of the gap after it, in pixels; (0, 0) is a whole line.
 pub type Dashes = (u8, u8);
 
@@ -59,4 +70,19 @@ pub trait Canvas {
 
     /// A text whose base line is at the place.
     fn text(&mut self, text: &str, at: At, align: Align, size: f64, ink: Ink);
+
+    /// A text that reads upwards, with the middle of its base line at the place. A canvas that cannot turn it writes it level.
+    fn vertical_text(&mut self, text: &str, at: At, size: f64, ink: Ink) {
+        self.text(text, at, Align::Left, size, ink);
+    }
+}
+
+/// Draws nothing: for finding out how high a drawing is.
+pub(crate) struct Blank;
+
+impl Canvas for Blank {
+    fn area(&mut self, _: &[At], _: Ink) {}
+    fn line(&mut self, _: &[At], _: Ink, _: f64, _: Dashes) {}
+    fn mark(&mut self, _: At, _: usize, _: bool, _: Ink, _: Ink) {}
+    fn text(&mut self, _: &str, _: At, _: Align, _: f64, _: Ink) {}
 }

@@ -4,6 +4,7 @@ use serde_json::{Value as Json, json};
 
 use super::axis::Ruler;
 use super::canvas::{Align, At, Canvas, Dashes, Ink};
+use super::clip::Plane;
 use super::escaped;
 use super::font::width;
 use super::labels::{Rect, Segment, Side, Wanted, placed};
@@ -53,8 +54,6 @@ pub const WHOLE: Dashes = (0, 0);
 const DOT: f64 = 4.6;
 /// Width of the line around a dot.
 pub const EDGE: f64 = 1.4;
-/// From one row of dots at zero to the next: a label has room.
-const ZERO_ROW: f64 = 15.0;
 /// Lines with no more points than these show them.
 const MOST_DOTS_ON_LINE: usize = 26;
 
@@ -211,6 +210,13 @@ fn axis(axis: &Axis, label: &str, ruler: &Ruler, apart: f64, full: f64) -> Strin
     format!("class=\"ticks\" {}", data("axis", &json))
 }
 
+/// Attributes of an area that shows a tip on a page. A click on it chooses its setting.
+pub fn target(area: Rect, setting: Option<u64>, tip: &str) -> String {
+    let [left, top, right, bottom] = [area.x, area.y, area.x + area.width, area.y + area.height].map(tenths);
+    let setting = setting.map_or(String::new(), |setting| format!(" class=\"row\" data-setting=\"{setting}\""));
+    format!("data-area=\"{left} {top} {right} {bottom}\" data-tip=\"{}\"{setting}", escaped(tip))
+}
+
 /// Tenths of a pixel are enough.
 pub fn tenths(value: f64) -> f64 {
     (value * 10.0).round() / 10.0
@@ -281,10 +287,11 @@ fn series(panel: &Panel, place: &Place, canvas: &mut dyn Canvas) -> Sight {
     let mut sight = Sight::default();
     let dodges = dodges(panel, place);
     for (series, (x, y)) in panel.series.iter().zip(&dodges) {
-        let at = |point: &Point| (place.x.place(point.x) + x, place.y.place(point.y) + y);
+        // A bar ends at the edge. Lines are cut there, and dots beyond it are left out.
+        let along = if series.mark == Mark::Bars { Ruler::place } else { Ruler::extended };
+        let at = |point: &Point| (along(&place.x, point.x) + x, along(&place.y, point.y) + y);
         sight.points.push(series.points.iter().map(at).collect());
     }
-    spread_zeros(panel, place, &mut sight.points);
     for is_behind in [true, false] {
         for (number, series) in panel.series.iter().enumerate() {
             if matches!(series.mark, Mark::Dashed | Mark::Bars) != is_behind {
@@ -324,27 +331,8 @@ fn dodges(panel: &Panel, place: &Place) -> Vec<(f64, f64)> {
     panel.series.iter().map(&mut dodge).collect()
 }
 
-/// Dots at the zero of a logarithmic axis would lie on each other: those that are near, with their labels, stand in rows.
-fn spread_zeros(panel: &Panel, place: &Place, points: &mut [Vec<At>]) {
-    let Some(room) = place.y.zero_room() else { return };
-    let mut heap: Vec<(f64, f64, usize, usize)> = Vec::new();
-    for (number, series) in panel.series.iter().enumerate().filter(|(_, series)| series.mark == Mark::Dots) {
-        for (at, point) in series.points.iter().enumerate().filter(|(_, point)| point.y == 0.0 && is_finite(point)) {
-            let label = point.label.as_deref().map_or(0.0, |label| width(&end_shown(label, place.width), SMALL));
-            heap.push((points[number][at].0, label + 4.0 * DOT, number, at));
-        }
-    }
-    heap.sort_by(|a, b| a.0.total_cmp(&b.0));
-    let mut ends = vec![f64::NEG_INFINITY; 2 * ((room - DOT) / ZERO_ROW).max(0.0) as usize + 1];
-    for (x, wide, number, at) in heap {
-        let first_free = ends.iter().position(|end| *end <= x);
-        let row =
-            first_free.unwrap_or_else(|| (0..ends.len()).min_by(|a, b| ends[*a].total_cmp(&ends[*b])).unwrap_or(0));
-        ends[row] = x + wide;
-        // From the middle: one above, one below, and so on.
-        let step = row.div_ceil(2) as f64 * if row % 2 == 1 { -ZERO_ROW } else { ZERO_ROW };
-        points[number][at].1 += step;
-    }
+fn plane(place: &Place) -> Plane<'_> {
+    Plane { x: &place.x, y: &place.y }
 }
 
 fn line(series: &Series, points: &[At], place: &Place, sight: &mut Sight, canvas: &mut dyn Canvas) {
@@ -354,16 +342,18 @@ fn line(series: &Series, points: &[At], place: &Place, sight: &mut Sight, canvas
         if let (Mark::Step, Some(next), Some(last)) = (series.mark, points.get(stretch.end), own.last()) {
             line.push((next.0, last.1));
         }
-        band(&series.points[stretch], own, place, ink(series), canvas);
+        for band in plane(place).bands(series.points[stretch.clone()].iter()) {
+            canvas.area(&band, ink(series).clear(0.16));
+        }
         sight.lines.extend(line.windows(2).map(|pair| (pair[0], pair[1])));
         let (width, dashes) =
             if series.mark == Mark::Dashed { (1.3, (6, 4)) } else { (2.0, DASHES[series.color % DASHES.len()]) };
-        if line.len() > 1 {
-            canvas.line(&line, ink(series), width, dashes);
+        for part in plane(place).line(&line, None) {
+            canvas.line(&part, ink(series), width, dashes);
         }
         let is_sparse = own.len() <= MOST_DOTS_ON_LINE && series.mark != Mark::Dashed;
         if is_sparse || line.len() == 1 {
-            for at in own {
+            for (_, at) in series.points[stretch].iter().zip(own).filter(|(point, _)| plane(place).has(point)) {
                 dot(*at, series, true, canvas);
             }
         }
@@ -383,7 +373,7 @@ fn bars(series: &Series, points: &[At], place: &Place, canvas: &mut dyn Canvas) 
 
 /// Dots with a line for each interval.
 fn dots(series: &Series, points: &[At], place: &Place, sight: &mut Sight, canvas: &mut dyn Canvas) {
-    let drawn = || series.points.iter().zip(points).filter(|(point, _)| is_finite(point));
+    let drawn = || series.points.iter().zip(points).filter(|(point, _)| plane(place).has(point));
     for (point, (x, y)) in drawn() {
         // Dots that stand beside each other take their intervals with them.
         let aside = x - place.x.place(point.x);
@@ -427,19 +417,6 @@ fn stretches(points: &[Point]) -> Vec<std::ops::Range<usize>> {
     found
 }
 
-/// The intervals of a line as a band. It has a gap where a point has none, since a band of no width would claim certainty.
-fn band(points: &[Point], at: &[At], place: &Place, ink: Ink, canvas: &mut dyn Canvas) {
-    let ends = |(point, at): (&Point, &At)| {
-        let (low, high) = point.y_interval.filter(|(_, high)| high.is_finite())?;
-        Some([low, high].map(|end| (at.0, place.y.place(end))))
-    };
-    let ends: Vec<Option<[At; 2]>> = points.iter().zip(at).map(ends).collect();
-    for stretch in ends.split(Option::is_none).filter(|stretch| stretch.len() > 1) {
-        let edge = |side: usize| stretch.iter().flatten().map(move |ends| ends[side]);
-        canvas.area(&edge(1).chain(edge(0).rev()).collect::<Vec<_>>(), ink.clear(0.16));
-    }
-}
-
 /// A text beside what it names.
 struct Label<'a> {
     text: String,
@@ -450,10 +427,11 @@ struct Label<'a> {
 }
 
 /// Names of lines, where the one ends that reaches furthest to the right, and labels of points, from the top down.
-fn named<'a>(panel: &'a Panel, sight: &Sight, full: f64) -> Vec<Label<'a>> {
+fn named<'a>(panel: &'a Panel, sight: &Sight, place: &Place) -> Vec<Label<'a>> {
+    let full = place.width;
     let mut labels: Vec<Label> = Vec::new();
     for (series, points) in panel.series.iter().zip(&sight.points) {
-        let drawn = || series.points.iter().zip(points).filter(|(point, _)| is_finite(point));
+        let drawn = || series.points.iter().zip(points).filter(|(point, _)| plane(place).has(point));
         if is_named_at_its_end(series)
             && !series.name.is_empty()
             && let Some((_, end)) = drawn().next_back()
@@ -488,7 +466,7 @@ fn named<'a>(panel: &'a Panel, sight: &Sight, full: f64) -> Vec<Label<'a>> {
 }
 
 fn labels(panel: &Panel, place: &Place, sight: &Sight, canvas: &mut dyn Canvas) {
-    let labels = named(panel, sight, place.width);
+    let labels = named(panel, sight, place);
     // Names may stand beside the area, but not on the axes or the texts above it.
     let Rect { x, y, width: wide, height } = place.area;
     let wide = (wide + 210.0).min(place.width - 2.0 - x);

@@ -1,8 +1,10 @@
-//! Either kind of figure, behind one interface.
+//! Every kind of figure, behind one interface.
 
-use crate::canvas::{At, Canvas};
+use crate::canvas::{At, Blank, Canvas};
+use crate::facets::{self, Facets};
 use crate::figure::Figure;
-use crate::layout::{Layout, Sheet};
+use crate::grids::{self, Grids};
+use crate::layout::{Frame, Layout, Sheet};
 use crate::scorecard::{self, Scorecard};
 use crate::strips::{self, Strips};
 use crate::svg::Svg;
@@ -17,6 +19,10 @@ pub enum Drawing {
     Scorecard(Scorecard),
     /// Timelines below each other.
     Strips(Strips),
+    /// Panels in rows and columns.
+    Facets(Facets),
+    /// Tables of shaded numbers.
+    Grids(Grids),
 }
 
 /// The texts around a drawing.
@@ -40,13 +46,57 @@ impl Drawing {
     pub fn caption(&self) -> Caption<'_> {
         match self {
             Drawing::Chart(Figure { name, title, about, notes, .. })
+            | Drawing::Facets(Facets { name, title, about, notes, .. })
+            | Drawing::Grids(Grids { name, title, about, notes, .. })
             | Drawing::Strips(Strips { name, title, about, notes, .. })
             | Drawing::Scorecard(Scorecard { name, title, about, notes, .. }) => Caption { name, title, about, notes },
         }
     }
 
+    /// The lines below it.
+    pub fn notes_mut(&mut self) -> &mut Vec<String> {
+        match self {
+            Drawing::Chart(Figure { notes, .. })
+            | Drawing::Facets(Facets { notes, .. })
+            | Drawing::Grids(Grids { notes, .. })
+            | Drawing::Strips(Strips { notes, .. })
+            | Drawing::Scorecard(Scorecard { notes, .. }) => notes,
+        }
+    }
+
+    /// Puts title and notes around a body, which is stretched to the height of the sheet as far as it can be read.
+    /// `body` draws with a factor for its height, and returns where it ends.
+    fn framed<'a>(&self, sheet: &Sheet, body: impl Fn(&Frame, f64, &mut dyn Canvas) -> f64 + 'a) -> (At, Painter<'a>) {
+        const TO_NOTES: f64 = 24.0;
+        let Caption { title, about, notes, .. } = self.caption();
+        let frame = Frame::of(title, about, notes, sheet);
+        let height = |stretch: f64| {
+            let end = body(&frame, stretch, &mut Blank);
+            frame.bottom(end, end + TO_NOTES)
+        };
+        let wanted = sheet.height.map(|height| height / sheet.scale());
+        let stretch = wanted.map_or(1.0, |wanted| {
+            let steps = std::iter::successors(Some(16.0), |step| Some(step / 2.0)).take(12);
+            steps.fold(0.0, |stretch, step| if height(stretch + step) <= wanted { stretch + step } else { stretch })
+        });
+        let size = (frame.width, height(stretch).max(wanted.unwrap_or(0.0)));
+        let paint = move |canvas: &mut dyn Canvas| {
+            draw::heading(&frame, canvas);
+            let end = body(&frame, stretch, canvas);
+            draw::notes(&frame, end + TO_NOTES, canvas);
+        };
+        (size, Box::new(paint))
+    }
+
     fn laid_out(&self, sheet: &Sheet) -> (At, Painter<'_>) {
         match self {
+            Drawing::Facets(figure) => {
+                let own = *sheet;
+                self.framed(sheet, move |frame, stretch, canvas| facets::paint(figure, frame, &own, stretch, canvas))
+            }
+            Drawing::Grids(figure) => {
+                self.framed(sheet, move |frame, stretch, canvas| grids::paint(figure, frame, stretch, canvas))
+            }
             Drawing::Chart(figure) => {
                 let layout = Layout::of(figure, sheet);
                 (layout.size, Box::new(move |canvas| draw::figure(figure, &layout, canvas)))
@@ -67,6 +117,20 @@ impl Drawing {
         self.laid_out(sheet).0.1 * sheet.scale()
     }
 
+    /// Draws it on any canvas, and returns its size there.
+    pub fn paint(&self, sheet: &Sheet, canvas: &mut dyn Canvas) -> At {
+        let (size, paint) = self.laid_out(sheet);
+        paint(canvas);
+        size
+    }
+
+    /// As a PDF file.
+    #[cfg(not(target_family = "wasm"))]
+    pub fn pdf(&self, sheet: &Sheet) -> Vec<u8> {
+        let (size, paint) = self.laid_out(sheet);
+        crate::pdf::file(self.caption().title, size, sheet.scale(), paint)
+    }
+
     /// As an SVG file.
     pub fn svg(&self, sheet: &Sheet) -> Vec<u8> {
         let (size, paint) = self.laid_out(sheet);
@@ -82,20 +146,11 @@ impl Drawing {
 
     /// As an element of a page, without its caption.
     pub fn element(&self) -> String {
-        match self {
-            Drawing::Chart(figure) => element(figure),
-            Drawing::Scorecard(card) => {
-                let layout = scorecard::Layout::of(card, &Sheet { has_title: false, ..Sheet::default() });
-                let mut svg = Svg::in_page();
-                scorecard::table(card, &layout, &mut svg);
-                svg.element((0.0, 0.0), layout.size)
-            }
-            Drawing::Strips(figure) => {
-                let layout = strips::Layout::of(figure, &Sheet { has_title: false, ..Sheet::default() });
-                let mut svg = Svg::in_page();
-                strips::groups(figure, &layout, &mut svg);
-                svg.element((0.0, 0.0), layout.size)
-            }
+        if let Drawing::Chart(figure) = self {
+            return element(figure);
         }
+        let mut svg = Svg::in_page();
+        let size = self.paint(&Sheet { has_title: false, ..Sheet::default() }, &mut svg);
+        svg.element((0.0, 0.0), size)
     }
 }

@@ -28,6 +28,21 @@ pub fn width(text: &str, size: f64) -> f64 {
     glyphs(&font, text).last().map_or(0.0, |(_, _, end)| *end) * size / units_per_em(&font)
 }
 
+/// The width of the widest of some texts; 0 of none.
+pub fn widest(texts: impl IntoIterator<Item = impl AsRef<str>>, size: f64) -> f64 {
+    texts.into_iter().map(|text| width(text.as_ref(), size)).fold(0.0, f64::max)
+}
+
+/// The least width in which [`wrapped`] shortens nothing of a text.
+pub fn least_width(text: &str, size: f64) -> f64 {
+    widest(text.split_ascii_whitespace().flat_map(|word| word.split_inclusive('_')), size)
+}
+
+/// Whether the font has a character. One that it lacks is drawn as a box.
+pub fn has_glyph(character: char) -> bool {
+    font().glyph_id(character) != GlyphId(0)
+}
+
 /// The glyphs of a text: which, where it begins and where it ends, in units of the font.
 pub fn glyphs(font: &FontRef<'_>, text: &str) -> Vec<(GlyphId, f64, f64)> {
     let mut at = 0.0;
@@ -55,16 +70,18 @@ pub fn fitting(text: &str, size: f64, most: f64) -> String {
     String::new()
 }
 
-/// The text in lines of a width, broken between words but not at a no-break space.
+/// The text in lines of a width, broken between words but not at a no-break space. A word that is too long is
+/// broken after its underscores, or else shortened.
 pub fn wrapped(text: &str, size: f64, most: f64) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split_ascii_whitespace() {
         match lines.last_mut() {
-            Some(line) if width(&format!("{line} {word}"), size) <= most => {
+            Some(line) if width(&format!("{line} {word}"), size) <= most + 1e-6 => {
                 line.push(' ');
                 line.push_str(word);
             }
-            _ => lines.push(fitting(word, size, most)),
+            _ if width(word, size) <= most + 1e-6 => lines.push(word.into()),
+            _ => lines.extend(word.split_inclusive('_').map(|part| fitting(part, size, most))),
         }
     }
     lines
@@ -85,7 +102,7 @@ mod tests {
     #[test]
     fn every_letter_of_a_figure_is_in_the_font() {
         let font = font();
-        for c in "aZ09 \u{a0}<>…–×≤≥µλσ²₂→∞%/()[]{}#@é".chars() {
+        for c in "aZ09 \u{a0}<>…–×≤≥µλσ²₂→∞%/()[]{}#@é†✓".chars() {
             assert_ne!(font.glyph_id(c), GlyphId(0), "{c}");
         }
     }

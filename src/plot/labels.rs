@@ -34,8 +34,14 @@ impl Rect {
         (x.clamp(self.x, self.x + self.width), y.clamp(self.y, self.y + self.height))
     }
 
+    /// How far a point is from it.
+    pub fn distance(&self, (x, y): (f64, f64)) -> f64 {
+        let near = self.nearest((x, y));
+        ((near.0 - x) * (near.0 - x) + (near.1 - y) * (near.1 - y)).sqrt()
+    }
+
     /// Whether a straight line passes through it.
-    fn is_crossed(&self, (from, to): Segment) -> bool {
+    pub fn is_crossed(&self, (from, to): Segment) -> bool {
         // The stretch of the line, from 0 to 1, that is within all four sides (Liang and Barsky 1984).
         let (dx, dy) = (to.0 - from.0, to.1 - from.1);
         let (mut enter, mut leave) = (0.0_f64, 1.0_f64);
@@ -135,6 +141,40 @@ pub fn placed(labels: &[Wanted], marks: &[Rect], lines: &[Segment], bounds: Rect
     places
 }
 
+/// The middles of labels in a row or a column, given the middle that each wants and its length. They keep their order,
+/// and those that would overlap move apart around their common middle, between `from` and `to`.
+pub fn spread(wanted: &[(f64, f64)], from: f64, to: f64) -> Vec<f64> {
+    /// Labels that touch each other.
+    struct Run {
+        labels: Vec<usize>,
+        length: f64,
+        /// The sum of the places at which its labels want it to begin.
+        wishes: f64,
+    }
+    let begin = |run: &Run| (run.wishes / run.labels.len() as f64).min(to - run.length).max(from);
+    let mut order: Vec<usize> = (0..wanted.len()).collect();
+    order.sort_by(|a, b| wanted[*a].0.total_cmp(&wanted[*b].0));
+    let mut runs: Vec<Run> = Vec::new();
+    for label in order {
+        let (middle, length) = wanted[label];
+        let mut run = Run { labels: vec![label], length, wishes: middle - length / 2.0 };
+        while let Some(last) = runs.pop_if(|last| begin(last) + last.length > begin(&run)) {
+            let wishes = last.wishes + run.wishes - last.length * run.labels.len() as f64;
+            run = Run { labels: [last.labels, run.labels].concat(), length: last.length + run.length, wishes };
+        }
+        runs.push(run);
+    }
+    let mut middles = vec![0.0; wanted.len()];
+    for run in &runs {
+        let mut at = begin(run);
+        for &label in &run.labels {
+            middles[label] = at + wanted[label].1 / 2.0;
+            at += wanted[label].1;
+        }
+    }
+    middles
+}
+
 /// Places to the right of a point, higher and lower; then those around it.
 fn beside(label: &Wanted, ring: u32) -> Vec<Rect> {
     let (width, height) = label.size;
@@ -220,6 +260,12 @@ mod tests {
         let next = ((120.0, 0.0), (120.0, 300.0));
         let place = placed(&[label], &[], &[next], BOUNDS)[0].expect("there is room");
         assert_eq!((place.x, place.y), (53.0, 94.0), "to the left");
+    }
+
+    #[test]
+    fn labels_in_a_row_move_apart_only_as_far_as_they_must() {
+        let wanted = [(51.0, 10.0), (49.0, 10.0), (20.0, 10.0), (99.0, 10.0)];
+        assert_eq!(spread(&wanted, 0.0, 100.0), [55.0, 45.0, 20.0, 95.0]);
     }
 
     #[test]

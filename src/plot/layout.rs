@@ -16,8 +16,10 @@ pub const TEXT: f64 = 13.0;
 pub const SMALL: f64 = 12.0;
 /// From one line of small text to the next.
 pub const LINE: f64 = 17.0;
+/// The same within one label.
+pub const TIGHT_LINE: f64 = 14.0;
 /// Names of settings are shortened to this part of the width.
-const NAME_WIDTH: f64 = 0.27;
+const NAME_WIDTH: f64 = 0.45;
 /// Names of lines are shortened to this part of the width.
 const END_WIDTH: f64 = 0.25;
 /// Least height of a panel of a figure whose height is given.
@@ -53,6 +55,11 @@ impl Sheet {
     /// Pixels on the sheet for one of the layout, whose small text always has the same size.
     pub fn scale(&self) -> f64 {
         self.text / SMALL
+    }
+
+    /// Whether it is a slide or a screen: 200 mm wide, or more.
+    pub fn is_wide(&self) -> bool {
+        self.width * 25.4 / 96.0 > 199.99
     }
 }
 

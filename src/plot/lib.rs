@@ -1,4 +1,4 @@
-//! Figures drawn: one layout for SVG files, PNG files and pages, and the same bytes for the same figure.
+//! Figures drawn: one layout for SVG, PNG and PDF files and pages, and the same bytes for the same figure.
 //!
 //! `plotters` draws the pixels: lines, areas and letters. Its charts are not used, for three reasons. Its logarithmic axes
 //! have no place for zeros and compute ticks with the platform's `ln` and `powf`, so that machines could disagree; it
@@ -6,12 +6,20 @@
 
 mod axis;
 mod canvas;
+mod clip;
+pub mod data;
 mod draw;
 mod drawing;
+mod edit;
+pub mod facets;
 pub mod figure;
 mod font;
+pub mod grids;
 mod labels;
 mod layout;
+pub mod legend;
+#[cfg(not(target_family = "wasm"))]
+mod pdf;
 #[cfg(not(target_family = "wasm"))]
 mod pixels;
 pub mod scorecard;
@@ -25,7 +33,7 @@ use svg::Svg;
 pub use canvas::{Align, At, Canvas, Dashes, Ink};
 pub use draw::{BLACK, GRAY, GRID, PAPER, WHOLE};
 pub use drawing::{Caption, Drawing};
-pub use font::{fitting, width, wrapped};
+pub use font::{fitting, has_glyph, width, wrapped};
 pub use layout::Sheet;
 pub use layout::{SMALL, TITLE};
 pub use svg::marks;

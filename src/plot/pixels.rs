@@ -8,7 +8,7 @@ use plotters::element::DashedPathElement;
 use plotters::prelude::{
     BitMapBackend, DrawingArea, IntoDrawingArea, IntoFont, PathElement, Polygon, RGBAColor, ShapeStyle, Text, TextStyle,
 };
-use plotters::style::{FontStyle, register_font};
+use plotters::style::{FontStyle, FontTransform, register_font};
 
 use super::canvas::{Align, At, Canvas, Dashes, Ink};
 use super::draw::{EDGE, MARKS, mark_size};
@@ -78,12 +78,15 @@ impl Canvas for Pixels<'_> {
         }
     }
 
+    fn vertical_text(&mut self, text: &str, (x, y): At, size: f64, ink: Ink) {
+        let (bottom, size, color) = (y + width(text, size) / 2.0, size * line_per_em(), color(ink));
+        let font = ("sans-serif", size * FINE).into_font().transform(FontTransform::Rotate270);
+        let text = Text::new(text, fine((x - size / 2.0, bottom)), TextStyle::from(font).color(&color));
+        self.0.draw(&text).expect("memory takes every drawing");
+    }
+
     fn text(&mut self, text: &str, (x, y): At, align: Align, size: f64, ink: Ink) {
-        let left = match align {
-            Align::Left => x,
-            Align::Middle => x - width(text, size) / 2.0,
-            Align::Right => x - width(text, size),
-        };
+        let left = align.left(x, width(text, size));
         // `plotters` counts sizes in heights of a line, and puts the base line half of one below the place.
         let (size, color) = (size * line_per_em(), color(ink));
         let style = TextStyle::from(("sans-serif", size * FINE).into_font()).color(&color);

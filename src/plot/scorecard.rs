@@ -5,7 +5,7 @@
 mod draw;
 mod layout;
 
-pub(crate) use draw::{figure, table};
+pub(crate) use draw::figure;
 pub(crate) use layout::Layout;
 
 #[derive(Clone, PartialEq, Debug, Default)]

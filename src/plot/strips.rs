@@ -110,7 +110,7 @@ pub(crate) fn figure(figure: &Strips, layout: &Layout, canvas: &mut dyn Canvas) 
 }
 
 /// Draws the legend, the strips and their axes.
-pub(crate) fn groups(figure: &Strips, layout: &Layout, canvas: &mut dyn Canvas) {
+fn groups(figure: &Strips, layout: &Layout, canvas: &mut dyn Canvas) {
     for (at, (name, (x, y))) in figure.legend.iter().zip(layout.legend).enumerate() {
         match SHADES.iter().chain(&AREAS).nth(at) {
             Some(ink) => rectangle((x, y - 10.0), (x + 18.0, y + 2.0), *ink, canvas),

@@ -63,7 +63,7 @@ impl Svg {
     fn paint(&self, part: &str, ink: Ink) -> String {
         let (r, g, b) = ink.rgb;
         let opacity = if ink.alpha < 1.0 { format!(" {part}-opacity=\"{}\"", ink.alpha) } else { String::new() };
-        match self.is_in_page {
+        match self.is_in_page && !ink.variable.is_empty() {
             true => format!("{part}=\"var(--{})\"{opacity}", ink.variable),
             false => format!("{part}=\"#{r:02x}{g:02x}{b:02x}\"{opacity}"),
         }
@@ -142,6 +142,12 @@ impl Canvas for Svg {
         let (size, x, y) = (if is_small { 's' } else { 'm' }, tenths(x), tenths(y));
         let paint = [self.paint("fill", fill), self.paint("stroke", edge)].join(" ");
         let _ = writeln!(self.body, "<use xlink:href=\"#{size}{number}\" x=\"{x}\" y=\"{y}\" {paint}/>");
+    }
+
+    fn vertical_text(&mut self, text: &str, at: At, size: f64, ink: Ink) {
+        let _ = writeln!(self.body, "<g transform=\"rotate(-90 {} {})\">", tenths(at.0), tenths(at.1));
+        self.text(text, at, Align::Middle, size, ink);
+        self.body.push_str("</g>\n");
     }
 
     fn text(&mut self, text: &str, (x, y): At, align: Align, size: f64, ink: Ink) {

@@ -1,10 +1,10 @@
 //! Draws a scorecard.
 
-use super::layout::{CELL_LINE, ColumnPlace, Layout, SIGN, note_lines};
+use super::layout::{CELL_LINE, ColumnPlace, Layout, SIGN, cell_lines, row_lines};
 use super::{Cell, Column, Row, Scorecard, Verdict};
 use crate::canvas::{Align, At, Canvas, Ink};
 use crate::draw::{self, BLACK, COLORS, GRAY, GRID, TEXT_COLORS, WHOLE, rectangle};
-use crate::font::{fitting, width};
+use crate::font::{fitting, width, wrapped};
 use crate::layout::{LINE, SMALL, TEXT};
 
 /// Places in the palette.
@@ -21,7 +21,7 @@ pub fn figure(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
 }
 
 /// Draws the headings and the rows.
-pub fn table(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
+fn table(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
     let (left, right) = (layout.frame.margin, layout.size.0 - layout.frame.margin);
     let (first, last) = (layout.edges[0], layout.edges[layout.edges.len() - 1]);
     for (key, (x, wide)) in card.keys.iter().zip(&layout.keys) {
@@ -55,12 +55,20 @@ pub fn table(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
 }
 
 fn row(card: &Scorecard, row: &Row, layout: &Layout, (top, bottom): (f64, f64), canvas: &mut dyn Canvas) {
-    let lines = row.cells.iter().zip(&layout.columns).map(|(cell, place)| note_lines(cell, place).len()).max();
-    let content = (1 + lines.unwrap_or(0)) as f64 * CELL_LINE + if layout.is_stacked { 4.0 } else { 0.0 };
+    let lines = row_lines(row, &layout.keys, &layout.columns);
+    let content = lines as f64 * CELL_LINE + if layout.is_stacked { 4.0 } else { 0.0 };
     let base = (top + bottom - content) / 2.0 + 11.4;
     let is_pale = row.verdict == Verdict::Dominated;
     for (label, (x, wide)) in row.labels.iter().zip(&layout.keys) {
-        canvas.text(&fitting(label, TEXT, *wide), (*x, base), Align::Left, TEXT, if is_pale { GRAY } else { BLACK });
+        for (number, line) in wrapped(label, TEXT, *wide).iter().enumerate() {
+            canvas.text(
+                line,
+                (*x, base + number as f64 * CELL_LINE),
+                Align::Left,
+                TEXT,
+                if is_pale { GRAY } else { BLACK },
+            );
+        }
     }
     for ((cell, column), place) in row.cells.iter().zip(&card.columns).zip(&layout.columns) {
         let verdict = if is_pale { Verdict::Dominated } else { cell.verdict };
@@ -71,15 +79,17 @@ fn row(card: &Scorecard, row: &Row, layout: &Layout, (top, bottom): (f64, f64), 
         for x in column.bounds.iter().filter_map(|bound| along(*bound, column, place)) {
             canvas.line(&[(x, from), (x, to)], BLACK, 1.2, if layout.is_stacked { WHOLE } else { (3, 2) });
         }
-        let text = fitting(&cell.text, SMALL, place.width);
+        let [lines, notes] = cell_lines(cell, place);
+        let text = lines.first().cloned().unwrap_or_default();
         let (x, ink) = (place.left, text_ink(verdict));
         canvas.text(&text, (x, base), Align::Left, SMALL, ink);
         if matches!(verdict, Verdict::Violated | Verdict::Undecided) {
             sign(verdict, (x + width(&text, SMALL) + 4.0, base), canvas);
         }
         let below = base + if layout.is_stacked { 4.0 } else { 0.0 };
-        for (number, line) in note_lines(cell, place).iter().enumerate() {
-            canvas.text(line, (x, below + (number + 1) as f64 * CELL_LINE), Align::Left, SMALL, GRAY);
+        let rest = lines.iter().skip(1).map(|line| (line, ink)).chain(notes.iter().map(|line| (line, GRAY)));
+        for (number, (line, ink)) in rest.enumerate() {
+            canvas.text(line, (x, below + (number + 1) as f64 * CELL_LINE), Align::Left, SMALL, ink);
         }
     }
     sign(row.verdict, (layout.verdicts, base), canvas);
@@ -130,7 +140,7 @@ fn bar(cell: &Cell, verdict: Verdict, column: &Column, place: &ColumnPlace, band
     }
 }
 
-/// A tick, a cross or a question mark that begins at a place on a base line. The font has only the last.
+/// A tick, a cross or a question mark that begins at a place on a base line.
 fn sign(verdict: Verdict, (x, y): At, canvas: &mut dyn Canvas) {
     match verdict {
         Verdict::Passed => {

@@ -1,7 +1,7 @@
 //! Where the rows and columns of a scorecard are, in pixels from the upper left corner.
 
 use super::{Cell, Column, Row, Scorecard, Verdict};
-use crate::font::{width, wrapped};
+use crate::font::{least_width, width, wrapped};
 use crate::layout::{Frame, LINE, SMALL, Sheet, TEXT};
 
 /// Width of the sign of a verdict, with the gap after it.
@@ -62,16 +62,15 @@ impl Layout {
         let gap = if is_wide { 20.0 } else { 7.0 };
         let keys = keys(card, margin + 4.0, LABELS_WIDTH * full, gap * 0.6);
         let left = keys.last().map_or(margin, |(left, width)| left + width + gap);
-        let remarks = card.rows.iter().map(|row| width(&row.remark, SMALL)).fold(0.0, f64::max).min(0.2 * full);
-        let has_signs = card.rows.iter().any(|row| row.verdict != Verdict::None);
+        let remarks = card.rows.iter().map(|row| width(&row.remark, SMALL)).fold(0.0, f64::max).min(0.3 * full);
+        let has_signs = card.rows.iter().any(|row| !matches!(row.verdict, Verdict::None | Verdict::Dominated));
         let verdicts = full - margin - if has_signs { SIGN + 4.0 } else { 0.0 } - if is_wide { remarks } else { 0.0 };
-        let step = (verdicts - left) / card.columns.len().max(1) as f64;
-        let wide = (step - gap).max(1.0);
+        let widths = column_widths(card, verdicts - left - card.columns.len() as f64 * gap);
         let numbers: Vec<f64> = (0..card.columns.len()).map(|at| number_width(card, at)).collect();
-        let mut with_bars = card.columns.iter().zip(&numbers).filter(|(column, _)| column.most.is_some());
-        let is_stacked = with_bars.any(|(_, number)| wide - number < LEAST_BAR);
+        let is_stacked =
+            (0..widths.len()).any(|at| card.columns[at].most.is_some() && widths[at] - numbers[at] < LEAST_BAR);
         let place = |(at, column): (usize, &Column)| {
-            let left = left + at as f64 * step;
+            let (left, wide) = (left + widths[..at].iter().sum::<f64>() + at as f64 * gap, widths[at]);
             let before = if is_stacked { 0.0 } else { numbers[at] };
             ColumnPlace {
                 left,
@@ -86,9 +85,9 @@ impl Layout {
         let top = frame.top;
         let mut edges = vec![top + columns.iter().map(heading).fold(LINE, f64::max) + 6.0];
         for row in &card.rows {
-            let lines = row.cells.iter().zip(&columns).map(|(cell, place)| 1 + note_lines(cell, place).len()).max();
+            let lines = row_lines(row, &keys, &columns);
             let bars = if is_stacked { 4.0 } else { 0.0 };
-            edges.push(edges[edges.len() - 1] + lines.unwrap_or(1) as f64 * CELL_LINE + bars + padding);
+            edges.push(edges[edges.len() - 1] + lines as f64 * CELL_LINE + bars + padding);
         }
         let bottom = edges[edges.len() - 1];
         let notes = bottom + 24.0;
@@ -97,9 +96,33 @@ impl Layout {
     }
 }
 
-/// The lines of a cell below its number.
-pub fn note_lines(cell: &Cell, place: &ColumnPlace) -> Vec<String> {
-    wrapped(&cell.note, SMALL, place.width)
+/// The lines of a cell: those of its text, and those of its note.
+pub fn cell_lines(cell: &Cell, place: &ColumnPlace) -> [Vec<String>; 2] {
+    // What stands in brackets stays together.
+    let lines = |text: &String| wrapped(&text.replace("(≤ ", "(≤\u{a0}"), SMALL, place.width);
+    [&cell.text, &cell.note].map(|text| lines(text).iter().map(|line| line.replace('\u{a0}', " ")).collect())
+}
+
+/// The most lines that a label or a cell of a row has.
+pub fn row_lines(row: &Row, keys: &[(f64, f64)], columns: &[ColumnPlace]) -> usize {
+    let labels = row.labels.iter().zip(keys).map(|(label, (_, wide))| wrapped(label, TEXT, *wide).len());
+    let cells = row.cells.iter().zip(columns).map(|(cell, place)| cell_lines(cell, place).concat().len());
+    labels.chain(cells).fold(1, usize::max)
+}
+
+/// Columns share the room equally, except that none is narrower than its longest word while others can give way.
+fn column_widths(card: &Scorecard, room: f64) -> Vec<f64> {
+    let least = |(at, column): (usize, &Column)| {
+        let texts = card.rows.iter().filter_map(|row| Some(&row.cells.get(at)?.text)).chain(&column.details);
+        texts.map(|text| least_width(text, SMALL)).fold(least_width(&column.title, TEXT), f64::max)
+    };
+    let least: Vec<f64> = card.columns.iter().enumerate().map(least).collect();
+    let shrink = (room / least.iter().sum::<f64>()).min(1.0);
+    let share = least.iter().fold(room / least.len() as f64, |share, _| {
+        let (wide, others): (Vec<f64>, Vec<f64>) = least.iter().partition(|least| **least > share);
+        (room - wide.iter().sum::<f64>()) / others.len().max(1) as f64
+    });
+    least.iter().map(|least| (least * shrink).max(share).max(1.0)).collect()
 }
 
 /// What the numbers of a column need, with their signs and the gap before the bars.
@@ -109,13 +132,17 @@ fn number_width(card: &Scorecard, column: usize) -> f64 {
     cells().map(|cell| width(&cell.text, SMALL)).fold(0.0, f64::max) + 8.0 + if has_signs { SIGN } else { 0.0 }
 }
 
-/// Labels side by side; all shrink alike if they need more than `most`.
+/// Labels side by side. If they need more than `most`, they are broken into lines, and then all shrink alike.
 fn keys(card: &Scorecard, mut left: f64, most: f64, gap: f64) -> Vec<(f64, f64)> {
-    let widest = |(at, key): (usize, &String)| {
-        let label = |row: &Row| row.labels.get(at).map_or(0.0, |label| width(label, TEXT));
-        card.rows.iter().map(label).fold(width(key, TEXT), f64::max)
+    let widths = |measure: fn(&str, f64) -> f64| {
+        let widest = |(at, key): (usize, &String)| {
+            let label = |row: &Row| row.labels.get(at).map_or(0.0, |label| measure(label, TEXT));
+            card.rows.iter().map(label).fold(width(key, TEXT), f64::max)
+        };
+        card.keys.iter().enumerate().map(widest).collect::<Vec<f64>>()
     };
-    let widths: Vec<f64> = card.keys.iter().enumerate().map(widest).collect();
+    let widths =
+        Some(widths(width)).filter(|all| all.iter().sum::<f64>() <= most).unwrap_or_else(|| widths(least_width));
     let shrink = (most / widths.iter().sum::<f64>()).min(1.0);
     let place = |width: &f64| {
         let place = (left, width * shrink);

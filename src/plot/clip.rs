@@ -1,0 +1,104 @@
+//! Lines and bands, cut where they leave the limits of their axes. Moved to the edge, they would show wrong values.
+
+use crate::axis::Ruler;
+use crate::canvas::At;
+use crate::figure::Point;
+
+/// The two axes of a panel.
+#[derive(Clone, Copy)]
+pub struct Plane<'a> {
+    pub x: &'a Ruler,
+    pub y: &'a Ruler,
+}
+
+/// How far a place lies on the inner side of an edge.
+type Edge = Box<dyn Fn(At) -> f64>;
+
+impl Plane<'_> {
+    /// Whether a point lies within both axes.
+    pub fn has(&self, point: &Point) -> bool {
+        self.x.has(point.x) && self.y.has(point.y)
+    }
+
+    /// Where a point is, even beyond the axes.
+    pub fn at(&self, point: &Point) -> At {
+        (self.x.extended(point.x), self.y.extended(point.y))
+    }
+
+    /// `floor` is a lower edge in place of that of the vertical axis.
+    fn edges(&self, floor: Option<f64>) -> [Edge; 4] {
+        let ((left, right), (top, bottom)) = (self.x.span(), self.y.span());
+        let bottom = floor.unwrap_or(bottom);
+        [
+            Box::new(move |at| at.0 - left),
+            Box::new(move |at| right - at.0),
+            Box::new(move |at| at.1 - top),
+            Box::new(move |at| bottom - at.1),
+        ]
+    }
+
+    /// The parts of a line that lie within the axes, or above `floor` if it is given.
+    pub fn line(&self, line: &[At], floor: Option<f64>) -> Vec<Vec<At>> {
+        let cut = |parts: Vec<Vec<At>>, edge: &Edge| parts.iter().flat_map(|part| inside(part, edge)).collect();
+        self.edges(floor).iter().fold(vec![line.to_vec()], cut).into_iter().filter(|part| part.len() > 1).collect()
+    }
+
+    /// The polygons of the intervals along a line. There is a gap where a point has none, since a band of no width would
+    /// claim certainty.
+    pub fn bands<'a>(&self, points: impl Iterator<Item = &'a Point>) -> Vec<Vec<At>> {
+        let ends = |point: &Point| {
+            let (low, high) = point.y_interval.filter(|(_, high)| high.is_finite())?;
+            Some([low, high].map(|end| (self.x.extended(point.x), self.y.extended(end))))
+        };
+        let ends: Vec<Option<[At; 2]>> = points.map(ends).collect();
+        let polygon = |stretch: &[Option<[At; 2]>]| {
+            let side = |side: usize| stretch.iter().flatten().map(move |ends| ends[side]);
+            self.edges(None).iter().fold(side(1).chain(side(0).rev()).collect(), |mut corners: Vec<At>, edge| {
+                if corners.iter().any(|corner| edge(*corner) < 0.0) {
+                    corners.push(corners[0]);
+                }
+                inside(&corners, edge).concat()
+            })
+        };
+        ends.split(Option::is_none).map(polygon).filter(|corners| corners.len() > 2).collect()
+    }
+}
+
+/// The parts of a line on the inner side of an edge.
+fn inside(line: &[At], edge: &Edge) -> Vec<Vec<At>> {
+    let (mut parts, mut part) = (Vec::new(), Vec::new());
+    for (number, &to) in line.iter().enumerate() {
+        let from = line[number.saturating_sub(1)];
+        if (edge(from) < 0.0) != (edge(to) < 0.0) {
+            let share = edge(from) / (edge(from) - edge(to));
+            part.push((from.0 + share * (to.0 - from.0), from.1 + share * (to.1 - from.1)));
+        }
+        if edge(to) >= 0.0 {
+            part.push(to);
+        } else if !part.is_empty() {
+            parts.push(std::mem::take(&mut part));
+        }
+    }
+    parts.push(part);
+    parts
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::axis::Room;
+    use crate::figure::{Axis, Form, Scale};
+
+    #[test]
+    fn a_line_keeps_its_slope_where_it_leaves_the_axes() {
+        let axis =
+            Axis { label: String::new(), scale: Scale::Linear, form: Form::Plain, least: Some(0.0), most: Some(100.0) };
+        let ruler = Ruler::new(&axis, &[], 0.0, 100.0, Room::default());
+        let plane = Plane { x: &ruler, y: &ruler };
+        let peak = [(0.0, 0.0), (40.0, 200.0), (80.0, 0.0)].map(|(x, y)| Point { x, y, ..Point::default() });
+        assert_eq!(peak.each_ref().map(|point| plane.has(point)), [true, false, true]);
+        let whole = |part: Vec<At>| part.iter().map(|(x, y)| (x.round(), y.round())).collect::<Vec<_>>();
+        let parts: Vec<_> = plane.line(&peak.map(|point| plane.at(&point)), None).into_iter().map(whole).collect();
+        assert_eq!(parts, [[(0.0, 0.0), (20.0, 100.0)], [(60.0, 100.0), (80.0, 0.0)]]);
+    }
+}

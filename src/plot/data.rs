@@ -1,0 +1,125 @@
+//! The numbers of a drawing: a record for each mark.
+
+#![allow(missing_docs, reason = "a field whose name says it has no comment")]
+
+use crate::drawing::Drawing;
+use crate::figure::{Axis, Point, Scale};
+
+/// A point, a bar or a cell.
+#[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct Datum {
+    pub panel: String,
+    pub series: String,
+    pub setting: Option<u64>,
+    pub x: Coordinate,
+    pub y: Coordinate,
+}
+
+/// Where a mark lies along one axis.
+#[derive(Clone, PartialEq, Debug, Default)]
+#[non_exhaustive]
+pub struct Coordinate {
+    /// What the axis is called.
+    pub label: String,
+    pub value: Option<f64>,
+    /// In place of a value, on an axis of names.
+    pub name: Option<String>,
+    pub interval: Option<(f64, f64)>,
+    /// Whether it lies beyond the limits of the axis.
+    pub is_outside: bool,
+}
+
+impl Coordinate {
+    fn number(label: &str, value: Option<f64>, interval: Option<(f64, f64)>) -> Coordinate {
+        Coordinate { label: label.into(), value, interval, ..Coordinate::default() }
+    }
+
+    fn named(label: &str, name: Option<&String>) -> Coordinate {
+        Coordinate { label: label.into(), name: name.cloned(), ..Coordinate::default() }
+    }
+
+    fn on(axis: &Axis, value: f64, interval: Option<(f64, f64)>) -> Coordinate {
+        if let Scale::Names(names) = &axis.scale {
+            return Coordinate::named(&axis.label, names.get(value as usize));
+        }
+        let is_below = axis.least.is_some_and(|least| value < least) && (value > 0.0 || axis.scale != Scale::Log);
+        let is_outside = is_below || axis.most.is_some_and(|most| value > most);
+        Coordinate { is_outside, ..Coordinate::number(&axis.label, Some(value), interval) }
+    }
+}
+
+fn joined(one: &str, other: &str) -> String {
+    if one.is_empty() || other.is_empty() { format!("{one}{other}") } else { format!("{one}, {other}") }
+}
+
+impl Drawing {
+    /// Its marks, panel by panel.
+    pub fn data(&self) -> Vec<Datum> {
+        let mut all = Vec::new();
+        let mut add = |panel: &str, series: &str, setting, (x, y)| {
+            all.push(Datum { panel: panel.into(), series: series.into(), setting, x, y });
+        };
+        let place = |point: &Point, x: &Axis, y: &Axis| {
+            (Coordinate::on(x, point.x, point.x_interval), Coordinate::on(y, point.y, point.y_interval))
+        };
+        match self {
+            Drawing::Chart(figure) => {
+                for (panel, series) in pairs(&figure.panels, |panel| &panel.series) {
+                    for point in series.points.iter().filter(|point| !point.y.is_nan()) {
+                        add(&panel.title, &series.name, point.setting, place(point, &figure.x, &panel.y));
+                    }
+                }
+            }
+            Drawing::Facets(figure) => {
+                for (row, panel) in pairs(&figure.rows, |row| &row.panels) {
+                    for (line, dot) in pairs(&panel.lines, |line| &line.dots) {
+                        let (x, mut y) = place(&dot.point, &figure.x[panel.x], &figure.y);
+                        y.is_outside &= dot.shelf.is_none();
+                        add(&joined(&row.title, &panel.title), &line.name, dot.point.setting, (x, y));
+                    }
+                }
+            }
+            Drawing::Grids(figure) => {
+                for (section, grid) in pairs(&figure.sections, |section| &section.grids) {
+                    for (row, cells) in grid.rows.labels.iter().zip(&grid.cells) {
+                        for (column, cell) in grid.columns.labels.iter().zip(cells) {
+                            let Some(cell) = cell else { continue };
+                            let x = Coordinate::named(&grid.columns.key, Some(column));
+                            // Cells print percentages of the shares that they hold.
+                            let y =
+                                Coordinate::number(section.title.trim_end_matches(" (%)"), cell.value, cell.interval);
+                            add(&grid.title, &format!("{}={row}", grid.rows.key), Some(cell.setting), (x, y));
+                        }
+                    }
+                }
+            }
+            Drawing::Scorecard(card) => {
+                for (number, column) in card.columns.iter().enumerate() {
+                    let label = joined(&column.title, &column.details.join(", "));
+                    for (row, cell) in card.rows.iter().map(|row| (row, &row.cells[number])) {
+                        let y = Coordinate::named(&card.keys.join("/"), Some(&row.labels.join("/")));
+                        add(&column.title, "", row.setting, (Coordinate::number(&label, cell.value, cell.interval), y));
+                    }
+                }
+            }
+            Drawing::Strips(figure) => {
+                for (group, strip) in pairs(&figure.groups, |group| &group.strips) {
+                    for slice in &strip.slices {
+                        let values = [Some(slice.shares[0]), Some(slice.shares[1]), slice.latency];
+                        for (name, value) in figure.legend[2..].iter().zip(values) {
+                            let x = Coordinate::number(&group.x_label, Some(slice.from), Some((slice.from, slice.to)));
+                            add(&strip.label, name, Some(strip.setting), (x, Coordinate::number(name, value, None)));
+                        }
+                    }
+                }
+            }
+        }
+        all
+    }
+}
+
+/// Each whole with each of its parts.
+fn pairs<'a, W, P: 'a>(wholes: &'a [W], parts: fn(&W) -> &Vec<P>) -> impl Iterator<Item = (&'a W, &'a P)> {
+    wholes.iter().flat_map(move |whole| parts(whole).iter().map(move |part| (whole, part)))
+}

@@ -1,0 +1,126 @@
+//! What a user changes in a drawing: its labels, its axes, and reference curves.
+
+use crate::drawing::Drawing;
+use crate::facets::{Dot, Facets, Line, Naming, Stroke};
+use crate::figure::{Axis, Figure, Mark, Point, Scale, Series};
+use crate::grids::Grids;
+use crate::legend::Sign;
+use crate::scorecard::Scorecard;
+use crate::strips::Strips;
+
+fn of_axis(axis: &mut Axis) -> impl Iterator<Item = &mut String> {
+    let names = if let Scale::Names(names) = &mut axis.scale { &mut names[..] } else { &mut [] };
+    names.iter_mut().chain([&mut axis.label])
+}
+
+fn is_numeric(axis: &Axis) -> bool {
+    !matches!(axis.scale, Scale::Names(_))
+}
+
+impl Drawing {
+    /// All its texts but the numbers on its axes.
+    pub fn labels_mut(&mut self) -> Vec<&mut String> {
+        let mut all: Vec<&mut String> = Vec::new();
+        match self {
+            Drawing::Chart(Figure { name: _, title, about, x, panels, shades, notes }) => {
+                all.extend([title, about].into_iter().chain(notes).chain(of_axis(x)));
+                all.extend(shades.iter_mut().map(|shade| &mut shade.label));
+                for panel in panels {
+                    all.extend(of_axis(&mut panel.y).chain([&mut panel.title]));
+                    for Series { name, points, .. } in &mut panel.series {
+                        all.extend(points.iter_mut().flat_map(|point| &mut point.label).chain([name]));
+                    }
+                }
+            }
+            Drawing::Facets(Facets { title, about, x, y, rows, shelves, legend, notes, .. }) => {
+                all.extend([title, about].into_iter().chain(notes).chain(shelves));
+                all.extend(x.iter_mut().chain([y]).flat_map(of_axis).chain(legend.iter_mut().map(|key| &mut key.text)));
+                for row in rows {
+                    all.push(&mut row.title);
+                    for panel in &mut row.panels {
+                        all.extend(panel.guides.iter_mut().map(|guide| &mut guide.label).chain([&mut panel.title]));
+                        all.extend(panel.remarks.iter_mut().map(|(_, text)| text));
+                        for Line { name, dots, .. } in &mut panel.lines {
+                            all.extend(dots.iter_mut().flat_map(|dot| &mut dot.point.label).chain([name]));
+                        }
+                    }
+                }
+            }
+            Drawing::Grids(Grids { name: _, title, about, sections, legend, notes }) => {
+                all.extend([title, about].into_iter().chain(notes).chain(legend.iter_mut().map(|key| &mut key.text)));
+                for section in sections {
+                    all.extend([&mut section.title, &mut section.aside]);
+                    for grid in &mut section.grids {
+                        all.push(&mut grid.title);
+                        for side in [&mut grid.rows, &mut grid.columns] {
+                            all.extend(side.labels.iter_mut().chain([&mut side.key, &mut side.margin_title]));
+                        }
+                    }
+                }
+            }
+            Drawing::Scorecard(Scorecard { name: _, title, about, keys, columns, rows, notes }) => {
+                all.extend([title, about].into_iter().chain(notes).chain(keys));
+                all.extend(columns.iter_mut().flat_map(|column| column.details.iter_mut().chain([&mut column.title])));
+                for row in rows {
+                    let words = row.cells.iter_mut().map(|cell| &mut cell.text);
+                    all.extend(words.filter(|text| text.starts_with(char::is_alphabetic)));
+                    all.extend(row.labels.iter_mut().chain([&mut row.remark]));
+                }
+            }
+            Drawing::Strips(Strips { name: _, title, about, legend, groups, notes }) => {
+                all.extend([title, about].into_iter().chain(notes).chain(legend));
+                for group in groups {
+                    all.extend(group.strips.iter_mut().map(|strip| &mut strip.label).chain([&mut group.x_label]));
+                }
+            }
+        }
+        all
+    }
+
+    /// Its horizontal and its vertical axes of numbers.
+    pub fn axes_mut(&mut self) -> [Vec<&mut Axis>; 2] {
+        let all: [Vec<&mut Axis>; 2] = match self {
+            Drawing::Chart(Figure { x, panels, .. }) => {
+                [vec![x], panels.iter_mut().map(|panel| &mut panel.y).collect()]
+            }
+            Drawing::Facets(Facets { x, y, .. }) => [x.iter_mut().collect(), vec![y]],
+            Drawing::Scorecard(_) | Drawing::Strips(_) | Drawing::Grids(_) => Default::default(),
+        };
+        all.map(|axes| axes.into_iter().filter(|axis| is_numeric(axis)).collect())
+    }
+
+    /// Adds a grey curve to each panel that has the axes of the first. Returns whether these are axes of numbers.
+    pub fn add_reference(&mut self, name: &str, curve: &[(f64, f64)]) -> bool {
+        let points = |y_axis: &Axis| {
+            let has_place = |(_, y): &&(f64, f64)| *y > 0.0 || y_axis.scale != Scale::Log;
+            curve.iter().filter(has_place).map(|&(x, y)| Point { x, y, ..Point::default() }).collect::<Vec<_>>()
+        };
+        match self {
+            Drawing::Chart(Figure { x, panels, .. }) if is_numeric(x) && is_numeric(&panels[0].y) => {
+                const BLACK: usize = 6;
+                let y = panels[0].y.clone();
+                let series =
+                    Series { name: name.into(), color: BLACK, pale: true, mark: Mark::Dashed, points: points(&y) };
+                panels.iter_mut().filter(|panel| panel.y == y).for_each(|panel| panel.series.push(series.clone()));
+            }
+            Drawing::Facets(figure) => {
+                let known = || figure.legend.iter().filter(|key| matches!(key.sign, Sign::Reference(_)));
+                let style = known().take_while(|key| key.text != name).count();
+                let key = if curve.len() > 1 { Sign::Reference(style) } else { Sign::Cross }.means(name);
+                if !figure.legend.contains(&key) {
+                    figure.legend.push(key);
+                }
+                let dots: Vec<Dot> = points(&figure.y).into_iter().map(Dot::from).collect();
+                // A line through the marks would hide a reference that agrees with them.
+                let unjoins = figure.naming == Naming::End;
+                for panel in figure.panels_mut().filter(|panel| panel.x == 0) {
+                    let joined = panel.lines.iter_mut().filter(|line| unjoins && line.stroke == Stroke::Joined);
+                    joined.for_each(|line| line.stroke = Stroke::Marks);
+                    panel.lines.push(Line { name: name.into(), style, stroke: Stroke::Reference, dots: dots.clone() });
+                }
+            }
+            _ => return false,
+        }
+        true
+    }
+}

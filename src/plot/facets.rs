@@ -1,0 +1,129 @@
+//! Panels in rows and columns over one vertical axis, with lines that are named in place and shelves for zeros.
+
+#![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
+
+mod layout;
+mod lines;
+mod panel;
+
+pub(crate) use layout::paint;
+
+use crate::figure::{Axis, Point};
+use crate::legend::Key;
+
+#[derive(Clone, PartialEq, Debug)]
+pub struct Facets {
+    /// Stem of its files.
+    pub name: String,
+    pub title: String,
+    /// One line below the title.
+    pub about: String,
+    /// The horizontal axes. Panels of one axis are drawn to one scale.
+    pub x: Vec<Axis>,
+    pub y: Axis,
+    /// A row that is too long for the sheet is broken, and rows without titles are joined on a wide one.
+    pub rows: Vec<Row>,
+    /// The names of the shelves below the vertical axis, from the top. An empty shelf is not drawn.
+    pub shelves: Vec<String>,
+    pub naming: Naming,
+    pub legend: Vec<Key>,
+    pub notes: Vec<String>,
+}
+
+/// Where the name of a line stands.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Naming {
+    /// Before its first point.
+    Start,
+    /// After its last point.
+    End,
+    /// Wherever there is room along it.
+    Along,
+}
+
+#[derive(Clone, PartialEq, Debug, Default)]
+pub struct Row {
+    pub title: String,
+    pub panels: Vec<Facet>,
+}
+
+#[derive(Clone, PartialEq, Debug, Default)]
+pub struct Facet {
+    pub title: String,
+    /// The number of its horizontal axis.
+    pub x: usize,
+    pub guides: Vec<Guide>,
+    pub lines: Vec<Line>,
+    /// Words on a shelf in place of marks, with the number of the shelf.
+    pub remarks: Vec<(usize, String)>,
+}
+
+/// A vertical line that is named above the panel.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Guide {
+    pub x: f64,
+    pub label: String,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub struct Line {
+    pub name: String,
+    /// Decides the colour and the shape of marks, or the dashes of a reference.
+    pub style: usize,
+    pub stroke: Stroke,
+    pub dots: Vec<Dot>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Stroke {
+    /// Marks with bars for their intervals, and a line through them.
+    Joined,
+    /// The same without the line.
+    Marks,
+    /// A line with a band for its intervals.
+    Band,
+    /// Crosses, which the legend explains.
+    Crosses,
+    /// A grey line, which the legend explains.
+    Reference,
+}
+
+#[derive(Clone, PartialEq, Debug, Default)]
+pub struct Dot {
+    /// Its label is written only if it lies nearer to another guide than to its own.
+    pub point: Point,
+    pub is_hollow: bool,
+    /// The number of the shelf that it lies on, if it is a zero.
+    pub shelf: Option<usize>,
+    /// The number of the guide that names it.
+    pub guide: Option<usize>,
+}
+
+impl From<Point> for Dot {
+    fn from(point: Point) -> Dot {
+        Dot { point, ..Dot::default() }
+    }
+}
+
+impl Facets {
+    pub fn panels(&self) -> impl Iterator<Item = &Facet> {
+        self.rows.iter().flat_map(|row| &row.panels)
+    }
+
+    pub fn panels_mut(&mut self) -> impl Iterator<Item = &mut Facet> {
+        self.rows.iter_mut().flat_map(|row| &mut row.panels)
+    }
+}
+
+impl Facet {
+    pub fn dots(&self) -> impl Iterator<Item = &Dot> {
+        self.lines.iter().flat_map(|line| &line.dots)
+    }
+
+    fn named_lines(&self) -> impl Iterator<Item = &Line> {
+        let is_named = |line: &&Line| !matches!(line.stroke, Stroke::Crosses | Stroke::Reference);
+        self.lines.iter().filter(is_named).filter(|line| !line.name.is_empty())
+    }
+}

@@ -1,0 +1,231 @@
+//! Puts panels into rows and columns, and draws what they share: titles, and the labels of the axes.
+
+use super::panel::{self, Place};
+use super::{Facet, Facets, Naming};
+use crate::axis::{Room, Ruler, nice_step};
+use crate::canvas::{Align, Canvas};
+use crate::draw::BLACK;
+use crate::figure::{Axis, Scale};
+use crate::font::{widest, width, wrapped};
+use crate::labels::Rect;
+use crate::layout::{Frame, SMALL, Sheet, TEXT, TIGHT_LINE};
+use crate::legend;
+
+/// Between two panels.
+pub const GAP: f64 = 10.0;
+/// The height of the marks' part of a shelf.
+pub const SHELF: f64 = 17.0;
+/// Between the ends of the vertical axis and the edges of a panel.
+pub const INSET: f64 = 6.0;
+/// The lowest panel that can be read.
+const LEAST_HEIGHT: f64 = 56.0;
+
+/// Panels that stand side by side on the sheet.
+struct Band<'a> {
+    title: &'a str,
+    panels: Vec<&'a Facet>,
+}
+
+struct Layout<'a> {
+    figure: &'a Facets,
+    frame: &'a Frame,
+    bands: Vec<Band<'a>>,
+    y_label: Vec<String>,
+    /// The left edge of the first column.
+    left: f64,
+    /// The size of a panel without its shelves.
+    width: f64,
+    height: f64,
+}
+
+/// Draws the panels and the legend, with panels `stretch` times their usual height. Returns the last base line.
+pub fn paint(figure: &Facets, frame: &Frame, sheet: &Sheet, stretch: f64, canvas: &mut dyn Canvas) -> f64 {
+    let layout = Layout::of(figure, frame, sheet, stretch);
+    let bottom = (0..layout.bands.len()).fold(frame.top - GAP, |top, number| layout.band(number, top + GAP, canvas));
+    legend::draw(&figure.legend, frame, bottom, canvas)
+}
+
+/// What the names of lines need beside the marks, in the panels of one horizontal axis.
+fn names_width(figure: &Facets, axis: usize) -> f64 {
+    let lines = figure.panels().filter(|panel| panel.x == axis).flat_map(Facet::named_lines);
+    if figure.naming == Naming::Along { 0.0 } else { widest(lines.map(|line| &line.name), SMALL) }
+}
+
+fn y_ruler(figure: &Facets, top: f64, height: f64) -> Ruler {
+    let is_log = figure.y.scale == Scale::Log;
+    let points = figure.panels().flat_map(Facet::dots).filter(|dot| dot.shelf.is_none()).map(|dot| &dot.point);
+    let values = points.flat_map(|point| {
+        let (low, high) = point.y_interval.unwrap_or((point.y, point.y));
+        // The interval of a few events reaches down by decades, which would squeeze all marks. It runs to the edge.
+        [point.y, if is_log { low.max(point.y / 4.0).min(point.y / 1.6) } else { low }, high]
+    });
+    let least = figure.y.least.or((!is_log && !figure.shelves.is_empty()).then_some(0.0));
+    let room = Room { before: if least == Some(0.0) { 0.0 } else { INSET }, after: INSET, zeros: 24.0 };
+    Ruler::new(&Axis { least, ..figure.y.clone() }, &values.collect::<Vec<_>>(), top + height, top, room)
+}
+
+fn x_ruler(figure: &Facets, number: usize, left: f64, wide: f64) -> Ruler {
+    let (axis, panels) = (&figure.x[number], || figure.panels().filter(|panel| panel.x == number));
+    let mut values: Vec<f64> = panels().flat_map(|panel| &panel.guides).map(|guide| guide.x).collect();
+    for point in panels().flat_map(Facet::dots).map(|dot| &dot.point) {
+        let (low, high) = point.x_interval.unwrap_or((point.x, point.x));
+        values.extend([point.x, low, high]);
+    }
+    if axis.scale == Scale::Log && figure.naming == Naming::Start {
+        // A round number just beyond the values belongs to the axis, so that the outer marks have a tick near them.
+        let finite = || values.iter().copied().filter(|value| value.is_finite());
+        let (least, most) = (finite().fold(f64::INFINITY, f64::min), finite().fold(0.0, f64::max));
+        let ends = [1.0 / nice_step(1.0 / least), nice_step(most)].into_iter();
+        values.extend(ends.filter(|end| most > 3.0 * least && (least / 1.25..most * 1.25).contains(end)));
+    }
+    let names = names_width(figure, number).min(wide * 0.6) + 13.0;
+    let (before, after) = match figure.naming {
+        Naming::Start => (names, 8.0),
+        Naming::End => (12.0, names),
+        Naming::Along => (0.0, 0.0),
+    };
+    Ruler::new(axis, &values, left, left + wide, Room { before, after, zeros: 20.0 })
+}
+
+/// The numbers of the shelves that anything lies on.
+fn shelves(figure: &Facets) -> impl Iterator<Item = usize> {
+    let has = |panel: &Facet, shelf: usize| {
+        panel.dots().any(|dot| dot.shelf == Some(shelf)) || panel.remarks.iter().any(|(on, _)| *on == shelf)
+    };
+    (0..figure.shelves.len()).filter(move |shelf| figure.panels().any(|panel| has(panel, *shelf)))
+}
+
+/// The rows, broken or joined for this much room.
+fn bands<'a>(figure: &'a Facets, sheet: &Sheet, room: f64) -> Vec<Band<'a>> {
+    let needed = |panel: &Facet| match figure.naming {
+        Naming::Along => widest(panel.named_lines().map(|line| &line.name).chain([&panel.title]), TEXT) + 38.0,
+        Naming::Start => (names_width(figure, panel.x) + 80.0).max(panel::guides_width(panel)),
+        Naming::End => names_width(figure, panel.x) + 180.0,
+    };
+    let fitting = (((room + GAP) / (figure.panels().map(needed).fold(0.0, f64::max) + GAP)) as usize).max(1);
+    let longest = figure.rows.iter().map(|row| row.panels.len()).fold(1, usize::max);
+    let balanced = |count: usize, most: usize| count.div_ceil(count.div_ceil(most).max(1)).max(1);
+    let is_joined = (sheet.is_wide() || longest == 1) && figure.rows.iter().all(|row| row.title.is_empty());
+    if is_joined && fitting >= longest {
+        let rows = figure.rows.chunks(balanced(figure.rows.len(), fitting / longest));
+        return rows
+            .map(|rows| Band { title: "", panels: rows.iter().flat_map(|row| &row.panels).collect() })
+            .collect();
+    }
+    let broken = figure.rows.iter().flat_map(|row| {
+        let parts = row.panels.chunks(balanced(longest, fitting));
+        parts.map(|panels| Band { title: &row.title, panels: panels.iter().collect() })
+    });
+    broken.collect()
+}
+
+impl<'a> Layout<'a> {
+    fn of(figure: &'a Facets, frame: &'a Frame, sheet: &Sheet, stretch: f64) -> Layout<'a> {
+        let shelves = widest(shelves(figure).map(|shelf| &figure.shelves[shelf]), SMALL);
+        let with_height = |height: f64| {
+            let y_label = wrapped(&figure.y.label, SMALL, height + 4.0);
+            let ticks = panel::y_ticks(&y_ruler(figure, 0.0, height), height);
+            let ticks = y_label.len() as f64 * TIGHT_LINE + 5.0 + widest(ticks.iter().map(|tick| &tick.text), SMALL);
+            let left = frame.margin + ticks.max(shelves) + 5.0;
+            let room = frame.width - frame.margin - left;
+            let bands = bands(figure, sheet, room);
+            let columns = bands.iter().map(|band| band.panels.len()).fold(1, usize::max);
+            Layout { figure, frame, bands, y_label, left, width: (room + GAP) / columns as f64 - GAP, height }
+        };
+        let usual = match with_height(130.0).bands.len() {
+            1 => (frame.width * 0.3).clamp(160.0, 300.0),
+            _ if sheet.is_wide() => (frame.width * 0.17).min(200.0),
+            _ => 130.0,
+        };
+        let names = figure.panels().map(|panel| panel.named_lines().count()).max().unwrap_or(0) as f64 * TIGHT_LINE;
+        let longest_word = widest(figure.y.label.split(' '), SMALL);
+        with_height((usual * stretch).max(LEAST_HEIGHT).max(names).max(longest_word))
+    }
+
+    fn column(&self, number: usize) -> f64 {
+        self.left + number as f64 * (self.width + GAP)
+    }
+
+    /// Draws a band from `top` down, and returns where it ends.
+    fn band(&self, number: usize, top: f64, canvas: &mut dyn Canvas) -> f64 {
+        let (figure, band) = (self.figure, &self.bands[number]);
+        // Above a single panel, the labels of guides may also use the room of the vertical axis.
+        let overhang = if band.panels.len() == 1 { self.left - self.frame.margin } else { 0.0 };
+        let guide_rows =
+            band.panels.iter().map(|panel| panel::guide_rows(panel, self.width + overhang)).max().unwrap_or(0);
+        let guides = if guide_rows > 0 { guide_rows as f64 * TIGHT_LINE + panel::FAN + 3.0 } else { 4.0 };
+        let top = self.titles(band, top, canvas) + guides;
+        let (mut shelf_edges, mut bottom) = (vec![None; figure.shelves.len()], top + self.height);
+        for shelf in shelves(figure) {
+            let high = band.panels.iter().map(|panel| panel::shelf_height(panel, shelf, self.width));
+            let end = bottom + high.fold(SHELF, f64::max);
+            canvas.text(&figure.shelves[shelf], (self.left - 5.0, bottom + 13.0), Align::Right, SMALL, BLACK);
+            (shelf_edges[shelf], bottom) = (Some((bottom, end)), end);
+        }
+        let y = y_ruler(figure, top, self.height);
+        let mut y_ticks = panel::y_ticks(&y, self.height);
+        // Where there are shelves, they are the zero.
+        y_ticks.retain(|tick| shelf_edges.iter().flatten().all(|(edge, _)| tick.at < edge - 4.0));
+        for tick in &y_ticks {
+            canvas.text(&tick.text, (self.left - 5.0, tick.at + 4.3), Align::Right, SMALL, BLACK);
+        }
+        for (number, line) in self.y_label.iter().enumerate() {
+            let middle = top + self.height / 2.0;
+            canvas.vertical_text(line, (self.frame.margin + 10.0 + number as f64 * TIGHT_LINE, middle), SMALL, BLACK);
+        }
+        for (column, panel) in band.panels.iter().enumerate() {
+            let area = Rect { x: self.column(column), y: top, width: self.width, height: bottom - top };
+            let x = x_ruler(figure, panel.x, area.x, self.width);
+            panel::draw(
+                &Place { figure, panel, area, overhang, x: &x, y: &y, shelves: &shelf_edges },
+                &y_ticks,
+                canvas,
+            );
+        }
+        let is_named_below = self.bands.get(number + 1).is_some_and(|next| {
+            figure.x.len() == 1 || band.panels.iter().zip(&next.panels).all(|(one, below)| one.x == below.x)
+        });
+        if is_named_below { bottom + 17.0 } else { self.x_labels(band, bottom + 20.0, canvas) }
+    }
+
+    /// Draws the titles of a band and of its panels, and returns where they end.
+    fn titles(&self, band: &Band, mut top: f64, canvas: &mut dyn Canvas) -> f64 {
+        let mut write = |text: &str, (x, top), align, room: f64| {
+            wrapped(text, TEXT, room).iter().fold(top, |top: f64, line| {
+                canvas.text(line, (x, top + 11.0), align, TEXT, BLACK);
+                top + 15.0
+            })
+        };
+        let Frame { margin, width: full, .. } = *self.frame;
+        let mut bottom = write(band.title, (margin, top), Align::Left, full - 2.0 * margin);
+        if margin + width(band.title, TEXT) > self.left {
+            top = bottom;
+        }
+        let (indent, align) =
+            if band.title.is_empty() { (0.0, Align::Left) } else { (self.width / 2.0, Align::Middle) };
+        for (column, panel) in band.panels.iter().enumerate() {
+            bottom = bottom.max(write(&panel.title, (self.column(column) + indent, top), align, self.width));
+        }
+        bottom
+    }
+
+    /// Names each horizontal axis once below the neighbours that share it. Returns the last base line.
+    fn x_labels(&self, band: &Band, top: f64, canvas: &mut dyn Canvas) -> f64 {
+        let (mut first, mut bottom) = (0, top);
+        for panels in band.panels.chunk_by(|one, next| one.x == next.x) {
+            let (left, mut right) = (self.column(first), self.column(first + panels.len()) - GAP);
+            if self.figure.x.len() == 1 {
+                right = self.frame.width - self.frame.margin;
+            }
+            let label = &self.figure.x[panels[0].x].label;
+            // A unit alone in a line would look lost.
+            for (number, line) in wrapped(&label.replace(" (", "\u{a0}("), SMALL, right - left).iter().enumerate() {
+                let y = top + (number + 1) as f64 * TIGHT_LINE;
+                canvas.text(&line.replace('\u{a0}', " "), ((left + right) / 2.0, y), Align::Middle, SMALL, BLACK);
+                bottom = bottom.max(y);
+            }
+            first += panels.len();
+        }
+        bottom
+    }
+}

@@ -1,0 +1,211 @@
+//! The lines of one panel, with their marks, intervals and names.
+
+use super::layout::INSET;
+use super::panel::Place;
+use super::{Dot, Line, Naming, Stroke};
+use crate::axis::estimate;
+use crate::canvas::{Align, At, Canvas, Ink};
+use crate::draw::{COLORS, GRAY, MARKS, PAPER, TEXT_COLORS, WHOLE, mark_size, target};
+use crate::figure::Scale;
+use crate::font::{fitting, width};
+use crate::labels::{Rect, Segment, Side, Wanted, placed, spread};
+use crate::layout::{SMALL, TIGHT_LINE};
+use crate::legend;
+
+const LINE_WIDTH: f64 = 1.5;
+/// A label that is further from what it names has a line to it.
+const LEADER_FROM: f64 = 14.0;
+
+/// The first line is black, which prints best.
+fn color(palette: &[Ink], line: &Line) -> Ink {
+    palette[(line.style + palette.len() - 1) % palette.len()]
+}
+
+/// Draws them; labels keep off the `remarks`.
+pub fn draw(place: &Place, remarks: &[Rect], canvas: &mut dyn Canvas) {
+    let lines = &place.panel.lines;
+    let segments: Vec<Segment> = lines.iter().rev().flat_map(|line| stroke(place, line, canvas)).collect();
+    for line in lines {
+        line.dots.iter().filter(|dot| place.shows(dot)).for_each(|dot| mark(place, line, dot, canvas));
+    }
+    let names = match place.figure.naming {
+        Naming::Along => names_along(place, &segments, canvas),
+        Naming::Start | Naming::End => names_in_a_column(place, remarks, canvas),
+    };
+    strays(place, &[remarks, &names].concat(), &segments, canvas);
+}
+
+/// Draws a line and its intervals, and returns the line's segments.
+fn stroke(place: &Place, line: &Line, canvas: &mut dyn Canvas) -> Vec<Segment> {
+    let (plane, ink) = (place.plane(), color(&COLORS, line));
+    let mut parts = plane.line(&line.dots.iter().map(|dot| place.at(dot)).collect::<Vec<_>>(), None);
+    match line.stroke {
+        Stroke::Reference => parts.iter().for_each(|part| legend::reference(part, line.style, canvas)),
+        Stroke::Band => {
+            for band in plane.bands(line.dots.iter().map(|dot| &dot.point)) {
+                canvas.area(&band, ink.clear(0.2));
+            }
+            parts.iter().for_each(|part| canvas.line(part, ink, LINE_WIDTH, WHOLE));
+        }
+        Stroke::Joined | Stroke::Marks | Stroke::Crosses => parts.clear(),
+    }
+    for pair in line.dots.windows(2).filter(|_| line.stroke == Stroke::Joined) {
+        let on_shelves = pair.iter().filter(|dot| dot.shelf.is_some()).count();
+        // A value below the axis must not seem to lie on a shelf.
+        let is_too_low = |dot: &Dot| dot.shelf.is_none() && place.at(dot).1 > place.y.span().1;
+        let floor = (on_shelves > 0 && !pair.iter().any(is_too_low)).then_some(f64::INFINITY);
+        // A logarithmic axis never reaches zero, so the slope of this drop means nothing.
+        let dashes = if on_shelves > 0 && place.figure.y.scale == Scale::Log { (2, 2) } else { WHOLE };
+        for part in plane.line(&[place.at(&pair[0]), place.at(&pair[1])], floor) {
+            canvas.line(&part, ink, LINE_WIDTH, dashes);
+            parts.push(part);
+        }
+    }
+    for dot in line.dots.iter().filter(|dot| line.stroke != Stroke::Band && place.shows(dot)) {
+        let (x, y) = place.at(dot);
+        let across = dot.point.x_interval.map(|(low, high)| [low, high].map(|end| (place.x.place(end), y)));
+        // A bar that leaves the axis runs to the edge of the panel, so that it does not seem to end earlier.
+        let (top, bottom) = place.y.span();
+        let height = |end: f64| if end > 0.0 { place.y.extended(end) } else { place.y.place(end) };
+        let down = dot
+            .point
+            .y_interval
+            .map(|(low, high)| [low, high].map(|end| (x, height(end).clamp(top - INSET, bottom + INSET))));
+        [across, down].iter().flatten().for_each(|bar| canvas.line(bar, ink, 0.7, WHOLE));
+    }
+    parts.iter().flat_map(|part| part.windows(2).map(|pair| (pair[0], pair[1]))).collect()
+}
+
+fn mark(place: &Place, line: &Line, dot: &Dot, canvas: &mut dyn Canvas) {
+    let (at, ink, point) = (place.at(dot), color(&COLORS, line), &dot.point);
+    canvas.open(&|| {
+        let (x, y) = (&place.figure.x[place.panel.x], &place.figure.y);
+        let height = dot.shelf.map(|shelf| place.figure.shelves[shelf].clone());
+        let height = height.unwrap_or_else(|| estimate(point.y, point.y_interval, y.form));
+        let name = format!("{} {}", line.name, point.label.as_deref().unwrap_or_default());
+        let tip =
+            format!("{name}\n{}: {height}\n{}: {}", y.label, x.label, estimate(point.x, point.x_interval, x.form));
+        target(Rect::around(at, 14.0, 14.0), point.setting.filter(|_| line.stroke != Stroke::Band), &tip)
+    });
+    let is_small = place.area.width < 190.0 || place.area.height < 200.0;
+    match line.stroke {
+        Stroke::Band | Stroke::Reference if line.dots.len() > 1 => {}
+        Stroke::Reference => legend::cross(at, GRAY, canvas),
+        Stroke::Crosses => legend::cross(at, ink, canvas),
+        Stroke::Band | Stroke::Joined | Stroke::Marks => {
+            canvas.mark(at, line.style % MARKS.len(), is_small, if dot.is_hollow { PAPER } else { ink }, ink);
+        }
+    }
+    canvas.close();
+}
+
+/// Writes a label into its box, with a line to what it names if that is far.
+fn label(text: &str, rect: Rect, of: At, ink: Ink, canvas: &mut dyn Canvas) {
+    let near = rect.nearest(of);
+    let (dx, dy) = (near.0 - of.0, near.1 - of.1);
+    let distance = rect.distance(of);
+    if distance > LEADER_FROM || distance > 8.0 && dy.abs() > 2.0 {
+        let clear = mark_size(false) / distance;
+        canvas.line(&[(of.0 + dx * clear, of.1 + dy * clear), near], ink, 0.6, (1, 1));
+    }
+    canvas.text(text, (rect.x + 1.0, rect.y + rect.height / 2.0 + 4.3), Align::Left, SMALL, ink);
+}
+
+/// Names lines to the left or to the right of all marks, in the order of their ends. Returns the names' boxes.
+fn names_in_a_column(place: &Place, remarks: &[Rect], canvas: &mut dyn Canvas) -> Vec<Rect> {
+    let (area, is_left) = (place.area, place.figure.naming == Naming::Start);
+    let end = |line| {
+        let line: &Line = line;
+        let mut shown = line.dots.iter().filter(|dot| place.shows(dot));
+        Some((line, place.at(if is_left { shown.next() } else { shown.next_back() }?)))
+    };
+    let mut ends: Vec<(&Line, At)> = place.panel.named_lines().filter_map(end).collect();
+    ends.sort_by(|(_, one), (_, other)| one.1.total_cmp(&other.1));
+    let reach = place.panel.dots().filter(|dot| place.shows(dot)).flat_map(|dot| {
+        let (x, (low, high)) = (place.at(dot).0, dot.point.x_interval.unwrap_or((dot.point.x, dot.point.x)));
+        [x - 8.0, x + 8.0, place.x.place(low) - 2.0, place.x.place(high) + 2.0]
+    });
+    let edge = reach.reduce(if is_left { f64::min } else { f64::max }).unwrap_or(area.x);
+    let floor = remarks.iter().map(|remark| remark.y).fold(area.y + area.height, f64::min);
+    let wanted: Vec<(f64, f64)> = ends.iter().map(|(_, at)| (at.1, TIGHT_LINE - 1.0)).collect();
+    let name = |((line, at), y): (&(&Line, At), f64)| {
+        let text = fitting(&line.name, SMALL, if is_left { edge - area.x } else { area.x + area.width - edge });
+        let wide = width(&text, SMALL) + 2.0;
+        let rect = Rect::around((edge + wide * if is_left { -0.5 } else { 0.5 }, y), wide, SMALL);
+        label(&text, rect, *at, color(&TEXT_COLORS, line), canvas);
+        rect
+    };
+    ends.iter().zip(spread(&wanted, area.y, floor)).map(name).collect()
+}
+
+/// Names each line at a free place next to it, or else at the nearest one. Returns the names' boxes.
+fn names_along(place: &Place, segments: &[Segment], canvas: &mut dyn Canvas) -> Vec<Rect> {
+    let (area, mut taken) = (place.area, Vec::<Rect>::new());
+    let lines: Vec<&Line> = place.panel.named_lines().collect();
+    let path = |line: &&Line| place.plane().line(&line.dots.iter().map(|dot| place.at(dot)).collect::<Vec<_>>(), None);
+    let paths: Vec<Vec<At>> = lines.iter().map(|line| path(line).concat()).collect();
+    for (number, (line, path)) in lines.iter().zip(&paths).enumerate() {
+        // Without colours, a name belongs to the line that is nearest.
+        let is_nearest = |rect: &Rect, own: At| {
+            let others = paths.iter().enumerate().filter(|(other, _)| *other != number);
+            others.flat_map(|(_, path)| path).all(|at| rect.distance(*at) > rect.distance(own) + 1.0)
+        };
+        let alone = line.dots.iter().find(|dot| place.shows(dot)).map(|dot| place.at(dot));
+        let Some(end) = path.last().copied().or(alone) else { continue };
+        let whole = fitting(&line.name, SMALL, area.width - 4.0);
+        // After `R=1`, a bare `2` is understood.
+        let is_same = |(key, _): &(&str, &str)| number > 0 && lines[0].name.starts_with(&format!("{key}="));
+        let short = whole.split_once('=').filter(is_same).map_or(&whole[..], |(_, value)| value);
+        let is_free = |rect: &Rect| area.contains(rect) && taken.iter().all(|other| !other.overlaps(rect));
+        let is_clear = |rect: &Rect| {
+            let padded = Rect { x: rect.x - 1.5, y: rect.y - 1.0, width: rect.width + 3.0, height: rect.height + 2.0 };
+            segments.iter().all(|segment| !padded.is_crossed(*segment))
+        };
+        let beside = |text: &str| {
+            let wide = width(text, SMALL) + 2.0;
+            let rect = |(x, y): At, (dx, dy): At| (Rect { x: x + dx, y: y + dy, width: wide, height: SMALL }, (x, y));
+            let at_end =
+                [(4.0, -6.0), (-wide / 2.0, 4.0), (0.0, 3.0), (1.0 - wide, 3.0)].map(|offset| rect(end, offset));
+            let above = path.iter().rev().map(|at| rect(*at, (4.0, -SMALL - 4.0)));
+            at_end.into_iter().chain(above).find(|(rect, at)| is_free(rect) && is_clear(rect) && is_nearest(rect, *at))
+        };
+        let anywhere = || {
+            let steps = |from: f64, length: f64| (0..length as usize).step_by(4).map(move |step| from + step as f64);
+            let all = steps(area.x, area.width).flat_map(|x| steps(area.y, area.height).map(move |y| (x, y)));
+            let wide = width(short, SMALL) + 2.0;
+            let all = all.map(|(x, y)| Rect { x, y, width: wide, height: SMALL });
+            // So far away that a leader ties it to its line.
+            let all = all.filter(|rect| rect.distance(end) > LEADER_FROM);
+            all.filter(is_free).min_by_key(|rect| (!is_clear(rect), rect.distance(end) as u64))
+        };
+        let found = [&whole, short].into_iter().find_map(|text| Some((text, beside(text)?)));
+        if let Some((text, (rect, at))) = found.or_else(|| Some((short, (anywhere()?, end)))) {
+            label(text, rect, at, color(&TEXT_COLORS, line), canvas);
+            taken.push(rect);
+        }
+    }
+    taken
+}
+
+/// Labels the marks that a reader would take for those of another guide.
+fn strays(place: &Place, texts: &[Rect], segments: &[Segment], canvas: &mut dyn Canvas) {
+    let guides = &place.panel.guides;
+    let is_astray = |dot: &&Dot| {
+        let distance = |guide: usize| (place.x.extended(guides[guide].x) - place.at(dot).0).abs();
+        dot.guide.is_some_and(|own| (0..guides.len()).any(|other| distance(other) + 6.0 < distance(own)))
+    };
+    let mut texts = texts.to_vec();
+    for line in &place.panel.lines {
+        for dot in line.dots.iter().filter(|dot| place.shows(dot)).filter(is_astray) {
+            let (at, text) = (place.at(dot), dot.point.label.as_deref().unwrap_or_default());
+            let marks = place.panel.dots().map(|dot| Rect::around(place.at(dot), 9.0, 9.0));
+            let obstacles: Vec<Rect> = marks.chain(texts.iter().copied()).collect();
+            let wanted = Wanted { at, size: (width(text, SMALL) + 2.0, SMALL), side: Side::Around };
+            let found = placed(&[wanted], &obstacles, segments, place.area)[0];
+            if let Some(rect) = found.filter(|rect| texts.iter().all(|other| !other.overlaps(rect))) {
+                label(text, rect, at, color(&TEXT_COLORS, line), canvas);
+                texts.push(rect);
+            }
+        }
+    }
+}

@@ -1,0 +1,160 @@
+//! The background of one panel: shelves, grid, guides and the horizontal axis.
+
+use super::layout::{GAP, SHELF};
+use super::{Dot, Facet, Facets, Guide, Naming, Stroke, lines};
+use crate::apart;
+use crate::axis::{Ruler, Tick};
+use crate::canvas::{Align, At, Canvas, Ink};
+use crate::clip::Plane;
+use crate::draw::{BLACK, GRAY, GRID, PAPER, WHOLE, rectangle};
+use crate::font::{fitting, width, wrapped};
+use crate::labels::{Rect, spread};
+use crate::layout::{SMALL, TIGHT_LINE};
+
+/// The height in which guides bend towards their labels.
+pub const FAN: f64 = 8.0;
+/// Between the labels of two guides.
+const GUIDE_GAP: f64 = 6.0;
+const SHELVES: [Ink; 2] = [Ink::solid("tint", (242, 242, 242)), Ink::solid("rule", (220, 228, 232))];
+
+/// A panel on the sheet.
+pub struct Place<'a> {
+    pub figure: &'a Facets,
+    pub panel: &'a Facet,
+    /// With the shelves.
+    pub area: Rect,
+    /// How far the labels of guides may reach beyond its left edge.
+    pub overhang: f64,
+    pub x: &'a Ruler,
+    pub y: &'a Ruler,
+    /// Top and bottom of each shelf that is drawn.
+    pub shelves: &'a [Option<(f64, f64)>],
+}
+
+impl Place<'_> {
+    pub fn plane(&self) -> Plane<'_> {
+        Plane { x: self.x, y: self.y }
+    }
+
+    pub fn at(&self, dot: &Dot) -> At {
+        let (x, y) = self.plane().at(&dot.point);
+        (x, dot.shelf.and_then(|shelf| self.shelves[shelf]).map_or(y, |(top, _)| top + SHELF / 2.0))
+    }
+
+    pub fn shows(&self, dot: &Dot) -> bool {
+        self.x.has(dot.point.x) && (dot.shelf.is_some() || self.y.has(dot.point.y))
+    }
+}
+
+pub fn y_ticks(ruler: &Ruler, height: f64) -> Vec<Tick> {
+    ruler.legible_ticks((height / 7.0).clamp(19.0, 40.0), &|_| TIGHT_LINE)
+}
+
+/// What the labels of the guides need side by side.
+pub fn guides_width(panel: &Facet) -> f64 {
+    panel.guides.iter().map(|guide| width(&guide.label, SMALL) + GUIDE_GAP).sum()
+}
+
+/// In how many rows the labels of the guides alternate.
+pub fn guide_rows(panel: &Facet, room: f64) -> usize {
+    let fits = |rows: &usize| {
+        let row = |first| panel.guides.iter().skip(first).step_by(*rows);
+        let wide = |first| row(first).map(|guide| width(&guide.label, SMALL) + GUIDE_GAP).sum::<f64>();
+        (0..*rows).all(|first| wide(first) <= room + GAP)
+    };
+    (1..panel.guides.len()).find(fits).unwrap_or(panel.guides.len())
+}
+
+fn remark_lines(panel: &Facet, shelf: usize, room: f64) -> Vec<String> {
+    let remarks = panel.remarks.iter().filter(|(on, _)| *on == shelf);
+    remarks.flat_map(|(_, text)| wrapped(text, SMALL, room - 6.0)).collect()
+}
+
+/// Remarks stand below the marks of a shelf.
+pub fn shelf_height(panel: &Facet, shelf: usize, room: f64) -> f64 {
+    let marks = if panel.dots().any(|dot| dot.shelf == Some(shelf)) { SHELF } else { SHELF - TIGHT_LINE };
+    marks + remark_lines(panel, shelf, room).len() as f64 * TIGHT_LINE
+}
+
+pub fn draw(place: &Place, y_ticks: &[Tick], canvas: &mut dyn Canvas) {
+    let Rect { x: left, y: top, width: wide, height } = place.area;
+    let (right, bottom) = (left + wide, top + height);
+    let mut remarks = Vec::new();
+    for (shelf, edges) in place.shelves.iter().enumerate() {
+        let Some((from, to)) = *edges else { continue };
+        rectangle((left, from), (right, to), SHELVES[shelf % SHELVES.len()], canvas);
+        let end = from + shelf_height(place.panel, shelf, wide);
+        for (number, line) in remark_lines(place.panel, shelf, wide).iter().rev().enumerate() {
+            let base = end - 4.0 - number as f64 * TIGHT_LINE;
+            canvas.text(line, (left + 3.0, base), Align::Left, SMALL, GRAY);
+            remarks.push(Rect { x: left, y: base - 10.0, width: width(line, SMALL) + 5.0, height: TIGHT_LINE });
+        }
+    }
+    for tick in y_ticks {
+        canvas.line(&[(left, tick.at), (right, tick.at)], GRID, 0.6, WHOLE);
+    }
+    if let Some(at) = place.x.gap() {
+        canvas.line(&[(at, top), (at, bottom)], GRAY, 0.8, (2, 3));
+    }
+    if let Some(at) = place.y.gap() {
+        canvas.line(&[(left, at), (right, at)], GRAY, 0.8, (2, 3));
+    }
+    guides(place, &remarks, canvas);
+    canvas.line(&[(left, bottom), (right, bottom)], BLACK, 0.9, WHOLE);
+    // Labels may reach halfway into the gap. Where a line begins at the edge, the first one needs more than that.
+    let reach =
+        if place.figure.naming == Naming::Along { (GAP - 2.0, 0.0) } else { (GAP / 2.0 - 1.0, GAP / 2.0 - 1.0) };
+    for tick in x_ticks(place) {
+        canvas.line(&[(tick.at, bottom), (tick.at, bottom + 3.5)], BLACK, 0.9, WHOLE);
+        let half = width(&tick.text, SMALL) / 2.0;
+        if tick.at - half >= left - reach.0 && tick.at + half <= right + reach.1 {
+            canvas.text(&tick.text, (tick.at, bottom + 16.0), Align::Middle, SMALL, BLACK);
+        }
+    }
+    lines::draw(place, &remarks, canvas);
+}
+
+/// The swept values themselves where their labels have room, and else round numbers.
+fn x_ticks(place: &Place) -> Vec<Tick> {
+    let length = |text: &str| width(text, SMALL) + 5.0;
+    let lines = place.panel.lines.iter().filter(|line| line.stroke != Stroke::Reference);
+    let swept = lines.flat_map(|line| &line.dots).map(|dot| dot.point.x).filter(|x| place.x.has(*x));
+    let mut own: Vec<Tick> = swept.map(|x| Tick { at: place.x.place(x), text: apart(&x.to_string()) }).collect();
+    own.sort_by(|one, other| one.at.total_cmp(&other.at));
+    own.dedup();
+    let fit = |two: &[Tick]| two[1].at - two[0].at > length(&two[0].text).max(length(&two[1].text));
+    let are_short = own.iter().all(|tick| tick.text.len() < 7);
+    if place.figure.naming == Naming::End && own.len() > 2 && are_short && own.windows(2).all(fit) {
+        return own;
+    }
+    place.x.legible_ticks((place.area.width / 9.0).clamp(14.0, 50.0), &length)
+}
+
+fn guides(place: &Place, remarks: &[Rect], canvas: &mut dyn Canvas) {
+    let (area, room) = (place.area, place.area.width + place.overhang);
+    let (rows, right) = (guide_rows(place.panel, room), area.x + area.width + GAP / 2.0);
+    // From the top, so that the labels of a row cover the guides of those above.
+    for row in (0..rows).rev() {
+        let own = place.panel.guides.iter().skip(row).step_by(rows);
+        let own: Vec<&Guide> = own.filter(|guide| place.x.has(guide.x)).collect();
+        // Of `R=1`, the value stands above the guide.
+        let shift = |guide: &Guide| guide.label.find('=').map_or(0.0, |at| width(&guide.label[..=at], SMALL) / 2.0);
+        let label = |guide: &Guide| fitting(&guide.label, SMALL, room);
+        let wide = |guide: &Guide| width(&label(guide), SMALL);
+        // Words need more room between them than digits do.
+        let spare = (room + GAP - own.iter().map(|guide| wide(guide)).sum::<f64>()) / own.len() as f64;
+        let gap = |guide: &Guide| (wide(guide) / 2.0).clamp(GUIDE_GAP, 2.0 * GUIDE_GAP).min(spare);
+        let wanted: Vec<_> = own.iter().map(|one| (place.x.place(one.x) - shift(one), wide(one) + gap(one))).collect();
+        let foot = area.y - FAN - row as f64 * TIGHT_LINE;
+        for (guide, middle) in own.into_iter().zip(spread(&wanted, right - room - GAP, right)) {
+            let (x, half) = (place.x.place(guide.x), wide(guide) / 2.0);
+            let crossed = remarks.iter().filter(|remark| x < remark.x + remark.width);
+            let end = crossed.map(|remark| remark.y).fold(area.y + area.height, f64::min);
+            canvas.line(&[(middle + shift(guide), foot), (x, area.y), (x, end)], GRAY.clear(0.45), 0.6, WHOLE);
+            if row + 1 < rows {
+                rectangle((middle - half, foot - 13.0), (middle + half, foot), PAPER, canvas);
+            }
+            canvas.text(&label(guide), (middle, foot - 3.0), Align::Middle, SMALL, GRAY);
+        }
+    }
+}

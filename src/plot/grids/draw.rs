@@ -1,0 +1,198 @@
+//! Lays out and draws grids.
+
+use std::ops::Range;
+
+use super::{Cell, Grid, Grids, Section};
+use crate::axis::estimate;
+use crate::canvas::{Align, At, Canvas, Ink};
+use crate::draw::{BLACK, GRAY, WHOLE, rectangle, target};
+use crate::figure::Form;
+use crate::font::{widest, width, wrapped};
+use crate::labels::Rect;
+use crate::layout::{Frame, LINE, SMALL, TEXT, TIGHT_LINE};
+use crate::legend::{self, BORDER_WIDTH};
+
+/// Between two grids.
+const GAP: f64 = 12.0;
+/// Between a text and its neighbour.
+const PADDING: f64 = 5.0;
+/// Cells are as wide as there is room, up to this.
+const WIDEST_CELL: u32 = 80;
+
+/// Columns of a grid that stand together. A grid that is wider than the sheet has several.
+struct Block<'a> {
+    grid: &'a Grid,
+    columns: Range<usize>,
+    /// The least width of a column.
+    cell: f64,
+}
+
+/// Draws the sections and the legend, with rows `stretch` times their usual height. Returns the last base line.
+pub fn paint(figure: &Grids, frame: &Frame, stretch: f64, canvas: &mut dyn Canvas) -> f64 {
+    let (left, room) = (frame.margin, frame.width - 2.0 * frame.margin);
+    let row = (stretch * if room > 700.0 { 30.0 } else { 22.0 }).max(TIGHT_LINE + 1.0);
+    let lines = |cell: f64| figure.sections.iter().map(|section| flow(section, cell, room).len()).sum::<usize>();
+    let fewest = lines(0.0);
+    let cell = (0..=WIDEST_CELL).rev().step_by(2).map(f64::from).find(|cell| lines(*cell) <= fewest).unwrap_or(0.0);
+    let mut y = frame.top;
+    for section in &figure.sections {
+        y = heading(section, (left, y), room, canvas);
+        let cells = section.grids.iter().flat_map(|grid| &grid.cells).flatten().flatten();
+        let most = cells.filter_map(|cell| cell.value).fold(0.0, f64::max);
+        for blocks in flow(section, cell, room) {
+            let spare = (room - blocks.iter().map(Block::width).sum::<f64>()) / (blocks.len().max(2) - 1) as f64;
+            let (mut x, top) = (left, y);
+            for block in blocks {
+                y = y.max(block.draw((x, top), row, most, canvas) + GAP);
+                x += block.width() + spare.min(3.0 * GAP);
+            }
+        }
+        y += PADDING;
+    }
+    legend::draw(&figure.legend, frame, y - GAP - PADDING, canvas)
+}
+
+/// Draws the title of a section and its aside, and returns where they end.
+fn heading(section: &Section, (left, mut y): At, room: f64, canvas: &mut dyn Canvas) -> f64 {
+    for line in wrapped(&section.title, TEXT, room) {
+        canvas.text(&line, (left, y + 11.0), Align::Left, TEXT, BLACK);
+        y += LINE;
+    }
+    let indent = width(&section.title, TEXT) + 2.0 * GAP;
+    let is_beside = !section.title.is_empty() && indent + width(&section.aside, SMALL) <= room;
+    for line in wrapped(&section.aside, SMALL, room) {
+        y += if is_beside { 0.0 } else { LINE };
+        canvas.text(&line, (left + if is_beside { indent } else { 0.0 }, y - 6.0), Align::Left, SMALL, GRAY);
+    }
+    y + 2.0
+}
+
+/// The blocks of a section in lines of this width.
+fn flow(section: &Section, cell: f64, room: f64) -> Vec<Vec<Block<'_>>> {
+    let mut lines: Vec<Vec<Block>> = Vec::new();
+    for grid in &section.grids {
+        let count = grid.columns.labels.len();
+        let split = |parts: usize| {
+            let block = |part| Block { grid, columns: part * count / parts..(part + 1) * count / parts, cell };
+            (0..parts).map(block).collect::<Vec<_>>()
+        };
+        let fitting = (1..count).map(split).find(|blocks| blocks.iter().all(|block| block.width() <= room));
+        for block in fitting.unwrap_or_else(|| split(count)) {
+            let fits = |line: &[Block]| line.iter().map(|one| one.width() + GAP).sum::<f64>() + block.width() <= room;
+            match lines.last_mut() {
+                Some(line) if fits(line) => line.push(block),
+                _ => lines.push(vec![block]),
+            }
+        }
+    }
+    lines
+}
+
+/// A text above or below a column, in short lines.
+fn stacked(text: &str) -> Vec<&str> {
+    text.split_inclusive(['_', '–', ' ']).map(str::trim).collect()
+}
+
+/// The inks of a cell and of its text. Shades darken steadily, so they keep their order in grey.
+fn shade(value: Option<f64>, most: f64) -> (Ink, Ink) {
+    const RAMP: [[f64; 3]; 3] = [[254.0, 232.0, 205.0], [246.0, 150.0, 72.0], [135.0, 42.0, 4.0]];
+    let Some(value) = value.filter(|value| *value > 0.0) else { return (Ink::solid("tint", (245, 245, 245)), GRAY) };
+    let along = 2.0 * value / most;
+    let (from, share) = if along < 1.0 { (0, along) } else { (1, along - 1.0) };
+    let rgb = [0, 1, 2].map(|part| (RAMP[from][part] + share * (RAMP[from + 1][part] - RAMP[from][part])) as u8);
+    (Ink::solid("", rgb.into()), Ink::solid("", if along > 1.45 { (255, 255, 255) } else { (0, 0, 0) }))
+}
+
+impl Block<'_> {
+    fn row_label(&self, row: usize) -> String {
+        let rows = &self.grid.rows;
+        if row == 0 { format!("{}={}", rows.key, rows.labels[0]) } else { rows.labels[row].clone() }
+    }
+
+    fn labels_width(&self) -> f64 {
+        let Grid { rows, columns, .. } = self.grid;
+        let labels = (0..rows.labels.len()).map(|row| self.row_label(row));
+        widest(labels.chain([format!("{}=", columns.key), columns.margin_title.clone()]), SMALL) + PADDING
+    }
+
+    fn column_width(&self, column: usize) -> f64 {
+        let Grid { columns, cells, .. } = self.grid;
+        let around =
+            columns.margin.get(column).into_iter().chain([&columns.labels[column]]).flat_map(|text| stacked(text));
+        let texts = cells.iter().filter_map(|row| Some(&row[column].as_ref()?.text[..]));
+        (widest(around.chain(texts), SMALL) + PADDING + 1.0).max(self.cell).max(22.0)
+    }
+
+    /// The margin has its room even if it is empty, so that the grids of all sections stand below each other.
+    fn width(&self) -> f64 {
+        let margin = widest(self.grid.rows.margin.iter().chain([&self.grid.rows.margin_title]), SMALL) + PADDING;
+        let columns: f64 = self.columns.clone().map(|column| self.column_width(column)).sum();
+        self.labels_width() + (columns + margin).max(width(&self.grid.title, TEXT))
+    }
+
+    /// Draws it from its upper left corner, and returns where it ends.
+    fn draw(&self, (x, mut top): At, row: f64, most: f64, canvas: &mut dyn Canvas) -> f64 {
+        let Grid { title, rows, columns, cells } = self.grid;
+        let left = x + self.labels_width();
+        if !title.is_empty() {
+            canvas.text(title, (left, top + 11.0), Align::Left, TEXT, BLACK);
+            top += TIGHT_LINE + 1.0;
+        }
+        let lines = |texts: &[String]| texts.iter().map(|text| stacked(text).len()).max().unwrap_or(0) as f64;
+        top += lines(&columns.labels).max(1.0) * TIGHT_LINE + 3.0;
+        let (mut right, bottom, mut borders) = (left, top + row * cells.len() as f64, Vec::new());
+        for column in self.columns.clone() {
+            let wide = self.column_width(column);
+            let mut write = |text, y, ink| canvas.text(text, (right + wide / 2.0, y), Align::Middle, SMALL, ink);
+            for (number, line) in stacked(&columns.labels[column]).into_iter().rev().enumerate() {
+                write(line, top - 5.0 - number as f64 * TIGHT_LINE, BLACK);
+            }
+            for (number, line) in columns.margin.get(column).into_iter().flat_map(|text| stacked(text)).enumerate() {
+                write(line, bottom + (number + 1) as f64 * TIGHT_LINE, GRAY);
+            }
+            for number in 0..cells.len() {
+                let area = Rect { x: right, y: top + number as f64 * row, width: wide, height: row };
+                borders.extend(self.draw_cell((number, column), area, most, canvas));
+            }
+            right += wide;
+        }
+        borders.iter().for_each(|border| canvas.line(border, BLACK, BORDER_WIDTH, WHOLE));
+        canvas.text(&format!("{}=", columns.key), (left - PADDING, top - 5.0), Align::Right, SMALL, BLACK);
+        for number in 0..cells.len() {
+            let y = top + (number as f64 + 0.5) * row + 4.3;
+            canvas.text(&self.row_label(number), (left - PADDING, y), Align::Right, SMALL, BLACK);
+            if let Some(text) = rows.margin.get(number) {
+                canvas.text(text, (right + PADDING, y), Align::Left, SMALL, GRAY);
+            }
+        }
+        if !rows.margin.is_empty() {
+            canvas.text(&rows.margin_title, (right + PADDING, top - 5.0), Align::Left, SMALL, GRAY);
+        }
+        if !columns.margin.is_empty() {
+            canvas.text(&columns.margin_title, (left - PADDING, bottom + TIGHT_LINE), Align::Right, SMALL, GRAY);
+        }
+        bottom + lines(&columns.margin) * TIGHT_LINE
+    }
+
+    /// Draws a cell, and returns the parts of the heavy line to its right and below it.
+    fn draw_cell(&self, (row, column): (usize, usize), area: Rect, most: f64, canvas: &mut dyn Canvas) -> Vec<[At; 2]> {
+        let Grid { rows, columns, cells, .. } = self.grid;
+        let at = |row: usize, column: usize| cells.get(row)?.get(column)?.as_ref();
+        let Some(cell) = at(row, column) else { return Vec::new() };
+        let (right, bottom, (fill, ink)) = (area.x + area.width, area.y + area.height, shade(cell.value, most));
+        canvas.open(&|| {
+            let value = cell.value.map_or("no data".into(), |value| estimate(value, cell.interval, Form::Percent));
+            let tip = format!("{}={} {}={}: {value}", rows.key, rows.labels[row], columns.key, columns.labels[column]);
+            target(area, Some(cell.setting), &tip)
+        });
+        rectangle((area.x + 0.5, area.y + 0.5), (right - 0.5, bottom - 0.5), fill, canvas);
+        let middle = (area.x + area.width / 2.0, area.y + area.height / 2.0 + 4.3);
+        canvas.text(&cell.text, middle, Align::Middle, SMALL, ink);
+        canvas.close();
+        let differs = |other: Option<&Cell>| other.is_some_and(|other| other.is_beyond != cell.is_beyond);
+        let half = BORDER_WIDTH / 2.0;
+        let beside = differs(at(row, column + 1)).then_some([(right, area.y - half), (right, bottom + half)]);
+        let below = differs(at(row + 1, column)).then_some([(area.x - half, bottom), (right + half, bottom)]);
+        beside.into_iter().chain(below).collect()
+    }
+}

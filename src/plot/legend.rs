@@ -1,0 +1,89 @@
+//! The legend below a drawing. It is part of the drawing, so a figure without title and notes can still be read.
+
+use crate::canvas::{Align, At, Canvas, Dashes, Ink};
+use crate::draw::{BLACK, GRAY, PAPER, WHOLE, rectangle};
+use crate::font::{width, wrapped};
+use crate::layout::{Frame, LINE, SMALL};
+
+/// An entry of a legend.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Key {
+    /// What is explained.
+    pub sign: Sign,
+    /// What it means.
+    pub text: String,
+}
+
+/// What stands before the text of a [`Key`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Sign {
+    /// Nothing.
+    None,
+    /// A hollow mark.
+    Hollow,
+    /// A filled mark.
+    Filled,
+    /// A line with its band.
+    Band,
+    /// A cross.
+    Cross,
+    /// The reference curve of this number.
+    Reference(usize),
+    /// The heavy line of a grid.
+    Border,
+}
+
+impl Sign {
+    /// The entry that explains it.
+    pub fn means(self, text: impl Into<String>) -> Key {
+        Key { sign: self, text: text.into() }
+    }
+}
+
+pub(crate) const BORDER_WIDTH: f64 = 2.4;
+
+pub(crate) fn reference(line: &[At], number: usize, canvas: &mut dyn Canvas) {
+    const DASHES: [Dashes; 4] = [(5, 3), (2, 2), (11, 3), WHOLE];
+    canvas.line(line, GRAY, 1.1, DASHES[number % DASHES.len()]);
+}
+
+pub(crate) fn cross((x, y): At, ink: Ink, canvas: &mut dyn Canvas) {
+    canvas.line(&[(x - 3.5, y), (x + 3.5, y)], ink, 1.2, WHOLE);
+    canvas.line(&[(x, y - 3.5), (x, y + 3.5)], ink, 1.2, WHOLE);
+}
+
+/// Draws the keys in rows below `top`, and returns the last base line.
+pub(crate) fn draw(keys: &[Key], frame: &Frame, top: f64, canvas: &mut dyn Canvas) -> f64 {
+    let (left, right) = (frame.margin, frame.width - frame.margin);
+    let (mut x, mut y) = (f64::INFINITY, top + 5.0);
+    for Key { sign, text } in keys.iter().filter(|key| !key.text.is_empty()) {
+        let indent = match sign {
+            Sign::None => 0.0,
+            Sign::Hollow | Sign::Filled | Sign::Cross => 14.0,
+            Sign::Band | Sign::Reference(_) | Sign::Border => 28.0,
+        };
+        if x + indent + width(text, SMALL) > right {
+            (x, y) = (left, y + LINE);
+        }
+        let (middle, line) = ((x + 5.0, y - 4.0), [(x, y - 4.0), (x + 22.0, y - 4.0)]);
+        match sign {
+            Sign::None => {}
+            Sign::Hollow => canvas.mark(middle, 0, true, PAPER, BLACK),
+            Sign::Filled => canvas.mark(middle, 0, true, BLACK, BLACK),
+            Sign::Cross => cross(middle, BLACK, canvas),
+            Sign::Reference(number) => reference(&line, *number, canvas),
+            Sign::Border => canvas.line(&line, BLACK, BORDER_WIDTH, WHOLE),
+            Sign::Band => {
+                rectangle((x, y - 8.0), (x + 22.0, y), BLACK.clear(0.2), canvas);
+                canvas.line(&line, BLACK, 1.5, WHOLE);
+            }
+        }
+        for (number, part) in wrapped(text, SMALL, right - left - indent).iter().enumerate() {
+            y += if number > 0 { LINE - 2.0 } else { 0.0 };
+            canvas.text(part, (x + indent, y), Align::Left, SMALL, GRAY);
+        }
+        x += indent + width(text, SMALL) + 16.0;
+    }
+    y
+}

@@ -1,0 +1,175 @@
+//! Figures as PDF: one page, with the font embedded and texts that can be searched. It has no date, so its bytes repeat.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ab_glyph::{Font, GlyphId};
+use pdf_writer::types::{CidFontType, FontFlags, LineJoinStyle, SystemInfo, UnicodeCmap};
+use pdf_writer::{Content, Finish, Name, Pdf, Rect, Ref, Str, TextStr};
+
+use crate::canvas::{Align, At, Canvas, Dashes, Ink};
+use crate::draw::{EDGE, MARKS, WHOLE, mark_size};
+use crate::font::{BYTES, font, units_per_em, width};
+
+/// The six capitals say that the font is a subset, so that a document does not take it for the whole DejaVu Sans.
+const FONT_NAME: Name = Name(b"DYNSIM+DejaVuSans");
+const FONT_KEY: Name = Name(b"F");
+const POINTS_PER_PIXEL: f64 = 0.75;
+
+struct Page {
+    content: Content,
+    /// The character of each glyph in use.
+    characters: BTreeMap<u16, char>,
+    /// The opacities in use, in percent.
+    opacities: BTreeSet<u8>,
+}
+
+/// A drawing of this size as a file, with `scale` pixels on paper for one of the drawing.
+pub fn file(title: &str, size: At, scale: f64, draw: impl FnOnce(&mut dyn Canvas)) -> Vec<u8> {
+    let [unit, wide, high] = [1.0, size.0, size.1].map(|length| (length * scale * POINTS_PER_PIXEL) as f32);
+    let mut drawn = Page { content: Content::new(), characters: BTreeMap::new(), opacities: BTreeSet::new() };
+    // The origin of a page is its lower left corner.
+    drawn.content.transform([unit, 0.0, 0.0, -unit, 0.0, high]).set_line_join(LineJoinStyle::RoundJoin);
+    draw(&mut drawn);
+
+    let (mut pdf, mut next) = (Pdf::new(), Ref::new(1));
+    let [catalog, pages, page, content, info] = [(); 5].map(|()| next.bump());
+    // pdfTeX warns of figures in a later version than its own output.
+    pdf.set_version(1, 4);
+    pdf.catalog(catalog).pages(pages);
+    pdf.pages(pages).kids([page]).count(1);
+    pdf.document_info(info).title(TextStr(title));
+    pdf.stream(content, &drawn.content.finish());
+    let font = embed_font(&mut pdf, &mut next, &drawn.characters);
+    let states: Vec<(u8, Ref)> = drawn.opacities.iter().map(|percent| (*percent, next.bump())).collect();
+    for (percent, state) in &states {
+        let alpha = f32::from(*percent) / 100.0;
+        pdf.ext_graphics(*state).non_stroking_alpha(alpha).stroking_alpha(alpha);
+    }
+    let mut page = pdf.page(page);
+    page.parent(pages).media_box(Rect::new(0.0, 0.0, wide, high)).contents(content);
+    let mut resources = page.resources();
+    resources.fonts().pair(FONT_KEY, font);
+    let mut named = resources.ext_g_states();
+    for (percent, state) in states {
+        named.pair(Name(opacity_key(percent).as_bytes()), state);
+    }
+    named.finish();
+    resources.finish();
+    page.finish();
+    pdf.finish()
+}
+
+fn opacity_key(percent: u8) -> String {
+    format!("A{percent}")
+}
+
+/// Writes the font as CID TrueType, with the map from its glyphs back to characters.
+fn embed_font(pdf: &mut Pdf, next: &mut Ref, characters: &BTreeMap<u16, char>) -> Ref {
+    let [composite, glyphs, descriptor, file, to_unicode] = [(); 5].map(|()| next.bump());
+    let system = |ordering| SystemInfo { registry: Str(b"Adobe"), ordering: Str(ordering), supplement: 0 };
+    let font = font();
+    let per_mille = |units: f32| units * 1000.0 / units_per_em(&font) as f32;
+    pdf.type0_font(composite)
+        .base_font(FONT_NAME)
+        .encoding_predefined(Name(b"Identity-H"))
+        .descendant_font(glyphs)
+        .to_unicode(to_unicode);
+    let mut cid = pdf.cid_font(glyphs);
+    cid.subtype(CidFontType::Type2).base_font(FONT_NAME).system_info(system(b"Identity")).font_descriptor(descriptor);
+    cid.cid_to_gid_map_predefined(Name(b"Identity"));
+    let (mut widths, mut map) = (cid.widths(), UnicodeCmap::new(Name(b"Custom"), system(b"UCS")));
+    for (&glyph, &character) in characters {
+        widths.consecutive(glyph, [per_mille(font.h_advance_unscaled(GlyphId(glyph)))]);
+        map.pair(glyph, if glyph == 0 { char::REPLACEMENT_CHARACTER } else { character });
+    }
+    widths.finish();
+    cid.finish();
+    let [ascent, descent] = [font.ascent_unscaled(), font.descent_unscaled()].map(per_mille);
+    // The format requires the box, the height of capitals and the stem. Estimates do, since the outlines are embedded.
+    pdf.font_descriptor(descriptor)
+        .name(FONT_NAME)
+        .flags(FontFlags::SYMBOLIC)
+        .bbox(Rect::new(-500.0, -300.0, 1500.0, 1100.0))
+        .italic_angle(0.0)
+        .ascent(ascent)
+        .descent(descent)
+        .cap_height(730.0)
+        .stem_v(90.0)
+        .font_file2(file);
+    pdf.stream(file, BYTES).pair(Name(b"Length1"), BYTES.len() as i32);
+    pdf.stream(to_unicode, &map.finish());
+    composite
+}
+
+fn hundredths(value: f64) -> f32 {
+    ((value * 100.0).round() / 100.0) as f32
+}
+
+impl Page {
+    /// Sets the opacity, and returns the colour.
+    fn color(&mut self, ink: Ink) -> [f32; 3] {
+        let percent = (ink.alpha * 100.0).round() as u8;
+        self.opacities.insert(percent);
+        self.content.set_parameters(Name(opacity_key(percent).as_bytes()));
+        <[u8; 3]>::from(ink.rgb).map(|part| (f32::from(part) / 0.255).round() / 1000.0)
+    }
+
+    fn fill_with(&mut self, ink: Ink) {
+        let [red, green, blue] = self.color(ink);
+        self.content.set_fill_rgb(red, green, blue);
+    }
+
+    fn stroke_with(&mut self, ink: Ink, width: f64, (dash, gap): Dashes) {
+        let [red, green, blue] = self.color(ink);
+        let pattern = [dash, gap].into_iter().filter(|_| dash > 0).map(f32::from);
+        self.content.set_stroke_rgb(red, green, blue).set_line_width(width as f32).set_dash_pattern(pattern, 0.0);
+    }
+
+    fn path(&mut self, points: &[At]) -> &mut Content {
+        for (number, (x, y)) in points.iter().enumerate() {
+            let step = if number == 0 { Content::move_to } else { Content::line_to };
+            step(&mut self.content, hundredths(*x), hundredths(*y));
+        }
+        &mut self.content
+    }
+
+    fn show(&mut self, text: &str, matrix: [f64; 6], size: f64, ink: Ink) {
+        let (font, mut glyphs) = (font(), Vec::new());
+        for character in text.chars() {
+            let glyph = font.glyph_id(character).0;
+            self.characters.entry(glyph).or_insert(character);
+            glyphs.extend(glyph.to_be_bytes());
+        }
+        self.fill_with(ink);
+        self.content.begin_text().set_font(FONT_KEY, size as f32).set_text_matrix(matrix.map(hundredths));
+        self.content.show(Str(&glyphs)).end_text();
+    }
+}
+
+impl Canvas for Page {
+    fn area(&mut self, corners: &[At], ink: Ink) {
+        self.fill_with(ink);
+        self.path(corners).fill_nonzero();
+    }
+
+    fn line(&mut self, points: &[At], ink: Ink, width: f64, dashes: Dashes) {
+        self.stroke_with(ink, width, dashes);
+        self.path(points).stroke();
+    }
+
+    fn mark(&mut self, at: At, number: usize, is_small: bool, fill: Ink, edge: Ink) {
+        let size = mark_size(is_small);
+        let corners: Vec<At> = MARKS[number].iter().map(|(x, y)| (at.0 + x * size, at.1 + y * size)).collect();
+        self.area(&corners, fill);
+        self.stroke_with(edge, EDGE * size / mark_size(false), WHOLE);
+        self.path(&corners).close_and_stroke();
+    }
+
+    fn text(&mut self, text: &str, (x, y): At, align: Align, size: f64, ink: Ink) {
+        self.show(text, [1.0, 0.0, 0.0, -1.0, align.left(x, width(text, size)), y], size, ink);
+    }
+
+    fn vertical_text(&mut self, text: &str, (x, y): At, size: f64, ink: Ink) {
+        self.show(text, [0.0, -1.0, -1.0, 0.0, x, y + width(text, size) / 2.0], size, ink);
+    }
+}

@@ -102,6 +102,7 @@ fn a_sweep_is_the_same_however_it_is_played() {
     let one = place.files("one");
     let names = [
         "differences.csv",
+        "histograms.csv",
         "journal.jsonl",
         "latency.csv",
         "manifest.json",

@@ -1,13 +1,51 @@
 //! Figures and the HTML report of results.
 
-use super::{Error, Results};
+use std::sync::Arc;
+
+use super::{Error, Results, parse};
 use crate::plot::{Caption, Drawing, Sheet};
-use crate::view::figures;
+use crate::results::reader;
+use crate::results::summaries::{SettingOfSweep, Summary};
+use crate::view::figures::{self, Request};
 use crate::view::page::page_of;
 
 /// A figure of results.
 #[derive(Clone, Debug)]
-pub struct Figure(pub(super) Drawing);
+pub struct Figure {
+    pub(super) drawing: Drawing,
+    /// Those of its sweep, if it is of one.
+    pub(super) settings: Arc<[SettingOfSweep]>,
+}
+
+/// The settings and the latencies that the figures of a sweep show.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct FigureScope {
+    /// Axes and values. A setting is drawn if it has one of the values on each of the axes.
+    pub only: Vec<(String, String)>,
+    /// `50`, `99` or `99.9`; by default the highest that the runs measure well.
+    pub percentile: Option<String>,
+}
+
+/// Which figures to draw.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub enum FigureChoice {
+    /// All that the results have data for.
+    #[default]
+    All,
+    /// Those of these names.
+    Named(Vec<String>),
+    /// One figure of a sweep.
+    Metric {
+        /// The metric.
+        y: String,
+        /// An axis, or another metric.
+        x: String,
+        /// An axis with a line for each of its values.
+        by: Option<String>,
+    },
+}
 
 /// What a figure or diagram is drawn for. Lengths are in pixels, 96 to an inch.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
@@ -17,7 +55,7 @@ pub struct Layout {
     pub width: Option<f64>,
     /// By default as high as the figure needs.
     pub height: Option<f64>,
-    /// The size of the smallest text: by default 9 pt, and 7 pt with a width.
+    /// The size of the smallest text: by default 9 pt, and 7 pt with a width, or 14 pt in a figure from 200 mm on.
     pub font_size: Option<f64>,
     /// Leaves out title and notes, which belong in a caption.
     pub no_title: bool,
@@ -26,6 +64,24 @@ pub struct Layout {
 }
 
 impl Layout {
+    /// Reads a length such as `84mm`, in pixels.
+    pub fn length(text: &str) -> Result<f64, Error> {
+        const UNITS: [(&str, f64); 5] =
+            [("mm", 96.0 / 25.4), ("cm", 96.0 / 2.54), ("in", 96.0), ("pt", 96.0 / 72.0), ("px", 1.0)];
+        let text = text.trim().to_ascii_lowercase();
+        let split = UNITS.iter().find_map(|(unit, pixels)| Some((text.strip_suffix(unit)?, pixels)));
+        let length = split.and_then(|(number, pixels)| Some(parse::number(number).ok()? * pixels));
+        let length = length.filter(|length| (1.0..=10_000.0).contains(length));
+        length.ok_or_else(|| Error::input("a length is a number with mm, cm, in, pt or px, like 84mm"))
+    }
+
+    /// The sheet of a figure, whose text is larger on a slide.
+    pub(super) fn figure_sheet(&self) -> Result<Sheet, Error> {
+        let is_slide = self.width.is_some_and(|width| Sheet { width, ..Sheet::default() }.is_wide());
+        let font_size = self.font_size.or(is_slide.then_some(14.0 * 96.0 / 72.0));
+        Layout { font_size, ..*self }.sheet(Sheet::default().width).map_err(Error::input)
+    }
+
     /// The sheet for a drawing that has this width by default.
     pub(super) fn sheet(&self, width: f64) -> Result<Sheet, String> {
         /// Widths of a drawing whose small text has 12 pixels, between which it can be read and made.
@@ -48,37 +104,53 @@ impl Layout {
 }
 
 impl Figure {
-    /// Its name, such as `trade-off-get`.
+    /// A figure that is of no sweep.
+    pub(super) fn of(drawing: Drawing) -> Figure {
+        Figure { drawing, settings: Arc::default() }
+    }
+
+    /// Its name, such as `trade-off`.
     pub fn name(&self) -> &str {
-        self.0.caption().name
+        self.drawing.caption().name
     }
 
     /// Its title.
     pub fn title(&self) -> &str {
-        self.0.caption().title
+        self.drawing.caption().title
     }
 
     /// Title and notes as one paragraph.
     pub fn caption(&self) -> String {
-        let Caption { title, about, notes, .. } = self.0.caption();
+        let Caption { title, about, notes, .. } = self.drawing.caption();
         format!("{title}. {about} {}", notes.join(" "))
     }
 
     /// The figure as an SVG file.
     pub fn svg(&self, layout: &Layout) -> Result<String, Error> {
-        Ok(String::from_utf8_lossy(&self.0.svg(&self.sheet(layout)?)).into_owned())
+        Ok(String::from_utf8_lossy(&self.drawing.svg(&self.sheet(layout)?)).into_owned())
     }
 
     /// The figure as a PNG file, with twice the resolution.
     #[cfg(not(target_family = "wasm"))]
     pub fn png(&self, layout: &Layout) -> Result<Vec<u8>, Error> {
-        Ok(self.0.png(&self.sheet(layout)?))
+        Ok(self.drawing.png(&self.sheet(layout)?))
+    }
+
+    /// The figure as a PDF file, with its font embedded.
+    #[cfg(not(target_family = "wasm"))]
+    pub fn pdf(&self, layout: &Layout) -> Result<Vec<u8>, Error> {
+        Ok(self.drawing.pdf(&self.sheet(layout)?))
+    }
+
+    /// Its data as a table, with a row for each mark.
+    pub fn csv(&self) -> Vec<u8> {
+        crate::results::tables::csv(figures::table::rows(&self.drawing, &self.settings))
     }
 
     /// A figure is never higher than it was asked to be.
     pub(super) fn sheet(&self, layout: &Layout) -> Result<Sheet, Error> {
-        let sheet = layout.sheet(Sheet::default().width).map_err(Error::input)?;
-        match sheet.height.map(|height| (height, self.0.height(&sheet))) {
+        let sheet = layout.figure_sheet()?;
+        match sheet.height.map(|height| (height, self.drawing.height(&sheet))) {
             Some((height, least)) if least > height + 0.5 => {
                 Err(Error::input(format!("--height: {} needs {}mm", self.name(), (least * 25.4 / 96.0).ceil())))
             }
@@ -90,7 +162,32 @@ impl Figure {
 impl Results {
     /// All figures that these results have data for.
     pub fn figures(&self) -> Result<Vec<Figure>, Error> {
-        Ok(figures::drawings(self.tables()?).into_iter().map(Figure).collect())
+        self.figures_with(&FigureChoice::All, &FigureScope::default())
+    }
+
+    /// Those of the chosen figures that they have data for. The scope does not apply to a single run.
+    pub fn figures_with(&self, choice: &FigureChoice, scope: &FigureScope) -> Result<Vec<Figure>, Error> {
+        let percentile = scope.percentile.as_deref().map(Request::percentile).transpose().map_err(Error::input)?;
+        let is_by_name = matches!(choice, FigureChoice::Named(_));
+        let request = Request { only: scope.only.clone(), percentile, is_by_name };
+        let place = self.path().map_or(self.name().into(), |path| path.to_string_lossy());
+        let settings: Arc<[SettingOfSweep]> = match &self.summary {
+            Summary::Sweep(sweep) => {
+                request.check(sweep).map(|()| sweep.settings[..].into()).map_err(Error::about(&place))?
+            }
+            Summary::Run(_) => Arc::default(),
+        };
+        let mut drawings = match (choice, self.tables()?) {
+            (FigureChoice::Metric { y, x, by }, reader::Results::Sweep(sweep)) => {
+                vec![figures::custom(sweep, &request, y, x, by.as_deref()).map_err(Error::about(&place))?]
+            }
+            (FigureChoice::Metric { .. }, reader::Results::Run(_)) => Vec::new(),
+            (_, tables) => figures::requested(tables, &request),
+        };
+        if let FigureChoice::Named(names) = choice {
+            drawings.retain(|drawing| names.iter().any(|name| figures::is_called(drawing.caption().name, name)));
+        }
+        Ok(drawings.into_iter().map(|drawing| Figure { drawing, settings: Arc::clone(&settings) }).collect())
     }
 
     /// A self-contained HTML page with the figures, the tables and the scenario.
@@ -101,6 +198,8 @@ impl Results {
     /// The same with a link to the file of its [`playback`](Results::playback).
     pub fn report_beside(&self, playback: Option<&str>) -> Result<String, Error> {
         let tables = self.tables()?;
-        Ok(page_of(tables, &figures::drawings(tables), playback)?)
+        let mut drawings = figures::drawings(tables);
+        drawings.retain(|drawing| !figures::HALVES.contains(&drawing.caption().name));
+        Ok(page_of(tables, &drawings, playback)?)
     }
 }

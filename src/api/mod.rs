@@ -7,6 +7,7 @@ mod cost;
 mod drills;
 #[cfg(feature = "cli")]
 mod dry_run;
+mod edits;
 mod error;
 mod examples;
 mod figures;
@@ -64,9 +65,10 @@ pub use check::{Check, CheckOptions, FailingRun};
 pub use drills::Drills;
 #[cfg(feature = "cli")]
 pub use dry_run::DryRun;
+pub use edits::FigureEdits;
 pub use error::{Error, Problem};
 pub use examples::Listing;
-pub use figures::{Figure, Layout};
+pub use figures::{Figure, FigureChoice, FigureScope, Layout};
 pub use fit::{Calibration, CalibrationFiles, FitOptions, Measurements};
 pub use history::{History, HistoryCheck, HistoryOptions};
 pub use host::{Host, Progress, Threads};
@@ -76,7 +78,7 @@ pub use nines::{Bias, Cause, Nines, NinesSetting, Risk};
 pub use plan::{Destination, Existing, Plan};
 pub use playback::{Playback, PlaybackOptions};
 #[cfg(not(target_family = "wasm"))]
-pub use plot::{FigureChoice, ImageFormat, PlotOptions, Plots, plot_all};
+pub use plot::{ImageFormat, PlotOptions, Plots, plot_all};
 pub use predict::{Comparison, PredictOptions, PredictedSetting, Prediction};
 pub use program::{
     BUILD, coverage_points, field_paths, figure_names, metric_paths, program, results_schema, schema, write_file,

@@ -135,7 +135,7 @@ impl Nines {
 
     /// A figure for each axis that has several values.
     pub fn figures(&self) -> Vec<Figure> {
-        view::figures::nines::all(self.name(), &self.rows).into_iter().map(|one| Figure(Drawing::Chart(one))).collect()
+        view::figures::nines::all(self.name(), &self.rows).into_iter().map(Drawing::Chart).map(Figure::of).collect()
     }
 
     /// Everything as one JSON object.

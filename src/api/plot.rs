@@ -3,32 +3,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::{Error, Figure, Layout, OutputError, Results, write_file};
-use crate::plot::{Drawing, Sheet};
-use crate::results::reader;
+use super::{Error, Figure, FigureChoice, FigureEdits, FigureScope, Layout, OutputError, Results, write_file};
 use crate::results::summaries::Summary;
 use crate::scenario::errors::nearest;
 use crate::view::figures;
-
-/// Which figures to draw.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
-pub enum FigureChoice {
-    /// All that the results have data for.
-    #[default]
-    All,
-    /// Those of these names.
-    Named(Vec<String>),
-    /// One figure of a sweep.
-    Metric {
-        /// The metric.
-        y: String,
-        /// An axis, or another metric.
-        x: String,
-        /// An axis with a line for each of its values.
-        by: Option<String>,
-    },
-}
 
 /// The file formats of figures.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -39,9 +17,28 @@ pub enum ImageFormat {
     Svg,
     /// PNG with twice the resolution
     Png,
-    /// Both formats
+    /// SVG and PNG
     #[default]
     Both,
+    /// PDF with the font embedded
+    Pdf,
+    /// The data, with a row for each mark
+    Csv,
+}
+
+impl ImageFormat {
+    /// The extension and the content of each file of a figure.
+    fn files(self, figure: &Figure, layout: &Layout) -> Result<Vec<(&'static str, Vec<u8>)>, Error> {
+        Ok(match self {
+            ImageFormat::Svg => vec![("svg", figure.svg(layout)?.into_bytes())],
+            ImageFormat::Png => vec![("png", figure.png(layout)?)],
+            ImageFormat::Both => {
+                [ImageFormat::Svg.files(figure, layout)?, ImageFormat::Png.files(figure, layout)?].concat()
+            }
+            ImageFormat::Pdf => vec![("pdf", figure.pdf(layout)?)],
+            ImageFormat::Csv => vec![("csv", figure.csv())],
+        })
+    }
 }
 
 /// Options of [`plot_all`].
@@ -56,6 +53,10 @@ pub struct PlotOptions {
     pub format: ImageFormat,
     /// Sizes and titles.
     pub layout: Layout,
+    /// The settings and the percentile.
+    pub scope: FigureScope,
+    /// Labels, axes and references.
+    pub edits: FigureEdits,
 }
 
 /// What [`plot_all`] has written.
@@ -78,20 +79,6 @@ impl Results {
         self.path().unwrap_or(Path::new(self.name()))
     }
 
-    fn chosen(&self, choice: &FigureChoice) -> Result<Vec<Figure>, Error> {
-        Ok(match (choice, self.tables()?) {
-            (FigureChoice::All, _) => self.figures()?,
-            (FigureChoice::Named(names), _) => {
-                self.figures()?.into_iter().filter(|figure| names.iter().any(|name| name == figure.name())).collect()
-            }
-            (FigureChoice::Metric { y, x, by }, reader::Results::Sweep(sweep)) => {
-                let figure = figures::against(sweep, y, x, by.as_deref());
-                vec![Figure(Drawing::Chart(figure.map_err(Error::about(&self.place().to_string_lossy()))?))]
-            }
-            (FigureChoice::Metric { .. }, reader::Results::Run(_)) => Vec::new(),
-        })
-    }
-
     /// The directory and the stem of the files of a figure.
     fn file_of(&self, figure: &Figure, options: &PlotOptions) -> (PathBuf, String) {
         let beside = self.path().and_then(Path::parent).filter(|parent| !parent.as_os_str().is_empty());
@@ -111,24 +98,26 @@ type Drawings<'a> = [(&'a Results, Vec<Figure>)];
 
 /// Writes the figures of several results. Everything is checked before anything is written.
 pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &PlotOptions) -> Result<Plots, Error> {
-    let PlotOptions { figures: choice, format, layout, .. } = options;
-    layout.sheet(Sheet::default().width).map_err(Error::input)?;
-    let chosen = results.into_iter().map(|results| Ok((results, results.chosen(choice)?)));
-    let chosen: Vec<_> = chosen.collect::<Result<_, Error>>()?;
-    each_figure_is_somewhere(choice, &chosen)?;
+    let PlotOptions { figures: choice, format, layout, scope, edits, .. } = options;
+    layout.figure_sheet()?;
+    let chosen = results.into_iter().map(|results| Ok((results, results.figures_with(choice, scope)?)));
+    let mut chosen: Vec<_> = chosen.collect::<Result<_, Error>>()?;
+    if *scope != FigureScope::default() && !chosen.iter().any(|(results, _)| results.is_sweep()) {
+        return Err(Error::input("--where and --percentile need results of a sweep, not of a single run"));
+    }
+    each_figure_is_somewhere(choice, scope, &chosen)?;
+    let notes = edits.apply(chosen.iter_mut().flat_map(|(_, figures)| figures))?;
     each_has_its_file(options, &chosen)?;
     chosen.iter().flat_map(|(_, figures)| figures).try_for_each(|figure| figure.sheet(layout).map(drop))?;
-    let mut plots = Plots::default();
+    let mut plots = Plots { paths: Vec::new(), notes };
     for (results, drawn) in &chosen {
         for figure in drawn {
             let (directory, stem) = results.file_of(figure, options);
             fs::create_dir_all(&directory)
                 .map_err(|error| OutputError { path: directory.clone(), reason: error.to_string() })?;
-            let svg = (*format != ImageFormat::Png).then(|| ("svg", figure.svg(layout).map(String::into_bytes)));
-            let png = (*format != ImageFormat::Svg).then(|| ("png", figure.png(layout)));
-            for (extension, bytes) in svg.into_iter().chain(png) {
+            for (extension, bytes) in format.files(figure, layout)? {
                 let path = directory.join(format!("{stem}.{extension}"));
-                write_file(&path, bytes?)?;
+                write_file(&path, bytes)?;
                 plots.paths.push(path);
             }
             plots.notes.extend(layout.no_title.then(|| format!("{}: {}", figure.name(), figure.caption())));
@@ -136,33 +125,39 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
         let (place, tables) = (results.place().display(), results.tables()?);
         plots.notes.extend(tables.omissions().map(|omissions| format!("{place}: {omissions}")));
         let mut absent = figures::names(tables);
-        absent.retain(|name| drawn.iter().all(|figure| figure.name() != *name));
+        absent.retain(|name| !drawn.iter().any(|figure| figures::is_called(figure.name(), name)));
         if *choice == FigureChoice::All && !absent.is_empty() {
             plots.notes.push(format!("{place}: no data for {}", absent.join(", ")));
+            let hint =
+                |name: &&str| Some(format!("  {name}: {}", figures::needs(name).filter(|_| results.is_sweep())?));
+            plots.notes.extend(absent.iter().filter_map(hint));
         }
     }
     Ok(plots)
 }
 
 /// A requested figure that none of the results has is an error.
-fn each_figure_is_somewhere(choice: &FigureChoice, chosen: &Drawings<'_>) -> Result<(), Error> {
+fn each_figure_is_somewhere(choice: &FigureChoice, scope: &FigureScope, chosen: &Drawings<'_>) -> Result<(), Error> {
     let mut drawn = chosen.iter().flat_map(|(_, figures)| figures);
     let missing = match choice {
         FigureChoice::Metric { .. } if drawn.next().is_none() => {
             return Err(Error::input("--y and --x need results of a sweep, not of a single run"));
         }
-        FigureChoice::Named(names) => names.iter().find(|name| drawn.clone().all(|figure| figure.name() != *name)),
+        FigureChoice::Named(names) => {
+            names.iter().find(|name| !drawn.clone().any(|figure| figures::is_called(figure.name(), name)))
+        }
         _ => None,
     };
     let Some(name) = missing else { return Ok(()) };
     let mut known: Vec<String> = Vec::new();
     for (results, _) in chosen {
-        known.extend(results.figures()?.iter().map(|figure| figure.name().to_string()));
+        known.extend(results.figures_with(&FigureChoice::All, scope)?.iter().map(|figure| figure.name().to_string()));
     }
     known.dedup();
-    let hint = match nearest(name, known.iter().map(String::as_str)) {
-        Some(near) => format!("did you mean `{near}`?"),
-        None => format!("available: {}", known.join(", ")),
+    let hint = match (figures::needs(name), nearest(name, known.iter().map(String::as_str))) {
+        (Some(needs), _) => needs.into(),
+        (None, Some(near)) => format!("did you mean `{near}`?"),
+        (None, None) => format!("available: {}", known.join(", ")),
     };
     Err(Error::input(format!("these results have no figure `{name}`; {hint}")))
 }

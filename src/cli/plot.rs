@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::out::{Stop, print_paths, say};
-use crate::{FigureChoice, ImageFormat, Layout, PlotOptions, Results, plot_all};
+use crate::{FigureChoice, FigureEdits, FigureScope, ImageFormat, InputFile, Layout, PlotOptions, Results, plot_all};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct PlotArguments {
@@ -28,8 +28,26 @@ pub(super) struct PlotArguments {
     /// … with a line for each value on this axis
     #[arg(long, value_name = "AXIS", requires = "y")]
     by: Option<String>,
+    /// Only the settings with this value; may be repeated
+    #[arg(long = "where", value_name = "AXIS=VALUE", value_parser = super::assignment)]
+    only: Vec<(String, String)>,
+    /// Percentile of latencies: 50, 99 or 99.9 [default: the highest that is measured well]
+    #[arg(long, value_name = "P", conflicts_with = "y")]
+    percentile: Option<String>,
+    /// Replace a label; may be repeated
+    #[arg(long, value_name = "OLD=NEW")]
+    rename: Vec<String>,
+    /// Scale of the horizontal axis, its limits, or both, like linear,0..50
+    #[arg(long, value_name = "SCALE,A..B")]
+    x_axis: Option<String>,
+    /// The same for the vertical axis, like log,0.01%..100%
+    #[arg(long, value_name = "SCALE,A..B")]
+    y_axis: Option<String>,
+    /// Add the curves of a table `series,x,y`, or the CSV of `predict`; may be repeated
+    #[arg(long, value_name = "FILE")]
+    reference: Vec<PathBuf>,
     /// Height on paper [default: what the figure needs]
-    #[arg(long, value_name = "LENGTH", value_parser = length)]
+    #[arg(long, value_name = "LENGTH", value_parser = Layout::length)]
     height: Option<f64>,
     #[command(flatten)]
     sheet: SheetArguments,
@@ -39,10 +57,10 @@ pub(super) struct PlotArguments {
 #[derive(Clone, Debug, clap::Args)]
 pub(super) struct SheetArguments {
     /// Width on paper, like 84mm, 3.3in, 240pt or 320px
-    #[arg(long, value_name = "LENGTH", value_parser = length)]
+    #[arg(long, value_name = "LENGTH", value_parser = Layout::length)]
     width: Option<f64>,
-    /// Size of the smallest text [default: 9pt, or 7pt with --width]
-    #[arg(long, value_name = "LENGTH", value_parser = length)]
+    /// Size of the smallest text [default: 9pt, or 7pt with --width; figures from 200mm on have 14pt]
+    #[arg(long, value_name = "LENGTH", value_parser = Layout::length)]
     font_size: Option<f64>,
     /// Omit title and notes, and print them for use in a caption
     #[arg(long)]
@@ -50,17 +68,6 @@ pub(super) struct SheetArguments {
     /// Keep text in SVG files as text, which needs the reader's fonts
     #[arg(long)]
     text: bool,
-}
-
-/// Pixels, 96 to an inch.
-fn length(text: &str) -> Result<f64, String> {
-    const UNITS: [(&str, f64); 5] =
-        [("mm", 96.0 / 25.4), ("cm", 96.0 / 2.54), ("in", 96.0), ("pt", 96.0 / 72.0), ("px", 1.0)];
-    let text = text.trim().to_ascii_lowercase();
-    let split = UNITS.iter().find_map(|(unit, pixels)| Some((text.strip_suffix(unit)?, pixels)));
-    let length = split.and_then(|(number, pixels)| Some(crate::parse::number(number).ok()? * pixels));
-    let length = length.filter(|length| (1.0..=10_000.0).contains(length));
-    length.ok_or_else(|| "a length is a number with mm, cm, in, pt or px, like 84mm".into())
 }
 
 impl SheetArguments {
@@ -71,14 +78,22 @@ impl SheetArguments {
 
 /// Draws and writes figures, and prints their paths.
 pub(super) fn plot(arguments: &PlotArguments) -> Result<u8, Stop> {
-    let PlotArguments { directories, out, format, figure, y, x, by, height, sheet } = arguments;
+    let PlotArguments { directories, out, format, figure, y, x, by, height, sheet, .. } = arguments;
     let figures = match y.clone().zip(x.clone()) {
         Some((y, x)) => FigureChoice::Metric { y, x, by: by.clone() },
         None if figure.is_empty() => FigureChoice::All,
         None => FigureChoice::Named(figure.clone()),
     };
     let found: Vec<Vec<Results>> = directories.iter().map(Results::open_all).collect::<Result<_, _>>()?;
-    let options = PlotOptions { out: out.clone(), figures, format: *format, layout: sheet.layout(*height) };
+    let scope = FigureScope { only: arguments.only.clone(), percentile: arguments.percentile.clone() };
+    let edits = FigureEdits {
+        rename: arguments.rename.clone(),
+        x_axis: arguments.x_axis.clone(),
+        y_axis: arguments.y_axis.clone(),
+        references: arguments.reference.iter().map(InputFile::load).collect::<Result<_, _>>()?,
+    };
+    let options =
+        PlotOptions { out: out.clone(), figures, scope, edits, format: *format, layout: sheet.layout(*height) };
     let plots = plot_all(found.iter().flatten(), &options)?;
     plots.notes.iter().for_each(|note| say(note));
     print_paths(plots.paths)

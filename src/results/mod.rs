@@ -8,6 +8,7 @@ pub(crate) mod courses;
 pub(crate) mod earlier;
 pub(crate) mod error;
 pub(crate) mod files;
+mod histograms;
 pub mod journal;
 pub(crate) mod manifest;
 pub(crate) mod merge;

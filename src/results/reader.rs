@@ -10,6 +10,7 @@ use serde_json::Value as Json;
 
 use super::error::{Cause, StoredError, system};
 use super::files::sorted_entries;
+use super::histograms;
 use super::journal::COMPLETE;
 use super::manifest::ManifestFile;
 use super::provenance::Build;
@@ -24,6 +25,8 @@ use crate::scenario::files::cells::unguarded;
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Table {
     header: Vec<String>,
+    /// The place of each column: a table has hundreds, and its cells are read by name.
+    places: BTreeMap<String, usize>,
     rows: Vec<StringRecord>,
 }
 
@@ -46,7 +49,8 @@ impl Table {
                 }
             }
         }
-        Ok(Table { header, rows })
+        let places = header.iter().cloned().enumerate().rev().map(|(at, name)| (name, at)).collect();
+        Ok(Table { header, places, rows })
     }
 
     /// Names of the columns, in order.
@@ -75,8 +79,12 @@ pub struct Row<'a> {
 impl<'a> Row<'a> {
     /// The text of a cell; empty if there is no such column.
     pub fn text(&self, column: &str) -> &'a str {
-        let at = self.table.header.iter().position(|name| name == column);
-        at.and_then(|at| self.cells.get(at)).map(unguarded).unwrap_or_default()
+        self.table.places.get(column).and_then(|at| self.cells.get(*at)).map(unguarded).unwrap_or_default()
+    }
+
+    /// The texts of all cells, in order.
+    pub(crate) fn texts(&self) -> impl Iterator<Item = &'a str> {
+        self.cells.iter().map(unguarded)
     }
 
     /// The number of a cell, if it holds one.
@@ -101,6 +109,8 @@ pub struct RunFiles {
     pub timeline: Table,
     /// `latency.csv`.
     pub latency: Table,
+    /// The bins of `latency.hlog`.
+    pub histograms: Table,
     /// `staleness.csv`.
     pub staleness: Table,
     pub scenario: String,
@@ -125,6 +135,8 @@ pub struct SweepFiles {
     pub windows: Table,
     /// `latency.csv`: quantiles by setting.
     pub latency: Table,
+    /// `histograms.csv`; empty in results that lack it.
+    pub histograms: Table,
     /// `staleness.csv`: freshness by setting.
     pub staleness: Table,
     /// `differences.csv`: neighbouring settings, paired by seed.
@@ -232,11 +244,19 @@ impl Results {
         let (path, manifest, summary) =
             (store.path().unwrap_or(Path::new("")).into(), origin.encode(), store.json(SUMMARY)?);
         verify(SUMMARY)?;
+        let has = |name: &str| match store {
+            Store::Memory(files) => files.contains_key(name),
+            Store::Directory(path) => origin.files.get(name).is_some() && path.join(name).exists(),
+        };
         if !is_sweep {
             let mut run = RunFiles {
                 values: store.decoded(SUMMARY, &summary)?,
                 timeline: table("timeline.csv", &[])?,
                 latency: table("latency.csv", &[])?,
+                histograms: match has(histograms::OF_RUN) {
+                    true => verify(histograms::OF_RUN).and_then(|()| histograms::of_run(store))?,
+                    false => Table::default(),
+                },
                 staleness: table("staleness.csv", &[])?,
                 scenario: scenario()?,
                 path,
@@ -255,6 +275,7 @@ impl Results {
             settings: table("summary.csv", &axes)?,
             windows: table("windows.csv", &axes)?,
             latency: table("latency.csv", &axes)?,
+            histograms: if has(histograms::OF_SWEEP) { table(histograms::OF_SWEEP, &[])? } else { Table::default() },
             staleness: table("staleness.csv", &axes)?,
             differences: table("differences.csv", &axes)?,
             timelines: if has_cases {

@@ -111,6 +111,7 @@ impl Sweep<'_> {
             ("summary.csv", csv(settings)),
             ("summary.json", pretty(&self.values(shown)?.encode()).into_bytes()),
             ("latency.csv", self.latency()),
+            super::histograms::file(&self.campaign.loaded, folded),
             ("staleness.csv", self.staleness()),
             ("windows.csv", self.windows()?),
             ("differences.csv", self.differences()?),

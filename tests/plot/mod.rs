@@ -1,17 +1,20 @@
 //! Figures from files: what is drawn where, the same bytes each time, and what is refused.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
 use dynamo_sim::report::plot::Sheet;
-use dynamo_sim::report::plot::figure::{Figure, Form, Mark, Point, Scale, Series};
+use dynamo_sim::report::plot::figure::{Figure, Mark, Point, Scale, Series};
 use dynamo_sim::report::results::Results;
 use dynamo_sim::report::run_dir::sealed;
 use dynamo_sim::report::{figures, plot};
 use serde_json::json;
 
 use crate::common::{self, folder, text};
+
+mod finish;
+mod labels;
+mod trade_offs;
 
 fn write(directory: &Path, files: &[(&str, &str)]) {
     fs::create_dir_all(directory).expect("it can be made");
@@ -159,46 +162,8 @@ fn places(series: &Series) -> Vec<(f64, f64)> {
 fn a_sweep_has_the_figures_it_has_data_for() {
     let (results, figures) = of(sweep);
     let names: Vec<&str> = figures.iter().map(|figure| figure.name.as_str()).collect();
-    assert_eq!(
-        names,
-        ["trade-off-get", "trade-off-put", "availability", "latency-get", "visibility", "convergence"],
-        "no puts, no updates, no ring"
-    );
+    assert_eq!(names, ["availability", "latency-get", "convergence"], "no puts, no updates, no ring");
     assert!(names.iter().all(|name| figures::names(&results).contains(name)));
-}
-
-#[test]
-fn the_trade_off_has_a_point_a_setting_with_its_intervals() {
-    let (_, figures) = of(sweep);
-    let figure = named(&figures, "trade-off-get");
-    assert_eq!(figure.x.label, "P99.9 of gets (ms)");
-    assert_eq!((&figure.x.scale, &figure.panels[0].y.scale), (&Scale::Log, &Scale::Log));
-    assert_eq!(figure.panels[0].y.form, Form::Percent);
-    assert!(figure.about.contains("small: 3 settings, seeds 1–6") && figure.about.ends_with("Labels are N/R/W."));
-    // N does not vary: R has the colours.
-    let [stairs, first, second, third] = &figure.panels[0].series[..] else { panic!("{:?}", figure.panels[0].series) };
-    assert_eq!(
-        (stairs.mark, places(stairs)),
-        (Mark::Dashed, vec![(10.0, 0.01), (30.0, 0.01), (30.0, 0.002), (90.0, 0.002), (90.0, 0.0)])
-    );
-    let drawn = |series: &Series| (series.name.clone(), series.color, series.pale, series.points.clone());
-    let point = |setting, x, y, x_interval, y_interval, label: &str| Point {
-        x,
-        y,
-        x_interval,
-        y_interval,
-        label: Some(label.to_string()),
-        setting: Some(setting),
-    };
-    let fast = point(0, 10.0, 0.01, Some((9.0, 12.0)), Some((0.008, 0.02)), "3/1/1");
-    assert_eq!(drawn(first), ("r=1".into(), 0, false, vec![fast]));
-    let rare = point(1, 30.0, 0.002, Some((30.0, 30.0)), Some((0.0001, 0.01)), "3/2/2");
-    assert_eq!(drawn(second), ("r=2".into(), 1, false, vec![rare]), "its median is 0");
-    assert_eq!(
-        drawn(third),
-        ("r=3".into(), 2, true, vec![point(2, 90.0, 0.0, Some((90.0, 90.0)), None, "3/3/3")]),
-        "it is beaten"
-    );
 }
 
 #[test]
@@ -214,27 +179,13 @@ fn availability_is_that_of_the_worst_fault() {
 }
 
 #[test]
-fn latency_is_the_share_that_is_slower() {
+fn without_histograms_latency_is_drawn_through_the_quantiles() {
     let (_, figures) = of(sweep);
     let series = &named(&figures, "latency-get").panels[0].series;
     let names: Vec<&str> = series.iter().map(|series| series.name.as_str()).collect();
     assert_eq!(names, ["3/1/1", "3/2/2"]);
     let rounded: Vec<(f64, f64)> = places(&series[0]).iter().map(|(x, y)| (*x, (y * 1e9).round() / 1e9)).collect();
     assert_eq!(rounded, [(2.0, 0.5), (8.0, 0.1)], "without empty cells, the slowest, and what failed");
-}
-
-#[test]
-fn visibility_leaves_out_what_is_always_fresh_and_says_so() {
-    let (_, figures) = of(sweep);
-    let figure = named(&figures, "visibility");
-    assert_eq!(places(&figure.panels[0].series[0]), [(0.0, 0.5), (10.0, 1.0)]);
-    assert_eq!(figure.panels[0].series[0].points[0].y_interval, Some((0.4, 0.6)));
-    // The median of 3/2/2 is 0, but one of its runs had stale reads.
-    let notes = [
-        "No read was stale with 3/3/3.",
-        "Not drawn, because their stale reads fall outside these times: 3/2/2 (2 stale).",
-    ];
-    assert_eq!(figure.notes, notes);
 }
 
 #[test]
@@ -319,26 +270,9 @@ fn the_load_of_nodes_has_a_bar_each_and_the_mean() {
 }
 
 #[test]
-fn the_trade_off_also_shows_failed_operations() {
+fn no_line_strikes_a_label_through() {
     let (_, figures) = of(sweep);
-    let panels = &named(&figures, "trade-off-get").panels;
-    let failing: Vec<&Point> = panels[1].series.iter().flat_map(|series| &series.points).collect();
-    assert_eq!(failing.iter().map(|point| (point.x, point.y)).collect::<Vec<_>>(), [(10.0, 0.0), (30.0, 0.25)]);
-    assert_eq!(failing[1].y_interval, Some((0.125, 0.5)));
-}
-
-#[test]
-fn no_line_strikes_a_label_through_and_zeros_are_no_heap() {
-    let (_, figures) = of(sweep);
-    let mut figure = named(&figures, "trade-off-get").clone();
-    figure.panels.truncate(1);
-    for point in figure.panels[0].series[1..].iter_mut().flat_map(|series| &mut series.points) {
-        (point.x, point.y, point.y_interval) = (10.0, 0.0, None);
-    }
-    let text = String::from_utf8(plot::svg(&figure, &Sheet::default())).expect("it is text");
-    let marks = text.split("<use xlink:href=\"#m").skip(1).filter(|mark| mark.contains("x=\""));
-    let heights: BTreeSet<&str> = marks.filter_map(|mark| mark.split(" y=\"").nth(1)?.split('"').next()).collect();
-    assert!(heights.len() >= 3, "each of three equal settings is seen: {heights:?}");
+    let text = String::from_utf8(plot::svg(named(&figures, "latency-get"), &Sheet::default())).expect("it is text");
     let first = text.find("aria-label=\"3/").expect("settings have labels");
     let lines = text[first..].matches("<polyline").count();
     assert_eq!(lines, 0, "labels lie on lines, not below them");
@@ -417,19 +351,21 @@ fn figures_go_beside_the_results_and_are_named() {
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
     let listed = text(&output.stdout);
     let lines: Vec<&str> = listed.lines().collect();
-    assert_eq!(lines.len(), 12);
+    assert_eq!(lines.len(), 13);
     assert_eq!(lines[0], "small/figures/run-7-timeline.svg");
     assert_eq!(lines[3], "small/figures/scorecard.svg");
     assert!(lines.iter().all(|line| directory.path().join(line).is_file()));
     let said = text(&output.stderr);
     assert!(
-        said.contains("small/sweep: no data for throughput-latency, lost-writes, latency-put, latency-update, balance"),
+        said.contains(
+            "small/sweep: no data for throughput-latency, visibility, lost-writes, latency-put, latency-update, balance"
+        ),
         "{said}"
     );
-    let again = common::run(&["plot", "small/sweep", "--figure", "visibility", "-o", "out"], directory.path());
-    assert_eq!(text(&again.stdout), "out/visibility.svg\nout/visibility.png\n");
+    let again = common::run(&["plot", "small/sweep", "--figure", "quorums", "-o", "out"], directory.path());
+    assert_eq!(text(&again.stdout), "out/quorums.svg\nout/quorums.png\n");
     let read = |path: &str| fs::read(directory.path().join(path)).expect("it is there");
-    assert_eq!(read("out/visibility.svg"), read("small/figures/visibility.svg"), "another process, the same bytes");
+    assert_eq!(read("out/quorums.svg"), read("small/figures/quorums.svg"), "another process, the same bytes");
     let one =
         common::run(&["plot", "small/sweep", "--y", "stale.fraction", "--x", "r", "--format", "svg"], directory.path());
     assert_eq!(text(&one.stdout), "small/figures/stale-fraction-against-r.svg\n", "{}", text(&one.stderr));
@@ -471,10 +407,10 @@ fn figures_fit_a_column_of_a_paper() {
     let sizes = svg.split("font-size=\"").skip(1).filter_map(|rest| rest.split('"').next()?.parse::<f64>().ok());
     let least = sizes.fold(f64::INFINITY, f64::min) * scale / point;
     assert!((6.99..7.5).contains(&least), "{least} pt");
-    assert!(svg.contains(">3/2/2</text>") && !svg.contains("aria-label"), "texts are texts");
+    assert!(svg.contains(">W=2</text>") && !svg.contains("aria-label"), "texts are texts");
     assert!(!svg.contains("seeds 1–6") && caption.contains("seeds 1–6"), "the caption says it: {caption}");
     let (svg, _) = draw("--width 84mm --font-size 9pt");
-    assert!(svg.contains("aria-label=\"3/2/2\"") && !svg.contains("<text"), "else they are shapes");
+    assert!(svg.contains("aria-label=\"W=2\"") && !svg.contains("<text"), "else they are shapes");
     let narrower = svg.split("viewBox=\"0 0 ").nth(1).and_then(|rest| rest.split(' ').next()).expect("it has a size");
     assert!(narrower.parse::<f64>().expect("a number") < drawn.parse::<f64>().expect("a number"));
 }

@@ -53,6 +53,16 @@ pub(super) fn read(text: &str) -> Result<Samples, Wrong> {
     Ok(Samples { tagged: tagged.collect(), is_log: true, is_of_ycsb: text.starts_with("#[Logging for: ") })
 }
 
+/// The buckets of a histogram that have values: the middle of each, and its count.
+pub(crate) type Cells = Vec<(u64, u64)>;
+
+/// The whole histogram of each tag; `None` if the log is damaged.
+pub(crate) fn tagged_cells(text: &str) -> Option<Vec<(&str, Cells)>> {
+    let mut log = Log::default();
+    text.lines().filter(|line| !is_comment(line) && !is_legend(line)).try_for_each(|line| log.add(line)).ok()?;
+    Some(log.histograms.into_iter().map(|(tag, histogram)| (tag, histogram.counts.into_iter().collect())).collect())
+}
+
 fn damaged() -> InputError {
     InputError::new("the histogram is damaged or cut off")
 }

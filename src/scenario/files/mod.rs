@@ -4,9 +4,10 @@
 //! names the file, its line and the column. Every file's hash goes into the manifest.
 
 pub(crate) mod cells;
+pub(crate) mod curves;
 mod dates;
 mod heading;
-mod histogram_log;
+pub(crate) mod histogram_log;
 pub(crate) mod latencies;
 mod quantiles;
 mod replay;

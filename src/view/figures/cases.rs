@@ -11,15 +11,18 @@ const SHORT: f64 = 3_600.0;
 const MOST_STRIPS: usize = 30;
 
 /// The cases of the answer, or else those of the first setting. Of cases with one name it has the worst.
-pub fn cases(sweep: &SweepFiles) -> Option<Strips> {
+pub fn cases(sweep: &SweepFiles, request: &super::Request) -> Option<Strips> {
     let values = &sweep.values;
-    let first =
-        values.settings.get(values.answer.as_ref().and_then(|answer| answer.best.first().copied()).unwrap_or(0))?;
+    let best = values.answer.iter().flat_map(|answer| &answer.best).filter_map(|best| values.settings.get(*best));
+    let first = best.chain(&values.settings).find(|setting| request.chooses(setting))?;
+    let has_chosen_cases =
+        values.axes.iter().any(|axis| axis.cases && request.only.iter().any(|one| one.0 == axis.name));
     let (choice, mut moments) = (labels(values, first, false), moments(&sweep.timelines).ok()?);
-    let shown = values.settings.iter().filter(|setting| labels(values, setting, false) == choice);
+    let shown =
+        values.settings.iter().filter(|setting| labels(values, setting, false) == choice && request.chooses(setting));
     let strips = shown.filter_map(|setting| {
         let label = match values.cases.iter().flat_map(|table| &table.rows).find(|row| row.setting == setting.setting) {
-            Some(row) if !row.worst => return None,
+            Some(row) if !row.worst && !has_chosen_cases => return None,
             Some(row) if row.tried > 1 => format!("{} {}", row.name, row.target),
             _ => labels(values, setting, true),
         };

@@ -66,11 +66,12 @@ pub fn with_interval(row: &Row<'_>, column: &str) -> Option<Estimate> {
 }
 
 /// The column of the highest percentile of an operation's latency that as many settings have as any other: pooled, or
-/// in results before format 5 a median.
+/// in results before format 5 a median. A percentile that was asked for comes first.
 pub fn tail_latency(settings: &Settings, op: &str, window: &str) -> Option<String> {
     let has = |setting: &Setting, column: &str| setting.medians(window).and_then(|row| row.number(column)).is_some();
     let of = |prefix: &str| {
-        let columns = ["p50", "p99", "p999"].map(|quantile| format!("{prefix}{op}.latency.{quantile}_ms"));
+        let quantiles = ["p50", "p99", "p999"].map(|quantile| settings.request.percentile.unwrap_or(quantile));
+        let columns = quantiles.map(|quantile| format!("{prefix}{op}.latency.{quantile}_ms"));
         let counted =
             columns.map(|column| (settings.list.iter().filter(|setting| has(setting, &column)).count(), column));
         counted.into_iter().max_by_key(|(count, _)| *count).filter(|(count, _)| *count > 0).map(|(_, column)| column)
@@ -150,6 +151,8 @@ pub fn metric_label(column: &str) -> String {
             format!("{rate} of {}", if op == "ops" { "successful operations".into() } else { ops(op) })
         }
         ["stale", "fraction"] => "stale reads".to_string(),
+        ["harms", kind, "fraction"] => kind.replace('_', " "),
+        [op, "failed", "fraction"] => format!("failed {}", ops(op)),
         ["stale", "reads"] => "number of stale reads".to_string(),
         ["lost", "writes" | "fraction"] => "lost acknowledged writes".to_string(),
         ["loss", "chance"] => "any loss in a year".to_string(),
@@ -228,4 +231,11 @@ pub fn never(settings: &[String]) -> Option<String> {
 pub fn distinct<'a>(values: impl IntoIterator<Item = &'a str>) -> Vec<String> {
     let mut seen = BTreeSet::new();
     values.into_iter().filter(|value| seen.insert(*value)).map(String::from).collect()
+}
+
+/// A name that any file system takes.
+pub fn file_name(text: &str) -> String {
+    let plain = |c: char| if c.is_ascii_alphanumeric() { c } else { '-' };
+    let name: String = text.chars().map(plain).collect();
+    name.split('-').filter(|part| !part.is_empty()).collect::<Vec<_>>().join("-")
 }

@@ -1,7 +1,7 @@
 //! The columns of a scorecard: read latency, write latency, staleness, failures, and whatever else has a bound.
 
 use super::common::{capital, failed_share, metric_words, tail_latency, window_words, with_interval};
-use super::harms::{pooled, share_text};
+use super::harms::{harm_text, pooled, share_text};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::{Bound, BoundFit, Fit};
 use crate::campaign::advice::harms::HarmKind;
@@ -156,7 +156,7 @@ fn of_harm(drawn: &[&Setting], kind: HarmKind) -> Option<Criterion> {
         let note =
             format!("{} in {} of {}", count(harm.total), count(harm.runs_with as u64), counted(harm.runs, "run"));
         let note = if is_rare { note } else { String::new() };
-        Some(Cell { value: Some(value), interval, text: share_text(value), note, ..Cell::default() })
+        Some(Cell { value: Some(value), interval, text: harm_text(setting, kind, value), note, ..Cell::default() })
     };
     let cells: Vec<Cell> = drawn.iter().map(|setting| cell(setting).unwrap_or_else(absent)).collect();
     let (title, details) = (Topic::Harm(kind).title(), vec![window_words("all")]);
@@ -232,8 +232,14 @@ fn of_bound(drawn: &[&Setting], at: usize, bound: &Bound, topic: Option<Topic>) 
     let unit = known.as_ref().map_or(Unit::Ratio, Metric::unit);
     let display = Display { unit, is_inverted: topic == Some(Topic::Harm(HarmKind::FailedOperations)), limit: None };
     let display = Display { limit: bound.limit.map(|limit| display.value(limit)), ..display };
-    let cell = |(setting, fit): (&&Setting, Option<&BoundFit>)| {
-        fit.map_or_else(absent, |fit| display.cell(setting, fit, bound))
+    let cell = |(setting, fit): (&&Setting, Option<&BoundFit>)| match (
+        fit.map_or_else(absent, |fit| display.cell(setting, fit, bound)),
+        topic,
+    ) {
+        (cell @ Cell { value: Some(0.0), .. }, Some(Topic::Harm(kind))) => {
+            Cell { text: harm_text(setting, kind, 0.0), ..cell }
+        }
+        (cell, _) => cell,
     };
     let cells: Vec<Cell> = drawn.iter().zip(fits()).map(cell).collect();
     let (subject, sign) = parts(bound);

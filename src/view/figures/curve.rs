@@ -89,8 +89,9 @@ pub fn curve(settings: &Settings) -> Option<Figure> {
     }
     let (throughput, doubt) = throughput(settings, &lines);
     panels.push(throughput);
-    let limits = settings.answer.as_ref().map_or(&[][..], |answer| &answer.load_limits);
-    let place = |number: Option<usize>| lines.load.place(settings.list.get(number?)?);
+    let mut limits: Vec<_> = settings.answer.iter().flat_map(|answer| &answer.load_limits).collect();
+    limits.retain(|one| one.within.iter().chain(&one.beyond).all(|number| settings.numbered(*number).is_some()));
+    let place = |number: Option<usize>| lines.load.place(settings.numbered(number?)?);
     let shade = limits.first().filter(|_| all.len() == 1).and_then(|first| {
         Some(Shade { from: place(first.within)?, to: place(first.beyond)?, label: "breaks here".into() })
     });

@@ -21,8 +21,13 @@ pub fn kind_of(column: &str) -> Option<HarmKind> {
     match column {
         "lost.writes" | "lost.fraction" => Some(HarmKind::LostWrites),
         "stale.reads" | "stale.fraction" => Some(HarmKind::StaleReads),
-        _ => None,
+        _ => HarmKind::ALL.into_iter().find(|kind| column == share_column(*kind)),
     }
+}
+
+/// The column of `summary.csv` that has the pooled share of a harm.
+pub fn share_column(kind: HarmKind) -> String {
+    format!("harms.{}.fraction", kind.key())
 }
 
 /// The pooled share with its interval. The upper bound of a zero is about runs, so it is said in words instead.
@@ -30,14 +35,60 @@ pub fn pooled(harm: &Harm) -> Estimate {
     (harm.fraction, (harm.total > 0 && harm.runs > 1).then_some((harm.low, harm.high)))
 }
 
-/// What the zeros among some harms rule out, by the one with the fewest runs.
-pub fn zero_note<'a>(harms: impl Iterator<Item = &'a Harm>) -> Option<String> {
-    let zero = harms.filter(|harm| harm.total == 0).min_by_key(|harm| harm.runs)?;
-    Some(format!(
-        "0 means none seen: after {}, up to {} of runs may still have some.",
-        counted(zero.runs, "run"),
-        share(zero.high)
-    ))
+/// Why a setting has none of a harm.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Zero {
+    /// Its runs had none.
+    NoneSeen,
+    /// Its configuration also rules the harm out.
+    Never,
+}
+
+/// What each [`Zero`] is called.
+pub const SHELVES: [&str; 2] = ["none seen", "never"];
+
+impl Zero {
+    /// `None` if the harm occurred, whatever is guaranteed, or if it was not measured.
+    pub fn of(setting: &Setting, kind: HarmKind) -> Option<Zero> {
+        setting.harm(kind).filter(|harm| harm.total == 0)?;
+        Some(if setting.guarantee(kind) == Some(Ok(())) { Zero::Never } else { Zero::NoneSeen })
+    }
+
+    pub fn shelf(self) -> usize {
+        self as usize
+    }
+}
+
+/// A share of a harm in a cell; a zero says of which kind it is.
+pub fn harm_text(setting: &Setting, kind: HarmKind, fraction: f64) -> String {
+    match fraction {
+        0.0 => SHELVES[Zero::of(setting, kind).unwrap_or(Zero::NoneSeen).shelf()].into(),
+        _ => share_text(fraction),
+    }
+}
+
+/// The harms of these settings and kinds that are such a zero.
+fn zeros<'a>(settings: &[&'a Setting], kinds: &[HarmKind], zero: Zero) -> Vec<&'a Harm> {
+    let all = settings.iter().flat_map(|&setting| kinds.iter().map(move |&kind| (setting, kind)));
+    all.filter(|(one, kind)| Zero::of(one, *kind) == Some(zero)).filter_map(|(one, kind)| one.harm(kind)).collect()
+}
+
+/// What the zeros without a guarantee rule out, by the one with the fewest runs.
+pub fn zero_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option<String> {
+    let zero = zeros(settings, kinds, Zero::NoneSeen).into_iter().min_by_key(|harm| harm.runs)?;
+    let (runs, most) = (counted(zero.runs, "run"), share(zero.high));
+    Some(format!("None seen is no guarantee: after {runs}, up to {most} of runs may still have some."))
+}
+
+/// What a guaranteed zero rests on, if there is one.
+pub fn never_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option<String> {
+    let note = "Never: the configuration rules it out, with the faults of this scenario.";
+    zeros(settings, kinds, Zero::Never).first().map(|_| note.into())
+}
+
+/// What both kinds of zeros mean.
+pub fn zero_notes(settings: &[&Setting], kinds: &[HarmKind]) -> Vec<String> {
+    never_note(settings, kinds).into_iter().chain(zero_note(settings, kinds)).collect()
 }
 
 /// One kind of harm, if any setting has it.
@@ -63,7 +114,9 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
         all.truncate(MOST_NAMES);
     }
     sort::by_key(&mut all, |(setting, _)| setting.number);
-    if all.iter().any(|(_, harm)| harm.total == 0) {
+    let drawn: Vec<&Setting> = all.iter().map(|(setting, _)| *setting).collect();
+    notes.extend(never_note(&drawn, &[kind]));
+    if zero_note(&drawn, &[kind]).is_some() {
         notes.push("In brackets: up to this share of runs may have some, although none was seen.".into());
     }
     let rough: Vec<String> =
@@ -93,12 +146,13 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
 
 fn row(settings: &Settings, setting: &Setting, harm: &Harm) -> Row {
     let (fraction, interval) = pooled(harm);
-    let bound = if harm.total == 0 { format!(" (≤ {})", share(harm.high)) } else { String::new() };
+    let is_open = Zero::of(setting, harm.kind) == Some(Zero::NoneSeen);
+    let bound = if is_open { format!(" (≤ {})", share(harm.high)) } else { String::new() };
     let runs = format!("{} of {}{bound}", count(harm.runs_with as u64), count(harm.runs as u64));
     let cells = vec![
-        Cell { value: Some(fraction), interval, text: share_text(fraction), ..Cell::default() },
+        Cell { value: Some(fraction), interval, text: harm_text(setting, harm.kind, fraction), ..Cell::default() },
         Cell { value: Some(harm.runs_with as f64 / harm.runs as f64), text: runs, ..Cell::default() },
-        Cell { text: count(harm.total), ..Cell::default() },
+        Cell { value: Some(harm.total as f64), text: count(harm.total), ..Cell::default() },
     ];
     Row { labels: settings.parts(setting), cells, setting: Some(setting.number as u64), ..Row::default() }
 }

@@ -6,9 +6,36 @@ use super::settings::{Setting, Settings};
 use crate::plot::figure::{Figure, Form, Mark, Panel, Point, Scale};
 use crate::results::reader::{Row, RunFiles};
 
+/// A line ends where fewer operations are slower.
+const LEAST_SLOWER: f64 = 10.0;
+const ENDS: &str = "a line ends where fewer than ten are slower";
+
+/// The line of one kind of operation, from the bins of its histogram if the results have them.
+fn points(bins: &[Row<'_>], quantiles: &[Row<'_>], op: &str) -> Vec<Point> {
+    let bin = |row: &Row<'_>| Some([finite(row, "from_ms")?, finite(row, "to_ms")?, finite(row, "count")?]);
+    let bins: Vec<[f64; 3]> = bins.iter().filter(|row| row.text("op") == op).filter_map(bin).collect();
+    if bins.is_empty() {
+        return of_quantiles(quantiles, op);
+    }
+    let all: f64 = bins.iter().map(|[.., count]| count).sum();
+    let (mut points, mut slower) = (Vec::<Point>::new(), all);
+    for [from, to, count] in bins {
+        if slower <= LEAST_SLOWER {
+            break;
+        }
+        // The line stays level across a gap between two bins.
+        if points.last().is_none_or(|last| from > 1.02 * last.x) {
+            points.push(Point { x: from, y: slower / all, ..Point::default() });
+        }
+        slower -= count;
+        points.push(Point { x: to, y: slower.max(LEAST_SLOWER) / all, ..Point::default() });
+    }
+    points
+}
+
 /// The quantiles of one kind of operation that succeeded; those without enough samples are left out.
-fn points<'a>(rows: impl Iterator<Item = Row<'a>>, op: &str) -> Vec<Point> {
-    let own = rows.filter(|row| row.text("op") == op && row.text("outcome") == "ok");
+fn of_quantiles(rows: &[Row<'_>], op: &str) -> Vec<Point> {
+    let own = rows.iter().copied().filter(|row| row.text("op") == op && row.text("outcome") == "ok");
     let point = |row: Row<'_>| {
         let slower = 1.0 - finite(&row, "quantile")?;
         let x = finite(&row, "latency_ms")?;
@@ -32,9 +59,10 @@ fn figure(name: &str, title: String, about: String, panels: Vec<Panel>, notes: V
 
 /// All kinds of operations of one run.
 pub fn of_run(run: &RunFiles) -> Option<Figure> {
+    let [bins, quantiles] = [&run.histograms, &run.latency].map(|table| table.rows().collect::<Vec<_>>());
     let lines = OPERATIONS.iter().enumerate().filter_map(|(color, op)| {
-        let points = points(run.latency.rows(), op);
-        (!points.is_empty()).then(|| series(format!("{op}s"), color, Mark::Step, points))
+        let points = points(&bins, &quantiles, op);
+        (!points.is_empty()).then(|| series(format!("{op}s"), color, Mark::Line, points))
     });
     let lines: Vec<_> = lines.collect();
     if lines.is_empty() {
@@ -42,7 +70,7 @@ pub fn of_run(run: &RunFiles) -> Option<Figure> {
     }
     let y = axis("Share of operations that are slower", Scale::Log, Form::Percent);
     let panel = Panel { title: String::new(), y, series: lines };
-    let about = about_run(run, "Successful operations only; a line ends where fewer than ten are slower.");
+    let about = about_run(run, &format!("Successful operations only; {ENDS}."));
     Some(figure("latency", "Latency distribution".into(), about, vec![panel], Vec::new()))
 }
 
@@ -52,7 +80,10 @@ pub fn of_sweep(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
     let curves: Vec<(&Setting, Vec<Point>)> = settings
         .list
         .iter()
-        .map(|setting| (setting, points(setting.latency.iter().copied(), op)))
+        .map(|setting| {
+            let points = points(&setting.histograms, &setting.latency, op).into_iter();
+            (setting, points.map(|point| Point { setting: setting.point().setting, ..point }).collect::<Vec<_>>())
+        })
         .filter(|(_, points)| !points.is_empty())
         .collect();
     if curves.is_empty() {
@@ -61,17 +92,20 @@ pub fn of_sweep(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
     let y = || axis(format!("Share of {op}s that are slower"), Scale::Log, Form::Percent);
     let mut notes = Vec::new();
     let mut panels = Vec::new();
-    const ABOUT: &str = "Successful operations, pooled over all seeds.";
+    if !settings.files.histograms.has("count") {
+        notes.push("These results have no histograms, so lines join a few quantiles.".into());
+    }
+    let about = format!("Successful operations, pooled over all seeds; {ENDS}.");
     let about = if curves.len() <= MOST_LINES || settings.axes.len() < 2 {
-        settings.about_labelled(ABOUT)
+        settings.about_labelled(&about)
     } else {
-        settings.about(ABOUT)
+        settings.about(&about)
     };
     if curves.len() <= MOST_LINES || settings.axes.len() < 2 {
         let count = curves.len().div_ceil(MOST_LINES);
         for few in curves.chunks(curves.len().div_ceil(count)).take(MOST_PANELS) {
             let line = |(color, (setting, points)): (usize, &(&Setting, Vec<Point>))| {
-                series(settings.label(setting), color, Mark::Step, points.clone())
+                series(settings.label(setting), color, Mark::Line, points.clone())
             };
             panels.push(Panel { title: String::new(), y: y(), series: few.iter().enumerate().map(line).collect() });
         }
@@ -90,7 +124,7 @@ pub fn of_sweep(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
             for (color, value) in colors.iter().enumerate() {
                 let own = |setting: &Setting| setting.value(panel_axis) == group && setting.value(by) == value;
                 let own = curves.iter().filter(|(setting, _)| own(setting));
-                lines.extend(own.map(|(_, points)| series(value_label(by, value), color, Mark::Step, points.clone())));
+                lines.extend(own.map(|(_, points)| series(value_label(by, value), color, Mark::Line, points.clone())));
             }
             let title = if panel_axis.is_empty() { String::new() } else { value_label(panel_axis, group) };
             panels.push(Panel { title, y: y(), series: lines });

@@ -1,14 +1,17 @@
 //! Any metric of a sweep against an axis or another metric.
 
-use super::common::{self, Estimate, MOST_PANELS, MOST_SERIES, axis, distinct, listed, lower};
+use super::Request;
+use super::common::{self, Estimate, MOST_PANELS, MOST_SERIES, axis, capital, distinct, file_name, listed, lower};
 use super::common::{metric_axis, metric_label, not_drawn, series, value_label, with_interval};
-use super::harms::{kind_of, pooled, zero_note};
+use super::harms::{SHELVES, Zero, kind_of, never_note, pooled, zero_note};
 use super::settings::{Setting, Settings};
 use super::units::NumericAxis;
 use crate::kernel::sort;
 use crate::plot::Drawing;
-use crate::plot::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale};
+use crate::plot::facets::{self, Dot, Facet, Facets, Line, Naming, Stroke};
+use crate::plot::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale, Series};
 use crate::results::reader::{Row, SweepFiles};
+use crate::results::tables::POOLED;
 use crate::scenario::errors::nearest;
 use crate::scenario::sweep::axis_called;
 use crate::scenario::sweep::written_name;
@@ -22,8 +25,49 @@ const MOST_OF_EXPECTATIONS: usize = 6;
 /// # Errors
 /// No such metric or axis, with the nearest there is.
 pub fn against(sweep: &SweepFiles, y: &str, x: &str, by: Option<&str>) -> Result<Figure, String> {
-    let settings = Settings::of(sweep);
-    let all_axes = &settings.all_axes;
+    chart(&Settings::of(sweep, &Request::default()), y, x, by)
+}
+
+/// The same of the requested settings. Against an axis of numbers it has the look of the curves, with their shelves.
+pub(crate) fn custom(
+    sweep: &SweepFiles,
+    request: &Request,
+    y: &str,
+    x: &str,
+    by: Option<&str>,
+) -> Result<Drawing, String> {
+    let settings = Settings::of(sweep, request);
+    let figure = chart(&settings, y, x, by)?;
+    if !figure.panels.iter().flat_map(|panel| &panel.series).any(|series| series.mark == Mark::Line) {
+        return Ok(Drawing::Chart(figure));
+    }
+    let (Figure { name, title, about, x, panels, mut notes, .. }, kind) = (figure, kind_of(y));
+    notes.extend(never_note(&settings.list.iter().collect::<Vec<_>>(), kind.as_slice()));
+    let zero = |point: &Point| Zero::of(settings.numbered(point.setting? as usize)?, kind?);
+    let line = |series: Series| {
+        let dots = series.points.into_iter().map(|point| Dot { shelf: zero(&point).map(Zero::shelf), ..point.into() });
+        Line { name: series.name, style: series.color, stroke: Stroke::Joined, dots: dots.collect() }
+    };
+    let row = |Panel { title, series, .. }| {
+        let panel = Facet { title, lines: series.into_iter().map(line).collect(), ..Facet::default() };
+        facets::Row { title: String::new(), panels: vec![panel] }
+    };
+    Ok(Drawing::Facets(Facets {
+        name,
+        title,
+        about,
+        x: vec![x],
+        y: panels[0].y.clone(),
+        rows: panels.into_iter().map(row).collect(),
+        shelves: kind.iter().flat_map(|_| SHELVES.map(String::from)).collect(),
+        naming: Naming::End,
+        legend: Vec::new(),
+        notes,
+    }))
+}
+
+fn chart(settings: &Settings, y: &str, x: &str, by: Option<&str>) -> Result<Figure, String> {
+    let (sweep, all_axes) = (settings.files, &settings.all_axes);
     let called = |name| axis_called(name, all_axes.iter().map(String::as_str)).unwrap_or(name);
     let (x, by) = (called(x), by.map(called));
     let metrics = metrics(sweep);
@@ -48,9 +92,9 @@ pub fn against(sweep: &SweepFiles, y: &str, x: &str, by: Option<&str>) -> Result
     }
     let horizontal = match x_metric {
         Some(metric) => Horizontal::Metric(metric),
-        None => Horizontal::of_axis(&settings, x),
+        None => Horizontal::of_axis(settings, x),
     };
-    Ok(figure(&settings, &y, &horizontal, by))
+    Ok(figure(settings, &y, &horizontal, by))
 }
 
 /// Where the horizontal places come from.
@@ -87,7 +131,7 @@ impl Horizontal {
                 let at = names.iter().position(|name| name == setting.value(axis))?;
                 Some((at as f64, None))
             }
-            Horizontal::Positions(axis) => Some((number(setting.value(axis))? * setting.nodes as f64, None)),
+            Horizontal::Positions(axis) => Some((number(setting.value(axis))? * setting.stored.nodes as f64, None)),
         }
     }
 
@@ -128,10 +172,13 @@ fn estimate(setting: &Setting, column: &str) -> Option<Estimate> {
 
 /// What to know about the harms among some columns.
 fn harm_notes(settings: &Settings, columns: &[&str]) -> Vec<String> {
-    let kinds: Vec<_> = columns.iter().filter_map(|column| kind_of(column)).collect();
-    let harms = || settings.list.iter().flat_map(|setting| &setting.harms).filter(|harm| kinds.contains(&harm.kind));
-    let pooled = "Lost writes and stale reads are means over all runs, not medians, with 95 % confidence intervals.";
-    harms().next().map(|_| pooled.to_string()).into_iter().chain(zero_note(harms())).collect()
+    let mut kinds: Vec<_> = columns.iter().filter_map(|column| kind_of(column)).collect();
+    let all: Vec<&Setting> = settings.list.iter().collect();
+    kinds.retain(|kind| all.iter().any(|setting| setting.harm(*kind).is_some()));
+    let bars = if settings.seeds.1 > 1 { ", with 95 % confidence intervals" } else { "" };
+    let pooled =
+        kinds.iter().map(|kind| format!("{} are means over all runs, not medians{bars}.", capital(kind.words())));
+    pooled.chain(zero_note(&all, &kinds)).collect()
 }
 
 fn number(text: &str) -> Option<f64> {
@@ -202,10 +249,12 @@ fn figure(settings: &Settings, y: &str, x: &Horizontal, by: Option<&str>) -> Fig
         _ => x.used(),
     };
     notes.extend(harm_notes(settings, &[y, place]));
+    let values =
+        if kind_of(y).is_some() || is_pooled_count(y) { "All runs together.".into() } else { settings.of_column(y) };
     Figure {
         name: file_name(&format!("{y}-against-{place}")),
         title: format!("{} against {}", metric_label(y), lower(&x.label())),
-        about: settings.about(&(settings.of_column(y) + &lines)),
+        about: settings.about(&(values + &lines)),
         x: x_axis,
         panels,
         shades: Vec::new(),
@@ -213,17 +262,18 @@ fn figure(settings: &Settings, y: &str, x: &Horizontal, by: Option<&str>) -> Fig
     }
 }
 
-/// A name that any file system takes.
-fn file_name(text: &str) -> String {
-    let plain = |c: char| if c.is_ascii_alphanumeric() { c } else { '-' };
-    let name: String = text.chars().map(plain).collect();
-    name.split('-').filter(|part| !part.is_empty()).collect::<Vec<_>>().join("-")
+/// The metrics of a sweep: columns with a `.low` beside them, and those of all runs together.
+fn metrics(sweep: &SweepFiles) -> Vec<String> {
+    let header = sweep.settings.header();
+    let pairs = header.windows(2).filter(|pair| pair[1].strip_suffix(".low") == Some(&pair[0]));
+    let pooled =
+        header.iter().filter(|name| is_pooled_count(name) && !name.ends_with(".low") && !name.ends_with(".high"));
+    pairs.map(|pair| &pair[0]).chain(pooled).cloned().collect()
 }
 
-/// The metrics of a sweep: columns with a `.low` beside them.
-fn metrics(sweep: &SweepFiles) -> Vec<String> {
-    let pairs = sweep.settings.header().windows(2);
-    pairs.filter(|pair| pair[1].strip_suffix(".low") == Some(&pair[0])).map(|pair| pair[0].clone()).collect()
+/// Whether a column has a total or a share of all runs together.
+fn is_pooled_count(column: &str) -> bool {
+    column.starts_with("harms.") || column.starts_with(POOLED) && column.ends_with(".fraction")
 }
 
 /// The column of a metric, whose name need not have its unit.

@@ -2,17 +2,23 @@
 //!
 //! A figure that the results have no data for is not built.
 
+mod availability;
 mod cases;
 pub(super) mod common;
 mod criteria;
 mod curve;
+pub(crate) mod finish;
 mod harms;
 mod latency;
+mod levels;
 mod load;
 mod metric;
 pub mod nines;
+mod quorums;
+mod request;
 mod scorecard;
 mod settings;
+pub(crate) mod table;
 mod timeline;
 mod trade_off;
 mod units;
@@ -22,12 +28,16 @@ use crate::campaign::advice::harms::HarmKind;
 use crate::plot::Drawing;
 use crate::plot::figure::Figure;
 use crate::results::reader::{Results, RunFiles, SweepFiles};
+use levels::Parameter;
 use settings::Settings;
 
 pub use metric::against;
+pub(crate) use metric::custom;
+pub(crate) use request::Request;
+pub(crate) use visibility::add_predictions;
 
 type OfRun = fn(&RunFiles) -> Option<Figure>;
-type OfSweep = fn(&Settings<'_>) -> Option<Drawing>;
+type OfSweep = fn(&Settings<'_>) -> Vec<Drawing>;
 
 const OF_RUNS: &[(&str, OfRun)] = &[
     ("timeline", timeline::timeline),
@@ -37,24 +47,61 @@ const OF_RUNS: &[(&str, OfRun)] = &[
 ];
 
 /// The others compare whole runs, whose shares would measure the length of each case.
-const OF_CASES: &[(&str, OfSweep)] = &[("drills", |sweep| cases::cases(sweep.files).map(Drawing::Strips))];
+const OF_CASES: &[(&str, OfSweep)] =
+    &[("drills", |sweep| each(cases::cases(sweep.files, sweep.request), Drawing::Strips))];
+
+/// The figures that have a file for each value of the axes other than N, R and W.
+const CURVES: &str = "trade-off";
+const GRIDS: &str = "quorums";
+/// The read and the write half of the curves.
+pub(crate) const HALVES: [&str; 2] = ["trade-off-get", "trade-off-put"];
 
 const OF_SWEEPS: &[(&str, OfSweep)] = &[
-    ("throughput-latency", |sweep| curve::curve(sweep).map(Drawing::Chart)),
-    ("scorecard", |sweep| scorecard::scorecard(sweep).map(Drawing::Scorecard)),
-    ("trade-off-get", |sweep| trade_off::trade_off(sweep, "get").map(Drawing::Chart)),
-    ("trade-off-put", |sweep| trade_off::trade_off(sweep, "put").map(Drawing::Chart)),
-    ("lost-writes", |sweep| harms::figure(sweep, HarmKind::LostWrites, "lost-writes").map(Drawing::Scorecard)),
-    ("stale-reads", |sweep| harms::figure(sweep, HarmKind::StaleReads, "stale-reads").map(Drawing::Scorecard)),
-    ("failures", |sweep| harms::figure(sweep, HarmKind::FailedOperations, "failures").map(Drawing::Scorecard)),
-    ("availability", |sweep| trade_off::availability(sweep).map(Drawing::Chart)),
-    ("latency-get", |sweep| latency::of_sweep(sweep, "get", "r").map(Drawing::Chart)),
-    ("latency-put", |sweep| latency::of_sweep(sweep, "put", "w").map(Drawing::Chart)),
-    ("latency-update", |sweep| latency::of_sweep(sweep, "update", "w").map(Drawing::Chart)),
-    ("visibility", |sweep| visibility::of_sweep(sweep).map(Drawing::Chart)),
-    ("convergence", |sweep| metric::convergence(sweep).map(Drawing::Chart)),
-    ("balance", |sweep| metric::balance(sweep).map(Drawing::Chart)),
+    ("throughput-latency", |sweep| each(curve::curve(sweep), Drawing::Chart)),
+    ("scorecard", |sweep| each(scorecard::scorecard(sweep), Drawing::Scorecard)),
+    (CURVES, |sweep| each(trade_off::curves(sweep), Drawing::Facets)),
+    (GRIDS, |sweep| each(quorums::grids(sweep), Drawing::Grids)),
+    ("visibility", |sweep| each(visibility::of_sweep(sweep), Drawing::Facets)),
+    (HALVES[0], |sweep| half(sweep, Parameter::R, HALVES[0])),
+    (HALVES[1], |sweep| half(sweep, Parameter::W, HALVES[1])),
+    ("lost-writes", |sweep| each(harms::figure(sweep, HarmKind::LostWrites, "lost-writes"), Drawing::Scorecard)),
+    ("stale-reads", |sweep| each(harms::figure(sweep, HarmKind::StaleReads, "stale-reads"), Drawing::Scorecard)),
+    ("failures", |sweep| each(harms::figure(sweep, HarmKind::FailedOperations, "failures"), Drawing::Scorecard)),
+    ("availability", |sweep| each(availability::availability(sweep), Drawing::Chart)),
+    ("latency-get", |sweep| each(latency::of_sweep(sweep, "get", "r"), Drawing::Chart)),
+    ("latency-put", |sweep| each(latency::of_sweep(sweep, "put", "w"), Drawing::Chart)),
+    ("latency-update", |sweep| each(latency::of_sweep(sweep, "update", "w"), Drawing::Chart)),
+    ("convergence", |sweep| each(metric::convergence(sweep), Drawing::Chart)),
+    ("balance", |sweep| each(metric::balance(sweep), Drawing::Chart)),
 ];
+
+fn each<T>(figures: impl IntoIterator<Item = T>, kind: fn(T) -> Drawing) -> Vec<Drawing> {
+    figures.into_iter().map(kind).collect()
+}
+
+fn half(settings: &Settings, side: Parameter, name: &str) -> Vec<Drawing> {
+    match trade_off::half(settings, side, name) {
+        Some(curves) => vec![Drawing::Facets(curves)],
+        None => each(scorecard::in_place_of(settings, name), Drawing::Scorecard),
+    }
+}
+
+/// Whether `name` means the figure whose files have this stem.
+pub(crate) fn is_called(stem: &str, name: &str) -> bool {
+    let is_of_a_value = stem.strip_prefix(name).is_some_and(|rest| rest.starts_with('-')) && !HALVES.contains(&stem);
+    stem == name || [CURVES, GRIDS].contains(&name) && is_of_a_value
+}
+
+/// What a sweep needs for a figure, where that is not obvious.
+#[cfg(not(target_family = "wasm"))]
+pub(crate) fn needs(name: &str) -> Option<&'static str> {
+    match name {
+        CURVES => Some("curves need an axis on R or W, stale reads and latencies; `scorecard` compares any settings"),
+        GRIDS => Some("the grid needs an axis on R or W"),
+        "visibility" => Some(visibility::ADVICE),
+        _ => None,
+    }
+}
 
 fn of_sweep(sweep: &SweepFiles) -> &'static [(&'static str, OfSweep)] {
     if sweep.values.has_cases() { OF_CASES } else { OF_SWEEPS }
@@ -62,11 +109,22 @@ fn of_sweep(sweep: &SweepFiles) -> &'static [(&'static str, OfSweep)] {
 
 /// All figures that the results have data for, in the order in which a reader wants them.
 pub fn drawings(results: &Results) -> Vec<Drawing> {
+    requested(results, &Request::default())
+}
+
+/// The same of the settings and the percentile that are asked for.
+pub(crate) fn requested(results: &Results, request: &Request) -> Vec<Drawing> {
     match results {
         Results::Run(run) => OF_RUNS.iter().filter_map(|(_, make)| make(run)).map(Drawing::Chart).collect(),
         Results::Sweep(sweep) => {
-            let settings = Settings::of(sweep);
-            let mut drawings: Vec<Drawing> = of_sweep(sweep).iter().filter_map(|(_, make)| make(&settings)).collect();
+            let settings = Settings::of(sweep, request);
+            let mut makers = of_sweep(sweep).to_vec();
+            // Named levels have no order of their own, so their grid is easier to read than their curves.
+            let are_named = levels::are_named(&settings.list.iter().collect::<Vec<_>>());
+            if let Some(curves) = makers.iter().position(|(name, _)| *name == CURVES && are_named) {
+                makers.swap(curves, curves + 1);
+            }
+            let mut drawings: Vec<Drawing> = makers.iter().flat_map(|(_, make)| make(&settings)).collect();
             if !sweep.values.has_cases() {
                 drawings.extend(metric::of_expectations(&settings, &drawings).into_iter().map(Drawing::Chart));
             }
@@ -79,7 +137,7 @@ pub fn drawings(results: &Results) -> Vec<Drawing> {
 pub fn all(results: &Results) -> Vec<Figure> {
     let chart = |drawing| match drawing {
         Drawing::Chart(figure) => Some(figure),
-        Drawing::Scorecard(_) | Drawing::Strips(_) => None,
+        Drawing::Scorecard(_) | Drawing::Strips(_) | Drawing::Facets(_) | Drawing::Grids(_) => None,
     };
     drawings(results).into_iter().filter_map(chart).collect()
 }

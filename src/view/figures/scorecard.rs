@@ -2,13 +2,13 @@
 
 use super::common::{distinct, listed, window_words};
 use super::criteria::{self, Criterion, Source};
-use super::harms::zero_note;
+use super::harms::{never_note, zero_note};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::{Fit, SettingFit};
 use crate::campaign::advice::evidence::BEFORE;
 use crate::campaign::advice::harms::HarmKind;
 use crate::kernel::sort;
-use crate::measure::wording::{counted, share};
+use crate::measure::wording::counted;
 use crate::plot::scorecard::{Row, Scorecard, Verdict};
 use crate::view::IN_FLIGHT;
 
@@ -39,6 +39,13 @@ pub fn scorecard(settings: &Settings) -> Option<Scorecard> {
     })
 }
 
+/// The scorecard under the name of a half of the curves, for a sweep that has none: scripts rely on these files.
+pub fn in_place_of(settings: &Settings, name: &str) -> Option<Scorecard> {
+    let mut card = settings.frontier.and_then(|_| scorecard(settings))?;
+    card.notes.push("This is the scorecard, because curves need an axis on R or W, stale reads and latencies.".into());
+    Some(Scorecard { name: name.into(), ..card })
+}
+
 /// The settings that have a row, in the order of the sweep: all, or the best of many.
 fn drawn<'a>(settings: &'a Settings) -> Vec<&'a Setting<'a>> {
     let mut drawn: Vec<&Setting> = settings.list.iter().collect();
@@ -50,7 +57,7 @@ fn drawn<'a>(settings: &'a Settings) -> Vec<&'a Setting<'a>> {
 
 fn row(settings: &Settings, setting: &Setting, criteria: &[Criterion], at: usize) -> Row {
     let broken = criteria.iter().filter(|criterion| criterion.cells[at].verdict == Verdict::Violated);
-    let dominator = setting.dominated_by.and_then(|number| settings.list.get(number));
+    let dominator = setting.dominated_by.and_then(|number| settings.files.values.settings.get(number));
     let (verdict, remark) = match (setting.fit.as_ref().map(|fit| fit.fit), dominator) {
         (Some(Fit::Meets), _) if setting.is_answer => (Verdict::Passed, "take this one".into()),
         (Some(Fit::Meets), _) => (Verdict::Passed, "within bounds".into()),
@@ -59,7 +66,10 @@ fn row(settings: &Settings, setting: &Setting, criteria: &[Criterion], at: usize
         }
         (Some(Fit::Undecided), _) => (Verdict::Undecided, "undecided".into()),
         (Some(Fit::Fails), _) => (Verdict::Violated, distinct(broken.map(|one| one.complaint.as_str())).join(", ")),
-        (None, Some(other)) => (Verdict::Dominated, format!("dominated by {}", settings.label(other))),
+        (None, Some(other)) => {
+            let name = settings.numbered(other.setting).map_or_else(|| other.name.clone(), |one| settings.label(one));
+            (Verdict::Dominated, format!("dominated by {name}"))
+        }
         (None, None) => (Verdict::None, String::new()),
     };
     Row {
@@ -96,22 +106,15 @@ fn notes(settings: &Settings, drawn: &[&Setting], criteria: &[Criterion]) -> Vec
     if settings.answer.is_none() && drawn.iter().any(|setting| setting.dominated_by.is_some()) {
         notes.push("Pale: another setting Pareto-dominates it and has at least as many copies.".into());
     }
-    let shown = [HarmKind::StaleReads, HarmKind::FailedOperations];
-    let harms = |kind| drawn.iter().filter_map(move |setting| setting.harm(kind));
+    let lost = || drawn.iter().filter_map(|setting| setting.harm(HarmKind::LostWrites));
+    let has_lost = lost().any(|harm| harm.total > 0);
+    let shown = if has_lost { &HarmKind::ALL[..] } else { &[HarmKind::StaleReads] };
+    notes.extend(never_note(drawn, shown));
     // The zeros of the answer are those that a reader relies on.
-    let answer = drawn.iter().filter(|setting| setting.is_answer).flat_map(|setting| &setting.harms);
-    let zeros = zero_note(answer).map(|note| note.replacen("after", "after the answer's", 1));
-    let zeros = zeros.or_else(|| zero_note(shown.into_iter().flat_map(harms)));
-    let lost = harms(HarmKind::LostWrites).min_by_key(|harm| harm.runs);
-    match (lost.filter(|_| harms(HarmKind::LostWrites).all(|harm| harm.total == 0)), zeros) {
-        (Some(_), Some(zeros)) => notes.push(format!("No acknowledged write was lost. {zeros}")),
-        (Some(lost), None) => notes.push(format!(
-            "No acknowledged write was lost in {} per setting; up to {} of runs may still lose some.",
-            counted(lost.runs, "run"),
-            share(lost.high)
-        )),
-        (None, zeros) => notes.extend(zeros.or_else(|| zero_note(harms(HarmKind::LostWrites)))),
-    }
+    let answer: Vec<&Setting> = drawn.iter().copied().filter(|setting| setting.is_answer).collect();
+    let zeros = zero_note(&answer, &HarmKind::ALL).map(|note| note.replacen("after", "after the answer's", 1));
+    notes.extend((lost().next().is_some() && !has_lost).then(|| "No acknowledged write was lost.".into()));
+    notes.extend(zeros.or_else(|| zero_note(drawn, &HarmKind::ALL)));
     let bounds = settings.answer.iter().flat_map(|answer| answer.bounds.iter().enumerate());
     let quiet = bounds.filter(|(at, _)| criteria.iter().all(|criterion| criterion.source != Source::Bound(*at)));
     let quiet: Vec<String> = quiet.map(|(_, bound)| bound.text.clone()).collect();

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use super::Request;
 use super::common::{MOST_NAMES, MOST_SERIES, axis, capital, distinct, shortened, value_label};
-use crate::campaign::advice::answer::{Answer, SettingFit};
+use crate::campaign::advice::answer::{Answer, Bound, SettingFit};
 use crate::campaign::advice::axes::CANDIDATES;
 use crate::campaign::advice::frontier::Frontier;
 use crate::campaign::advice::harms::{Harm, HarmKind};
@@ -26,14 +27,18 @@ pub struct Setting<'a> {
     values: Vec<(String, &'a str)>,
     /// N, R and W as the scenario spells them, which need not be numbers.
     quorum: [String; 3],
-    pub nodes: usize,
+    /// The N, R and W that took effect; R and W may be the names of consistency levels.
+    pub levels: [String; 3],
+    pub stored: &'a SettingOfSweep,
     /// Its row of `summary.csv`.
     pub summary: Row<'a>,
     pub windows: Vec<Row<'a>>,
     pub latency: Vec<Row<'a>>,
+    pub histograms: Vec<Row<'a>>,
     pub staleness: Vec<Row<'a>>,
     pub harms: Vec<Harm>,
-    /// Its verdicts, if the sweep has bounds.
+    /// Those of the sweep, and its verdicts on them.
+    pub bounds: &'a [Bound],
     pub fit: Option<SettingFit>,
     /// Its place in the answer: those that meet all bounds come first.
     pub rank: usize,
@@ -58,6 +63,14 @@ impl<'a> Setting<'a> {
         self.harms.iter().find(|harm| harm.kind == kind)
     }
 
+    pub fn overlaps(&self) -> bool {
+        overlaps(self.stored)
+    }
+
+    pub fn guarantee(&self, kind: HarmKind) -> Option<Result<(), &'a str>> {
+        guarantee(self.stored, kind)
+    }
+
     /// Its medians in a window; `all` is the whole run.
     pub fn medians(&self, window: &str) -> Option<&Row<'a>> {
         match window {
@@ -67,10 +80,28 @@ impl<'a> Setting<'a> {
     }
 }
 
+/// Whether every read has a replica in common with every write.
+pub fn overlaps(setting: &SettingOfSweep) -> bool {
+    let by_count = u32::from(setting.r) + u32::from(setting.w) > u32::from(setting.n);
+    setting.levels.as_ref().map_or(by_count, |levels| levels.overlap.key() == "always")
+}
+
+/// That the configuration rules a harm out, or why it does not; `None` if the results do not say.
+pub fn guarantee(setting: &SettingOfSweep, kind: HarmKind) -> Option<Result<(), &str>> {
+    let property = match kind {
+        HarmKind::StaleReads => "regular",
+        HarmKind::LostWrites => "no_lost_acknowledged_writes",
+        HarmKind::FailedOperations => return None,
+    };
+    let found = setting.guarantees.iter().find(|one| one.property == property)?;
+    Some(if found.guaranteed { Ok(()) } else { Err(&found.because) })
+}
+
 /// The settings of a sweep and how they are named.
 pub struct Settings<'a> {
     pub files: &'a SweepFiles,
-    /// In the order of the files.
+    pub request: &'a Request,
+    /// Those that the request chooses, in the order of the files.
     pub list: Vec<Setting<'a>>,
     pub all_axes: Vec<String>,
     /// Axes with more than one value.
@@ -102,29 +133,37 @@ fn quorum(row: &Row<'_>, about: &SettingOfSweep) -> [String; 3] {
 }
 
 impl<'a> Settings<'a> {
-    pub fn of(files: &'a SweepFiles) -> Settings<'a> {
+    pub fn of(files: &'a SweepFiles, request: &'a Request) -> Settings<'a> {
         let all_axes: Vec<String> = files.values.axes.iter().map(|axis| axis.name.clone()).collect();
-        let mut tables = [&files.windows, &files.latency, &files.staleness].map(by_setting);
-        let setting = |(about, summary): (&SettingOfSweep, Row<'a>)| {
+        let mut tables = [&files.windows, &files.latency, &files.histograms, &files.staleness].map(by_setting);
+        let setting = |(about, summary): (&'a SettingOfSweep, Row<'a>)| {
             let number = summary.text("setting");
-            let [windows, latency, staleness] = tables.each_mut().map(|table| table.remove(number).unwrap_or_default());
+            let [windows, latency, histograms, staleness] =
+                tables.each_mut().map(|table| table.remove(number).unwrap_or_default());
+            let named = about.levels.as_ref().map(|levels| (levels.r.clone(), levels.w.clone()));
+            let (r, w) = named.unwrap_or_else(|| (about.r.to_string(), about.w.to_string()));
             Setting {
                 number: about.setting,
                 values: all_axes.iter().map(|axis| (axis.clone(), summary.text(axis))).collect(),
                 quorum: quorum(&summary, about),
-                nodes: about.nodes,
+                levels: [about.n.to_string(), r, w],
+                stored: about,
+                histograms,
                 summary,
                 windows,
                 latency,
                 staleness,
                 harms: Vec::new(),
+                bounds: files.values.answer.as_ref().map_or(&[], |answer| &answer.bounds),
                 fit: None,
                 rank: 0,
                 is_answer: false,
                 dominated_by: None,
             }
         };
-        let list: Vec<Setting> = files.values.settings.iter().zip(files.settings.rows()).map(setting).collect();
+        let all = files.values.settings.iter().zip(files.settings.rows()).map(setting);
+        let mut list: Vec<Setting> = all.collect();
+        list.retain(|setting| request.chooses(setting.stored));
         let varies = |axis: &&String| list.iter().any(|setting| setting.value(axis) != list[0].value(axis));
         let axes: Vec<String> = all_axes.iter().filter(varies).cloned().collect();
         let is_of_quorums = |axis: &String| QUORUM_AXES.contains(&axis.as_str()) || axis == CANDIDATES;
@@ -132,7 +171,7 @@ impl<'a> Settings<'a> {
         let seeds = || list.iter().filter_map(|setting| setting.summary.number("seeds")).map(|seeds| seeds as u64);
         let seeds = (seeds().min().unwrap_or(0), seeds().max().unwrap_or(0));
         let (answer, frontier) = (files.values.answer.as_ref(), files.values.frontier.as_ref());
-        let mut settings = Settings { files, list, all_axes, axes, are_quorums, seeds, answer, frontier };
+        let mut settings = Settings { files, request, list, all_axes, axes, are_quorums, seeds, answer, frontier };
         settings.add_advice();
         settings
     }
@@ -154,6 +193,11 @@ impl<'a> Settings<'a> {
         for one in self.frontier.iter().flat_map(|frontier| &frontier.dominated) {
             change(one.setting as usize, &|setting| setting.dominated_by = one.by.first().map(|by| *by as usize));
         }
+    }
+
+    /// The setting of a number, if it is among the chosen ones.
+    pub fn numbered(&self, number: usize) -> Option<&Setting<'a>> {
+        self.list.get(self.list.binary_search_by_key(&number, |setting| setting.number).ok()?)
     }
 
     /// What may make the answer too good, as sentences.
@@ -242,7 +286,8 @@ impl<'a> Settings<'a> {
             count => format!("{} settings", apart(&count.to_string())),
         };
         let scenario = &self.files.values.scenario;
-        format!("{scenario}: {settings}, {}. {points}", self.seeds_text()).trim_end().to_string()
+        let only: String = self.request.only.iter().map(|(axis, value)| format!(", {axis}={value}")).collect();
+        format!("{scenario}{only}: {settings}, {}. {points}", self.seeds_text()).trim_end().to_string()
     }
 
     /// `seed 1`, `seeds 1–5` or how many.

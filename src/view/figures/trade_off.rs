@@ -1,237 +1,181 @@
-//! What a choice of N, R and W buys and costs: latency, staleness and availability of every setting.
+//! The curves of the trade-off: how many stale reads a higher R or W avoids, and what that costs in latency.
 
-use super::common::{
-    Estimate, MOST_SERIES, OPERATIONS, axis, capital, distinct, finite, metric_axis, series, tail_latency,
-};
-use super::common::{failing, lower, value_label, window_words, with_interval};
-use super::harms::{pooled, zero_note};
+use super::availability::{fault_words, worst_failures};
+use super::common::axis;
+use super::harms::{SHELVES, Zero, pooled, zero_notes};
+use super::levels::{self, Group, Latencies, Parameter, are_named};
 use super::settings::{Setting, Settings};
-use crate::campaign::advice::harms::HarmKind;
+use crate::campaign::advice::harms::HarmKind::StaleReads;
+use crate::check::evaluate::median;
 use crate::kernel::sort;
-use crate::plot::figure::{self, Axis, Figure, Form, Mark, Panel, Point, Scale, Series};
-use crate::results::reader::Row;
+use crate::plot::facets::{Dot, Facet, Facets, Guide, Line, Naming, Row, Stroke};
+use crate::plot::figure::{Form, Point, Scale};
+use crate::plot::legend::Sign;
 
-/// More labels than these make nothing clearer: then only the settings that are not dominated have one.
-const MOST_LABELS: usize = 30;
+/// A step is marked if more than this share of operations fails during a fault, in each of its settings.
+const MANY_FAILURES: f64 = 0.05;
+/// Stale reads that span more than this factor have a logarithmic axis.
+const LINEAR_SPAN: f64 = 20.0;
+/// The groups that one half of the curves has panels for.
+const MOST_GROUPS: usize = 6;
 
-/// A setting and its point in a panel.
-type Placed<'a> = (&'a Setting<'a>, Point);
-
-/// The tail of the latency of one kind of operation against each harm that occurs. Without any, the latency of gets is
-/// drawn against that of puts.
-pub fn trade_off(settings: &Settings, op: &str) -> Option<Figure> {
-    let window = settings.frontier.as_ref()?.window;
-    let latency = tail_latency(settings, op, window)?;
-    let placed = |height: &dyn Fn(&Setting) -> Option<Estimate>| {
-        let place = |setting| {
-            let (y, y_interval) = height(setting)?;
-            let (x, x_interval) = with_interval(setting.medians(window)?, &latency)?;
-            let label = settings.label(setting) + if setting.is_answer { " (answer)" } else { "" };
-            Some((setting, Point { x, y, x_interval, y_interval, label: Some(label), ..setting.point() }))
-        };
-        Some(settings.list.iter().filter_map(place).collect::<Vec<Placed>>()).filter(|placed| placed.len() > 1)
+/// The curves of reads and writes: a figure for each value of the other axes.
+pub fn curves(settings: &Settings) -> Vec<Facets> {
+    let mut groups = levels::groups(settings);
+    let fresh: Vec<String> = groups.extract_if(.., |group| !has_stale_reads(group)).map(|group| group.label).collect();
+    if groups.is_empty() {
+        return Vec::new();
+    }
+    let latencies = Latencies::of(settings);
+    let fresh = (!fresh.is_empty()).then(|| format!("No read was stale with {}.", super::common::listed(&fresh)));
+    let one = |(group, name, note): (&Group, String, Option<String>)| {
+        let mut sides = vec![Parameter::R, Parameter::W];
+        sides.retain(|side| side.values(&group.settings).len() > 1);
+        let mut figure = figure(settings, &latencies, std::slice::from_ref(group), &sides, name)?;
+        figure.notes.extend(note.into_iter().chain(fresh.clone()));
+        Some(figure)
     };
-    let (mut drawn, mut kinds) = (Vec::new(), Vec::new());
-    for kind in HarmKind::ALL {
-        let harmed = placed(&|setting| setting.harm(kind).map(pooled));
-        if let Some(placed) = harmed.filter(|placed| placed.iter().any(|(_, point)| point.y > 0.0)) {
-            drawn.push((axis(capital(kind.words()), Scale::Log, Form::Percent), placed));
-            kinds.push(kind);
+    levels::files("trade-off", &groups).into_iter().filter_map(one).collect()
+}
+
+/// The curves of reads (R) or of writes (W) alone, in one figure for all values of the other axes.
+pub fn half(settings: &Settings, side: Parameter, name: &str) -> Option<Facets> {
+    let groups = levels::groups(settings);
+    let drawn = &groups[..groups.len().min(MOST_GROUPS)];
+    drawn.iter().find(|group| has_stale_reads(group))?;
+    let mut figure = figure(settings, &Latencies::of(settings), drawn, &[side], name.into())?;
+    figure.notes.extend(levels::groups_not_drawn(&groups, MOST_GROUPS));
+    Some(figure)
+}
+
+fn has_stale_reads(group: &Group) -> bool {
+    group.settings.iter().filter_map(|setting| setting.harm(StaleReads)).any(|harm| harm.total > 0)
+}
+
+fn figure(
+    settings: &Settings,
+    latencies: &Latencies,
+    groups: &[Group],
+    sides: &[Parameter],
+    name: String,
+) -> Option<Facets> {
+    let all: Vec<&Setting> = groups.iter().flat_map(|group| group.settings.clone()).collect();
+    let mut rows = Vec::new();
+    for group in groups {
+        for (n, own) in Parameter::N.split(&group.settings) {
+            let of = if groups.len() > 1 { format!("{}, N={n}", group.label) } else { Parameter::N.label(&n) };
+            let panels = sides.iter().enumerate().map(|(x, &raised)| {
+                let panel = Raising { raised, latencies, all: &all }.panel(&own);
+                Facet { title: format!("{of}: raising {}", raised.letter()), x, ..panel }
+            });
+            rows.push(Row { title: String::new(), panels: panels.filter(|panel| !panel.guides.is_empty()).collect() });
         }
     }
-    let mut against: Vec<&str> = kinds.iter().map(|kind| kind.words()).collect();
-    let mut notes = vec![format!("Latency is measured {}.", window_words(window))];
-    notes.extend(failing(settings, window, &latency));
-    let harms = || settings.list.iter().flat_map(|setting| &setting.harms);
-    if drawn.is_empty() {
-        let writes = tail_latency(settings, "put", window).filter(|_| op == "get")?;
-        let placed = placed(&|setting| with_interval(setting.medians(window)?, &writes))?;
-        drawn.push((metric_axis(&writes, Scale::Log), placed));
-        against.push("latency of puts");
-        notes.extend(failing(settings, window, &writes));
-        notes.extend(zero_note(harms()).map(|zeros| format!("Lost writes, stale reads and failures are 0. {zeros}")));
-    } else {
-        notes.push("Shares are pooled over all runs, with 95 % confidence intervals.".into());
-        notes.extend(zero_note(harms().filter(|harm| kinds.contains(&harm.kind))));
+    rows.retain(|row| !row.panels.is_empty());
+    let panels = || rows.iter().flat_map(|row| &row.panels);
+    let shares = || panels().flat_map(Facet::dots).map(|dot| dot.point.y).filter(|share| *share > 0.0);
+    let span = shares().reduce(f64::max)? / shares().reduce(f64::min)?;
+    let [apart, overlap] = if are_named(&all) { ["may not overlap", "always overlap"] } else { ["R+W≤N", "R+W>N"] };
+    let mut legend = vec![Sign::Hollow.means(apart), Sign::Filled.means(overlap)];
+    if panels().flat_map(|panel| &panel.guides).any(|guide| guide.label.ends_with('†')) {
+        legend.push(Sign::None.means(format!("† over {}% fail {}", MANY_FAILURES * 100.0, fault_words(&all))));
     }
-    if settings.list.iter().any(|setting| setting.dominated_by.is_some()) {
-        notes.push("Hollow: another setting Pareto-dominates it and has at least as many copies.".into());
-    }
-    let panel = |(y, placed): &(Axis, Vec<Placed>)| Panel {
-        title: String::new(),
-        y: y.clone(),
-        series: dots(settings, placed),
+    let x = |side: &Parameter| {
+        let operation = if *side == Parameter::R { "Read" } else { "Write" };
+        axis(format!("{operation} latency, {} (ms)", latencies.name()), Scale::Log, Form::Plain)
     };
-    let mut panels: Vec<Panel> = drawn.iter().map(panel).collect();
-    let first: Vec<(f64, f64)> = drawn[0].1.iter().map(|(_, point)| (point.x, point.y)).collect();
-    let best: Vec<(f64, f64)> = frontier(&first).into_iter().map(|at| first[at]).collect();
-    if best.len() > 1 {
-        notes.push("Dashed: no setting lies to the left of it and below.".into());
-    }
-    panels[0].series.insert(0, stairs(&best));
-    let last = against.pop()?;
-    let against = if against.is_empty() { last.into() } else { format!("{} and {last}", against.join(", ")) };
-    Some(Figure {
-        name: format!("trade-off-{op}"),
-        title: format!("Latency of {op}s against {against}"),
-        about: settings.about_labelled(&format!("Latency: {}", lower(&settings.of_column(&latency)))),
-        x: metric_axis(&latency, Scale::Log),
-        panels,
-        shades: Vec::new(),
-        notes,
+    let letters: Vec<&str> = sides.iter().map(|side| side.letter()).collect();
+    let with =
+        if groups.len() > 1 || groups[0].label.is_empty() { String::new() } else { format!(", {}", groups[0].label) };
+    let bars = if settings.seeds.1 > 1 { "Bars are 95 % confidence intervals." } else { "One run per setting." };
+    Some(Facets {
+        name,
+        title: format!("Stale reads against latency as {} rises{with}", letters.join(" or ")),
+        about: settings.about(&format!("{bars} A line ends once it stays at zero.")),
+        x: sides.iter().map(x).collect(),
+        y: axis("Stale reads", if span > LINEAR_SPAN { Scale::Log } else { Scale::Linear }, Form::Percent),
+        rows,
+        shelves: SHELVES.map(String::from).into(),
+        naming: Naming::Start,
+        legend,
+        notes: [latencies.notes(settings, &all, sides), zero_notes(&all, &[StaleReads])].concat(),
     })
 }
 
-/// A dot a setting, with a colour for each value on one axis; those that are dominated are pale.
-fn dots(settings: &Settings, placed: &[Placed]) -> Vec<Series> {
-    let color_axis = color_axis(settings);
-    let optimal = placed.iter().filter(|(setting, _)| setting.dominated_by.is_none()).count();
-    let mut drawn = Vec::new();
-    for (color, value) in distinct(placed.iter().map(|(setting, _)| setting.value(&color_axis))).iter().enumerate() {
-        // With one axis the labels say it all.
-        let name = if settings.axes.len() < 2 { String::new() } else { value_label(&color_axis, value) };
-        for pale in [true, false] {
-            let is_own =
-                |setting: &Setting| setting.value(&color_axis) == value && setting.dominated_by.is_some() == pale;
-            let has_labels = placed.len() <= MOST_LABELS || !pale && optimal <= MOST_LABELS;
-            let point = |(setting, point): &Placed| {
-                let label = point.label.clone().filter(|_| has_labels || setting.is_answer && setting.rank == 0);
-                Point { label, ..point.clone() }
-            };
-            let own: Vec<Point> = placed.iter().filter(|(setting, _)| is_own(setting)).map(point).collect();
-            if !own.is_empty() {
-                drawn.push(Series { pale, ..series(name.clone(), color, Mark::Dots, own) });
+/// Makes the panels in which one of R and W rises, with a line for each value of the other.
+struct Raising<'a> {
+    raised: Parameter,
+    latencies: &'a Latencies,
+    /// The settings of all panels, so that a line has the same style in each.
+    all: &'a [&'a Setting<'a>],
+}
+
+impl Raising<'_> {
+    fn panel<'a>(&self, settings: &[&'a Setting<'a>]) -> Facet {
+        let fixed = if self.raised == Parameter::R { Parameter::W } else { Parameter::R };
+        let steps = self.steps(settings);
+        let mut lines = Vec::new();
+        for (style, value) in fixed.values(self.all).iter().enumerate() {
+            let dots = steps.iter().enumerate().filter_map(|(guide, (_, own))| {
+                Some(Dot { guide: Some(guide), ..self.dot(own.iter().find(|setting| fixed.of(setting) == value)?)? })
+            });
+            let dots = until_zero(dots.collect());
+            lines.extend((!dots.is_empty()).then(|| Line {
+                name: fixed.label(value),
+                style,
+                stroke: Stroke::Joined,
+                dots,
+            }));
+        }
+        let mut remarks = Vec::new();
+        for shelf in 0..SHELVES.len() {
+            let lies_there = |line: &Line| line.dots.iter().all(|dot| dot.shelf == Some(shelf));
+            if lines.iter().filter(|line| lies_there(line)).count() > 1 {
+                let names: Vec<String> = lines.extract_if(.., |line| lies_there(line)).map(|line| line.name).collect();
+                let names = names.join(", ").replace(&format!(", {}", fixed.label("")), ", ");
+                remarks.push((shelf, format!("throughout with {names}")));
             }
         }
-    }
-    drawn
-}
-
-/// N if it varies, else the first axis with few enough values; empty if there is none.
-fn color_axis(settings: &Settings) -> String {
-    let few = |axis: &&String| settings.has_colors_for(axis);
-    let n = settings.axes.iter().find(|axis| *axis == "n").filter(few);
-    n.or_else(|| settings.axes.iter().find(few)).cloned().unwrap_or_default()
-}
-
-/// Which points nothing beats: no other is as small in both and smaller in one. By growing x, then y; of equal ones the
-/// first.
-pub fn frontier(points: &[(f64, f64)]) -> Vec<usize> {
-    let mut order: Vec<usize> = (0..points.len()).collect();
-    sort::by(&mut order, |a, b| {
-        let (a, b) = (points[*a], points[*b]);
-        a.0.total_cmp(&b.0).then(a.1.total_cmp(&b.1))
-    });
-    let mut least = f64::INFINITY;
-    let is_new_least = |at: &usize| {
-        let is_less = points[*at].1 < least;
-        least = least.min(points[*at].1);
-        is_less
-    };
-    order.into_iter().filter(is_new_least).collect()
-}
-
-/// The frontier as stairs: to the right at the same height, then down.
-fn stairs(best: &[(f64, f64)]) -> Series {
-    let points = figure::stairs(best).into_iter().map(|(x, y)| Point { x, y, ..Point::default() });
-    series("", MOST_SERIES - 1, Mark::Dashed, points.collect())
-}
-
-/// Windows that are no fault's and no phase's.
-const OTHER_WINDOWS: [&str; 6] = ["all", "before", "after", "settle", "during", "warmup"];
-
-fn is_fault(window: &str) -> bool {
-    !OTHER_WINDOWS.contains(&window)
-}
-
-/// The window of a fault in which a share is least.
-fn worst<'a>(setting: &Setting<'a>, column: &str) -> Option<Row<'a>> {
-    let rows = setting.windows.iter().copied().filter(|row| is_fault(row.text("window")));
-    let with_value = rows.filter_map(|row| Some((finite(&row, column)?, row)));
-    with_value.min_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, row)| row)
-}
-
-/// Success of every setting in the window where it is worst.
-pub fn availability(settings: &Settings) -> Option<Figure> {
-    let sweep = settings.files;
-    let y = settings.as_axis()?;
-    let windows = distinct(sweep.windows.rows().map(|row| row.text("window")).filter(|window| is_fault(window)));
-    let mut drawn: Vec<Series> = Vec::new();
-    for (color, op) in OPERATIONS.iter().enumerate() {
-        let column = format!("{op}.success");
-        let mut points = Vec::new();
-        for (at, setting) in settings.list.iter().enumerate() {
-            let Some(row) = worst(setting, &column) else { continue };
-            let Some((x, x_interval)) = with_interval(&row, &column) else { continue };
-            let place = (x, at as f64);
-            let window = row.text("window");
-            // Where nearly all succeed it does not matter when the others were.
-            let is_worth_it = windows.len() > 1 && x < 0.999 && !is_said(&drawn, place, window);
-            let label = is_worth_it.then(|| window.to_string());
-            points.push(Point { x, y: at as f64, x_interval, label, ..setting.point() });
+        let mut guides: Vec<Guide> = steps.into_iter().map(|(guide, _)| guide).collect();
+        if let Some(leftmost) = guides.iter_mut().min_by(|one, other| one.x.total_cmp(&other.x)) {
+            leftmost.label = self.raised.label(&leftmost.label);
         }
-        if points.is_empty() {
-            continue;
+        Facet { guides, lines, remarks, ..Facet::default() }
+    }
+
+    /// A guide for each value, at the median latency of its settings. Named levels are ordered by that latency.
+    fn steps<'a>(&self, settings: &[&'a Setting<'a>]) -> Vec<(Guide, Vec<&'a Setting<'a>>)> {
+        let step = |(value, own): (String, Vec<&'a Setting<'a>>)| {
+            let times: Vec<f64> =
+                own.iter().filter_map(|one| Some(self.latencies.estimate(one, self.raised)?.0)).collect();
+            let fails = own.iter().all(|one| worst_failures(one).is_some_and(|worst| worst.share > MANY_FAILURES));
+            let label = if fails { value + "†" } else { value };
+            (!times.is_empty()).then(|| (Guide { x: median(&times), label }, own))
+        };
+        let mut steps: Vec<_> = self.raised.split(settings).into_iter().filter_map(step).collect();
+        if are_named(settings) {
+            sort::by(&mut steps, |(one, _), (other, _)| one.x.total_cmp(&other.x));
         }
-        // An update is a put with a get before it: the same points would be drawn twice.
-        let is_seen = drawn.iter().any(|series| places(&series.points) == places(&points));
-        if !is_seen {
-            drawn.push(series(format!("{op}s"), color, Mark::Dots, points));
-        }
+        steps
     }
-    if drawn.is_empty() {
-        return None;
+
+    fn dot(&self, setting: &Setting) -> Option<Dot> {
+        let (x, x_interval) = self.latencies.estimate(setting, self.raised)?;
+        let (y, y_interval) = pooled(setting.harm(StaleReads)?);
+        let label = Some(self.raised.label(self.raised.of(setting)));
+        Some(Dot {
+            point: Point { x, y, x_interval, y_interval, label, ..setting.point() },
+            is_hollow: !setting.overlaps(),
+            shelf: Zero::of(setting, StaleReads).map(Zero::shelf),
+            guide: None,
+        })
     }
-    let title = match &windows[..] {
-        [one] => format!("Success rate during {one:?}"),
-        _ => "Success rate during the worst fault".to_string(),
-    };
-    const RARE: &str =
-        "Some settings fail in fewer than half of the runs, which a median hides; see the figure `failures`.";
-    let failures = settings.list.iter().filter_map(|setting| setting.harm(HarmKind::FailedOperations));
-    let rare = failures.into_iter().any(|harm| harm.total > 0 && 2 * harm.runs_with <= harm.runs);
-    let x = axis("Success rate", Scale::Linear, Form::Percent);
-    Some(Figure {
-        name: "availability".into(),
-        title,
-        about: settings.about_labelled(&settings.of_medians()),
-        x: Axis { most: Some(1.0), ..x },
-        panels: vec![Panel { title: String::new(), y, series: drawn }],
-        shades: Vec::new(),
-        notes: rare.then(|| RARE.to_string()).into_iter().collect(),
-    })
 }
 
-/// Whether a dot nearby has this label: gets and puts often fail together.
-fn is_said(drawn: &[Series], place: (f64, f64), label: &str) -> bool {
-    let near = |point: &&Point| point.y == place.1 && (point.x - place.0).abs() < 0.02;
-    let points = drawn.iter().flat_map(|series| &series.points);
-    points.filter(near).any(|point| point.label.as_deref() == Some(label))
-}
-
-fn places(points: &[Point]) -> Vec<(f64, f64)> {
-    points.iter().map(|point| (point.x, point.y)).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_frontier_is_what_nothing_beats() {
-        let points = [(3.0, 1.0), (1.0, 3.0), (2.0, 2.0), (2.0, 3.0), (4.0, 1.0), (1.0, 3.0)];
-        assert_eq!(frontier(&points), [1, 2, 0], "(2, 3), (4, 1) and the second (1, 3) are beaten or equal");
-        let brute = |at: usize| !points.iter().any(|p| p.0 <= points[at].0 && p.1 <= points[at].1 && *p != points[at]);
-        let mut expected: Vec<usize> = (0..points.len()).filter(|at| brute(*at)).collect();
-        expected.retain(|at| *at != 5);
-        let mut found = frontier(&points);
-        found.sort();
-        assert_eq!(found, expected);
+/// A line without its last dots, as far as they stay on one shelf: a higher level then only costs latency.
+fn until_zero(mut dots: Vec<Dot>) -> Vec<Dot> {
+    while matches!(&dots[..], [.., before, last] if last.shelf.is_some() && last.shelf == before.shelf) {
+        dots.pop();
     }
-
-    #[test]
-    fn stairs_go_right_then_down() {
-        let points = places(&stairs(&[(1.0, 3.0), (2.0, 2.0), (3.0, 0.0)]).points);
-        assert_eq!(points, [(1.0, 3.0), (2.0, 3.0), (2.0, 2.0), (3.0, 2.0), (3.0, 0.0)]);
-    }
+    dots
 }

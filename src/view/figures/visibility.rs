@@ -1,16 +1,33 @@
-//! How soon a write is seen: the share of reads that are fresh, against the time since the acknowledgement.
+//! How soon a write is seen (t-visibility, Bailis et al. 2012): stale or fresh reads against the time since its
+//! acknowledgement.
 
-use super::common::{MOST_PANELS, about_run, axis, finite, listed, series};
+use std::collections::BTreeMap;
+
+use super::common::{MOST_LINES, about_run, axis, finite, listed, series};
+use super::harms::{Zero, zero_note};
+use super::levels::{self, Parameter, are_named};
 use super::settings::{Setting, Settings};
-use crate::campaign::advice::harms::HarmKind;
-use crate::kernel::sort;
+use crate::campaign::advice::harms::HarmKind::StaleReads;
+use crate::kernel::math::ln;
 use crate::measure::share::percent;
-use crate::measure::wording::count;
+use crate::plot::Drawing;
+use crate::plot::facets::{self, Dot, Facet, Facets, Line, Naming, Stroke};
 use crate::plot::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale};
+use crate::plot::legend::{Key, Sign};
 use crate::results::reader::{Row, RunFiles};
 
-/// Lines with bands that are told apart in one panel.
-const MOST_BANDS: usize = 3;
+const NAME: &str = "visibility";
+const TITLE: &str = "How soon a write becomes visible (t-visibility)";
+/// A line ends where fewer reads are stale.
+const LEAST_STALE: f64 = 10.0;
+/// Fewer points make no curve.
+const LEAST_POINTS: usize = 5;
+/// Time ends where the slowest line has fallen by this factor.
+const FALL: f64 = 100.0;
+const MOST_ROWS: usize = 8;
+/// How to get curves from a scenario that has none.
+pub const ADVICE: &str = "curves need ten stale reads at five times after a write; clients with the mix `write_then_read` \
+                          and \"keys\": \"new\" measure every time";
 
 fn points<'a>(rows: impl Iterator<Item = Row<'a>>) -> Vec<Point> {
     let point = |row: Row<'_>| {
@@ -40,82 +57,158 @@ fn band<'a>(mut rows: impl Iterator<Item = Row<'a>>) -> String {
     }
 }
 
-fn figure(about: String, panels: Vec<Panel>, notes: Vec<String>) -> Figure {
-    Figure {
-        name: "visibility".into(),
-        title: "How soon a write becomes visible (t-visibility)".into(),
-        about,
-        x: axis("Time from the acknowledgement to the read (ms)", Scale::Log, Form::Plain),
-        panels,
-        shades: Vec::new(),
-        notes,
-    }
-}
-
-fn y() -> Axis {
-    Axis { most: Some(1.0), ..axis("Reads that see the write", Scale::Linear, Form::Percent) }
-}
-
 pub fn of_run(run: &RunFiles) -> Option<Figure> {
-    let points = points(run.staleness.rows());
-    if points.len() < 2 {
-        return None;
-    }
-    let panel = Panel { title: String::new(), y: y(), series: vec![series("", 0, Mark::Line, points)] };
-    Some(figure(about_run(run, &band(run.staleness.rows())), vec![panel], Vec::new()))
+    let points = Some(points(run.staleness.rows())).filter(|points| points.len() > 1)?;
+    let y = Axis { most: Some(1.0), ..axis("Reads that see the write", Scale::Linear, Form::Percent) };
+    Some(Figure {
+        name: NAME.into(),
+        title: TITLE.into(),
+        about: about_run(run, &band(run.staleness.rows())),
+        x: axis("Time from the acknowledgement to the read (ms)", Scale::Log, Form::Plain),
+        panels: vec![Panel { title: String::new(), y, series: vec![series("", 0, Mark::Line, points)] }],
+        shades: Vec::new(),
+        notes: Vec::new(),
+    })
 }
 
-/// A curve a setting, where reads can be stale; of more than a few each has a panel, since their bands overlap.
-pub fn of_sweep(settings: &Settings) -> Option<Figure> {
-    let mut curves: Vec<(&Setting, Vec<Point>)> = Vec::new();
-    let (mut never_stale, mut fresh_here) = (Vec::new(), Vec::new());
-    for setting in &settings.list {
-        let points = points(setting.staleness.iter().copied());
-        if points.is_empty() {
-            continue;
-        }
-        let stale = setting.harm(HarmKind::StaleReads).map_or(0, |harm| harm.total);
-        if points.iter().any(|point| point.y < 1.0) {
-            curves.push((setting, points));
-        } else if stale == 0 {
-            never_stale.push(settings.label(setting));
-        } else {
-            fresh_here.push(format!("{} ({} stale)", settings.label(setting), count(stale)));
-        }
-    }
-    // One time makes no curve.
-    if curves.iter().all(|(_, points)| points.len() < 2) {
-        return None;
-    }
-    let mut notes = Vec::new();
-    if !never_stale.is_empty() {
-        notes.push(format!("No read was stale with {}.", listed(&never_stale)));
-    }
-    if !fresh_here.is_empty() {
-        notes.push(format!("Not drawn, because their stale reads fall outside these times: {}.", listed(&fresh_here)));
-    }
-    let panels: Vec<Panel> = if curves.len() <= MOST_BANDS {
-        let lines = curves.into_iter().enumerate();
-        let lines = lines.map(|(color, (setting, points))| series(settings.label(setting), color, Mark::Line, points));
-        vec![Panel { title: String::new(), y: y(), series: lines.collect() }]
-    } else {
-        // Those that are furthest from fresh tell most.
-        let least = |points: &[Point]| points.iter().map(|point| point.y).fold(f64::INFINITY, f64::min);
-        let mut order: Vec<usize> = (0..curves.len()).collect();
-        sort::by(&mut order, |a, b| least(&curves[*a].1).total_cmp(&least(&curves[*b].1)));
-        let (drawn, left) = order.split_at(curves.len().min(MOST_PANELS));
-        if !left.is_empty() {
-            let left: Vec<String> = left.iter().map(|at| settings.label(curves[*at].0)).collect();
-            notes.push(format!("Not drawn, because they have fewer stale reads: {}.", listed(&left)));
-        }
-        let panel = |at: &usize| Panel {
-            title: settings.label(curves[*at].0),
-            y: y(),
-            series: vec![series("", 0, Mark::Line, curves[*at].1.clone())],
-        };
-        drawn.iter().map(panel).collect()
+/// The share of stale reads over time, by the number of the setting.
+type Curves = BTreeMap<usize, Vec<Dot>>;
+
+/// The curves from the first to the last time that has so many stale reads.
+fn curves(settings: &Settings, least: f64) -> Curves {
+    let stale = |row: &Row<'_>| Some(((1.0 - finite(row, "fresh")?) * finite(row, "reads")?).round());
+    let has_enough = |row: &Row<'_>| stale(row) >= Some(least);
+    let curve = |setting: &Setting| {
+        let rows = &setting.staleness;
+        let rows = &rows[rows.iter().position(has_enough)?..=rows.iter().rposition(has_enough)?];
+        let dots = points(rows.iter().copied()).into_iter().filter(|fresh| fresh.y < 1.0).map(|fresh| {
+            let y_interval = fresh.y_interval.map(|(low, high)| (1.0 - high, 1.0 - low));
+            Dot::from(Point { x: fresh.x, y: 1.0 - fresh.y, y_interval, ..setting.point() })
+        });
+        Some((setting.number, dots.collect()))
     };
-    let band = band(settings.files.staleness.rows());
-    let about = settings.about_labelled(format!("Reads pooled over all seeds. {band}").trim_end());
-    Some(figure(about, panels, notes))
+    settings.list.iter().filter_map(curve).collect()
+}
+
+/// Stale reads on a logarithmic axis, so that the nines show.
+pub fn of_sweep(settings: &Settings) -> Option<Facets> {
+    let mut all = curves(settings, LEAST_STALE);
+    let is_sparse = all.values().all(|dots| dots.len() < LEAST_POINTS);
+    if is_sparse {
+        all = settings.request.is_by_name.then(|| curves(settings, 1.0))?;
+    }
+    let mut rows = rows(settings, &all, if is_sparse { Stroke::Joined } else { Stroke::Band });
+    let more = rows.split_off(rows.len().min(MOST_ROWS));
+    let end = |Line { dots, .. }: &Line| {
+        let fallen = dots[0].point.y / FALL;
+        let Some([above, below]) =
+            dots.windows(2).map(|two| [&two[0].point, &two[1].point]).find(|two| two[1].y <= fallen)
+        else {
+            return dots.last().map(|dot| dot.point.x);
+        };
+        Some(above.x + (below.x - above.x) * ln(above.y / fallen) / ln(above.y / below.y))
+    };
+    let most = lines(&rows).filter_map(end).reduce(f64::max)?;
+    let mut notes = vec![match is_sparse {
+        true => format!("These points rest on few reads: {ADVICE}."),
+        false => "A line ends where fewer than ten reads are stale.".into(),
+    }];
+    let more = lines(&more).filter_map(|line| settings.numbered(line.dots[0].point.setting? as usize));
+    let more: Vec<String> = more.map(|setting| settings.label(setting)).collect();
+    notes.extend((!more.is_empty()).then(|| format!("Not drawn: {}. --where chooses them.", listed(&more))));
+    notes.extend(zero_note(&settings.list.iter().collect::<Vec<_>>(), &[StaleReads]));
+    let has_bands = !is_sparse && lines(&rows).flat_map(|line| &line.dots).any(|dot| dot.point.y_interval.is_some());
+    let simulated = has_bands.then(|| Sign::Band.means("simulated, 95% CI"));
+    let band = band(settings.files.staleness.rows()).replace("Band", if is_sparse { "Bars" } else { "Band" });
+    let time = axis("Time since the write was acknowledged (ms)", Scale::Linear, Form::Plain);
+    let highest = lines(&rows).flat_map(|line| &line.dots).map(|dot| dot.point.y).fold(0.0, f64::max);
+    Some(Facets {
+        name: NAME.into(),
+        title: TITLE.into(),
+        about: settings.about(&format!("Reads pooled over all seeds. {band}")),
+        x: vec![Axis { least: Some(0.0), most: (most > 0.0 && !is_sparse).then_some(most), ..time }],
+        y: Axis { most: (highest > 0.1).then_some(1.0), ..axis("Stale reads", Scale::Log, Form::Percent) },
+        rows,
+        shelves: Vec::new(),
+        naming: Naming::Along,
+        legend: simulated.into_iter().chain(without_lines(settings, &all)).collect(),
+        notes,
+    })
+}
+
+fn lines(rows: &[facets::Row]) -> impl Iterator<Item = &Line> {
+    rows.iter().flat_map(|row| &row.panels).flat_map(|panel| &panel.lines)
+}
+
+/// A row for each N, a panel for each W and a line for each R. Without such axes, a panel has the next few settings.
+fn rows<'a>(settings: &'a Settings<'a>, curves: &Curves, stroke: Stroke) -> Vec<facets::Row> {
+    let line = |name, style, setting: &Setting| Line { name, style, stroke, dots: curves[&setting.number].clone() };
+    let has_curve = |setting: &&Setting| curves.get(&setting.number).is_some_and(|dots| !dots.is_empty());
+    let (groups, drawn) = (levels::groups(settings), settings.list.iter().filter(has_curve).collect::<Vec<_>>());
+    let mut rows = Vec::new();
+    for few in drawn.chunks(MOST_LINES).filter(|_| groups.is_empty()) {
+        let name =
+            |setting| if settings.axes.is_empty() { String::new() } else { settings.label_on(setting, &settings.axes) };
+        let lines = few.iter().enumerate().map(|(style, setting)| line(name(setting), style, setting)).collect();
+        rows.push(facets::Row { title: String::new(), panels: vec![Facet { lines, ..Facet::default() }] });
+    }
+    let reads = Parameter::R.values(&drawn);
+    let panel = |(w, own): (String, Vec<&Setting>)| {
+        let lines = reads.iter().enumerate().filter_map(|(style, r)| {
+            Some(line(Parameter::R.label(r), style, own.iter().find(|setting| Parameter::R.of(setting) == r)?))
+        });
+        Facet { title: Parameter::W.label(&w), lines: lines.collect(), ..Facet::default() }
+    };
+    for group in groups {
+        for (n, own) in Parameter::N.split(&group.settings.into_iter().filter(has_curve).collect::<Vec<_>>()) {
+            let title = if group.label.is_empty() { Parameter::N.label(&n) } else { format!("{}, N={n}", group.label) };
+            rows.push(facets::Row { title, panels: Parameter::W.split(&own).into_iter().map(panel).collect() });
+        }
+    }
+    rows
+}
+
+/// Says why the other settings have no line.
+fn without_lines(settings: &Settings, curves: &Curves) -> Vec<Key> {
+    let all: Vec<&Setting> = settings.list.iter().filter(|setting| setting.harm(StaleReads).is_some()).collect();
+    let key = |(zero, words): (Option<Zero>, &str)| {
+        let is_such =
+            |setting: &Setting| Zero::of(setting, StaleReads) == zero && !curves.contains_key(&setting.number);
+        let such: Vec<String> = all.iter().filter(|one| is_such(one)).map(|one| settings.label(one)).collect();
+        let which = match all.iter().all(|setting| is_such(setting) == setting.overlaps()) {
+            true if are_named(&all) => "if reads and writes overlap".into(),
+            true => "if R+W>N".into(),
+            false if settings.are_quorums => format!("with N/R/W = {}", listed(&such)),
+            false => format!("with {}", listed(&such)),
+        };
+        (!such.is_empty()).then(|| Sign::None.means(format!("{words} {which}")))
+    };
+    let kinds = [(Some(Zero::Never), "never stale"), (Some(Zero::NoneSeen), "none seen"), (None, "too few to draw")];
+    kinds.into_iter().filter_map(key).collect()
+}
+
+/// Adds crosses to the lines of `visibility`, as far as each reaches. `predicted` gives the times and the shares of stale
+/// reads for the number of a setting. Returns whether any were added.
+pub fn add_predictions(drawing: &mut Drawing, predicted: &dyn Fn(usize) -> Vec<(f64, f64)>) -> bool {
+    const MODEL: &str = "WARS model";
+    let figure = match drawing {
+        Drawing::Facets(figure) if figure.name == NAME => figure,
+        _ => return false,
+    };
+    let crosses = |line: &Line| {
+        let Point { x: end, setting, .. } = line.dots.last().filter(|_| line.stroke != Stroke::Crosses)?.point;
+        let points = predicted(setting? as usize).into_iter().filter(|(x, _)| *x <= end);
+        let dots: Vec<Dot> = points.map(|(x, y)| Point { x, y, setting, ..Point::default() }.into()).collect();
+        (!dots.is_empty()).then(|| Line { name: MODEL.into(), style: line.style, stroke: Stroke::Crosses, dots })
+    };
+    let mut is_added = false;
+    for panel in figure.panels_mut() {
+        let added: Vec<Line> = panel.lines.iter().filter_map(crosses).collect();
+        is_added |= !added.is_empty();
+        panel.lines.extend(added);
+    }
+    if is_added {
+        figure.legend.insert(figure.legend.len().min(1), Sign::Cross.means(MODEL));
+    }
+    is_added
 }

@@ -1,0 +1,141 @@
+//! Finishes figures for a paper: labels, axes and references.
+
+use super::{Error, Figure, InputFile, parse};
+use crate::measure::wording::counted;
+use crate::plot::figure::Scale;
+use crate::plot::has_glyph;
+use crate::results::summaries::SettingOfSweep;
+use crate::scenario::errors::nearest;
+use crate::scenario::files::curves::{self, Prediction, Reference};
+use crate::view::figures::add_predictions;
+use crate::view::figures::finish::{AxisChange, rename, split_rule};
+
+/// Changes to figures, spelled as the options of `plot`.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct FigureEdits {
+    /// `OLD=NEW` for each label, or part of one, to replace.
+    pub rename: Vec<String>,
+    /// The scale of the horizontal axis, its limits, or both: `log`, `0..50`, `log,0.01%..100%`.
+    pub x_axis: Option<String>,
+    /// The same for the vertical axis.
+    pub y_axis: Option<String>,
+    /// Tables of `series,x,y` to draw in grey, or the CSV of a prediction for the figure `visibility`.
+    pub references: Vec<InputFile>,
+}
+
+impl FigureEdits {
+    /// Changes the figures, and returns what the user should know about that. Each change must apply to one at least.
+    pub fn apply<'a>(&self, figures: impl IntoIterator<Item = &'a mut Figure>) -> Result<Vec<String>, Error> {
+        let (mut figures, mut notices) = (figures.into_iter().collect::<Vec<_>>(), Vec::new());
+        let outside = |figure: &Figure| {
+            let marks = figure.drawing.data().into_iter().filter(|one| one.x.is_outside || one.y.is_outside);
+            marks.count()
+        };
+        let has_axes = self.x_axis.is_some() || self.y_axis.is_some();
+        let before: Vec<usize> = figures.iter().filter(|_| has_axes).map(|figure| outside(figure)).collect();
+        for (direction, (option, text)) in [("--x-axis", &self.x_axis), ("--y-axis", &self.y_axis)].iter().enumerate() {
+            let changed = text.iter().try_for_each(|text| change_axes(&mut figures, direction, text));
+            changed.map_err(|reason| Error::input(format!("{option}: {reason}")))?;
+        }
+        for (figure, before) in figures.iter_mut().zip(before) {
+            let count = outside(figure);
+            let note = format!("Not drawn: {} beyond the limits of the axes.", counted(count, "point"));
+            figure.drawing.notes_mut().extend((count > before).then_some(note));
+        }
+        for file in &self.references {
+            notices.extend(add_reference(&mut figures, file)?.iter().map(|notice| format!("{}: {notice}", file.name)));
+        }
+        if !self.rename.is_empty() {
+            let labels = labels(&mut figures);
+            let rules = self.rename.iter().map(|rule| split_rule(rule, &labels).ok_or_else(|| no_label(rule, &labels)));
+            let rules: Vec<_> = rules.collect::<Result<_, _>>()?;
+            figures.iter_mut().for_each(|figure| rename(&mut figure.drawing, &rules));
+        }
+        let labels = labels(&mut figures).concat();
+        let lacking = labels.chars().find(|character| !character.is_ascii() && !has_glyph(*character));
+        notices.extend(lacking.map(|character| {
+            format!("the built-in font has no {character:?}, so it is drawn as a box; SVG with --text uses the reader's fonts")
+        }));
+        Ok(notices)
+    }
+}
+
+fn labels(figures: &mut [&mut Figure]) -> Vec<String> {
+    figures.iter_mut().flat_map(|figure| figure.drawing.labels_mut()).map(|label| label.clone()).collect()
+}
+
+fn no_label(rule: &str, labels: &[String]) -> Error {
+    let Some((old, _)) = rule.rsplit_once('=') else {
+        return Error::input(format!("--rename: {rule:?} needs the form OLD=NEW"));
+    };
+    let containing =
+        labels.iter().map(String::as_str).filter(|label| label.contains(old)).min_by_key(|label| label.len());
+    let near = nearest(old, labels.iter().map(String::as_str)).or(containing);
+    let hint = near.map_or("write it as the figure has it".into(), |near| format!("did you mean {near:?}?"));
+    Error::input(format!("--rename: no label is {old:?}; {hint}"))
+}
+
+fn axis_change(text: &str) -> Result<AxisChange, String> {
+    let wrong = || {
+        format!("write `log`, `linear`, limits in the unit of the axis, or both, like log,0.01%..100% (got {text:?})")
+    };
+    let lower = text.trim().to_lowercase();
+    let scaled = [("log", Scale::Log), ("linear", Scale::Linear)].into_iter().find_map(|(word, scale)| {
+        Some((Some(scale), lower.strip_prefix(word).or(lower.strip_suffix(word))?.trim_matches([',', ' '])))
+    });
+    let (scale, limits) = scaled.unwrap_or((None, &lower));
+    if scale.is_some() && limits.is_empty() {
+        return Ok(AxisChange { scale, ..AxisChange::default() });
+    }
+    let (least, most) = limits.split_once("..").ok_or_else(wrong)?;
+    let limit = |text: &str| (!text.is_empty()).then(|| parse::number(text).map_err(|_| wrong())).transpose();
+    match (limit(least.trim())?, limit(most.trim())?) {
+        (least, Some(most)) if least.unwrap_or(0.0) >= most => Err(format!("the limits must rise (got {text:?})")),
+        (least, most) => Ok(AxisChange { scale, least, most }),
+    }
+}
+
+/// `direction` is 0 for horizontal axes, and 1 for vertical ones.
+fn change_axes(figures: &mut [&mut Figure], direction: usize, text: &str) -> Result<(), String> {
+    let change = axis_change(text)?;
+    let axes = figures.iter_mut().flat_map(|figure| std::mem::take(&mut figure.drawing.axes_mut()[direction]));
+    let mut axes = axes.peekable();
+    axes.peek().ok_or("no chosen figure has such an axis of numbers")?;
+    axes.try_for_each(|axis| change.apply(axis))
+}
+
+/// Returns what was guessed or skipped in reading the file.
+fn add_reference(figures: &mut [&mut Figure], file: &InputFile) -> Result<Vec<String>, Error> {
+    let (reference, notices) = curves::read(&file.name, &file.text)?;
+    let mut is_drawn = false;
+    for Figure { drawing, settings } in figures.iter_mut().map(|figure| &mut **figure) {
+        match &reference {
+            Reference::Curves(all) => {
+                all.iter().for_each(|one| is_drawn |= drawing.add_reference(&one.name, &one.points))
+            }
+            Reference::Predictions(all) => {
+                is_drawn |= add_predictions(drawing, &|number| {
+                    let own = all.iter().filter(|one| settings.get(number).is_some_and(|setting| is_of(one, setting)));
+                    own.map(|one| (one.after_ms, one.stale)).collect()
+                });
+            }
+        }
+    }
+    let reason = match reference {
+        _ if is_drawn => return Ok(notices),
+        Reference::Curves(_) => "no chosen figure has two axes of numbers to draw it on",
+        Reference::Predictions(_) => "a prediction needs the figure `visibility` of a sweep with the same settings",
+    };
+    Err(Error::about(&file.name)(reason.into()))
+}
+
+/// Whether a prediction has the N, R and W of a setting, and its value on each axis that both have.
+fn is_of(prediction: &Prediction, setting: &SettingOfSweep) -> bool {
+    let cell = |column: &str| prediction.cells.iter().find(|(name, _)| name == column).map(|(_, cell)| cell);
+    let has_value = |(axis, value): &(String, String)| {
+        cell(&format!("{axis}_axis")).or_else(|| cell(axis)).is_none_or(|cell| cell == value)
+    };
+    let quorum = [("n", setting.n), ("r", setting.r), ("w", setting.w)];
+    quorum.iter().all(|(name, count)| cell(name) == Some(&count.to_string())) && setting.values.0.iter().all(has_value)
+}

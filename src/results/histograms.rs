@@ -1,0 +1,58 @@
+//! The latencies of successful operations in bins that follow their distribution: `histograms.csv` of a sweep, and the
+//! same from `latency.hlog` of a run.
+
+use super::error::{Cause, StoredError};
+use super::reader::Table;
+use super::store::Store;
+use super::tables::{csv, texts};
+use crate::campaign::fold::Aggregate;
+use crate::measure::histogram::Histogram;
+use crate::measure::metrics::MetricOp;
+use crate::measure::number::decimal;
+use crate::scenario::Loaded;
+use crate::scenario::files::histogram_log::tagged_cells;
+
+pub(super) const OF_SWEEP: &str = "histograms.csv";
+pub(super) const OF_RUN: &str = "latency.hlog";
+const COLUMNS: [&str; 5] = ["setting", "op", "from_ms", "to_ms", "count"];
+
+/// Joins the filled cells of a histogram, each a latency in nanoseconds and a count. A bin ends once it has a tenth of the
+/// operations that are left, or before it spans a fifth of its latency. So a tail and a gap keep their shape in about a
+/// hundred bins, where the histogram has thousands of cells.
+fn rows(setting: u32, op: &str, cells: &[(u64, u64)]) -> Vec<Vec<String>> {
+    let mut left: u64 = cells.iter().map(|(_, count)| count).sum();
+    let (mut rows, mut cells) = (Vec::new(), cells.iter().peekable());
+    while let Some(&(from, mut count)) = cells.next() {
+        let mut to = from;
+        while let Some((next, more)) = cells.next_if(|(next, _)| count < left / 10 && *next <= from + from / 5) {
+            (to, count) = (*next, count + more);
+        }
+        left -= count;
+        let [from, to] = [from, to].map(|ns| decimal(ns as f64 / 1e6));
+        rows.push(vec![setting.to_string(), op.into(), from, to, count.to_string()]);
+    }
+    rows
+}
+
+/// `histograms.csv`: the operations of all seeds together.
+pub(super) fn file(loaded: &Loaded, folded: &Aggregate) -> (&'static str, Vec<u8>) {
+    let mut all = vec![texts(&COLUMNS)];
+    for setting in loaded.settings.iter().map(|setting| setting.number) {
+        for (&(kind, outcome), histogram) in folded.distributions(setting).into_iter().flat_map(|all| &all.latency) {
+            if outcome == 0 && MetricOp::ALL[kind] != MetricOp::Ops {
+                let cells = histogram.cells.iter().map(|(cell, count)| (Histogram::<11>::least(*cell), *count));
+                all.extend(rows(setting, MetricOp::ALL[kind].word(), &cells.collect::<Vec<_>>()));
+            }
+        }
+    }
+    (OF_SWEEP, csv(all))
+}
+
+/// The same table of a run.
+pub(super) fn of_run(store: &Store) -> Result<Table, StoredError> {
+    let (place, mut all) = (store.place(OF_RUN), vec![texts(&COLUMNS)]);
+    for (tag, cells) in tagged_cells(&store.text(OF_RUN)?).ok_or_else(|| Cause::Edited.at(&place))? {
+        all.extend(tag.strip_suffix(".ok").into_iter().flat_map(|op| rows(0, op, &cells)));
+    }
+    Table::parse(&place, &csv(all), |_| true)
+}

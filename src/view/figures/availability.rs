@@ -1,0 +1,122 @@
+//! How many operations succeed during the worst fault.
+
+use super::common::{OPERATIONS, axis, distinct, finite, series, window_words, with_interval};
+use super::settings::{Setting, Settings};
+use crate::campaign::advice::harms::HarmKind;
+use crate::plot::figure::{Axis, Figure, Form, Mark, Panel, Point, Scale, Series};
+use crate::results::reader::Row;
+
+/// Windows that are no fault's and no phase's.
+const OTHER_WINDOWS: [&str; 6] = ["all", "before", "after", "settle", "during", "warmup"];
+
+/// The windows of faults and of the recovery. Random faults have none of their own, so `during` stands for them.
+fn fault_windows<'a>(setting: &Setting<'a>) -> impl Iterator<Item = Row<'a>> {
+    let is_fault = |window: &str| !OTHER_WINDOWS.contains(&window);
+    let are_named =
+        setting.windows.iter().map(|row| row.text("window")).any(|name| is_fault(name) && name != "recovery");
+    let is_taken = move |window: &str| is_fault(window) || window == "during" && !are_named;
+    setting.windows.iter().copied().filter(move |row| is_taken(row.text("window")))
+}
+
+/// The window of a fault in which a share is least.
+fn worst<'a>(setting: &Setting<'a>, column: &str) -> Option<Row<'a>> {
+    let rows = fault_windows(setting);
+    let with_value = rows.filter_map(|row| Some((finite(&row, column)?, row)));
+    with_value.min_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, row)| row)
+}
+
+/// The operations that fail during one fault.
+pub struct Failures<'a> {
+    window: &'a str,
+    pub share: f64,
+    pub interval: Option<(f64, f64)>,
+    /// Whether the share is that of all runs together, and not of the median run.
+    pub is_pooled: bool,
+}
+
+/// Those of the fault during which most fail. Results have their pooled share only where it has a bound; then the
+/// scorecard shows it, and other figures must agree.
+pub fn worst_failures<'a>(setting: &Setting<'a>) -> Option<Failures<'a>> {
+    let row = worst(setting, "ops.success")?;
+    let window = row.text("window");
+    let pooled = setting.bounds.iter().zip(setting.fit.iter().flat_map(|fit| &fit.bounds)).find_map(|(bound, fit)| {
+        bound
+            .text
+            .strip_prefix(&format!("ops.success in {window} "))
+            .filter(|rest| rest.starts_with(['>', '≥', '=']))?;
+        Some((fit.value?, fit.low.zip(fit.high)))
+    });
+    let (success, interval) = pooled.or_else(|| with_interval(&row, "ops.success"))?;
+    let interval = interval.map(|(low, high)| (1.0 - high, 1.0 - low));
+    Some(Failures { window, share: 1.0 - success, interval, is_pooled: pooled.is_some() })
+}
+
+/// When the [`worst_failures`] of these settings happen, within a sentence.
+pub fn fault_words(settings: &[&Setting]) -> String {
+    let failing = settings.iter().filter_map(|setting| worst_failures(setting)).filter(|one| one.share > 0.0);
+    match &distinct(failing.map(|one| one.window))[..] {
+        [one] => window_words(one),
+        _ => "during the worst fault".into(),
+    }
+}
+
+/// Success of every setting in the window where it is worst.
+pub fn availability(settings: &Settings) -> Option<Figure> {
+    let y = settings.as_axis()?;
+    let windows = distinct(settings.list.iter().flat_map(fault_windows).map(|row| row.text("window")));
+    let mut drawn: Vec<Series> = Vec::new();
+    for (color, op) in OPERATIONS.iter().enumerate() {
+        let column = format!("{op}.success");
+        let mut points = Vec::new();
+        for (at, setting) in settings.list.iter().enumerate() {
+            let Some(row) = worst(setting, &column) else { continue };
+            let Some((x, x_interval)) = with_interval(&row, &column) else { continue };
+            let place = (x, at as f64);
+            let window = row.text("window");
+            // Where nearly all succeed it does not matter when the others were.
+            let is_worth_it = windows.len() > 1 && window != "during" && x < 0.999 && !is_said(&drawn, place, window);
+            let label = is_worth_it.then(|| window.to_string());
+            points.push(Point { x, y: at as f64, x_interval, label, ..setting.point() });
+        }
+        if points.is_empty() {
+            continue;
+        }
+        // An update is a put with a get before it: the same points would be drawn twice.
+        let is_seen = drawn.iter().any(|series| places(&series.points) == places(&points));
+        if !is_seen {
+            drawn.push(series(format!("{op}s"), color, Mark::Dots, points));
+        }
+    }
+    if drawn.is_empty() {
+        return None;
+    }
+    let title = match &windows[..] {
+        [one] => format!("Success rate {}", window_words(one)),
+        _ => "Success rate during the worst fault".to_string(),
+    };
+    const RARE: &str =
+        "Some settings fail in fewer than half of the runs, which a median hides; see the figure `failures`.";
+    let failures = settings.list.iter().filter_map(|setting| setting.harm(HarmKind::FailedOperations));
+    let rare = failures.into_iter().any(|harm| harm.total > 0 && 2 * harm.runs_with <= harm.runs);
+    let x = axis("Success rate", Scale::Linear, Form::Percent);
+    Some(Figure {
+        name: "availability".into(),
+        title,
+        about: settings.about_labelled(&settings.of_medians()),
+        x: Axis { most: Some(1.0), ..x },
+        panels: vec![Panel { title: String::new(), y, series: drawn }],
+        shades: Vec::new(),
+        notes: rare.then(|| RARE.to_string()).into_iter().collect(),
+    })
+}
+
+/// Whether a dot nearby has this label: gets and puts often fail together.
+fn is_said(drawn: &[Series], place: (f64, f64), label: &str) -> bool {
+    let near = |point: &&Point| point.y == place.1 && (point.x - place.0).abs() < 0.02;
+    let points = drawn.iter().flat_map(|series| &series.points);
+    points.filter(near).any(|point| point.label.as_deref() == Some(label))
+}
+
+fn places(points: &[Point]) -> Vec<(f64, f64)> {
+    points.iter().map(|point| (point.x, point.y)).collect()
+}

@@ -1,0 +1,61 @@
+//! What a user changes in a figure: its labels, and the scales and limits of its axes.
+
+use crate::plot::Drawing;
+use crate::plot::figure::{Axis, Scale};
+
+/// What is asked of an axis.
+#[derive(Clone, Debug, Default)]
+pub struct AxisChange {
+    pub scale: Option<Scale>,
+    pub least: Option<f64>,
+    pub most: Option<f64>,
+}
+
+impl AxisChange {
+    /// # Errors
+    /// The limits do not suit the axis.
+    pub fn apply(&self, axis: &mut Axis) -> Result<(), String> {
+        axis.scale = self.scale.clone().unwrap_or(axis.scale.clone());
+        if axis.scale == Scale::Log && [self.least, self.most].contains(&Some(0.0)) {
+            return Err(format!(
+                "the logarithmic axis {:?} cannot reach 0; add `linear,` before the limits",
+                axis.label
+            ));
+        }
+        // A limit of the figure's own gives way to one that contradicts it.
+        axis.least = self.least.or(axis.least.filter(|least| self.most.is_none_or(|most| *least < most)));
+        axis.most = self.most.or(axis.most.filter(|most| self.least.is_none_or(|least| least < *most)));
+        Ok(())
+    }
+}
+
+/// The length of `old` if it stands at this place of a label: as the whole, or as one of its parts, such as `quorum` in
+/// `R=quorum`. A word within a sentence is no part, since levels are called `one`, `any` and `all`.
+fn part_at(label: &str, at: usize, old: &str) -> Option<usize> {
+    let (before, after) = (&label[..at], label[at..].strip_prefix(old)?);
+    let begins = before.is_empty() || ["=", "/", ", ", ": "].iter().any(|mark| before.ends_with(mark));
+    let ends = after.is_empty() || ["=", "/", ", ", ": ", "†"].iter().any(|mark| after.starts_with(mark));
+    (begins && ends && !old.is_empty()).then_some(old.len())
+}
+
+/// Splits `OLD=NEW`. Labels contain `=` themselves, so OLD is the longest beginning that any of them has.
+pub fn split_rule<'a>(rule: &'a str, labels: &[String]) -> Option<(&'a str, &'a str)> {
+    let has = |label: &str, old: &str| label.match_indices(old).any(|(at, _)| part_at(label, at, old).is_some());
+    let mut splits = rule.rmatch_indices('=').map(|(at, _)| (rule[..at].trim(), rule[at + 1..].trim()));
+    splits.find(|(old, _)| labels.iter().any(|label| has(label, old)))
+}
+
+/// Replaces labels and their parts. What was put in is not replaced again.
+pub fn rename(drawing: &mut Drawing, rules: &[(&str, &str)]) {
+    for label in drawing.labels_mut() {
+        let (mut renamed, mut at) = (String::new(), 0);
+        while let Some(next) = label[at..].chars().next() {
+            let found = rules.iter().filter_map(|(old, new)| Some((part_at(label, at, old)?, *new)));
+            let same = (next.len_utf8(), &label[at..at + next.len_utf8()]);
+            let (length, text) = found.max_by_key(|(length, _)| *length).unwrap_or(same);
+            renamed.push_str(text);
+            at += length;
+        }
+        *label = renamed;
+    }
+}

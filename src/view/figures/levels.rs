@@ -1,0 +1,174 @@
+//! The settings of a sweep by N, R and W, and the latencies that the figures of their trade-off compare.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::common::{Estimate, distinct, file_name, listed, metric_words, not_drawn, window_words, with_interval};
+use super::settings::{Setting, Settings};
+use crate::campaign::advice::axes::CANDIDATES;
+use crate::kernel::sort;
+use crate::results::tables::POOLED;
+use crate::scenario::sweep::written_name;
+use crate::view::numbers::with_point;
+
+/// The percentiles that results have, the highest first.
+pub const PERCENTILES: [&str; 3] = ["p999", "p99", "p50"];
+/// The files of one figure, for the values of other axes.
+const MOST_FILES: usize = 12;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Parameter {
+    N,
+    R,
+    W,
+}
+
+impl Parameter {
+    pub fn letter(self) -> &'static str {
+        ["N", "R", "W"][self as usize]
+    }
+
+    /// What took effect in a setting: a number, or the name of a consistency level.
+    pub fn of<'a>(self, setting: &'a Setting) -> &'a str {
+        &setting.levels[self as usize]
+    }
+
+    /// `R=2`.
+    pub fn label(self, value: &str) -> String {
+        format!("{}={value}", self.letter())
+    }
+
+    /// Its values among some settings: numbers in their order, names in that of the sweep.
+    pub fn values(self, settings: &[&Setting]) -> Vec<String> {
+        let mut values = distinct(settings.iter().map(|setting| self.of(setting)));
+        if values.iter().all(|value| value.parse::<u8>().is_ok()) {
+            sort::by_key(&mut values, |value| value.parse::<u8>().ok());
+        }
+        values
+    }
+
+    /// Each of these values with its settings.
+    pub fn split<'a>(self, settings: &[&'a Setting<'a>]) -> Vec<(String, Vec<&'a Setting<'a>>)> {
+        let with = |value: &str| settings.iter().copied().filter(|setting| self.of(setting) == value).collect();
+        self.values(settings).into_iter().map(|value| (value.clone(), with(&value))).collect()
+    }
+
+    /// Whether an axis varies this parameter: its labels are the values, or it has the name and a label for each value.
+    fn is_axis(self, settings: &Settings, axis: &str) -> bool {
+        let pairs: BTreeSet<_> = settings.list.iter().map(|setting| (setting.value(axis), self.of(setting))).collect();
+        let values: BTreeSet<_> = pairs.iter().map(|(_, value)| value).collect();
+        pairs.iter().all(|(label, value)| label.eq_ignore_ascii_case(value))
+            || axis.eq_ignore_ascii_case(self.letter()) && values.len() == pairs.len()
+    }
+}
+
+/// Settings that differ only in N, R and W.
+pub struct Group<'a> {
+    /// Its values on the other axes; empty without any.
+    pub label: String,
+    pub settings: Vec<&'a Setting<'a>>,
+}
+
+/// The groups of a sweep; none if no axis varies R or W.
+pub fn groups<'a>(settings: &'a Settings<'a>) -> Vec<Group<'a>> {
+    let varies = |axis: &str, parameters: &[Parameter]| {
+        axis == CANDIDATES || parameters.iter().any(|parameter| parameter.is_axis(settings, axis))
+    };
+    if !settings.axes.iter().any(|axis| varies(axis, &[Parameter::R, Parameter::W])) {
+        return Vec::new();
+    }
+    let is_other = |axis: &&String| !varies(axis, &[Parameter::N, Parameter::R, Parameter::W]);
+    let others: Vec<&String> = settings.axes.iter().filter(is_other).collect();
+    let mut groups: BTreeMap<String, Vec<&Setting>> = BTreeMap::new();
+    for setting in &settings.list {
+        let values = others.iter().map(|axis| format!("{}={}", written_name(axis), setting.value(axis)));
+        groups.entry(values.collect::<Vec<_>>().join(", ")).or_default().push(setting);
+    }
+    let mut groups: Vec<Group> = groups.into_iter().map(|(label, settings)| Group { label, settings }).collect();
+    sort::by_key(&mut groups, |group| group.settings[0].number);
+    groups
+}
+
+/// What is left out where so many groups fit.
+pub fn groups_not_drawn(groups: &[Group], most: usize) -> Option<String> {
+    let labels: Vec<String> = groups.iter().map(|group| group.label.clone()).collect();
+    not_drawn(&labels, most).map(|note| note + " --where chooses them.")
+}
+
+/// The groups that get a file of a figure, each with the name of the file and a note on those that get none.
+pub fn files<'a>(figure: &str, groups: &'a [Group<'a>]) -> Vec<(&'a Group<'a>, String, Option<String>)> {
+    let drawn = &groups[..groups.len().min(MOST_FILES)];
+    let name = |group: &Group| file_name(&format!("{figure}-{}", group.label));
+    // Labels may differ only in what the name of a file cannot hold.
+    let are_distinct =
+        drawn.iter().map(|group| name(group).to_lowercase()).collect::<BTreeSet<_>>().len() == drawn.len();
+    let note = groups_not_drawn(groups, MOST_FILES);
+    let file = |(number, group)| if are_distinct { name(group) } else { format!("{}-{number}", name(group)) };
+    (1..).zip(drawn).map(|numbered| (numbered.1, file(numbered), note.clone())).collect()
+}
+
+/// Whether R or W of any of these settings is the name of a consistency level.
+pub fn are_named(settings: &[&Setting]) -> bool {
+    settings.iter().flat_map(|setting| &setting.levels).any(|level| level.parse::<u8>().is_err())
+}
+
+/// One percentile of the latencies of reads and of writes.
+pub struct Latencies {
+    percentile: &'static str,
+    window: &'static str,
+    /// Results before format 5 have only medians over the seeds.
+    prefix: &'static str,
+}
+
+impl Latencies {
+    /// The percentile that was asked for, or the highest whose intervals all span less than a factor of 2.
+    pub fn of(settings: &Settings) -> Latencies {
+        let is_pooled = settings.files.settings.header().iter().any(|column| column.starts_with(POOLED));
+        let prefix = if is_pooled { POOLED } else { "" };
+        let at = |percentile| Latencies { percentile, window: settings.latency_window(), prefix };
+        let estimates = |percentile| {
+            let both = |setting| [Parameter::R, Parameter::W].map(|side| at(percentile).estimate(setting, side));
+            settings.list.iter().flat_map(both).flatten().collect::<Vec<Estimate>>()
+        };
+        let all = PERCENTILES.map(|percentile| (percentile, estimates(percentile)));
+        let most = all.iter().map(|(_, estimates)| estimates.len()).max();
+        let complete = || all.iter().filter(|(_, estimates)| Some(estimates.len()) == most);
+        let is_narrow = |(_, interval): &Estimate| interval.is_none_or(|(low, high)| high < 2.0 * low || high == low);
+        let best = complete().find(|(_, estimates)| estimates.iter().all(is_narrow)).or(complete().next_back());
+        at(settings.request.percentile.or(best.map(|(percentile, _)| *percentile)).unwrap_or(PERCENTILES[2]))
+    }
+
+    fn column(&self, side: Parameter) -> String {
+        format!("{}{}.latency.{}_ms", self.prefix, if side == Parameter::R { "get" } else { "put" }, self.percentile)
+    }
+
+    /// The latency of the operations that wait for R replicas, or for W.
+    pub fn estimate(&self, setting: &Setting, side: Parameter) -> Option<Estimate> {
+        with_interval(setting.medians(self.window)?, &self.column(side))
+    }
+
+    /// `P99.9`.
+    pub fn name(&self) -> String {
+        format!("P{}", with_point(&self.percentile[1..]))
+    }
+
+    /// What the latencies are, and which settings have none.
+    pub fn notes(&self, settings: &Settings, drawn: &[&Setting], sides: &[Parameter]) -> Vec<String> {
+        let of = if self.prefix == POOLED { "of all runs together" } else { "of the median run" };
+        let (name, window) = (self.name(), window_words(self.window));
+        let mut notes = vec![format!("Latency is the {name} {of}, {window}. Stale reads are pooled over whole runs.")];
+        for &side in sides {
+            let column = self.column(side);
+            let missing = drawn.iter().filter(|setting| self.estimate(setting, side).is_none());
+            let (failing, few): (Vec<&Setting>, Vec<&Setting>) = missing
+                .partition(|setting| setting.medians(self.window).is_some_and(|row| row.number(&column).is_some()));
+            for (why, such) in [("failures reach", failing), ("there are too few samples for", few)] {
+                let labels: Vec<String> = such.iter().map(|setting| settings.label(setting)).collect();
+                let which = if such.len() == drawn.len() { "all settings".into() } else { listed(&labels) };
+                notes.extend(
+                    such.first().map(|_| format!("No latency, because {why} the {}: {which}.", metric_words(&column))),
+                );
+            }
+        }
+        notes
+    }
+}

@@ -1,0 +1,155 @@
+//! Every choice of R and W in a grid for each N: its harms in the cells, its latencies in the margins.
+
+use super::availability::{fault_words, worst_failures};
+use super::common::{Estimate, capital, distinct};
+use super::harms::{Zero, pooled, zero_note};
+use super::levels::{self, Group, Latencies, Parameter, are_named};
+use super::settings::{Setting, Settings};
+use crate::campaign::advice::harms::HarmKind;
+use crate::check::evaluate::median;
+use crate::measure::wording::significant;
+use crate::plot::apart;
+use crate::plot::grids::{Cell, Grid, Grids, Section, Side};
+use crate::plot::legend::{Key, Sign};
+
+/// A margin has the range of its latencies in place of their median if they differ by more than this factor.
+const SIMILAR: f64 = 1.5;
+const GUARANTEED: &str = "✓";
+const NONE_SEEN: &str = "0";
+const MEDIAN_ZERO: &str = "0*";
+
+/// A figure for each value of the other axes.
+pub fn grids(settings: &Settings) -> Vec<Grids> {
+    let groups = levels::groups(settings);
+    if groups.is_empty() {
+        return Vec::new();
+    }
+    let latencies = Latencies::of(settings);
+    let one = |(group, name, note)| {
+        let mut figure = figure(settings, &latencies, group)?;
+        figure.notes.extend(note);
+        Some(Grids { name, ..figure })
+    };
+    levels::files("quorums", &groups).into_iter().filter_map(one).collect()
+}
+
+fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<Grids> {
+    let all = &group.settings[..];
+    let mut kinds = vec![HarmKind::StaleReads, HarmKind::FailedOperations, HarmKind::LostWrites];
+    kinds.retain(|&kind| {
+        all.iter().filter_map(|one| one.harm(kind)).any(|harm| harm.total > 0 || kind == HarmKind::StaleReads)
+    });
+    let failures = || all.iter().filter_map(|setting| worst_failures(setting));
+    let mut notes = latencies.notes(settings, all, &[Parameter::R, Parameter::W]);
+    notes.push(format!(
+        "A margin has the median of its row or column, or the range if its ends differ more than {SIMILAR} times."
+    ));
+    let mut sections: Vec<Section> = Vec::new();
+    for &kind in &kinds {
+        let is_of_faults = kind == HarmKind::FailedOperations && failures().any(|worst| worst.share > 0.0);
+        let cell = |setting: &Setting| if is_of_faults { failures_cell(setting) } else { harm_cell(setting, kind) };
+        let margins = sections.is_empty().then_some(latencies);
+        let when = if is_of_faults { format!(" {}", fault_words(all)) } else { String::new() };
+        let run = if is_of_faults && failures().any(|worst| !worst.is_pooled) { ", median run" } else { "" };
+        sections.push(Section {
+            title: format!("{}{when}{run} (%)", capital(kind.words())),
+            aside: margins.map_or(String::new(), |latencies| format!("Margins: {} latency (ms)", latencies.name())),
+            grids: Parameter::N.split(all).iter().map(|(n, own)| grid(n, own, margins, &cell)).collect(),
+        });
+    }
+    notes.extend(zero_note(all, &kinds));
+    let with = if group.label.is_empty() { String::new() } else { format!(", {}", group.label) };
+    Some(Grids {
+        name: String::new(),
+        title: format!("{} by R and W{with}", capital(kinds.first()?.words())),
+        about: settings.about("Darker is worse."),
+        legend: legend(all, &sections),
+        sections,
+        notes,
+    })
+}
+
+fn grid(n: &str, settings: &[&Setting], margins: Option<&Latencies>, cell: &dyn Fn(&Setting) -> Cell) -> Grid {
+    let side = |parameter: Parameter, operation: &str| {
+        let margin = |latencies: &Latencies| {
+            let times =
+                |own: &[&Setting]| own.iter().filter_map(|one| Some(latencies.estimate(one, parameter)?.0)).collect();
+            parameter.split(settings).iter().map(|(_, own)| margin(times(own))).collect()
+        };
+        Side {
+            key: parameter.letter().into(),
+            labels: parameter.values(settings),
+            margin_title: operation.into(),
+            margin: margins.map_or_else(Vec::new, margin),
+        }
+    };
+    let (rows, columns) = (side(Parameter::R, "read"), side(Parameter::W, "write"));
+    let row = |(_, own): &(String, Vec<&Setting>)| {
+        let find = |w: &String| own.iter().find(|setting| Parameter::W.of(setting) == w).map(|setting| cell(setting));
+        columns.labels.iter().map(find).collect()
+    };
+    Grid { title: Parameter::N.label(n), cells: Parameter::R.split(settings).iter().map(row).collect(), rows, columns }
+}
+
+fn margin(times: Vec<f64>) -> String {
+    match [f64::min, f64::max].map(|end| times.iter().copied().reduce(end)) {
+        [Some(least), Some(most)] if most > SIMILAR * least => format!("{}–{}", two_digits(least), two_digits(most)),
+        [Some(_), _] => two_digits(median(&times)),
+        [None, _] => "–".into(),
+    }
+}
+
+/// `0.40`, `6.0`, `170`.
+fn two_digits(value: f64) -> String {
+    let rounded = significant(value, 2);
+    let scaled = std::iter::successors(Some(rounded), |value| Some(value * 10.0));
+    apart(&format!("{rounded:.*}", scaled.take_while(|value| *value > 0.0 && *value < 9.95).count()))
+}
+
+fn cell(setting: &Setting, estimate: Option<Estimate>, zero: &str) -> Cell {
+    let (value, interval) = estimate.unzip();
+    let text = match value {
+        None => "–".into(),
+        Some(0.0) => zero.into(),
+        Some(0.995..1.0) => ">99".into(),
+        Some(share) => two_digits(100.0 * share),
+    };
+    Cell { value, interval: interval.flatten(), text, is_beyond: setting.overlaps(), setting: setting.number as u64 }
+}
+
+fn harm_cell(setting: &Setting, kind: HarmKind) -> Cell {
+    let zero = if Zero::of(setting, kind) == Some(Zero::Never) { GUARANTEED } else { NONE_SEEN };
+    cell(setting, setting.harm(kind).map(pooled), zero)
+}
+
+fn failures_cell(setting: &Setting) -> Cell {
+    let worst = worst_failures(setting);
+    let is_of_all_runs =
+        worst.as_ref().is_some_and(|worst| worst.is_pooled) || Zero::of(setting, HarmKind::FailedOperations).is_some();
+    cell(
+        setting,
+        worst.map(|worst| (worst.share, worst.interval)),
+        if is_of_all_runs { NONE_SEEN } else { MEDIAN_ZERO },
+    )
+}
+
+fn legend(settings: &[&Setting], sections: &[Section]) -> Vec<Key> {
+    let cells = || sections.iter().flat_map(|section| &section.grids).flat_map(|grid| &grid.cells).flatten().flatten();
+    let rule = if are_named(settings) { "reads and writes always overlap" } else { "R+W>N" };
+    let mut keys = vec![match [true, false].map(|is_beyond| cells().any(|cell| cell.is_beyond == is_beyond)) {
+        [true, true] => Sign::Border.means(format!("beyond it, {rule}")),
+        [true, false] => Sign::None.means(format!("{rule} in every cell")),
+        [false, _] => Sign::None.means("in every cell, a read may miss a write's replicas"),
+    }];
+    for (text, meaning) in [
+        (GUARANTEED, "never (guaranteed)"),
+        (NONE_SEEN, "none seen"),
+        (MEDIAN_ZERO, "some failed, but at other times or in few runs"),
+    ] {
+        keys.extend(cells().any(|cell| cell.text == text).then(|| Sign::None.means(format!("{text}: {meaning}"))));
+    }
+    let overlapping = settings.iter().filter(|setting| setting.overlaps());
+    let reasons = distinct(overlapping.filter_map(|setting| setting.guarantee(HarmKind::StaleReads)?.err())).join("; ");
+    keys.extend((!reasons.is_empty()).then(|| Sign::None.means(format!("Overlap is no guarantee here: {reasons}."))));
+    keys
+}

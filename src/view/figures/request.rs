@@ -1,0 +1,70 @@
+//! What a user asks of the figures of a sweep before they are built.
+
+use super::common::listed;
+use super::levels::PERCENTILES;
+use crate::results::summaries::{SettingOfSweep, SummaryOfSweep};
+use crate::scenario::sweep::axis_called;
+
+/// Which settings and which numbers to draw.
+#[derive(Clone, Debug, Default)]
+pub struct Request {
+    /// Axes and values. A setting must have one of the values on each of the axes.
+    pub only: Vec<(String, String)>,
+    /// The percentile of latencies, as in the names of metrics.
+    pub percentile: Option<&'static str>,
+    /// Whether the figures are asked for by name. Then they are drawn even from little data.
+    pub is_by_name: bool,
+}
+
+/// A setting's value on an axis. N, R and W have one even if no axis is called so.
+fn value(setting: &SettingOfSweep, axis: &str) -> Option<String> {
+    let (lower, levels) = (axis.to_lowercase(), setting.levels.as_ref());
+    let called = [axis, &lower].into_iter().find_map(|name| axis_called(name, setting.values.names()));
+    match (called, lower.as_str()) {
+        (Some(axis), _) => setting.values.get(axis).cloned(),
+        (None, "n") => Some(setting.n.to_string()),
+        (None, "r") => Some(levels.map_or(setting.r.to_string(), |levels| levels.r.clone())),
+        (None, "w") => Some(levels.map_or(setting.w.to_string(), |levels| levels.w.clone())),
+        (None, _) => None,
+    }
+}
+
+impl Request {
+    /// Reads `99.9`, `P99.9` or `p999`.
+    pub fn percentile(text: &str) -> Result<&'static str, String> {
+        let number = text.trim().trim_start_matches(['p', 'P']).trim_end_matches('%');
+        match number.replace(',', ".").parse::<f64>() {
+            Ok(99.9 | 999.0) => Ok(PERCENTILES[0]),
+            Ok(99.0) => Ok(PERCENTILES[1]),
+            Ok(50.0) => Ok(PERCENTILES[2]),
+            _ => Err(format!("--percentile: results have 50, 99 and 99.9 (got {text:?})")),
+        }
+    }
+
+    pub fn chooses(&self, setting: &SettingOfSweep) -> bool {
+        self.only.iter().all(|(axis, _)| {
+            let own = value(setting, axis);
+            self.only.iter().any(|(other, value)| other == axis && own.as_ref() == Some(value))
+        })
+    }
+
+    /// # Errors
+    /// The sweep lacks an axis or a value, or no setting is left.
+    pub fn check(&self, sweep: &SummaryOfSweep) -> Result<(), String> {
+        for (axis, wanted) in &self.only {
+            let values: Vec<String> = sweep.settings.iter().filter_map(|setting| value(setting, axis)).collect();
+            if values.is_empty() {
+                let axes: Vec<String> = sweep.axes.iter().map(|axis| axis.name.clone()).collect();
+                return Err(format!("--where: the sweep has no axis `{axis}`; the axes are {}", listed(&axes)));
+            }
+            if !values.contains(wanted) {
+                let values = listed(&super::common::distinct(values.iter().map(String::as_str)));
+                return Err(format!(
+                    "--where: no setting has {axis}={wanted}; the values are {values}, one for each --where"
+                ));
+            }
+        }
+        let is_any = self.only.is_empty() || sweep.settings.iter().any(|setting| self.chooses(setting));
+        if is_any { Ok(()) } else { Err("--where: no setting has all of these values".into()) }
+    }
+}

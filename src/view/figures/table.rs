@@ -1,0 +1,46 @@
+//! The data of a figure as one tidy table: a row for each mark, with what is known of its setting.
+
+use super::settings::{guarantee, overlaps};
+use crate::campaign::advice::harms::HarmKind;
+use crate::measure::wording::significant;
+use crate::plot::Drawing;
+use crate::plot::data::{Coordinate, Datum};
+use crate::results::summaries::SettingOfSweep;
+
+const BEFORE_AXES: [&str; 3] = ["panel", "series", "setting"];
+const AFTER_AXES: [&str; 10] =
+    ["x", "x_low", "x_high", "y", "y_low", "y_high", "overlap", "guaranteed", "x_label", "y_label"];
+
+/// The header and the rows. `settings` are those of the sweep, if the figure is of one.
+pub fn rows(drawing: &Drawing, settings: &[SettingOfSweep]) -> Vec<Vec<String>> {
+    let axes: Vec<&str> = settings.iter().take(1).flat_map(|setting| setting.values.names()).collect();
+    let mut header = BEFORE_AXES.map(String::from).to_vec();
+    for axis in &axes {
+        let mut name = axis.to_string();
+        while header.contains(&name) || AFTER_AXES.contains(&name.as_str()) {
+            name += "_axis";
+        }
+        header.push(name);
+    }
+    header.extend(AFTER_AXES.map(String::from));
+    let row = |datum: Datum| {
+        let setting = datum.setting.and_then(|number| settings.get(number as usize));
+        let mut row = vec![datum.panel, datum.series, datum.setting.map_or(String::new(), |number| number.to_string())];
+        row.extend(axes.iter().map(|axis| setting.and_then(|one| one.values.get(axis)).cloned().unwrap_or_default()));
+        row.extend([&datum.x, &datum.y].into_iter().flat_map(cells));
+        let guaranteed = setting.and_then(|one| guarantee(one, HarmKind::StaleReads)).map(|verdict| verdict.is_ok());
+        row.extend(
+            [setting.map(overlaps), guaranteed].map(|is| is.map_or(String::new(), |is| u8::from(is).to_string())),
+        );
+        row.extend([datum.x.label, datum.y.label]);
+        row
+    };
+    std::iter::once(header).chain(drawing.data().into_iter().map(row)).collect()
+}
+
+fn cells(coordinate: &Coordinate) -> [String; 3] {
+    // Without the error of a subtraction from 1.
+    let number = |value: Option<f64>| value.map_or(String::new(), |value| significant(value, 10).to_string());
+    let (low, high) = coordinate.interval.unzip();
+    [coordinate.name.clone().unwrap_or_else(|| number(coordinate.value)), number(low), number(high)]
+}

@@ -1,0 +1,74 @@
+//! No label of a figure lies on another, leaves the sheet or is shortened.
+
+use dynamo_sim::plot::{Align, At, Canvas, Dashes, Drawing, Ink, Sheet, width};
+use serde_json::json;
+
+use super::trade_offs::{drawings, field, swept};
+
+/// Keeps each text with the left, top, right and bottom of its letters.
+#[derive(Default)]
+struct Texts(Vec<(String, [f64; 4])>);
+
+/// How far the letters of DejaVu Sans reach above and below their base line, in ems.
+const ASCENT: f64 = 0.76;
+const DESCENT: f64 = 0.21;
+
+impl Canvas for Texts {
+    fn area(&mut self, _: &[At], _: Ink) {}
+    fn line(&mut self, _: &[At], _: Ink, _: f64, _: Dashes) {}
+    fn mark(&mut self, _: At, _: usize, _: bool, _: Ink, _: Ink) {}
+
+    fn text(&mut self, text: &str, (x, y): At, align: Align, size: f64, _: Ink) {
+        let left = align.left(x, width(text, size));
+        self.0.push((text.into(), [left, y - ASCENT * size, left + width(text, size), y + DESCENT * size]));
+    }
+
+    fn vertical_text(&mut self, text: &str, (x, y): At, size: f64, _: Ink) {
+        let half = width(text, size) / 2.0;
+        self.0.push((text.into(), [x - ASCENT * size, y - half, x + DESCENT * size, y + half]));
+    }
+}
+
+fn flaws(drawing: &Drawing, sheet: &Sheet) -> Vec<String> {
+    let (mut texts, mut flaws) = (Texts::default(), Vec::new());
+    let (wide, high) = drawing.paint(sheet, &mut texts);
+    for (number, (text, [left, top, right, bottom])) in texts.0.iter().enumerate() {
+        if text.contains('…') || !(*left >= 0.0 && *top >= 0.0 && *right <= wide && *bottom <= high) {
+            flaws.push(format!("{text:?} is cut"));
+        }
+        let below = texts.0[..number]
+            .iter()
+            .filter(|(_, at)| at[0] < *right && *left < at[2] && at[1] < *bottom && *top < at[3]);
+        flaws.extend(below.map(|(other, _)| format!("{text:?} lies on {other:?}")));
+    }
+    flaws.iter().map(|flaw| format!("{} at {:.0} px: {flaw}", drawing.caption().name, sheet.width)).collect()
+}
+
+/// In a column of a paper, on a slide and on a screen.
+#[track_caller]
+pub fn assert_legible(drawings: &[Drawing]) {
+    let sheet = |(mm, pt, has_title): (f64, f64, bool)| Sheet {
+        width: mm * 96.0 / 25.4,
+        text: pt / 0.75,
+        has_title,
+        ..Sheet::default()
+    };
+    let sheets = [(84.0, 7.0, false), (84.0, 7.0, true), (254.0, 14.0, false), (254.0, 9.0, true)].map(sheet);
+    let all: Vec<String> = drawings.iter().flat_map(|one| sheets.iter().flat_map(|sheet| flaws(one, sheet))).collect();
+    assert!(all.is_empty(), "{}", all.join("\n"));
+}
+
+#[test]
+fn labels_are_legible_with_one_two_and_a_hundred_settings() {
+    for (reads, writes, duration) in [(1, 1, "200ms"), (2, 1, "200ms"), (10, 10, "30ms")] {
+        let mut scenario = field("curves", 1);
+        (scenario["cluster"]["nodes"][0]["count"], scenario["duration"]) = (json!(10), json!(duration));
+        for (axis, values) in [10..=10, 1..=reads, 1..=writes].into_iter().enumerate() {
+            scenario["sweep"]["axes"][axis]["values"] = values.collect();
+        }
+        let all = drawings(&swept(&scenario));
+        let has = |name| all.iter().any(|drawing| drawing.caption().name == name);
+        assert_eq!(["trade-off", "quorums", "visibility"].map(has), [reads > 1, reads > 1, true]);
+        assert_legible(&all);
+    }
+}

@@ -399,7 +399,8 @@ const SENTENCES: &str = r##"
     percentile: all("#figure-scorecard svg > text", text).find((said) => /^P\d/.test(said)).split(" ")[0],
     card: [...card.querySelectorAll(".row")].map((row) => [row.dataset.setting, text(row.querySelectorAll("text")[3])]),
     badge: text(document.querySelector(".status")), marks: all("#verdicts tbody [role=img]", (mark) => mark.getAttribute("aria-label")),
-    notes: all("#figures .notes li", text), values: all("#verdicts tbody tr", (row) => [text(row.children[1]), number(row)]),
+    cells: all("#figure-quorums .row", (cell) => [cell.dataset.setting, text(cell.querySelector("text"))]),
+    values: all("#verdicts tbody tr", (row) => [text(row.children[1]), number(row)]),
     settings: all("#settings tbody tr", (row) => [row.dataset.setting, Object.fromEntries([...row.querySelectorAll("td[data-metric]")].map((cell) => [cell.dataset.metric, number(cell)]))]),
   };
 "##;
@@ -415,15 +416,14 @@ fn no_two_sentences_of_a_page_contradict_each_other() {
     let settings = list("settings");
     let rows = read_table(of.join("summary.csv"));
     let runs = read_table(of.join("runs.csv"));
-    // "No read was stale with …" names those that have none in any run, and the table says 0 of them.
-    let notes = list("notes");
-    let note = notes.iter().filter_map(Json::as_str).find_map(|note| note.strip_prefix("No read was stale with "));
-    let fresh: Vec<&str> = note.expect("strict quorums overlap").trim_end_matches('.').split(", ").collect();
+    // The grid has a zero for those that have no stale read in any run, and the table says 0 of them.
+    let cells = list("cells");
     for row in &rows {
         let [setting, n, r, w] = ["setting", "n", "r", "w"].map(|column| cell(row, column));
         let own = runs.iter().filter(|run| cell(run, "setting") == setting);
         let stale: f64 = own.map(|run| cell(run, "stale.reads").parse::<f64>().expect("a number")).sum();
-        assert_eq!(fresh.contains(&format!("{n}/{r}/{w}").as_str()), stale == 0.0, "{n}/{r}/{w}: {stale} stale reads");
+        let said = &cells.iter().find(|one| one[0] == *setting).expect("a cell each")[1];
+        assert_eq!(said == "✓" || said == "0", stale == 0.0, "{n}/{r}/{w}: {stale} stale reads");
         let shown = settings.iter().find(|one| one[0] == *setting).expect("a row each");
         assert!(stale > 0.0 || shown[1]["stale.fraction"].as_f64() == Some(0.0), "{shown}");
     }
@@ -447,6 +447,19 @@ fn no_two_sentences_of_a_page_contradict_each_other() {
     assert!((median.expect("a verdict")[1].as_f64().expect("a value") - expected).abs() < 1e-5);
     let is_broken = list("marks").contains(&json!("violated"));
     assert_eq!(seen["badge"].as_str().is_some_and(|badge| badge.contains("violated")), is_broken, "{}", seen["badge"]);
+}
+
+#[test]
+#[ignore = "needs Chromium"]
+fn a_click_on_a_cell_of_the_grid_chooses_its_setting_in_the_curves() {
+    let script = r##"
+      document.querySelector('#figure-quorums [data-setting="0"]').dispatchEvent(new MouseEvent("click"));
+      const places = (what) => [...document.querySelectorAll(`#figure-trade-off ${what}`)].map((one) => one.getAttribute("x"));
+      return [document.getElementById("chosen").value, places(".chosen-ring"), places('[data-setting="0"] .row-back'),
+        document.querySelector('#figure-trade-off [data-setting="0"] title').textContent];"##;
+    let seen = seen(&page(sweep().path()).1, script, &[]);
+    assert!(seen[0] == "0" && seen[1] == seen[2] && seen[1][1].is_string(), "a ring in each half: {seen}");
+    assert!(seen[3].as_str().is_some_and(|tip| tip.starts_with("W=1 R=1\nStale reads: ")), "{seen}");
 }
 
 /// Where the first figure is, and the cells of the expectations under their headings.
@@ -520,7 +533,7 @@ const CHARTS: &str = r##"
   const ticks = () => [...root().querySelectorAll(":scope > .ticks > text")].map((tick) => tick.textContent).join(" ");
   const at = (type, x, y) => root().dispatchEvent(new PointerEvent(type, { bubbles: true, button: 0, clientX: x, clientY: y }));
   const tip = chart.querySelector(".tip");
-  const mark = root().querySelector(".series use").getBoundingClientRect();
+  const mark = root().querySelector(".series polyline").getBoundingClientRect();
   const before = tip.hidden;
   at("pointermove", mark.left + mark.width / 2, mark.top + mark.height / 2);
   const hover = { before, hidden: tip.hidden, text: tip.textContent, inside: tip.getBoundingClientRect().left >= 0, cross: root().querySelectorAll(".cross path").length };

@@ -163,7 +163,9 @@ class Chart {
     this.repeat(this.axis.group, this.axis.model, this.axis, x, (at, text) => text && { x: at });
     this.name.setAttribute("x", (x.begin + x.end) / 2);
     this.placeLabels(isNarrow);
-    this.rings.replaceChildren(...this.spots.filter((spot) => spot.setting !== null && spot.setting === this.chosen && this.isSeen(spot)).map((spot) =>
+    // A line that is all of one setting has one ring, at its end.
+    const chosen = new Map(this.spots.filter((spot) => spot.setting !== null && spot.setting === this.chosen && this.isSeen(spot)).map((spot) => [spot.series, spot]));
+    this.rings.replaceChildren(...[...chosen.values()].map((spot) =>
       svg("circle", { class: "chosen-ring", cx: x.at(spot.px), cy: spot.panel.y.at(spot.py), r: 9 })));
     for (const entry of this.entries) entry.setAttribute("aria-pressed", String(!this.hidden.has(entry.dataset.series)));
     this.resetButton.disabled = [x, ...this.panels.map((panel) => panel.y)].every((axis) => axis.isWhole);
@@ -342,25 +344,27 @@ class Chart {
   }
 }
 
-/** A table of bars: a click on a row chooses its setting. */
+/** A drawing without zoom: a click on a row, a cell or a mark chooses its setting. */
 class Scorecard {
   constructor(element) {
     this.element = element;
     this.root = element.querySelector(".plot > svg");
-    this.frame = svg("rect", { class: "chosen-ring", visibility: "hidden" });
-    this.areas = new Map();
-    for (const row of this.root.querySelectorAll(".row[data-setting]")) {
+    this.frames = svg("g", {});
+    this.areas = [];
+    for (const row of this.root.querySelectorAll("[data-area]")) {
       const [left, top, right, bottom] = numbers(row.dataset.area);
       const [setting, area] = [Number(row.dataset.setting), { x: left, y: top, width: right - left, height: bottom - top }];
       const pick = () => this.onpick && this.onpick(setting);
-      this.areas.set(setting, area);
       row.prepend(svg("rect", { class: "row-back", ...area }));
+      if (row.dataset.tip) row.prepend(svg("title", {}, row.dataset.tip));
+      if (!row.dataset.setting) continue;
+      this.areas.push({ setting, area });
       fill(row, { tabindex: 0, role: "button", onclick: pick, onkeydown: (event) => event.key === "Enter" && pick() }, []);
     }
-    this.root.append(this.frame);
+    this.root.append(this.frames);
   }
 
   choose(setting) {
-    fill(this.frame, { ...this.areas.get(setting), visibility: this.areas.has(setting) ? "visible" : "hidden" }, []);
+    this.frames.replaceChildren(...this.areas.filter((one) => one.setting === setting).map(({ area }) => svg("rect", { class: "chosen-ring", ...area })));
   }
 }

@@ -90,7 +90,8 @@ class Sweep {
   total(setting, kind) {
     const harm = this.harm(setting, kind);
     if (!harm) return { value: null };
-    const isGuaranteed = kind === "stale_reads" && harm.total === 0 && standing(setting, "regular")?.guaranteed;
+    const property = { stale_reads: "regular", lost_writes: "no_lost_acknowledged_writes" }[kind];
+    const isGuaranteed = harm.total === 0 && standing(setting, property)?.guaranteed;
     return { value: harm.total, note: isGuaranteed ? GUARANTEED : harm.text.slice(harm.text.indexOf("in ")) };
   }
 
@@ -223,7 +224,7 @@ class Chooser {
       chart.onpick = (number) => this.choose(number);
       chart.choose(this.chosen.setting);
     }
-    const tradeOff = charts.find((chart) => chart.element.dataset.figure.startsWith("trade-off"));
+    const tradeOff = charts.find((chart) => /^(trade-off|quorums)/.test(chart.element.dataset.figure));
     if (tradeOff) this.verdict.after(tradeOff.element);
   }
 

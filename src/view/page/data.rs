@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 
 use crate::encoding::Encoded;
 use crate::results::error::{Cause, StoredError};
-use crate::results::reader::{Results, Row, RunFiles, SweepFiles, Table};
+use crate::results::reader::{Results, RunFiles, SweepFiles, Table};
 use crate::results::summaries::SummaryOfSweep;
 use crate::scenario::sweep::written_name;
 use crate::view::assumed_delays;
@@ -40,7 +40,7 @@ fn of_run(run: &RunFiles) -> Json {
 
 fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
     let table = |name: &str, table: &Table| rows(&sweep.path.join(name), table);
-    Ok(json!({
+    let mut data = json!({
         "kind": "sweep",
         "name": sweep.values.scenario,
         "title": "sweep",
@@ -48,20 +48,20 @@ fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
         "has_step_expectations": sweep.values.has_step_expectations,
         "assumed_delays": assumed_delays(&sweep.values.assumed_delays(), usize::MAX),
         "cases": cases(&sweep.values, sweep.origin.is_choice()),
-        "summary": sweep.values.encode(),
         "manifest": sweep.origin.encode(),
         "scenario": sweep.scenario,
         "axis_names": sweep.values.axes.iter().map(|axis| (&axis.name[..], written_name(&axis.name))).collect::<Json>(),
         "runs": sweep.runs.rows().count(),
         "counts": counts(sweep),
         "succeeded": succeeded(sweep),
-        "tables": {
-            "settings": table("summary.csv", &sweep.settings)?,
-            "windows": table("windows.csv", &sweep.windows)?,
-            "staleness": table("staleness.csv", &sweep.staleness)?,
-            "differences": table("differences.csv", &sweep.differences)?,
-        },
-    }))
+    });
+    // The macro would copy these large values.
+    data["summary"] = sweep.values.encode();
+    data["tables"]["settings"] = table("summary.csv", &sweep.settings)?;
+    data["tables"]["windows"] = table("windows.csv", &sweep.windows)?;
+    data["tables"]["staleness"] = table("staleness.csv", &sweep.staleness)?;
+    data["tables"]["differences"] = table("differences.csv", &sweep.differences)?;
+    Ok(data)
 }
 
 /// The table of cases in the words of the terminal, and all its rows if it leaves any out.
@@ -114,6 +114,6 @@ fn rows(place: &Path, table: &Table) -> Result<Json, StoredError> {
     if !table.has("setting") {
         return Err(Cause::NoColumn("setting").at_line(place, 1));
     }
-    let cells = |row: Row<'_>| table.header().iter().map(|column| row.text(column).to_string()).collect::<Vec<_>>();
-    Ok(json!({ "header": table.header(), "rows": table.rows().map(cells).collect::<Vec<_>>() }))
+    let rows: Json = table.rows().map(|row| row.texts().collect::<Json>()).collect();
+    Ok(Json::from_iter([("header", json!(table.header())), ("rows", rows)]))
 }

@@ -228,7 +228,7 @@ function figures(chooser) {
   const element = document.getElementById("figures");
   const charts = [...element.querySelectorAll("figure")].map((figure) => (figure.classList.contains("scorecard") ? new Scorecard(figure) : new Chart(figure)));
   if (chooser) chooser.show(charts);
-  element.firstElementChild.after(el("p", { class: "hint" }, "Hover over a point for its values, drag to zoom, double-click to reset. Click a series name to hide it. Keyboard: arrows, +, − and 0."));
+  element.firstElementChild.after(el("p", { class: "hint" }, "Hover over a point for its values. In a chart with buttons, drag to zoom, double-click to reset. Click a series name to hide it. Keyboard: arrows, +, − and 0."));
   return element;
 }
 
@@ -272,7 +272,7 @@ function settingsTable(sweep, chooser) {
     value: (setting) => sweep.total(setting, kind).value,
     cell: (setting) => {
       const harm = sweep.harm(setting, kind);
-      const note = harm && `in ${plain(harm.runs_with)} of ${plain(harm.runs)} runs${harm.total === 0 ? ` (≤ ${percent(Number(harm.high.toPrecision(3)))})` : ""}`;
+      const note = harm && `in ${plain(harm.runs_with)} of ${plain(harm.runs)} runs${sweep.total(setting, kind).note === GUARANTEED ? " (never)" : harm.total === 0 ? ` (≤ ${percent(Number(harm.high.toPrecision(3)))})` : ""}`;
       return el("td", { class: "number", "data-harm": kind }, shown(harm && harm.total, "plain"), harm && el("span", { class: "note", title: harm.text }, note));
     },
   });

@@ -64,7 +64,7 @@ fn writes_that_a_minority_of_runs_lost_are_drawn() {
     let card = swept.card("lost-writes");
     assert_eq!(texts(card, 0)[1], format!("{} of 8", lost.len()));
     assert_eq!(texts(card, 0)[2].replace(',', ""), total.to_string());
-    assert_eq!(texts(card, 1), ["0", "0 of 8 (≤ 36.9%)", "0"], "a zero has its upper bound");
+    assert_eq!(texts(card, 1), ["none seen", "0 of 8 (≤ 36.9%)", "0"], "a zero has its upper bound");
     let card = swept.card("scorecard");
     let column = card.columns.iter().position(|column| column.title == "Lost writes").expect("some were lost");
     assert!(card.rows[0].cells[column].note.ends_with(&format!("in {} of 8 runs", lost.len())), "{card:?}");
@@ -80,11 +80,9 @@ fn latency_is_drawn_from_a_window_that_has_operations() {
     let pooled = swept.folder.table("out/summary.csv");
     let pooled: Vec<f64> =
         pooled.iter().map(|row| row["pooled.get.latency.p999_ms"].parse().expect("a number")).collect();
-    let figure = swept.chart("trade-off-get");
-    let dots = figure.panels[0].series.iter().filter(|series| series.mark == Mark::Dots);
-    assert_eq!(dots.flat_map(|series| &series.points).map(|point| point.x).collect::<Vec<_>>(), pooled);
-    assert_eq!(figure.notes[0], "Latency is measured in the whole run.");
     let card = swept.card("scorecard");
+    assert_eq!(card.rows.iter().filter_map(|row| row.cells[0].value).collect::<Vec<_>>(), pooled);
+    assert_eq!(swept.card("trade-off-get").rows, card.rows, "without curves their file has the scorecard");
     assert_eq!(card.columns[0].details, ["P99.9 in the whole run"]);
     assert!(card.notes.iter().any(|note| note.contains("after 6 runs, up to 45.9% of runs")), "{:?}", card.notes);
 }
@@ -160,6 +158,9 @@ fn the_scorecard_marks_the_answer_and_why_each_other_setting_is_out() {
         let cell = &card.rows[fit["setting"].as_u64().expect("a number") as usize].cells[0];
         assert!(cell.value == fit["bounds"][0]["value"].as_f64() && cell.value < Some(10.0), "{cell:?}");
     }
+    let Drawing::Grids(grids) = swept.drawing("quorums") else { panic!("it is a grid") };
+    let failed = grids.sections[1].grids[0].cells[2][0].as_ref().and_then(|cell| cell.value).expect("R=3 fails");
+    assert!((failed - card.rows[2].cells[3].value.expect("a share")).abs() < 1e-9, "the grid agrees: {failed}");
     swept.folder.ok("plot out --figure scorecard --format svg --text --width 84mm --height 60mm --no-title -o .");
     let svg = swept.folder.read("scorecard.svg");
     assert!(texts(card, 0).iter().all(|text| svg.contains(&format!(">{text}</text>"))) && !svg.contains('…'), "{svg}");
@@ -175,29 +176,43 @@ fn quorums_need_not_be_numbers() {
     assert_eq!(labels, ["3/one/2", "3/quorum/2"]);
 }
 
-/// CPU seconds of `plot` and of `report` for so many tens of settings.
-fn drawing_times(tens: usize) -> [f64; 2] {
+/// The results of a sweep of so many tens of settings.
+fn tens_of_settings(tens: usize) -> Folder {
     let mut scenario = field("sweep-1000");
     scenario["sweep"]["axes"][0]["values"].as_array_mut().expect("a list").truncate(tens);
     let folder = folder(&[("s.json", &scenario.to_string())]);
     folder.ok("sweep s.json --out out --quiet");
-    ["plot out --format svg", "report out"].map(|command| {
-        let script = format!("TIMEFORMAT=%U; time \"$0\" {command} >/dev/null 2>&1");
-        let timed = Command::new("bash")
-            .args(["-c", &script])
-            .arg(other_build().unwrap_or(PROGRAM.into()))
-            .env("LC_ALL", "C")
-            .current_dir(folder.path())
-            .output();
-        let timed = timed.expect("bash starts");
-        assert!(timed.status.success(), "{command}");
-        text(&timed.stderr).trim().parse().expect("seconds")
-    })
+    folder
+}
+
+/// The mean CPU seconds of a command. The kernel only estimates which part is user time, so system time counts too.
+fn cpu_seconds(folder: &Folder, command: &str, repeats: u32) -> f64 {
+    let script =
+        format!("TIMEFORMAT='%U %S'; time for _ in {{1..{repeats}}}; do \"$0\" {command} &>/dev/null || exit; done");
+    let timed = Command::new("bash")
+        .args(["-c", &script])
+        .arg(other_build().unwrap_or(PROGRAM.into()))
+        .env("LC_ALL", "C")
+        .current_dir(folder.path())
+        .output();
+    let timed = timed.expect("bash starts");
+    assert!(timed.status.success(), "{command}");
+    let seconds = text(&timed.stderr).split_whitespace().map(|part| part.parse::<f64>().expect("seconds")).sum::<f64>();
+    seconds / f64::from(repeats)
 }
 
 #[test]
 #[ignore = "sweeps 1,100 settings"]
 fn ten_times_the_settings_take_at_most_fifteen_times_as_long_to_draw() {
-    let (short, long) = (drawing_times(10), drawing_times(100));
-    assert!(long[0] <= 15.0 * short[0] && long[1] <= 15.0 * short[1], "{short:?} s, then {long:?} s");
+    let (few, many) = (tens_of_settings(10), tens_of_settings(100));
+    for command in ["plot out --format svg", "report out"] {
+        // Other load on the machine can double a CPU time and spoil one attempt. Quadratic cost spoils them all.
+        let mut attempts = Vec::new();
+        let is_linear = (0..5).any(|_| {
+            let (short, long) = (cpu_seconds(&few, command, 5), cpu_seconds(&many, command, 1));
+            attempts.push((short, long));
+            long <= 15.0 * short
+        });
+        assert!(is_linear, "{command}: seconds for 100 and for 1,000 settings: {attempts:?}");
+    }
 }

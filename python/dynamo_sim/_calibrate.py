@@ -8,8 +8,8 @@ from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple, TypeAlias
 
 from . import _native
+from ._figures import Figure
 from ._play import Source, _jobs, _of, _stoppable, _value, _what
-from ._results import Figure
 from ._table import Table
 
 File: TypeAlias = str | os.PathLike[str]
@@ -151,6 +151,6 @@ def fit(
     what = _what(scenario, overrides, _of(seed))
     search = (free.split(",") if isinstance(free, str) else list(free), samples, budget)
     done = _stoppable(lambda stop: _native.fit(what, files, search, _jobs(jobs), stop))
-    text, with_range, summary, rows, title, svg = done
-    table, figure = Table(rows.encode(), ["series"]), Figure("fit", title, svg)
+    (text, with_range, summary, rows), drawing = done
+    table, figure = Table(rows.encode(), ["series"]), Figure._of(drawing)
     return Calibration(json.loads(text), json.loads(summary), table, figure, json.loads(with_range))

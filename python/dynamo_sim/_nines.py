@@ -9,8 +9,8 @@ from functools import cached_property
 from typing import Any
 
 from . import _native
+from ._figures import Figure, Figures
 from ._play import Source, _jobs, _of, _stoppable, _what
-from ._results import Figure, Figures
 from ._table import Table, is_integer, is_number
 
 
@@ -80,5 +80,5 @@ def nines(
     goal = (None if precision is None else str(precision), budget)
     place = None if out is None else (os.fspath(out), force)
     text, table, drawings, losses = _stoppable(lambda stop: _native.nines(what, goal, place, _jobs(jobs), stop))
-    figures = Figures((name, Figure(name, title, svg)) for name, title, svg in drawings)
+    figures = Figures((figure.name, figure) for figure in map(Figure._of, drawings))
     return Nines(json.loads(text), table, figures, [None if loss is None else json.loads(loss) for loss in losses])

@@ -16,25 +16,9 @@ from typing import Any, NamedTuple
 from . import _native
 from ._answer import Answer
 from ._errors import ExpectationError
+from ._figures import Figure as Figure
+from ._figures import Figures, Where, pairs
 from ._table import GUARD, Table, column_types, is_integer, is_number, numeric_columns
-
-
-class Figure(NamedTuple):
-    """A drawing, which a notebook shows."""
-
-    name: str
-    title: str
-    svg: str
-
-    def _repr_svg_(self) -> str:
-        return self.svg
-
-
-class Figures(dict[str, Figure]):
-    """Figures by name. There is none for what did not happen, such as stale reads."""
-
-    def __missing__(self, name: str) -> Figure:
-        raise KeyError(f"there is no figure {name}; these results have {', '.join(self)}")
 
 
 class Files(Mapping[str, bytes]):
@@ -116,7 +100,10 @@ class Result:
     def figures(self) -> dict[str, Figure]:
         """All figures by name: the drawings of `dynamo-sim plot`."""
         with self._saved() as directory:
-            return Figures({name: Figure(name, title, svg) for name, title, svg in _native.drawings(str(directory))})
+            return self._figures(_native.drawings(str(directory), None, [], None))
+
+    def _figures(self, drawings: list[_native.Drawing]) -> Figures:
+        return Figures({drawing.name(): Figure._of(drawing) for drawing in drawings})
 
     def page(self) -> str:
         """The HTML page of `dynamo-sim report`."""
@@ -198,6 +185,31 @@ def _flat(case: Mapping[str, Any]) -> dict[str, Any]:
     return row
 
 
+class _Request(NamedTuple):
+    """A figure of a sweep that can be built again. It holds the files, so that they last as long as the figure."""
+
+    files: Mapping[str, bytes]
+    directory: Path
+    choice: str | tuple[str, str, str | None]
+    where: Where | None = None
+    percentile: float | str | None = None
+
+    def draw(self, where: Where | None = None, percentile: float | str | None = None) -> _native.Drawing:
+        only = pairs({**(self.where or {}), **(where or {})})
+        percentile = self.percentile if percentile is None else percentile
+        if percentile is not None and not isinstance(self.choice, str):
+            raise ValueError("`percentile` does not go with `y`, which names its own")
+        found = _native.drawings(str(self.directory), self.choice, only, None if percentile is None else str(percentile))
+        if not found:
+            raise KeyError(f"these settings have no figure {self.choice}")
+        if len(found) > 1:
+            raise KeyError(f"choose one of {', '.join(drawing.name() for drawing in found)}")
+        return found[0]
+
+    def figure(self) -> Figure:
+        return Figure._of(self.draw(), self.draw)
+
+
 class Sweep(Result):
     """All settings of a scenario with all seeds. Its files lie in `directory`."""
 
@@ -212,6 +224,31 @@ class Sweep(Result):
     @contextmanager
     def _saved(self) -> Iterator[Path]:
         yield self.directory
+
+    def _figures(self, drawings: list[_native.Drawing]) -> Figures:
+        request = partial(_Request, self.files, self.directory)
+        figures = Figures({drawing.name(): Figure._of(drawing, request(drawing.name()).draw) for drawing in drawings})
+        figures._by_name = lambda name: request(name).figure()
+        return figures
+
+    def figure(
+        self,
+        name: str | None = None,
+        *,
+        y: str | None = None,
+        x: str | None = None,
+        by: str | None = None,
+        where: Where | None = None,
+        percentile: float | str | None = None,
+    ) -> Figure:
+        """One figure by its name, or the metric `y` against `x`. The options are those of `dynamo-sim plot`."""
+        if name is not None and (y, x, by) == (None, None, None):
+            request = _Request(self.files, self.directory, name, where, percentile)
+        elif name is None and y is not None and x is not None:
+            request = _Request(self.files, self.directory, (y, x, by), where, percentile)
+        else:
+            raise ValueError("give either the name of a figure, or `y` and `x`")
+        return request.figure()
 
     @cached_property
     def runs(self) -> Table:

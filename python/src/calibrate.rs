@@ -2,9 +2,10 @@
 
 use pyo3::prelude::*;
 
-use dynamo_sim::{Error, Finding, FitOptions, Import, ImportOptions, InputFile, Layout, Measurements, parse};
+use dynamo_sim::{Error, Finding, FitOptions, Import, ImportOptions, InputFile, Measurements, parse};
 
 use crate::error::detached;
+use crate::figures::Drawing;
 use crate::stop::Stop;
 use crate::what::What;
 
@@ -64,8 +65,8 @@ pub fn import_files(
     })
 }
 
-/// The best fit, the scenario with the range, the JSON and the CSV of `dynamo-sim fit`, and the title and the SVG of its
-/// figure; `None` if it was stopped.
+/// The best fit, the scenario with the range, the JSON and the CSV of `dynamo-sim fit`, and its figure;
+/// `None` if it was stopped.
 #[pyfunction]
 pub fn fit(
     py: Python<'_>,
@@ -74,7 +75,7 @@ pub fn fit(
     search: (Vec<String>, Option<u32>, Option<u32>),
     jobs: usize,
     stop: &Stop,
-) -> PyResult<Option<[String; 6]>> {
+) -> PyResult<Option<([String; 4], Drawing)>> {
     stop.work(py, jobs, |host| {
         let mut options = FitOptions::default();
         (options.free, options.samples) = (search.0, search.1.unwrap_or(options.samples));
@@ -84,6 +85,6 @@ pub fn fit(
             what.scenario()?.host(host).fit_with(&measured.iter().try_fold(Measurements::default(), add)?, &options)?;
         let (scenario, figure) = (fit.scenario_json(Some(what.directory()))?, fit.figure());
         let range = fit.range_json(Some(what.directory()))?;
-        Ok([scenario, range, fit.json(), fit.csv(), figure.title().into(), figure.svg(&Layout::default())?])
+        Ok(([scenario, range, fit.json(), fit.csv()], Drawing(figure)))
     })
 }

@@ -7,6 +7,7 @@
 mod ask;
 mod calibrate;
 mod error;
+mod figures;
 mod nines;
 mod plan;
 mod program;
@@ -15,7 +16,7 @@ mod what;
 
 use pyo3::prelude::*;
 
-use dynamo_sim::{Figure, Host, Layout, Results, Threads};
+use dynamo_sim::{Host, Results, Threads};
 
 use error::detached;
 
@@ -27,6 +28,8 @@ mod _native {
     use super::ask::{check, drills, prediction, shrunk, traced};
     #[pymodule_export]
     use super::calibrate::{fit, import_files};
+    #[pymodule_export]
+    use super::figures::{Drawing, drawings};
     #[pymodule_export]
     use super::nines::estimate;
     #[pymodule_export]
@@ -58,14 +61,6 @@ mod _native {
     #[pyfunction]
     fn schema() -> String {
         dynamo_sim::schema()
-    }
-
-    /// Name, title and SVG of each figure of the results in a directory.
-    #[pyfunction]
-    fn drawings(py: Python<'_>, directory: &str) -> PyResult<Vec<(String, String, String)>> {
-        let drawing =
-            |figure: &Figure| Ok((figure.name().into(), figure.title().into(), figure.svg(&Layout::default())?));
-        detached(py, || Results::open(directory)?.figures()?.iter().map(drawing).collect())
     }
 
     /// The HTML page of the results in a directory.

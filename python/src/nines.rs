@@ -4,13 +4,14 @@ use std::path::PathBuf;
 
 use pyo3::prelude::*;
 
-use dynamo_sim::{Error, Existing, Figure, Layout, Scenario, parse};
+use dynamo_sim::{Existing, Scenario, parse};
 
+use crate::figures::Drawing;
 use crate::stop::Stop;
 use crate::what::What;
 
-/// JSON, CSV, the name, title and SVG of each figure, and the likeliest loss of each setting.
-type Estimates = (String, Vec<u8>, Vec<(String, String, String)>, Vec<Option<String>>);
+/// JSON, CSV, the figures, and the likeliest loss of each setting.
+type Estimates = (String, Vec<u8>, Vec<Drawing>, Vec<Option<String>>);
 
 /// Does what `dynamo-sim nines` does. `goal` is the precision and the budget; `out` is a directory to write into, and
 /// whether to overwrite it. Returns `None` if it was stopped.
@@ -32,9 +33,7 @@ pub fn estimate(
             Some((path, false)) => scenario.nines_into(Some(&path), Existing::Refuse)?.0,
             None => scenario.nines()?,
         };
-        let drawing =
-            |figure: &Figure| Ok((figure.name().into(), figure.title().into(), figure.svg(&Layout::default())?));
-        let figures = nines.figures().iter().map(drawing).collect::<Result<_, Error>>()?;
+        let figures = nines.figures().into_iter().map(Drawing).collect();
         let losses = nines.settings().map(|setting| setting.likeliest_loss_with_files_in(what.directory())).collect();
         Ok((nines.json(), nines.csv(), figures, losses))
     })

@@ -1,0 +1,99 @@
+//! Figures, which the Python half draws again with other options.
+
+use std::path::PathBuf;
+
+use pyo3::prelude::*;
+
+use dynamo_sim::{Error, Figure, FigureChoice, FigureEdits, FigureScope, InputFile, Layout, Results, write_file};
+
+use crate::error::detached;
+
+#[pyclass(frozen)]
+pub struct Drawing(pub Figure);
+
+/// The options of `plot` that change a figure after it is built.
+#[derive(FromPyObject)]
+#[pyo3(from_item_all)]
+struct Options {
+    width: Option<String>,
+    height: Option<String>,
+    font_size: Option<String>,
+    title: bool,
+    text: bool,
+    rename: Vec<String>,
+    x_axis: Option<String>,
+    y_axis: Option<String>,
+    references: Vec<PathBuf>,
+}
+
+impl Options {
+    fn layout(&self) -> Result<Layout, Error> {
+        let length = |text: &Option<String>| text.as_deref().map(Layout::length).transpose();
+        let mut layout = Layout::default();
+        (layout.width, layout.height) = (length(&self.width)?, length(&self.height)?);
+        (layout.font_size, layout.no_title, layout.keep_text) = (length(&self.font_size)?, !self.title, self.text);
+        Ok(layout)
+    }
+
+    fn edits(self) -> Result<FigureEdits, Error> {
+        let mut edits = FigureEdits::default();
+        (edits.rename, edits.x_axis, edits.y_axis) = (self.rename, self.x_axis, self.y_axis);
+        edits.references = self.references.iter().map(InputFile::load).collect::<Result<_, _>>()?;
+        Ok(edits)
+    }
+}
+
+#[pymethods]
+impl Drawing {
+    fn name(&self) -> &str {
+        self.0.name()
+    }
+
+    /// Its title, SVG, caption and CSV.
+    fn parts(&self, py: Python<'_>) -> PyResult<(&str, String, String, Vec<u8>)> {
+        let figure = &self.0;
+        detached(py, || Ok((figure.title(), figure.svg(&Layout::default())?, figure.caption(), figure.csv())))
+    }
+
+    /// Writes it as `pdf`, `png`, `csv` or else SVG, and returns what to know about the options.
+    fn save(&self, py: Python<'_>, path: PathBuf, format: &str, options: Options) -> PyResult<Vec<String>> {
+        detached(py, || {
+            let (mut figure, layout) = (self.0.clone(), options.layout()?);
+            let notices = options.edits()?.apply([&mut figure])?;
+            let bytes = match format {
+                "pdf" => figure.pdf(&layout)?,
+                "png" => figure.png(&layout)?,
+                "csv" => figure.csv(),
+                _ => figure.svg(&layout)?.into_bytes(),
+            };
+            write_file(path, bytes)?;
+            Ok(notices)
+        })
+    }
+}
+
+/// The name of a figure, or y, x and the axis of the lines.
+#[derive(FromPyObject)]
+pub enum Choice {
+    Named(String),
+    Metric(String, String, Option<String>),
+}
+
+/// The chosen figures of the results in a directory, or all.
+#[pyfunction]
+pub fn drawings(
+    py: Python<'_>,
+    directory: &str,
+    choice: Option<Choice>,
+    only: Vec<(String, String)>,
+    percentile: Option<String>,
+) -> PyResult<Vec<Drawing>> {
+    let choice = match choice {
+        None => FigureChoice::All,
+        Some(Choice::Named(name)) => FigureChoice::Named(vec![name]),
+        Some(Choice::Metric(y, x, by)) => FigureChoice::Metric { y, x, by },
+    };
+    let mut scope = FigureScope::default();
+    (scope.only, scope.percentile) = (only, percentile);
+    detached(py, || Ok(Results::open(directory)?.figures_with(&choice, &scope)?.into_iter().map(Drawing).collect()))
+}

@@ -1,0 +1,67 @@
+"""Figures as tables and as files."""
+
+import pickle
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+import dynamo_sim as ds
+
+QUORUMS = {
+    "version": 1,
+    "duration": "1s",
+    "cluster": {"nodes": 3, "versioning": "dotted", "replication": {"quorum": "strict"}},
+    "network": {"within_region": {"exponential": {"mean": "5ms"}}, "client": "0s"},
+    "clients": [{"name": "users", "arrival": {"open": {"rate": "500/s"}}, "keys": {"uniform": {"count": 3}}}],
+    "sweep": {"axes": [{"name": name, "path": f"cluster.replication.{name}", "values": [1, 2, 3]} for name in "rw"]},
+}
+
+
+@pytest.fixture(scope="module")
+def sweep() -> ds.Sweep:
+    return ds.sweep(QUORUMS, seeds=2)
+
+
+def test_the_data_of_a_figure_joins_marks_with_their_settings(sweep: ds.Sweep) -> None:
+    stale = sweep.settings["harms.stale_reads.fraction"]
+    for figure in (sweep.figures["trade-off"], sweep.figure(y="harms.stale_reads.fraction", x="r")):
+        assert len(figure.data) >= 9
+        for row in figure.data:
+            assert row["y"] == stale[row["setting"]]
+            assert row["overlap"] == row["guaranteed"] == (row["r"] + row["w"] > 3)
+    assert set(sweep.figure("quorums", where={"w": [1, 3]}).data["w"]) == {1, 3}
+
+
+def test_a_saved_figure_is_that_of_the_command_line(sweep: ds.Sweep, tmp_path: Path) -> None:
+    bound = tmp_path / "bound.csv"
+    bound.write_text("series,x,y\nbound,1,1%\nbound,50,1%\n")
+    saved = sweep.figures["trade-off"].save(
+        tmp_path / "own.pdf",
+        width="84mm",
+        title=False,
+        where={"w": 1},
+        percentile=50,
+        rename={"W=1": "ONE"},
+        y_axis="log",
+        reference=bound,
+    )
+    options = "--width 84mm --no-title --where w=1 --percentile 50 --rename W=1=ONE --y-axis log --reference bound.csv"
+    command = [sys.executable, "-m", "dynamo_sim", "plot", sweep.directory, "--figure", "trade-off", "--format", "pdf"]
+    subprocess.run([*command, "-o", ".", *options.split()], cwd=tmp_path, check=True)
+    assert saved.read_bytes() == (tmp_path / "trade-off.pdf").read_bytes()
+    with pytest.raises(ValueError, match="must end in"):
+        sweep.figures["trade-off"].save(tmp_path / "own.eps")
+
+
+def test_a_figure_is_still_a_tuple_that_can_be_pickled(sweep: ds.Sweep) -> None:
+    figure = sweep.figures["trade-off-get"]
+    copy = pickle.loads(pickle.dumps(sweep.figures))[figure.name]
+    assert copy == ds.Figure(*figure) == (figure.name, figure.title, figure.svg)
+    assert list(copy.data) == list(figure.data)
+
+
+def test_a_figure_of_few_reads_is_drawn_if_it_is_asked_for(sweep: ds.Sweep) -> None:
+    assert "visibility" not in sweep.figures
+    assert "write_then_read" in sweep.figures["visibility"].caption

@@ -22,9 +22,11 @@ keep() {
 # The figures of the README, from the commands that the README shows. README_RESULTS names a folder that has their results already.
 figure() {
   if [ -z "${README_RESULTS:-}" ]; then eval "$(sed -n 's/^\$ \(cargo run --release -- choose nrw-tradeoff .*\)/\1/p' README.md) --force"; fi
-  cargo run --release --quiet -- plot "${README_RESULTS:-results}/nrw-tradeoff/choose" --figure scorecard --format svg --out "$work/figures" >/dev/null
-  mv "$work/figures/choose-scorecard.svg" "$work/scorecard.svg"
-  keep "$work/scorecard.svg"
+  cargo run --release --quiet -- plot "${README_RESULTS:-results}/nrw-tradeoff/choose" --figure trade-off,scorecard --format svg --out "$work/figures" >/dev/null
+  for name in trade-off scorecard; do
+    mv "$work/figures/choose-$name.svg" "$work/$name.svg"
+    keep "$work/$name.svg"
+  done
   if [ -z "${README_RESULTS:-}" ]; then
     cargo run --release --quiet -- import scenarios/cluster/* --level local_quorum --out "$work/cluster.json" >/dev/null
     cargo run --release --quiet -- drill "$work/cluster.json" --force

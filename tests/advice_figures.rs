@@ -1,6 +1,6 @@
 //! What the figures of a sweep say: its harms, its answer and its curve; and what they cost to draw.
 
-#![allow(clippy::disallowed_methods, reason = "a shell measures the program's CPU time")]
+#![allow(clippy::disallowed_methods, reason = "valgrind counts the program's instructions")]
 
 use std::process::Command;
 
@@ -176,43 +176,32 @@ fn quorums_need_not_be_numbers() {
     assert_eq!(labels, ["3/one/2", "3/quorum/2"]);
 }
 
-/// The results of a sweep of so many tens of settings.
-fn tens_of_settings(tens: usize) -> Folder {
+/// The instructions of `plot` and of `report` for so many tens of settings. Unlike a time, they do not depend on other load.
+fn drawing_costs(tens: usize) -> [f64; 2] {
     let mut scenario = field("sweep-1000");
     scenario["sweep"]["axes"][0]["values"].as_array_mut().expect("a list").truncate(tens);
     let folder = folder(&[("s.json", &scenario.to_string())]);
     folder.ok("sweep s.json --out out --quiet");
-    folder
-}
-
-/// The mean CPU seconds of a command. The kernel only estimates which part is user time, so system time counts too.
-fn cpu_seconds(folder: &Folder, command: &str, repeats: u32) -> f64 {
-    let script =
-        format!("TIMEFORMAT='%U %S'; time for _ in {{1..{repeats}}}; do \"$0\" {command} &>/dev/null || exit; done");
-    let timed = Command::new("bash")
-        .args(["-c", &script])
-        .arg(other_build().unwrap_or(PROGRAM.into()))
-        .env("LC_ALL", "C")
-        .current_dir(folder.path())
-        .output();
-    let timed = timed.expect("bash starts");
-    assert!(timed.status.success(), "{command}");
-    let seconds = text(&timed.stderr).split_whitespace().map(|part| part.parse::<f64>().expect("seconds")).sum::<f64>();
-    seconds / f64::from(repeats)
+    ["plot out --format svg", "report out"].map(|command| {
+        let counted = Command::new("valgrind")
+            .args(["--tool=cachegrind", "--cache-sim=no", "--cachegrind-out-file=counts"])
+            .arg(other_build().unwrap_or(PROGRAM.into()))
+            .args(command.split(' '))
+            .current_dir(folder.path())
+            .output();
+        assert!(counted.expect("valgrind starts").status.success(), "{command}");
+        let counts = folder.read("counts");
+        counts.lines().find_map(|line| line.strip_prefix("summary:")?.trim().parse().ok()).expect("a total")
+    })
 }
 
 #[test]
-#[ignore = "sweeps 1,100 settings"]
-fn ten_times_the_settings_take_at_most_fifteen_times_as_long_to_draw() {
-    let (few, many) = (tens_of_settings(10), tens_of_settings(100));
-    for command in ["plot out --format svg", "report out"] {
-        // Other load on the machine can double a CPU time and spoil one attempt. Quadratic cost spoils them all.
-        let mut attempts = Vec::new();
-        let is_linear = (0..5).any(|_| {
-            let (short, long) = (cpu_seconds(&few, command, 5), cpu_seconds(&many, command, 1));
-            attempts.push((short, long));
-            long <= 15.0 * short
-        });
-        assert!(is_linear, "{command}: seconds for 100 and for 1,000 settings: {attempts:?}");
+#[ignore = "needs valgrind"]
+fn a_further_setting_costs_no_more_to_draw_in_a_large_sweep() {
+    // Figures stop growing at 60 settings. Differences leave out their fixed cost, which would hide a quadratic one.
+    let [small, medium, large] = [7, 11, 22].map(drawing_costs);
+    for command in 0..2 {
+        let (early, late) = ((medium[command] - small[command]) / 40.0, (large[command] - medium[command]) / 110.0);
+        assert!(late <= 1.08 * early, "instructions for 70, 110 and 220 settings: {small:?}, {medium:?}, {large:?}");
     }
 }

@@ -154,12 +154,11 @@ fn a_ci_system_reads_each_property_as_a_test_case() {
     let output = run(&["check", "own.json", "--seeds", "1..3", "--format", "junit", "--set", more], directory.path());
     let xml = text(&output.stdout);
     assert_eq!(status(&output), 1, "{xml}{}", text(&output.stderr));
-    assert!(
-        xml.starts_with("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites tests=\"4\" failures=\"1\""),
-        "{xml}"
-    );
+    assert!(xml.starts_with("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites "), "{xml}");
+    let cases = 4 + xml.matches("name=\"harm: ").count();
+    assert!(xml.contains(&format!("tests=\"{cases}\" failures=\"1\"")), "{xml}");
     let case = |name: &str| {
-        let from = xml.split(&format!("<testcase classname=\"own\" name=\"{name}\"")).nth(1).expect(name);
+        let from = xml.split(&format!("<testcase classname=\"own\" name=\"{name}\" time=\"0\"")).nth(1).expect(name);
         from.split("<testcase").next().expect("a text has a beginning")
     };
     assert!(case("ops.count above 0").starts_with("/>") && case("lists_are_distinct").starts_with("/>"), "{xml}");
@@ -177,7 +176,8 @@ fn a_junit_report_is_green_only_with_exit_status_0() {
         let output = run(&[&["check", "--format", "junit"], arguments].concat(), directory.path());
         let xml = text(&output.stdout);
         let (failures, errors) = (xml.matches("<failure ").count(), xml.matches("<error ").count());
-        let totals = format!("failures=\"{failures}\" errors=\"{errors}\" skipped=\"0\">");
+        let totals =
+            format!("failures=\"{failures}\" errors=\"{errors}\" skipped=\"{}\"", xml.matches("<skipped ").count());
         assert!(xml.matches(&totals).count() == 2 && xml.ends_with("</testsuites>\n"), "{xml}");
         (status(&output), failures > 0, errors > 0)
     };

@@ -143,6 +143,7 @@ fn the_screen_begins_with_the_harms_and_its_lines_work() {
     assert!(details.contains("periods_are_kept") && !details.contains("dots_unique"), "{details}");
     let junit = directory.ok(&format!("{command} --format junit"));
     assert!(junit.contains(r#"failures="0""#) && junit.contains(r#"<property name="lost_writes" value="in "#));
+    assert!(junit.contains(r#"<testcase classname="weak" name="harm: Lost writes in "#), "{junit}");
 
     let check = printed_json(&directory, "check weak.json --seeds 1..6");
     for seen in check["harms"].as_array().expect("it has harms") {

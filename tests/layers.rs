@@ -255,6 +255,7 @@ const STORED: &[&str] = &[
     "measure::wording::",
     "plot::",
     "results::cases::",
+    "results::changes::",
     "results::comparison::",
     "results::courses::",
     "results::error::",

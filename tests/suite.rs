@@ -15,6 +15,7 @@ mod choose;
 mod claims;
 mod command_line;
 mod common;
+mod compare;
 mod completions;
 mod contracts;
 mod cost;

@@ -14,6 +14,7 @@ from . import _native
 from ._answer import Answer, SettingFit
 from ._build import build
 from ._calibrate import Calibration, Finding, Imported, fit, import_files
+from ._compare import Changes, compare
 from ._errors import ClusterError, ExpectationError, OutputError, Problem, ScenarioError, WorkerMismatchError
 from ._nines import Nines, nines
 from ._play import Source, check, choose, drill, predict, run, schema, shrink, sweep, trace, validate
@@ -24,6 +25,7 @@ __version__ = _native.program().split()[1]
 __all__ = [
     "Answer",
     "Calibration",
+    "Changes",
     "Check",
     "ClusterError",
     "ExpectationError",
@@ -47,6 +49,7 @@ __all__ = [
     "build",
     "check",
     "choose",
+    "compare",
     "drill",
     "fit",
     "import_files",

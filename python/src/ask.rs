@@ -1,10 +1,12 @@
-//! `check`, `drill`, `predict`, `shrink` and `trace`: what the command line prints as JSON, or `None` after a stop.
+//! `check`, `compare`, `drill`, `predict`, `shrink` and `trace`: what the command line prints as JSON, or `None` after a stop.
 
 use std::ops::ControlFlow;
 
 use pyo3::prelude::*;
 
-use dynamo_sim::{CheckOptions, Comparison, PredictOptions, ScenarioSize, ShrinkOptions, parse};
+use dynamo_sim::{
+    CheckOptions, CompareOptions, Comparison, PredictOptions, Results, ScenarioSize, ShrinkOptions, parse,
+};
 
 use crate::error::{detached, exception};
 use crate::stop::Stop;
@@ -16,6 +18,17 @@ pub fn check(py: Python<'_>, what: What, as_is: bool, jobs: usize, stop: &Stop) 
     let mut options = CheckOptions::default();
     options.as_is = as_is;
     stop.work(py, jobs, |host| Ok(what.scenario()?.host(host).check_with(&options)?.json()))
+}
+
+/// What `dynamo-sim compare` prints as JSON, text, Markdown and JUnit.
+#[pyfunction]
+pub fn compare(py: Python<'_>, old: &str, new: &str, tolerance: Option<&str>) -> PyResult<[String; 4]> {
+    detached(py, || {
+        let mut options = CompareOptions::default();
+        options.tolerance = tolerance.map_or(Ok(options.tolerance), parse::share)?;
+        let changes = Results::open(old)?.compare_with(&Results::open(new)?, &options)?;
+        Ok([changes.json(), changes.details(100), changes.markdown(), changes.junit()])
+    })
 }
 
 /// The name and the text of the scenario that `dynamo-sim drill --write` writes.

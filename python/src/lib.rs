@@ -25,7 +25,7 @@ mod _native {
     use super::*;
 
     #[pymodule_export]
-    use super::ask::{check, drills, prediction, shrunk, traced};
+    use super::ask::{check, compare, drills, prediction, shrunk, traced};
     #[pymodule_export]
     use super::calibrate::{fit, import_files};
     #[pymodule_export]

@@ -15,7 +15,7 @@ use crate::results::files::pretty;
 use crate::scenario::json::Node;
 use crate::scenario::swarm::{Additions, Swarm};
 use crate::view::check::Report;
-use crate::view::junit::{junit_of_error, junit_with_harms};
+use crate::view::ci;
 use crate::view::seeds as report;
 
 /// Options of [`Scenario::check_with`].
@@ -215,12 +215,17 @@ impl Check {
 
     /// JUnit XML for CI systems, with a test case for each property and expectation.
     pub fn junit(&self) -> String {
-        self.shown(junit_with_harms)
+        self.shown(ci::check::junit_with_harms)
+    }
+
+    /// Markdown for a pull request, with the verdict first.
+    pub fn markdown(&self) -> String {
+        self.shown(ci::check::markdown)
     }
 
     /// JUnit XML for a check that could not be carried out. A CI system would ignore an empty report.
     pub fn junit_of_error(scenario: &str, reason: &str) -> String {
-        junit_of_error(scenario, reason)
+        ci::junit_of_error(scenario, "check", reason)
     }
 
     fn shown<T>(&self, show: impl FnOnce(&Report<'_>) -> T) -> T {

@@ -2,6 +2,7 @@
 
 mod check;
 mod choose;
+mod compare;
 #[cfg(feature = "cli")]
 mod cost;
 mod drills;
@@ -54,6 +55,7 @@ pub use crate::protocol::policy::{
     Evidence, FailureDetector, Load, Merge, PolicyContext, Replica, ReplicaSelection, Response, Sibling,
 };
 pub use crate::results::cases::{CaseAssumptions, CaseRow, CaseTable, StaleReads};
+pub use crate::results::changes::{Change, ChangeVerdict, Changes};
 pub use crate::results::files::OutputError;
 pub use crate::results::merge::Coverage;
 pub use crate::scenario::import::{Finding, ImportOptions};
@@ -61,7 +63,10 @@ pub use crate::scenario::numbers::Seeds;
 pub use crate::scenario::policies::{Parameters, Policies};
 pub use crate::scenario::source::Source;
 pub use crate::trace::Kind as EventKind;
+#[cfg(feature = "cli")]
+pub(crate) use crate::view::ci::{junit_of_error, markdown_of_error};
 pub use check::{Check, CheckOptions, FailingRun};
+pub use compare::CompareOptions;
 pub use drills::Drills;
 #[cfg(feature = "cli")]
 pub use dry_run::DryRun;

@@ -227,6 +227,30 @@ impl Results {
         }
     }
 
+    /// Markdown for a pull request, with the verdict first.
+    #[cfg(feature = "cli")]
+    pub fn markdown(&self) -> String {
+        self.for_ci().markdown()
+    }
+
+    /// JUnit XML for CI systems, with a test case for each expectation in each setting.
+    #[cfg(feature = "cli")]
+    pub fn junit(&self) -> String {
+        self.for_ci().junit()
+    }
+
+    #[cfg(feature = "cli")]
+    fn for_ci(&self) -> crate::view::ci::results::Report<'_> {
+        crate::view::ci::results::Report {
+            name: self.name(),
+            status: self.status(),
+            summary: &self.summary,
+            is_choice: self.manifest.is_choice(),
+            assumed_delays: self.assumed_delays(),
+            screen: anstream::adapter::strip_str(&self.text(100)).to_string(),
+        }
+    }
+
     /// What to know before believing the numbers.
     pub fn notices(&self) -> Vec<String> {
         match &self.summary {

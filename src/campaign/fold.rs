@@ -55,7 +55,7 @@ impl Cells {
     }
 
     /// Adds all values of another.
-    fn add(&mut self, other: &Cells) {
+    pub(crate) fn add(&mut self, other: &Cells) {
         // After a few runs nearly all cells are there.
         let known = self.cells.len();
         for &(cell, count) in &other.cells {

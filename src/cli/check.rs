@@ -2,37 +2,28 @@
 
 use super::host::{Display, Terminal};
 use super::out::{Stop, print_data, say};
-use super::{CheckArguments, CheckFormat, load};
+use super::{CheckArguments, VerdictFormat, load};
 use crate::wording::{counted, duration};
-use crate::{Check, CheckOptions, Listing, Scenario};
+use crate::{CheckOptions, Listing, Scenario};
 
 /// Checks a scenario, or the built-in profile.
 pub(super) fn check(arguments: &CheckArguments) -> Result<u8, Stop> {
     let file = arguments.file.as_deref().unwrap_or(Scenario::PROFILE);
-    check_file(file, arguments).inspect_err(|stop| {
-        // If this report cannot be printed either, the first error is the one to tell.
-        if arguments.format == CheckFormat::Junit {
-            let why = anstream::adapter::strip_str(&stop.why).to_string();
-            let _ = print_data(Check::junit_of_error(file, &why).as_bytes());
-        }
-    })
-}
-
-fn check_file(file: &str, arguments: &CheckArguments) -> Result<u8, Stop> {
     let scenario = load::open(file, &arguments.set, arguments.seeds)?;
     let options = CheckOptions { as_is: arguments.as_is, fail_fast: arguments.fail_fast.map(u64::from) };
     // The screen of a file begins with its harms, which are known only at the end.
-    let is_streamed = arguments.format == CheckFormat::Text && file == Scenario::PROFILE;
+    let is_streamed = arguments.format == VerdictFormat::Text && file == Scenario::PROFILE;
     let display = if is_streamed { Display::FailingSeeds } else { Display::Progress };
     #[expect(clippy::disallowed_types, reason = "people want to know how fast it is")]
     let start = std::time::Instant::now();
     let check =
         Terminal::new(arguments.jobs.count, display).with(scenario, |scenario| scenario.check_with(&options))?;
     let text = match arguments.format {
-        CheckFormat::Text if arguments.details => check.details(),
-        CheckFormat::Text => check.text(),
-        CheckFormat::Json => check.json(),
-        CheckFormat::Junit => check.junit(),
+        VerdictFormat::Text if arguments.details => check.details(),
+        VerdictFormat::Text => check.text(),
+        VerdictFormat::Json => check.json(),
+        VerdictFormat::Junit => check.junit(),
+        VerdictFormat::Markdown => check.markdown(),
     };
     let status = print_data(text.as_bytes()).map_or_else(Stop::say, |_| check.status().exit_code());
     let (seconds, count, events) = (start.elapsed().as_secs_f64(), check.seed_count(), check.event_count());

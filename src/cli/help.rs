@@ -8,7 +8,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Your cluster", &["import", "fit", "drill"]),
     ("Runs", &["run", "sweep", "choose", "merge", "predict", "nines"]),
     ("Results", &["plot", "report"]),
-    ("Tests", &["check", "shrink", "history"]),
+    ("Tests", &["check", "compare", "shrink", "history"]),
     ("One run in detail", &["trace", "replay"]),
     ("Other", &["completions", "help"]),
 ];
@@ -69,6 +69,14 @@ Examples:
   dynamo-sim check                                       random clusters, faults
   dynamo-sim check mine.json --seeds 1..200              a file, with random faults
   dynamo-sim check mine.json --format junit > check.xml  for a CI system";
+
+pub(super) const COMPARE: &str = "\
+Examples:
+  dynamo-sim sweep mine.json --seeds 80 -o old
+  dynamo-sim sweep mine.json --seeds 80 -o new --set cluster.replication.r=1
+  dynamo-sim compare old new
+
+Exit status: 1 if anything is worse, otherwise 3 if anything is undecided, otherwise 0.";
 
 pub(super) const PLOT: &str = "\
 Examples:

@@ -6,6 +6,7 @@
 
 mod check;
 mod choose;
+mod compare;
 mod completions;
 mod drill;
 mod example;
@@ -111,6 +112,9 @@ enum Command {
     /// Check properties over many seeds with random faults
     #[command(after_help = help::CHECK)]
     Check(CheckArguments),
+    /// Tell whether new results are worse than old ones
+    #[command(after_help = help::COMPARE)]
+    Compare(compare::CompareArguments),
     /// Reduce a failing run to the smallest scenario with the same failure
     Shrink(shrink::ShrinkArguments),
     /// Draw figures from the files of results
@@ -166,17 +170,23 @@ enum Format {
     Json,
     /// As runs.csv
     Csv,
+    /// JUnit XML for CI systems
+    Junit,
+    /// Markdown for a pull request or the summary of a job
+    Markdown,
 }
 
-/// How `check` prints.
+/// How `check` and `compare` print.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
-enum CheckFormat {
+enum VerdictFormat {
     /// Human-readable text
     Text,
     /// JSON
     Json,
-    /// JUnit XML for CI systems: a test case for each property and expectation
+    /// JUnit XML for CI systems
     Junit,
+    /// Markdown for a pull request or the summary of a job
+    Markdown,
 }
 
 #[derive(Debug, clap::Args)]
@@ -195,8 +205,8 @@ struct CheckArguments {
     #[arg(long, requires = "file")]
     as_is: bool,
     /// Format of standard output
-    #[arg(long, value_enum, default_value_t = CheckFormat::Text)]
-    format: CheckFormat,
+    #[arg(long, value_enum, default_value_t = VerdictFormat::Text)]
+    format: VerdictFormat,
     /// Also print every setting and failing seed, the table of properties and the coverage points
     #[arg(long)]
     details: bool,
@@ -315,8 +325,8 @@ pub fn main_with(arguments: impl IntoIterator<Item = OsString>, launcher: Option
     }
     stop::on_signals();
     panics::on_panics();
-    let mut matches = help::grouped(Arguments::command()).get_matches_from(arguments);
-    let arguments = Arguments::from_arg_matches_mut(&mut matches).unwrap_or_else(|error| error.exit());
+    let matches = help::grouped(Arguments::command()).get_matches_from(arguments);
+    let arguments = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let limit = memory::Limit::of(arguments.max_memory);
     load::allow(limit.of_a_run());
     meter::start(move || limit.enforce());
@@ -324,12 +334,25 @@ pub fn main_with(arguments: impl IntoIterator<Item = OsString>, launcher: Option
     if let Some(notice) = arguments.mutant.as_deref().and_then(crate::plant_bug) {
         say(&notice);
     }
-    let status = panics::caught(|| dispatch(arguments.command).unwrap_or_else(Stop::say)).unwrap_or_else(|why| {
-        say(&Error::from_panic(&why).to_string());
-        FAILED
-    });
+    let bug = |why: String| Err(Stop { status: FAILED, why: Error::from_panic(&why).to_string() });
+    let ended = panics::caught(|| dispatch(arguments.command)).unwrap_or_else(bug);
+    let status = ended.inspect_err(|stop| report_to_ci(&matches, stop)).unwrap_or_else(Stop::say);
     meter::stop();
     status
+}
+
+/// Prints an error as a report, if one was asked for. A CI system would ignore an empty one.
+fn report_to_ci(matches: &clap::ArgMatches, stop: &Stop) {
+    let Some((command, arguments)) = matches.subcommand() else { return };
+    let given = |name: &str| arguments.try_get_raw(name).ok()??.next()?.to_str();
+    let report = match given("format") {
+        Some("junit") => crate::junit_of_error,
+        Some("markdown") => crate::markdown_of_error,
+        _ => return,
+    };
+    let name = given("file").or(given("new")).unwrap_or(Scenario::PROFILE);
+    // If this cannot be printed either, the first error is the one to tell.
+    let _ = print_data(report(name, command, &anstream::adapter::strip_str(&stop.why).to_string()).as_bytes());
 }
 
 fn dispatch(command: Command) -> Result<u8, Stop> {
@@ -346,6 +369,7 @@ fn dispatch(command: Command) -> Result<u8, Stop> {
         Command::Fit(arguments) => fit::fit(&arguments),
         Command::Drill(arguments) => drill::drill(&arguments),
         Command::Check(arguments) => check::check(&arguments),
+        Command::Compare(arguments) => compare::compare(&arguments),
         Command::Shrink(arguments) => shrink::shrink(&arguments),
         Command::Plot(arguments) => plot::plot(&arguments),
         Command::Validate { files, set, expand } => {

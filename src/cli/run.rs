@@ -47,6 +47,8 @@ pub(super) fn run(arguments: &RunArguments) -> Result<u8, Stop> {
         Format::Text => print_results(&run, &run.text(terminal_width())),
         Format::Json => print_file(&run, "summary.json"),
         Format::Csv => print_data(&run.csv()?),
+        Format::Junit => print_data(run.junit().as_bytes()),
+        Format::Markdown => print_data(run.markdown().as_bytes()),
     }?;
     Ok(run.status().exit_code())
 }

@@ -89,6 +89,11 @@ pub(super) fn simulate(plan: Plan, common: &Common, how: &How) -> Result<u8, Sto
 
 /// The same with another name for the default directory.
 pub(super) fn simulate_as(name: &str, plan: Plan, common: &Common, how: &How) -> Result<u8, Stop> {
+    if matches!(common.format, Format::Junit | Format::Markdown) && (how.dry_run || how.shard.is_some()) {
+        return refuse(
+            "--format: a dry run or a shard has no verdict to report; give it to the whole sweep or to `merge`",
+        );
+    }
     let host = host(common);
     let plan = plan.host(host.clone());
     let name = how.shard.map(Shard::pair).map_or(name.into(), |(number, of)| format!("shard-{number}-of-{of}"));
@@ -101,7 +106,7 @@ pub(super) fn simulate_as(name: &str, plan: Plan, common: &Common, how: &How) ->
             if how.shard.is_some() { plan.dry_run(how.shard, &clock) } else { plan.dry_run_into(destination, &clock) }?;
         return match common.format {
             Format::Json => print_data(planned.json(&path).as_bytes()),
-            Format::Text | Format::Csv => print_styled(&planned.text(&path)),
+            _ => print_styled(&planned.text(&path)),
         };
     }
     let Some(shard) = how.shard else {
@@ -152,6 +157,8 @@ pub(super) fn print(sweep: &Sweep, common: &Common) -> Result<u8, Stop> {
         Format::Text => print_results(sweep, &sweep.text(terminal_width())?),
         Format::Json => print_file(sweep, "summary.json"),
         Format::Csv => print_file(sweep, "runs.csv"),
+        Format::Junit => print_data(sweep.junit().as_bytes()),
+        Format::Markdown => print_data(sweep.markdown().as_bytes()),
     }?;
     Ok(sweep.status().exit_code())
 }

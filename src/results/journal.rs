@@ -8,6 +8,7 @@
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 mod codec;
+mod finished;
 mod format1;
 mod head;
 mod layout;
@@ -28,6 +29,7 @@ use crate::results::files::OutputError;
 use crate::results::provenance::{Build, Header, Provenance};
 pub use codec::Codec;
 use codec::{latencies_of, row_of};
+pub(crate) use finished::FinishedJournal;
 use head::{Format, Head, Schema};
 use layout::Layout;
 

@@ -2,6 +2,7 @@
 
 mod aside;
 pub(crate) mod cases;
+pub(crate) mod changes;
 pub mod command;
 pub(crate) mod comparison;
 pub(crate) mod courses;

@@ -132,7 +132,7 @@ impl Report<'_> {
         });
     }
 
-    fn headline(&self) -> Vec<String> {
+    pub(super) fn headline(&self) -> Vec<String> {
         let runs = counted(self.seeds.runs, "run");
         let verdict = match self.outcome.verdict {
             Status::Passed => "nothing that is asserted was violated",
@@ -315,7 +315,7 @@ impl Report<'_> {
     }
 }
 
-fn harm_lines(harm: &CheckHarm) -> Vec<String> {
+pub(super) fn harm_lines(harm: &CheckHarm) -> Vec<String> {
     let setting = if harm.setting.is_empty() { String::new() } else { format!(" with {}", harm.setting) };
     let (first, rest) = harm.kind.words().split_at(1);
     let among = match harm.kind {

@@ -3,13 +3,14 @@
 //! The views of a run or a sweep get its stored results and nothing else, so they cannot disagree.
 
 mod cases;
+mod changes;
 pub(crate) mod check;
+pub(crate) mod ci;
 pub mod figures;
 pub(crate) mod fit;
 mod html;
 #[cfg(feature = "cli")]
 pub(crate) mod import;
-pub mod junit;
 pub(crate) mod nines;
 mod numbers;
 pub mod page;
@@ -19,6 +20,11 @@ pub mod predict;
 pub mod seeds;
 #[cfg(feature = "cli")]
 pub(crate) mod terminal;
+
+/// The path of released versions.
+pub mod junit {
+    pub use super::ci::check::junit;
+}
 
 /// The sentence for results whose latencies rest on these delays, if there are any. It names so many at most.
 fn assumed_delays(paths: &[String], named: usize) -> Option<String> {

@@ -4,6 +4,7 @@
 
 mod answer;
 mod cases;
+mod changes;
 mod facts;
 mod harms;
 mod nines;
@@ -18,6 +19,7 @@ use comfy_table::{CellAlignment, Table, presets};
 
 use crate::check::Verdict;
 use crate::measure::wording::counted;
+pub use changes::changes;
 pub use nines::nines;
 pub use run::run;
 pub use sweep::sweep;

@@ -106,7 +106,7 @@ pub(super) fn successes(row: &Row, window: Option<&str>, op: MetricOp) -> Option
 }
 
 /// A harm in the whole run.
-pub(super) fn events(row: &Row, kind: HarmKind) -> Option<Events> {
+pub(crate) fn events(row: &Row, kind: HarmKind) -> Option<Events> {
     let (count, operations) = match kind {
         HarmKind::LostWrites => {
             let lost = row.number(&Metric::LostWrites)?;

@@ -1,0 +1,74 @@
+//! Whether new results are worse than old ones.
+
+use super::{Changes, Error, Results};
+use crate::encoding::Encoded;
+use crate::results::changes::Side;
+use crate::results::files::pretty;
+use crate::results::journal::FINISHED;
+use crate::view::ci;
+
+/// Options of [`Results::compare_with`].
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct CompareOptions {
+    /// The share by which one value must exceed the other to be worse or better; by default 0.05.
+    pub tolerance: f64,
+}
+
+impl Default for CompareOptions {
+    fn default() -> CompareOptions {
+        CompareOptions { tolerance: 0.05 }
+    }
+}
+
+impl Results {
+    /// What is worse or better in `new` than in these results. Nothing is simulated.
+    ///
+    /// # Errors
+    /// The two have no setting in common, or a file is damaged.
+    pub fn compare(&self, new: &Results) -> Result<Changes, Error> {
+        self.compare_with(new, &CompareOptions::default())
+    }
+
+    /// The same with options.
+    pub fn compare_with(&self, new: &Results, options: &CompareOptions) -> Result<Changes, Error> {
+        if !(0.0..=1.0).contains(&options.tolerance) {
+            return Err(Error::input("the tolerance must be from 0% to 100%, like 5% or 0.05"));
+        }
+        let journal =
+            |of: &Results| of.file_names().find(|name| *name == FINISHED).map(|name| of.file(name)).transpose();
+        let journals = [journal(self)?, journal(new)?];
+        let (old, new) =
+            (Side::new(self.tables()?, journals[0].as_deref())?, Side::new(new.tables()?, journals[1].as_deref())?);
+        Changes::of([&old, &new], options.tolerance).map_err(Error::input)
+    }
+}
+
+impl Changes {
+    /// What the command line prints, in this many columns, with ANSI styles.
+    #[cfg(feature = "cli")]
+    pub fn text(&self, width: usize) -> String {
+        crate::view::terminal::changes(self, crate::view::terminal::Extent::Answer, width)
+    }
+
+    /// The same with all rows and commands, as with `--details`.
+    #[cfg(feature = "cli")]
+    pub fn details(&self, width: usize) -> String {
+        crate::view::terminal::changes(self, crate::view::terminal::Extent::Details, width)
+    }
+
+    /// All fields, the status and the statement as JSON.
+    pub fn json(&self) -> String {
+        pretty(&self.encode())
+    }
+
+    /// Markdown for a pull request, with the verdict first.
+    pub fn markdown(&self) -> String {
+        ci::changes::markdown(self)
+    }
+
+    /// JUnit XML for CI systems, with a test case for each row.
+    pub fn junit(&self) -> String {
+        ci::changes::suite(self).xml()
+    }
+}

@@ -1,0 +1,70 @@
+//! What differs between the inputs of two results: fields of the scenario, data files, policies and the build.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value as Json;
+
+use super::Side;
+use crate::scenario::Draft;
+use crate::scenario::source::Memory;
+
+/// Each difference in words, such as `clients.users.retries 0 → 3`.
+pub(super) fn edits(sides: [&Side<'_>; 2]) -> Vec<String> {
+    let [old, new] = sides.map(|side| side.files);
+    let mut all = Vec::new();
+    if old.build() != new.build() {
+        all.push(format!("{} → {}", old.build(), new.build()));
+    }
+    if let [Some(old), Some(new)] = sides.map(scenario) {
+        differences("", &old, &new, &mut all);
+    }
+    if let [Some(old), Some(new)] = [old, new].map(|side| side.manifest().provenance().data) {
+        let changed = new.iter().filter(|(name, hash)| old.get(*name).is_some_and(|old| old != *hash));
+        all.extend(changed.map(|(name, _)| format!("{name} changed")));
+    }
+    all
+}
+
+/// The stored scenario with its overrides.
+fn scenario(side: &Side<'_>) -> Option<Json> {
+    Some(Draft::read(&Memory::new("scenario.jsonc", side.scenario()), &side.files.manifest().set.0).ok()?.to_json())
+}
+
+fn differences(path: &str, old: &Json, new: &Json, all: &mut Vec<String>) {
+    if old == new || path == "about" {
+        return;
+    }
+    let (Some(old), Some(new)) = (members(old), members(new)) else {
+        return all.push(format!("{path} {} → {}", shown(old), shown(new)));
+    };
+    for name in BTreeSet::from_iter(old.keys().chain(new.keys())) {
+        let [old, new] = [&old, &new].map(|side| side.get(name).copied().unwrap_or(&Json::Null));
+        // A member of a list goes by its old name, so that renaming it is one difference.
+        let own = [old, new].into_iter().find_map(|side| side["name"].as_str().or(side["label"].as_str()));
+        let label = name.parse::<usize>().ok().and(own).unwrap_or(name);
+        differences(format!("{path}.{label}").trim_start_matches('.'), old, new, all);
+    }
+}
+
+/// The fields of an object, or the objects of a list by their number.
+fn members(json: &Json) -> Option<BTreeMap<String, &Json>> {
+    match json {
+        Json::Null => Some(BTreeMap::new()),
+        Json::Object(fields) if !fields.is_empty() => {
+            Some(fields.iter().map(|(name, value)| (name.clone(), value)).collect())
+        }
+        Json::Array(list) if list.iter().any(Json::is_object) => {
+            Some(list.iter().enumerate().map(|(number, value)| (number.to_string(), value)).collect())
+        }
+        _ => None,
+    }
+}
+
+fn shown(json: &Json) -> String {
+    let text = match json {
+        Json::Null => "not set".into(),
+        Json::String(text) => text.clone(),
+        other => other.to_string(),
+    };
+    text.char_indices().nth(40).map_or_else(|| text.clone(), |(end, _)| format!("{}…", &text[..end]))
+}

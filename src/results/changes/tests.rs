@@ -1,0 +1,112 @@
+//! The rule on runs with known values, and its error rates on resamples of simulated runs.
+
+use super::ChangeVerdict::{Better, NoChangeSeen, Undecided, Worse};
+use super::side::StoredRun;
+use super::*;
+use crate::campaign::advice::estimate::Events;
+use crate::kernel::rng::{Purpose, Stream};
+
+/// Runs with so many lost writes among so many.
+fn losing(first_seed: u64, counts: &[u64], operations: u64) -> Vec<StoredRun> {
+    let run = |(&count, seed)| StoredRun {
+        seed,
+        harms: [Some(Events { count, operations }), None, None],
+        ..StoredRun::default()
+    };
+    counts.iter().zip(first_seed..).map(run).collect()
+}
+
+fn row(old: &[StoredRun], new: &[StoredRun], are_drills: bool) -> Change {
+    rule::judge(Pairs::new(old, new, are_drills).harms_and_recovery().collect(), 0.05).remove(0)
+}
+
+#[test]
+fn a_sure_difference_counts_only_beyond_the_tolerance() {
+    let verdict = |count| row(&losing(1, &[100; 5], 1_000), &losing(1, &[count; 5], 1_000), false).verdict;
+    assert_eq!([106, 104, 96, 94].map(verdict), [Worse, NoChangeSeen, NoChangeSeen, Better]);
+}
+
+#[test]
+fn equal_seeds_are_paired_first_and_the_rest_in_order() {
+    let (old, new) = (losing(1, &[0; 4], 1), losing(3, &[0; 5], 1));
+    let seeds = Pairs::new(&old, &new, false).pairs.into_iter().map(|pair| pair.map(|run| run.seed));
+    assert_eq!(Vec::from_iter(seeds), [[3, 3], [4, 4], [1, 5], [2, 6]]);
+}
+
+#[test]
+fn a_loss_in_a_run_without_a_partner_is_not_overlooked() {
+    let found = row(&losing(1, &[0; 5], 1_000), &losing(1, &[0, 0, 0, 0, 0, 0, 1], 1_000), false);
+    assert_eq!((found.verdict, found.worst_seed), (Undecided, Some(7)));
+}
+
+#[test]
+fn a_longer_drill_does_not_thin_its_harms_out() {
+    let (old, new) = (losing(1, &[10; 5], 1_000), losing(1, &[20; 5], 9_000));
+    let found = row(&old, &new, true);
+    assert_eq!((found.verdict, found.old, found.new), (Worse, Some(0.002), Some(0.004)));
+    assert_eq!(row(&old, &new, false).verdict, Better);
+}
+
+/// The runs of a scenario of `tests/compare`, with one field set.
+fn simulated(name: &str, (path, value): (&str, &str), seeds: u64) -> Vec<StoredRun> {
+    let scenario = crate::Scenario::load(format!("{}/tests/compare/{name}.json", env!("CARGO_MANIFEST_DIR"))).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let sweep =
+        scenario.set(path, value).unwrap().seeds(1..=seeds).validate().unwrap().sweep_into(directory.path()).unwrap();
+    let (files, journal) = (Results::read(directory.path()).unwrap(), sweep.file("journal.jsonl").unwrap());
+    Side::new(&files, Some(&journal)).unwrap().runs(0).unwrap()
+}
+
+/// The percentages of tables that are worse and undecided. The two sides of a setting get different seeds.
+fn rates(settings: &[[&[StoredRun]; 2]], seeds: usize, resamples: usize) -> [f64; 2] {
+    let mut draws = Stream::new(1, Purpose::Merge, 0);
+    let mut rows = |sides: &[&[StoredRun]; 2]| {
+        let mut order = Vec::from_iter(0..sides[0].len());
+        draws.shuffle(&mut order);
+        let [old, new] = [0, 1].map(|side| {
+            let drawn = BTreeSet::from_iter(&order[side * seeds..][..seeds]);
+            Vec::from_iter(drawn.into_iter().map(|at| sides[side][*at].clone()))
+        });
+        let pairs = Pairs::new(&old, &new, false);
+        let latencies = (0..OPS.len()).flat_map(|op| {
+            let pooled = pairs.pooled(op).map(Option::unwrap);
+            QUANTILES.map(|q| pairs.latency(op, q, pooled.each_ref()))
+        });
+        Vec::from_iter(pairs.harms_and_recovery().chain(latencies.flatten()))
+    };
+    let table =
+        |_| rule::judge(settings.iter().flat_map(&mut rows).collect(), 0.05).iter().map(|row| row.verdict).min();
+    let verdicts: Vec<_> = (0..resamples).flat_map(table).collect();
+    [Worse, Undecided]
+        .map(|wanted| 100.0 * verdicts.iter().filter(|one| **one == wanted).count() as f64 / resamples as f64)
+}
+
+const READ: &str = "cluster.storage.read.exponential.mean";
+const RETRIES: &str = "clients.users.retries";
+const COPIES: &str = "cluster.replication.n";
+
+#[test]
+fn an_unchanged_table_is_worse_in_at_most_5_percent() {
+    let all = [
+        simulated("calm", (READ, "2ms"), 60),
+        simulated("storm", (RETRIES, "3"), 60),
+        simulated("loss", (COPIES, "1"), 60),
+    ];
+    let [worse, _] = rates(&all.each_ref().map(|runs| [&runs[..]; 2]), 10, 200);
+    assert!(worse <= 5.0, "{worse} %");
+}
+
+#[test]
+#[ignore = "takes minutes; makes the table of docs/methods/compare.md"]
+fn table_of_error_rates() {
+    let mut table = String::new();
+    for (name, path, values) in
+        [("calm", READ, ["2ms", "2.2ms"]), ("storm", RETRIES, ["0", "3"]), ("loss", COPIES, ["2", "1"])]
+    {
+        let [old, new] = values.map(|value| simulated(name, (path, value), 800));
+        let [same, changed] = [&new, &old].map(|old| [10, 40, 80].map(|seeds| rates(&[[old, &new]], seeds, 400)));
+        table += &format!("{name}: unchanged {same:.1?}, changed {changed:.1?}\n");
+        assert!(same.iter().all(|[worse, _]| *worse <= 5.0), "{table}");
+    }
+    std::fs::write(concat!(env!("CARGO_MANIFEST_DIR"), "/target/compare-rates.txt"), table).unwrap();
+}

@@ -1,0 +1,42 @@
+//! The reports of a comparison.
+
+use super::markdown::sign;
+use super::{Case, Markdown, Suite};
+use crate::measure::wording::counted;
+use crate::results::changes::{Change, Changes};
+use crate::view::changes::{cells, heading, notable_and_quiet, replays};
+
+const HEADER: [&str; 4] = ["measure", "old", "new", "verdict"];
+
+pub(crate) fn markdown(changes: &Changes) -> String {
+    let mut page = Markdown::new(changes.status(), &changes.statement());
+    page.paragraph(&heading(changes, 6));
+    let (notable, quiet) = notable_and_quiet(changes);
+    let signed = |row: &&Change| {
+        let [name, old, new, verdict] = cells(row);
+        [name, old, new, format!("{} {verdict}", sign(row.verdict.status()))]
+    };
+    page.table(HEADER, notable.iter().map(signed));
+    page.code(&Vec::from_iter(replays(&notable).take(3)).join("\n"));
+    changes.caveat().inspect(|text| page.paragraph(text));
+    page.list(&changes.notes);
+    if !quiet.is_empty() {
+        let summary = format!("{} with no change seen", counted(quiet.len(), "row"));
+        page.folded(&summary, |page| page.table(HEADER, quiet.into_iter().map(cells)));
+    }
+    page.finish()
+}
+
+pub(crate) fn suite(changes: &Changes) -> Suite {
+    let case = |row: &Change| {
+        let [name, old, new, verdict] = cells(row);
+        let text = format!("{old} → {new}: {verdict}\n{}", row.replay.as_deref().unwrap_or(""));
+        Case::new(&name, row.verdict.status(), text.trim_end())
+    };
+    let mut cases: Vec<Case> = changes.rows.iter().map(case).collect();
+    if cases.is_empty() {
+        cases.push(Case::new("compare", changes.status(), &changes.statement()));
+    }
+    let lines = [heading(changes, usize::MAX)].into_iter().chain(changes.caveat()).chain(changes.notes.clone());
+    Suite { output: Vec::from_iter(lines).join("\n"), ..Suite::new(&format!("compare {}", changes.new), cases) }
+}

@@ -1,0 +1,105 @@
+//! The reports of a check. A test case is a property, an expectation or a step, and the text of its failure has the seeds
+//! that violated it, each with its command.
+
+use std::collections::BTreeMap;
+
+use super::{Case, Markdown, Suite};
+use crate::campaign::Status;
+use crate::campaign::seeds::{CheckHarm, Outcome, Seeds, is_over_seeds};
+use crate::check::Verdict;
+use crate::check::expectation::{Expectation, Subject};
+use crate::measure::wording::counted;
+use crate::protocol::marks::Mark;
+use crate::view::check::{Report, harm_lines};
+
+/// The number of seeds that are listed of one test case.
+const SHOWN: usize = 20;
+
+/// What came of a test case.
+#[derive(Default)]
+struct Findings {
+    /// What broke it: a line about each run.
+    broken: Vec<String>,
+    /// Why it was not judged, if it was not.
+    open: Option<String>,
+}
+
+/// The report. `replay` gives the command that plays a seed again.
+pub fn junit(
+    seeds: &Seeds,
+    scenario: &str,
+    expectations: &[Expectation],
+    outcome: &Outcome,
+    replay: impl Fn(u64) -> String,
+) -> String {
+    Suite::new(scenario, cases(seeds, expectations, outcome, replay)).xml()
+}
+
+/// The same with the harms of a user's file.
+pub(crate) fn junit_with_harms(report: &Report<'_>) -> String {
+    let mut cases = cases(report.seeds, report.expectations, report.outcome, report.replay);
+    cases.extend(report.harms.iter().map(harm_lines).map(|lines| Case::harm(&lines[0], &lines.join("\n"))));
+    let property = |CheckHarm { kind, setting, runs_with, runs, .. }: &CheckHarm| {
+        let setting = if setting.is_empty() { String::new() } else { format!(" ({setting})") };
+        (format!("{}{setting}", kind.key()), format!("in {runs_with} of {}", counted(*runs, "run")))
+    };
+    let properties = report.harms.iter().map(property).collect();
+    Suite { properties, output: report.survey_text(), ..Suite::new(report.name, cases) }.xml()
+}
+
+pub(crate) fn markdown(report: &Report<'_>) -> String {
+    let mut page = Markdown::new(report.outcome.verdict, &report.headline()[0]);
+    page.problems(&cases(report.seeds, report.expectations, report.outcome, report.replay));
+    report.seeds.failures.first().inspect(|failure| page.code(&(report.replay)(failure.seed)));
+    page.table(["harm", "cause"], report.harms.iter().map(|harm| [harm_lines(harm).remove(0), harm.cause.clone()]));
+    page.folded("Commands, and the faults that were tried", |page| page.code(&report.text()));
+    page.finish()
+}
+
+impl Findings {
+    fn case(mut self, name: &str) -> Case {
+        if let more @ 1.. = self.broken.len().saturating_sub(SHOWN) {
+            self.broken.splice(SHOWN.., [format!("and {more} more")]);
+        }
+        match self.open {
+            _ if !self.broken.is_empty() => Case::new(name, Status::Violated, &(self.broken.join("\n") + "\n")),
+            Some(because) => Case::new(name, Status::Inconclusive, &because),
+            None => Case::new(name, Status::Passed, ""),
+        }
+    }
+}
+
+fn cases(seeds: &Seeds, expectations: &[Expectation], outcome: &Outcome, replay: impl Fn(u64) -> String) -> Vec<Case> {
+    let mut cases: BTreeMap<String, Findings> = BTreeMap::new();
+    for (property, _) in seeds.rows.iter().filter(|(_, row)| row.asserted > 0) {
+        cases.entry(property.name().into()).or_default();
+    }
+    let of_metrics = expectations.iter().filter(|one| matches!(one.subject, Subject::Metric { .. }));
+    for expectation in of_metrics.filter(|one| !is_over_seeds(one)) {
+        (0..expectation.settings.len()).for_each(|place| _ = cases.entry(expectation.text(place)).or_default());
+    }
+    for (what, (runs, because)) in &seeds.unjudged {
+        cases.entry(what.clone()).or_default().open =
+            Some(format!("inconclusive in {}: {because}", counted(*runs, "run")));
+    }
+    for failure in &seeds.failures {
+        let setting = if failure.setting.is_empty() { String::new() } else { format!(" ({})", failure.setting) };
+        for broken in &failure.broken {
+            let line = format!("seed {}{setting}: {}\n  {}", failure.seed, broken.example, replay(failure.seed));
+            cases.entry(broken.what.clone()).or_default().broken.push(line);
+        }
+    }
+    for judgement in &outcome.judgements {
+        let case = cases.entry(judgement.text.clone()).or_default();
+        match judgement.verdict {
+            Verdict::Held => {}
+            Verdict::Broken => case.broken.push(format!("setting {}: {}", judgement.setting, judgement.because)),
+            Verdict::NotJudged => case.open = Some(format!("inconclusive: {}", judgement.because)),
+        }
+    }
+    let never = |mark: &Mark| format!("coverage point {} was not reached: {}", mark.name(), mark.about());
+    if !outcome.marks_broken().is_empty() {
+        cases.entry("marks".into()).or_default().broken = outcome.marks_broken().iter().map(never).collect();
+    }
+    cases.into_iter().map(|(name, findings)| findings.case(&name)).collect()
+}

@@ -1,0 +1,82 @@
+//! The writer of JUnit XML.
+//!
+//! A report has a failure or an error exactly if the exit status is not 0. An inconclusive case is therefore an error: CI
+//! systems show a skipped one as green. Reporters need `time`, which is 0 so that equal runs give equal reports.
+
+use std::fmt::Write;
+
+use crate::campaign::Status;
+use crate::plot::escaped;
+use crate::results::provenance::program;
+
+pub(crate) struct Suite {
+    pub(super) name: String,
+    pub(super) cases: Vec<Case>,
+    /// For scripts, like `output`. Reporters show neither.
+    pub(super) properties: Vec<(String, String)>,
+    pub(super) output: String,
+}
+
+pub(super) struct Case {
+    pub name: String,
+    /// `None` for a harm.
+    pub status: Option<Status>,
+    /// Its first line is the message.
+    pub text: String,
+}
+
+impl Case {
+    /// The name must stay the same from build to build, so that a CI system can say since when the case fails.
+    pub fn new(name: &str, status: Status, text: &str) -> Case {
+        Case { name: name.into(), status: Some(status), text: text.into() }
+    }
+
+    /// A harm neither passes nor fails, so it is a skipped case. Of those, some reporters show only the name.
+    pub fn harm(amount: &str, text: &str) -> Case {
+        Case { name: format!("harm: {amount}"), status: None, text: text.into() }
+    }
+
+    fn element(&self) -> Option<&'static str> {
+        match self.status {
+            None => Some("skipped"),
+            Some(Status::Passed) => None,
+            Some(Status::Inconclusive) => Some("error"),
+            Some(Status::Violated | Status::Failed) => Some("failure"),
+        }
+    }
+}
+
+impl Suite {
+    pub(super) fn new(name: &str, cases: Vec<Case>) -> Suite {
+        Suite { name: name.into(), cases, properties: Vec::new(), output: String::new() }
+    }
+
+    pub fn xml(&self) -> String {
+        let count = |element| self.cases.iter().filter(|case| case.element() == Some(element)).count();
+        let [failures, errors, skipped] = ["failure", "error", "skipped"].map(count);
+        let (suite, all) = (escaped(&self.name), self.cases.len());
+        let totals = format!(r#"tests="{all}" failures="{failures}" errors="{errors}" skipped="{skipped}" time="0""#);
+        let mut out = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
+        let _ = writeln!(out, r#"<testsuites {totals} name="{}">"#, program());
+        let _ = writeln!(out, "  <testsuite name=\"{suite}\" {totals}>\n    <properties>");
+        for (name, value) in [&("program".into(), program())].into_iter().chain(&self.properties) {
+            let _ = writeln!(out, r#"      <property name="{}" value="{}"/>"#, escaped(name), escaped(value));
+        }
+        out.push_str("    </properties>\n");
+        for case in &self.cases {
+            let _ = write!(out, r#"    <testcase classname="{suite}" name="{}" time="0""#, escaped(&case.name));
+            let (message, text) = (escaped(case.text.lines().next().unwrap_or("")), escaped(&case.text));
+            let body = match case.element() {
+                None if text.is_empty() => None,
+                None => Some(format!("<system-out>{text}</system-out>")),
+                Some("skipped") => Some(format!(r#"<skipped message="{message}"/><system-out>{text}</system-out>"#)),
+                Some(element) => Some(format!(r#"<{element} message="{message}">{text}</{element}>"#)),
+            };
+            out += &body.map_or("/>\n".into(), |body| format!(">\n      {body}\n    </testcase>\n"));
+        }
+        if !self.output.is_empty() {
+            let _ = writeln!(out, "    <system-out>{}</system-out>", escaped(&self.output));
+        }
+        out + "  </testsuite>\n</testsuites>\n"
+    }
+}

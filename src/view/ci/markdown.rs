@@ -1,0 +1,143 @@
+//! The writer of Markdown, in the dialect of GitHub and GitLab. Every text that it is given stays text.
+
+use super::junit::Case;
+use crate::campaign::Status;
+use crate::measure::wording::counted;
+use crate::results::provenance::program;
+use crate::scenario::text::printable;
+
+/// The bytes of one table, list or block of code. A report has six at most, and GitHub takes 65,536 characters in a comment.
+const BLOCK_MAX: usize = 9_000;
+/// The characters of one cell or paragraph.
+const TEXT_MAX: usize = 600;
+
+/// A report while it is written.
+pub(super) struct Markdown(String);
+
+impl Markdown {
+    pub fn new(status: Status, verdict: &str) -> Markdown {
+        Markdown(format!("### {} {}\n\n", sign(status), literal(verdict, "|")))
+    }
+
+    pub fn paragraph(&mut self, text: &str) {
+        self.0 += &format!("{}\n\n", line(text));
+    }
+
+    pub fn list(&mut self, items: impl IntoIterator<Item: AsRef<str>>) {
+        self.block("", items.into_iter().map(|item| format!("- {}", line(item.as_ref()))).collect(), "");
+    }
+
+    pub fn table<const N: usize>(&mut self, header: [&str; N], rows: impl IntoIterator<Item = [String; N]>) {
+        let row = |cells: [String; N]| format!("| {} |", cells.map(|cell| literal(&cell, "\\|")).join(" | "));
+        let head = format!("{}\n|{}\n", row(header.map(String::from)), "---|".repeat(N));
+        self.block(&head, rows.into_iter().map(row).collect(), "");
+    }
+
+    /// A table of the cases that did not pass, the violated ones first.
+    pub fn problems(&mut self, cases: &[Case]) {
+        let mut open = Vec::from_iter(cases.iter().filter_map(|case| Some((case.status?, case))));
+        open.retain(|(status, _)| *status != Status::Passed);
+        open.sort_by_key(|(status, _)| std::cmp::Reverse(*status));
+        let row = |(status, case): (Status, &Case)| {
+            [format!("{} {status}", sign(status)), case.name.clone(), case.text.lines().next().unwrap_or("").into()]
+        };
+        self.table(["verdict", "of", "why"], open.into_iter().map(row));
+    }
+
+    pub fn code(&mut self, text: &str) {
+        let fence = fence(text, 3);
+        let lines = text.lines().map(|line| printable(line).into()).collect();
+        self.block(&format!("{fence}text\n"), lines, &format!("{fence}\n"));
+    }
+
+    /// What a reader opens with a click. The summary is HTML, so it must not hold a user's text.
+    pub fn folded(&mut self, summary: &str, content: impl FnOnce(&mut Markdown)) {
+        self.0 += &format!("<details><summary>{summary}</summary>\n\n");
+        content(self);
+        self.0 += "</details>\n\n";
+    }
+
+    /// It ends with an empty line, so that another report can be appended.
+    pub fn finish(self) -> String {
+        format!("{}<sub>{}</sub>\n\n", self.0, program())
+    }
+
+    /// As many lines as fit; nothing without lines.
+    fn block(&mut self, head: &str, lines: Vec<String>, foot: &str) {
+        let mut size = head.len() + foot.len();
+        let fits = |line: &&String| {
+            size += line.len() + 1;
+            size <= BLOCK_MAX
+        };
+        let shown = lines.iter().take_while(fits).count();
+        if shown > 0 {
+            self.0 += &format!("{head}{}\n{foot}\n", lines[..shown].join("\n"));
+        }
+        if shown < lines.len() {
+            self.0 +=
+                &format!("… and {}; `--format json` has all numbers.\n\n", counted(lines.len() - shown, "more line"));
+        }
+    }
+}
+
+pub(super) fn sign(status: Status) -> &'static str {
+    match status {
+        Status::Passed => "✅",
+        Status::Inconclusive => "⚠️",
+        Status::Violated | Status::Failed => "❌",
+    }
+}
+
+/// More backticks than the text has in a row.
+fn fence(text: &str, least: usize) -> String {
+    "`".repeat(text.split(|c| c != '`').map(|run| run.len() + 1).fold(least, usize::max))
+}
+
+/// A text at the start of a line, where it could begin a list, a rule or one of GitLab's quick actions.
+fn line(text: &str) -> String {
+    let mut text = literal(text, "|");
+    let rest = text.trim_start_matches(|c: char| c.is_ascii_digit());
+    if rest.starts_with(['-', '+', '/']) || rest.starts_with(". ") || rest.starts_with(") ") {
+        text.insert(text.len() - rest.len(), '\\');
+    }
+    text
+}
+
+/// A text without markup. `pipe` is how code spells `|` in this place.
+fn literal(text: &str, pipe: &str) -> String {
+    let word = |word: &str| {
+        // Mentions, references, addresses, emoji and formulas are found after escapes are resolved, but never in code.
+        let bare = word.trim_end_matches([':', '!']);
+        if bare.contains(['@', '#', '$', ':', '!']) || bare.to_lowercase().contains("www.") {
+            let fence = fence(bare, 1);
+            return format!("{fence} {} {fence}{}", bare.replace('|', pipe), &word[bare.len()..]);
+        }
+        word.chars().flat_map(|c| "\\`*_[]<>&~|{".contains(c).then_some('\\').into_iter().chain([c])).collect()
+    };
+    let text = printable(text);
+    let (kept, rest) = text.split_at(text.char_indices().nth(TEXT_MAX).map_or(text.len(), |(end, _)| end));
+    Vec::from_iter(kept.split_whitespace().map(word)).join(" ") + if rest.is_empty() { "" } else { " …" }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn markup_stays_text() {
+        assert_eq!(literal("<b>*a*|[b](c)\nd", "\\|"), r"\<b\>\*a\*\|\[b\](c)\\nd");
+        assert_eq!(literal("@all: #1 a|`:x", "\\|"), r"` @all `: ` #1 ` `` a\|`:x ``");
+        assert_eq!(["1. a", "/close", "1.5 ms"].map(line), [r"1\. a", r"\/close", "1.5 ms"]);
+        let mut page = Markdown(String::new());
+        page.code("```\n# a");
+        assert_eq!(page.0, "````text\n```\n# a\n````\n\n");
+    }
+
+    #[test]
+    fn a_long_table_is_cut_and_says_so() {
+        let mut page = Markdown(String::new());
+        // The header has 12 bytes, and each row 10.
+        page.table(["a"], vec![["12345".to_string()]; 1_000]);
+        assert!(page.0.matches("12345").count() == 898 && page.0.contains("and 102 more lines"), "{}", page.0);
+    }
+}

@@ -1,0 +1,25 @@
+//! Reports for CI systems. `junit` and `markdown` are the two writers; the other files say what each command reports.
+
+pub(crate) mod changes;
+pub(crate) mod check;
+mod junit;
+mod markdown;
+#[cfg(feature = "cli")]
+pub(crate) mod results;
+
+use crate::campaign::Status;
+use junit::{Case, Suite};
+use markdown::Markdown;
+
+/// The JUnit report of a command that could not be carried out.
+pub(crate) fn junit_of_error(name: &str, command: &str, why: &str) -> String {
+    Suite::new(name, vec![Case::new(command, Status::Inconclusive, why)]).xml()
+}
+
+/// The same in Markdown.
+#[cfg(feature = "cli")]
+pub(crate) fn markdown_of_error(name: &str, command: &str, why: &str) -> String {
+    let mut page = Markdown::new(Status::Failed, &format!("{name}: {command} ended with an error"));
+    page.code(why);
+    page.finish()
+}

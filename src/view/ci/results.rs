@@ -1,0 +1,156 @@
+//! The reports of a run, a sweep, a choice or drills. A test case is an expectation in a setting, or a step.
+
+use super::{Case, Markdown, Suite};
+use crate::campaign::Status;
+use crate::campaign::advice::harms::HarmKind;
+use crate::measure::Metric;
+use crate::measure::metrics::{FailureReason, MetricOp};
+use crate::measure::wording::{count, counted};
+use crate::results::summaries::{Summary, SummaryOfRun, SummaryOfSweep};
+use crate::view::assumed_delays;
+use crate::view::cases::{CaseSheet, Selection};
+
+/// All that is said of some results.
+pub(crate) struct Report<'a> {
+    pub name: &'a str,
+    pub status: Status,
+    pub summary: &'a Summary,
+    /// Whether `choose` has made them. Its status goes by its answer, whatever other settings violate.
+    pub is_choice: bool,
+    pub assumed_delays: Vec<String>,
+    /// The text for a terminal, without styles.
+    pub screen: String,
+}
+
+impl Report<'_> {
+    pub fn junit(&self) -> String {
+        let mut cases = self.cases();
+        if cases.is_empty() {
+            cases.push(Case::new("runs", self.status, &self.verdict(&[])));
+        }
+        cases.extend(self.harms().iter().map(|harm| Case::harm(harm, harm)));
+        Suite { output: self.screen.clone(), ..Suite::new(self.name, cases) }.xml()
+    }
+
+    pub fn markdown(&self) -> String {
+        let cases = self.cases();
+        let mut page = Markdown::new(self.status, &format!("{}: {}", self.name, self.verdict(&cases)));
+        let sweep = if let Summary::Sweep(sweep) = self.summary { Some(&**sweep) } else { None };
+        let answer = sweep.and_then(|sweep| sweep.answer.as_ref());
+        if let Some(answer) = answer.filter(|_| self.is_choice) {
+            page.paragraph(&answer.statement);
+            page.list(answer.bounds.iter().map(|bound| &bound.text));
+        }
+        if !self.is_choice || self.status == Status::Failed {
+            page.problems(&cases);
+        }
+        let selection = if self.is_choice { Selection::WorstOfTheAnswer } else { Selection::Worst };
+        let mut notes = match sweep.and_then(|sweep| CaseSheet::of(sweep, selection, usize::MAX)) {
+            Some(sheet) => {
+                let header = [
+                    "case",
+                    "target",
+                    "failed",
+                    "stale during",
+                    "stale in recovery",
+                    "read P99 ms",
+                    "write P99 ms",
+                    "recovered after",
+                ];
+                page.table(header, sheet.rows.into_iter().map(|(_, cells)| cells));
+                sheet.losses.into_iter().chain(sheet.findings).chain([sheet.legend, sheet.assumptions]).collect()
+            }
+            None => self.harms(),
+        };
+        notes.splice(..0, answer.iter().flat_map(|answer| answer.warnings.clone()));
+        page.list(notes.into_iter().chain(assumed_delays(&self.assumed_delays, 3)));
+        page.folded("Numbers and notes", |page| page.code(&self.screen));
+        page.finish()
+    }
+
+    fn verdict(&self, cases: &[Case]) -> String {
+        let with_status = cases.iter().filter(|case| case.status == Some(self.status)).count();
+        match self.status {
+            Status::Failed => "the program or a policy failed in a run".into(),
+            Status::Passed if self.is_choice => "a setting meets the bounds".into(),
+            Status::Violated if self.is_choice => "no setting meets the bounds".into(),
+            Status::Inconclusive if self.is_choice => "undecided".into(),
+            _ if cases.is_empty() => "no expectations, so nothing was tested".into(),
+            status => format!("{} of {} {status}", count(with_status as u64), counted(cases.len(), "expectation")),
+        }
+    }
+
+    fn cases(&self) -> Vec<Case> {
+        let mut cases = match self.summary {
+            Summary::Run(run) => of_run(run),
+            Summary::Sweep(sweep) => of_sweep(sweep, self.is_choice),
+        };
+        // Earlier formats do not name the violated steps of a sweep.
+        if self.status != Status::Passed && cases.iter().all(|case| case.status != Some(self.status)) {
+            cases.push(Case::new("runs", self.status, &self.status.to_string()));
+        }
+        cases
+    }
+
+    /// What went wrong for clients, whether it is asserted or not. Of a choice, in the settings that it names.
+    fn harms(&self) -> Vec<String> {
+        match self.summary {
+            Summary::Run(run) => {
+                let failures = FailureReason::ALL.iter().map(|reason| Metric::Failures(MetricOp::Ops, *reason));
+                let failures = failures.chain([Metric::Unfinished(MetricOp::Ops)]).collect();
+                let total = |metrics: Vec<Metric>| metrics.iter().filter_map(|one| run.metric(one)).sum::<f64>() as u64;
+                let totals = [vec![Metric::LostWrites], vec![Metric::StaleReads], failures].map(total);
+                let seen = HarmKind::ALL.into_iter().zip(totals).filter(|(_, total)| *total > 0);
+                seen.map(|(kind, total)| kind.counted(total)).collect()
+            }
+            Summary::Sweep(sweep) => {
+                let is_shown = |setting| !self.is_choice || sweep.answer.iter().any(|one| one.best.contains(&setting));
+                let mut seen =
+                    Vec::from_iter(sweep.harms.iter().filter(|harm| harm.total > 0 && is_shown(harm.setting)));
+                seen.sort_by_key(|harm| harm.kind as usize);
+                let texts = seen.into_iter().map(|harm| {
+                    let (total, runs) = (harm.kind.counted(harm.total), counted(harm.runs, "run"));
+                    in_setting(&format!("{total} in {} of {runs}", count(harm.runs_with as u64)), sweep, harm.setting)
+                });
+                texts.collect()
+            }
+        }
+    }
+}
+
+fn of_run(run: &SummaryOfRun) -> Vec<Case> {
+    let steps = run.steps.iter().filter_map(|step| {
+        let status = if step.held? { Status::Passed } else { Status::Violated };
+        Some(Case::new(&format!("step {}", step.step), status, &step.broken.join("; ")))
+    });
+    steps.chain(run.expect.iter().map(|one| Case::new(&one.text, Status::of_verdict(one.held), &one.because))).collect()
+}
+
+fn of_sweep(sweep: &SummaryOfSweep, is_choice: bool) -> Vec<Case> {
+    let failed = sweep.failed.iter().map(|run| {
+        let name = in_setting(&format!("seed {}", run.seed), sweep, run.setting as usize);
+        Case::new(&name, Status::Failed, &format!("{}\n{}", run.because, run.replay))
+    });
+    let mut cases: Vec<Case> = failed.collect();
+    if is_choice {
+        cases.extend(
+            sweep.answer.iter().map(|one| Case::new("a setting meets the bounds", one.status(), &one.statement)),
+        );
+        return cases;
+    }
+    for one in &sweep.expect {
+        cases.push(Case::new(&in_setting(&one.text, sweep, one.setting), Status::of_verdict(one.held), &one.because));
+    }
+    if sweep.has_step_expectations {
+        let lines = sweep.violated_steps.iter().map(|one| {
+            in_setting(&format!("step {} with seed {}", one.step, one.seed), sweep, one.setting as usize) + "\n"
+        });
+        let status = if sweep.violated_steps.is_empty() { Status::Passed } else { Status::Violated };
+        cases.push(Case::new("steps", status, &lines.collect::<String>()));
+    }
+    cases
+}
+
+fn in_setting(text: &str, sweep: &SummaryOfSweep, setting: usize) -> String {
+    if sweep.settings.len() > 1 { format!("{text} ({})", sweep.name_of(setting)) } else { text.into() }
+}

@@ -26,6 +26,7 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
         ],
     ),
     ("`check` chooses it", &["seed"]),
+    ("it needs a user's policy", &["clients.levels"]),
     ("it reads a file", &["clients.arrival.trace", "network.round_trips"]),
     (
         "it stands for fields that are drawn; CI checks the profile with each store",

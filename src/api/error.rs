@@ -104,6 +104,11 @@ impl Error {
         })
     }
 
+    /// Whether a policy has failed, and not the simulator.
+    pub fn is_of_a_policy(&self) -> bool {
+        matches!(self, Error::Bug(message) if message.split(": ").any(plugin::is_failure))
+    }
+
     pub(super) fn input(reason: impl Into<String>) -> Error {
         Error::Input { file: None, reason: reason.into() }
     }

@@ -224,6 +224,11 @@ impl Scenario {
         let only = own.clients.iter().position(|group| has_own_levels && Some(group.name.0.as_str()) == client);
         for (field, level) in [("r", &setup.level), ("w", &setup.write_level.clone().or(setup.level.clone()))] {
             let Some(level) = level else { continue };
+            if own.clients.iter().any(|group| group.levels.is_some()) {
+                return Err(
+                    self.error(format!("a measurement has the level {level}, but a policy chooses the `levels` here"))
+                );
+            }
             if let Some(group) = only {
                 set.push((format!("clients.{group}.{field}"), level.clone()));
                 continue;

@@ -51,8 +51,10 @@ pub use crate::campaign::seeds::{CheckHarm, CheckHarmKind};
 pub use crate::check::Property;
 pub use crate::history::Format as HistoryFormat;
 pub use crate::kernel::ids::NodeId;
+pub use crate::protocol::plugin::fail_policy;
 pub use crate::protocol::policy::{
-    Evidence, FailureDetector, Load, Merge, PolicyContext, Replica, ReplicaSelection, Response, Sibling,
+    ConsistencyLevel, Evidence, FailureDetector, Levels, Load, Merge, PolicyContext, Replica, ReplicaSelection,
+    Request, RequestKind, RequestResult, Response, Sibling,
 };
 pub use crate::results::cases::{CaseAssumptions, CaseRow, CaseTable, StaleReads};
 pub use crate::results::changes::{Change, ChangeVerdict, Changes};

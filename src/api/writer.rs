@@ -8,6 +8,7 @@ use crate::campaign::RunSummary;
 use crate::campaign::advice::sampling::{Rounds, Sampling};
 use crate::campaign::fold::{Aggregate, Record};
 use crate::kernel::sort;
+use crate::protocol::plugin;
 use crate::results::earlier::EarlierRuns;
 use crate::results::files::write_new;
 use crate::results::journal::{self, Codec, Damage};
@@ -63,6 +64,20 @@ impl Plan {
     /// those of the first round.
     pub fn jobs(&self) -> Vec<Job> {
         self.round(None, &Aggregate::default(), &mut Rounds::default()).expect("there is no run to read")
+    }
+
+    /// The first run of each combination of policies, and the error to give if two simulations of it differ.
+    pub fn policy_probes(&self) -> Vec<(Job, Error)> {
+        let (mut seen, seed) = (std::collections::BTreeSet::new(), self.campaign.seeds.0);
+        let all = self.campaign.loaded.settings.iter().map(|setting| setting.spec.policy_names()).enumerate();
+        let probes = all.filter(|(_, names)| !names.is_empty() && seen.insert(names.clone())).map(|(setting, names)| {
+            let what = format!(
+                "is not deterministic: two runs of setting {setting} with seed {seed} differ. Take time and random draws \
+                 from `cx`, and do not depend on the order of a hash set"
+            );
+            (Job { setting, seed }, Error::Bug(plugin::failure(&Vec::from_iter(names).join("` or `"), &what)))
+        });
+        probes.collect()
     }
 
     /// The runs that are not done and are known to be needed.

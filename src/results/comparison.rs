@@ -147,6 +147,10 @@ pub(super) fn columns(
     let compared = latencies.metrics.iter().filter(|metric| latencies.window != ALL || !all.has(metric));
     all.of_rows(&compared.cloned().collect::<Vec<_>>(), latencies.window)?;
     all.of_rows(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, Stat::P99)), latencies.window)?;
+    if loaded.settings.iter().flat_map(|setting| &setting.spec.clients).any(|group| group.levels.is_some()) {
+        let shares = Metric::all().into_iter().filter(|metric| matches!(metric, Metric::LevelShare(..)));
+        all.of_rows(&Vec::from_iter(shares), ALL)?;
+    }
     // Cases differ in their length, and so in every count.
     let tells_apart = |column: &Column| spread(&column.cells, 0.0) >= APART;
     if loaded.settings.len() > 1 && !loaded.base.has_cases() && !all.columns.iter().any(tells_apart) {

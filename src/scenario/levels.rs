@@ -28,6 +28,22 @@ impl Own {
         Own { n: group.n, r: (group.r, group.read_level), w: (group.w, group.write_level), quorum: group.quorum }
     }
 
+    /// Each pair of R and W that the requests of a group may have: one, unless it lists `levels`.
+    pub fn all_of_group(group: &ClientGroup) -> Vec<Own> {
+        let [reads, writes] = Own::listed(group);
+        reads.iter().flat_map(|read| writes.iter().map(|write| Own { w: write.w, ..*read })).collect()
+    }
+
+    /// The group with each R that it lists, and with each W. Without a list it has its own.
+    pub fn listed(group: &ClientGroup) -> [Vec<Own>; 2] {
+        let own = Own::of_group(group);
+        let Some(LevelChoice { r, w, .. }) = &group.levels else { return [vec![own], vec![own]] };
+        [
+            r.as_ref().map_or(vec![own], |all| all.iter().map(|it| Own { r: (it.0, it.1), ..own }).collect()),
+            w.as_ref().map_or(vec![own], |all| all.iter().map(|it| Own { w: (it.0, it.1), ..own }).collect()),
+        ]
+    }
+
     /// Of a step.
     pub fn of_operation(op: &Operation<'_>) -> Own {
         Own { n: *op.n, r: (*op.r, op.read_level), w: (*op.w, op.write_level), quorum: *op.quorum }
@@ -154,7 +170,9 @@ impl<'a> Demands<'a> {
         for group in &spec.clients {
             let region = home_of(group, world).and_then(region_of);
             let writes_there = stays && !matches!(group.routing, Routing::ClientDriven(_));
-            demands.add(Own::of_group(group), [Some(region), Some(region.filter(|_| writes_there))]);
+            for own in Own::all_of_group(group) {
+                demands.add(own, [Some(region), Some(region.filter(|_| writes_there))]);
+            }
         }
         for step in &spec.script {
             let Some(operation) = step.action.operation() else { continue };

@@ -35,6 +35,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::measure::wording::counted;
 use crate::protocol::admin::Admin;
 use crate::protocol::operation::Outcome;
+use crate::protocol::policy::ConsistencyLevel;
 use crate::ring::View;
 use crate::staleness::Staleness;
 use crate::version::Version;
@@ -239,6 +240,14 @@ impl<'a> Trace<'a> {
         }
     }
 
+    fn on_level(&mut self, now: SimTime, (op, key): (OpId, KeyId), level: ConsistencyLevel) {
+        let about = About::new(Kind::Operations, "level").key(key).op(Some(op));
+        let who = self.names.session(op.session());
+        let value = if let ConsistencyLevel::Count(count) = level { json!(count) } else { json!(level.to_string()) };
+        let fields = vec![("client", json!(who)), ("key", json!(self.names.key(key))), ("level", value)];
+        self.say_as(now, &about, who, self.op_name(&about), (format!("chooses the level {level}"), fields));
+    }
+
     fn on_resent(&mut self, now: SimTime, (op, key): (OpId, KeyId), resend: Resend) {
         let (event, text) = match resend {
             // The line of its message says that it is a further attempt.
@@ -344,6 +353,7 @@ impl Observer for Trace<'_> {
             Observation::Started { op, kind, session, key, part, .. } => {
                 self.on_started(now, (*op, *kind, *part), *session, *key);
             }
+            Observation::LevelChosen { op, key, level, .. } => self.on_level(now, (*op, *key), *level),
             Observation::Resent { op, key, resend, .. } => self.on_resent(now, (*op, *key), *resend),
             Observation::Finished(finished) => self.on_finished(now, finished),
             Observation::Node { node, note, nodes, .. } => self.on_note((now, *node), note, *nodes),

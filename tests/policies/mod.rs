@@ -2,6 +2,7 @@
 
 mod detection;
 mod faults;
+mod levels;
 mod merging;
 mod selection;
 

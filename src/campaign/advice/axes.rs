@@ -27,8 +27,8 @@ pub(crate) fn own_quorums(spec: &Spec) -> [(Vec<&str>, bool); 3] {
     let has_own = |group: &ClientGroup| {
         [
             group.n.is_some(),
-            group.r.is_some() || group.read_level.is_some(),
-            group.w.is_some() || group.write_level.is_some(),
+            group.r.is_some() || group.read_level.is_some() || group.levels.iter().any(|listed| listed.r.is_some()),
+            group.w.is_some() || group.write_level.is_some() || group.levels.iter().any(|listed| listed.w.is_some()),
         ]
     };
     let uses = |ClientGroup { mix, arrival, .. }: &ClientGroup| {

@@ -4,7 +4,7 @@
 
 use crate::cluster::config::RunConfig;
 use crate::encoding::keyed;
-use crate::protocol::config::{Profile, Quorum};
+use crate::protocol::config::{Profile, ProfileId, Quorum};
 use crate::protocol::level::{Copies, Scope};
 use crate::scenario::levels::quotas_meet;
 
@@ -81,9 +81,31 @@ impl Promise {
 
     /// One for each group of clients, which may have an R and a W of its own.
     pub fn of_clients(config: &RunConfig) -> Vec<Promise> {
-        let profiles = config.groups.iter().map(|group| usize::from(group.profile.0));
-        let profiles = profiles.chain(config.groups.is_empty().then_some(0));
-        profiles.map(|profile| Promise::in_regions(&config.node.profiles[profile], &config.node.per_region)).collect()
+        let (profiles, per_region) = (&config.node.profiles, &config.node.per_region);
+        let of_pair = |read: &ProfileId, write: &ProfileId| {
+            let Profile { w, write_level, .. } = profiles[usize::from(write.0)];
+            Promise::in_regions(&Profile { w, write_level, ..profiles[usize::from(read.0)] }, per_region)
+        };
+        let of_groups = config.groups.iter().map(|group| {
+            // A policy may choose any of the listed levels.
+            let lists = group.levels.iter().map(|choice| &choice.profiles);
+            let pairs = lists.flat_map(|[reads, writes]| {
+                reads.iter().flat_map(move |read| writes.iter().map(move |write| of_pair(read, write)))
+            });
+            pairs.fold(of_pair(&group.profile, &group.profile), Promise::weaker)
+        });
+        of_groups.chain(config.groups.is_empty().then(|| Promise::in_regions(&profiles[0], per_region))).collect()
+    }
+
+    /// What both promise.
+    fn weaker(self, other: Promise) -> Promise {
+        Promise {
+            copies: self.copies.min(other.copies),
+            read_answers: self.read_answers.min(other.read_answers),
+            write_acks: self.write_acks.min(other.write_acks),
+            overlaps: self.overlaps && other.overlaps,
+            overlaps_within_region: self.overlaps_within_region && other.overlaps_within_region,
+        }
     }
 
     /// What it lacks of another promise, if anything.

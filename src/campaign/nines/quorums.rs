@@ -39,6 +39,11 @@ impl Quorums {
     /// # Errors
     /// A level is not met even while all nodes run.
     pub fn new(spec: &Spec, config: &RunConfig, ranges: &Ranges) -> Result<Quorums, InputError> {
+        if let Some(group) = spec.clients.iter().find(|group| group.levels.is_some()) {
+            let why =
+                format!("clients.{}.levels: nines need a fixed R and W, and here a policy chooses them", group.name);
+            return Err(InputError::new(why));
+        }
         let regions: Vec<u32> = config.ring.nodes.iter().map(|node| node.region).collect();
         let owning = regions.iter().zip(&ranges.owned).filter(|(_, owned)| !owned.is_empty());
         let owning: BTreeSet<u32> = owning.map(|(region, _)| *region).collect();

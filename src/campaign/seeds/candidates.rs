@@ -108,10 +108,18 @@ fn levels(spec: &Spec, differs: fn(u32, u32) -> bool) -> Overrides {
         }
     };
     for group in &spec.clients {
-        add(Own::of_group(group), &format!("clients.{}", group.name), [true, writes(group)]);
+        for own in Own::all_of_group(group) {
+            add(own, &format!("clients.{}", group.name), [true, writes(group)]);
+        }
     }
     if spec.script.iter().any(|step| step.action.operation().is_some()) {
         add(Own::default(), "", [true; 2]);
+    }
+    // A policy would go on choosing among its levels.
+    for path in
+        spec.clients.iter().filter(|group| group.levels.is_some()).map(|group| format!("clients.{}.", group.name))
+    {
+        all.extend(set_if(all.iter().any(|(changed, _)| changed.starts_with(&path)), &format!("{path}levels"), "null"));
     }
     all
 }

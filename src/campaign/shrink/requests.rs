@@ -25,10 +25,11 @@ use crate::workload::OpKind;
 use crate::workload::config::{Data, Routing};
 
 /// The scenario with every request of this run as a step, and without groups of clients. `None` if a group coordinates
-/// by itself, which a scripted client cannot.
+/// by itself or chooses levels, which a scripted client cannot.
 pub fn without_clients(spec: &Spec, built: &Built, recorder: &Recorder) -> Option<Spec> {
     let config = &built.config;
-    if config.groups.iter().any(|group| matches!(group.routing, Routing::ClientDriven { .. })) {
+    if config.groups.iter().any(|group| matches!(group.routing, Routing::ClientDriven { .. }) || group.levels.is_some())
+    {
         return None;
     }
     let names = client_names(spec, config, recorder);

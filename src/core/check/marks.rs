@@ -223,6 +223,7 @@ impl Observer for Marker<'_> {
             }
             Observation::FirstValue { .. }
             | Observation::Started { .. }
+            | Observation::LevelChosen { .. }
             | Observation::Resent { .. }
             | Observation::Merged { .. }
             | Observation::Sent { .. }

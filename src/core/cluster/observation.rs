@@ -18,6 +18,7 @@ use crate::protocol::config::Config;
 use crate::protocol::disk::DiskFate;
 use crate::protocol::note::Note;
 use crate::protocol::operation::Outcome;
+use crate::protocol::policy::ConsistencyLevel;
 use crate::protocol::stats::Stats;
 use crate::ring::{ChangeLog, Placement};
 use crate::staleness::ReadVerdict;
@@ -88,6 +89,16 @@ pub enum Observation<'a> {
         /// A bit for each window that was open when it began.
         windows: u64,
         resend: Resend,
+    },
+    /// A policy has chosen the level of a request.
+    LevelChosen {
+        op: OpId,
+        group: GroupId,
+        key: KeyId,
+        /// A bit for each window that was open when it began.
+        windows: u64,
+        is_write: bool,
+        level: ConsistencyLevel,
     },
     /// A client has merged the siblings of a set that the get of its update returned.
     Merged {

@@ -79,6 +79,8 @@ pub enum Purpose {
     Idleness = 38,
     /// The peers of a round of gossiped heartbeats; entity: node and round.
     Heartbeats = 39,
+    /// The draws of a policy that chooses levels.
+    Levels = 45,
 }
 
 /// A sequential generator for one purpose and entity: ChaCha with 8 rounds.

@@ -62,6 +62,7 @@ impl<'a> At<'a> {
                 let started = tally.started_and_ok(op as usize)[0];
                 ratio((started + tally.resends.further[op as usize]) as f64, started as f64)
             }
+            Metric::LevelShare(side, level) => option(tally.levels.share(side, level)),
             Metric::HedgesSent => count(tally.resends.hedges),
             Metric::HedgesWon => count(tally.resends.hedges_won),
             Metric::RetriesDenied => count(tally.resends.denied),

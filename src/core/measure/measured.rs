@@ -19,6 +19,7 @@ use crate::cluster::config::RunConfig;
 use crate::cluster::outcome::{FaultResult, RunEnd};
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::kernel::time::Span;
+use crate::measure::metrics::LevelName;
 use crate::protocol::config::{Hedge, Queue};
 use crate::protocol::marks::Marks;
 use crate::protocol::stats::Stats;
@@ -90,6 +91,8 @@ pub struct Measured {
     has_retries: bool,
     has_hedges: bool,
     has_budget: bool,
+    /// What policies may choose for reads and for writes.
+    listed_levels: [Vec<LevelName>; 2],
     has_overwrites: bool,
     pub(super) has_hints: bool,
     pub(super) has_read_repair: bool,
@@ -143,6 +146,10 @@ impl Measured {
             has_racks: config.has_racks(),
             has_retries: config.groups.iter().any(|group| group.retries > 0),
             has_hedges: config.groups.iter().any(|group| group.driver.hedge != Hedge::Never),
+            listed_levels: [0, 1].map(|side| {
+                let choices = config.groups.iter().flat_map(|group| &group.levels);
+                choices.flat_map(|choice| &choice.among[side]).copied().map(LevelName::of).collect()
+            }),
             has_budget: config.groups.iter().any(|group| group.driver.retry.budget.is_some()),
             has_overwrites: config.node.versioning.puts_overwrite(),
             has_hints: config.node.hints.is_some(),
@@ -270,6 +277,7 @@ impl Measured {
             Metric::Tries(op) if self.has_retries || self.has_hedges => *op,
             Metric::Tries(_) => return false,
             Metric::HedgesSent | Metric::HedgesWon => return self.has_hedges,
+            Metric::LevelShare(side, level) => return self.listed_levels[*side as usize].contains(level),
             Metric::RetriesDenied => return self.has_budget,
             Metric::RunSample => return !self.has_full_load(),
             Metric::OverwrittenWrites => return self.has_overwrites,

@@ -324,6 +324,9 @@ impl Observer for Recorder {
                     self.timeline.started();
                 }
             }
+            &Observation::LevelChosen { group, windows, is_write, level, .. } => {
+                self.each_open(windows, group.index(), |tally| tally.levels.record(is_write, level));
+            }
             &Observation::Resent { kind, part, group, windows, resend, .. } => {
                 self.each_open(windows, group.index(), |tally| tally.resends.record(kind, part, resend));
             }
@@ -348,11 +351,7 @@ impl Observer for Recorder {
                 self.draining.up(now, *node);
             }
             // It does not ask for messages.
-            Observation::DataLost { node, .. } => {
-                if let Some(trials) = &mut self.trials {
-                    trials.lost(*node, None);
-                }
-            }
+            Observation::DataLost { node, .. } => self.trials.iter_mut().for_each(|trials| trials.lost(*node, None)),
             Observation::FirstValue { .. }
             | Observation::Over(_)
             | Observation::Merged { .. }

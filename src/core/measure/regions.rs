@@ -97,6 +97,9 @@ impl Regions {
             Observation::Started { kind, group, session, windows, part, .. } => {
                 self.each_open(windows, self.region(group, session), |tally| tally.started(kind as usize, part));
             }
+            Observation::LevelChosen { op, group, windows, is_write, level, .. } => {
+                self.each_open(windows, self.region(group, op.session()), |tally| tally.levels.record(is_write, level));
+            }
             Observation::Resent { op, kind, part, group, windows, resend, .. } => {
                 let region = self.region(group, op.session());
                 self.each_open(windows, region, |tally| tally.resends.record(kind, part, resend));

@@ -67,7 +67,9 @@ pub fn questions(config: &RunConfig) -> Vec<Question> {
 pub fn outside_the_model(config: &RunConfig) -> Option<&'static str> {
     let node = &config.node;
     let mut profiles = config.groups.iter().map(|group| &node.profiles[usize::from(group.profile.0)]);
-    if profiles.any(|profile| profile.read_level.is_some() || profile.write_level.is_some()) {
+    if config.groups.iter().any(|group| group.levels.is_some()) {
+        Some("its R and W are fixed, and here a policy chooses them")
+    } else if profiles.any(|profile| profile.read_level.is_some() || profile.write_level.is_some()) {
         Some("it waits for any R or W replicas, and here a level says whose responses count")
     } else if node.reads.ask != Fanout::All {
         Some("its reads ask all N replicas, and here `cluster.reads.ask` has them ask fewer")

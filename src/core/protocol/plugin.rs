@@ -50,13 +50,27 @@ impl<T: ?Sized> Instance<T> {
 
     pub fn call<R>(&mut self, now: SimTime, call: impl FnOnce(&mut T, &mut PolicyContext) -> R) -> R {
         self.context.now = now;
-        guarded(&self.name, || call(&mut self.policy, &mut self.context))
+        attempt(&self.name, || call(&mut self.policy, &mut self.context)).unwrap_or_else(|message| self.end(&message))
     }
 
     /// Ends the run because of what the policy has returned.
     pub fn fail(&self, what: &str) -> ! {
-        resume_unwind(Box::new(failure(&self.name, what)))
+        self.end(&failure(&self.name, what))
     }
+
+    #[cold]
+    fn end(&self, message: &str) -> ! {
+        resume_unwind(Box::new(format!("{message}, at {:.6} s of virtual time", self.context.now().as_secs_f64())))
+    }
+}
+
+/// What a policy says of its own failure.
+struct Reason(String);
+
+/// Ends the run from within a policy or its constructor, as a panic does, but prints nothing. In the error, `what` follows
+/// the name of the policy: "has no model for this key".
+pub fn fail_policy(what: &str) -> ! {
+    resume_unwind(Box::new(Reason(what.into())))
 }
 
 /// The message that a policy has done something wrong.
@@ -75,7 +89,10 @@ pub fn is_failure(message: &str) -> bool {
 /// The message, with the name of the policy.
 pub fn attempt<R>(name: &str, work: impl FnOnce() -> R) -> Result<R, String> {
     // Nobody uses the instance after its panic.
-    catch_unwind(AssertUnwindSafe(work)).map_err(|payload| failure(name, &format!("panicked: {}", message(&*payload))))
+    catch_unwind(AssertUnwindSafe(work)).map_err(|payload| match payload.downcast_ref() {
+        Some(Reason(what)) => failure(name, what),
+        None => failure(name, &format!("panicked: {}", message(&*payload))),
+    })
 }
 
 fn guarded<R>(name: &str, work: impl FnOnce() -> R) -> R {

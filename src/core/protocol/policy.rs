@@ -4,6 +4,7 @@
 
 use core::time::Duration;
 use std::collections::BTreeSet;
+use std::fmt;
 
 use crate::kernel::ids::NodeId;
 use crate::kernel::rng::Stream;
@@ -39,6 +40,85 @@ impl PolicyContext {
     pub fn shuffle<T>(&mut self, list: &mut [T]) {
         self.draws.shuffle(list);
     }
+}
+
+/// Chooses R or W for each request, among the `levels` that a group of clients lists. Each such group has an instance.
+pub trait Levels {
+    /// One of `request.among`. It is asked before each first attempt and each retry; a hedge keeps the level.
+    fn level(&mut self, cx: &mut PolicyContext, request: &Request<'_>) -> ConsistencyLevel;
+
+    /// A request has ended. Whether a read was stale is not told, since no client knows it.
+    fn on_result(&mut self, _cx: &mut PolicyContext, _result: &RequestResult<'_>) {}
+}
+
+/// R or W as a scenario writes it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum ConsistencyLevel {
+    /// So many responses.
+    Count(u32),
+    /// Such as `local_quorum`. A level that is written as its needs is `other`.
+    Named(&'static str),
+}
+
+impl fmt::Display for ConsistencyLevel {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ConsistencyLevel::Count(count) => count.fmt(f),
+            ConsistencyLevel::Named(name) => name.fmt(f),
+        }
+    }
+}
+
+/// A request that needs a level.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Request<'a> {
+    /// What it does. An update is a get and then a put.
+    pub op: RequestKind,
+    /// The number of its key.
+    pub key: u32,
+    /// The number of its session, among those of all groups.
+    pub session: u32,
+    /// 0, or the number of its retry.
+    pub attempt: u32,
+    /// The levels that it may have, in the order of the scenario.
+    pub among: &'a [ConsistencyLevel],
+}
+
+/// What a request does.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "a variant whose name says it has no comment")]
+pub enum RequestKind {
+    Get,
+    Put,
+    Delete,
+}
+
+impl RequestKind {
+    /// `get`, `put` or `delete`.
+    pub const fn name(self) -> &'static str {
+        match self {
+            RequestKind::Get => "get",
+            RequestKind::Put => "put",
+            RequestKind::Delete => "delete",
+        }
+    }
+}
+
+/// The end of a request, as its client sees it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct RequestResult<'a> {
+    /// What the policy was asked.
+    pub request: Request<'a>,
+    /// What it chose.
+    pub level: ConsistencyLevel,
+    /// Whether the request succeeded.
+    pub ok: bool,
+    /// The time since the choice.
+    pub latency: Duration,
 }
 
 /// Decides which replicas a read asks. Each coordinator has an instance, which a crash resets.

@@ -12,7 +12,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::protocol::config::{Hedge, ProfileId};
 use crate::protocol::operation::Outcome;
 use crate::protocol::plugin::Plugin;
-use crate::protocol::policy::Merge;
+use crate::protocol::policy::{ConsistencyLevel, Levels, Merge};
 use crate::version::MergeRule;
 
 /// Spacing of an open group's arrivals.
@@ -347,6 +347,15 @@ impl Driver {
     }
 }
 
+/// The levels among which a policy chooses for each request. The arrays have those of reads, then those of writes.
+#[derive(Clone, PartialEq, Debug)]
+pub struct LevelChoice {
+    pub policy: Plugin<dyn Levels>,
+    pub among: [Vec<ConsistencyLevel>; 2],
+    /// One for each of `among`.
+    pub profiles: [Vec<ProfileId>; 2],
+}
+
 /// A group of identical sessions.
 #[derive(Clone, PartialEq, Debug)]
 pub struct GroupConfig {
@@ -377,7 +386,9 @@ pub struct GroupConfig {
     /// The context of a put.
     pub context: ContextRule,
     pub routing: Routing,
+    /// With `levels`, that of the fewest responses.
     pub profile: ProfileId,
+    pub levels: Option<LevelChoice>,
     /// The client's own timeout; `None`: never.
     pub timeout: Option<Span>,
     /// The number of retries after a failure.

@@ -184,6 +184,7 @@ pub(super) mod tests {
             context: ContextRule::LastSeen,
             routing: Routing::LoadBalancer { among: None, pick: Pick::Random, failover: Failover::Nearest },
             profile: ProfileId(0),
+            levels: None,
             timeout: None,
             merge: None,
             retries: 0,

@@ -3,7 +3,7 @@
 use super::Builder;
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::SimTime;
-use crate::scenario::levels::Own;
+use crate::scenario::levels::{Own, Replicas};
 use crate::scenario::spec as from;
 use crate::workload::config as to;
 
@@ -18,6 +18,7 @@ impl Builder<'_> {
         let path = format!("clients.{}", group.name);
         let stop = group.stop.or(self.spec.duration).map_or(SimTime::MAX, |stop| SimTime(stop.0));
         let arrival = self.arrival(&path, group);
+        let weakest = self.weakest(group);
         to::GroupConfig {
             name: group.name.to_string(),
             sessions: group.count,
@@ -37,12 +38,37 @@ impl Builder<'_> {
             value_size: self.dist(&format!("{path}.value_size"), &group.value_size),
             context: group.context,
             routing: self.routing(&path, &group.routing),
-            profile: self.profile(&path, Own::of_group(group)),
+            profile: self.profile(&path, weakest),
+            levels: self.levels(&path, group, weakest),
             timeout: group.timeout.0,
             retries: u32::from(self.byte(&format!("{path}.retries"), group.retries)),
             driver: driver(group),
             one_at_a_time: group.one_at_a_time,
         }
+    }
+
+    /// The R and W of a group that wait for the fewest responses.
+    fn weakest(&self, group: &from::ClientGroup) -> Own {
+        let replicas = Replicas::of(self.spec, &self.world);
+        let counts = |own: &Own| replicas.answers(*own).map(|answers| answers.count);
+        Own::all_of_group(group).into_iter().min_by_key(counts).expect("no list of levels is empty")
+    }
+
+    fn levels(&mut self, path: &str, group: &from::ClientGroup, weakest: Own) -> Option<to::LevelChoice> {
+        let policy = self.plugin(&self.files.policies.levels, Some(&group.levels.as_ref()?.by))?;
+        let (listed, usual) = (Own::listed(group), &self.spec.cluster.replication);
+        let replicas = Replicas::of(self.spec, &self.world);
+        let name = |side: usize, own: &Own| match [own.r, own.w][side] {
+            (None, None) => {
+                from::ListedLevel(Some(replicas.answers(*own)[side].count), [usual.read_level, usual.write_level][side])
+                    .name()
+            }
+            (count, level) => from::ListedLevel(count, level).name(),
+        };
+        let among = [0, 1].map(|side| listed[side].iter().map(|own| name(side, own)).collect());
+        let reads = listed[0].iter().map(|own| self.profile(path, Own { r: own.r, ..weakest })).collect();
+        let writes = listed[1].iter().map(|own| self.profile(path, Own { w: own.w, ..weakest })).collect();
+        Some(to::LevelChoice { policy, among, profiles: [reads, writes] })
     }
 
     fn arrival(&mut self, path: &str, group: &from::ClientGroup) -> to::Arrival {

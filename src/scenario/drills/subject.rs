@@ -133,6 +133,8 @@ impl<'a> Subject<'a> {
         let (r, w) = (label(replication.r, replication.read_level), label(replication.w, replication.write_level));
         let are_open = self.spec.clients.iter().all(|group| matches!(group.arrival, Arrival::Open(_)));
         let (nodes, about) = (counted(self.members().count(), "node"), if are_open { "" } else { "about " });
-        format!("{nodes}{place}; N={copies}, R={r}, W={w}; {about}{} operations a second", brief(self.rate()))
+        let has_policy = self.spec.clients.iter().any(|group| group.levels.is_some());
+        let levels = if has_policy { "levels by a policy".into() } else { format!("R={r}, W={w}") };
+        format!("{nodes}{place}; N={copies}, {levels}; {about}{} operations a second", brief(self.rate()))
     }
 }

@@ -17,7 +17,7 @@ use super::names::parse_name;
 use super::spec::{Action, NamedPolicy, Spec};
 use crate::kernel::time::Span;
 use crate::protocol::plugin::{Plugin, attempt};
-use crate::protocol::policy::{FailureDetector, Merge, ReplicaSelection};
+use crate::protocol::policy::{FailureDetector, Levels, Merge, ReplicaSelection};
 
 /// Among the hashes of a scenario's data files, that of a policy has this before its name.
 pub(crate) const HASH_PREFIX: &str = "policy:";
@@ -37,6 +37,7 @@ pub struct Policies {
     program: String,
     code: u128,
     pub(super) selections: Registry<dyn ReplicaSelection>,
+    pub(super) levels: Registry<dyn Levels>,
     pub(super) detectors: Registry<dyn FailureDetector>,
     pub(super) merges: Registry<dyn Merge>,
 }
@@ -51,6 +52,7 @@ impl Policies {
             program: program.into(),
             code: identity::of_data(code),
             selections: Registry(BTreeMap::new()),
+            levels: Registry(BTreeMap::new()),
             detectors: Registry(BTreeMap::new()),
             merges: Registry(BTreeMap::new()),
         }
@@ -66,6 +68,16 @@ impl Policies {
         new: impl Fn(&mut Parameters) -> P + Send + Sync + 'static,
     ) -> Policies {
         self.selections.add(name, Arc::new(move |parameters| Box::new(new(parameters))));
+        self
+    }
+
+    /// Adds a policy for the `levels` of a group of clients, in the same way.
+    pub fn levels<P: Levels + 'static>(
+        mut self,
+        name: &str,
+        new: impl Fn(&mut Parameters) -> P + Send + Sync + 'static,
+    ) -> Policies {
+        self.levels.add(name, Arc::new(move |parameters| Box::new(new(parameters))));
         self
     }
 
@@ -105,6 +117,8 @@ impl Policies {
         });
         for group in &spec.clients {
             uses.check(&format!("clients.{}.data.set.merge", group.name), &self.merges, &group.merge_policy, |_| None);
+            let by = group.levels.as_ref().map(|levels| levels.by.clone());
+            uses.check(&format!("clients.{}.levels.by", group.name), &self.levels, &by, |_| None);
         }
         let Some(Value::List(steps)) = tree.get("script").map(|script| &script.value) else { return };
         let steps = steps.iter().enumerate().filter(|(_, step)| step.value != Value::Null);
@@ -116,10 +130,14 @@ impl Policies {
         }
     }
 
+    fn names(&self) -> impl Iterator<Item = &str> {
+        self.selections.names().chain(self.levels.names()).chain(self.detectors.names()).chain(self.merges.names())
+    }
+
     /// Where a message finds a word unknown that is the name of a policy, the same with how to spell that.
     pub(super) fn with_hint(&self, message: &str) -> Option<String> {
-        let mut names = self.selections.names().chain(self.detectors.names()).chain(self.merges.names());
-        let name = names.find(|name| message.starts_with("unknown") && message.contains(&format!("{name:?}")))?;
+        let name =
+            self.names().find(|name| message.starts_with("unknown") && message.contains(&format!("{name:?}")))?;
         Some(format!("{message}; your policy is \"policy:{name}\""))
     }
 }
@@ -161,7 +179,11 @@ impl Uses<'_> {
         let Some(policy @ NamedPolicy { name, .. }) = policy else { return };
         let Some(new) = registry.0.get(&name.0) else {
             let hint = match registry.0.is_empty() {
-                true => "; this program has none for this field: run the program that registers it".into(),
+                true => {
+                    "; this program has none for this field: run the program that registers it, or give its source \
+                         to the Python package as `policies`"
+                        .into()
+                }
                 false => suggestion(name, registry.names()),
             };
             return self.cx.error_in(self.tree, path, format!("unknown policy {:?}{hint}", name.0));
@@ -200,7 +222,6 @@ impl PartialEq for Policies {
 
 impl fmt::Debug for Policies {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let names = self.selections.names().chain(self.detectors.names()).chain(self.merges.names());
-        f.debug_list().entries(names).finish()
+        f.debug_list().entries(self.names()).finish()
     }
 }

@@ -53,6 +53,12 @@ impl Parameters {
         self.get(name).unwrap_or_else(|| default.into())
     }
 
+    /// All of them as a JSON object, for a constructor that checks them itself.
+    pub fn json(&mut self) -> String {
+        self.read.extend(self.given.names().map(String::from));
+        self.given.encode().to_string()
+    }
+
     /// Makes a parameter an error of the scenario, with a reason such as "must be at most 1".
     pub fn reject(&mut self, name: &str, reason: &str) {
         self.problems.push((name.into(), reason.into()));

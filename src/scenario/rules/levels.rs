@@ -18,6 +18,7 @@ pub(super) fn check(rules: &mut Rules<'_>) {
     levels(rules, "cluster.replication", own);
     for group in &spec.clients {
         levels(rules, &format!("clients.{}", group.name), Own::of_group(group));
+        listed(rules, group);
         driver(rules, group);
     }
     for (number, step) in spec.script.iter().enumerate() {
@@ -131,6 +132,30 @@ fn levels(rules: &mut Rules<'_>, path: &str, own: Own) {
     }
 }
 
+/// The levels among which a policy chooses.
+fn listed(rules: &mut Rules<'_>, group: &ClientGroup) {
+    let Some(choice) = &group.levels else { return };
+    let (path, own) = (format!("clients.{}.levels", group.name), Own::of_group(group));
+    let n = group.n.unwrap_or(rules.spec.cluster.replication.n);
+    for (field, list, fixed) in [("r", &choice.r, own.r), ("w", &choice.w, own.w)] {
+        if list.is_some() && fixed != (None, None) {
+            rules.notice(&format!("clients.{}.{field}", group.name), format!("has no effect beside `levels.{field}`"));
+        }
+        for &ListedLevel(count, level) in list.iter().flatten() {
+            let alone = Own { n: own.n, ..Own::default() };
+            match count {
+                Some(count) if count > n => rules.fail(format!("{path}.{field}"), format!("{count} exceeds n {n}")),
+                Some(count) => rules.positive(format!("{path}.{field}"), count),
+                None if field == "r" => levels(rules, &path, Own { r: (None, level), ..alone }),
+                None => levels(rules, &path, Own { w: (None, level), ..alone }),
+            }
+        }
+    }
+    if rules.spec.sample.is_some_and(|sample| sample > 1) {
+        rules.notice(&path, "the policy sees only the sampled requests, so any rate that it measures is too low");
+    }
+}
+
 /// What holds of all operations together.
 fn demands(rules: &mut Rules<'_>) {
     let (cluster, demands) = (&rules.spec.cluster, Demands::of(rules.spec, rules.world));
@@ -181,8 +206,9 @@ fn driver(rules: &mut Rules<'_>, group: &ClientGroup) {
     if coordinates_writes && cluster.hints.as_on().is_some_and(|hints| hints.holder == HintHolder::Coordinator) {
         rules.notice(&format!("{path}.routing"), "clients that coordinate keep no hints");
     }
-    let answers = Replicas::of(rules.spec, rules.world).answers(Own::of_group(group));
-    let is_local = answers.iter().any(|answers| answers.level.is_some_and(|level| level.has(Scope::Local)));
+    let replicas = Replicas::of(rules.spec, rules.world);
+    let mut answers = Own::all_of_group(group).into_iter().flat_map(|own| replicas.answers(own));
+    let is_local = answers.any(|answers| answers.level.is_some_and(|level| level.has(Scope::Local)));
     if is_local && group.location == Location::Nowhere {
         rules.fail(format!("{path}.location"), "clients that coordinate at a local level must be in a region");
     }

@@ -14,6 +14,7 @@ use super::super::numbers::Fraction;
 use super::super::scalars::{Rate, SignedSpan, Size};
 use super::distribution::DistSpec;
 use super::driver::{FailuresKnown, Reach, RetryRule, WrittenRetries};
+use super::level_choice::LevelChoice;
 use super::levels::{Level, WrittenAnswers};
 use super::policy::NamedPolicy;
 use crate::kernel::time::Span;
@@ -64,6 +65,8 @@ object! {
         r: Option<u32> as WrittenAnswers<Option<u32>> and read_level: Option<Level>,
         /// Acknowledgements that a write waits for. Default: the cluster's.
         w: Option<u32> as WrittenAnswers<Option<u32>> and write_level: Option<Level>,
+        /// The levels among which a policy chooses for each request, in place of `r` and `w`.
+        levels: Option<LevelChoice>,
         /// Whether the quorum is sloppy or strict. Default: the cluster's.
         quorum: Option<Quorum>,
         /// Time until the client gives up.

@@ -114,7 +114,7 @@ object! {
 }
 
 /// Cassandra's names of levels.
-const NAMED: [(&str, Need); 9] = [
+pub(super) const NAMED: [(&str, Need); 9] = [
     ("one", Need { count: Count::Number(1), of: Scope::Any }),
     ("two", Need { count: Count::Number(2), of: Scope::Any }),
     ("three", Need { count: Count::Number(3), of: Scope::Any }),

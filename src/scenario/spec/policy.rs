@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value as Json, json};
 
 use super::super::containers::Map;
-use super::super::decode::{Decode, Definitions, form};
+use super::super::decode::{Decode, Definitions, form, wrong};
 use super::super::errors::Errors;
 use super::super::json::{Node, Value};
 use super::super::names::{Name, parse_name};
@@ -42,7 +42,9 @@ impl NamedPolicy {
 
 impl Decode for NamedPolicy {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        let (name, parameters) = NamedPolicy::parts(node).expect("it is spelled as a policy");
+        let Some((name, parameters)) = NamedPolicy::parts(node) else {
+            return wrong(node, cx, "not a policy", r#""policy:NAME" or {"policy:NAME": {parameters}}"#);
+        };
         let name = parse_name(name).map_err(|message| cx.error(&node.origin, message)).ok()?;
         let decode = |parameters| cx.within(&format!("{PREFIX}{name}"), |cx| Map::decode(parameters, cx));
         let parameters = parameters.map_or(Some(Map(Vec::new())), decode)?;
@@ -77,7 +79,8 @@ impl Spec {
         });
         let all =
             [&self.cluster.order_policy, &self.cluster.detector_policy].into_iter().chain(of_groups).chain(of_steps);
-        all.flatten().map(|policy| &*policy.name).collect()
+        let of_levels = self.clients.iter().flat_map(|group| &group.levels).map(|levels| &levels.by);
+        all.flatten().chain(of_levels).map(|policy| &*policy.name).collect()
     }
 }
 

@@ -588,6 +588,7 @@ impl Observer for Recorder<'_> {
             | Observation::Bucket { .. }
             | Observation::Handled(_)
             | Observation::RingFetched { .. }
+            | Observation::LevelChosen { .. }
             | Observation::Resent { .. }
             | Observation::Merged { .. }
             | Observation::LoadWindow { .. } => {}

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use super::{RED, RESET, YELLOW, paragraph};
 use crate::measure::Metric;
-use crate::measure::metrics::{FailureReason, LossCause, MetricOp, Stat};
+use crate::measure::metrics::{FailureReason, LevelName, LevelSide, LossCause, MetricOp, Stat};
 use crate::measure::wording::{brief, count, counted, duration, percent};
 use crate::results::overview::{HintAccount, MovedCopies, RunOverview};
 use crate::results::summaries::{FaultOutcome, SummaryOfRun, Value};
@@ -15,6 +15,13 @@ type Facts = Vec<(String, String)>;
 /// Writes all facts, with their texts under each other.
 pub(super) fn facts(out: &mut String, run: &SummaryOfRun, columns: usize) {
     let mut facts = losses(run);
+    for (name, side) in [("read levels", LevelSide::R), ("write levels", LevelSide::W)] {
+        let share = |level: &LevelName| {
+            Some(format!("{} at {}", percent(run.metric(&Metric::LevelShare(side, *level))?), level.word()))
+        };
+        let shares: Vec<String> = LevelName::ALL.iter().filter_map(share).collect();
+        facts.extend((!shares.is_empty()).then(|| (name.into(), shares.join(", "))));
+    }
     run.overview.iter().for_each(|overview| mechanisms(&mut facts, run, overview));
     if let Some(share) = run.metric(&Metric::NetworkUtilization) {
         facts.push(("busiest link".into(), format!("in use {} of the time", percent(share))));

@@ -349,7 +349,10 @@ impl Observer for Auditor<'_> {
                     self.clients.on_arrived(&of(header.to), header, message, end);
                 }
             }
-            Observation::Node { .. } | Observation::StepBegins { .. } | Observation::Resent { .. } => {}
+            Observation::Node { .. }
+            | Observation::StepBegins { .. }
+            | Observation::LevelChosen { .. }
+            | Observation::Resent { .. } => {}
             Observation::Bucket { .. } | Observation::LoadWindow { .. } | Observation::FirstValue { .. } => {}
             Observation::Placed { placement, nodes } => {
                 if self.stale.begin(placement) {

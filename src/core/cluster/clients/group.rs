@@ -11,6 +11,7 @@ use crate::workload::arrivals::{Arrivals, Arriving};
 use crate::workload::config::{Arrival, ContextRule, GroupConfig, KeyChoice, OperationKind};
 use crate::workload::session::GroupState;
 
+use super::levels::Chooser;
 use super::pacing::Pacing;
 
 /// An intended operation: its session and time.
@@ -32,6 +33,7 @@ pub(super) struct Group {
     pub is_paced: bool,
     pub pacing: Pacing,
     pub merge: Option<Box<Instance<dyn Merge>>>,
+    pub chooser: Option<Box<Chooser>>,
     first_session: SessionId,
     /// One for the group, or one for each session.
     locks: Vec<Lock>,
@@ -62,6 +64,7 @@ impl Group {
                 .merge
                 .as_ref()
                 .map(|merge| Box::new(merge.start(Stream::new(seed, Purpose::Merge, id.0.into())))),
+            chooser: config.levels.as_ref().map(|choice| Box::new(Chooser::new(choice, id, seed))),
             first_session: config.first_session,
             next: None,
             locks,

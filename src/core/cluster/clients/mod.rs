@@ -3,6 +3,7 @@
 //! Latency counts from the intended start, so it includes the wait of an open group's operation for the lock.
 
 mod group;
+mod levels;
 mod load;
 mod lookahead;
 mod memory;
@@ -64,6 +65,8 @@ pub(super) struct Clients {
     staleness: Option<Staleness>,
     /// Whether a policy may make a merge, or an observer wants to see it.
     hands_merges_over: bool,
+    /// Whether a policy chooses the levels of any group.
+    chooses_levels: bool,
     /// What the active steps `load` ask for.
     load: Option<Load>,
     /// When the load has ended, if before `duration`.
@@ -89,6 +92,7 @@ impl Clients {
             load: None,
             stop_at: SimTime::MAX,
             hands_merges_over: !config.scripted.is_empty() || config.groups.iter().any(|group| group.merge.is_some()),
+            chooses_levels: config.groups.iter().any(|group| group.levels.is_some()),
             staleness,
         }
     }
@@ -257,6 +261,9 @@ impl Clients {
 
     /// Sends the request of the current part.
     fn send_request(&mut self, env: &mut Environment<'_>, script: &mut Script, place: usize) {
+        if self.chooses_levels {
+            self.choose_level(env, place);
+        }
         let op = &mut self.operations[place];
         let (name, attempt) = (op.op, op.attempt);
         env.waits.begin(name, attempt, place as u32);
@@ -372,6 +379,9 @@ impl Clients {
 
     /// No attempt of the current part is open any more.
     fn on_answer(&mut self, env: &mut Environment<'_>, script: &mut Script, place: usize, answer: Answer) {
+        if self.chooses_levels {
+            self.report_result(env.now, place, answer.outcome == Outcome::Ok);
+        }
         if answer.outcome != Outcome::Ok && self.retry(env, script, place, answer.outcome) {
             return;
         }

@@ -10,8 +10,8 @@ use std::fmt;
 
 pub use parts::LossCause;
 pub use parts::{
-    After, AntiEntropyCount, FailureReason, HintCount, LoadKind, MessageClass, MetricOp, RiskKind, SessionGuarantee,
-    Stat, Versions, VisibilityQuantile,
+    After, AntiEntropyCount, FailureReason, HintCount, LevelName, LevelSide, LoadKind, MessageClass, MetricOp,
+    RiskKind, SessionGuarantee, Stat, Versions, VisibilityQuantile,
 };
 pub use unit::Unit;
 
@@ -363,6 +363,8 @@ metrics! {
     RecoveredAfter = "recovered.after", Ms, Step;
     /// The real keys and operations that a simulated one stands for.
     RunSample = "run.sample", Count, Run;
+    /// Share of a level among the choices of policies for reads or for writes.
+    LevelShare(side: LevelSide, level: LevelName) = "levels.{}.{}", Fraction, Client;
 }
 
 impl Metric {

@@ -2,6 +2,7 @@
 
 use crate::kernel::time::Span;
 use crate::protocol::marks::Mark;
+use crate::protocol::policy::ConsistencyLevel;
 
 /// A free part of a path.
 pub(super) trait PathPart: Sized {
@@ -103,6 +104,31 @@ part! {
     /// Which messages.
     pub enum MessageClass "<class>" {
         Foreground = "foreground", Hint = "hint", ReadRepair = "read_repair", AntiEntropy = "anti_entropy", Gossip = "gossip", Transfer = "transfer", All = "all",
+    }
+}
+part! {
+    /// Of reads or of writes.
+    pub enum LevelSide "<side>" { R = "r", W = "w" }
+}
+part! {
+    /// Which level a policy chose.
+    pub enum LevelName "<level>" {
+        One = "1", Two = "2", Three = "3", Four = "4", Five = "5", Six = "6", Seven = "7", Eight = "8", Nine = "9",
+        Quorum = "quorum", All = "all", LocalOne = "local_one", LocalQuorum = "local_quorum", EachQuorum = "each_quorum", Any = "any",
+        Other = "other",
+    }
+}
+
+impl LevelName {
+    pub(crate) fn of(level: ConsistencyLevel) -> LevelName {
+        match level {
+            ConsistencyLevel::Count(count @ 1..=9) => LevelName::ALL[count as usize - 1],
+            ConsistencyLevel::Count(_) => LevelName::Other,
+            ConsistencyLevel::Named("one") => LevelName::One,
+            ConsistencyLevel::Named("two") => LevelName::Two,
+            ConsistencyLevel::Named("three") => LevelName::Three,
+            ConsistencyLevel::Named(name) => LevelName::parse(name).unwrap_or(LevelName::Other),
+        }
     }
 }
 

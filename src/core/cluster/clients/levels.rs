@@ -1,0 +1,83 @@
+//! The level of each request, where a policy chooses it.
+
+use core::time::Duration;
+
+use crate::cluster::environment::Environment;
+use crate::cluster::observation::Observation;
+use crate::kernel::ids::{GroupId, OpId};
+use crate::kernel::map::Map;
+use crate::kernel::rng::{Purpose, Stream};
+use crate::kernel::time::SimTime;
+use crate::protocol::plugin::Instance;
+use crate::protocol::policy::{ConsistencyLevel, Levels, Request, RequestKind, RequestResult};
+use crate::workload::OpKind;
+use crate::workload::config::LevelChoice;
+
+use super::Clients;
+use super::operation::PendingOperation;
+
+/// The policy of a group.
+pub(super) struct Chooser {
+    choice: LevelChoice,
+    policy: Instance<dyn Levels>,
+    /// The level of each request without a result, and when it was chosen.
+    open: Map<OpId, (ConsistencyLevel, SimTime)>,
+}
+
+impl Chooser {
+    pub fn new(choice: &LevelChoice, group: GroupId, seed: u64) -> Chooser {
+        let policy = choice.policy.start(Stream::new(seed, Purpose::Levels, group.0.into()));
+        Chooser { choice: choice.clone(), policy, open: Map::default() }
+    }
+}
+
+impl Clients {
+    /// A request is about to be sent. A hedge keeps its level, and so does a request whose connection was refused.
+    #[cold]
+    pub(super) fn choose_level(&mut self, env: &mut Environment<'_>, place: usize) {
+        let op = &mut self.operations[place];
+        let chooser = self.groups.get_mut(op.group.index()).and_then(|group| group.chooser.as_deref_mut());
+        let Some(Chooser { choice, policy, open }) = chooser.filter(|it| it.open.get(&op.op).is_none()) else { return };
+        let (request, is_write) = (request(op, choice), !op.reads());
+        let level = policy.call(env.now, |policy, cx| policy.level(cx, &request));
+        let Some(at) = request.among.iter().position(|listed| *listed == level) else {
+            policy.fail(&format!("returned the level {level}, which is not listed for a {}", request.op.name()))
+        };
+        op.profile = choice.profiles[usize::from(is_write)][at];
+        open.insert(op.op, (level, env.now));
+        if env.interest.operations {
+            let PendingOperation { op, group, key, windows, .. } = *op;
+            env.observe(&Observation::LevelChosen { op, group, key, windows, is_write, level });
+        }
+    }
+
+    /// A request has succeeded or failed, together with its hedge.
+    #[cold]
+    pub(super) fn report_result(&mut self, now: SimTime, place: usize, ok: bool) {
+        let op = &self.operations[place];
+        let chooser = self.groups.get_mut(op.group.index()).and_then(|group| group.chooser.as_deref_mut());
+        let Some(Chooser { choice, policy, open }) = chooser else { return };
+        let (level, sent_at) = open.remove(&op.op).expect("each request of the group has got a level");
+        let result = RequestResult {
+            request: request(op, choice),
+            level,
+            ok,
+            latency: Duration::from_nanos(now.since(sent_at).0),
+        };
+        policy.call(now, |policy, cx| policy.on_result(cx, &result));
+    }
+}
+
+fn request<'a>(op: &PendingOperation, choice: &'a LevelChoice) -> Request<'a> {
+    Request {
+        op: match op.counted_as().0 {
+            OpKind::Get => RequestKind::Get,
+            OpKind::Put | OpKind::Update => RequestKind::Put,
+            OpKind::Delete => RequestKind::Delete,
+        },
+        key: op.key.0,
+        session: op.session().0,
+        attempt: op.retried,
+        among: &choice.among[usize::from(!op.reads())],
+    }
+}

@@ -1,0 +1,64 @@
+//! The levels among which a policy chooses for each request of a group.
+
+use serde_json::{Value as Json, json};
+
+use super::super::decode::{Decode, Definitions, object, words_schema, wrong};
+use super::super::errors::Errors;
+use super::super::json::Node;
+use super::levels::{Level, NAMED, WrittenAnswers};
+use super::policy::NamedPolicy;
+use crate::protocol::policy::ConsistencyLevel;
+
+object! {
+    /// A policy chooses the level of each request.
+    pub struct LevelChoice {
+        /// The counts or named levels that a read may have. Default: the group's R.
+        r: Option<Vec<ListedLevel>>,
+        /// The counts or named levels that a write may have. Default: the group's W.
+        w: Option<Vec<ListedLevel>>,
+        /// The policy.
+        by: NamedPolicy,
+    }
+    check check_lists;
+}
+
+fn check_lists(choice: &LevelChoice, node: &Node, cx: &mut Errors) {
+    for (field, list) in [("r", &choice.r), ("w", &choice.w)] {
+        let problem = match list.as_deref() {
+            Some([]) => "needs at least one level",
+            Some(all) if all.len() > 255 => "has more than 255 levels",
+            _ => continue,
+        };
+        cx.within(field, |cx| cx.error(&node.get(field).unwrap_or(node).origin, problem));
+    }
+}
+
+/// A count or a level.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct ListedLevel(pub Option<u32>, pub Option<Level>);
+
+/// What a policy sees of a level that is written as its needs.
+const UNNAMED: ConsistencyLevel = ConsistencyLevel::Named("other");
+
+impl ListedLevel {
+    /// As a policy sees it.
+    pub fn name(self) -> ConsistencyLevel {
+        let named = NAMED.iter().find(|(_, need)| self.1 == Some(Level::of(need.count, need.of)));
+        let count = self.0.filter(|_| self.1.is_none()).map(ConsistencyLevel::Count);
+        count.or(named.map(|(name, _)| ConsistencyLevel::Named(name))).unwrap_or(UNNAMED)
+    }
+}
+
+impl Decode for ListedLevel {
+    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+        let WrittenAnswers(count, level) = WrittenAnswers::decode(node, cx)?;
+        let listed = Some(ListedLevel(count, level)).filter(|listed| listed.name() != UNNAMED);
+        listed.or_else(|| wrong(node, cx, "not a level that a policy can name", "a count, or a name like \"quorum\""))
+    }
+    fn encode(&self) -> Json {
+        WrittenAnswers(self.0, self.1).encode()
+    }
+    fn schema(defs: &mut Definitions) -> Json {
+        json!({ "oneOf": [u8::schema(defs), words_schema(&NAMED.map(|(word, _)| word))] })
+    }
+}

@@ -10,12 +10,12 @@ A scenario is a path, the name of an example, JSON text, or a dict. The same sce
 as the command line.
 """
 
-from . import _native
+from . import _native, policy
 from ._answer import Answer, SettingFit
 from ._build import build
 from ._calibrate import Calibration, Finding, Imported, fit, import_files
 from ._compare import Changes, compare
-from ._errors import ClusterError, ExpectationError, OutputError, Problem, ScenarioError, WorkerMismatchError
+from ._errors import ClusterError, ExpectationError, OutputError, PolicyError, Problem, ScenarioError, WorkerMismatchError
 from ._nines import Nines, nines
 from ._play import Source, check, choose, drill, predict, run, schema, shrink, sweep, trace, validate
 from ._results import Check, Figure, Prediction, Result, Run, Shrunk, Size, Sweep
@@ -34,6 +34,7 @@ __all__ = [
     "Imported",
     "Nines",
     "OutputError",
+    "PolicyError",
     "Prediction",
     "Problem",
     "Result",
@@ -54,6 +55,7 @@ __all__ = [
     "fit",
     "import_files",
     "nines",
+    "policy",
     "predict",
     "run",
     "schema",

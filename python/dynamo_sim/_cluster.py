@@ -98,6 +98,7 @@ class _Tasks:
         self._look_at = 0.0
         self._warn_at = time.monotonic() + _WARN_AFTER
         self.in_flight: set[Future] = set()
+        self.has_policies = wanted.what[4] is not None
 
     def threads(self) -> int:
         """The threads of all workers. Warns while there are none."""
@@ -181,6 +182,8 @@ def _runs(tasks: _Tasks, left: list[tuple[int, int]]) -> Generator[str, None, No
             played[name] = runs
         elif name and played.pop(name) != runs:
             why = "one of the machines may be faulty, and its runs are in the results: start over with `force`"
+            if tasks.has_policies:
+                why = f"a policy is not deterministic or imports other code there, or {why}"
             raise ClusterError(f"two workers disagree about task {name}: {why}")
         else:
             yield from runs
@@ -201,6 +204,8 @@ def played_by(
 
     tasks = _Tasks(client, _Input(what, tuple(planned.data), build()))
     try:
+        if tasks.has_policies and any(threads > 1 for threads in client.nthreads().values()):
+            _log.warning("Dask workers have several threads, which wait for each other in Python policies: give each one")
         yield from _runs(tasks, left)
     except (ClusterError, ScenarioError):
         raise

@@ -29,6 +29,10 @@ class OutputError(OSError):
     """Results that cannot be written or read."""
 
 
+class PolicyError(RuntimeError):
+    """A policy that raised an exception, returned what it must not, or is not deterministic."""
+
+
 class ClusterError(RuntimeError):
     """A Dask cluster that could not finish a sweep."""
 

@@ -1,10 +1,13 @@
-"""The compiled half. Its interface is not public."""
+"""The compiled half. Its interface is not public, but for what `dynamo_sim.policy` exports."""
 
 from collections.abc import Mapping
+from typing import Any, Generic, Literal, TypeVar
+
+from ._policies import Code
 
 Files = list[tuple[str, bytes]]
-# Name, text and directory of a scenario (no directory: the example of this name); what is set; seeds; bytes that a run may need.
-What = tuple[tuple[str, str | bytes, str], tuple[tuple[str, str], ...], str | None, int]
+# Name, text and directory of a scenario (no directory: the example of this name); what is set; seeds; bytes that a run may need; policies.
+What = tuple[tuple[str, str | bytes, str], tuple[tuple[str, str], ...], str | None, int, Code | None]
 # Whether `check` has drawn faults and settings, and the setting.
 Which = tuple[bool, int | None]
 # Whether a setting is to be chosen, the bounds, the metric to rank by, the precision, and the budget.
@@ -76,8 +79,56 @@ class Plan:
     @property
     def notices(self) -> list[str]: ...
     def jobs(self, ongoing: Ongoing | None = None) -> list[tuple[int, int]]: ...
+    def policy_probes(self) -> list[tuple[tuple[int, int], str]]: ...
     def play(self, place: int, seed: int, stop: Stop) -> str | None: ...
     def begin(self, directory: str, force: bool) -> Ongoing: ...
     def finish(self, ongoing: Ongoing) -> str: ...
     def single(self, stop: Stop, history: bool) -> tuple[str, list[str], Files] | None: ...
     def save(self, directory: str, files: Files, digests: list[str], force: bool) -> None: ...
+
+# A count, or a name such as "local_quorum", as the scenario lists it.
+_Level = TypeVar("_Level", bound=int | str, covariant=True)
+
+class PolicyContext:
+    @property
+    def now(self) -> float:
+        """Virtual seconds since the run began."""
+    def unit(self) -> float:
+        """A random number in [0, 1)."""
+    def below(self, bound: int) -> int:
+        """A random integer in [0, bound)."""
+    def shuffle(self, items: list[Any]) -> None: ...
+
+class Request(Generic[_Level]):
+    op: Literal["get", "put", "delete"]
+    key: int
+    session: int
+    attempt: int
+    """0, or the number of its retry."""
+    among: tuple[_Level, ...]
+    """The levels that it may have, in the order of the scenario."""
+
+class RequestResult(Generic[_Level]):
+    request: Request[_Level]
+    level: _Level
+    ok: bool
+    latency: float
+    """Seconds since the level was chosen."""
+
+class Replica:
+    node: int
+    outstanding: int
+    """Reads of this coordinator that it has not answered, and that have not timed out."""
+
+class Response:
+    node: int
+    latency: float
+    """Seconds since the read was sent."""
+    load: Load | None
+    """None if the replica failed, refused or did not respond."""
+    timed_out: bool
+
+class Load:
+    queue_length: int
+    service_time: float
+    """The seconds for which the read occupied a worker."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import tempfile
+import warnings
 from collections.abc import Callable, Generator, Iterable, Mapping
 from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
 from contextlib import closing
@@ -14,6 +15,8 @@ from typing import Any, TypeAlias, TypeVar
 
 from . import _native
 from ._examples import example
+from ._policies import Policies, read
+from ._processes import Processes
 from ._results import Check, Prediction, Run, Shrunk, Size, Sweep
 
 Source: TypeAlias = str | os.PathLike[str] | Mapping[str, Any]
@@ -52,11 +55,15 @@ def _value(value: Any) -> str:
 
 
 def _what(
-    scenario: Source | None, overrides: Mapping[str, Any] | None, seeds: str | None, max_memory: int = MAX_MEMORY
+    scenario: Source | None,
+    overrides: Mapping[str, Any] | None,
+    seeds: str | None,
+    max_memory: int = MAX_MEMORY,
+    policies: Policies = None,
 ) -> _native.What:
     """What is to be played, here or on a worker."""
     changes = tuple((path, _value(value)) for path, value in (overrides or {}).items())
-    return _read(scenario), changes, seeds, max_memory
+    return _read(scenario), changes, seeds, max_memory, None if policies is None else read(policies)
 
 
 def _of(seed: int | None) -> str | None:
@@ -85,12 +92,17 @@ def _jobs(jobs: int | None) -> int:
     return min(_native.cpus(), int(allocated)) if allocated.isdecimal() and int(allocated) else _native.cpus()
 
 
-def validate(scenario: Source, *, overrides: Mapping[str, Any] | None = None) -> list[str]:
+def _threads(jobs: int | None, policies: Policies) -> int:
+    """With policies, more threads than one would wait for the interpreter's lock."""
+    return _jobs(jobs) if policies is None else jobs or 1
+
+
+def validate(scenario: Source, *, overrides: Mapping[str, Any] | None = None, policies: Policies = None) -> list[str]:
     """Checks a scenario without running it, and returns its notices.
 
     Raises `ScenarioError` with everything that is wrong.
     """
-    return _native.Plan(_what(scenario, overrides, None)).notices
+    return _native.Plan(_what(scenario, overrides, None, policies=policies)).notices
 
 
 def schema() -> dict[str, Any]:
@@ -103,15 +115,17 @@ def run(
     *,
     seed: int | None = None,
     overrides: Mapping[str, Any] | None = None,
+    policies: Policies = None,
     history: bool = False,
     max_memory: int = MAX_MEMORY,
 ) -> Run:
     """Simulates a single run.
 
     `overrides` are values by path, like `{"cluster.replication.r": 1}`. With `history` the result has every operation.
-    `max_memory` is in bytes. Raises `ScenarioError`.
+    `max_memory` is in bytes. `policies` is a Python file, or its text, with the classes that the scenario names as
+    "policy:NAME"; see `dynamo_sim.policy`. Raises `ScenarioError` and `PolicyError`.
     """
-    planned = _native.Plan(_what(scenario, overrides, _of(seed), max_memory))
+    planned = _native.Plan(_what(scenario, overrides, _of(seed), max_memory, policies=policies))
     if len(planned.jobs()) != 1:
         raise ValueError(f"the scenario has {len(planned.jobs())} runs: `sweep` runs them, or `seed` and `overrides` pick one")
     status, digests, files = _stoppable(lambda stop: planned.single(stop, history))
@@ -123,6 +137,7 @@ def sweep(
     *,
     seeds: Seeds = None,
     overrides: Mapping[str, Any] | None = None,
+    policies: Policies = None,
     jobs: int | None = None,
     client: Any = None,
     progress: bool = False,
@@ -146,8 +161,11 @@ def sweep(
 
     `require` and `by` are as in `choose`. With a `precision` like 0.02 or "2%", seeds are added until the headline latencies
     are known that well, up to `budget` seeds. If `out` holds the same sweep with fewer seeds, its runs are reused.
+
+    With `policies`, as in `run`, `jobs` are processes. A policy that is not deterministic raises `PolicyError`, and one
+    that fails ends only its run, with a warning.
     """
-    what = _what(scenario, overrides, _seeds(seeds), max_memory)
+    what = _what(scenario, overrides, _seeds(seeds), max_memory, policies=policies)
     goal = (False, _bounds(require), by, None if precision is None else str(precision), budget)
     return _swept(what, goal, jobs, client, progress, out, force)
 
@@ -160,6 +178,7 @@ def choose(
     budget: int | None = None,
     seeds: Seeds = None,
     overrides: Mapping[str, Any] | None = None,
+    policies: Policies = None,
     jobs: int | None = None,
     client: Any = None,
     progress: bool = False,
@@ -173,7 +192,7 @@ def choose(
     tried with the usual N, R and W. Settings are ordered by cost, or by the metric or axis `by`. To meet the bounds
     takes `budget` seeds, by default 80. The other arguments and the errors are those of `sweep`.
     """
-    what = _what(scenario, overrides, _seeds(seeds), max_memory)
+    what = _what(scenario, overrides, _seeds(seeds), max_memory, policies=policies)
     return _swept(what, (True, _bounds(require), by, None, budget), jobs, client, progress, out, force)
 
 
@@ -184,6 +203,7 @@ def drill(
     require: str | Iterable[str] = (),
     seeds: Seeds = None,
     overrides: Mapping[str, Any] | None = None,
+    policies: Policies = None,
     jobs: int | None = None,
     client: Any = None,
     progress: bool = False,
@@ -196,9 +216,9 @@ def drill(
     `names` are drills like "node-down" or "region-down=10min", by default all that apply. The bounds `require` must hold
     in each. The other arguments and the errors are those of `sweep`.
     """
-    own = _what(scenario, overrides, _seeds(seeds), max_memory)
+    own = _what(scenario, overrides, _seeds(seeds), max_memory, policies=policies)
     name, text = _native.drills(own, [names] if isinstance(names, str) else list(names))
-    what = ((name, text, own[0][2] or os.getcwd()), (), own[2], max_memory)
+    what = ((name, text, own[0][2] or os.getcwd()), (), *own[2:])
     return _swept(what, (False, _bounds(require), None, None, None), jobs, client, progress, out, force)
 
 
@@ -217,19 +237,23 @@ def _swept(
 ) -> Sweep:
     planned = _native.Plan(what, goal)
     # Workers know nothing of the goal, so they get the overrides that it stands for.
-    what = (what[0], tuple(planned.overrides), what[2], what[3])
+    what = (what[0], tuple(planned.overrides), *what[2:])
     place = None
     if out is None:
         place = tempfile.TemporaryDirectory(prefix="dynamo-sim-")
         out = place.name
     directory = Path(out)
-    ongoing = planned.begin(str(directory), force)
+    processes, ongoing = Processes(what, planned, _jobs(jobs)), None
     try:
+        processes.verify()
+        ongoing = planned.begin(str(directory), force)
         while left := planned.jobs(ongoing):
             if client is not None:
                 from ._cluster import played_by
 
                 runs = played_by(client, what, planned, left)
+            elif what[4] and _jobs(jobs) > 1:
+                runs = processes.played(left)
             else:
                 runs = _played_here(planned, left, _jobs(jobs))
             with closing(runs):
@@ -239,7 +263,12 @@ def _swept(
     finally:
         # A notebook keeps the traceback of an interruption, and with it this frame: the directory would stay locked.
         del ongoing
-    return Sweep(planned, status, directory, place)
+        processes.close()
+    swept = Sweep(planned, status, directory, place)
+    if what[4] and (failed := swept.summary.get("failed")):
+        first = "setting {setting}, seed {seed}: {because}".format(**failed[0])
+        warnings.warn(f"{len(failed)} of the runs failed and have no numbers; {first}", stacklevel=3)
+    return swept
 
 
 def _watched(runs: Iterable[str], total: int, progress: bool) -> Iterable[str]:
@@ -277,6 +306,7 @@ def check(
     *,
     seeds: Seeds = None,
     overrides: Mapping[str, Any] | None = None,
+    policies: Policies = None,
     as_is: bool = False,
     jobs: int | None = None,
     max_memory: int = MAX_MEMORY,
@@ -286,8 +316,8 @@ def check(
     Each seed draws faults, and without a scenario the cluster's settings too; `as_is` leaves a scenario as it is. Raises
     `ScenarioError`.
     """
-    what = _what(scenario, overrides, _seeds(seeds), max_memory)
-    return Check(json.loads(_stoppable(lambda stop: _native.check(what, as_is, _jobs(jobs), stop))))
+    what = _what(scenario, overrides, _seeds(seeds), max_memory, policies=policies)
+    return Check(json.loads(_stoppable(lambda stop: _native.check(what, as_is, _threads(jobs, policies), stop))))
 
 
 def predict(
@@ -327,6 +357,7 @@ def shrink(
     property: str | None = None,
     budget: int = 3_000,
     overrides: Mapping[str, Any] | None = None,
+    policies: Policies = None,
     jobs: int | None = None,
 ) -> Shrunk:
     """Makes a failing run as small as it can be while it still fails, in at most `budget` runs.
@@ -335,9 +366,9 @@ def shrink(
     `check`, which always has them. `property` is the one to keep, by default the first violated expectation. Raises
     `ScenarioError`, also if nothing is violated.
     """
-    what = _what(scenario, overrides, _of(seed))
+    what = _what(scenario, overrides, _of(seed), policies=policies)
     which = (chaos or scenario is None, setting)
-    found = _stoppable(lambda stop: _native.shrink(what, which, property, budget, _jobs(jobs), stop))
+    found = _stoppable(lambda stop: _native.shrink(what, which, property, budget, _threads(jobs, policies), stop))
     text, broken, example, (before, after), runs, is_smallest = found
     return Shrunk(json.loads(text), broken, example, Size(*before), Size(*after), runs, is_smallest)
 
@@ -356,6 +387,7 @@ def trace(
     end: str | None = None,
     all: bool = False,
     overrides: Mapping[str, Any] | None = None,
+    policies: Policies = None,
 ) -> list[dict[str, Any]]:
     """What happens in a run, event by event, as far as it is about these keys, nodes, operations and kinds of events.
 
@@ -363,7 +395,7 @@ def trace(
     `check`, which always has them. `start` and `end` are virtual times like "1500ms"; `all` adds gossip and other
     background. Raises `ScenarioError`.
     """
-    what = _what(scenario, overrides, _of(seed))
+    what = _what(scenario, overrides, _of(seed), policies=policies)
     only = (list(keys), list(nodes), list(ops), list(kinds))
     which = (chaos or scenario is None, setting)
     lines = _stoppable(lambda stop: _native.trace(what, which, only, (start, end), all, stop))

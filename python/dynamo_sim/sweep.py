@@ -41,6 +41,7 @@ def main() -> int:
     where.add_argument("--scheduler", metavar="ADDRESS", help="run on the workers of this Dask scheduler")
     parser.add_argument("--seeds", metavar="A..B", help="seeds, instead of the scenario's")
     parser.add_argument("--set", type=assignment, action="append", default=[], metavar="PATH=VALUE", help="override a field")
+    parser.add_argument("--policies", metavar="FILE", help="Python file with the policies that the scenario names")
     parser.add_argument("-o", "--out", metavar="DIR", help="output directory, instead of results/NAME/sweep")
     parser.add_argument("--parquet", action="store_true", help="write DIR-runs.parquet as well")
     parser.add_argument("--force", action="store_true", help="start over and overwrite existing results")
@@ -60,6 +61,8 @@ def main() -> int:
         print(wrong, file=sys.stderr)
         if isinstance(wrong, ds.ClusterError) and not isinstance(wrong, ds.WorkerMismatchError):
             return CLUSTER_FAILED
+        if isinstance(wrong, ds.PolicyError):
+            return STATUS["failed"]
         return 4 if isinstance(wrong, ds.OutputError) else 2
     except Exception:  # noqa: BLE001
         # Python's own status 1 would say that an expectation is violated.
@@ -74,7 +77,7 @@ def play(given: argparse.Namespace) -> ds.Sweep:
 
     overrides = dict(given.set)
     # What is wrong with the scenario is said before a cluster starts.
-    name = Plan(_what(given.file, overrides, given.seeds)).name
+    name = Plan(_what(given.file, overrides, given.seeds, policies=given.policies)).name
     with contextlib.ExitStack() as entered:
         address = given.scheduler
         try:
@@ -90,6 +93,7 @@ def play(given: argparse.Namespace) -> ds.Sweep:
             given.file,
             seeds=given.seeds,
             overrides=overrides,
+            policies=given.policies,
             client=client,
             progress=sys.stderr.isatty(),
             out=given.out or Path("results") / name / "sweep",

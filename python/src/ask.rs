@@ -8,7 +8,7 @@ use dynamo_sim::{
     CheckOptions, CompareOptions, Comparison, PredictOptions, Results, ScenarioSize, ShrinkOptions, parse,
 };
 
-use crate::error::{detached, exception};
+use crate::error::{caught, detached, exception};
 use crate::stop::Stop;
 use crate::what::{What, Which};
 
@@ -87,7 +87,7 @@ pub fn shrunk(
     stop.work(py, jobs, |host| {
         let mut options = ShrinkOptions::default();
         (options.property, options.budget) = (property.map(parse::property).transpose()?, budget);
-        let found = what.one(which)?.host(host).shrink_with(&options)?;
+        let found = caught("while shrinking", || what.one(which)?.host(host).shrink_with(&options))?;
         let size =
             |size: ScenarioSize| (size.nodes, size.operations, size.faults, size.duration.as_nanos() as f64 / 1e6);
         let (text, sizes) =
@@ -126,9 +126,11 @@ pub fn traced(
         let kinds: Vec<_> = kinds.iter().map(|name| parse::event_kind(name)).collect::<Result<_, _>>()?;
         let trace = what.one(which)?.host(host).trace()?.between(from, to)?.background(all);
         let mut lines = Vec::new();
-        trace.keys(keys).nodes(nodes).operations(operations).kinds(kinds).for_each_line(true, |line| {
-            lines.push(line);
-            ControlFlow::Continue(())
+        caught(&format!("seed {}", trace.run().seed), || {
+            trace.keys(keys).nodes(nodes).operations(operations).kinds(kinds).for_each_line(true, |line| {
+                lines.push(line);
+                ControlFlow::Continue(())
+            })
         })?;
         Ok(lines)
     })

@@ -3,6 +3,7 @@
 
 // The macros of pyo3 make functions without comments of their own.
 #![allow(missing_docs)]
+#![expect(clippy::disallowed_macros, reason = "the policies of a run find each other by its thread")]
 
 mod ask;
 mod calibrate;
@@ -10,6 +11,7 @@ mod error;
 mod figures;
 mod nines;
 mod plan;
+mod policy;
 mod program;
 mod stop;
 mod what;
@@ -34,6 +36,8 @@ mod _native {
     use super::nines::estimate;
     #[pymodule_export]
     use super::plan::{Ongoing, Plan};
+    #[pymodule_export]
+    use super::policy::arguments::{Load, PolicyContext, Replica, Request, RequestResult, Response};
     #[pymodule_export]
     use super::program::{examples, main};
     #[pymodule_export]

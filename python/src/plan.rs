@@ -77,6 +77,11 @@ impl Plan {
         Ok(jobs.into_iter().map(|job| (job.setting, job.seed)).collect())
     }
 
+    /// The first run of each combination of policies, and what to say if two simulations of it differ.
+    fn policy_probes(&self) -> Vec<((usize, u64), String)> {
+        self.plan.policy_probes().into_iter().map(|(job, error)| ((job.setting, job.seed), error.reason())).collect()
+    }
+
     #[getter]
     fn name(&self) -> &str {
         self.plan.name()

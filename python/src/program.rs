@@ -7,10 +7,14 @@ use pyo3::prelude::*;
 
 use dynamo_sim::Scenario;
 
+use crate::policy::Code;
+
 /// Runs the command line in this process and returns its exit status. See [`dynamo_sim::cli::main_with`].
 #[pyfunction]
 pub fn main(py: Python<'_>, arguments: Vec<OsString>, launcher: (OsString, Vec<OsString>)) -> u8 {
-    py.detach(|| dynamo_sim::cli::main_with(arguments, Some(launcher)))
+    py.detach(|| {
+        dynamo_sim::cli::main_with_interpreter(arguments, Some(launcher), Some(|file| Ok(Code::read(file)?.policies())))
+    })
 }
 
 /// The text of each example, by name.

@@ -6,9 +6,11 @@ use pyo3::prelude::*;
 
 use dynamo_sim::{Error, Scenario, parse};
 
-/// Name, text and the directory of the data files; overrides; seeds; and how many bytes a run may need.
+use crate::policy::Code;
+
+/// Name, text and the directory of the data files; overrides; seeds; how many bytes a run may need; and policies.
 #[derive(FromPyObject)]
-pub struct What((String, Content, String), Vec<(String, String)>, Option<String>, u64);
+pub struct What((String, Content, String), Vec<(String, String)>, Option<String>, u64, Option<Code>);
 
 /// A scenario's text, or the bytes of its file in any encoding.
 #[derive(FromPyObject)]
@@ -22,7 +24,7 @@ pub type Which = (bool, Option<u32>);
 
 impl What {
     pub fn scenario(&self) -> Result<Scenario, Error> {
-        let What((name, text, directory), set, seeds, max_memory) = self;
+        let What((name, text, directory), set, seeds, max_memory, code) = self;
         let bytes = match text {
             Content::Text(text) => text.as_bytes(),
             Content::Bytes(bytes) => bytes,
@@ -33,6 +35,7 @@ impl What {
             _ if directory.is_empty() => Scenario::example(name)?,
             _ => Scenario::from_bytes(name, bytes.to_vec(), self.directory())?,
         };
+        let scenario = code.iter().fold(scenario, |scenario, code| scenario.policies(&code.policies()));
         let seeds = seeds.as_deref().map(parse::seeds).transpose()?;
         Ok(seeds.into_iter().fold(scenario, Scenario::seeds).overrides(set.clone()).max_memory(*max_memory))
     }

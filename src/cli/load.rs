@@ -1,7 +1,7 @@
 //! Opens the scenario that an argument names.
 
 use std::path::Path;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use super::out::{Stop, say};
 use crate::{InputFile, Policies, Scenario, Seeds};
@@ -16,6 +16,19 @@ static POLICIES: std::sync::OnceLock<Policies> = std::sync::OnceLock::new();
 /// Sets the policies that scenarios may name.
 pub(super) fn register(policies: Policies) {
     POLICIES.get_or_init(|| policies);
+}
+
+/// Whether the policies are those of `--policies`.
+static INTERPRETED: AtomicBool = AtomicBool::new(false);
+
+/// Sets policies that an interpreter runs.
+pub(super) fn register_interpreted(policies: Policies) {
+    INTERPRETED.store(true, Ordering::Relaxed);
+    register(policies);
+}
+
+pub(super) fn are_policies_interpreted() -> bool {
+    INTERPRETED.load(Ordering::Relaxed)
 }
 
 pub(super) fn policies() -> &'static Policies {

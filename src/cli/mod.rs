@@ -37,6 +37,7 @@ mod verify;
 
 use std::ffi::OsString;
 use std::ops::RangeInclusive;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 #[cfg(debug_assertions)]
@@ -264,8 +265,7 @@ impl Common {
 
     /// The output directory; by default the one of this name among the results of the plan.
     fn destination(&self, plan: &crate::Plan, name: &str) -> Destination {
-        let path =
-            self.results.out.clone().unwrap_or_else(|| std::path::Path::new("results").join(plan.name()).join(name));
+        let path = self.results.out.clone().unwrap_or_else(|| Path::new("results").join(plan.name()).join(name));
         Destination::new(path).existing(self.results.existing())
     }
 }
@@ -320,12 +320,28 @@ impl Policies {
 /// Call it once, as the last thing that a process does: it installs handlers for signals and panics, and exits the
 /// process after help, bad usage or a signal.
 pub fn main_with(arguments: impl IntoIterator<Item = OsString>, launcher: Option<(OsString, Vec<OsString>)>) -> u8 {
-    if let Some(launcher) = launcher {
-        verify::launch_with(launcher);
-    }
+    main_with_interpreter(arguments, launcher, None)
+}
+
+/// Reads a file of policies, or says what is wrong with it.
+pub type Interpreter = fn(&Path) -> Result<Policies, String>;
+
+/// The same with the option `--policies`, if there is an interpreter for its file.
+pub fn main_with_interpreter(
+    arguments: impl IntoIterator<Item = OsString>,
+    mut launcher: Option<(OsString, Vec<OsString>)>,
+    interpreter: Option<Interpreter>,
+) -> u8 {
     stop::on_signals();
     panics::on_panics();
-    let matches = help::grouped(Arguments::command()).get_matches_from(arguments);
+    let option = clap::arg!(--policies <FILE> "Python file with the classes that the scenario names as policy:NAME");
+    let option = interpreter.map(|_| option.global(true).value_parser(clap::value_parser!(PathBuf)));
+    let matches = help::grouped(Arguments::command().args(option)).get_matches_from(arguments);
+    let policies = interpreter.and_then(|read| Some((read, matches.get_one::<PathBuf>("policies")?)));
+    if let (Some((_, leading)), Some((_, file))) = (&mut launcher, policies) {
+        leading.extend(["--policies".into(), file.into()]);
+    }
+    launcher.into_iter().for_each(verify::launch_with);
     let arguments = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let limit = memory::Limit::of(arguments.max_memory);
     load::allow(limit.of_a_run());
@@ -335,7 +351,13 @@ pub fn main_with(arguments: impl IntoIterator<Item = OsString>, launcher: Option
         say(&notice);
     }
     let bug = |why: String| Err(Stop { status: FAILED, why: Error::from_panic(&why).to_string() });
-    let ended = panics::caught(|| dispatch(arguments.command)).unwrap_or_else(bug);
+    let work = || {
+        if let Some((read, file)) = policies {
+            load::register_interpreted(read(file)?);
+        }
+        dispatch(arguments.command)
+    };
+    let ended = panics::caught(work).unwrap_or_else(bug);
     let status = ended.inspect_err(|stop| report_to_ci(&matches, stop)).unwrap_or_else(Stop::say);
     meter::stop();
     status

@@ -109,6 +109,14 @@ pub(super) fn simulate_as(name: &str, plan: Plan, common: &Common, how: &How) ->
             _ => print_styled(&planned.text(&path)),
         };
     }
+    if super::load::are_policies_interpreted() {
+        let worker = plan.worker();
+        for (job, error) in plan.policy_probes() {
+            if worker.simulate(job, &*host)? != worker.simulate(job, &*host)? {
+                return Err(error.into());
+            }
+        }
+    }
     let Some(shard) = how.shard else {
         let sweep = host.end(plan.sweep_into(destination))?;
         if sweep.reused_runs() > 0 && !common.results.quiet {

@@ -1,0 +1,88 @@
+//! What the methods of a Python policy are given. `_native.pyi` describes the fields.
+
+use std::num::NonZeroUsize;
+
+use pyo3::prelude::*;
+use pyo3::types::{PyList, PyTuple};
+
+/// The virtual time, and random draws that follow from the run's seed.
+#[pyclass(module = "dynamo_sim.policy")]
+pub struct PolicyContext(pub(super) dynamo_sim::PolicyContext);
+
+#[pymethods]
+impl PolicyContext {
+    #[getter]
+    fn now(&self) -> f64 {
+        self.0.now().as_secs_f64()
+    }
+
+    fn unit(&mut self) -> f64 {
+        self.0.unit()
+    }
+
+    fn below(&mut self, bound: NonZeroUsize) -> usize {
+        self.0.below(bound.get())
+    }
+
+    fn shuffle(&mut self, items: &Bound<'_, PyList>) -> PyResult<()> {
+        let mut shuffled: Vec<_> = items.iter().collect();
+        self.0.shuffle(&mut shuffled);
+        shuffled.into_iter().enumerate().try_for_each(|(at, item)| items.set_item(at, item))
+    }
+}
+
+/// A request that needs a level.
+#[pyclass(frozen, get_all, generic, module = "dynamo_sim.policy")]
+pub struct Request {
+    pub op: &'static str,
+    pub key: u32,
+    pub session: u32,
+    pub attempt: u32,
+    pub among: Py<PyTuple>,
+}
+
+/// The end of a request, as its client sees it.
+#[pyclass(frozen, get_all, generic, module = "dynamo_sim.policy")]
+pub struct RequestResult {
+    pub request: Py<Request>,
+    pub level: Py<PyAny>,
+    pub ok: bool,
+    pub latency: f64,
+}
+
+/// A replica that a read may ask.
+#[pyclass(frozen, module = "dynamo_sim.policy")]
+pub struct Replica(pub(super) dynamo_sim::Replica);
+
+#[pymethods]
+impl Replica {
+    #[getter]
+    fn node(&self) -> usize {
+        self.0.node.index()
+    }
+
+    #[getter]
+    fn outstanding(&self) -> u32 {
+        self.0.outstanding
+    }
+
+    fn __repr__(&self) -> String {
+        format!("Replica(node={}, outstanding={})", self.node(), self.outstanding())
+    }
+}
+
+/// The end of one read at one replica.
+#[pyclass(frozen, get_all, module = "dynamo_sim.policy")]
+pub struct Response {
+    pub node: usize,
+    pub latency: f64,
+    pub load: Option<Py<Load>>,
+    pub timed_out: bool,
+}
+
+/// What a replica reports of its storage.
+#[pyclass(frozen, get_all, module = "dynamo_sim.policy")]
+pub struct Load {
+    pub queue_length: u32,
+    pub service_time: f64,
+}

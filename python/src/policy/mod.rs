@@ -1,0 +1,205 @@
+//! Python classes as policies. A run holds the interpreter's lock only during their calls.
+
+pub mod arguments;
+
+use std::cell::{OnceCell, RefCell};
+use std::rc::{Rc, Weak};
+use std::sync::Arc;
+
+use pyo3::prelude::*;
+use pyo3::types::{PyList, PyString, PyTuple};
+use pyo3::{IntoPyObjectExt, intern};
+
+use dynamo_sim::{
+    ConsistencyLevel, Levels, NodeId, Parameters, Policies, PolicyContext, Replica, ReplicaSelection, Request,
+    RequestKind, RequestResult, Response, fail_policy,
+};
+
+const HELPERS: &str = "dynamo_sim._policies";
+
+/// The source of policies, as `_policies.Code` has it.
+#[derive(FromPyObject, Clone)]
+pub struct Code {
+    name: String,
+    text: String,
+    program: String,
+    levels: Vec<String>,
+    selections: Vec<String>,
+}
+
+impl Code {
+    /// Reads a file for the command line.
+    pub fn read(path: &std::path::Path) -> Result<Code, String> {
+        Python::attach(|py| {
+            let code = py.import(HELPERS).and_then(|helpers| helpers.call_method1("read", (path,))?.extract());
+            code.map_err(|error: PyErr| error.value(py).to_string())
+        })
+    }
+
+    pub fn policies(&self) -> Policies {
+        let code = Arc::new(self.clone());
+        let constructor = |class: &String| {
+            let (code, class) = (Arc::clone(&code), class.clone());
+            move |parameters: &mut Parameters| Instance::new(&code, &class, parameters)
+        };
+        let policies = Policies::new(&self.program, &self.text);
+        let policies = self.levels.iter().fold(policies, |all, class| all.levels(class, constructor(class)));
+        self.selections.iter().fold(policies, |all, class| all.replica_selection(class, constructor(class)))
+    }
+
+    /// Works with the interpreter's lock. An exception ends the run.
+    fn attempt<T>(&self, work: impl FnOnce(Python<'_>) -> PyResult<T>) -> T {
+        let done = Python::attach(|py| {
+            work(py).map_err(|error| {
+                let arguments = (&self.name, error.value(py), error.traceback(py));
+                let text = py.import(HELPERS).and_then(|helpers| helpers.call_method1("described", arguments));
+                text.map_or_else(|_| error.to_string(), |text| text.to_string())
+            })
+        });
+        done.unwrap_or_else(|what| fail_policy(&what))
+    }
+}
+
+thread_local! {
+    /// The executed source of the run on this thread. It ends with the run's last instance, so no global outlives a run.
+    static MODULE: RefCell<Weak<Py<PyAny>>> = const { RefCell::new(Weak::new()) };
+}
+
+/// An object of a user's class.
+struct Instance {
+    code: Arc<Code>,
+    _module: Rc<Py<PyAny>>,
+    object: Py<PyAny>,
+    context: OnceCell<Py<arguments::PolicyContext>>,
+    /// The levels of reads and of writes.
+    among: [OnceCell<Py<PyTuple>>; 2],
+    has_on_result: bool,
+    has_on_sent: bool,
+    has_on_response: bool,
+}
+
+impl Instance {
+    fn new(code: &Arc<Code>, class: &str, parameters: &mut Parameters) -> Instance {
+        code.attempt(|py| {
+            let helpers = py.import(HELPERS)?;
+            let module = match MODULE.with_borrow(Weak::upgrade) {
+                Some(module) => module,
+                None => Rc::new(helpers.call_method1("executed", (&code.name, &code.text))?.unbind()),
+            };
+            MODULE.set(Rc::downgrade(&module));
+            let object = helpers.call_method1("constructed", (&*module, class, parameters.json()))?;
+            Ok(Instance {
+                code: Arc::clone(code),
+                _module: module,
+                context: OnceCell::new(),
+                among: Default::default(),
+                has_on_result: object.hasattr("on_result")?,
+                has_on_sent: object.hasattr("on_sent")?,
+                has_on_response: object.hasattr("on_response")?,
+                object: object.unbind(),
+            })
+        })
+    }
+
+    fn call<'py>(
+        &self,
+        method: &Bound<'py, PyString>,
+        cx: &mut PolicyContext,
+        argument: impl IntoPyObject<'py>,
+    ) -> PyResult<Bound<'py, PyAny>> {
+        let py = method.py();
+        let context = cached(&self.context, || Py::new(py, arguments::PolicyContext(cx.clone())))?;
+        // Python cannot hold a borrow, so its object has the context for the time of the call.
+        std::mem::swap(cx, &mut context.borrow_mut(py).0);
+        let returned = self.object.bind(py).call_method1(method, (context, argument));
+        std::mem::swap(cx, &mut context.borrow_mut(py).0);
+        returned
+    }
+
+    /// The error for a method that has returned something else than it must.
+    fn wrong(&self, method: &str, returned: &Bound<'_, PyAny>, wanted: &str) -> PyErr {
+        let arguments = (&self.object, method, returned, wanted);
+        let made = returned.py().import(HELPERS).and_then(|helpers| helpers.call_method1("WrongResult", arguments));
+        made.map_or_else(|error| error, PyErr::from_value)
+    }
+
+    fn request(&self, py: Python<'_>, request: &Request<'_>) -> PyResult<Py<arguments::Request>> {
+        let Request { op, key, session, attempt, among, .. } = *request;
+        let among = cached(&self.among[usize::from(op != RequestKind::Get)], || {
+            let levels = among.iter().map(|one| level(py, *one)).collect::<PyResult<Vec<_>>>()?;
+            Ok(PyTuple::new(py, levels)?.unbind())
+        })?;
+        Py::new(py, arguments::Request { op: op.name(), key, session, attempt, among: among.clone_ref(py) })
+    }
+}
+
+fn cached<T>(cell: &OnceCell<T>, make: impl FnOnce() -> PyResult<T>) -> PyResult<&T> {
+    cell.get().map_or_else(|| make().map(|made| cell.get_or_init(|| made)), Ok)
+}
+
+fn level(py: Python<'_>, level: ConsistencyLevel) -> PyResult<Py<PyAny>> {
+    match level {
+        ConsistencyLevel::Count(count) => count.into_py_any(py),
+        named => named.to_string().into_py_any(py),
+    }
+}
+
+impl Levels for Instance {
+    fn level(&mut self, cx: &mut PolicyContext, request: &Request<'_>) -> ConsistencyLevel {
+        self.code.attempt(|py| {
+            let argument = self.request(py, request)?;
+            let (chosen, among) = (self.call(intern!(py, "level"), cx, &argument)?, argument.get().among.bind(py));
+            let unlisted = |_| self.wrong("level", &chosen, &format!("one of {among} for a {}", request.op.name()));
+            Ok(request.among[among.index(&chosen).map_err(unlisted)?])
+        })
+    }
+
+    fn on_result(&mut self, cx: &mut PolicyContext, result: &RequestResult<'_>) {
+        if self.has_on_result {
+            self.code.attempt(|py| {
+                let (request, level) = (self.request(py, &result.request)?, level(py, result.level)?);
+                let result =
+                    arguments::RequestResult { request, level, ok: result.ok, latency: result.latency.as_secs_f64() };
+                self.call(intern!(py, "on_result"), cx, result).map(drop)
+            });
+        }
+    }
+}
+
+impl ReplicaSelection for Instance {
+    fn rank(&mut self, cx: &mut PolicyContext, replicas: &mut [Replica]) {
+        self.code.attempt(|py| {
+            let given = PyList::new(py, replicas.iter().copied().map(arguments::Replica))?;
+            let returned = self.call(intern!(py, "rank"), cx, given)?;
+            let wrong = || self.wrong("rank", &returned, "a list with each of its replicas once");
+            let ranked: Vec<Bound<'_, arguments::Replica>> = returned.extract().map_err(|_| wrong())?;
+            let is_ranked = |replica: &Replica| ranked.iter().any(|one| one.get().0.node == replica.node);
+            if ranked.len() != replicas.len() || !replicas.iter().all(is_ranked) {
+                return Err(wrong());
+            }
+            replicas.iter_mut().zip(ranked).for_each(|(place, one)| *place = one.get().0);
+            Ok(())
+        });
+    }
+
+    fn on_sent(&mut self, cx: &mut PolicyContext, node: NodeId) {
+        if self.has_on_sent {
+            self.code.attempt(|py| self.call(intern!(py, "on_sent"), cx, node.index()).map(drop));
+        }
+    }
+
+    fn on_response(&mut self, cx: &mut PolicyContext, Response { node, latency, load, timed_out, .. }: Response) {
+        if self.has_on_response {
+            self.code.attempt(|py| {
+                let load = load.map(|it| arguments::Load {
+                    queue_length: it.queue_length,
+                    service_time: it.service_time.as_secs_f64(),
+                });
+                let load = load.map(|load| Py::new(py, load)).transpose()?;
+                let response =
+                    arguments::Response { node: node.index(), latency: latency.as_secs_f64(), load, timed_out };
+                self.call(intern!(py, "on_response"), cx, response).map(drop)
+            });
+        }
+    }
+}

@@ -85,6 +85,8 @@ record! {
         pub hits: u64,
         /// Whether it is a crash that takes data, so that its hits include keys. Since format 7.
         pub loses_data: bool [Sparse],
+        /// Whether it is a cut between connections, so that its hits may have arrived later. Since format 7.
+        pub holds_messages: bool [Sparse],
         /// The operations that failed while it lasted.
         pub failures: Option<u64> [Sparse],
         /// `recovery.time`: from its end until all copies were restored; null if that did not happen.

@@ -188,6 +188,11 @@ fn fault(config: &RunConfig, fault: &FaultResult, measured: &Measured) -> FaultO
         from_ms: with_six_decimals(fault.from.as_ms()),
         to_ms: fault.to.map(|to| with_six_decimals(to.as_ms())),
         hits: fault.hits,
+        holds_messages: config.network.connections.is_some()
+            && config
+                .steps
+                .get(fault.step as usize)
+                .is_some_and(|step| matches!(step.action, Action::Fault(Fault::Cut(_)))),
         loses_data: config.steps.get(fault.step as usize).is_some_and(|step| match step.action {
             Action::Fault(Fault::Crash { disk, .. }) => disk != DiskFate::Kept || config.node.storage.buffer.is_some(),
             _ => false,

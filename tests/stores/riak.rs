@@ -87,7 +87,9 @@ fn a_long_cut_loses_updates_unless_siblings_are_kept() {
 
 #[test]
 fn a_short_cut_fails_nothing() {
-    assert_eq!(field("short-cut").run().unwrap().metric("ops.success"), Some(1.0));
+    let run = field("short-cut").run().unwrap();
+    assert_eq!(run.metric("ops.success"), Some(1.0));
+    assert!(run.text(120).contains("delayed or dropped"));
 }
 
 #[test]

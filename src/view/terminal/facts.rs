@@ -164,6 +164,7 @@ fn fault(run: &SummaryOfRun, fault: &FaultOutcome) -> String {
         // Hits mix what is sampled with what is not, such as heartbeats.
         _ if run.metric(&Metric::RunSample).is_some() => "took effect".into(),
         (_, hits) if fault.loses_data => format!("affected {} keys and requests", count(hits)),
+        (_, hits) if fault.holds_messages => format!("delayed or dropped {}", counted(hits, "message")),
         ("cut", hits) => format!("dropped {}", counted(hits, "message")),
         ("link", hits) => format!("affected {}", counted(hits, "message")),
         ("wipe", hits) => format!("deleted {}", counted(hits, "key")),

@@ -46,7 +46,7 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 
 use crate::{BUILD, Destination, Error, Policies, Scenario, Seeds, Status, parse};
 use options::{Jobs, ResultOptions};
-use out::{Stop, print_data, say};
+use out::{Stop, print_data};
 
 /// All expectations held.
 const HELD: u8 = Status::Passed.exit_code();
@@ -348,7 +348,7 @@ pub fn main_with_interpreter(
     meter::start(move || limit.enforce());
     #[cfg(debug_assertions)]
     if let Some(notice) = arguments.mutant.as_deref().and_then(crate::plant_bug) {
-        say(&notice);
+        out::say(&notice);
     }
     let bug = |why: String| Err(Stop { status: FAILED, why: Error::from_panic(&why).to_string() });
     let work = || {

@@ -48,6 +48,8 @@ pub struct Commons {
     /// Whether reads and writes without a level go to the first N and wait for a count, as Dynamo's do.
     pub(crate) has_plain_reads: bool,
     pub(crate) has_plain_writes: bool,
+    /// Whether reads follow Dynamo's rules. They do so also where a level or a rule for tombstones denies them the short path.
+    pub(crate) reads_as_dynamo: bool,
     pub(crate) geography: Geography,
     /// Whether stamps order versions: at replicas, or where clients merge siblings.
     pub stamps_decide: bool,
@@ -74,8 +76,10 @@ impl Commons {
             && config.storage.buffer.is_none();
         let asks_first_n = config.coordination.suspects == Suspects::Asked && !layout.config().has_vnodes();
         let waits_for_all = matches!(config.deletes, Deletes::Tombstone { from: KeptFrom::AllHaveIt, .. });
+        let reads_as_dynamo = asks_first_n && config.reads == Reads::OF_ALL;
         Commons {
-            has_plain_reads: asks_first_n && config.reads == Reads::OF_ALL && !waits_for_all,
+            reads_as_dynamo,
+            has_plain_reads: reads_as_dynamo && !waits_for_all,
             has_plain_writes: asks_first_n
                 && config.pending == Pending::Ignore
                 && config.coordination.remote_writes == RemoteWrites::Direct

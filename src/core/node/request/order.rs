@@ -18,7 +18,7 @@ use crate::protocol::policy::ReplicaSelection;
 pub(super) const PATIENCE: Span = Span::from_secs(5);
 
 impl Requests {
-    /// Sorts replicas, which come in the order of the preference list. Suspects are last in any order.
+    /// Sorts replicas, which come in the order of the preference list. Suspects are last, except in Dynamo's reads of all.
     pub(super) fn sort_replicas(&mut self, cx: &mut Context, asked: Asked, replicas: &mut [Target]) {
         let Asked { op, attempt, .. } = asked;
         let commons = &*cx.commons;
@@ -32,7 +32,7 @@ impl Requests {
                 replicas.sort_by_key(|replica| commons.geography.remoteness(cx.id, op, replica.node));
             }
         }
-        if !cx.memory.detector.calm() {
+        if !cx.memory.detector.calm() && !commons.reads_as_dynamo {
             replicas.sort_by_key(|replica| !cx.trusts(replica.node) && !mutant::is(Mutant::M64));
         }
         if let ReadOrder::Latency { badness, every, reset, tick } = order {

@@ -177,10 +177,10 @@ impl Suspicions {
             }
             return self.pings.extend((!pinged.is_empty()).then_some((at.now, pinged)));
         }
-        if watched.contains(&at.me) {
-            let reaches_all = others().eq(reached());
-            require!(at, SuspicionsFollowEvidence, reaches_all, "did not send its heartbeat to all members");
+        if !watched.contains(&at.me) {
+            return;
         }
+        require!(at, SuspicionsFollowEvidence, others().eq(reached()), "did not send its heartbeat to all members");
         // In a sampled run, a silence may be a calm time whose rounds were skipped.
         let (Detector::Phi { threshold, heartbeat_every, .. }, 1) = (detector, at.config.sample) else { return };
         for node in others() {

@@ -169,6 +169,9 @@ pub fn on_time(cx: &mut Context) {
         for peer in others() {
             cx.out.send_node(peer, op, Message::Heartbeat { life: cx.disk.lives });
         }
+    } else {
+        // Nobody sends heartbeats to a spare or a former member, so silence tells it nothing.
+        return;
     }
     for peer in cx.memory.detector.look(&cx.commons.config.detector, cx.now, others()) {
         on_suspected(cx, peer);

@@ -81,7 +81,7 @@ impl Environment<'_> {
         if self.is_cut(direction) {
             return self.back_off(rules, direction);
         }
-        let mut held = self.stalls.0.remove(&direction).expect("it was found just now").held;
+        let mut held = self.end_stall(direction).held;
         let place = |delivery: &Delivery| (delivery.sent_at, delivery.header.number);
         sort::by(&mut held, |one, other| place(one).cmp(&place(other)));
         for mut delivery in held {
@@ -108,8 +108,15 @@ impl Environment<'_> {
     fn stall(&mut self, rules: Connections, direction: Direction) {
         let stall = Stall { since: self.now, lives: self.lives(direction), retransmits_at: None, held: Vec::new() };
         self.stalls.0.insert(direction, stall);
+        // A stall outlasts its cut, and holds pings too.
+        self.commons.calm.on_fault(self.now, Some(&[direction.0, direction.1]), true);
         self.back_off(rules, direction);
         self.give_up_if_due(rules, direction);
+    }
+
+    fn end_stall(&mut self, direction: Direction) -> Stall {
+        self.commons.calm.on_fault(self.now, Some(&[direction.0, direction.1]), false);
+        self.stalls.0.remove(&direction).expect("the caller found it")
     }
 
     fn back_off(&mut self, rules: Connections, direction: Direction) {
@@ -131,7 +138,7 @@ impl Environment<'_> {
         if !is_due {
             return;
         }
-        let mut stall = self.stalls.0.remove(&direction).expect("it was found just now");
+        let mut stall = self.end_stall(direction);
         std::mem::take(&mut stall.held).iter().for_each(|delivery| self.lose_to_cut(delivery));
         if self.is_cut(direction) {
             self.stalls.0.insert(direction, Stall { retransmits_at: None, ..stall });

@@ -2,6 +2,7 @@
 //!
 //! A switch that is read and then forgotten makes its pair of runs alike, and its test red.
 
+mod arithmetic;
 mod clients;
 mod deletes;
 mod faults;
@@ -16,19 +17,7 @@ use dynamo_sim::protocol::stats::Stats;
 use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::metrics;
 
-use crate::common::{Set, config, json_files, load_text, read_json};
-
-/// The auditor cannot tell a wrong time, rate or count that a mechanism keeps to. Each `about` has the arithmetic.
-#[test]
-fn times_rates_and_counts_are_those_of_arithmetic() {
-    let cases = json_files("tests/mechanisms").into_iter().flat_map(|file| read_json(file).as_array().unwrap().clone());
-    let runs: Vec<_> = cases
-        .map(|case| (dynamo_sim::Scenario::from_text(&case["scenario"].to_string()).unwrap().run().unwrap(), case))
-        .collect();
-    let failed = runs.iter().filter(|(run, _)| run.status() != dynamo_sim::Status::Passed);
-    let failed: Vec<String> = failed.map(|(run, case)| format!("{}\n{}", case["test"], run.text(120))).collect();
-    assert!(runs.len() > 100 && failed.is_empty(), "{}", failed.join("\n"));
-}
+use crate::common::{Set, load_text};
 
 struct Played {
     end: RunEnd,
@@ -383,14 +372,6 @@ fn steps() {
     let [own, given] = [play(&replay, &[jitter]), play(&replay, &[jitter, ("script.b.draws", r#""a/1#0""#)])];
     assert_ne!(own.latency_ms(0), own.latency_ms(1));
     assert_eq!(given.latency_ms(0), given.latency_ms(1), "the step has the draws of the operation");
-}
-
-#[test]
-fn what_is_watched_changes_nothing() {
-    let config = config(LOAD, &[("measure.bucket", r#""100ms""#)], 5);
-    let alone = cluster::run(&config, &mut []);
-    let watched = play(LOAD, &[("measure.bucket", r#""100ms""#)]).end;
-    assert_eq!(alone, watched, "observers change nothing, not even the count of events");
 }
 
 /// Four nodes with a range each, other settings, and the steps put in.

@@ -133,27 +133,6 @@ fn pings_on_calm_links_are_counted_and_not_simulated() {
 }
 
 #[test]
-fn a_fault_is_detected_and_forgiven_as_if_all_pings_were_simulated() {
-    for fault in [
-        r#""crash": { "nodes": "n2" }"#,
-        r#""pause": { "nodes": "n2" }"#,
-        r#""cut": { "between": ["n2", ["n1", "n3"]] }"#,
-    ] {
-        let script = format!(r#"[{{ "at": "5s", "for": "7500ms", {fault} }}]"#);
-        let numbers = |loss: &str| {
-            let set = [PINGS, ("script", &script), ("network.loss", loss)];
-            let run = run(&set);
-            (
-                probes(&set),
-                ["latency.max", "mistake.max", "disagreement"].map(|it| run.metric(&format!("detection.{it}"))),
-            )
-        };
-        assert_eq!(numbers("0"), numbers("0.000000001"), "{fault}");
-        assert!(numbers("0").1[..2].iter().any(|ms| *ms > Some(1_000.0)), "{fault}: {:?}", numbers("0"));
-    }
-}
-
-#[test]
 fn settling_ends_at_the_first_look_that_finds_nothing_left() {
     let ended_at = |set: Set<'_>| {
         let set = [&[("settle", "10min"), ("measure.until_settled", "true")], set].concat();

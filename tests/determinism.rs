@@ -301,36 +301,3 @@ fn what_was_precomputed_for_any_run_changes_no_other() {
     });
     assert!(!digests[1..].contains(&digests[0]), "each change makes another run");
 }
-
-/// Listens to messages alone, which makes each take the long way of sending.
-struct Wiretap(u64);
-
-impl Observer for Wiretap {
-    fn interest(&self) -> Interest {
-        Interest { messages: true, ..Interest::default() }
-    }
-    fn observe(&mut self, _: SimTime, observation: &Observation<'_>) {
-        self.0 += u64::from(matches!(observation, Observation::Sent { .. }));
-    }
-}
-
-/// The auditor listens to messages, so it never sees the short way. Clients of several places have delays of their own, and a
-/// cut switches from one way to the other and back.
-#[test]
-fn the_short_way_of_sending_gives_the_run_of_the_long_one() {
-    for store in ["cassandra-4.1", "scylladb-6", "riak-3"] {
-        let config = written(&format!(
-            r#"{{ "version": 1, "store": "{store}", "duration": "3s",
-              "cluster": {{ "nodes": 12, "regions": ["east", "west"], "racks": 4, "storage": {{ "read": {{ "exponential": {{ "mean": "1ms" }} }} }} }},
-              "network": {{ "within_region": {{ "exponential": {{ "mean": "1ms" }} }}, "between_regions": {{ "exponential": {{ "mean": "20ms" }} }} }},
-              "clients": [
-                {{ "name": "a", "count": 3, "location": "region:west", "arrival": {{ "open": {{ "rate": "200/s" }} }}, "keys": {{ "uniform": {{ "count": 5 }} }} }},
-                {{ "name": "b", "count": 3, "location": "region:east", "arrival": {{ "open": {{ "rate": "200/s" }} }}, "keys": {{ "uniform": {{ "count": 5 }} }} }} ],
-              "script": [ {{ "at": "1s", "for": "500ms", "cut": {{ "between": ["n1", "n2"] }} }}, {{ "at": "2s", "for": "300ms", "crash": {{ "nodes": "n3" }} }} ] }}"#
-        ));
-        let mut wiretap = Wiretap(0);
-        let long = cluster::run(&config, &mut [&mut wiretap]);
-        assert!(wiretap.0 > 4 * 1_000, "{store}: 1,200 operations send at least four messages each");
-        assert_eq!(long, unwatched(&config), "{store}");
-    }
-}

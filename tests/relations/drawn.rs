@@ -1,0 +1,141 @@
+//! Drawn scenarios: unequal nodes, queues that fill, and faults that overlap on a few nodes.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+
+use dynamo_sim::kernel::rng::{Purpose, Stream};
+use serde_json::{Value as Json, json};
+
+/// The random choices of one case.
+pub struct Draws {
+    pub seed: u64,
+    stream: Stream,
+}
+
+#[allow(clippy::disallowed_methods, reason = "the variable only says how many cases are drawn")]
+pub fn cases(count: u64) -> impl Iterator<Item = Draws> {
+    let times = std::env::var("RELATIONS_TIMES").map_or(1, |times| times.parse().expect("RELATIONS_TIMES is a count"));
+    (1..=count * times).map(|seed| Draws { seed, stream: Stream::new(seed, Purpose::Placement, u64::MAX) })
+}
+
+impl Draws {
+    pub fn number(&mut self, range: RangeInclusive<u32>) -> u32 {
+        range.start() + self.stream.below(u64::from(range.end() - range.start()) + 1) as u32
+    }
+
+    pub fn one_of<T: Clone>(&mut self, choices: &[T]) -> T {
+        choices[self.stream.below(choices.len() as u64) as usize].clone()
+    }
+
+    /// One member of a JSON list.
+    pub fn choice(&mut self, choices: Json) -> Json {
+        self.one_of(choices.as_array().expect("it is a list"))
+    }
+
+    pub fn ms(&mut self, range: RangeInclusive<u32>) -> String {
+        format!("{}ms", self.number(range))
+    }
+
+    /// Nodes `n1` … of unequal capacities.
+    pub fn nodes(&mut self, count: u32) -> Vec<Json> {
+        (1..=count).map(|node| json!({ "name": format!("n{node}"), "capacity": self.one_of(&[1, 1, 2]) })).collect()
+    }
+
+    /// [`Draws::scenario_of`] each store in turn.
+    pub fn scenario(&mut self) -> Json {
+        let stores = [None, Some("riak-3"), Some("cassandra-4.1"), None, Some("scylladb-6")];
+        self.scenario_of(stores[self.seed as usize % stores.len()])
+    }
+
+    /// Clients run for 6 s, and all faults are over by then. A burst of load fills the queues as the faults begin.
+    pub fn scenario_of(&mut self, store: Option<&str>) -> Json {
+        let count = self.number(3..=6);
+        let burst = json!({ "from": "800ms", "for": "1s", "factor": 8 });
+        let mut scenario = json!({
+            "version": 1, "seed": self.seed, "store": store, "duration": "6s", "script": self.faults(8),
+            "cluster": {
+                "nodes": self.nodes(count), "racks": self.number(1..=3), "cpu": self.one_of(&["0s", "6ms"]),
+                "anti_entropy": { "every": "5s", "pairs": "in_turn", "depth": 2 },
+                "storage": {
+                    "read": { "exponential": { "mean": "8ms" } }, "write": "10ms", "workers": self.number(1..=2),
+                    "queue": self.choice(json!([{}, { "limit": 4 }, { "expire_after": "200ms" }]))
+                }
+            },
+            "network": { "within_region": { "uniform": { "min": "200us", "max": "2ms" } } },
+            "clients": [{
+                "name": "app", "count": 4, "stop": "6s", "arrival": { "open": { "rate": "30/s", "phases": [burst] } },
+                "keys": { "uniform": { "count": 200 } }, "mix": { "get": 2, "update": 1, "put": 1 }
+            }]
+        });
+        if store.is_none() {
+            self.mechanisms(&mut scenario);
+        } else if store != Some("riak-3") {
+            scenario["cluster"]["ring"] = json!({ "random_tokens": { "per_node": 4 } });
+        }
+        scenario
+    }
+
+    /// What a store would decide.
+    fn mechanisms(&mut self, scenario: &mut Json) {
+        scenario["network"]["connections"] = self.choice(json!(["off", "on", { "give_up_after": "1s" }]));
+        let cluster = &mut scenario["cluster"];
+        cluster["ring"] = self.choice(json!([
+            { "random_tokens": { "per_node": 4 } },
+            { "equal_partitions": { "partitions": 16 } },
+            { "equal_partitions": { "partitions": 16, "assignment": "claimed" } }
+        ]));
+        cluster["placement"] = json!({ "spread": self.one_of(&["racks", "partitions"]), "by_capacity": false });
+        cluster["replication"] =
+            json!({ "r": self.number(1..=3), "w": self.number(1..=3), "quorum": self.one_of(&["sloppy", "strict"]) });
+        cluster["versioning"] = self.choice(json!(["vector_clock", "dotted", "last_write_wins"]));
+        cluster["detector"] = self.choice(json!(["local", "gossiped", "phi", "ping"]));
+        cluster["read_repair"] = self.choice(json!(["off", "on", { "mode": "blocking" }]));
+        cluster["storage"]["workers_per"] = self.choice(json!(["node", "partition"]));
+    }
+
+    /// Up to so many faults of `n1` and `n2` that begin between 1 and 3 s. A node that is down cannot crash, so each does once.
+    pub fn faults(&mut self, count: u32) -> Vec<Json> {
+        let mut crashed = BTreeSet::new();
+        let faults = (0..count).map(|_| self.fault());
+        faults.filter(|step| step.get("crash").is_none_or(|crash| crashed.insert(crash["nodes"].to_string()))).collect()
+    }
+
+    fn fault(&mut self) -> Json {
+        let (node, others) = self.one_of(&[("n1", ["n2", "n3"]), ("n2", ["n1", "n3"])]);
+        let disk = self.one_of(&["kept", "tail_lost", "lost"]);
+        let mut step = self.choice(json!([
+            { "crash": { "nodes": node, "disk": disk } },
+            { "crash": { "nodes": node, "silent": true } },
+            { "pause": { "nodes": node } },
+            { "slow": { "nodes": node, "storage": 2, "network": 5 } },
+            { "disk_error": { "nodes": node, "on": "both", "chance": 0.5 } },
+            { "cut": { "between": [node, others] } },
+            { "cut": { "from": node, "to": others } },
+            { "link": { "between": [node, others], "extra": "50ms" } }
+        ]));
+        (step["at"], step["for"]) = (self.ms(1_000..=3_000).into(), self.ms(50..=2_500).into());
+        step
+    }
+
+    /// Adds a join, a leave or a replacement among the faults, or nothing.
+    pub fn change_members(&mut self, scenario: &mut Json) {
+        let count = scenario["cluster"]["nodes"].as_array().expect("they are listed").len();
+        let mut step = match self.number(0..=4) {
+            0 => json!({ "join": { "node": "new", "via": "n3" } }),
+            1 if count > 3 => json!({ "leave": { "node": "n2", "via": "n3" } }),
+            // ScyllaDB bans a replaced node, which would keep its hints and suspicions for ever.
+            2 if scenario["store"] != "scylladb-6" => {
+                json!({ "replace": { "node": "n2", "with": "new", "via": "n3" } })
+            }
+            _ => return,
+        };
+        step["at"] = self.ms(500..=3_000).into();
+        push(&mut scenario["script"], step);
+        push(&mut scenario["cluster"]["nodes"], json!({ "name": "new", "member": false }));
+        scenario["cluster"]["membership"] = json!({ "commands": "forced" });
+    }
+}
+
+pub fn push(list: &mut Json, member: Json) {
+    list.as_array_mut().expect("it is a list").push(member);
+}

@@ -54,6 +54,7 @@ mod policies;
 mod predict;
 mod profile;
 mod readme;
+mod relations;
 mod scenario_format;
 mod shrink;
 mod stored;

@@ -364,6 +364,16 @@ pub(super) fn is_covered(held: &[Version], version: &Version, scheme: Scheme, to
     if held.is_empty() && tombstones_go {
         return version.is_tombstone();
     }
+    any_covers(held, version, scheme)
+}
+
+#[inline(always)]
+pub(super) fn any_covers(held: &[Version], version: &Version, scheme: Scheme) -> bool {
+    // A key can have thousands of dotted siblings. Their clocks evict nothing, so one side of the comparison decides.
+    if matches!(scheme, Scheme::Dotted) {
+        let dot = version.dot();
+        return held.iter().any(|held| held.dot() == dot || held.has_seen(dot));
+    }
     held.iter().any(|held| covers(held, version, scheme))
 }
 

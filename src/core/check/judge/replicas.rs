@@ -4,7 +4,7 @@
 use std::rc::Rc;
 
 use super::Judge;
-use super::ghost::{Fate, Write, covers, is_covered};
+use super::ghost::{Fate, Write, any_covers, covers, is_covered};
 use super::holdings::{Disks, Holder, Replicated};
 use super::past::Event;
 use super::vulnerable::Gain;
@@ -54,7 +54,7 @@ fn holds(held: &[Version], version: &Version, scheme: Scheme) -> bool {
     }
     // They are sorted by dot, and mostly have the very version.
     let place = held.partition_point(|held| held.dot() < version.dot());
-    held.get(place).is_some_and(|held| held.same(version)) || held.iter().any(|held| covers(held, version, scheme))
+    held.get(place).is_some_and(|held| held.same(version)) || any_covers(held, version, scheme)
 }
 
 impl Replicated {

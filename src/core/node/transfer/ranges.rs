@@ -7,6 +7,7 @@ use crate::kernel::time::Span;
 use crate::node::Context;
 use crate::node::outputs::Wake;
 use crate::node::transfer::leftovers::Leftovers;
+use crate::protocol::config;
 use crate::ring::{Placement, Ring, Step, View, trees_rebuilt};
 
 /// Period of the review of what is still to be done.
@@ -46,6 +47,8 @@ pub(super) fn on_new_ring(cx: &mut Context, ring: &Rc<Ring>) {
         }
         known => known,
     };
+    // Where leftovers are kept, nothing is worth hashing all keys for.
+    let hands_over = cx.commons.config.transfer.leftovers != config::Leftovers::Kept;
     let leftovers = &mut cx.memory.ranges.leftovers;
     match before {
         Some(before) if Rc::ptr_eq(&before, ring) => {}
@@ -61,7 +64,9 @@ pub(super) fn on_new_ring(cx: &mut Context, ring: &Rc<Ring>) {
                     (false, true) => _ = leftovers.segments.remove(&segment),
                     // It was about to gain the segment when another change took it away again, or got a write
                     // for it by somebody's older ring.
-                    (false, false) if cx.disk.roots(cx.commons).root(segment) != 0 => leftovers.add(segment, cx.now),
+                    (false, false) if hands_over && cx.disk.roots(cx.commons).root(segment) != 0 => {
+                        leftovers.add(segment, cx.now)
+                    }
                     (true, true) | (false, false) => {}
                 }
             }

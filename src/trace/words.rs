@@ -172,6 +172,7 @@ impl Names<'_> {
     }
 
     /// What a message says. `key` is that of its operation, for answers that do not repeat it.
+    #[expect(clippy::too_many_lines, reason = "a table, with an arm for each message")]
     pub fn message(&self, message: &Message, key: Option<KeyId>) -> String {
         let name = |key: KeyId| self.key(key);
         let of = key.map_or(String::new(), |key| format!(" {}", name(key)));

@@ -274,7 +274,6 @@ impl Script {
             return;
         }
         self.windows.open_all(env, |span| span == WindowSpan::Step(number));
-        env.views.announced(env.now);
         super::streams::watch(env);
         let change = env.commons.changes.len();
         self.changes.insert(change, self.moves.len());
@@ -290,6 +289,8 @@ impl Script {
             self.notices.push(format!("{step}: the command changes nothing in the membership view of {node}"));
             self.windows.close_all(env, |span| span == WindowSpan::Step(number));
             self.step_over(env, number);
+        } else {
+            env.views.announced(env.now);
         }
     }
 

@@ -50,6 +50,7 @@ impl Views {
     pub fn announced(&mut self, now: SimTime) {
         self.last_change = Some(now);
         self.agreed_at = None;
+        self.look(now);
     }
 
     /// A node's view has changed. A spare counts from its first view.

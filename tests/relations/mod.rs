@@ -1,11 +1,12 @@
 //! Tests that need no expected value: relations between two runs, bounds that any run obeys, and pure functions against
 //! their definitions. Inputs are drawn from seeds, and a failure prints its scenario.
 //!
-//! `RELATIONS_TIMES=20 cargo test relations::` draws twenty times as many.
+//! `RELATIONS_TIMES=10 cargo test relations::` draws ten times as many.
 
 mod bounds;
 mod clocks;
 mod drawn;
+mod neutral;
 mod recovery;
 mod rings;
 mod shortcuts;

@@ -163,3 +163,18 @@ fn a_claim_keeps_partitions_four_apart_and_a_leave_from_a_large_ring_moves_few()
     // The ring is striped anew only if such a neighbour finds nothing to claim.
     assert!(few > 4 * many, "{few} leaves moved few partitions, and {many} many");
 }
+
+#[test]
+fn a_member_without_capacity_changes_no_owner() {
+    for mut draws in cases(20) {
+        let (members, by) = (draws.number(2..=9), PartitionCount::Partitions(32));
+        let assignment = draws.one_of(&[Assignment::Random, Assignment::Striped, Assignment::Claimed]);
+        let mut config = config(&mut draws, members, RingKind::EqualPartitions { by, assignment });
+        config.nodes[members as usize].capacity = 0.0;
+        let layout = Layout::new(config.clone());
+        let without = layout.initial_ring(&config.initial_members);
+        let joined = layout.after_join(&without, NodeId(members));
+        assert_eq!(owners(&joined), owners(&without), "{config:?}");
+        assert_eq!(owners(&layout.initial_ring(joined.members())), owners(&without), "{config:?}");
+    }
+}

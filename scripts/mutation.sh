@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Mutation testing of the protocol: how many mechanical bugs does `check` catch? See docs/mutants.md.
+# Mutation testing: how many mechanical bugs do `check` and the tests catch? See docs/methods/mutation.md.
 # The tree is not changed; the mutants are built in a copy of it below target/mutation. Options: scripts/mutation.sh --help
 set -euo pipefail
 cd "$(dirname "$0")/.."

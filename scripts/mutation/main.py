@@ -1,4 +1,4 @@
-"""Builds a random sample of mechanical mutants into one program, and runs `check` with each. See docs/mutants.md."""
+"""Builds a random sample of mechanical mutants into one program, and runs `check` and tests with each."""
 
 import argparse
 import json
@@ -14,20 +14,24 @@ from sites import RUNTIME, Site, mutated, sites_of
 
 WORK = Path("target/mutation")
 TREE = WORK / "tree"
-PROGRAM = WORK / "target/release/dynamo-sim"
+PROGRAM = WORK / "target/debug/dynamo-sim"
 CORE = "src/core/lib.rs"
+WITHIN = [f"src/core/{layer}" for layer in ("node", "ring", "version", "cluster")]
+# The tests for mutants that `check` misses. Golden digests are not among them: any change fails those.
+TESTS = ["relations", "mechanisms"]
+CPU_SECONDS_PER_TEST = 60
 # A mutant stops after the first stage with a failing seed.
 STAGES = [2, 8, 24, 64, 128]
-CPU_SECONDS_PER_SEED = 2
+CPU_SECONDS_PER_SEED = 1
 MEMORY = 3 << 30
 
 
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="scripts/mutation.sh", description=__doc__)
     parser.add_argument("--sample", type=int, default=1, help="seed of the sample (default: 1)")
-    parser.add_argument("--count", type=int, default=100, help="mutants in the sample (default: 100)")
+    parser.add_argument("--count", type=int, default=60, help="mutants in the sample (default: 60)")
     parser.add_argument("--seeds", type=int, default=200, help="seeds of `check` for each mutant (default: 200)")
-    parser.add_argument("--within", default="src/core/node", help="directory to mutate (default: src/core/node)")
+    parser.add_argument("--within", nargs="+", default=WITHIN, help=f"what to mutate (default: {' '.join(WITHIN)})")
     parser.add_argument("--only", type=int, nargs="+", metavar="N", help="run only these mutants of the sample")
     parser.add_argument("--list", action="store_true", help="print the sample and stop")
     return parser.parse_args()
@@ -39,8 +43,8 @@ def files() -> list[str]:
 
 
 def draw_sample(options: argparse.Namespace) -> dict[int, Site]:
-    paths = [path for path in files() if path.startswith(options.within) and path.endswith(".rs")]
-    paths = [path for path in paths if Path(path).stem not in ("tests", "testing")]
+    paths = [path for path in files() if path.startswith(tuple(options.within)) and path.endswith(".rs")]
+    paths = [path for path in paths if Path(path).stem not in ("tests", "testing", "laws", "stories")]
     sites = [site for path in paths for site in sites_of(path, Path(path).read_bytes())]
     random.Random(options.sample).shuffle(sites)
     print(f"sample {options.sample}: {min(options.count, len(sites))} of {len(sites)} mutations")
@@ -54,22 +58,25 @@ def copy_tree(sample: dict[int, Site]) -> None:
             Path(path).read_bytes(), {number: site for number, site in sample.items() if site.path == path}
         )
         source += RUNTIME.encode() if path == CORE else b""
+        if path == "tests/suite.rs":
+            source = "".join(f"mod {module};\n" for module in ["common", *TESTS]).encode()
         copy = TREE / path
         if not copy.is_file() or copy.read_bytes() != source:
             copy.parent.mkdir(parents=True, exist_ok=True)
             copy.write_bytes(source)
 
 
-def build(sample: dict[int, Site]) -> None:
-    """Drops from the sample what does not compile."""
+def build(sample: dict[int, Site]) -> str:
+    """Returns the path of the tests' program. Drops from the sample what does not compile."""
     environment = {**os.environ, "CARGO_TARGET_DIR": str(WORK.resolve() / "target")}
     while True:
         copy_tree(sample)
-        command = ["cargo", "build", "--release", "--quiet", "--message-format", "json"]
+        command = ["cargo", "build", "--bins", "--test", "suite", "--quiet", "--message-format", "json"]
         done = subprocess.run(command, cwd=TREE, env=environment, stdout=subprocess.PIPE, text=True, check=False)
+        records = [json.loads(line) for line in done.stdout.splitlines()]
         if done.returncode == 0:
-            return
-        messages = [json.loads(line).get("message") or {} for line in done.stdout.splitlines()]
+            return next(str(it["executable"]) for it in records if it.get("executable") and it["profile"]["test"])
+        messages = [record.get("message") or {} for record in records]
         errors = [message for message in messages if message.get("level") == "error"]
         spans = [span for error in errors for span in error["spans"]]
         lines = {
@@ -82,18 +89,27 @@ def build(sample: dict[int, Site]) -> None:
             print(f"{number:4} does not compile   {sample.pop(number)}")
 
 
-def check(mutant: int | None, first: int, last: int) -> tuple[str | None, str]:
-    """What went wrong in these seeds, if anything, and the digest of their runs."""
-
+def run(command: list[str], mutant: int | None, cpu_seconds: int) -> subprocess.CompletedProcess[bytes]:
     def limit() -> None:
-        seconds = 10 + CPU_SECONDS_PER_SEED * (last - first + 1) // 8
-        resource.setrlimit(resource.RLIMIT_CPU, (seconds, seconds))
+        resource.setrlimit(resource.RLIMIT_CPU, (cpu_seconds, cpu_seconds))
         resource.setrlimit(resource.RLIMIT_DATA, (MEMORY, MEMORY))
         resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 
     environment = {**os.environ, **({} if mutant is None else {"MUTATION": str(mutant)})}
+    return subprocess.run(command, env=environment, capture_output=True, preexec_fn=limit, check=False)
+
+
+def first_failing_test(suite: str, mutant: int | None) -> str | None:
+    listed = subprocess.check_output([suite, "--list", "--format", "terse"], text=True)
+    names = [line.removesuffix(": test") for line in listed.splitlines()]
+    failing = (name for name in names if run([suite, "--exact", name], mutant, CPU_SECONDS_PER_TEST).returncode)
+    return next(failing, None)
+
+
+def check(mutant: int | None, first: int, last: int) -> tuple[str | None, str]:
+    """What went wrong in these seeds, if anything, and the digest of their runs."""
     command = [str(PROGRAM), "check", "--seeds", f"{first}..{last}", "--format", "json"]
-    done = subprocess.run(command, env=environment, capture_output=True, preexec_fn=limit, check=False)
+    done = run(command, mutant, 10 + CPU_SECONDS_PER_SEED * (last - first + 1))
     if done.returncode < 0:
         return "runs out of time or memory", ""
     if done.returncode not in (0, 1, 3):
@@ -110,7 +126,9 @@ def main() -> None:
     if options.list:
         print("\n".join(f"{number:4} {site}" for number, site in sample.items()))
         return
-    build(sample)
+    suite = build(sample)
+    if failure := first_failing_test(suite, None):
+        sys.exit(f"a test fails without a mutation: {failure}")
     ends = [end for end in STAGES if end < options.seeds] + [options.seeds]
     clean = {}
     for stage in zip([1] + [end + 1 for end in ends], ends, strict=False):
@@ -125,14 +143,16 @@ def main() -> None:
         for stage, expected in clean.items():
             failure, digest = check(number, *stage)
             if failure:
-                verdict = "caught"
+                verdict = "check"
                 break
             if digest != expected:
                 verdict = "SURVIVED"
+        if not failure and (failure := first_failing_test(suite, number)):
+            verdict = "tests"
         tally[verdict] += 1
         print(f"{number:4} {verdict:9} {site}" + (f"   [{failure}]" if failure else ""), flush=True)
-    changing = tally["caught"] + tally["SURVIVED"]
-    print(f"caught {tally['caught']} of {changing} mutants that change a run; {tally['unchanged']} change none")
+    print(f"of {tally.total()} mutants, check caught {tally['check']} and the tests {tally['tests']} more")
+    print(f"{tally['SURVIVED'] + tally['unchanged']} survived, of which {tally['unchanged']} changed no run of check")
 
 
 if __name__ == "__main__":

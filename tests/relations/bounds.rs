@@ -114,9 +114,8 @@ impl Traffic {
 fn all_streams_of_a_node_share_its_throttle() {
     for mut draws in cases(12) {
         let (mut scenario, rate) = (idle_cluster(&mut draws), draws.number(10_000..=40_000));
-        // The throttle does not limit the handover of leftovers, as the manual says.
-        scenario["cluster"]["transfer"] =
-            json!({ "leftovers": "kept", "throttle": format!("{rate}B/s"), "batch": "5kB" });
+
+        scenario["cluster"]["transfer"] = json!({  "throttle": format!("{rate}B/s"), "batch": "5kB" });
         if draws.seed % 2 == 0 {
             scenario["script"] = json!([{ "at": "1s", "leave": { "node": "n4", "via": "n3" } }]);
         }

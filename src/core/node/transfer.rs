@@ -252,7 +252,8 @@ impl Transfers {
             }
             LeftoverMessage::Want { segment, round, keys } => {
                 if !is_busy_with(segment, round) {
-                    self.submit(cx, Some(Task::ReadLeftovers { owner: from, segment, round, keys }));
+                    self.source.wanted.insert((segment, from), (round, keys));
+                    self.give_wanted(cx);
                 }
             }
             LeftoverMessage::Give { segment, round, keys } => {
@@ -271,8 +272,17 @@ impl Transfers {
         self.receiver.on_progress(now, from);
     }
 
-    /// The throttle lets the next batch of a stream go.
+    fn give_wanted(&mut self, cx: &mut Context) {
+        while let Some(task) = self.source.next_wanted(cx) {
+            self.submit(cx, Some(task));
+        }
+    }
+
+    /// The throttle lets the next batch of a stream go, or the next leftovers.
     pub fn go_on(&mut self, cx: &mut Context, stream: u32) {
+        if self.source.wanted_timer.take_if(|timer| *timer == stream).is_some() {
+            return self.give_wanted(cx);
+        }
         let task = self.source.go_on(cx, stream);
         self.submit(cx, task);
     }

@@ -221,6 +221,12 @@ impl Transfers {
                 let time = at.protocol().transfer.throttle.map(|rate| message.bytes() as f64 * 1e9 / rate);
                 world.throttled_until += Span((time.unwrap_or(0.0) * at.here.hardware().stream_stretch) as u64);
             }
+            TransferMessage::Leftover(LeftoverMessage::Give { .. }) => {
+                if let Some(rate) = at.protocol().transfer.throttle {
+                    let time = Span((message.bytes() as f64 * 1e9 / rate) as u64);
+                    world.throttled_until = world.throttled_until.max(at.now) + time;
+                }
+            }
             TransferMessage::Ack { stream, index } => {
                 let received = self.received.get_mut(&(to, *stream, *index));
                 require!(at, RangesMoveWhole, received.is_some(), "acknowledged a batch that it never received");

@@ -88,7 +88,7 @@ impl Stream {
             {
                 let held = table.get(key);
                 if !held.is_empty() {
-                    cut.bytes += KEY_BYTES + held.iter().map(Version::wire_bytes).sum::<u64>();
+                    cut.bytes += wire_bytes(held);
                     cut.keys.push(key);
                 }
             }
@@ -135,6 +135,10 @@ pub(super) struct Source {
     pub handed_over: Map<SegmentId, BTreeMap<KeyId, u64>>,
     /// When the throttle lets the next batch go.
     free_at: SimTime,
+    /// Leftovers that an owner lacks and that wait for the throttle, with the round in which it asked.
+    pub wanted: BTreeMap<(SegmentId, NodeId), (u32, Vec<KeyId>)>,
+    /// The number of the timer that ends their wait.
+    pub wanted_timer: Option<u32>,
 }
 
 /// What this node can send to whom for a change, and whether it gives it up: segments it holds that somebody gains and is
@@ -156,6 +160,11 @@ pub(super) fn offers(cx: &Context, step: &Step) -> BTreeMap<NodeId, Vec<(Segment
         }
     }
     offers
+}
+
+/// What a key with these versions adds to a message.
+fn wire_bytes(held: &[Version]) -> u64 {
+    KEY_BYTES + held.iter().map(Version::wire_bytes).sum::<u64>()
 }
 
 /// The bytes a second that this node may send.
@@ -263,6 +272,23 @@ impl Source {
         }
         stream.reading = Some(cut.done.clone());
         Some(Task::Read { receiver: stream.receiver, stream: number, cut })
+    }
+
+    /// Reads the next leftovers that an owner lacks, if the throttle lets it.
+    pub fn next_wanted(&mut self, cx: &mut Context) -> Option<Task> {
+        let next = self.wanted.first_entry().filter(|_| self.wanted_timer.is_none())?;
+        // Where keys stand for bulk data the throttle is scaled down, but a late write stands only for itself.
+        if let Some(throttle) = rate(cx).filter(|_| !cx.commons.config.moves_bulk) {
+            if cx.now < self.free_at {
+                let number = *self.wanted_timer.insert(cx.conversation().number());
+                cx.out.wake(self.free_at - cx.now, Wake::TransferBatch(number));
+                return None;
+            }
+            let bytes: u64 = next.get().1.iter().map(|&key| wire_bytes(cx.disk.table.get(key))).sum();
+            self.free_at = cx.now + Span((bytes as f64 / throttle * 1e9) as u64);
+        }
+        let ((segment, owner), (round, keys)) = next.remove_entry();
+        Some(Task::ReadLeftovers { owner, segment, round, keys })
     }
 
     /// A batch is read: what is held now is sent, not what was when its keys were chosen.

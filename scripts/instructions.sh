@@ -3,6 +3,7 @@
 # when one of its sizes is multiplied by ten. Unlike times they are the same to three digits whatever else the machine does;
 # another compiler or kind of processor gives others. Fails where a figure is 3 % above that of benches/instructions.txt.
 # --renew lowers the figures there. --raise also raises them: only for a mechanism that the case uses, named in the commit.
+# A factor of growth may also rise by as much as its small run got cheaper: the large run is then allowed no more than before.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 known=benches/instructions.txt

@@ -59,6 +59,8 @@ pub struct Judged {
     pub lost_initial_values: Option<u64>,
     /// Deleted items that returned.
     pub resurrected: u64,
+    /// The items among `resurrected` that one sibling lacked and another still had (Dynamo §4.4).
+    pub resurrected_by_union: u64,
     /// Keys with a read that was not regular.
     pub irregular_keys: u64,
     /// Keys whose history is not linearizable, and keys on which the checker gave up; nothing if it was not asked.

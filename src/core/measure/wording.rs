@@ -156,6 +156,12 @@ pub fn list<'a>(names: impl IntoIterator<Item = &'a str>, shown: usize) -> Strin
     }
 }
 
+/// A text with its first letter in upper case, to begin a sentence.
+pub fn capitalized(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

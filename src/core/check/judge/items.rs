@@ -23,6 +23,8 @@ pub(super) struct Items {
     removed: [Removed; 2],
     /// Of keys of which items were removed.
     last_reads: Map<KeyId, LastRead>,
+    /// The returns in which the read also had a sibling without the item.
+    pub returned_by_union: u64,
 }
 
 /// The last read of a key. The next read is checked only where it differs from this one.
@@ -146,6 +148,7 @@ impl Items {
             let is_due = times.map(|at| at.is_some_and(|at| at <= sent_at));
             if is_due.contains(&true) && union_has(read, item) {
                 returned += 1;
+                self.returned_by_union += u64::from(read.iter().any(|sibling| !sibling.value().has_item(item)));
                 self.removed
                     .iter_mut()
                     .zip(is_due)

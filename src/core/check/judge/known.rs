@@ -23,9 +23,29 @@ pub(super) struct Known {
     pub acked_at: Turn,
     pub read: Siblings,
     pub read_at: Turn,
+    /// Versions of earlier reads that the last read did not show, each with the turn at which its read ended. With
+    /// `read` they stand for all that the session has read.
+    #[expect(clippy::box_collection, reason = "nearly always absent, and the size of an entry matters")]
+    pub unseen: Option<Box<Vec<(Version, Turn)>>>,
 }
 
+/// The most versions that [`Known::unseen`] keeps. A store that loses writes would otherwise make it grow for ever.
+const UNSEEN_MAX: usize = 16;
+
 impl Known {
+    /// Remembers the versions of earlier reads that a new read misses. Returns one that had been read by `began`, the
+    /// turn at which the new read began, since only those bind it.
+    #[cold]
+    pub fn keep_unseen(&mut self, began: Turn, is_missed: &dyn Fn(&Version) -> bool) -> Option<Version> {
+        let mut unseen = self.unseen.take().unwrap_or_default();
+        unseen.extend(self.read.iter().map(|version| (version.clone(), self.read_at)));
+        unseen.retain(|(version, _)| is_missed(version));
+        let binding = unseen.iter().find(|(_, read_at)| *read_at <= began).map(|(version, _)| version.clone());
+        unseen.truncate(UNSEEN_MAX);
+        self.unseen = Some(unseen).filter(|unseen| !unseen.is_empty());
+        binding
+    }
+
     /// Its versions, for prefetching. The acknowledged write is left out: it is nearly always the last one.
     #[inline(always)]
     pub fn versions(&self) -> impl Iterator<Item = &Version> {

@@ -45,6 +45,23 @@ pub(super) fn write_out(search: &mut Search<'_>, case: &Case<'_>) {
     }
 }
 
+/// Removes the faults whose effect the written legs now have, and the operations that can go after them. Returns whether
+/// the budget was enough for that.
+pub(super) fn drop_replaced_faults(search: &mut Search<'_>, case: &Case<'_>) -> bool {
+    loop {
+        let before = search.best.clone();
+        passes::fewer_faults(search);
+        if search.best == before {
+            return !search.is_spent();
+        }
+        if case.guarantee_in(&search.best) != case.guarantee_in(&before) {
+            search.go_back(before);
+            return !search.is_spent();
+        }
+        super::stretches::delete_all(search);
+    }
+}
+
 fn is_scripted(spec: &Spec) -> bool {
     spec.clients.is_empty()
         && spec.chaos.is_none()

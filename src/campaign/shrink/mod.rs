@@ -119,6 +119,7 @@ pub fn shrink(
     delays::write_out(&mut search, case);
     // With delays written out, operations may go that only moved the draws of others.
     is_smallest &= stretches::delete_all(&mut search);
+    is_smallest &= delays::drop_replaced_faults(&mut search, case);
     search.allow(LAST_RUNS.min(budget));
     passes::shorter_settle(&mut search);
     search.take(script::without_unused_keys(&search.best));

@@ -15,7 +15,7 @@ use crate::check::expectation::{BoundKind, Expectation, Narrow, Query, Subject};
 use crate::check::{self, Finding, Judgement, Property, Runs, Verdict};
 use crate::cluster::config::RunConfig;
 use crate::measure::metrics::{MetricOp, Narrowing, Unit};
-use crate::measure::wording::{beside, share};
+use crate::measure::wording::{beside, count, counted, share};
 use crate::measure::{Measured, Metric, MetricValue};
 use crate::scenario::Loaded;
 use crate::scenario::name_table::NameTable;
@@ -173,25 +173,13 @@ impl Clients<'_> {
     /// The judgements of an expectation, one for each of its settings.
     fn judge(&self, expectation: &Expectation) -> Vec<Judgement> {
         let mut judgements = check::evaluate(std::slice::from_ref(expectation), self);
-        judgements.iter_mut().filter(|one| one.verdict == Verdict::Broken).for_each(|one| self.explain(one));
+        judgements.iter_mut().filter(|one| one.verdict == Verdict::Broken && one.broken_by.is_none()).for_each(|one| {
+            // A mean or median of runs has no single run that would explain it.
+            if one.value == Some(f64::INFINITY) && Percentile::of(self.own).is_some() {
+                one.because = "failed operations reach the percentile".into();
+            }
+        });
         judgements
-    }
-
-    /// Says so where failures have made a percentile slower than the metric is.
-    fn explain(&self, judgement: &mut Judgement) {
-        let Some((percentile, op)) = Percentile::of(self.own).zip(counted_op(&self.own.metric)) else { return };
-        let success =
-            judgement.broken_by.and_then(|seed| self.answer(judgement.setting, seed, &Metric::Success(op)).number());
-        let failed = success.map(|success| 1.0 - success).filter(|failed| *failed > 0.0);
-        let (measured, runs) =
-            judgement.because.split_at(judgement.because.find(" (").unwrap_or(judgement.because.len()));
-        let reason = match (judgement.value == Some(f64::INFINITY), failed) {
-            (true, Some(failed)) => failures(&percentile, failed, ""),
-            (true, None) => "failed operations reach the percentile".into(),
-            (false, Some(failed)) => format!("{measured}, with the {} that failed counted as slowest", share(failed)),
-            (false, None) => return,
-        };
-        judgement.because = reason + runs;
     }
 
     fn answer(&self, setting: u32, seed: u32, metric: &Metric) -> MetricValue {
@@ -214,14 +202,35 @@ impl Runs for Clients<'_> {
     fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
         self.runs.finding(setting, seed, property)
     }
+
+    /// Says how many operations a percentile lacked, or that failures have made it slower than the metric is.
+    fn explain(&self, setting: u32, seed: u32, because: String) -> String {
+        let metric = &self.own.metric;
+        let Some((percentile, op)) = Percentile::of(self.own).zip(counted_op(metric)) else { return because };
+        let number = |metric: Metric| self.answer(setting, seed, &metric).number();
+        let failed = number(Metric::Success(op)).map(|success| 1.0 - success).filter(|failed| *failed > 0.0);
+        match (self.answer(setting, seed, metric), failed) {
+            (MetricValue::TooFewSamples, _) => number(Metric::Count(op)).map_or(because, |had| {
+                let needed = counted(metric.samples_needed(), noun(op));
+                format!("too few samples: each run needs {needed}, and one had {}; raise `duration`", count(had as u64))
+            }),
+            (MetricValue::Never, Some(failed)) => failures(&percentile, failed, ""),
+            (MetricValue::Never, None) => "failed operations reach the percentile".into(),
+            (MetricValue::Number(_), Some(failed)) => {
+                format!("{because}, with the {} that failed counted as slowest", share(failed))
+            }
+            _ => because,
+        }
+    }
+}
+
+fn noun(op: MetricOp) -> &'static str {
+    if op == MetricOp::Ops { "operation" } else { op.word() }
 }
 
 /// `6% of gets failed, and it allows 1%`. `when` follows the verb.
 pub(crate) fn failures(percentile: &Percentile, failed: f64, when: &str) -> String {
-    let operation = match percentile.population.op {
-        MetricOp::Ops => "operation",
-        op => op.word(),
-    };
+    let operation = noun(percentile.population.op);
     let allowed = 1.0 - percentile.q;
     format!(
         "{} of {operation}s failed{when}, and it allows {}",

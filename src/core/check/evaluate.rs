@@ -10,7 +10,7 @@ use crate::kernel::math::sqrt;
 use crate::measure::MetricValue;
 use crate::measure::metrics::Unit;
 use crate::measure::share;
-use crate::measure::wording::times;
+use crate::measure::wording::{count, times};
 
 /// The verdict on an expectation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -29,6 +29,11 @@ pub trait Runs {
     fn value(&self, setting: u32, seed: u32, query: &Query) -> MetricValue;
     /// The finding on a property in that run.
     fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding;
+    /// Why a bound on a metric did not hold in that run. An implementation that knows more than the value can replace
+    /// the default explanation, `because`.
+    fn explain(&self, _setting: u32, _seed: u32, because: String) -> String {
+        because
+    }
 }
 
 /// The judgement of one expectation in one setting.
@@ -194,7 +199,12 @@ impl Evaluation<'_> {
                         .by_lower_bound(seed, bounds, within)
                         .unwrap_or_else(|| (Verdict::NotJudged, because.clone())),
                 };
-                let (verdict, by) = over_seeds(&numbers.iter().zip(0..).map(judge).collect::<Vec<_>>(), over);
+                let explained = |(number, seed)| match judge((number, seed)) {
+                    (Verdict::Held, _) => HELD,
+                    (verdict, because) => (verdict, self.runs.explain(self.setting(), seed, because)),
+                };
+                let (verdict, by) =
+                    over_seeds(&numbers.iter().zip(0..).map(explained).collect::<Vec<_>>(), over, false);
                 let known: Vec<f64> = numbers.iter().flatten().copied().collect();
                 let middle = (!known.is_empty()).then(|| median(&known));
                 let value = by.and_then(|by| numbers[by as usize].as_ref().ok().copied()).or(middle);
@@ -241,7 +251,7 @@ impl Evaluation<'_> {
             of_findings(properties.iter().map(finding).collect(), must_break)
         };
         let over = self.expectation.over.unwrap_or(if must_break { Over::Some } else { Over::Each });
-        let (verdict, by) = over_seeds(&(0..seeds).map(judge).collect::<Vec<_>>(), over);
+        let (verdict, by) = over_seeds(&(0..seeds).map(judge).collect::<Vec<_>>(), over, must_break);
         Some(self.judgement(None, Unit::Count, verdict, by))
     }
 }
@@ -276,7 +286,7 @@ fn of_findings(findings: Vec<(Property, Finding)>, must_break: bool) -> SeedVerd
 }
 
 /// The verdict over all seeds, and the seed that broke the expectation.
-fn over_seeds(seeds: &[SeedVerdict], over: Over) -> (SeedVerdict, Option<u32>) {
+fn over_seeds(seeds: &[SeedVerdict], over: Over, must_break: bool) -> (SeedVerdict, Option<u32>) {
     let count = |wanted: Verdict| seeds.iter().filter(|(verdict, _)| *verdict == wanted).count();
     let first = |wanted: Verdict| {
         let place = seeds.iter().position(|(verdict, _)| *verdict == wanted).expect("it was counted");
@@ -300,7 +310,7 @@ fn over_seeds(seeds: &[SeedVerdict], over: Over) -> (SeedVerdict, Option<u32>) {
     let (by, because) = first(Verdict::Broken);
     let of = match (count(Verdict::Broken), seeds.len()) {
         (_, 1) => String::new(),
-        (broken, all) if because == NO_VIOLATION => format!(" in {broken} of {all} runs"),
+        (broken, all) if must_break => format!(" in {broken} of {all} runs"),
         (broken, all) => format!(" (violated in {broken} of {all} runs)"),
     };
     ((Verdict::Broken, format!("{because}{of}")), Some(by))
@@ -309,7 +319,9 @@ fn over_seeds(seeds: &[SeedVerdict], over: Over) -> (SeedVerdict, Option<u32>) {
 fn known(value: MetricValue, query: &Query) -> Result<f64, String> {
     match value {
         MetricValue::Number(number) => Ok(number),
-        MetricValue::TooFewSamples => Err(format!("too few samples: {} are needed", query.metric.samples_needed())),
+        MetricValue::TooFewSamples => {
+            Err(format!("too few samples: each run needs {}; raise `duration`", count(query.metric.samples_needed())))
+        }
         MetricValue::Never => Ok(f64::INFINITY),
         MetricValue::AtLeast(least) => {
             Err(format!("depends on unfinished operations; the finished ones give {}", shown(least, Unit::Ms)))

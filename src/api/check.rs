@@ -40,6 +40,7 @@ pub struct Check {
     is_built_in: bool,
     harms: Vec<CheckHarm>,
     experiment_runs: u64,
+    own_expectations: usize,
     untried: Vec<UntriedFault>,
     /// The random faults and settings that each failing seed drew, as paths and values.
     drawn: BTreeMap<u64, Vec<(String, Node)>>,
@@ -95,6 +96,7 @@ impl Scenario {
             is_built_in,
             harms,
             experiment_runs,
+            own_expectations: check.own_expectation_count(),
             untried: check.untried(&seeds),
             outcome: check.finish(&seeds),
             drawn: seeds.failures.iter().map(|failure| (failure.seed, check.drawn(failure.seed))).collect(),
@@ -241,6 +243,11 @@ impl Check {
             harms: &self.harms,
             experiment_runs: self.experiment_runs,
             untried: &self.untried,
+            own_expectations: self.own_expectations,
+            shrink: &|seed| {
+                let Scenario { source, set, .. } = &self.scenario;
+                source.policies().command(&command::shrink_of_seed(self.scenario.argument(), self.additions, set, seed))
+            },
             replay: &|seed| self.scenario.repeat(self.additions, seed),
         })
     }

@@ -1,18 +1,19 @@
 //! What a configuration promises its clients, by the assumptions of the properties.
 
 use crate::check::Property;
-use crate::check::assumptions::Guarantee;
-use crate::encoding::record;
+use crate::check::assumptions::Threat;
+use crate::encoding::{keyed, record};
 use crate::scenario::spec::Spec;
 
 /// The properties that clients can tell.
-const OF_CLIENTS: [Property; 6] = [
+const OF_CLIENTS: [Property; 7] = [
     Property::NoLostAcknowledgedWrites,
     Property::Regular,
     Property::Linearizable,
     Property::ReadYourWrites,
     Property::MonotonicReads,
     Property::Convergence,
+    Property::AcksAreHonest,
 ];
 
 record! {
@@ -26,17 +27,64 @@ record! {
         pub guaranteed: bool,
         /// The first assumption that is not met.
         pub because: String [Sparse],
+        /// All assumptions that are not met. Since format 8.
+        pub(crate) reasons: Vec<Reason> [Sparse],
+    }
+}
+
+record! {
+    /// An assumption of a property that a scenario does not meet.
+    #[derive(Clone, PartialEq, Eq, Debug)]
+    pub(crate) struct Reason {
+        /// A name that stays when the text is reworded.
+        pub kind: String,
+        pub origin: Origin,
+        pub text: String,
+    }
+}
+
+/// The part of a scenario that takes a guarantee away.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Origin {
+    /// The cluster or its clients, even without faults.
+    Configuration,
+    /// The scenario's faults, perhaps together with the configuration.
+    Faults,
+    /// The run ends too soon.
+    Settle,
+}
+
+keyed!(Origin, [Origin::Configuration, Origin::Faults, Origin::Settle], Origin::key);
+
+impl Origin {
+    const fn key(self) -> &'static str {
+        match self {
+            Origin::Configuration => "configuration",
+            Origin::Faults => "faults",
+            Origin::Settle => "settle",
+        }
     }
 }
 
 /// The guarantees of a setting.
 pub(crate) fn guarantees(spec: &Spec) -> Vec<PropertyGuarantee> {
-    let one = |property: Property| {
-        let because = match spec.guarantee(property) {
-            Guarantee::Guaranteed => "",
-            Guarantee::NotGuaranteed(because) | Guarantee::CannotHold(because) => because,
+    let mut healthy = Spec { chaos: None, failures: None, ..spec.clone() };
+    healthy.script.retain(|step| !step.action.disturbs());
+    healthy.network.loss.0 = 0.0;
+    healthy.network.links.iter_mut().for_each(|link| link.loss = None);
+    let (is_present, is_present_when_healthy) = (spec.threats(), healthy.threats());
+    let reason = |threat: Threat| {
+        let origin = match threat {
+            Threat::FewRepairRounds | Threat::FewGossipRounds => Origin::Settle,
+            _ if is_present_when_healthy(threat) => Origin::Configuration,
+            _ => Origin::Faults,
         };
-        PropertyGuarantee { property: property.name().into(), guaranteed: because.is_empty(), because: because.into() }
+        Reason { kind: threat.name().into(), origin, text: threat.reason().into() }
     };
-    OF_CLIENTS.map(one).into()
+    let guarantee = |property: Property| {
+        let reasons: Vec<Reason> = property.threats().filter(|threat| is_present(*threat)).map(reason).collect();
+        let because = reasons.first().map_or_else(String::new, |first| first.text.clone());
+        PropertyGuarantee { property: property.name().into(), guaranteed: reasons.is_empty(), because, reasons }
+    };
+    OF_CLIENTS.map(guarantee).into()
 }

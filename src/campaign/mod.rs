@@ -36,6 +36,7 @@ pub mod expect;
 pub(crate) mod fit;
 pub(crate) mod gate;
 pub(crate) mod guarantees;
+pub(crate) mod harms;
 pub mod ladder;
 pub(crate) mod names;
 pub(crate) mod nines;

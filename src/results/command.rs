@@ -18,6 +18,12 @@ pub(crate) fn check_of_seed(file: &str, additions: Additions, set: &[(String, St
     format!("dynamo-sim check{}{as_is} --seeds {seed}..{seed}{}", argument(file), assignments(set))
 }
 
+/// The command that reduces what `check` found with a seed.
+pub(crate) fn shrink_of_seed(file: &str, additions: Additions, set: &[(String, String)], seed: u64) -> String {
+    let chaos = if additions == Additions::Chaos { " --chaos" } else { "" };
+    format!("dynamo-sim shrink{}{chaos} --seed {seed}{}", argument(file), assignments(set))
+}
+
 fn argument(file: &str) -> String {
     if file == BUILT_IN { String::new() } else { format!(" {}", quoted(file)) }
 }

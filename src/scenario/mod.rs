@@ -6,6 +6,7 @@
 
 pub mod build;
 pub(crate) mod cases;
+pub(crate) mod combinations;
 pub mod containers;
 pub mod decimal;
 pub mod decode;

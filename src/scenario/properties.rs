@@ -77,6 +77,8 @@ struct Facts<'a> {
     intersects: bool,
     /// Whether all operations need answers of owners.
     strict: bool,
+    /// Whether any client may delete a key. Without deletes there are no tombstones that could expire.
+    deletes: bool,
 }
 
 impl<'a> Facts<'a> {
@@ -85,7 +87,10 @@ impl<'a> Facts<'a> {
         let demands = Demands::of(spec, &name_table);
         let intersects = demands.meet(&demands.reads, &demands.writes);
         let strict = demands.all().all(Demand::needs_owners);
-        Facts { spec, name_table, demands, intersects, strict }
+        let deletes =
+            spec.clients.iter().any(|group| group.mix.delete > 0.0 || matches!(group.arrival, Arrival::Trace(_)))
+                || any_action(spec, |action| matches!(action, Action::Delete(_)));
+        Facts { spec, name_table, demands, intersects, strict, deletes }
     }
 
     fn name_table(&self) -> &NameTable {
@@ -335,7 +340,7 @@ impl<'a> Facts<'a> {
     fn has(&self, threat: Threat) -> bool {
         let cluster = &self.spec.cluster;
         let hints = cluster.hints.as_on();
-        let expires = cluster.deletes.are_forgotten();
+        let expires = cluster.deletes.are_forgotten() && self.deletes;
         let last_write_wins = cluster.versioning.keeps_one_version();
         let vector_clock = matches!(cluster.versioning, Versioning::VectorClock(_));
         let has_next = |next| matches!(&cluster.versioning, Versioning::VectorClock(clock) if clock.next == next);
@@ -400,7 +405,12 @@ impl<'a> Facts<'a> {
             NoAntiEntropy => cluster.anti_entropy.as_on().is_none_or(|repair| repair.every.is_none()),
             FewRepairRounds => self.has_few_repairs(),
             NoHints => hints.is_none() && self.demands.all().any(|demand| demand.quorum == Quorum::Sloppy),
-            HintsLimited => hints.is_some_and(|hints| hints.ttl.is_some() || hints.max_per_node.is_some()),
+            // Where only owners count, no acknowledged write depends on a hint.
+            HintsLimited => {
+                let may_rest_on_hints = |write: &Demand| write.quorum == Quorum::Sloppy || write.has(Scope::HintsToo);
+                hints.is_some_and(|hints| hints.ttl.is_some() || hints.max_per_node.is_some())
+                    && self.demands.all().any(may_rest_on_hints)
+            }
             HintsThrottled => hints.is_some_and(|hints| hints.throttle.is_some()),
             FewHintScans => {
                 let scans = |hints: &Hints, every: Span| match hints.deliver {
@@ -482,6 +492,12 @@ impl Spec {
     pub(crate) fn guarantees(&self) -> impl Fn(Property) -> Guarantee {
         let facts = Facts::of(self);
         move |property| facts.guarantee(property)
+    }
+
+    /// Returns a function that says whether the scenario has a threat.
+    pub(crate) fn threats(&self) -> impl Fn(Threat) -> bool {
+        let facts = Facts::of(self);
+        move |threat| facts.has(threat)
     }
 }
 

@@ -1,7 +1,24 @@
 //! A comparison in words. The terminal and the reports for CI show the same ones.
 
-use crate::measure::wording::{count, counted, duration, list, share};
+use crate::measure::wording::{brief, count, counted, duration, list, share};
 use crate::results::compare::{Change, ChangeVerdict, Changes};
+
+/// The verdict in one sentence.
+pub(super) fn answer(changes: &Changes) -> String {
+    let with = |verdict| changes.rows.iter().filter(move |row| row.verdict == verdict);
+    let names = |verdict| list(Vec::from_iter(with(verdict).map(name)).iter().map(String::as_str), 3);
+    let lost = changes.rows.iter().find_map(|row| row.lost_guarantee.clone());
+    match changes.rows.iter().map(|row| row.verdict).min() {
+        Some(verdict @ ChangeVerdict::Worse) => format!("Worse: {}.", lost.unwrap_or_else(|| names(verdict))),
+        Some(verdict @ ChangeVerdict::Undecided) => format!("Undecided: {}.", names(verdict)),
+        Some(verdict @ ChangeVerdict::Better) => format!("Better: {}. Nothing was seen to be worse.", names(verdict)),
+        _ => format!("{}.", changes.statement()),
+    }
+}
+
+fn name(row: &Change) -> String {
+    if row.setting.is_empty() { row.measure.clone() } else { format!("{}: {}", row.setting, row.measure) }
+}
 
 /// What was compared, with at most so many of the edits.
 pub(super) fn heading(changes: &Changes, edits: usize) -> String {
@@ -22,17 +39,23 @@ pub(super) fn notable_and_quiet(changes: &Changes) -> (Vec<&Change>, Vec<&Change
 
 /// The name of a row, its old and new value, and its verdict.
 pub(super) fn cells(row: &Change) -> [String; 4] {
-    let value = |value: Option<f64>, runs: Option<usize>| match (value, runs) {
+    let value = |value: Option<f64>, runs: Option<usize>, is_guaranteed: bool| match (value, runs) {
+        (None, _) if is_guaranteed && row.unit == "guarantee" => "guaranteed".into(),
+        (_, Some(0)) if is_guaranteed => "never".into(),
+        (Some(rate), None) if row.unit == "per_s" => format!("{}/s", brief(rate)),
+        (Some(mean), Some(runs @ 1..)) if row.unit == "count" => {
+            format!("{} in {}", count((mean * row.seeds as f64).round() as u64), counted(runs, "run"))
+        }
         (None, _) => "–".into(),
         (Some(ms), None) => duration(ms),
         (_, Some(0)) => "0".into(),
         (Some(fraction), _) if row.seeds == 1 => share(fraction),
         (Some(fraction), Some(runs)) => format!("{} in {}", share(fraction), counted(runs, "run")),
     };
-    let name = if row.setting.is_empty() { row.measure.clone() } else { format!("{}: {}", row.setting, row.measure) };
     let separator = if row.reason.is_empty() { "" } else { "; " };
     let verdict = format!("{}{separator}{}", row.verdict.words(), row.reason);
-    [name, value(row.old, row.old_runs_with), value(row.new, row.new_runs_with), verdict]
+    let old = value(row.old, row.old_runs_with, row.old_guaranteed);
+    [name(row), old, value(row.new, row.new_runs_with, row.new_guaranteed), verdict]
 }
 
 /// The commands that repeat the worst runs of these rows, each once.

@@ -1,4 +1,6 @@
-//! The screen of a check: the verdict, what went wrong for clients, what was violated, and which faults were tried.
+//! The full report of a check: the verdict, what went wrong for clients, what was violated, and which faults were tried.
+
+mod screen;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,18 +11,15 @@ use crate::campaign::Status;
 use crate::campaign::check::{
     CheckHarm, CheckHarmKind, Failure, Fix, Outcome, Seeds, Survey, UntriedFault, Violation, is_over_seeds,
 };
+use crate::campaign::harms::Among;
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::{Property, Verdict};
-use crate::measure::wording::{count, counted, list, share};
+use crate::measure::wording::{capitalized, count, counted, share};
 use crate::results::command::assignments;
 use crate::scenario::swarm::{FaultKind, Remedy};
 
-/// The size of a screen.
-const LINES: usize = 40;
+/// The width of a screen.
 const WIDTH: usize = 100;
-
-/// The most violations that the screen shows with a seed each.
-const VIOLATIONS_SHOWN: usize = 3;
 
 /// Properties that clients can see violated, and that no harm stands for.
 const FURTHER_GUARANTEES: [Property; 6] = [
@@ -31,13 +30,6 @@ const FURTHER_GUARANTEES: [Property; 6] = [
     Property::NoResurrectedSiblings,
     Property::RecreatedKeysSurvive,
 ];
-
-/// How the faults that were not tried are listed.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Layout {
-    Table,
-    Packed,
-}
 
 /// All that is said of a check.
 pub(crate) struct Report<'a> {
@@ -51,34 +43,13 @@ pub(crate) struct Report<'a> {
     pub untried: &'a [UntriedFault],
     /// The command that repeats a failing seed.
     pub replay: &'a dyn Fn(u64) -> String,
+    /// The command that reduces a failing seed to a small scenario.
+    pub shrink: &'a dyn Fn(u64) -> String,
+    /// The number of expectations that the user has written.
+    pub own_expectations: usize,
 }
 
 impl Report<'_> {
-    /// The answer, on one screen.
-    pub fn text(&self) -> String {
-        let (headline, absent, verdicts) = (self.headline(), self.absent_harms(), self.verdicts(VIOLATIONS_SHOWN));
-        let mut harms = self.worst_harms();
-        let screen = |harms: &[Vec<String>], layout: Layout| {
-            let mut end = self.faults(layout);
-            end.extend(coverage(self.seeds, self.outcome).filter(|_| self.is_built_in));
-            end.push(last_line(self.seeds));
-            paragraphs([headline.clone(), [harms.concat(), absent.clone()].concat(), verdicts.clone(), end])
-        };
-        let mut text = screen(&harms, Layout::Table);
-        if text.lines().count() > LINES {
-            text = screen(&harms, Layout::Packed);
-        }
-        // If that is not enough, the last harms keep their first line only.
-        for at in (0..harms.len()).rev() {
-            if text.lines().count() > LINES {
-                harms[at].truncate(1);
-                harms[at][0].push_str("; see --details");
-                text = screen(&harms, Layout::Packed);
-            }
-        }
-        text
-    }
-
     /// The report of the check with every setting and every failing seed, the table of properties and the coverage
     /// points.
     pub fn details(&self) -> String {
@@ -90,18 +61,22 @@ impl Report<'_> {
         };
         paragraphs([
             self.headline(),
-            harms.chain(self.absent_harms()).collect(),
-            self.verdicts(usize::MAX),
-            self.faults(Layout::Table),
+            harms.chain(self.further_violations()).chain(self.absent_harms()).collect(),
+            self.verdicts(),
+            self.faults(),
             table(self.seeds, &is_shown),
-            coverage(self.seeds, self.outcome).into_iter().chain([last_line(self.seeds)]).collect(),
+            coverage(self.seeds, self.outcome)
+                .into_iter()
+                .chain(self.audit_line())
+                .chain([last_line(self.seeds)])
+                .collect(),
         ])
     }
 
     /// The harms and faults, for a report that has the verdicts elsewhere.
     pub fn survey_text(&self) -> String {
         let harms = self.harms.iter().flat_map(harm_lines);
-        paragraphs([harms.chain(self.absent_harms()).collect(), self.faults(Layout::Table)])
+        paragraphs([harms.chain(self.further_violations()).chain(self.absent_harms()).collect(), self.faults()])
     }
 
     /// Adds the harms and faults of a user's file to the JSON of a check.
@@ -133,44 +108,32 @@ impl Report<'_> {
         });
     }
 
-    pub(super) fn headline(&self) -> Vec<String> {
-        let runs = counted(self.seeds.runs, "run");
-        let verdict = match self.outcome.verdict {
-            Status::Passed => "nothing that is asserted was violated",
-            Status::Inconclusive => "an assertion is inconclusive",
-            Status::Violated if self.outcome.coverage_broken().is_empty() => "an assertion was violated",
-            Status::Violated => "a coverage point was not reached",
-            Status::Failed => "the program failed in a run",
-        };
-        let kinds = BTreeSet::from_iter(self.harms.iter().map(|harm| harm.kind)).len();
-        let harms = match (&self.seeds.survey, kinds) {
-            (None, _) => runs,
-            (Some(survey), 0) if survey.untested() == CheckHarmKind::USUAL => format!("{runs} without operations"),
-            (_, 0) => format!("no harm seen in {runs}"),
-            _ => format!("{} of harm in {runs}", counted(kinds, "kind")),
-        };
-        let mut lines = vec![format!("{}: {harms}; {verdict}", self.name)];
+    fn headline(&self) -> Vec<String> {
+        let mut lines = vec![self.signed_answer()];
         let faulty = self.seeds.survey.as_ref().and_then(|survey| survey.faults.faulty_share());
         let faulty = faulty.map(|faulty| format!("Faults lasted for {} of the time.", share(faulty)));
         let are_in_vain = self.seeds.survey.as_ref().is_some_and(|survey| survey.faults.are_in_vain());
         let faulty = faulty.or_else(|| are_in_vain.then(|| "No fault had any effect.".into()));
-        let advice = "A harm fails the check once its `assert` line is in \"expect\".";
-        let notes = Vec::from_iter(faulty.into_iter().chain((kinds > 0).then(|| advice.into())));
+        let advice = "To fail on a harm, add its `assert` line to \"expect\".";
+        let notes = Vec::from_iter(faulty.into_iter().chain((!self.harms.is_empty()).then(|| advice.into())));
         lines.extend(Some(notes.join(" ")).filter(|line| !line.is_empty()));
         lines
     }
 
-    /// The lines of each kind of harm, in its worst setting.
-    fn worst_harms(&self) -> Vec<Vec<String>> {
-        let lines = |of_kind: &[CheckHarm]| {
-            let worst = of_kind.iter().rev().max_by_key(|harm| harm.severity());
-            let mut lines = harm_lines(worst.expect("no chunk is empty"));
-            if of_kind.len() > 1 {
-                lines[0] += &format!("; also in {}", counted(of_kind.len() - 1, "other setting"));
-            }
-            lines
-        };
-        self.harms.chunk_by(|one, other| one.kind == other.kind).map(lines).collect()
+    /// Says so if the simulator has tested itself in only some of the runs.
+    fn audit_line(&self) -> Option<String> {
+        let Seeds { audited_runs, runs, .. } = *self.seeds;
+        (audited_runs < runs && self.outcome.verdict != Status::Failed)
+            .then(|| format!("The simulator audited itself in {} of {}.", count(audited_runs), counted(runs, "run")))
+    }
+
+    fn further_violations(&self) -> Vec<String> {
+        let Some(survey) = &self.seeds.survey else { return Vec::new() };
+        let relevant = FURTHER_GUARANTEES.iter().filter(|property| survey.relevant.contains(property));
+        let runs = relevant.filter_map(|property| Some((property.name(), self.seeds.rows.get(property)?.measured)));
+        let violated =
+            runs.filter(|(_, runs)| *runs > 0).map(|(name, runs)| format!("{name} in {}", counted(runs, "run")));
+        listed("Violated, but not asserted:", violated.collect())
     }
 
     /// What was not seen, and what could not have been.
@@ -188,11 +151,6 @@ impl Report<'_> {
             let runs = counted(unsettled, "run");
             lines.push(format!("Too early to tell: {runs} ended before replicas could agree; add --set settle=10min"));
         }
-        let further = FURTHER_GUARANTEES.iter().filter(|property| survey.relevant.contains(property));
-        let further = further.filter_map(|property| Some((property.name(), self.seeds.rows.get(property)?.measured)));
-        let further =
-            further.filter(|(_, runs)| *runs > 0).map(|(name, runs)| format!("{name} in {}", counted(runs, "run")));
-        lines.extend(listed("Violated, but not asserted:", further.collect()));
         let words = |kinds: Vec<CheckHarmKind>| kinds.into_iter().map(|kind| kind.words().to_string()).collect();
         lines.extend(listed("Not seen:", words(unseen)));
         lines.extend(listed("Not tested by this scenario:", words(untested)));
@@ -208,48 +166,39 @@ impl Report<'_> {
         named.flatten().collect()
     }
 
-    /// What was violated, at most `shown` of it and each with its first seed, or all of it with all seeds; what is
-    /// inconclusive; and what passed.
-    fn verdicts(&self, shown: usize) -> Vec<String> {
-        let mut by_what: BTreeMap<&str, Vec<(&Failure, &Violation)>> = BTreeMap::new();
+    /// The runs that violated each property, expectation or step.
+    fn violations(&self) -> BTreeMap<&str, Vec<(&Failure, &Violation)>> {
+        let mut by_what: BTreeMap<&str, Vec<_>> = BTreeMap::new();
         for failure in &self.seeds.failures {
             failure.broken.iter().for_each(|one| by_what.entry(&one.what).or_default().push((failure, one)));
         }
-        let mut violated: Vec<Vec<String>> = Vec::new();
+        by_what
+    }
+
+    /// What was violated, with all its seeds; what is inconclusive; and what passed.
+    fn verdicts(&self) -> Vec<String> {
+        let (by_what, mut lines) = (self.violations(), Vec::new());
         for (what, runs) in &by_what {
             let among = counted(self.seeds.runs, "run");
-            let mut lines = vec![format!("✗ {what}: violated in {} of {among}", count(runs.len() as u64))];
+            lines.push(format!("✗ {what}: violated in {} of {among}", count(runs.len() as u64)));
             // The failing seeds of the built-in profile are printed as they come.
-            let seeds = if self.is_built_in {
-                0
-            } else if shown == usize::MAX {
-                shown
-            } else {
-                1
-            };
-            lines.extend(
-                runs.iter().take(seeds).map(|(failure, one)| line_of(failure, one, "", &(self.replay)(failure.seed))),
-            );
-            violated.push(lines);
+            let runs = runs.iter().filter(|_| !self.is_built_in);
+            lines.extend(runs.map(|(failure, one)| line_of(failure, one, "", &(self.replay)(failure.seed))));
         }
         let unpassed = self.outcome.judgements.iter().filter(|judgement| judgement.verdict != Verdict::Held);
-        violated.extend(unpassed.map(|judgement| {
+        lines.extend(unpassed.map(|judgement| {
             let sign = if judgement.verdict == Verdict::Broken { '✗' } else { '?' };
-            vec![format!("{sign} {}", judgement_line(judgement))]
+            format!("{sign} {}", judgement_line(judgement))
         }));
-        let more = violated.len().saturating_sub(shown);
-        violated.truncate(shown);
-        let mut lines = violated.concat();
-        if more > 0 {
-            lines.push(format!("  and {more} more, with --details"));
-        }
         lines.extend(inconclusive(self.seeds));
         let is_open = |what: &str| by_what.contains_key(what) || self.seeds.unjudged.contains_key(what);
         let passed = self.passed(&is_open);
         if !passed.is_empty() {
-            lines.push(format!("✓ passed: {}", list(passed.iter().map(String::as_str), shown)));
+            lines.push(format!("✓ passed: {}", Vec::from_iter(passed).join(", ")));
         }
-        lines.extend(self.guaranteed(&is_open));
+        let (bugs, held) = self.own_checks(&is_open);
+        lines.extend(bugs);
+        lines.extend((held > 0).then(|| format!("✓ the simulator's own checks: {held} passed")));
         lines
     }
 
@@ -269,8 +218,8 @@ impl Report<'_> {
         passed
     }
 
-    /// One line for the properties that only a bug can violate, and one more for each that is violated unasserted.
-    fn guaranteed(&self, is_open: &dyn Fn(&str) -> bool) -> Vec<String> {
+    /// The properties that only a bug can violate: a line for each that is violated unasserted, and how many held.
+    fn own_checks(&self, is_open: &dyn Fn(&str) -> bool) -> (Vec<String>, usize) {
         let guaranteed: BTreeMap<Property, Option<u64>> = match &self.seeds.survey {
             Some(survey) => survey.guaranteed.clone(),
             None => {
@@ -278,23 +227,19 @@ impl Report<'_> {
             }
         };
         let others = || guaranteed.iter().filter(|(property, _)| !is_open(property.name()));
-        let mut lines = Vec::from_iter(others().filter_map(|(property, seed)| {
+        let lines = Vec::from_iter(others().filter_map(|(property, seed)| {
             let (name, replay) = (property.name(), (self.replay)((*seed)?));
             Some(format!("! {name} is guaranteed here and not asserted, but a bug has violated it: {replay}"))
         }));
-        match others().filter(|(_, seed)| seed.is_none()).count() {
-            0 => {}
-            passed => lines.push(format!("✓ the simulator's own checks: {passed} passed")),
-        }
-        lines
+        (lines, others().filter(|(_, seed)| seed.is_none()).count())
     }
 
-    fn faults(&self, layout: Layout) -> Vec<String> {
+    fn faults(&self) -> Vec<String> {
         let Some(Survey { faults, .. }) = &self.seeds.survey else { return Vec::new() };
-        let tried = faults.runs.iter().map(|(kind, runs)| format!("{} {}", kind.words(), count(*runs)));
+        let tried = faults.runs.iter().map(|(kind, runs)| format!("{} in {}", kind.words(), counted(*runs, "run")));
         let most = Some(faults.downs.most).filter(|most| *most > 0 && !faults.runs.is_empty());
         let down = most.map(|most| format!("never more than {} down", counted(most, "node")));
-        let mut lines = listed("Faults tried, with their runs:", tried.chain(down).collect());
+        let mut lines = listed("Faults tried:", tried.chain(down).collect());
         if lines.is_empty() && !faults.are_in_vain() {
             lines.push("No run had a fault.".into());
         }
@@ -306,9 +251,7 @@ impl Report<'_> {
             }
         }
         let untried = by_remedy.iter().map(|(how, faults)| (faults.join(", "), remedy(how)));
-        if layout == Layout::Packed {
-            lines.extend(listed("Not tried:", untried.map(|(faults, how)| format!("{faults} ({how})")).collect()));
-        } else if !by_remedy.is_empty() {
+        if !by_remedy.is_empty() {
             lines.push("Not tried, and how to add them:".into());
             lines.extend(untried.map(|(faults, how)| format!("  {faults:18}  {how}")));
         }
@@ -318,35 +261,40 @@ impl Report<'_> {
 
 pub(super) fn harm_lines(harm: &CheckHarm) -> Vec<String> {
     let setting = if harm.setting.is_empty() { String::new() } else { format!(" with {}", harm.setting) };
-    let (first, rest) = harm.kind.words().split_at(1);
-    let among = match harm.kind {
-        CheckHarmKind::LostWrites | CheckHarmKind::UnreachableWrites => "acknowledged write",
-        CheckHarmKind::StaleReads | CheckHarmKind::OwnWritesMissed => "read",
-        CheckHarmKind::FailedOperations => "operation",
-        CheckHarmKind::LostInitialValues | CheckHarmKind::Divergence => "key",
-        CheckHarmKind::ReturningDeletes => "return",
-    };
+    let among = unit(harm.kind);
     let amount = match harm.operations {
         Some(all) => {
             let which = if harm.kind == CheckHarmKind::OwnWritesMissed { " after an own write" } else { "" };
             let among = counted(all, among);
             format!("{} of {among}{which} ({})", count(harm.total), share(harm.total as f64 / all as f64))
         }
-        None => format!("{} in all", counted(harm.total, among)),
+        None => harm.kind.counted(harm.total),
     };
     let runs = format!("{} of {}", count(harm.runs_with), counted(harm.runs, "run"));
-    let fix = harm.fix.as_ref().map(|Fix { set, runs, before, after }| {
-        let (gone, runs) = (if *after == 0 { "gone" } else { "mostly gone" }, counted(*runs, "run"));
-        format!("          {gone} with{} ({} → {} in {runs})", assignments(set), count(*before), count(*after))
-    });
+    let fix = harm.fix.as_ref().map(|fix| format!("          {}", fix_line(fix)));
     let lines = [
-        Some(format!("{}{rest}{setting} in {runs}: {amount}{}", first.to_uppercase(), without_faults(harm))),
+        Some(format!("{}{setting} in {runs}: {amount}{}", capitalized(harm.kind.words()), without_faults(harm))),
         Some(format!("  cause   {}", harm.cause)),
         fix,
         Some(format!("  repeat  {}", harm.command)),
         Some(format!("  assert  {}", harm.assertion)),
     ];
     lines.into_iter().flatten().collect()
+}
+
+/// What a harm is counted among.
+fn unit(kind: CheckHarmKind) -> &'static str {
+    match kind.declaration().among {
+        Among::AcknowledgedWrites => "acknowledged write",
+        Among::SuccessfulReads => "read",
+        Among::Operations => "operation",
+        Among::StoredData => "key",
+    }
+}
+
+fn fix_line(Fix { set, runs, before, after }: &Fix) -> String {
+    let (gone, runs) = (if *after == 0 { "gone" } else { "mostly gone" }, counted(*runs, "run"));
+    format!("{gone} with{} ({} → {} in {runs})", assignments(set), count(*before), count(*after))
 }
 
 fn without_faults(harm: &CheckHarm) -> String {

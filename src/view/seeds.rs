@@ -141,6 +141,7 @@ pub fn json(
         "status": outcome.verdict.key(),
         "seeds": { "first": seeds.first_seed, "last": seeds.last_seed, "count": seeds.seeds, "failing": seeds.failing_seeds },
         "digest": seeds.digest(),
+        "audited_runs": seeds.audited_runs,
         "failing": failing.collect::<Vec<_>>(),
         "properties": properties.collect::<Vec<_>>(),
         "expect": expect.collect::<Vec<_>>(),
@@ -152,7 +153,7 @@ pub fn json(
 }
 
 /// The beginning of an example, for one line.
-fn short(text: &str) -> String {
+pub(super) fn short(text: &str) -> String {
     const LENGTH: usize = 120;
     let line = text.lines().next().unwrap_or("");
     match line.char_indices().nth(LENGTH) {

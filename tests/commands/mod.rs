@@ -10,6 +10,7 @@ mod drills;
 mod examples;
 mod fit;
 mod front_door;
+mod gates;
 mod import;
 mod nines;
 mod predict;

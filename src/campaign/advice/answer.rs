@@ -25,7 +25,7 @@ record! {
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct Answer {
-        /// The answer in one sentence. If a setting meets the bounds, it ends with how many runs may be worse than any seen.
+        /// The answer in one sentence. If a setting meets the bounds, it ends with how rare a problem the runs could miss.
         pub statement: String,
         /// The number of the first setting that meets all bounds; one for each load if the load varies. Empty if none meets
         /// them, or if only the load varies.
@@ -116,8 +116,7 @@ pub(super) fn answer(
     let mut served = BTreeSet::new();
     let best = settings.iter().filter(|one| one.fit == Fit::Meets && served.insert(&contenders[one.setting].load));
     let only_load_varies = loads.len() > 1 && loads.len() == first_cases.len();
-    let level =
-        "verdicts are about all runs together, at 95 % confidence for all of them; a failed operation counts as slow";
+    let level = "95 % confidence; a failed operation counts as slow";
     let unranked = rank_by.and_then(RankBy::query).filter(|_| ranking.by.is_none());
     let unranked = unranked.map(|query| format!("settings are not ranked by {}: no data", subject(query)));
     let mut answer = Answer {
@@ -146,10 +145,18 @@ pub(super) fn answer(
     let measured =
         |samples: &[Sample], bound: usize| samples.iter().filter(|run| run.readings[bound] != Reading::Absent).count();
     let of_runs = || (0..answer.bounds.len()).filter(|bound| !trial.requirements[*bound].is_of_nines());
-    let applies = |samples: &[Sample], bound: usize| samples.iter().all(|run| run.readings[bound] != Reading::Exempt);
+    let applies = |samples: &[Sample], bound: usize| {
+        samples.iter().all(|run| !matches!(run.readings[bound], Reading::Exempt | Reading::GuaranteedZero))
+    };
     let of_setting =
         |samples| of_runs().filter(move |bound| applies(samples, *bound)).map(move |bound| measured(samples, bound));
     let runs = meeting.flat_map(|samples| of_setting(samples)).min();
+    let is_guaranteed = |one: &SettingFit| {
+        evidence.settings[one.setting].iter().any(|run| run.readings.iter().all(|it| *it == Reading::GuaranteedZero))
+    };
+    if runs.is_none() && !answer.bounds.is_empty() && answer.with(Fit::Meets).any(is_guaranteed) {
+        answer.statement += "; the configuration guarantees it";
+    }
     answer.statement.extend(runs.map(|runs| format!("; {}", worse_than_seen(runs))));
     answer
 }
@@ -193,14 +200,14 @@ fn statement(answer: &Answer, trial: &Trial<'_>, ranking: &Ranking<'_>, (load_va
         cases == 1 && may_meet && bounds.all(|(fit, bound)| fit.value.is_some_and(|value| bound.allows(value)))
     };
     let so_far = answer.with(Fit::Undecided).find(is_within).filter(|_| has_order);
-    let so_far = so_far.map_or(String::new(), |one| format!("; {} is the first within {bounds} so far", one.name));
+    let so_far = so_far.map_or(String::new(), |one| format!("; best so far: {}", one.name));
     match (meeting, undecided) {
         (0, 0) => format!("No setting meets {bounds}"),
         (0, _) if seeds < SEEDS_MIN => {
             format!("No verdict from {}, {SEEDS_MIN} are needed{so_far}", counted(seeds, "seed"))
         }
         (0, _) => {
-            format!("No setting is shown to meet {bounds}: {} of {all} undecided{so_far}", count(undecided as u64))
+            format!("Undecided: {} of {all} may meet {bounds}{so_far}", count(undecided as u64))
         }
         (1, _) => format!("1 of {all} meets {bounds}"),
         _ => format!("{} of {all} meet {bounds}", count(meeting as u64)),
@@ -221,10 +228,8 @@ fn of_choice(answer: &Answer, best: &SettingFit, ranking: &Ranking<'_>, bounds: 
         None if answer.order.is_empty() => (format!("{} meets", best.name), "as cheap", ""),
         None => (format!("{} is the cheapest setting that meets", best.name), "as cheap", "cheaper"),
     };
-    let tied = match is_choice {
-        true => others(Fit::Undecided, Ordering::Equal, &format!("{tied} but not confirmed")),
-        false => others(Fit::Meets, Ordering::Equal, tied),
-    };
+    let unconfirmed = is_choice.then(|| others(Fit::Undecided, Ordering::Equal, &format!("{tied} but not confirmed")));
+    let tied = others(Fit::Meets, Ordering::Equal, tied) + &unconfirmed.unwrap_or_default();
     let ahead = others(Fit::Undecided, Ordering::Less, &format!("{ahead} but undecided"));
     format!("{claim} {bounds}{tied}{ahead}")
 }

@@ -13,9 +13,11 @@ use super::latency::Latency;
 use crate::campaign::aggregate::{Distributions, Row};
 use crate::campaign::auxiliary::auxiliary;
 use crate::campaign::gate::{self, Part};
+use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::nines::{Risks, TOO_CLOSE, margin};
 use crate::campaign::pool::Percentile;
 use crate::campaign::run_result::{Checks, RunSummary};
+use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{BoundKind, Expectation, Over, Query, Subject};
 use crate::check::{Finding, Property};
 use crate::encoding::{keyed, record};
@@ -115,6 +117,8 @@ pub enum Reading {
     NotStored,
     /// The configuration rules the property out.
     Impossible,
+    /// The harm did not occur, and the configuration guarantees that it cannot.
+    GuaranteedZero,
     /// The bound says nothing of this case, which lacks its window or cannot measure it.
     Exempt,
 }
@@ -129,6 +133,12 @@ impl Reading {
     }
 }
 
+/// Whether a guarantee meets the bound, and no run contradicts it. No number of seeds is needed then.
+pub(super) fn are_guaranteed_zeros(readings: &[Reading]) -> bool {
+    readings.contains(&Reading::GuaranteedZero)
+        && readings.iter().all(|reading| matches!(reading, Reading::GuaranteedZero | Reading::Absent))
+}
+
 /// A bound with what it takes to judge it.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Requirement {
@@ -138,6 +148,8 @@ pub struct Requirement {
     known: Vec<Reading>,
     /// The settings that it applies to, in order; `None` for all.
     settings: Option<Vec<u32>>,
+    /// By setting: whether a guarantee rules out the harm that this bound limits. Empty for any other bound.
+    ruled_out: Vec<bool>,
     /// This bound, narrowed to each region and each group of clients.
     pub(super) parts: Vec<(Part, Requirement)>,
 }
@@ -185,17 +197,22 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
                 let bound =
                     Bound { text, expectation: number, metric: None, window: None, limit: None, is_upper: true };
                 let target = Target::Properties { asserted: properties.clone(), is_all: *is_all };
-                found.push(Requirement { bound, target, known: Vec::new(), settings: None, parts: Vec::new() });
+                found.push(Requirement {
+                    bound,
+                    target,
+                    known: Vec::new(),
+                    settings: None,
+                    ruled_out: Vec::new(),
+                    parts: Vec::new(),
+                });
             }
             Subject::Metric { query, bounds, .. } => {
                 let limits = bounds.iter().filter_map(|bound| Some((bound.kind, expectation.bound_at(bound, 0)?)));
                 let settings = loaded.base.has_cases().then(|| expectation.settings.clone());
                 found.extend(limits.filter_map(|(kind, limit)| {
                     let of = |query: &Query| {
-                        Some(Requirement {
-                            settings: settings.clone(),
-                            ..Requirement::new(number, query, kind, limit)?
-                        })
+                        let plain = Requirement::new(number, query, kind, limit)?;
+                        Some(Requirement { settings: settings.clone(), ruled_out: plain.ruled_out_in(loaded), ..plain })
                     };
                     let parts = gate::parts(loaded, expectation).into_iter();
                     let parts = parts.filter_map(|part| of(&part.query).map(|requirement| (part, requirement)));
@@ -231,7 +248,14 @@ impl Requirement {
         // That some operation of each run is slow says nothing of a share.
         let percentile = Percentile::of(query).filter(|percentile| percentile.q < 1.0 || bound.is_upper);
         let target = Target::Metric { query: query.clone(), kind, limit, percentile };
-        Some(Requirement { bound, target, known: Vec::new(), settings: None, parts: Vec::new() })
+        Some(Requirement { bound, target, known: Vec::new(), settings: None, ruled_out: Vec::new(), parts: Vec::new() })
+    }
+
+    fn ruled_out_in(&self, loaded: &Loaded) -> Vec<bool> {
+        let harm = self.query().and_then(|query| CheckHarmKind::of_metric(&query.metric));
+        let property = harm.and_then(|harm| harm.declaration().ruled_out_by);
+        let Some(property) = property.filter(|_| self.bound.is_upper && self.allows(0.0)) else { return Vec::new() };
+        loaded.settings.iter().map(|setting| setting.spec.guarantee(property) == Guarantee::Guaranteed).collect()
     }
 
     /// Whether it is a bound on nines, which no run measures.
@@ -292,6 +316,9 @@ impl Requirement {
                 match gate::answered(checks, run, query).or_else(|| auxiliary(&query.metric)) {
                     Some(MetricValue::NothingToMeasure) => Reading::Absent,
                     _ if percentile.is_some() => self.read_latencies(latencies).unwrap_or(Reading::NotStored),
+                    Some(MetricValue::Number(0.0)) if self.ruled_out.get(run.setting as usize) == Some(&true) => {
+                        Reading::GuaranteedZero
+                    }
                     Some(MetricValue::Number(value)) => {
                         let events = counts(query, value, row, &auxiliary).map(|events| events.simulated(row.sample()));
                         events.map_or(Reading::Value(value), Reading::Events)
@@ -342,8 +369,10 @@ impl Requirement {
         if let Some(&Query { metric: Metric::Nines(kind), .. }) = self.query() {
             return self.analyze_nines(margin(kind), readings.first().copied().unwrap_or(Reading::Unknown));
         }
-        if readings.first() == Some(&Reading::Exempt) {
-            let (value, low, high, failed, note) = (None, None, None, None, "does not apply".into());
+        let is_guaranteed = are_guaranteed_zeros(readings);
+        if is_guaranteed || readings.first() == Some(&Reading::Exempt) {
+            let (value, note) = if is_guaranteed { (Some(0.0), "guaranteed") } else { (None, "does not apply") };
+            let (low, high, failed, note) = (value, value, None, note.into());
             let verdict = BoundFit { fit: Fit::Meets, value, low, high, violated_runs: 0, note, failed };
             return InterimAnalysis { verdict, is_stuck: false, is_open: false, part: None };
         }
@@ -436,6 +465,7 @@ impl Requirement {
             Reading::Events(events) | Reading::Slow { beyond: events, .. } => Some(events.fraction()),
             Reading::Value(value) | Reading::AtLeast(value) => Some(value),
             Reading::Absent | Reading::TooFewSamples | Reading::Unknown | Reading::NotStored => None,
+            Reading::GuaranteedZero => Some(0.0),
             Reading::Impossible | Reading::Exempt => None,
         }
     }
@@ -543,9 +573,9 @@ mod tests {
             [required("stale.fraction", BoundKind::Below, 0.001), required("ops.success", BoundKind::AtLeast, 0.999)];
         for bound in bounds {
             assert_eq!(fit(&bound, &runs(&[1; 20])), [Fit::Undecided, Fit::Meets]);
-            // 1 − 0.025^(1/20)
+            // 1 − 0.025^(1/20) = 1 / 5.94
             let note = bound.analyze(&runs(&[1; 20]), TAIL, true).verdict.note;
-            assert_eq!(note, "up to 16.8% of runs may be worse than any seen");
+            assert_eq!(note, "based on 20 runs, a problem in under 1 run of 6 could be missed");
         }
     }
 

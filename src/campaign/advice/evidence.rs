@@ -9,10 +9,11 @@ use super::latency::{self, Latency};
 use super::ranking::RankBy;
 use super::saturation::Strain;
 use crate::campaign::aggregate::{Aggregate, Distributions, Row};
+use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::pool::Percentile;
 use crate::campaign::run_result::{Checks, RunSummary};
 use crate::measure::Metric;
-use crate::measure::metrics::{FailureReason, MetricOp, Stat};
+use crate::measure::metrics::{MetricOp, Stat};
 
 /// The whole of a run.
 pub const ALL: &str = "all";
@@ -33,6 +34,8 @@ pub struct Sample {
     pub failed: bool,
     /// In the order of [`HarmKind::ALL`].
     pub harms: [Events; 3],
+    /// The occurrences of the other harms of the catalogue that are permanent.
+    pub(super) other_damage: u64,
     /// As in [`Row`].
     pub unavailability: Option<f64>,
     /// What it says of each requirement.
@@ -70,6 +73,10 @@ impl Sample {
             seed: run.seed,
             failed: run.failed.is_some(),
             harms: HarmKind::ALL.map(|kind| events(row, kind).unwrap_or_default()),
+            other_damage: (CheckHarmKind::ALL.iter())
+                .filter(|kind| !kind.is_headline() && kind.declaration().is_permanent)
+                .filter_map(|kind| Some(kind.events(&|metric| row.number(metric))?.count))
+                .sum(),
             unavailability: row.unavailability,
             unrecovered: row.unrecovered.clone(),
             sample: row.sample(),
@@ -100,29 +107,9 @@ pub(super) fn number(row: &Row, window: Option<&str>, metric: &Metric) -> Option
     }
 }
 
-/// The operations of a kind that succeeded.
-pub(super) fn successes(row: &Row, window: Option<&str>, op: MetricOp) -> Option<f64> {
-    Some(number(row, window, &Metric::Count(op))? * number(row, window, &Metric::Success(op))?)
-}
-
 /// A harm in the whole run.
 pub(crate) fn events(row: &Row, kind: HarmKind) -> Option<Events> {
-    let (count, operations) = match kind {
-        HarmKind::LostWrites => {
-            let lost = row.number(&Metric::LostWrites)?;
-            // Only a loss tells the number of acknowledged writes. The successful ones lack those of the warm-up.
-            let acknowledged = row.number(&Metric::LostFraction).filter(|share| *share > 0.0).map(|share| lost / share);
-            let successful = [MetricOp::Put, MetricOp::Delete].into_iter().filter_map(|op| successes(row, None, op));
-            (lost, acknowledged.unwrap_or_else(|| successful.sum::<f64>().max(1.0)))
-        }
-        HarmKind::StaleReads => (row.number(&Metric::StaleReads)?, successes(row, None, MetricOp::Get)?),
-        HarmKind::FailedOperations => {
-            let failures = FailureReason::ALL.iter().map(|reason| Metric::Failures(MetricOp::Ops, *reason));
-            let failures = failures.chain([Metric::Unfinished(MetricOp::Ops)]).filter_map(|metric| row.number(&metric));
-            (failures.sum(), row.number(&Metric::Count(MetricOp::Ops))?)
-        }
-    };
-    Some(Events { count: count as u64, operations: operations.max(count).round() as u64 })
+    kind.in_catalogue().events(&|metric| row.number(metric))
 }
 
 /// The runs of a sweep.

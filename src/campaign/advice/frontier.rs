@@ -198,6 +198,8 @@ struct Member<'a> {
     /// In the order of [`HarmKind::ALL`].
     harms: [Events; 3],
     runs_with_loss: usize,
+    /// The mean of [`Sample::other_damage`] over the runs.
+    other_damage: f64,
     /// The mean over the runs.
     unavailability: f64,
     /// The compared latencies of all its runs together.
@@ -219,7 +221,8 @@ impl Member<'_> {
         let is_slower =
             |pair: (&Option<f64>, &Option<f64>)| matches!(pair, (Some(own), Some(other)) if *own > MARGIN * other);
         let slower = self.pooled.iter().zip(&other.pooled).any(is_slower).then_some("is slower over all runs together");
-        self.contender.shortfall(other.contender).or_else(more_harm).or(slower)
+        let more_damage = (self.other_damage > MARGIN * other.other_damage).then_some("lost or resurrected more data");
+        self.contender.shortfall(other.contender).or_else(more_harm).or(more_damage).or(slower)
     }
 }
 
@@ -265,7 +268,8 @@ impl<'a> Group<'a> {
                 _ => None,
             };
             let pooled = measures.iter().map(pooled).collect();
-            Member { number: *setting as u32, contender, harms, runs_with_loss, unavailability, pooled }
+            let other_damage = samples.iter().map(|run| run.other_damage as f64 / samples.len() as f64).sum();
+            Member { number: *setting as u32, contender, harms, runs_with_loss, other_damage, unavailability, pooled }
         };
         let contest = Contest::new(measures.iter().map(criterion).collect(), settings.len());
         Group { members: settings.iter().zip(runs()).map(member).collect(), measures, contest }

@@ -5,6 +5,7 @@
 
 use super::estimate::{Events, RUNS_WITH_EVENTS_MIN, TAIL, pooled};
 use super::evidence::{Evidence, Sample};
+use crate::campaign::harms::CheckHarmKind;
 use crate::encoding::{keyed, record};
 use crate::measure::share::exact;
 use crate::measure::wording::{count, counted, share};
@@ -26,27 +27,35 @@ keyed!(HarmKind, HarmKind::ALL, HarmKind::key);
 impl HarmKind {
     pub const ALL: [HarmKind; 3] = [HarmKind::LostWrites, HarmKind::StaleReads, HarmKind::FailedOperations];
 
+    /// The entry of this kind in the catalogue of all harms.
+    pub(crate) const fn in_catalogue(self) -> CheckHarmKind {
+        match self {
+            HarmKind::LostWrites => CheckHarmKind::LostWrites,
+            HarmKind::StaleReads => CheckHarmKind::StaleReads,
+            HarmKind::FailedOperations => CheckHarmKind::FailedOperations,
+        }
+    }
+
     /// The name of this kind in result files.
     pub const fn key(self) -> &'static str {
-        match self {
-            HarmKind::LostWrites => "lost_writes",
-            HarmKind::StaleReads => "stale_reads",
-            HarmKind::FailedOperations => "failed_operations",
-        }
+        self.in_catalogue().key()
     }
 
     /// Formats a count of this harm: `1 lost write`, `25,687 lost writes`.
     pub(crate) fn counted(self, total: u64) -> String {
-        counted(total, self.words().trim_end_matches('s'))
+        self.in_catalogue().counted(total)
     }
 
     /// The name of this kind in sentences.
     pub const fn words(self) -> &'static str {
-        match self {
-            HarmKind::LostWrites => "lost writes",
-            HarmKind::StaleReads => "stale reads",
-            HarmKind::FailedOperations => "failed operations",
-        }
+        self.in_catalogue().words()
+    }
+}
+
+impl CheckHarmKind {
+    /// Whether the harm is a [`HarmKind`], which results report with an interval and even when it is zero.
+    pub(crate) fn is_headline(self) -> bool {
+        HarmKind::ALL.iter().any(|kind| kind.in_catalogue() == self)
     }
 }
 
@@ -129,7 +138,8 @@ pub fn unseen(runs: usize) -> f64 {
 
 /// What every verdict from so many runs must admit.
 pub fn worse_than_seen(runs: usize) -> String {
-    format!("up to {} of runs may be worse than any seen", share(unseen(runs)))
+    let (basis, one_in) = (counted(runs, "run"), (1.0 / unseen(runs)).round() as u64);
+    format!("based on {basis}, a problem in under 1 run of {} could be missed", count(one_in))
 }
 
 /// By setting, then by kind.

@@ -115,7 +115,7 @@ impl<'a> Ranking<'a> {
         match self.by {
             Some(by) => by.words(),
             None if self.keys.windows(2).all(|pair| pair[0] == pair[1]) => String::new(),
-            None => "fewest copies, then fewest answers waited for".into(),
+            None => "lowest N, then lowest R+W".into(),
         }
     }
 }

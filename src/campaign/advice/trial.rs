@@ -1,6 +1,6 @@
 //! Judges settings by bounds as their seeds grow, and says what decides each verdict.
 
-use super::bounds::{BoundFit, Fit, InterimAnalysis, Reading, Requirement, subject};
+use super::bounds::{BoundFit, Fit, InterimAnalysis, Reading, Requirement, are_guaranteed_zeros, subject};
 use super::estimate::{SEEDS_MIN, TAIL};
 use super::evidence::Sample;
 use super::latency::Latency;
@@ -9,7 +9,7 @@ use crate::campaign::gate;
 use crate::measure::metrics::Narrowing;
 use crate::measure::wording::{beside, count, counted, interval, limit};
 
-pub(super) const NOT_CONFIRMED: &str = "not confirmed";
+pub(crate) const NOT_CONFIRMED: &str = "not confirmed";
 
 /// A value from this share of its limit on is called close to it.
 const CLOSE: f64 = 0.9;
@@ -75,7 +75,10 @@ impl<'a> Trial<'a> {
             // Longer runs could only confirm a value that is beyond the limit already.
             let is_within = whole.verdict.value.is_some_and(|value| requirement.allows_reading(value));
             let is_of_clients = requirement.query().is_some_and(|query| query.metric.narrowing() == Narrowing::Client);
-            if let Some(note) = unsettled.as_ref().filter(|_| is_of_clients && is_within && !whole.is_stuck) {
+            if let Some(note) = unsettled
+                .as_ref()
+                .filter(|_| is_of_clients && is_within && !are_guaranteed_zeros(&readings) && !whole.is_stuck)
+            {
                 (whole.verdict.fit, whole.verdict.note, whole.is_stuck) = (Fit::Undecided, note.clone(), true);
             }
             latencies.inspect(|latencies| requirement.in_time(&mut whole, latencies));

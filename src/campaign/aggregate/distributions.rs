@@ -19,8 +19,8 @@ pub struct Distributions {
     pub freshness: Freshness,
     /// The operations that never ended, by kind.
     pub unfinished: [u64; MetricOp::ALL.len()],
-    /// Latencies in a window, of a group or from the sending: those with a bound, those before the first fault, and where
-    /// regions are measured those during the faults, of all clients and of each region.
+    /// Latencies in a window, of a group or from the sending: those with a bound, those before the first fault, those of
+    /// each group, and where regions are measured those during the faults, of all clients and of each region.
     pub pools: BTreeMap<Population, Pool>,
 }
 

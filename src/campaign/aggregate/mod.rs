@@ -6,6 +6,7 @@
 //! shards.
 
 mod distributions;
+pub(crate) mod groups;
 mod record;
 
 use std::borrow::Cow;

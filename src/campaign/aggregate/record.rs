@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::distributions::{Distributions, OUTCOMES};
+use super::groups::{self, GroupCounts};
 use crate::campaign::buckets::Buckets;
 use crate::campaign::names::{REGION, scope};
 use crate::campaign::notices::recovery;
@@ -32,6 +33,8 @@ pub struct Row {
     pub unrecovered: Option<String>,
     /// If regions were measured.
     pub course: Option<Box<RegionTimeline>>,
+    /// Each group of clients, if there are several. Journals before format 10 lack them.
+    pub groups: Vec<GroupCounts>,
 }
 
 fn number(values: &Values, metric: &Metric) -> Option<f64> {
@@ -120,6 +123,8 @@ impl Record {
             let scope = Scope { window: number as u32, ..Scope::default() };
             measured.values(&scope, is_of_windows)
         };
+        let groups = groups::counts(config, measured);
+        let pools = pools(config, result, measured, &groups);
         Record {
             kept: result.kept(),
             row: Row {
@@ -128,18 +133,24 @@ impl Record {
                 unavailability: unavailability(config, measured),
                 unrecovered: recovery::outlasting_the_load(config, measured),
                 course: RegionTimeline::of(config, result).map(Box::new),
+                groups,
             },
             distributions: Distributions {
                 latency,
                 freshness: tally.freshness.clone(),
                 unfinished: std::array::from_fn(|kind| tally.unfinished(kind)),
-                pools: pools(config, result, measured),
+                pools,
             },
         }
     }
 }
 
-fn pools(config: &RunConfig, result: &RunResult, measured: &Measured) -> BTreeMap<Population, Pool> {
+fn pools(
+    config: &RunConfig,
+    result: &RunResult,
+    measured: &Measured,
+    groups: &[GroupCounts],
+) -> BTreeMap<Population, Pool> {
     let asked = result.answers.keys().filter_map(Percentile::of).map(|percentile| percentile.population);
     let mut places = vec![("before", None)];
     if config.by_region {
@@ -147,6 +158,7 @@ fn pools(config: &RunConfig, result: &RunResult, measured: &Measured) -> BTreeMa
         places.push(("during", None));
         places.extend(regions.map(|region| ("during", Some(format!("{REGION}{region}")))));
     }
+    places.extend(groups.iter().map(|group| (group.window.as_deref().unwrap_or("all"), Some(group.name.clone()))));
     let headline = places.into_iter().flat_map(|(window, client)| {
         let of = |op| Population { client: client.clone(), ..Population::of(op, Some(window)) };
         [MetricOp::Get, MetricOp::Put, MetricOp::Update].map(of)

@@ -4,7 +4,7 @@ use std::iter::Sum;
 use std::ops::Add;
 
 use super::causes::{Cause, Causes};
-use super::harms::CheckHarmKind::{self, *};
+use crate::campaign::harms::CheckHarmKind::{self, *};
 use crate::campaign::run_result::RunResult;
 use crate::check::{Finding, Property};
 use crate::cluster::config::{Action as Step, RunConfig};
@@ -72,7 +72,6 @@ impl Run<'_> {
                 let by_cause = LossCause::ALL.iter().map(|&cause| (Cause::Loss(cause), judged.lost[cause as usize]));
                 recorded(by_cause.collect(), judged.acked)
             }
-            LostInitialValues => plain(judged?.lost_initial_values?, 0, true),
             UnreachableWrites => recorded(vec![(Cause::HoldersDown, judged?.unreachable)], judged?.acked),
             StaleReads => {
                 let reads = self.number(Metric::Count(MetricOp::Get)) * self.number(Metric::Success(MetricOp::Get));
@@ -83,7 +82,11 @@ impl Run<'_> {
                 let [reads, missed] = judged?.tally(0, None).guarantees[SessionGuarantee::ReadYourWrites as usize];
                 plain(missed, reads, reads > 0)
             }
-            ReturningDeletes => plain(self.returns(judged?), 0, self.has_deletes()),
+            ReturningDeletes => {
+                let (all, by_union) = (self.returns(judged?), judged?.resurrected_by_union);
+                let causes = Causes(vec![(Cause::SiblingUnion, by_union), (Cause::Unrecorded, all - by_union)]);
+                plain(all, 0, self.has_deletes()).map(|(amount, _)| (amount, causes))
+            }
             Divergence => plain(judged?.divergent_end, 0, self.config.node.n > 1 && self.may_have_old_copies()),
             FailedOperations => {
                 let ops = MetricOp::Ops;
@@ -91,6 +94,11 @@ impl Run<'_> {
                 let unfinished = (Cause::Unfinished, self.number(Metric::Unfinished(ops)) as u64);
                 let by_cause = FailureReason::ALL.iter().map(failures).chain([unfinished]).collect();
                 recorded(by_cause, self.number(Metric::Count(ops)) as u64)
+            }
+            // The arms above add recorded causes, or know when a zero says nothing.
+            _ => {
+                let events = kind.events(&|metric| self.measured.value(metric, &Scope::default()).number())?;
+                plain(events.count, events.operations, true)
             }
         }
     }

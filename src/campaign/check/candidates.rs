@@ -2,7 +2,7 @@
 //!
 //! A candidate is a guess. It is named only after `experiments` has shown that the harm goes away with it.
 
-use super::harms::CheckHarmKind::{self, *};
+use crate::campaign::harms::CheckHarmKind::{self, *};
 use crate::kernel::time::Span;
 use crate::protocol::config::{Deletes, Flush, Quorum};
 use crate::protocol::coverage::CoveragePoint;
@@ -11,7 +11,6 @@ use crate::scenario::levels::{QuorumOverride, Replicas};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::properties::writes;
 use crate::scenario::spec::{Data, Mechanism, Spec, Versioning};
-use crate::scenario::swarm::FaultKind;
 use crate::version::MergeRule;
 use crate::workload::config::ContextRule;
 
@@ -47,7 +46,7 @@ pub(super) fn in_configuration(
     let needs_repair = matches!(kind, Divergence | ReturningDeletes | LostInitialValues);
     let fails = kind == FailedOperations;
     let clocks = match cluster.versioning {
-        Versioning::LastWriteWins(_) => "last write wins discards one of two concurrent writes",
+        Versioning::LastWriteWins(_) => "last write wins keeps the higher timestamp, whatever a write had seen",
         Versioning::NewestSibling => "nodes keep only the newest of two concurrent writes",
         _ => "vector clocks can mistake a concurrent write for an older one",
     };
@@ -78,15 +77,12 @@ pub(super) fn in_configuration(
     possible.map(|(_, words, set)| Candidate { words: words.into(), set }).collect()
 }
 
-/// The classes of random faults that a run had.
-pub(super) fn among_faults(spec: &Spec, tried: &[FaultKind]) -> Vec<Candidate> {
-    let classes = spec.chaos.iter().flat_map(|chaos| chaos.classes());
-    let candidates = classes.filter_map(|(class, ..)| {
-        let (words, kinds) = FaultKind::of_class(class);
-        let candidate = || Candidate { words: words.into(), set: set(&format!("chaos.{class}"), "off") };
-        kinds.iter().any(|kind| tried.contains(kind)).then(candidate)
-    });
-    candidates.collect()
+/// The candidate for operations that fail without any fault. Longer timeouts would also outlast faults, and so take the
+/// blame for them.
+pub(super) fn short_timeouts(spec: &Spec) -> Candidate {
+    let of_clients = spec.clients.iter().flat_map(|group| set(&format!("clients.{}.timeout", group.name), "1min"));
+    let set = of_clients.chain(set("cluster.coordination.timeout", "1min")).collect();
+    Candidate { words: "healthy nodes take longer than a timeout allows".into(), set }
 }
 
 fn set(path: &str, value: &str) -> Overrides {

@@ -10,12 +10,15 @@ pub(super) enum Cause {
     Failure(FailureReason),
     Unfinished,
     HoldersDown,
+    SiblingUnion,
+    Unrecorded,
 }
 
 impl Cause {
-    pub const fn words(self) -> &'static str {
-        match self {
-            Cause::Loss(LossCause::LastWriteWins) => "last write wins kept another write, which had not seen them",
+    /// `None` for a symptom, which explains nothing.
+    pub const fn words(self) -> Option<&'static str> {
+        Some(match self {
+            Cause::Loss(LossCause::LastWriteWins) => "last write wins kept another write, which had a higher timestamp",
             Cause::Loss(LossCause::ClockCollision) => "the vector clock of a concurrent write covered theirs",
             Cause::Loss(LossCause::Truncation) => "a truncated or merged vector clock hid them",
             Cause::Loss(LossCause::StandInCrash) => "a stand-in lost its hints with its disk",
@@ -26,13 +29,13 @@ impl Cause {
             Cause::Loss(LossCause::Cleanup) => "a cleanup deleted their last copy",
             Cause::Loss(LossCause::NeverStored) => "the level `any` acknowledged them without a copy",
             Cause::Loss(LossCause::Unexplained) => "none is known, which is a bug of the simulator",
-            Cause::Failure(FailureReason::Timeout) => "timeouts",
+            Cause::Failure(FailureReason::Timeout) | Cause::Unfinished | Cause::Unrecorded => return None,
             Cause::Failure(FailureReason::TooFewReplicas) => "too few replicas were available",
             Cause::Failure(FailureReason::NoCoordinator) => "the client reached no coordinator",
             Cause::Failure(FailureReason::Refused) => "the write was refused",
-            Cause::Unfinished => "no answer came before the run ended",
+            Cause::SiblingUnion => "the union of siblings keeps an item that one of them removed, as in Dynamo's cart",
             Cause::HoldersDown => "the nodes that hold them are down at the end",
-        }
+        })
     }
 }
 

@@ -1,22 +1,26 @@
-//! Shows the causes of harms by experiment: the seeds with the most harm run again, without faults and without each candidate.
+//! Shows the causes of harms by experiment: the seeds with the most harm run again without faults, without each kind
+//! of fault, and without each weakness of the configuration.
 //!
 //! Any change shifts the timing of a run, and a rare harm may vanish for that reason alone. So a control runs the same
 //! faults with other draws for clients and delays, and a candidate counts only if the harm recurs in the control.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::amounts::{Amount, Amounts};
 use super::candidates::{self, Candidate, Overrides};
 use super::faults::is_fault;
-use super::harms::{CheckHarm, CheckHarmKind, Fix, HarmedRun};
+use super::harms::{CheckHarm, Fix, HarmedRun};
 use super::{Check, Seeds, Simulator};
+use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::run_result::Checks;
 use crate::check::Property;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::kernel::dist::Dist;
 use crate::kernel::sort;
+use crate::scenario::Setting;
 use crate::scenario::build::run_config;
-use crate::scenario::spec::Spec;
+use crate::scenario::combinations::labels;
+use crate::scenario::swarm::FaultKind;
 use crate::scenario::sweep::describe;
 
 /// The runs that experiments may take, or as many as the check had if that is more.
@@ -37,6 +41,7 @@ const fn has_fallen(from: u64, to: u64) -> bool {
 enum Variation {
     Set(Overrides),
     NoFaults,
+    Without(FaultKind),
     /// A control run, which keeps the ring and the faults and changes all other random draws.
     Control,
 }
@@ -45,8 +50,8 @@ enum Variation {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Trial {
     seed: u64,
-    /// In words, since a change may give the settings other numbers.
-    setting: String,
+    /// The setting's label on each axis.
+    setting: Vec<String>,
     variation: Variation,
 }
 
@@ -66,25 +71,27 @@ struct Experiments<'a> {
 /// A harm under test.
 struct Case<'a> {
     harm: &'a mut CheckHarm,
-    spec: &'a Spec,
+    setting: &'a Setting,
     /// Its seeds, the worst first.
     runs: Vec<&'a HarmedRun>,
     is_open: bool,
+    /// The kind of fault that the harm needs, in words.
+    fault: Option<String>,
 }
 
 impl Check<'_> {
     /// The harms of a trial; `None` if its changes make the scenario invalid, or the run fails.
     pub(crate) fn run_trial(&self, trial: &Trial, simulate: &Simulator<'_>) -> Option<Amounts> {
-        let loaded = match &trial.variation {
-            Variation::Set(set) => self.swarm.with(set).ok()?.loaded(trial.seed),
-            Variation::NoFaults | Variation::Control => self.swarm.loaded(trial.seed),
-        };
-        let loaded = loaded.ok()?;
-        let setting = loaded.settings.iter().find(|setting| describe(&setting.values) == trial.setting)?;
+        // The axes are applied first, since they would overrule the changes of the experiment.
+        let (_, draft) = self.swarm.draft(trial.seed).ok()?.combinations().find(|(own, _)| *own == trial.setting)?;
+        let changes = if let Variation::Set(set) = &trial.variation { &set[..] } else { &[] };
+        let loaded = draft.with_overrides(changes).ok()?.understand().ok()?;
+        let setting = loaded.settings.first()?;
         let mut config = run_config(&setting.spec, trial.seed, &loaded.files).ok()?.config;
         match trial.variation {
             Variation::Set(_) => {}
-            Variation::NoFaults => disarm(&mut config),
+            Variation::NoFaults => disarm(&mut config, None),
+            Variation::Without(kind) => disarm(&mut config, Some(kind)),
             Variation::Control => config.seed = !config.seed,
         }
         let wanted = Checks { properties: [Property::NoResurrectedDeletes].into(), ..Checks::default() };
@@ -99,17 +106,21 @@ impl Check<'_> {
         for case in &mut cases {
             let _ = experiments.without_faults(case);
         }
+        for case in cases.iter_mut().filter(|case| case.needs_faults()) {
+            case.fault = experiments.responsible_fault(case).ok().flatten();
+        }
         let is_reached = |mark| seeds.marks.get(&mark).is_some_and(|(runs, _)| *runs > 0);
-        let weaknesses = |case: &Case<'_>| candidates::in_configuration(case.harm.kind, case.spec, &is_reached);
-        let faults = |case: &Case<'_>| match case.harm.without_faults.amount.events {
-            0 => candidates::among_faults(case.spec, &case.runs[0].faults),
-            _ => Vec::new(),
+        let weaknesses =
+            |case: &Case<'_>| candidates::in_configuration(case.harm.kind, &case.setting.spec, &is_reached);
+        let timeouts = |case: &Case<'_>| {
+            let applies = case.harm.kind == CheckHarmKind::FailedOperations && !case.needs_faults();
+            Vec::from_iter(applies.then(|| candidates::short_timeouts(&case.setting.spec)))
         };
         experiments.search(&mut cases, &|experiments, case| experiments.best(case, weaknesses(case)));
         experiments.search(&mut cases, &|experiments, case| experiments.fewest(case, weaknesses(case)));
-        experiments.search(&mut cases, &|experiments, case| experiments.best(case, faults(case)));
+        experiments.search(&mut cases, &|experiments, case| experiments.best(case, timeouts(case)));
         for case in cases.iter_mut().filter(|case| case.is_open) {
-            case.close("not known: no change that was tried removes it");
+            case.close(Err("no change that was tried removes it"));
         }
         experiments.results.len() as u64
     }
@@ -128,7 +139,7 @@ impl Check<'_> {
             let is_taken = |run: &HarmedRun| cases.iter().flat_map(|case| &case.runs).any(|own| own.seed == run.seed);
             let runs = worst_runs(survey.harmed_runs(setting.number), harm.kind, &is_taken);
             if !runs.is_empty() {
-                cases.push(Case { harm, spec: &setting.spec, runs, is_open: true });
+                cases.push(Case { harm, setting, runs, is_open: true, fault: None });
             }
         }
         cases
@@ -152,9 +163,16 @@ fn worst_runs<'a>(
     runs
 }
 
-/// Makes faults and changes of the members do nothing. They stay as steps, since other steps and windows may wait for them.
-fn disarm(config: &mut RunConfig) {
-    for step in config.steps.iter_mut().filter(|step| is_fault(&step.action)) {
+/// Makes one kind of fault do nothing, or all faults and changes of the members. They stay as steps, since other steps
+/// and windows may wait for them.
+fn disarm(config: &mut RunConfig, only: Option<FaultKind>) {
+    let kind = |action: &Action| match action {
+        Action::Fault(fault) => FaultKind::of(fault),
+        Action::Admin { .. } => Some(FaultKind::MembershipChange),
+        _ => None,
+    };
+    let is_meant = |action: &Action| is_fault(action) && (only.is_none() || only == kind(action));
+    for step in config.steps.iter_mut().filter(|step| is_meant(&step.action)) {
         if matches!(step.action, Action::Admin { .. } | Action::Fault(Fault::Wipe { .. })) {
             step.lasts = Some(Dist::Constant(1));
         }
@@ -168,14 +186,25 @@ impl Case<'_> {
     }
 
     fn trial(&self, run: &HarmedRun, variation: Variation) -> Trial {
-        Trial { seed: run.seed, setting: self.harm.setting.clone(), variation }
+        Trial { seed: run.seed, setting: labels(&self.setting.values), variation }
     }
 
-    fn close(&mut self, cause: &str) {
+    /// Whether a run without faults has less than a quarter of the harm.
+    fn needs_faults(&self) -> bool {
+        let healthy = self.harm.without_faults;
+        4 * healthy.amount.events * (self.runs.len() as u64) < self.before().events * healthy.runs
+    }
+
+    /// Ends the search with the weakness that was found, or with the reason why none was.
+    fn close(&mut self, weakness: Result<&str, &str>) {
         self.is_open = false;
-        if !self.harm.has_recorded_cause {
-            self.harm.cause = cause.into();
-        }
+        let mechanism = if self.harm.has_recorded_cause { Ok(self.harm.cause.as_str()) } else { weakness };
+        self.harm.cause = match (&self.fault, mechanism) {
+            (Some(fault), Ok(mechanism)) => format!("{fault}: {mechanism}"),
+            (Some(fault), Err(_)) => fault.clone(),
+            (None, Ok(mechanism)) => mechanism.into(),
+            (None, Err(why)) => format!("not known: {why}"),
+        };
     }
 }
 
@@ -210,15 +239,45 @@ impl Experiments<'_> {
         Ok(())
     }
 
+    /// Names the kind of fault without which the least harm is left, if that is at most half.
+    fn responsible_fault(&mut self, case: &Case<'_>) -> Result<Option<String>, OverBudget> {
+        let kinds = BTreeSet::from_iter(case.runs.iter().flat_map(|run| run.faults.iter().copied()));
+        if kinds.is_empty() || !self.recurs(case, 0)? {
+            return Ok(None);
+        }
+        let (mut best, mut most_left) = (None, case.before().events / 2);
+        'kinds: for &kind in &kinds {
+            let events = |run: &&HarmedRun| run.amounts.of_kind(case.harm.kind).events;
+            let mut left: u64 = case.runs.iter().filter(|run| !run.faults.contains(&kind)).map(events).sum();
+            for run in case.runs.iter().filter(|run| run.faults.contains(&kind)) {
+                if left > most_left {
+                    continue 'kinds;
+                }
+                let trial = case.trial(run, Variation::Without(kind));
+                left += self.measure(case.harm.kind, &[trial])?[0].map_or(events(run), |amount| amount.events);
+            }
+            match &mut best {
+                // Without either kind the harm is gone, so it needs both.
+                Some(words) if left == 0 && most_left == 0 => *words = format!("{words} with {}", kind.words()),
+                _ if left <= most_left => (best, most_left) = (Some(kind.words().to_string()), left),
+                _ => {}
+            }
+        }
+        Ok(match best {
+            Some(words) => Some(if most_left == 0 { words } else { format!("mostly {words}") }),
+            None => (kinds.len() > 1).then(|| "faults of several kinds".into()),
+        })
+    }
+
     /// Takes one step of the search for each harm whose cause is still open.
     fn search(&mut self, cases: &mut [Case<'_>], step: &dyn Fn(&mut Self, &Case<'_>) -> Found) {
         for case in cases.iter_mut().filter(|case| case.is_open) {
             match self.recurs(case, 0).and_then(|recurs| recurs.then(|| step(self, case)).transpose()) {
-                Err(OverBudget) => case.close("not known: the experiments used up their runs"),
-                Ok(None) => case.close("not known: too rare for an experiment; try more --seeds"),
+                Err(OverBudget) => case.close(Err("the experiments used up their runs")),
+                Ok(None) => case.close(Err("too rare for an experiment; try more --seeds")),
                 Ok(Some(None)) => {}
                 Ok(Some(Some((candidate, after)))) => {
-                    case.close(&candidate.words);
+                    case.close(Ok(&candidate.words));
                     let (runs, before) = (case.runs.len() as u64, case.before().events);
                     case.harm.fix = Some(Fix { set: candidate.set, runs, before, after });
                 }

@@ -9,98 +9,18 @@ use super::amounts::{Amount, Amounts, Run};
 use super::candidates::Overrides;
 use super::causes::Causes;
 use super::faults::{TriedFaults, is_fault};
-use crate::kernel::time::Span;
+use crate::campaign::harms::CheckHarmKind::{self, *};
 use crate::measure::wording::share;
 use crate::scenario::swarm::{FaultKind, SETTLE};
 
-/// What can go wrong in a cluster, as a check reports it.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
-pub enum CheckHarmKind {
-    /// Acknowledged writes that no node holds at the end.
-    LostWrites,
-    /// Values from before the run that no node holds at the end, although no write replaced them.
-    LostInitialValues,
-    /// Acknowledged writes that only crashed or paused nodes hold at the end.
-    UnreachableWrites,
-    /// Reads that miss a write that was acknowledged before they began.
-    StaleReads,
-    /// Reads that miss an acknowledged write of their own session.
-    OwnWritesMissed,
-    /// Deleted keys and removed items that have reappeared.
-    ReturningDeletes,
-    /// Keys whose replicas differ at the end, after time to recover.
-    Divergence,
-    /// Operations that failed or never ended.
-    FailedOperations,
-}
-
-use CheckHarmKind::*;
-
 impl CheckHarmKind {
-    pub(crate) const ALL: [CheckHarmKind; 8] = [
-        LostWrites,
-        LostInitialValues,
-        UnreachableWrites,
-        StaleReads,
-        OwnWritesMissed,
-        ReturningDeletes,
-        Divergence,
-        FailedOperations,
-    ];
-
     /// The kinds that a check reports even when their count is zero. The other kinds are special cases of lost writes.
     pub(crate) const USUAL: [CheckHarmKind; 6] =
         [LostWrites, StaleReads, OwnWritesMissed, ReturningDeletes, Divergence, FailedOperations];
-
-    /// The name of this kind in JSON.
-    pub const fn key(self) -> &'static str {
-        match self {
-            LostWrites => "lost_writes",
-            LostInitialValues => "lost_initial_values",
-            UnreachableWrites => "unreachable_writes",
-            StaleReads => "stale_reads",
-            OwnWritesMissed => "own_writes_missed",
-            ReturningDeletes => "returning_deletes",
-            Divergence => "divergence",
-            FailedOperations => "failed_operations",
-        }
-    }
-
-    /// The name of this kind in sentences.
-    pub const fn words(self) -> &'static str {
-        match self {
-            LostWrites => "lost writes",
-            LostInitialValues => "lost initial values",
-            UnreachableWrites => "unreachable writes",
-            StaleReads => "stale reads",
-            OwnWritesMissed => "own writes missed",
-            ReturningDeletes => "deletes that return",
-            Divergence => "replicas that stay different",
-            FailedOperations => "failed operations",
-        }
-    }
-
-    /// The expectation that forbids this harm, as JSON.
-    const fn assertion(self) -> &'static str {
-        match self {
-            LostWrites => r#"{ "metric": "lost.writes", "equals": 0 }"#,
-            LostInitialValues => r#"{ "metric": "lost.initial_values", "equals": 0 }"#,
-            UnreachableWrites => r#"{ "metric": "unreachable.writes", "equals": 0 }"#,
-            StaleReads => r#"{ "metric": "stale.reads", "equals": 0 }"#,
-            OwnWritesMissed => r#"{ "metric": "session.read_your_writes.violations", "equals": 0 }"#,
-            ReturningDeletes => r#"{ "metric": "resurrected.items", "equals": 0 }"#,
-            Divergence => r#"{ "metric": "divergent_keys.end", "equals": 0 }"#,
-            FailedOperations => r#"{ "metric": "ops.success", "equals": 1 }"#,
-        }
-    }
 }
 
 /// No metric counts a deleted value that replicas hold at the end, and that nobody has read.
 const NO_DELETED_VALUE_STAYS: &str = r#"{ "property": "no_resurrected_deletes" }"#;
-
-/// With less `settle`, the last writes may still be on their way to a replica.
-const SETTLE_MIN: Span = Span::from_secs(1);
 
 /// One kind of harm that the runs of one setting had.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -118,8 +38,8 @@ pub struct CheckHarm {
     pub total: u64,
     /// The number of operations that could have suffered the harm; `None` if the harm does not apply to operations.
     pub operations: Option<u64>,
-    /// The cause in words: the commonest that was recorded, or the one that an experiment has shown. Otherwise it begins
-    /// with "not known".
+    /// The cause in words: first the kind of fault that the harm needs, if any, and then the mechanism that was recorded
+    /// or that an experiment has shown. If neither was found, it begins with "not known".
     pub cause: String,
     /// The first seed in which the harm occurred.
     pub seed: u64,
@@ -179,7 +99,7 @@ struct Tally {
     without_faults: WithoutFaults,
     first_seed: Option<u64>,
     causes: Causes,
-    assertions: BTreeSet<&'static str>,
+    assertions: BTreeSet<String>,
 }
 
 /// What experiments need to know of a run that had some harm.
@@ -211,7 +131,7 @@ impl Harms {
         let mut amounts = Amounts::default();
         for kind in CheckHarmKind::ALL {
             let Some((amount, causes)) = run.count(kind) else { continue };
-            if kind == Divergence && amount.events > 0 && may_still_repair(run) {
+            if amount.events > 0 && may_still_repair(kind, run) {
                 harms.unsettled_runs = 1;
                 continue;
             }
@@ -221,7 +141,7 @@ impl Harms {
             }
             if amount.events > 0 {
                 let is_unread = kind == ReturningDeletes && run.measured.judged().is_some_and(|it| it.resurrected == 0);
-                tally.assertions.insert(if is_unread { NO_DELETED_VALUE_STAYS } else { kind.assertion() });
+                tally.assertions.insert(if is_unread { NO_DELETED_VALUE_STAYS.into() } else { kind.assertion() });
                 (tally.runs_with, tally.first_seed) = (1, Some(seed));
             }
             amounts.0[kind as usize] = amount;
@@ -246,7 +166,7 @@ impl Harms {
             tally.without_faults.add(more.without_faults.runs, more.without_faults.amount);
             tally.first_seed = tally.first_seed.or(more.first_seed);
             tally.causes.add(&more.causes);
-            tally.assertions.extend(&more.assertions);
+            tally.assertions.extend(more.assertions.iter().cloned());
         }
     }
 
@@ -270,7 +190,7 @@ impl Harms {
                 cause: cause.unwrap_or_else(|| "not known: only the worst setting gets experiments".into()),
                 seed,
                 command: command(seed),
-                assertion: Vec::from_iter(tally.assertions.iter().copied()).join(", "),
+                assertion: Vec::from_iter(tally.assertions.iter().cloned()).join(", "),
                 fix: None,
                 without_faults: tally.without_faults,
             })
@@ -282,13 +202,15 @@ impl Harms {
 impl Tally {
     fn recorded_cause(&self) -> Option<String> {
         let ((cause, events), all) = (self.causes.commonest()?, self.amount.events);
+        let words = cause.words()?;
         let part = if events < all { format!(" ({})", share(events as f64 / all as f64)) } else { String::new() };
-        Some(format!("{}{part}", cause.words()))
+        Some(format!("{words}{part}"))
     }
 }
 
 /// Whether the run ended so soon that replicas which differ say nothing about the cluster.
-fn may_still_repair(Run { spec, result, .. }: &Run<'_>) -> bool {
+fn may_still_repair(kind: CheckHarmKind, Run { spec, result, .. }: &Run<'_>) -> bool {
     let has_rounds = spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.every.is_some());
-    spec.settle < SETTLE_MIN || spec.settle < SETTLE && (has_rounds || result.end.hints_pending > 0)
+    !kind.is_judged_after(spec.settle)
+        || kind.declaration().needs_settle && spec.settle < SETTLE && (has_rounds || result.end.hints_pending > 0)
 }

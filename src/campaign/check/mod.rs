@@ -5,6 +5,7 @@
 //! are added in their order: the result does not depend on how many were simulated at a time.
 
 mod amounts;
+mod audit;
 mod candidates;
 mod causes;
 mod down;
@@ -18,6 +19,7 @@ mod totals;
 use std::sync::Arc;
 
 use super::Campaign;
+pub use super::harms::CheckHarmKind;
 use super::run_result::{Checks, RunResult};
 use crate::check::Property;
 use crate::cluster::config::RunConfig;
@@ -25,8 +27,8 @@ use crate::scenario::Loaded;
 use crate::scenario::json::Node;
 use crate::scenario::swarm::Swarm;
 pub(crate) use faults::UntriedFault;
+pub use harms::CheckHarm;
 pub(crate) use harms::Fix;
-pub use harms::{CheckHarm, CheckHarmKind};
 pub(crate) use result::is_over_seeds;
 use result::judge_seed;
 pub use result::{SeedResult, Violation};
@@ -105,12 +107,32 @@ impl<'a> Check<'a> {
 
     /// Runs and judges one seed in each setting.
     pub(crate) fn seen(&self, seed: u64, simulate: &Simulator<'_>) -> Result<Vec<SeedResult>, String> {
+        let is_asked_for =
+            !self.swarm.has_added_properties() && self.campaign.expectations.iter().any(audit::is_needed_by);
+        if !(self.swarm.is_built_in() || is_asked_for || audit::is_scheduled(seed - self.campaign.seeds.0 + 1)) {
+            let runs = self.judge(seed, simulate, false)?;
+            // The audit tells whether a failure is the simulator's fault.
+            if runs.iter().all(|run| run.broken.is_empty()) {
+                return Ok(runs);
+            }
+        }
+        self.judge(seed, simulate, true)
+    }
+
+    /// The number of expectations that the user has written and the check judges.
+    pub(crate) fn own_expectation_count(&self) -> usize {
+        let judged = self.campaign.expectations.iter().filter(|one| !super::nines::is_of_nines(one));
+        judged.count() - usize::from(self.swarm.has_added_properties())
+    }
+
+    fn judge(&self, seed: u64, simulate: &Simulator<'_>, is_audited: bool) -> Result<Vec<SeedResult>, String> {
         let of_seed = |reason: String| format!("seed {seed}: {reason}");
         let loaded = self.swarm.loaded(seed).map_err(|errors| of_seed(errors.to_string()))?;
         let mut campaign = Campaign::without_nines(loaded, Some((seed, seed))).map_err(of_seed)?;
         campaign.precomputed = Arc::clone(&self.campaign.precomputed);
         // Properties that are not asserted are measured as well.
         campaign.wanted.properties.extend(Property::ALL);
+        campaign.wanted.properties.retain(|property| is_audited || !audit::tests_the_simulator(*property));
         campaign.wanted.marks = true;
         let mut runs = Vec::with_capacity(campaign.loaded.settings.len());
         let mut surveys = Vec::new();
@@ -122,7 +144,7 @@ impl<'a> Check<'a> {
             runs.push((config, outcome));
         }
         let results = judge_seed(&campaign, seed, runs).into_iter().zip(surveys);
-        Ok(results.map(|(result, survey)| SeedResult { survey, ..result }).collect())
+        Ok(results.map(|(result, survey)| SeedResult { survey, is_audited, ..result }).collect())
     }
 
     /// What this seed draws, by path.

@@ -51,6 +51,8 @@ pub struct SeedResult {
     pub broken: Vec<Violation>,
     /// Whether the program failed in it.
     pub(super) has_failed: bool,
+    /// Whether the simulator also tested itself in this run.
+    pub(super) is_audited: bool,
     pub(super) number: u32,
     pub(super) properties: Vec<(Property, bool, Finding)>,
     pub(super) unjudged: Vec<(String, String)>,
@@ -104,6 +106,7 @@ pub(super) fn judge_seed(
             lasted: run.end.ended_at.since(crate::kernel::time::SimTime::ZERO),
             broken: Vec::new(),
             has_failed: false,
+            is_audited: false,
             number: run.setting,
             properties: Vec::new(),
             unjudged: Vec::new(),
@@ -151,6 +154,7 @@ impl SeedResult {
             lasted: Span::ZERO,
             broken: vec![Violation { what: what.into(), example: why, violations: None }],
             has_failed: true,
+            is_audited: false,
             number,
             properties: Vec::new(),
             unjudged: Vec::new(),

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::amounts::Run;
 use super::faults::TriedFaults;
-use super::harms::{CheckHarm, CheckHarmKind, HarmedRun, Harms};
+use super::harms::{CheckHarm, HarmedRun, Harms};
 use super::result::{has_healed_core, is_liveness};
+use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::run_result::RunResult;
 use crate::check::assumptions::Guarantee;
 use crate::check::{Finding, Property};

@@ -46,6 +46,7 @@ pub struct Seeds {
     pub(crate) first_seed: Option<u64>,
     pub(crate) last_seed: u64,
     pub(crate) runs: u64,
+    pub(crate) audited_runs: u64,
     events: u64,
     /// In milliseconds.
     lasted_ms: f64,
@@ -89,6 +90,7 @@ impl Seeds {
         for run in runs {
             self.runs += 1;
             self.failed_runs += u64::from(run.has_failed);
+            self.audited_runs += u64::from(run.is_audited);
             self.events += run.events;
             self.lasted_ms += run.lasted.as_ms();
             self.one_digest = run.digest;

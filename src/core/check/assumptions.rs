@@ -25,6 +25,11 @@ macro_rules! threats {
         pub enum Threat { $( $variant, )+ }
 
         impl Threat {
+            /// The name that result files store. Renaming a variant would make old baselines differ.
+            pub const fn name(self) -> &'static str {
+                match self { $( Threat::$variant => stringify!($variant), )+ }
+            }
+
             /// The reason as people read it.
             pub const fn reason(self) -> &'static str {
                 match self { $( Threat::$variant => $reason, )+ }
@@ -262,6 +267,11 @@ impl Property {
             HintsAreHandedOver | RecoveryWaitsForHints | SuspicionsFollowEvidence | GossipIsExchanged => &[],
             ExchangesRepair | RangesMoveWhole | MovesComplete | IncarnationsAreSeparate | MetricsMatchHistory => &[],
         }
+    }
+
+    /// All threats to the property, beginning with those under which it cannot hold.
+    pub fn threats(self) -> impl Iterator<Item = Threat> {
+        self.ruled_out_by().iter().chain(self.threatened_by().iter().copied().flatten()).copied()
     }
 
     /// Whether the property is guaranteed in a configuration with these threats.

@@ -2,33 +2,38 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+mod conditions;
 mod edits;
+mod guarantees;
+mod pairs;
 mod rule;
+mod run;
+mod setting;
 mod side;
 #[cfg(test)]
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::reader::Results;
 use crate::campaign::Status;
 use crate::campaign::advice::estimate::SEEDS_MIN;
-use crate::campaign::advice::harms::unseen;
+use crate::campaign::advice::harms::worse_than_seen;
 use crate::encoding::{keyed, record};
-use crate::measure::wording::{counted, list, share};
-use rule::{Measurement, Pairs, percentile_name, quantile_ms};
+use crate::measure::wording::{capitalized, counted, list};
+use setting::Comparison;
 pub(crate) use side::Side;
-use side::{OPS, StoredSetting};
+use side::StoredSetting;
 
 const SIDES: [&str; 2] = ["old", "new"];
-const QUANTILES: [f64; 2] = [0.5, 0.99];
+const QUANTILES: [f64; 3] = [0.5, 0.99, 0.999];
 
 /// The verdict of a comparison on one measure. The variants are ordered from the most urgent to the least.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 #[non_exhaustive]
 pub enum ChangeVerdict {
     Worse,
-    /// One new run is far worse than any old one, there are too few seeds, or a side lacks the measure.
+    /// One new run is far worse than any old one, there are too few seeds, a result lacks the measure, or the two
+    /// were not put to the same test.
     #[default]
     Undecided,
     Better,
@@ -72,7 +77,7 @@ record! {
         pub setting: String,
         /// Such as `lost writes` or `get P99`. It is `runs` if the new results lack runs.
         pub measure: String,
-        /// `fraction` or `ms`.
+        /// `fraction`, `ms`, `per_s`, `count` (the mean of a run), or `guarantee` for a row without values.
         pub unit: String,
         /// Of all paired runs together.
         pub old: Option<f64>,
@@ -94,6 +99,11 @@ record! {
         pub worst_seed: Option<u64>,
         /// The shell command that repeats that run.
         pub replay: Option<String>,
+        /// Whether the old and the new configuration guarantee that this cannot go wrong.
+        pub old_guaranteed: bool,
+        pub new_guaranteed: bool,
+        /// If the change has taken a guarantee away: what can now go wrong, and why.
+        pub lost_guarantee: Option<String>,
     }
 }
 
@@ -121,8 +131,8 @@ record! {
     }
 }
 
-/// Notes, each with the settings that it is about.
-type Notes = BTreeMap<String, BTreeSet<String>>;
+/// For each note: its position among a setting's notes, of which the most urgent come first, and its settings.
+type Notes = BTreeMap<String, (usize, BTreeSet<String>)>;
 
 impl Changes {
     /// Violated if any row is worse, and otherwise inconclusive if any is undecided.
@@ -159,8 +169,10 @@ impl Changes {
         let more = if has_outlier { " More seeds may decide." } else { "" };
         (!self.rows.is_empty()).then(|| match self.seeds.0 {
             _ if self.are_identical() => "With other seeds the runs may differ.".into(),
-            ..SEEDS_MIN => format!("A verdict needs {SEEDS_MIN} seeds on both sides, and rare harms need 80."),
-            seeds => format!("Up to {} of runs may be worse than any seen.{more}", share(unseen(seeds))),
+            ..SEEDS_MIN => {
+                format!("A verdict on numbers needs {SEEDS_MIN} seeds on both sides, and rare harms need 80.")
+            }
+            seeds => format!("{}.{more}", capitalized(&worse_than_seen(seeds))),
         })
     }
 
@@ -180,52 +192,74 @@ impl Changes {
             ));
         }
         let settings = sides.map(Side::settings);
-        let mut unmatched: BTreeMap<_, _> = settings[1].iter().map(|one| (&one.values, one)).collect();
-        let (mut table, mut numbers, mut lacking) = (Vec::new(), Vec::new(), Vec::new());
-        let (mut notes, mut seeds) = (Notes::new(), BTreeSet::new());
-        for old in &settings[0] {
-            let Some(new) = unmatched.remove(&old.values) else {
-                lacking.push(lack(&old.name, "missing in new".into()));
-                continue;
-            };
-            let mut note = |text: String| _ = notes.entry(text).or_default().insert(new.name.clone());
-            let runs = [sides[0].runs(old.number)?, sides[1].runs(new.number)?];
-            let pairs = Pairs::new(&runs[0], &runs[1], sides.iter().all(|side| side.has_cases()));
-            if let Some(at) = runs.iter().position(|runs| runs.len() > pairs.pairs.len()) {
-                note(format!(
-                    "{} has more seeds, and those without a partner are only searched for outliers",
-                    SIDES[at]
-                ));
+        let Matching { matched, only_old, only_new } = Matching::of(&settings);
+        let compared = matched.into_iter().map(|settings| Comparison::new(sides, settings));
+        let mut compared: Vec<Comparison<'_>> = compared.collect::<Result<_, _>>()?;
+        let seeds = || compared.iter().map(|one| one.seeds);
+        let seeds = seeds().min().zip(seeds().max()).ok_or_else(|| unrelated(&names, &settings))?;
+        rule::judge(compared.iter_mut().flat_map(|one| &mut one.rows).collect(), tolerance);
+        let (mut rows, mut notes, common) = (Vec::new(), Notes::new(), compared.len());
+        for mut one in compared {
+            let (name, number) = (one.name().to_string(), one.settings[1].number);
+            one.conditions.doubt(&mut one.rows);
+            for (position, text) in one.notes.into_iter().enumerate() {
+                notes.entry(text).or_insert((position, BTreeSet::new())).1.insert(name.clone());
             }
-            seeds.insert(pairs.pairs.len());
-            for mut one in pairs.harms_and_recovery().chain(latencies(&pairs, sides, [old, new], &mut note)) {
-                one.row.setting.clone_from(&new.name);
-                table.push(one);
-                numbers.push(new.number);
-            }
+            rows.extend(one.rows.into_iter().map(|measured| Change {
+                setting: name.clone(),
+                replay: measured.row.worst_seed.map(|seed| sides[1].replay(number, seed)),
+                ..measured.row
+            }));
         }
-        let seeds = seeds.first().copied().zip(seeds.last().copied()).ok_or_else(|| unrelated(&names, &settings))?;
-        let mut rows = rule::judge(table, tolerance);
-        for (row, setting) in rows.iter_mut().zip(numbers) {
-            row.replay = row.worst_seed.map(|seed| sides[1].replay(setting, seed));
-        }
-        rows.extend(lacking);
+        rows.extend(only_old.into_iter().map(|name| lack(name, "missing in new".into())));
         if let failed @ 1.. = sides[1].failed_runs() {
             rows.push(lack("", format!("the program or a policy failed in {} of new", counted(failed, "run"))));
         }
-        let common = settings[1].len() - unmatched.len();
-        let note = |(text, of): (String, BTreeSet<String>)| match of.len() < common {
+        let note = |(text, (_, of)): (String, (usize, BTreeSet<String>))| match of.len() < common {
             true => format!("{text} ({})", list(of.iter().map(String::as_str), 4)),
             false => text,
         };
+        let mut notes = Vec::from_iter(notes);
+        crate::kernel::sort::by_key(&mut notes, |(_, (position, _))| *position);
         let mut notes: Vec<String> = notes.into_iter().map(note).collect();
-        if !unmatched.is_empty() {
-            notes
-                .push(format!("only in new, and not compared: {}", list(unmatched.values().map(|one| &*one.name), 12)));
+        if !only_new.is_empty() {
+            notes.insert(0, format!("only in new, and not compared: {}", list(only_new, 12)));
         }
         notes.extend(general_notes(sides[1], &rows));
         let [old, new] = names;
         Ok(Changes { old, new, edits: edits::edits(sides), seeds, tolerance, rows, notes })
+    }
+}
+
+/// The settings that are compared with each other, and the names of those without a partner.
+#[derive(Default)]
+struct Matching<'a> {
+    matched: Vec<[&'a StoredSetting; 2]>,
+    only_old: Vec<&'a str>,
+    only_new: Vec<&'a str>,
+}
+
+impl<'a> Matching<'a> {
+    fn of(settings: &'a [Vec<StoredSetting>; 2]) -> Matching<'a> {
+        let by_values =
+            settings.each_ref().map(|all| BTreeMap::from_iter(all.iter().map(|one| (one.values.clone(), one))));
+        let partner = |side: usize, of: &StoredSetting| {
+            by_values[side].get(&of.values).or_else(|| by_values[side].get(&of.without_place()?)).copied()
+        };
+        let mut all = Matching::default();
+        for old in &settings[0] {
+            match partner(1, old) {
+                Some(new) => all.matched.push([old, new]),
+                None => all.only_old.push(&old.name),
+            }
+        }
+        for new in settings[1].iter().filter(|new| !by_values[0].contains_key(&new.values)) {
+            match partner(0, new) {
+                Some(old) => all.matched.push([old, new]),
+                None => all.only_new.push(&new.name),
+            }
+        }
+        all
     }
 }
 
@@ -246,47 +280,7 @@ fn general_notes(new: &Side<'_>, rows: &[Change]) -> impl Iterator<Item = String
     let inputs = new.files.manifest().provenance().data.unwrap_or_default();
     let needs_inputs = !inputs.is_empty() && rows.iter().any(|row| row.replay.is_some());
     let inputs = list(inputs.keys().map(String::as_str), 3);
-    let drills =
-        "harms are of the fault and its recovery, over the mean operations of both sides; latencies are of the fault";
+    let drills = "harms count from the fault on, for as long as both drills ran; latencies during the fault";
     let replay = needs_inputs.then(|| format!("a replay also needs what results do not hold: {inputs}"));
     new.has_cases().then(|| drills.to_string()).into_iter().chain(replay)
-}
-
-/// The rows of the percentiles of a setting. `note` is told what is missing.
-fn latencies(
-    pairs: &Pairs<'_>,
-    sides: [&Side<'_>; 2],
-    settings: [&StoredSetting; 2],
-    note: &mut dyn FnMut(String),
-) -> Vec<Measurement> {
-    let (mut rows, mut too_few) = (Vec::new(), Vec::new());
-    for (op, kind) in OPS.into_iter().enumerate() {
-        let pooled = pairs.pooled(op);
-        for at in [0, 1].into_iter().filter(|at| pooled[*at].is_none() && matches!(sides[*at].files, Results::Sweep(_)))
-        {
-            note(format!("{} lacks the latency histograms of its runs; run it again with this version", SIDES[at]));
-        }
-        for q in QUANTILES {
-            let values = [0, 1].map(|at| match &pooled[at] {
-                Some(all) => quantile_ms(all, q),
-                None if sides[at].has_cases() => None,
-                None => sides[at].quantile(settings[at].number, kind, q),
-            });
-            let row = match &pooled {
-                // A side without any answer is no matter of too few samples.
-                [Some(old), Some(new)] if new.count > 0 => pairs.latency(op, q, [old, new]),
-                _ => (values != [None; 2]).then(|| pairs.values(&percentile_name(op, q), "ms", values)),
-            };
-            if row.is_none() && pooled.iter().flatten().any(|all| all.count > 0) {
-                too_few.push(percentile_name(op, q));
-            }
-            rows.extend(row);
-        }
-    }
-    if !too_few.is_empty() {
-        note(format!("too few operations to compare {}", too_few.join(", ")));
-    } else if rows.is_empty() {
-        note("no latencies to compare: the runs are samples, or have too few answers".into());
-    }
-    rows
 }

@@ -1,24 +1,19 @@
-//! One side of a comparison: the few numbers of each stored run that are compared.
+//! One side of a comparison: its settings and their runs, from stored results.
 
 use std::collections::BTreeMap;
 
-use crate::campaign::advice::estimate::Events;
-use crate::campaign::advice::evidence::events;
-use crate::campaign::advice::harms::HarmKind;
-use crate::campaign::aggregate::{Distributions, Row};
-use crate::campaign::buckets::Buckets;
-use crate::campaign::pool::Population;
-use crate::campaign::region_timeline::RegionTimeline;
+use super::run::StoredRun;
+use crate::campaign::guarantees::{PropertyGuarantee, guarantees};
+use crate::measure::Metric;
 use crate::measure::metrics::MetricOp;
-use crate::measure::{Metric, MetricValue};
 use crate::results::command::{assignments, quoted};
 use crate::results::error::StoredError;
 use crate::results::journal::{FINISHED, FinishedJournal};
 use crate::results::reader::{self, Results};
+use crate::scenario::Draft;
+use crate::scenario::source::Memory;
+use crate::scenario::spec::Spec;
 use crate::scenario::sweep::written_name;
-
-/// The operations whose latency is compared. An update counts as a get and a put.
-pub(super) const OPS: [MetricOp; 2] = [MetricOp::Get, MetricOp::Put];
 
 /// Stored results.
 pub(crate) struct Side<'a> {
@@ -26,8 +21,6 @@ pub(crate) struct Side<'a> {
     pub(super) journal: Option<FinishedJournal<'a>>,
     /// The rows of `runs.csv` by setting.
     rows: BTreeMap<usize, Vec<reader::Row<'a>>>,
-    /// The metrics that harms are made from, with their columns.
-    columns: Vec<(String, Metric)>,
 }
 
 pub(super) struct StoredSetting {
@@ -35,19 +28,21 @@ pub(super) struct StoredSetting {
     /// Its value on each axis, whatever their order.
     pub values: BTreeMap<String, String>,
     pub name: String,
+    /// `None` if this build cannot read the stored scenario.
+    pub spec: Option<Spec>,
+    pub guarantees: Vec<PropertyGuarantee>,
+    pub notices: Vec<String>,
 }
 
-#[derive(Clone, Default)]
-pub(super) struct StoredRun {
-    pub seed: u64,
-    pub digest: String,
-    /// In the order of [`HarmKind::ALL`]; `None` if it was not measured.
-    pub harms: [Option<Events>; 3],
-    /// `recovered.after`, which is infinite if the cluster did not recover.
-    pub recovered_ms: Option<f64>,
-    /// Of the answered operations of [`OPS`]; `None` if no histograms were stored.
-    pub latencies: Option<[Buckets; 2]>,
+impl StoredSetting {
+    /// The values of the drill `NAME`, if this is `NAME:PLACE`. Where that place is like the first, `NAME` stands for it.
+    pub fn without_place(&self) -> Option<BTreeMap<String, String>> {
+        let (name, _) = self.values.get(DRILL)?.split_once(':')?;
+        Some(self.values.clone().into_iter().chain([(DRILL.into(), name.into())]).collect())
+    }
 }
+
+const DRILL: &str = "drill";
 
 impl<'a> Side<'a> {
     pub fn new(files: &'a Results, journal: Option<&'a [u8]>) -> Result<Side<'a>, StoredError> {
@@ -58,13 +53,7 @@ impl<'a> Side<'a> {
                 rows.entry(row.number("setting").unwrap_or(0.0) as usize).or_default().push(row);
             }
         }
-        let is_needed = |metric: &Metric| {
-            use Metric::*;
-            matches!(metric, Count(_) | Success(_) | Failures(MetricOp::Ops, _) | Unfinished(_))
-                || matches!(metric, StaleReads | LostWrites | LostFraction | RecoveredAfter)
-        };
-        let columns = Metric::all().into_iter().filter(is_needed).map(|metric| (metric.column(), metric)).collect();
-        Ok(Side { files, journal, rows, columns })
+        Ok(Side { files, journal, rows })
     }
 
     /// Whether its settings are drills, or other cases.
@@ -74,19 +63,33 @@ impl<'a> Side<'a> {
 
     /// The settings that have runs.
     pub(super) fn settings(&self) -> Vec<StoredSetting> {
-        let setting = |number, values: &[(String, String)]| {
+        let source = Memory::new("scenario.jsonc", self.scenario());
+        let draft = Draft::read(&source, &self.files.manifest().set.0).ok();
+        let specs = draft.iter().flat_map(Draft::combinations).map(|(labels, own)| (labels, own.with_store_defaults()));
+        let mut specs = BTreeMap::from_iter(specs);
+        let mut setting = |number, values: &[(String, String)], stored: &[PropertyGuarantee], notices: &[String]| {
+            let spec = specs.remove(&Vec::from_iter(values.iter().map(|(_, label)| label.clone()))).flatten();
+            // Both sides are judged by this build's assumptions, so that a corrected one is not taken for a change.
+            let guarantees = spec.as_ref().map_or_else(|| stored.to_vec(), guarantees);
             let word = |(axis, value): &(String, String)| match axis.as_str() {
-                "drill" => value.clone(),
+                DRILL => value.clone(),
                 _ => format!("{}={value}", written_name(axis)),
             };
             let name = values.iter().map(word).collect::<Vec<_>>().join(" ");
-            StoredSetting { number, values: values.iter().cloned().collect(), name }
+            StoredSetting {
+                number,
+                values: values.iter().cloned().collect(),
+                name,
+                spec,
+                guarantees,
+                notices: notices.to_vec(),
+            }
         };
         match self.files {
-            Results::Run(run) => vec![setting(0, &run.values.setting.0)],
+            Results::Run(run) => vec![setting(0, &run.values.setting.0, &run.values.guarantees, &run.values.notices)],
             Results::Sweep(sweep) => {
                 let with_runs = sweep.values.settings.iter().filter(|one| self.rows.contains_key(&one.setting));
-                with_runs.map(|one| setting(one.setting, &one.values.0)).collect()
+                with_runs.map(|one| setting(one.setting, &one.values.0, &one.guarantees, &one.notices)).collect()
             }
         }
     }
@@ -100,24 +103,19 @@ impl<'a> Side<'a> {
     pub(super) fn runs(&self, setting: usize) -> Result<Vec<StoredRun>, StoredError> {
         if let Results::Run(run) = self.files {
             // Of these metrics only a time that was never reached is null.
-            let row = self.row(|column| Some(run.values.metrics.get(column)?.number().unwrap_or(f64::INFINITY)));
-            return Ok(vec![StoredRun::new(run.values.seed, &run.values.digest, &row, None)]);
+            let number =
+                |metric: &Metric| Some(run.values.metrics.get(&metric.column())?.number().unwrap_or(f64::INFINITY));
+            return Ok(vec![StoredRun::of_metrics(run.values.seed, &run.values.digest, &number)]);
         }
         let run = |cells: &reader::Row<'_>| {
             let (seed, digest) = (cells.text("seed").parse().unwrap_or(0), cells.text("digest"));
             let Some(journal) = &self.journal else {
-                return Ok(StoredRun::new(seed, digest, &self.row(|column| cells.number(column)), None));
+                return Ok(StoredRun::of_metrics(seed, digest, &|metric| cells.number(&metric.column())));
             };
             let (row, latencies) = journal.run(setting, seed)?;
-            let whole = StoredRun::new(seed, digest, &row, Some(&latencies));
-            Ok(if self.has_cases() { whole.around_the_fault(&row, &latencies) } else { whole })
+            Ok(StoredRun::of_record(seed, digest, &row, &latencies, self.has_cases()))
         };
         self.rows.get(&setting).into_iter().flatten().map(run).collect()
-    }
-
-    fn row(&self, number: impl Fn(&str) -> Option<f64>) -> Row {
-        let value = |(column, metric): &(String, Metric)| Some((metric.clone(), MetricValue::Number(number(column)?)));
-        Row { columns: self.columns.iter().filter_map(value).collect(), ..Row::default() }
     }
 
     /// A quantile of the answered operations in all whole runs of a setting, in milliseconds.
@@ -151,53 +149,4 @@ impl<'a> Side<'a> {
             Results::Sweep(sweep) => &sweep.scenario,
         }
     }
-}
-
-impl StoredRun {
-    fn new(seed: u64, digest: &str, row: &Row, latencies: Option<&Distributions>) -> StoredRun {
-        let answered =
-            |all: &Distributions| OPS.map(|op| all.latency.get(&(op as usize, 0)).cloned().unwrap_or_default());
-        StoredRun {
-            seed,
-            digest: digest.into(),
-            harms: HarmKind::ALL.map(|kind| events(row, kind).filter(|events| events.operations > 0)),
-            recovered_ms: row.number(&Metric::RecoveredAfter),
-            latencies: latencies.map(answered),
-        }
-    }
-
-    /// A drill lasts until its recovery, so over the whole run a slower recovery would dilute the fault and look better.
-    fn around_the_fault(mut self, row: &Row, latencies: &Distributions) -> StoredRun {
-        let windows = || row.course.iter().flat_map(|timeline| timeline.windows());
-        if !windows().any(|one| one.window == "during") {
-            return self;
-        }
-        let (mut stale, mut failed) = (Vec::new(), Vec::new());
-        let real = |count: u64, of: u64| Events { count: count * row.sample(), operations: of * row.sample() };
-        for one in windows().filter(|one| ["during", "recovery"].contains(&one.window.as_str())) {
-            stale.push(real(one.stale, one.reads));
-            failed.push(real(one.failed, one.operations));
-        }
-        failed.extend(row.course.as_deref().map(killed_in_flight).map(|killed| real(killed, killed)));
-        for (kind, parts) in [(HarmKind::StaleReads, stale), (HarmKind::FailedOperations, failed)] {
-            self.harms[kind as usize] = self.harms[kind as usize].map(|_| Events::sum(&parts));
-        }
-        let pools = OPS.map(|op| latencies.pools.get(&Population::of(op, Some("during"))));
-        // Version 0.5 measured these latencies, but stored only their P99.
-        let is_lacking = windows()
-            .filter(|one| one.window == "during")
-            .any(|one| one.read_p99.is_some() && pools[0].is_none() || one.write_p99.is_some() && pools[1].is_none());
-        self.latencies = (!is_lacking).then(|| pools.map(|pool| pool.map(|pool| pool.ok.clone()).unwrap_or_default()));
-        self
-    }
-}
-
-/// The operations that began before the first fault and failed by it. Windows count them as `before`, and the timeline
-/// where the fault begins.
-fn killed_in_flight(timeline: &RegionTimeline) -> u64 {
-    let Some(begins) = timeline.faults.iter().map(|span| span.0).min() else { return 0 };
-    let earlier = (begins / timeline.bucket.max(1)) as usize;
-    let since: u64 = timeline.regions.iter().flat_map(|region| region.failed.iter().skip(earlier)).sum();
-    let begun_since = timeline.windows().filter(|one| ["during", "after"].contains(&one.window.as_str()));
-    since.saturating_sub(begun_since.map(|one| one.failed).sum())
 }

@@ -1,23 +1,32 @@
 //! The rule on runs with known values, and its error rates on resamples of simulated runs.
 
 use super::ChangeVerdict::{Better, NoChangeSeen, Undecided, Worse};
-use super::side::StoredRun;
+use super::pairs::Pairs;
+use super::rule::Measurement;
+use super::run::StoredRun;
 use super::*;
 use crate::campaign::advice::estimate::Events;
+use crate::campaign::harms::CheckHarmKind;
 use crate::kernel::rng::{Purpose, Stream};
+use crate::results::reader::Results;
 
 /// Runs with so many lost writes among so many.
 fn losing(first_seed: u64, counts: &[u64], operations: u64) -> Vec<StoredRun> {
     let run = |(&count, seed)| StoredRun {
         seed,
-        harms: [Some(Events { count, operations }), None, None],
+        harms: [(CheckHarmKind::LostWrites, Events { count, operations })].into(),
         ..StoredRun::default()
     };
     counts.iter().zip(first_seed..).map(run).collect()
 }
 
 fn row(old: &[StoredRun], new: &[StoredRun], are_drills: bool) -> Change {
-    rule::judge(Pairs::new(old, new, are_drills).harms_and_recovery().collect(), 0.05).remove(0)
+    judged(Pairs::new(old, new, are_drills).harms_and_recovery()).remove(0)
+}
+
+fn judged(mut table: Vec<Measurement>) -> Vec<Change> {
+    rule::judge(table.iter_mut().collect(), 0.05);
+    table.into_iter().map(|one| one.row).collect()
 }
 
 #[test]
@@ -45,6 +54,7 @@ fn a_longer_drill_does_not_thin_its_harms_out() {
     let found = row(&old, &new, true);
     assert_eq!((found.verdict, found.old, found.new), (Worse, Some(0.002), Some(0.004)));
     assert_eq!(row(&old, &new, false).verdict, Better);
+    assert_eq!(row(&new, &old, true).verdict, NoChangeSeen, "nor does a shorter one gain");
 }
 
 /// The runs of a scenario of `tests/data/compare`, with one field set.
@@ -69,14 +79,12 @@ fn rates(settings: &[[&[StoredRun]; 2]], seeds: usize, resamples: usize) -> [f64
             Vec::from_iter(drawn.into_iter().map(|at| sides[side][*at].clone()))
         });
         let pairs = Pairs::new(&old, &new, false);
-        let latencies = (0..OPS.len()).flat_map(|op| {
-            let pooled = pairs.pooled(op).map(Option::unwrap);
-            QUANTILES.map(|q| pairs.latency(op, q, pooled.each_ref()))
-        });
-        Vec::from_iter(pairs.harms_and_recovery().chain(latencies.flatten()))
+        // None of these scenarios settles.
+        let harms = pairs.harms_and_recovery().into_iter();
+        let harms = harms.filter(|one| one.subject != rule::Subject::Harm(CheckHarmKind::Divergence));
+        Vec::from_iter(harms.chain(pairs.latencies()))
     };
-    let table =
-        |_| rule::judge(settings.iter().flat_map(&mut rows).collect(), 0.05).iter().map(|row| row.verdict).min();
+    let table = |_| judged(settings.iter().flat_map(&mut rows).collect()).iter().map(|row| row.verdict).min();
     let verdicts: Vec<_> = (0..resamples).flat_map(table).collect();
     [Worse, Undecided]
         .map(|wanted| 100.0 * verdicts.iter().filter(|one| **one == wanted).count() as f64 / resamples as f64)
@@ -96,6 +104,8 @@ fn an_unchanged_table_is_worse_in_at_most_5_percent() {
     ];
     let [worse, _] = rates(&all.each_ref().map(|runs| [&runs[..]; 2]), 10, 200);
     assert!(worse <= 5.0, "{worse} %");
+    let [_, undecided] = rates(&[[&all[0][..]; 2]], 10, 200);
+    assert!(undecided <= 5.0, "calm is undecided in {undecided} %");
 }
 
 #[test]

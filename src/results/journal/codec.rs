@@ -174,6 +174,7 @@ impl Codec {
             ])
         };
         put("pools", distributions.pools.iter().map(pool).collect());
+        put("groups", row.groups.encode());
         put("unrecovered", json!(row.unrecovered));
         put("course", row.course.as_ref().map_or(Json::Null, |timeline| timeline.encode()));
         Json::Object(line).to_string()
@@ -258,6 +259,9 @@ pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
     };
     let mut stored = StoredRow::new(columns?, windows.iter().map(window).collect::<Option<_>>()?, unavailability);
     stored.row.unrecovered = json["unrecovered"].as_str().map(String::from);
+    if !json["groups"].is_null() {
+        stored.row.groups = Encoded::decode(&json["groups"]).ok()?;
+    }
     if !json["course"].is_null() {
         stored.row.course =
             Some(Box::new(RegionTimeline::decode(&json["course"]).ok().filter(RegionTimeline::is_sound)?));
@@ -445,6 +449,7 @@ mod tests {
                 unavailability: Some(0.1),
                 unrecovered: Some("down".into()),
                 course: Some(Box::default()),
+                groups: Vec::new(),
             },
             distributions: extreme_distributions(),
         };

@@ -43,22 +43,6 @@ impl FaultKind {
         })
     }
 
-    /// A class of `chaos` in words, and the kinds that it draws.
-    pub fn of_class(class: &str) -> (&'static str, &'static [FaultKind]) {
-        match class {
-            "crash" => ("nodes crash", &[Crash, PowerFailure, LostDisk]),
-            "pause" => ("nodes pause", &[Pause]),
-            "slow" => ("nodes are slow", &[Slow]),
-            "cut" => ("the network is cut", &[Cut]),
-            "link" => ("links lose or delay messages", &[Link]),
-            "skew" => ("clocks are skewed", &[Skew]),
-            "wipe" => ("disks are lost", &[LostDisk]),
-            "join" => ("nodes join", &[MembershipChange]),
-            "leave" => ("nodes leave", &[MembershipChange]),
-            other => unreachable!("chaos has no class {other}"),
-        }
-    }
-
     /// Whether it can do harm while no client works.
     pub const fn loses_data(self) -> bool {
         matches!(self, PowerFailure | LostDisk)

@@ -70,6 +70,7 @@ pub struct Swarm<'a> {
     /// Whether it has clients, and no faults but those of `chaos`.
     is_faultless: bool,
     chaos_added: bool,
+    properties_added: bool,
     /// Whether an axis sets weights of `chaos.crash.disk`. Drawn ones beside them would change their meaning.
     sweeps_disks: bool,
     own_seed: u64,
@@ -97,7 +98,8 @@ impl<'a> Swarm<'a> {
     ) -> Result<Swarm<'a>, Errors> {
         let mut draft = Draft::read(source, overrides)?;
         let base = draft.understand()?.base;
-        if base.expect.iter().all(|expectation| expectation.property.is_none()) {
+        let properties_added = base.expect.iter().all(|expectation| expectation.property.is_none());
+        if properties_added {
             draft.append("expect", &Expectation::of_property("all", None));
         }
         let is_faultless = is_faultless(&base);
@@ -140,14 +142,15 @@ impl<'a> Swarm<'a> {
             has_clients: !base.clients.is_empty(),
             is_faultless,
             chaos_added,
+            properties_added,
             sweeps_disks,
             own_seed: base.seed.0,
         })
     }
 
-    /// Reads the scenario again, as if the command line had further `--set` options.
-    pub(crate) fn with(&self, more: &[(String, String)]) -> Result<Swarm<'a>, Errors> {
-        Swarm::read(self.draft.source, &[&self.overrides, more].concat(), self.additions)
+    /// Whether the file expects no property, so that `check` has added the expectation `all`.
+    pub(crate) fn has_added_properties(&self) -> bool {
+        self.properties_added
     }
 
     /// The seed that the scenario names.

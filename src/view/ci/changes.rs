@@ -4,12 +4,12 @@ use super::markdown::sign;
 use super::{Case, Markdown, Suite};
 use crate::measure::wording::counted;
 use crate::results::compare::{Change, Changes};
-use crate::view::changes::{cells, heading, notable_and_quiet, replays};
+use crate::view::changes::{answer, cells, heading, notable_and_quiet, replays};
 
 const HEADER: [&str; 4] = ["measure", "old", "new", "verdict"];
 
 pub(crate) fn markdown(changes: &Changes) -> String {
-    let mut page = Markdown::new(changes.status(), &changes.statement());
+    let mut page = Markdown::new(changes.status(), &answer(changes));
     page.paragraph(&heading(changes, 6));
     let (notable, quiet) = notable_and_quiet(changes);
     let signed = |row: &&Change| {
@@ -30,7 +30,8 @@ pub(crate) fn markdown(changes: &Changes) -> String {
 pub(crate) fn suite(changes: &Changes) -> Suite {
     let case = |row: &Change| {
         let [name, old, new, verdict] = cells(row);
-        let text = format!("{old} → {new}: {verdict}\n{}", row.replay.as_deref().unwrap_or(""));
+        let lost = row.lost_guarantee.as_ref().map_or(String::new(), |what| format!(": {what}"));
+        let text = format!("{old} → {new}: {verdict}{lost}\n{}", row.replay.as_deref().unwrap_or(""));
         Case::new(&name, row.verdict.status(), text.trim_end())
     };
     let mut cases: Vec<Case> = changes.rows.iter().map(case).collect();

@@ -38,7 +38,10 @@ pub fn junit(
 /// The JUnit report of a check, including the harms found in a user's scenario.
 pub(crate) fn junit_with_harms(report: &Report<'_>) -> String {
     let mut cases = cases(report.seeds, report.expectations, report.outcome, report.replay);
-    cases.extend(report.harms.iter().map(harm_lines).map(|lines| Case::harm(&lines[0], &lines.join("\n"))));
+    cases.extend(report.harms.iter().map(|harm| {
+        let setting = if harm.setting.is_empty() { String::new() } else { format!(" ({})", harm.setting) };
+        Case::harm(&format!("{}{setting}", harm.kind.words()), &harm_lines(harm).join("\n"))
+    }));
     let property = |CheckHarm { kind, setting, runs_with, runs, .. }: &CheckHarm| {
         let setting = if setting.is_empty() { String::new() } else { format!(" ({setting})") };
         (format!("{}{setting}", kind.key()), format!("in {runs_with} of {}", counted(*runs, "run")))
@@ -48,11 +51,13 @@ pub(crate) fn junit_with_harms(report: &Report<'_>) -> String {
 }
 
 pub(crate) fn markdown(report: &Report<'_>) -> String {
-    let mut page = Markdown::new(report.outcome.verdict, &report.headline()[0]);
+    let mut page = Markdown::new(report.outcome.verdict, &format!("{}: {}", report.name, report.answer()));
     page.problems(&cases(report.seeds, report.expectations, report.outcome, report.replay));
     report.seeds.failures.first().inspect(|failure| page.code(&(report.replay)(failure.seed)));
     page.table(["harm", "cause"], report.harms.iter().map(|harm| [harm_lines(harm).remove(0), harm.cause.clone()]));
-    page.collapsible("Commands, and the faults that were tried", |page| page.code(&report.text()));
+    page.collapsible("Commands, and the faults that were tried", |page| {
+        page.code(&(report.survey_text() + &crate::view::seeds::last_line(report.seeds)))
+    });
     page.finish()
 }
 

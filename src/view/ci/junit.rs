@@ -31,9 +31,9 @@ impl Case {
         Case { name: name.into(), status: Some(status), text: text.into() }
     }
 
-    /// A harm neither passes nor fails, so it is a skipped case. Of those, some reporters show only the name.
-    pub fn harm(amount: &str, text: &str) -> Case {
-        Case { name: format!("harm: {amount}"), status: None, text: text.into() }
+    /// A harm neither passes nor fails, so it is a skipped case. Its name, too, must not change with its count.
+    pub fn harm(name: &str, text: &str) -> Case {
+        Case { name: format!("harm: {name}"), status: None, text: text.into() }
     }
 
     fn element(&self) -> Option<&'static str> {
@@ -55,10 +55,11 @@ impl Suite {
         let count = |element| self.cases.iter().filter(|case| case.element() == Some(element)).count();
         let [failures, errors, skipped] = ["failure", "error", "skipped"].map(count);
         let (suite, all) = (escaped(&self.name), self.cases.len());
-        let totals = format!(r#"tests="{all}" failures="{failures}" errors="{errors}" skipped="{skipped}" time="0""#);
+        let totals = format!(r#"tests="{all}" failures="{failures}" errors="{errors}" time="0""#);
         let mut out = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
         let _ = writeln!(out, r#"<testsuites {totals} name="{}">"#, program());
-        let _ = writeln!(out, "  <testsuite name=\"{suite}\" {totals}>\n    <properties>");
+        // The schema of Jenkins' xUnit allows `skipped` only on a single suite.
+        let _ = writeln!(out, "  <testsuite name=\"{suite}\" {totals} skipped=\"{skipped}\">\n    <properties>");
         for (name, value) in [&("program".into(), program())].into_iter().chain(&self.properties) {
             let _ = writeln!(out, r#"      <property name="{}" value="{}"/>"#, escaped(name), escaped(value));
         }

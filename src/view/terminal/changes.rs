@@ -1,21 +1,29 @@
-//! The screen of a comparison: its rows, the verdict, and the commands that repeat the worst runs.
+//! The screen of a comparison: the verdict, the rows that changed, and the commands that repeat the worst runs.
 
 use std::fmt::Write;
 
 use super::{BOLD, DIM, GREEN, RED, RESET, Verbosity, YELLOW, columns, notices, paragraph};
+use crate::campaign::Status;
 use crate::measure::wording::counted;
 use crate::results::compare::{ChangeVerdict, Changes};
 use crate::scenario::text::printable;
-use crate::view::changes::{cells, heading, notable_and_quiet, replays};
+use crate::view::changes::{answer, cells, heading, notable_and_quiet, replays};
 
-const ROWS_ON_A_SCREEN: usize = 24;
+const ROWS_ON_A_SCREEN: usize = 8;
+const NOTES_ON_A_SCREEN: usize = 3;
 /// A verdict needs so much room, or else it gets a line of its own.
 const VERDICT_MIN: usize = 20;
 
 /// A comparison in so many columns.
 pub fn changes(changes: &Changes, verbosity: Verbosity, width: usize) -> String {
     let mut out = String::new();
-    paragraph(&mut out, "", 2, &heading(changes, verbosity.of(3)), width, "");
+    let (color, sign) = match changes.rows.iter().map(|row| row.verdict).min().unwrap_or_default() {
+        ChangeVerdict::Worse => (RED, "✗"),
+        ChangeVerdict::Undecided => (YELLOW, "?"),
+        _ => (GREEN, "✓"),
+    };
+    paragraph(&mut out, &format!("{color}{sign}{RESET} "), 2, &printable(&answer(changes)), width, BOLD);
+    paragraph(&mut out, "  ", 2, &heading(changes, verbosity.of(3)), width, "");
     let (mut shown, quiet) = notable_and_quiet(changes);
     let hidden = if shown.len() > ROWS_ON_A_SCREEN { "" } else { ", with no change seen" };
     if changes.rows.len() <= verbosity.of(ROWS_ON_A_SCREEN) {
@@ -26,7 +34,6 @@ pub fn changes(changes: &Changes, verbosity: Verbosity, width: usize) -> String 
     let rows = shown.iter().map(|row| (cells(row).map(|cell| printable(&cell).into()), style(row.verdict)));
     let rows: Vec<([String; 4], &str)> = header.into_iter().chain(rows).collect();
     let [first, second, third] = [0, 1, 2].map(|at| rows.iter().map(|(row, _)| columns(&row[at])).max().unwrap_or(0));
-    out.push('\n');
     for ([name, old, new, verdict], style) in &rows {
         let line = format!("  {name:first$}  {old:second$}  {new:third$}  ");
         match columns(&line) {
@@ -39,16 +46,16 @@ pub fn changes(changes: &Changes, verbosity: Verbosity, width: usize) -> String 
         let noun = if shown.is_empty() { "row" } else { "more row" };
         let _ = writeln!(out, "  {DIM}--details prints {}{hidden}{RESET}", counted(more, noun));
     }
-    let (color, sign) = match changes.rows.iter().map(|row| row.verdict).min().unwrap_or_default() {
-        ChangeVerdict::Worse => (RED, "✗"),
-        ChangeVerdict::Undecided => (YELLOW, "?"),
-        _ => (GREEN, "✓"),
-    };
-    let verdict = format!("{}. {}", changes.statement(), changes.caveat().unwrap_or_default());
-    paragraph(&mut out, &format!("\n  {color}{sign}{RESET} "), 4, &verdict, width, BOLD);
-    replays(&shown).take(verbosity.of(3)).for_each(|command| _ = writeln!(out, "    {command}"));
-    notices(&mut out, "\n", changes.notes.iter(), width);
-    out
+    out.push('\n');
+    if changes.status() != Status::Violated || verbosity == Verbosity::Details {
+        changes.caveat().inspect(|text| paragraph(&mut out, "  ", 2, text, width, ""));
+    }
+    notices(&mut out, "", changes.notes.iter().take(verbosity.of(NOTES_ON_A_SCREEN)), width);
+    if let more @ 1.. = changes.notes.len().saturating_sub(verbosity.of(NOTES_ON_A_SCREEN)) {
+        let _ = writeln!(out, "  {DIM}--details prints {}{RESET}", counted(more, "more note"));
+    }
+    replays(&shown).take(verbosity.of(1)).for_each(|command| _ = writeln!(out, "Repeat: {command}"));
+    out.trim_end().to_string() + "\n"
 }
 
 fn style(verdict: ChangeVerdict) -> &'static str {

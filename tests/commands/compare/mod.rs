@@ -1,5 +1,7 @@
 //! `compare` on changes whose effect is known, and on the results of released builds.
 
+mod field;
+mod planted;
 mod reports;
 
 use dynamo_sim::{Change, ChangeVerdict, Changes, Results, Scenario, Status};

@@ -1,0 +1,42 @@
+//! What each group of clients got in a run. Totals would hide a small group for which nothing works.
+
+use crate::campaign::names::scope;
+use crate::check::expectation::Narrow;
+use crate::cluster::config::RunConfig;
+use crate::encoding::record;
+use crate::measure::Measured;
+use crate::measure::metrics::MetricOp;
+
+/// Runs with more groups store none, since each group adds histograms to every line of the journal.
+pub(crate) const GROUPS_MAX: usize = 32;
+
+record! {
+    /// The simulated operations of one group of clients: during the faults of a drill, and otherwise in the whole run.
+    #[derive(Clone, PartialEq, Eq, Debug)]
+    #[non_exhaustive]
+    pub struct GroupCounts {
+        pub(crate) name: String,
+        pub(crate) window: Option<String> [Sparse],
+        pub(crate) operations: u64,
+        pub(crate) failed: u64,
+        /// The reads that were answered.
+        pub(crate) reads: u64,
+        pub(crate) stale: u64,
+    }
+}
+
+/// The counts of each group; none if the only group's counts are those of the run.
+pub(super) fn counts(config: &RunConfig, measured: &Measured) -> Vec<GroupCounts> {
+    let is_drill = config.after_recovery.is_some() && config.has_faults();
+    let window = is_drill.then(|| "during".to_string());
+    let groups = config.groups.iter().filter(|_| (2..=GROUPS_MAX).contains(&config.groups.len()));
+    let counts = groups.filter_map(|group| {
+        let (name, window) = (group.name.clone(), window.clone());
+        let scope = scope(config, &Narrow { window: window.clone(), client: Some(name.clone()), ..Narrow::default() })?;
+        let tally = measured.tally(scope.window, scope.client);
+        let [operations, ok] = tally.started_and_ok(MetricOp::Ops as usize);
+        let (reads, stale) = (tally.missed.count(), tally.stale);
+        Some(GroupCounts { name, window, operations, failed: operations - ok, reads, stale })
+    });
+    counts.collect()
+}

@@ -1,0 +1,191 @@
+//! The catalogue of harms: what can go wrong for clients and their data.
+//!
+//! Every command reads this one table. A new row is counted by `check`, shown by `run`, `sweep`, `choose` and `drill`,
+//! and compared by `compare`.
+
+use super::advice::estimate::Events;
+use crate::check::Property;
+use crate::encoding::keyed;
+use crate::kernel::time::Span;
+use crate::measure::Metric;
+use crate::measure::metrics::{FailureReason, MetricOp, SessionGuarantee::ReadYourWrites};
+use crate::measure::wording::count;
+
+/// With less `settle`, the last writes may still be on their way to a replica when the run ends.
+const SETTLE_MIN: Span = Span::from_secs(1);
+
+/// The declaration of one harm.
+pub(crate) struct Declaration {
+    key: &'static str,
+    words: &'static str,
+    /// The noun after a count of one, and after any other count.
+    noun: [&'static str; 2],
+    /// The metric that counts the harm, or the share of successes whose complement does.
+    pub metric: Metric,
+    /// A metric that gives the harm as a share.
+    share: Option<Metric>,
+    pub among: Among,
+    /// The property whose guarantee rules the harm out.
+    pub ruled_out_by: Option<Property>,
+    /// The sentence for a configuration that allows the harm.
+    pub risk: &'static str,
+    /// Whether the damage outlasts the run, so that a single occurrence matters.
+    pub is_permanent: bool,
+    /// Whether the harm is a state at the end of the run, which more time to settle could still repair.
+    pub needs_settle: bool,
+}
+
+/// What a harm happens to.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Among {
+    AcknowledgedWrites,
+    SuccessfulReads,
+    Operations,
+    /// Keys or items. No metric counts all of them, so the harm has no share.
+    StoredData,
+}
+
+macro_rules! harms {
+    ($( $(#[doc = $doc:literal])+ $variant:ident $fields:tt )+) => {
+        /// What can go wrong in a cluster.
+        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+        #[non_exhaustive]
+        pub enum CheckHarmKind { $( $(#[doc = $doc])+ $variant, )+ }
+
+        impl CheckHarmKind {
+            pub(crate) const ALL: [CheckHarmKind; [$(stringify!($variant)),+].len()] = [$(Self::$variant),+];
+
+            pub(crate) const fn declaration(self) -> &'static Declaration {
+                match self { $( Self::$variant => { static ROW: Declaration = Declaration $fields; &ROW } )+ }
+            }
+        }
+    };
+}
+
+harms! {
+    /// Acknowledged writes that no node holds at the end.
+    LostWrites {
+        key: "lost_writes", words: "lost writes", noun: ["lost write", "lost writes"],
+        metric: Metric::LostWrites, share: Some(Metric::LostFraction), among: Among::AcknowledgedWrites,
+        ruled_out_by: Some(Property::NoLostAcknowledgedWrites), risk: "acknowledged writes can be lost",
+        is_permanent: true, needs_settle: false,
+    }
+    /// Values from before the run that no node holds at the end, although no write replaced them.
+    LostInitialValues {
+        key: "lost_initial_values", words: "lost initial values", noun: ["lost initial value", "lost initial values"],
+        metric: Metric::LostInitialValues, share: None, among: Among::StoredData,
+        ruled_out_by: None, risk: "existing data can be lost",
+        is_permanent: true, needs_settle: false,
+    }
+    /// Acknowledged writes that only crashed or paused nodes hold at the end.
+    UnreachableWrites {
+        key: "unreachable_writes", words: "unreachable writes", noun: ["unreachable write", "unreachable writes"],
+        metric: Metric::UnreachableWrites, share: None, among: Among::AcknowledgedWrites,
+        ruled_out_by: None, risk: "writes can be left only on nodes that are down",
+        is_permanent: true, needs_settle: false,
+    }
+    /// Reads that miss a write that was acknowledged before they began.
+    StaleReads {
+        key: "stale_reads", words: "stale reads", noun: ["stale read", "stale reads"],
+        metric: Metric::StaleReads, share: Some(Metric::StaleFraction), among: Among::SuccessfulReads,
+        ruled_out_by: Some(Property::Regular), risk: "reads can be stale",
+        is_permanent: false, needs_settle: false,
+    }
+    /// Reads that miss an acknowledged write of their own session.
+    OwnWritesMissed {
+        key: "own_writes_missed", words: "own writes missed", noun: ["own write missed", "own writes missed"],
+        metric: Metric::SessionViolations(ReadYourWrites), share: Some(Metric::SessionPerMillion(ReadYourWrites)),
+        among: Among::SuccessfulReads,
+        ruled_out_by: Some(Property::ReadYourWrites), risk: "clients can miss their own writes",
+        is_permanent: false, needs_settle: false,
+    }
+    /// Deleted keys and removed items that have reappeared.
+    ReturningDeletes {
+        key: "returning_deletes", words: "deletes that return", noun: ["undone delete", "undone deletes"],
+        metric: Metric::ResurrectedItems, share: None, among: Among::StoredData,
+        // `no_resurrected_deletes` is about whole keys, and says nothing of the items of a set.
+        ruled_out_by: None, risk: "deleted data can come back",
+        is_permanent: true, needs_settle: false,
+    }
+    /// Keys whose replicas differ at the end, after time to recover.
+    Divergence {
+        key: "divergence", words: "replicas that stay different", noun: ["divergent key", "divergent keys"],
+        metric: Metric::DivergentKeysEnd, share: None, among: Among::StoredData,
+        ruled_out_by: Some(Property::Convergence), risk: "replicas can stay different",
+        is_permanent: false, needs_settle: true,
+    }
+    /// Operations that failed or never ended.
+    FailedOperations {
+        key: "failed_operations", words: "failed operations", noun: ["failed operation", "failed operations"],
+        metric: Metric::Success(MetricOp::Ops), share: None, among: Among::Operations,
+        ruled_out_by: None, risk: "operations can fail",
+        is_permanent: false, needs_settle: false,
+    }
+}
+
+keyed!(CheckHarmKind, CheckHarmKind::ALL, CheckHarmKind::key);
+
+impl CheckHarmKind {
+    /// The name of this kind in JSON.
+    pub const fn key(self) -> &'static str {
+        self.declaration().key
+    }
+
+    /// The name of this kind in sentences.
+    pub const fn words(self) -> &'static str {
+        self.declaration().words
+    }
+
+    /// Formats a count of this harm: `1 lost write`, `25,687 lost writes`.
+    pub(crate) fn counted(self, total: u64) -> String {
+        format!("{} {}", count(total), self.declaration().noun[usize::from(total != 1)])
+    }
+
+    /// The harm that a metric measures, as a count or as a share.
+    pub(crate) fn of_metric(metric: &Metric) -> Option<CheckHarmKind> {
+        let measures = |harm: &Declaration| harm.metric == *metric || harm.share.as_ref() == Some(metric);
+        Self::ALL.into_iter().find(|kind| measures(kind.declaration()))
+    }
+
+    /// The harm that a property rules out.
+    pub(crate) fn of_property(property: Property) -> Option<CheckHarmKind> {
+        Self::ALL.into_iter().find(|kind| kind.declaration().ruled_out_by == Some(property))
+    }
+
+    /// The expectation that forbids this harm, as JSON.
+    pub(crate) fn assertion(self) -> String {
+        let metric = &self.declaration().metric;
+        format!(r#"{{ "metric": "{metric}", "equals": {} }}"#, u8::from(metric.is_more_better()))
+    }
+
+    /// Whether a run that settles for this long can tell the harm from replication in progress.
+    pub(crate) fn is_judged_after(self, settle: Span) -> bool {
+        !self.declaration().needs_settle || settle >= SETTLE_MIN
+    }
+
+    /// Counts the harm in a run whose metrics `number` gives; `None` if the run did not measure it. A harm to stored
+    /// data has 0 operations.
+    pub(crate) fn events(self, number: &dyn Fn(&Metric) -> Option<f64>) -> Option<Events> {
+        let Declaration { metric, among, .. } = self.declaration();
+        let count = match *metric {
+            Metric::Success(op) => {
+                let failures = FailureReason::ALL.iter().map(|reason| Metric::Failures(op, *reason));
+                failures.chain([Metric::Unfinished(op)]).filter_map(|metric| number(&metric)).sum()
+            }
+            _ => number(metric)?,
+        };
+        let successes = |op| Some(number(&Metric::Count(op))? * number(&Metric::Success(op))?);
+        let operations = match among {
+            Among::AcknowledgedWrites => {
+                // Only a loss tells the number of acknowledged writes. The successful ones lack those of the warm-up.
+                let lost = number(&Metric::LostWrites).zip(number(&Metric::LostFraction).filter(|share| *share > 0.0));
+                let successful = [MetricOp::Put, MetricOp::Delete].into_iter().filter_map(successes);
+                lost.map_or_else(|| successful.sum::<f64>().max(1.0), |(lost, share)| lost / share)
+            }
+            Among::SuccessfulReads => successes(MetricOp::Get)?,
+            Among::Operations => number(&Metric::Count(MetricOp::Ops))?,
+            Among::StoredData => return Some(Events { count: count as u64, operations: 0 }),
+        };
+        Some(Events { count: count as u64, operations: operations.max(count).round() as u64 })
+    }
+}

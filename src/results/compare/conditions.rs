@@ -1,0 +1,67 @@
+//! Whether two settings were put to the same test. Under an easier test any cluster looks better.
+
+use super::ChangeVerdict::{Better, Undecided, Worse};
+use super::rule::{Measurement, Subject};
+use crate::kernel::time::Span;
+use crate::scenario::spec::{ClientGroup, Spec, Step};
+
+/// What differs between the tests of two settings.
+#[derive(Default)]
+pub(super) struct Conditions {
+    duration: bool,
+    pub faults: bool,
+    load: bool,
+    /// The old and the new `settle`, if both scenarios can be read.
+    pub settle: Option<[Span; 2]>,
+}
+
+impl Conditions {
+    pub fn of(old: &Spec, new: &Spec) -> Conditions {
+        let steps = |spec: &Spec, of_faults: bool| {
+            let own = spec.script.iter().filter(|step| step.action.disturbs() == of_faults);
+            Vec::from_iter(own.map(|step| Step { name: None, expect: None, ..step.clone() }))
+        };
+        Conditions {
+            duration: (old.warmup, old.after_recovery) != (new.warmup, new.after_recovery)
+                || old.after_recovery.is_none() && old.duration != new.duration,
+            faults: steps(old, true) != steps(new, true)
+                || (&old.chaos, &old.failures, old.network.loss) != (&new.chaos, &new.failures, new.network.loss),
+            load: steps(old, false) != steps(new, false)
+                || old.clients.len() != new.clients.len()
+                || !old.clients.iter().zip(&new.clients).all(|(old, new)| offer_the_same(old, new)),
+            settle: Some([old.settle, new.settle]),
+        }
+    }
+
+    /// Names what differs, such as `duration and faults`.
+    pub fn differences(&self) -> Option<String> {
+        let all = [(self.duration, "duration"), (self.faults, "faults"), (self.load, "load")];
+        let names = Vec::from_iter(all.into_iter().filter(|(differs, _)| *differs).map(|(_, name)| name));
+        (!names.is_empty()).then(|| names.join(" and "))
+    }
+
+    /// Takes back the verdicts that may come from the test and not from the cluster.
+    pub fn doubt(&self, rows: &mut [Measurement]) {
+        let [old_settle, new_settle] = self.settle.unwrap_or_default();
+        let is_of_repair = |one: &&Measurement| one.subject.needs_settle() || one.subject == Subject::CopiesBack;
+        let repairs_less = rows.iter().filter(is_of_repair).any(|one| one.row.verdict <= Undecided);
+        for one in rows.iter_mut().filter(|one| one.row.lost_guarantee.is_none()) {
+            let doubt = match (one.row.verdict, self.differences()) {
+                (Better, Some(differences)) => format!("other {differences}"),
+                (Worse, _) if one.subject == Subject::Throughput && self.load => "other load".into(),
+                (Worse, _) if one.subject.needs_settle() && new_settle < old_settle => "shorter `settle`".into(),
+                (Better, _) if one.subject.needs_settle() && new_settle > old_settle => "longer `settle`".into(),
+                // A cluster without hints has none left at once.
+                (Better, _) if one.subject == Subject::Recovered && repairs_less => "less is repaired by then".into(),
+                _ => continue,
+            };
+            (one.row.verdict, one.row.reason, one.row.worst_seed) = (Undecided, doubt, None);
+        }
+    }
+}
+
+fn offer_the_same(old: &ClientGroup, new: &ClientGroup) -> bool {
+    (old.count, old.start, old.stop, &old.operations) == (new.count, new.start, new.stop, &new.operations)
+        && (&old.arrival, &old.keys, &old.mix) == (&new.arrival, &new.keys, &new.mix)
+        && (&old.value_size, &old.read_after) == (&new.value_size, &new.read_after)
+}

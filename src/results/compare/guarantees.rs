@@ -1,0 +1,51 @@
+//! The guarantees that a change has taken away. To lose one is worse whatever the seeds showed, since the runs that
+//! would show it may be rare.
+
+use crate::campaign::guarantees::{Origin, PropertyGuarantee, Reason};
+use crate::check::Property;
+use crate::check::assumptions::Threat;
+
+/// Assumptions that users rely on even where another one keeps the property from being guaranteed. With timestamps no
+/// read is sure to be fresh, and still QUORUM is not ONE.
+const RELIED_ON: [(Property, &[Threat]); 2] = [
+    (Property::Regular, &[Threat::PartialQuorums, Threat::LevelsMiss, Threat::SloppyQuorums]),
+    (Property::AcksAreHonest, &[Threat::EarlyAcks]),
+];
+
+/// How a guarantee was weakened, with the reason.
+pub(super) enum Weakening<'a> {
+    /// The new configuration has lost it.
+    Lost(&'a str),
+    /// Only other faults or a short `settle` take it away.
+    Untested(&'a str),
+}
+
+pub(super) fn weakening<'a>(
+    property: Property,
+    old: &PropertyGuarantee,
+    new: &'a PropertyGuarantee,
+    faults_differ: bool,
+) -> Option<Weakening<'a>> {
+    // An earlier format whose scenario cannot be read does not tell which reasons are new.
+    if !old.guaranteed && old.reasons.is_empty() {
+        return None;
+    }
+    // Levels and counts are two spellings of the same quorums.
+    let kind = |reason: &Reason| reason.kind.replace(Threat::LevelsMiss.name(), Threat::PartialQuorums.name());
+    let added = || new.reasons.iter().filter(|reason| old.reasons.iter().all(|known| kind(known) != kind(reason)));
+    let relied_on = || RELIED_ON.iter().filter(|(own, _)| *own == property).flat_map(|(_, threats)| *threats);
+    if let Some(reason) = added().find(|reason| relied_on().any(|threat| threat.name() == reason.kind)) {
+        return Some(Weakening::Lost(&reason.text));
+    }
+    // The other threats to honest acknowledgements only keep the judge from verifying them.
+    if property == Property::AcksAreHonest || old.reasons.iter().any(|reason| reason.origin == Origin::Configuration) {
+        return None;
+    }
+    let is_of_the_change = |reason: &&Reason| match reason.origin {
+        Origin::Configuration => true,
+        Origin::Faults => !faults_differ && old.guaranteed,
+        Origin::Settle => false,
+    };
+    let lost = added().find(is_of_the_change).map(|reason| Weakening::Lost(&reason.text));
+    lost.or_else(|| (old.guaranteed && !new.guaranteed).then_some(Weakening::Untested(&new.because)))
+}

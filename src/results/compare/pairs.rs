@@ -1,0 +1,244 @@
+//! Pairs the runs of a setting, and measures how they differ. An array of two has the old side first.
+
+use std::collections::BTreeMap;
+
+use super::rule::{Measurement, Subject};
+use super::run::{OPS, StoredRun, over_the_same_time};
+use super::{Change, QUANTILES};
+use crate::campaign::advice::estimate::{Events, SEEDS_MIN};
+use crate::campaign::buckets::Buckets;
+use crate::campaign::harms::{Among, CheckHarmKind};
+use crate::campaign::pool::Times;
+use crate::kernel::math::sqrt;
+use crate::measure::wording::{brief, share};
+
+/// A new run that is so many times worse than the worst old one is an outlier.
+const OUTLIER_FACTOR: f64 = 3.0;
+/// An outlier of a passing harm also has more than this share or count of it. A few come and go with the seed.
+const OUTLIER_SHARE_MIN: f64 = 0.01;
+const OUTLIER_COUNT_MIN: f64 = 10.0;
+/// An operation that takes so many times the old percentile is far slower.
+const FAR_SLOWER: f64 = 2.0;
+/// The operations that a percentile needs beyond it.
+const BEYOND_MIN: f64 = 10.0;
+/// Recovery is noticed only this often, so smaller differences mean nothing.
+const RECOVERY_RESOLUTION_MS: f64 = 100.0;
+
+/// The runs of one setting on both sides.
+pub(super) struct Pairs<'a> {
+    all: [&'a [StoredRun]; 2],
+    pub pairs: Vec<[&'a StoredRun; 2]>,
+    /// Whether the length of a run depends on its recovery.
+    are_drills: bool,
+}
+
+impl<'a> Pairs<'a> {
+    /// Pairs equal seeds, and the rest in order. Both sides are sorted by seed.
+    pub fn new(old: &'a [StoredRun], new: &'a [StoredRun], are_drills: bool) -> Pairs<'a> {
+        let split = |own: &'a [StoredRun], other: &[StoredRun]| {
+            let is_shared = |run: &&StoredRun| other.binary_search_by_key(&run.seed, |other| other.seed).is_ok();
+            let (shared, rest): (Vec<_>, Vec<_>) = own.iter().partition(is_shared);
+            shared.into_iter().chain(rest)
+        };
+        Pairs { all: [old, new], pairs: split(old, new).zip(split(new, old)).map(Into::into).collect(), are_drills }
+    }
+
+    /// A row with values, and nothing to test them with.
+    pub fn values(&self, subject: Subject, measure: &str, unit: &str, [old, new]: [Option<f64>; 2]) -> Measurement {
+        let (measure, unit) = (measure.into(), unit.into());
+        Measurement {
+            subject,
+            row: Change { measure, unit, old, new, seeds: self.pairs.len(), ..Change::default() },
+            has_same_events: self.pairs.iter().all(|[old, new]| old.digest == new.digest),
+            ..Measurement::default()
+        }
+    }
+
+    /// The rows that need no histograms.
+    pub fn harms_and_recovery(&self) -> Vec<Measurement> {
+        let recoveries = [
+            self.never_reached("copies still missing", |run| run.restored_ms),
+            self.time_until(Subject::CopiesBack, "all copies back after", |run| run.restored_ms),
+            self.never_reached("not recovered", |run| run.recovered_ms),
+            self.time_until(Subject::Recovered, "recovered after", |run| run.recovered_ms),
+        ];
+        CheckHarmKind::ALL.map(|kind| self.harm(kind)).into_iter().chain(recoveries).flatten().collect()
+    }
+
+    fn harm(&self, kind: CheckHarmKind) -> Option<Measurement> {
+        let of = |run: &StoredRun| run.harms.get(&kind).copied();
+        let of_pair = |pair: &[&StoredRun; 2]| match pair.map(of) {
+            [Some(old), Some(new)] if self.are_drills => over_the_same_time(kind, *pair).unwrap_or_else(|| {
+                // The longer run must not thin its harms out.
+                [old, new].map(|own| Events { operations: old.operations.midpoint(new.operations), ..own })
+            }),
+            both => both.map(Option::unwrap_or_default),
+        };
+        let (unit, floor, shown): (_, _, fn(f64) -> String) = match kind.declaration().among {
+            Among::StoredData => ("count", OUTLIER_COUNT_MIN, brief),
+            _ => ("fraction", OUTLIER_SHARE_MIN, share),
+        };
+        let events: Vec<[Events; 2]> = self.pairs.iter().map(of_pair).collect();
+        let mut found = self.counts(self.values(Subject::Harm(kind), kind.words(), unit, [None; 2]), &events, &of)?;
+        let [(worst_old, _), (worst, (seed, noun))] = self.worst_runs(&events, &of);
+        found.worst =
+            (worst > 0.0).then(|| (seed, format!("{noun} {seed}: {}, worst old {}", shown(worst), shown(worst_old))));
+        found.has_outlier = worst > OUTLIER_FACTOR * worst_old
+            && (worst > floor || worst_old == 0.0 || kind.declaration().is_permanent);
+        // Nor must the shorter run gain by having fewer operations to harm.
+        let [old, new] = self.all.map(|runs| Events::sum(&Vec::from_iter(runs.iter().filter_map(of))).fraction());
+        found.is_only_shorter = self.are_drills && new >= old;
+        Some(found)
+    }
+
+    /// Fills a row with the events of each pair; `None` if neither side has measured them.
+    fn counts(
+        &self,
+        mut found: Measurement,
+        events: &[[Events; 2]],
+        of: &dyn Fn(&StoredRun) -> Option<Events>,
+    ) -> Option<Measurement> {
+        let is_measured = self.all.map(|runs| runs.iter().any(|run| of(run).is_some()));
+        let sides = [0, 1].map(|side| is_measured[side].then(|| Vec::from_iter(events.iter().map(|pair| pair[side]))));
+        [found.row.old, found.row.new] = [0, 1].map(|side| Some(Events::sum(sides[side].as_ref()?).fraction()));
+        [found.row.old_runs_with, found.row.new_runs_with] =
+            sides.map(|runs| Some(runs?.iter().filter(|run| run.count > 0).count()));
+        if is_measured == [true; 2] {
+            found.differences = events.iter().map(|[old, new]| new.fraction() - old.fraction()).collect();
+        }
+        is_measured.contains(&true).then_some(found)
+    }
+
+    /// The greatest fraction of each side, with its seed. A run without a partner cannot be tested, but it counts here.
+    fn worst_runs(
+        &self,
+        events: &[[Events; 2]],
+        of: &dyn Fn(&StoredRun) -> Option<Events>,
+    ) -> [(f64, (u64, &'static str)); 2] {
+        [0, 1].map(|side| {
+            let paired = self.pairs.iter().zip(events).map(|(pair, events)| (pair[side].seed, events[side].fraction()));
+            let paired = BTreeMap::from_iter(paired);
+            let each = self.all[side].iter().map(|run| match paired.get(&run.seed) {
+                Some(share) => (*share, (run.seed, "seed")),
+                None => (of(run).unwrap_or_default().fraction(), (run.seed, "unpaired seed")),
+            });
+            greatest(each).unwrap_or_default()
+        })
+    }
+
+    /// The share of runs that ended before a time was reached.
+    fn never_reached(&self, measure: &str, time: fn(&StoredRun) -> Option<f64>) -> Option<Measurement> {
+        let of = |run: &StoredRun| Some(Events { count: time(run)?.is_infinite().into(), operations: 1 });
+        let events = Vec::from_iter(self.pairs.iter().map(|pair| pair.map(|run| of(run).unwrap_or_default())));
+        let found = self.counts(self.values(Subject::Unrepaired, measure, "fraction", [None; 2]), &events, &of)?;
+        let [(old, _), (new, (seed, noun))] = self.worst_runs(&events, &of);
+        Some(Measurement {
+            worst: (new > 0.0).then(|| (seed, format!("{noun} {seed}"))),
+            has_outlier: new > old,
+            ..found
+        })
+    }
+
+    /// The mean of a time, over the pairs in which both runs reached it.
+    fn time_until(&self, subject: Subject, measure: &str, time: fn(&StoredRun) -> Option<f64>) -> Option<Measurement> {
+        let reached = |run: &StoredRun| time(run).filter(|ms| ms.is_finite());
+        let mut found = self.means(subject, measure, "ms", &self.each(reached))?;
+        found.resolution = RECOVERY_RESOLUTION_MS;
+        let longest_old = self.all[0].iter().filter_map(time).fold(RECOVERY_RESOLUTION_MS, f64::max);
+        found.add_outlier(self.greatest_new(reached).filter(|(ms, _)| *ms > OUTLIER_FACTOR * longest_old));
+        // Where few runs have a fault or recover, more seeds would hardly give this row a verdict.
+        (found.has_outlier || found.row.seeds >= SEEDS_MIN.min(self.pairs.len())).then_some(found)
+    }
+
+    /// The operations that succeed in a second. Closed clients send less to a slower cluster, which latencies hide.
+    pub fn throughput(&self) -> Option<Measurement> {
+        let mut found = self.means(Subject::Throughput, "throughput", "per_s", &self.each(|run| run.throughput))?;
+        found.differences.iter_mut().for_each(|difference| *difference = -*difference);
+        let (negated_least, seed) = self.greatest_new(|run| Some(-run.throughput?))?;
+        let least_old = self.all[0].iter().filter_map(|run| run.throughput).fold(f64::INFINITY, f64::min);
+        found.has_outlier = -negated_least * OUTLIER_FACTOR < least_old;
+        Some(Measurement { worst: Some((seed, format!("seed {seed}"))), ..found })
+    }
+
+    fn means(&self, subject: Subject, measure: &str, unit: &str, pairs: &[(u64, [f64; 2])]) -> Option<Measurement> {
+        let mean = |side: usize| Some(pairs.iter().map(|(_, pair)| pair[side]).sum::<f64>() / pairs.len() as f64);
+        (!pairs.is_empty()).then(|| self.values(subject, measure, unit, [0, 1].map(mean)).with(pairs))
+    }
+
+    /// The latencies of an operation of [`OPS`] in all pairs; `None` for a side that has not stored them.
+    pub fn pooled(&self, op: usize) -> [Option<Buckets>; 2] {
+        [0, 1].map(|side| {
+            self.pairs.iter().try_fold(Buckets::default(), |mut all, pair| {
+                all.add(&pair[side].latencies.as_ref()?[op]);
+                Some(all)
+            })
+        })
+    }
+
+    /// The rows of all percentiles that have enough operations.
+    pub fn latencies(&self) -> Vec<Measurement> {
+        let of_op = |op| match self.pooled(op) {
+            [Some(old), Some(new)] => QUANTILES.map(|q| self.latency(op, q, [&old, &new])).into(),
+            _ => Vec::new(),
+        };
+        (0..OPS.len()).flat_map(of_op).flatten().collect()
+    }
+
+    /// A run has too few operations for a percentile of its own, so the test is on its share of slow ones.
+    pub fn latency(&self, op: usize, q: f64, [old, new]: [&Buckets; 2]) -> Option<Measurement> {
+        let values = [quantile_ms(old, q)?, quantile_ms(new, q)?];
+        let slower = |run: &StoredRun, ms: f64| {
+            let ok = run.latencies.as_ref().map(|all| &all[op]).filter(|ok| ok.count > 0)?;
+            let count = Times { ok, failed: 0 }.count_from((1e6 * ms).round() as u64 + 1, false);
+            Some(Events { count, operations: ok.count })
+        };
+        let slow = self.each(|run| Some(slower(run, sqrt(values[0] * values[1]))?.fraction()));
+        let mut found = self.values(Subject::Latency, &percentile_name(op, q), "ms", values.map(Some)).with(&slow);
+        let far_slower = |run: &StoredRun| slower(run, FAR_SLOWER * values[0]);
+        let most_old = self.all[0].iter().filter_map(far_slower).map(Events::fraction).fold(1.0 - q, f64::max);
+        let most_new =
+            self.greatest_new(|run| Some(far_slower(run).filter(|it| it.count as f64 >= BEYOND_MIN)?.fraction()));
+        found.has_outlier = values[1] > FAR_SLOWER * values[0];
+        found.add_outlier(most_new.filter(|(share, _)| *share > OUTLIER_FACTOR * most_old));
+        Some(Measurement { percentile: Some((q, new.clone())), ..found })
+    }
+
+    /// The pairs in which both runs have a value, with the new seed.
+    fn each(&self, value: impl Fn(&StoredRun) -> Option<f64>) -> Vec<(u64, [f64; 2])> {
+        self.pairs.iter().filter_map(|[old, new]| Some((new.seed, [value(old)?, value(new)?]))).collect()
+    }
+
+    /// The greatest value of any new run, with its seed.
+    fn greatest_new(&self, value: impl Fn(&StoredRun) -> Option<f64>) -> Option<(f64, u64)> {
+        greatest(self.all[1].iter().filter_map(|run| Some((value(run)?, run.seed))))
+    }
+}
+
+impl Measurement {
+    fn with(mut self, pairs: &[(u64, [f64; 2])]) -> Measurement {
+        self.differences = pairs.iter().map(|(_, [old, new])| new - old).collect();
+        let worst = greatest(pairs.iter().map(|(seed, [_, new])| (*new, *seed)));
+        (self.worst, self.row.seeds) = (worst.map(|(_, seed)| (seed, format!("seed {seed}"))), pairs.len());
+        self
+    }
+
+    fn add_outlier(&mut self, run: Option<(f64, u64)>) {
+        if let Some((_, seed)) = run {
+            (self.has_outlier, self.worst) = (true, Some((seed, format!("seed {seed}"))));
+        }
+    }
+}
+
+pub(super) fn percentile_name(op: usize, q: f64) -> String {
+    format!("{} P{}", OPS[op].word(), (1e3 * q).round() / 10.0)
+}
+
+/// `None` with too few operations.
+pub(super) fn quantile_ms(all: &Buckets, q: f64) -> Option<f64> {
+    (all.count as f64 * (1.0 - q) >= BEYOND_MIN).then(|| all.quantile(q) as f64 / 1e6)
+}
+
+/// The first of the greatest.
+fn greatest<T>(all: impl Iterator<Item = (f64, T)>) -> Option<(f64, T)> {
+    all.reduce(|most, next| if next.0 > most.0 { next } else { most })
+}

@@ -1,0 +1,151 @@
+//! The few numbers of a stored run that are compared.
+
+use std::collections::BTreeMap;
+
+use crate::campaign::advice::estimate::Events;
+use crate::campaign::aggregate::groups::GroupCounts;
+use crate::campaign::aggregate::{Distributions, Row};
+use crate::campaign::buckets::Buckets;
+use crate::campaign::harms::{Among, CheckHarmKind};
+use crate::campaign::pool::Population;
+use crate::campaign::region_timeline::RegionTimeline;
+use crate::measure::Metric;
+use crate::measure::metrics::MetricOp;
+
+/// The operations whose latency is compared. An update counts as a get and a put.
+pub(super) const OPS: [MetricOp; 2] = [MetricOp::Get, MetricOp::Put];
+
+/// One run, or the part of it that one group of clients saw.
+#[derive(Clone, Default)]
+pub(super) struct StoredRun {
+    pub seed: u64,
+    pub digest: String,
+    /// The harms that were measured. One without a share has 1 operation, so that its fraction is its count per run.
+    pub harms: BTreeMap<CheckHarmKind, Events>,
+    /// `recovered.after`, which is infinite if the cluster did not recover.
+    pub recovered_ms: Option<f64>,
+    /// `recovery.time`, which is infinite if some copies never came back.
+    pub restored_ms: Option<f64>,
+    /// The operations that succeeded in a second.
+    pub throughput: Option<f64>,
+    /// Of the answered operations of [`OPS`]; `None` if no histograms were stored.
+    pub latencies: Option<[Buckets; 2]>,
+    /// The course of a drill with a fault, and the real operations that a simulated one stands for.
+    pub drill: Option<(Box<RegionTimeline>, u64)>,
+    pub groups: Vec<(String, StoredRun)>,
+}
+
+impl StoredRun {
+    /// A run of which only the metrics are known.
+    pub fn of_metrics(seed: u64, digest: &str, number: &dyn Fn(&Metric) -> Option<f64>) -> StoredRun {
+        let harm = |kind: CheckHarmKind| match (kind.events(number)?, kind.declaration().among) {
+            (events, Among::StoredData) => Some((kind, Events { operations: 1, ..events })),
+            (events, _) => (events.operations > 0).then_some((kind, events)),
+        };
+        StoredRun {
+            seed,
+            digest: digest.into(),
+            harms: CheckHarmKind::ALL.into_iter().filter_map(harm).collect(),
+            recovered_ms: number(&Metric::RecoveredAfter),
+            restored_ms: number(&Metric::RecoveryTime),
+            throughput: number(&Metric::Throughput(MetricOp::Ops)),
+            ..StoredRun::default()
+        }
+    }
+
+    /// A run from a journal.
+    pub fn of_record(seed: u64, digest: &str, row: &Row, latencies: &Distributions, is_drill: bool) -> StoredRun {
+        let mut run = StoredRun::of_metrics(seed, digest, &|metric| row.number(metric));
+        run.latencies = Some(OPS.map(|op| latencies.latency.get(&(op as usize, 0)).cloned().unwrap_or_default()));
+        if let Some(timeline) = row.course.as_ref().filter(|timeline| is_drill && !timeline.faults.is_empty()) {
+            run.narrow_to_the_fault(timeline, row.sample(), latencies);
+        }
+        let succeeded: u64 = row.groups.iter().map(|group| group.operations.saturating_sub(group.failed)).sum();
+        run.groups =
+            row.groups.iter().map(|group| (group.name.clone(), run.part(group, succeeded, latencies))).collect();
+        run
+    }
+
+    /// A drill lasts until its recovery, so over the whole run a slower recovery would dilute the fault and look better.
+    fn narrow_to_the_fault(&mut self, timeline: &RegionTimeline, sample: u64, latencies: &Distributions) {
+        let during = || timeline.windows().filter(|one| one.window == "during");
+        self.drill = Some((Box::new(timeline.clone()), sample));
+        if during().next().is_none() {
+            return;
+        }
+        let pools = answered(latencies, Some("during"), None);
+        // Version 0.5 measured these latencies, but stored only their P99.
+        let is_lacking = during()
+            .any(|one| one.read_p99.is_some() && pools[0].count == 0 || one.write_p99.is_some() && pools[1].count == 0);
+        self.latencies = (!is_lacking).then_some(pools);
+        let (mut faulty_ns, mut counted_to) = (0, 0);
+        for &(from, to) in &timeline.faults {
+            faulty_ns += to.min(timeline.load_ends).saturating_sub(from.max(counted_to));
+            counted_to = counted_to.max(to);
+        }
+        let succeeded: u64 = during().map(|one| one.operations.saturating_sub(one.failed)).sum();
+        self.throughput = (faulty_ns > 0).then(|| succeeded as f64 * sample as f64 * 1e9 / faulty_ns as f64);
+    }
+
+    /// What one group saw of this run, in which all groups together had so many successes.
+    fn part(&self, group: &GroupCounts, succeeded: u64, latencies: &Distributions) -> StoredRun {
+        let harms = [
+            (CheckHarmKind::StaleReads, Events { count: group.stale, operations: group.reads }),
+            (CheckHarmKind::FailedOperations, Events { count: group.failed, operations: group.operations }),
+        ];
+        let share = group.operations.saturating_sub(group.failed) as f64 / succeeded.max(1) as f64;
+        StoredRun {
+            seed: self.seed,
+            digest: self.digest.clone(),
+            harms: harms.into_iter().filter(|(_, events)| events.operations > 0).collect(),
+            throughput: self.throughput.map(|all| all * share),
+            latencies: Some(answered(latencies, group.window.as_deref(), Some(&group.name))),
+            ..StoredRun::default()
+        }
+    }
+}
+
+fn answered(latencies: &Distributions, window: Option<&str>, client: Option<&String>) -> [Buckets; 2] {
+    OPS.map(|op| {
+        let population = Population { client: client.cloned(), ..Population::of(op, window) };
+        latencies.pools.get(&population).map(|pool| pool.ok.clone()).unwrap_or_default()
+    })
+}
+
+/// A harm in an old and a new drill, from the fault on, for as long as both ran; `None` if timelines lack the harm.
+///
+/// Each drill ends soon after its own recovery. With a window of its own, a change that only declares the recovery
+/// sooner would gain. A new recovery that outlasts the old drill adds its harm too.
+pub(super) fn over_the_same_time(kind: CheckHarmKind, [old, new]: [&StoredRun; 2]) -> Option<[Events; 2]> {
+    let (old, new) = (old.drill.as_ref()?, new.drill.as_ref()?);
+    let both_ran = old.0.load_ends.min(new.0.load_ends);
+    let new_recovered = new.0.faults.iter().chain(&new.0.recoveries).map(|span| span.1).fold(both_ran, u64::max);
+    let count = since_the_fault(kind, new, new_recovered)?.count;
+    let operations = since_the_fault(kind, new, both_ran)?.operations.max(count);
+    Some([since_the_fault(kind, old, both_ran)?, Events { count, operations }])
+}
+
+fn since_the_fault(kind: CheckHarmKind, (timeline, sample): &(Box<RegionTimeline>, u64), until: u64) -> Option<Events> {
+    let bucket = timeline.bucket.max(1);
+    let first = timeline.faults.iter().map(|span| span.0).min()? / bucket;
+    // The bucket in which the time ends counts in proportion.
+    let weight = |at: u64| match at.saturating_mul(bucket) {
+        _ if until >= timeline.load_ends => 1.0,
+        from => (until.saturating_sub(from) as f64 / timeline.load_ends.saturating_sub(from).clamp(1, bucket) as f64)
+            .min(1.0),
+    };
+    let mut sums = [0.0; 2];
+    for region in &timeline.regions {
+        let series = match kind {
+            CheckHarmKind::StaleReads => [&region.stale, &region.reads],
+            CheckHarmKind::FailedOperations => [&region.failed, &region.operations],
+            _ => return None,
+        };
+        for (sum, counts) in sums.iter_mut().zip(series) {
+            *sum +=
+                counts.iter().zip(0..).skip(first as usize).map(|(count, at)| *count as f64 * weight(at)).sum::<f64>();
+        }
+    }
+    let [count, operations] = sums.map(|sum| (sum * *sample as f64).round() as u64);
+    (operations > 0).then_some(Events { count, operations })
+}

@@ -1,0 +1,184 @@
+//! The rows and notes of one setting.
+
+use super::conditions::Conditions;
+use super::guarantees::{Weakening, weakening};
+use super::pairs::{Pairs, percentile_name, quantile_ms};
+use super::rule::{Measurement, Subject};
+use super::run::{OPS, StoredRun};
+use super::side::{Side, StoredSetting};
+use super::{QUANTILES, SIDES};
+use crate::campaign::aggregate::groups::GROUPS_MAX;
+use crate::campaign::harms::CheckHarmKind;
+use crate::campaign::notices::kind::Notice;
+use crate::check::Property;
+use crate::results::error::StoredError;
+use crate::results::reader::Results;
+use crate::scenario::spec::Arrival;
+
+/// One setting on both sides.
+pub(super) struct Comparison<'a> {
+    sides: [&'a Side<'a>; 2],
+    pub settings: [&'a StoredSetting; 2],
+    pub conditions: Conditions,
+    /// The number of pairs of runs.
+    pub seeds: usize,
+    /// Without their verdicts, which depend on the size of the whole table.
+    pub rows: Vec<Measurement>,
+    pub notes: Vec<String>,
+}
+
+impl<'a> Comparison<'a> {
+    pub fn new(sides: [&'a Side<'a>; 2], settings: [&'a StoredSetting; 2]) -> Result<Comparison<'a>, StoredError> {
+        let runs = [sides[0].runs(settings[0].number)?, sides[1].runs(settings[1].number)?];
+        let pairs = Pairs::new(&runs[0], &runs[1], sides.iter().all(|side| side.has_cases()));
+        let specs = settings[0].spec.as_ref().zip(settings[1].spec.as_ref());
+        let mut conditions = specs.map(|(old, new)| Conditions::of(old, new)).unwrap_or_default();
+        // A drill picks its victim and the kind of crash by the cluster, and is still the same drill if it lasts as long.
+        if let Some((old, new)) = specs.filter(|(old, _)| old.after_recovery.is_some() && sides[0].has_cases()) {
+            conditions.faults = !old.script.iter().map(|step| step.for_).eq(new.script.iter().map(|step| step.for_));
+        }
+        let notes =
+            conditions.differences().map(|what| format!("the runs differ in {what}, so no row counts as better"));
+        let (seeds, rows) = (pairs.pairs.len(), pairs.harms_and_recovery());
+        let mut all = Comparison { sides, settings, conditions, seeds, rows, notes: Vec::from_iter(notes) };
+        if let Some(side) = runs.iter().position(|runs| runs.len() > seeds).map(|at| SIDES[at]) {
+            all.notes
+                .push(format!("{side} has more seeds, and those without a partner are only searched for outliers"));
+        }
+        all.rows.extend(pairs.throughput().filter(|_| has_closed_clients(settings[1], None)));
+        all.add_guarantees(&pairs);
+        let topics = Vec::from_iter(settings[0].notices.iter().map(|text| Notice::decode(text).topic()));
+        let warnings = settings[1].notices.iter().filter(|text| !topics.contains(&Notice::decode(text).topic()));
+        all.notes.extend(warnings.map(|text| format!("only in new: {text}")));
+        all.add_latencies(&pairs);
+        all.leave_out_what_says_nothing();
+        all.add_groups(&runs);
+        Ok(all)
+    }
+
+    /// The name of the setting. Of a drill that only one side tries in a further place, it has that place.
+    pub fn name(&self) -> &str {
+        let [old, new] = self.settings;
+        if old.name.len() > new.name.len() { &old.name } else { &new.name }
+    }
+
+    fn add_latencies(&mut self, pairs: &Pairs<'_>) {
+        let (sides, before, mut too_few) = (self.sides, self.rows.len(), Vec::new());
+        for (op, kind) in OPS.into_iter().enumerate() {
+            let pooled = pairs.pooled(op);
+            let lacking = (0..2).filter(|at| pooled[*at].is_none() && matches!(sides[*at].files, Results::Sweep(_)));
+            self.notes.extend(lacking.map(|at| {
+                format!("{} lacks the latency histograms of its runs; run it again with this version", SIDES[at])
+            }));
+            for q in QUANTILES {
+                let values = [0, 1].map(|at| match &pooled[at] {
+                    Some(all) => quantile_ms(all, q),
+                    None if sides[at].has_cases() => None,
+                    None => sides[at].quantile(self.settings[at].number, kind, q),
+                });
+                let row = match &pooled {
+                    // A side without any answer is no matter of too few samples.
+                    [Some(old), Some(new)] if new.count > 0 => pairs.latency(op, q, [old, new]),
+                    // Without a test, the noise of the far tail would look like a change.
+                    _ if q > 0.99 => continue,
+                    _ => (values != [None; 2])
+                        .then(|| pairs.values(Subject::Latency, &percentile_name(op, q), "ms", values)),
+                };
+                if row.is_none() && pooled.iter().flatten().any(|all| all.count > 0) {
+                    too_few.push(percentile_name(op, q));
+                }
+                self.rows.extend(row);
+            }
+        }
+        if !too_few.is_empty() {
+            self.notes.push(format!("too few operations to compare {}", too_few.join(", ")));
+        } else if self.rows.len() == before {
+            self.notes.push("no latencies to compare: the runs are samples, or have too few answers".into());
+        }
+    }
+
+    fn add_guarantees(&mut self, pairs: &Pairs<'_>) {
+        for old in &self.settings[0].guarantees {
+            let new = self.settings[1].guarantees.iter().find(|new| new.property == old.property);
+            let Some((property, new)) = Property::from_name(&old.property).zip(new) else { continue };
+            let harm = CheckHarmKind::of_property(property);
+            let mut at = self.rows.iter().position(|one| Some(one.subject) == harm.map(Subject::Harm));
+            match weakening(property, old, new, self.conditions.faults) {
+                Some(Weakening::Lost(reason)) => {
+                    let at = *at.get_or_insert_with(|| {
+                        let measure = harm.map_or(property.name(), CheckHarmKind::words);
+                        self.rows.push(pairs.values(Subject::Guarantee, measure, "guarantee", [None; 2]));
+                        self.rows.len() - 1
+                    });
+                    self.rows[at].row.lost_guarantee = Some(match harm {
+                        Some(harm) => format!("{}, since {reason}", harm.declaration().risk),
+                        None => format!("`{}` can be violated, since {reason}", old.property),
+                    });
+                }
+                Some(Weakening::Untested(reason)) => {
+                    self.notes.push(format!("`{}` is not guaranteed in the new runs: {reason}", old.property));
+                }
+                None => {}
+            }
+            if let Some(row) = at.map(|at| &mut self.rows[at].row) {
+                (row.old_guaranteed, row.new_guaranteed) = (old.guaranteed, new.guaranteed);
+            }
+        }
+    }
+
+    fn leave_out_what_says_nothing(&mut self) {
+        let [old_format, new_format] = self.sides.map(|side| side.files.manifest().format());
+        let lacks_by_format = old_format < new_format && self.conditions.differences().is_none();
+        let (settle, notes) = (self.conditions.settle, &mut self.notes);
+        self.rows.retain(|Measurement { subject, row, worst, .. }| {
+            let is_zero = row.old.unwrap_or(0.0) == 0.0 && worst.is_none();
+            let why = match *subject {
+                _ if row.lost_guarantee.is_some() => return true,
+                Subject::Harm(kind) if is_zero && !kind.is_headline() => return false,
+                Subject::Harm(kind) if settle.iter().flatten().any(|settle| !kind.is_judged_after(*settle)) => {
+                    "the runs need a `settle` of at least 1s"
+                }
+                _ if row.old.is_none() && lacks_by_format => "the old results are of an earlier format, and lack it",
+                _ => return true,
+            };
+            notes.push(format!("not compared: {}; {why}", row.measure));
+            false
+        });
+    }
+
+    /// Groups are matched by name, and a renamed one by its position.
+    fn add_groups(&mut self, runs: &[Vec<StoredRun>; 2]) {
+        let [old, new] = runs
+            .each_ref()
+            .map(|runs| Vec::from_iter(runs.iter().take(1).flat_map(|run| &run.groups).map(|(name, _)| name.as_str())));
+        let has_several = |at: usize| self.settings[at].spec.as_ref().is_some_and(|spec| spec.clients.len() > 1);
+        if has_several(0) && old.is_empty() || has_several(1) && new.is_empty() {
+            let rule = format!("sweeps store them since version 0.7, for up to {GROUPS_MAX} groups");
+            return self.notes.push(format!("not compared: single groups of clients; {rule}"));
+        }
+        for (position, name) in new.iter().enumerate() {
+            let renamed = old.get(position).filter(|old| !new.contains(old));
+            let Some(old_name) = old.iter().find(|old| *old == name).or(renamed) else {
+                self.notes.push(format!("not compared by themselves: the clients {name}"));
+                continue;
+            };
+            let [old, new] = [(&runs[0], old_name), (&runs[1], name)].map(|(runs, name)| {
+                let own = runs.iter().flat_map(|run| &run.groups).filter(|(own, _)| own == name);
+                Vec::from_iter(own.map(|(_, part)| part.clone()))
+            });
+            let pairs = Pairs::new(&old, &new, false);
+            let mut rows = pairs.harms_and_recovery();
+            rows.retain(|one| one.row.old.unwrap_or(0.0) > 0.0 || one.worst.is_some());
+            rows.extend(pairs.throughput().filter(|_| has_closed_clients(self.settings[1], Some(name))));
+            rows.extend(pairs.latencies());
+            rows.iter_mut().for_each(|one| one.row.measure += &format!(" of {name}"));
+            self.rows.extend(rows);
+        }
+    }
+}
+
+/// Whether any group, or the named one, sends its next request only after an answer.
+fn has_closed_clients(setting: &StoredSetting, name: Option<&str>) -> bool {
+    let mut groups = setting.spec.iter().flat_map(|spec| &spec.clients);
+    groups.any(|group| matches!(group.arrival, Arrival::Closed(_)) && name.is_none_or(|name| *group.name == *name))
+}

@@ -1,0 +1,39 @@
+//! The settings of a sweep as scenarios of their own.
+
+use super::errors::Errors;
+use super::spec::Spec;
+use super::sweep::{self, AxisValue};
+use super::{Draft, command_value, json, stores};
+
+/// The label of a setting on each axis. Unlike the setting's number, it does not depend on which others are valid.
+pub(crate) fn labels(values: &[AxisValue]) -> Vec<String> {
+    values.iter().map(|value| value.value.label()).collect()
+}
+
+impl<'a> Draft<'a> {
+    /// Each combination of the axes with its [`labels`], as a scenario without axes and expectations.
+    pub(crate) fn combinations(&self) -> impl Iterator<Item = (Vec<String>, Draft<'a>)> {
+        let base = self.with_store_defaults();
+        (0..base.as_ref().map_or(0, |base| sweep::size(&base.sweep))).filter_map(move |number| {
+            let axes = &base.as_ref()?.sweep;
+            let mut combination = sweep::combination(number, axes, &self.tree, &self.schema, &mut Errors::default())?;
+            if let json::Value::Map(entries) = &mut combination.tree.value {
+                entries.retain(|entry| !["sweep", "expect"].contains(&entry.name.as_str()));
+            }
+            Some((labels(&combination.values), Draft { tree: combination.tree, ..self.clone() }))
+        })
+    }
+
+    /// Decodes the scenario with the defaults of its store, without reading data files; `None` if it has errors.
+    pub(crate) fn with_store_defaults(&self) -> Option<Spec> {
+        stores::expanded(&self.tree).map_or_else(|| self.base(), |tree| Draft { tree, ..self.clone() }.base())
+    }
+
+    /// Applies further `--set` options.
+    pub(crate) fn with_overrides(mut self, overrides: &[(String, String)]) -> Result<Draft<'a>, Errors> {
+        for (path, value) in overrides {
+            self.set(path, &command_value(value, &super::Origin::Nowhere), "experiment")?;
+        }
+        Ok(self)
+    }
+}

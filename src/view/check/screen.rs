@@ -1,0 +1,187 @@
+//! The short screen of a check: the verdict, then what went wrong for clients, then what was not tried.
+
+use super::{Report, WIDTH, fix_line, listed, paragraphs};
+use crate::campaign::Status;
+use crate::campaign::check::{CheckHarm, CheckHarmKind, Failure, Violation};
+use crate::check::expectation::Subject;
+use crate::check::{Property, Verdict};
+use crate::measure::wording::{count, counted, list, share};
+use crate::view::seeds::{coverage, inconclusive, judgement_line, last_line, short};
+
+/// The height of the screen, less the two lines that the command line adds.
+const LINES: usize = 18;
+
+/// The most violations that the screen shows.
+const VIOLATIONS_SHOWN: usize = 3;
+
+impl Report<'_> {
+    /// The answer, on one screen.
+    pub fn text(&self) -> String {
+        let asserted = Vec::from_iter(self.violations().into_keys().take(1).filter_map(|what| self.harm_behind(what)));
+        let others = self.worst_harms().filter(|harm| !asserted.contains(harm));
+        let mut others = Vec::from_iter(others.map(|harm| {
+            let healthy = if harm.occurs_without_faults() == Some(true) { "; also without faults" } else { "" };
+            let first = format!("  {}{healthy}", amount(harm));
+            Vec::from_iter([first].into_iter().chain(cause_lines(harm)))
+        }));
+        let (verdicts, limits) = (self.short_verdicts(), self.limits());
+        let screen = |others: &[Vec<String>]| {
+            let heading = "Seen, but no expectation forbids it (--details has the lines to add to \"expect\"):";
+            let heading = if self.seeds.failures.is_empty() { heading } else { "Also seen:" };
+            let seen = others.first().map(|_| heading.to_string()).into_iter().chain(others.concat());
+            let all = [verdicts.iter().cloned().chain(seen).collect(), limits.clone()];
+            paragraphs(all)
+        };
+        // The last harms, which are the mildest, lose their causes first.
+        for at in (0..others.len()).rev() {
+            if screen(&others).lines().count() > LINES {
+                others[at].truncate(1);
+            }
+        }
+        screen(&others)
+    }
+
+    /// The verdict in one sentence.
+    pub(in crate::view) fn answer(&self) -> String {
+        let runs = counted(self.seeds.runs, "run");
+        match self.outcome.verdict {
+            Status::Passed => match self.own_expectations {
+                _ if self.is_built_in => format!("Passed: the simulator's own checks held in {runs}."),
+                0 => format!("Passed: the guarantees of this configuration held in {runs}."),
+                1 => format!("Passed: the expectation held in {runs}."),
+                2 => format!("Passed: both expectations held in {runs}."),
+                all => format!("Passed: all {all} expectations held in {runs}."),
+            },
+            Status::Inconclusive => format!("Inconclusive: an expectation could not be judged in {runs}."),
+            Status::Failed => "Failed: the program failed in a run.".into(),
+            Status::Violated => match self.violations().first_key_value() {
+                Some((what, failures)) => match self.harm_behind(what) {
+                    Some(harm) if harm.runs_with == failures.len() as u64 => format!("Failed: {}.", amount(harm)),
+                    _ => format!("Failed: {what} was violated in {} of {runs}.", count(failures.len() as u64)),
+                },
+                None if self.outcome.coverage_broken().is_empty() => {
+                    format!("Failed: an expectation about all {runs} together was violated.")
+                }
+                None => format!("Failed: a coverage point was not reached in {runs}."),
+            },
+        }
+    }
+
+    pub(super) fn signed_answer(&self) -> String {
+        let sign = match self.outcome.verdict {
+            Status::Passed => '✓',
+            Status::Inconclusive => '?',
+            Status::Violated | Status::Failed => '✗',
+        };
+        format!("{sign} {}", self.answer())
+    }
+
+    /// Each kind of harm in its worst setting.
+    fn worst_harms(&self) -> impl Iterator<Item = &CheckHarm> {
+        let by_kind = self.harms.chunk_by(|one, other| one.kind == other.kind);
+        by_kind.filter_map(|of_kind| of_kind.iter().rev().max_by_key(|harm| harm.severity()))
+    }
+
+    /// The harm that a violated property or expectation is about.
+    fn harm_behind(&self, what: &str) -> Option<&CheckHarm> {
+        let mut named = self.expectations.iter().filter(|one| (0..one.settings.len()).any(|at| one.text(at) == what));
+        let of_metric = named.find_map(|one| match &one.subject {
+            Subject::Metric { query, .. } => CheckHarmKind::of_metric(&query.metric),
+            Subject::Property { .. } => None,
+        });
+        let kind = of_metric.or_else(|| CheckHarmKind::of_property(Property::from_name(what)?))?;
+        self.worst_harms().find(|harm| harm.kind == kind)
+    }
+
+    fn short_verdicts(&self) -> Vec<String> {
+        let (mut lines, violations) = (wrapped("", &self.signed_answer()), self.violations());
+        for (number, (what, runs)) in violations.iter().take(VIOLATIONS_SHOWN).enumerate() {
+            if number > 0 {
+                let (among, seed) = (counted(self.seeds.runs, "run"), runs[0].0.seed);
+                lines.push(format!(
+                    "✗ {what}: violated in {} of {among}, first with seed {seed}",
+                    count(runs.len() as u64)
+                ));
+            } else if !self.is_built_in {
+                // The failing seeds of the built-in profile are printed as they come.
+                lines.extend(self.first_violation(runs[0]));
+            }
+        }
+        let unpassed = Vec::from_iter(self.outcome.judgements.iter().filter(|one| one.verdict != Verdict::Held));
+        for judgement in unpassed.iter().take(VIOLATIONS_SHOWN) {
+            lines.extend(wrapped(
+                if judgement.verdict == Verdict::Broken { "✗ " } else { "? " },
+                &judgement_line(judgement),
+            ));
+        }
+        if violations.len().max(unpassed.len()) > VIOLATIONS_SHOWN {
+            lines.push("  and more, with --details".into());
+        }
+        lines.extend(inconclusive(self.seeds).iter().flat_map(|text| wrapped("? ", text)));
+        let is_open = |what: &str| violations.contains_key(what) || self.seeds.unjudged.contains_key(what);
+        let passed = self.passed(&is_open);
+        if self.outcome.verdict != Status::Passed && !passed.is_empty() {
+            lines.extend(wrapped("✓ passed: ", &list(passed.iter().map(String::as_str), VIOLATIONS_SHOWN)));
+        }
+        lines.extend(self.own_checks(&is_open).0);
+        lines
+    }
+
+    fn first_violation(&self, (failure, violation): (&Failure, &Violation)) -> Vec<String> {
+        let setting = if failure.setting.is_empty() { String::new() } else { format!(" ({})", failure.setting) };
+        let example = format!("{}{setting}: {}: {}", failure.seed, violation.what, short(&violation.example));
+        let mut lines = wrapped("    seed    ", &example);
+        lines.extend(self.harm_behind(&violation.what).into_iter().flat_map(cause_lines));
+        lines.push(format!("    repeat  {}", (self.replay)(failure.seed)));
+        if failure.setting.is_empty() && self.outcome.verdict == Status::Violated {
+            lines.push(format!("    reduce  {}", (self.shrink)(failure.seed)));
+        }
+        lines
+    }
+
+    /// What the verdict does not cover.
+    fn limits(&self) -> Vec<String> {
+        let mut lines = self.absent_harms();
+        if let Some(survey) = &self.seeds.survey {
+            if survey.faults.runs.is_empty() {
+                let in_vain = survey.faults.are_in_vain();
+                lines.push(if in_vain { "No fault had any effect." } else { "No run had a fault." }.into());
+            }
+            lines.extend(listed("Not tried:", self.untried.iter().map(|fault| fault.words.clone()).collect()));
+        }
+        lines.extend(coverage(self.seeds, self.outcome).filter(|_| self.is_built_in));
+        lines.extend(self.audit_line());
+        lines.push(last_line(self.seeds));
+        lines
+    }
+}
+
+/// `stale reads in 17 of 20 runs (4.2%)`.
+fn amount(harm: &CheckHarm) -> String {
+    let setting = if harm.setting.is_empty() { String::new() } else { format!(" with {}", harm.setting) };
+    let size = match harm.operations {
+        // Its share is of the reads that follow an own write, and would seem to contradict that of stale reads.
+        Some(all) if harm.kind != CheckHarmKind::OwnWritesMissed => {
+            format!("{} of {}s", share(harm.total as f64 / all as f64), super::unit(harm.kind))
+        }
+        _ => format!("{} in all", count(harm.total)),
+    };
+    format!("{}{setting} in {} of {} ({size})", harm.kind.words(), count(harm.runs_with), counted(harm.runs, "run"))
+}
+
+fn cause_lines(harm: &CheckHarm) -> Vec<String> {
+    let fix = harm.fix.iter().flat_map(|fix| wrapped("            ", &fix_line(fix)));
+    wrapped("    cause   ", &harm.cause).into_iter().chain(fix).collect()
+}
+
+/// A text after its label, broken between words so that it fits the screen.
+fn wrapped(label: &str, text: &str) -> Vec<String> {
+    let (mut lines, mut line) = (Vec::new(), label.to_string());
+    for word in text.split(' ') {
+        if line.chars().count() + word.chars().count() > WIDTH {
+            lines.push(std::mem::replace(&mut line, " ".repeat(label.chars().count().max(2))));
+        }
+        line += &format!("{word} ");
+    }
+    lines.iter().chain([&line]).map(|line| line.trim_end().into()).collect()
+}

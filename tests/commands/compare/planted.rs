@@ -1,0 +1,64 @@
+//! Tests the gates by planting changes that are bad by construction, and harmless ones.
+//!
+//! In `tests/data/gates/changes.json`, `given` is set on both sides and `change` on the new one. `check` names a harm
+//! that the change must bring to a check, and `drill` a drill that must show it.
+
+use dynamo_sim::{CheckOptions, Scenario, Status};
+use serde_json::Value as Json;
+
+use crate::common::{read_json, root};
+
+fn with(scenario: Scenario, fields: &Json) -> Scenario {
+    let fields = fields.as_object().into_iter().flatten();
+    fields.fold(scenario, |scenario, (path, value)| scenario.set(path, value.to_string()).unwrap())
+}
+
+/// Each row of a list, with its old and its new scenario.
+fn planted(list: &str) -> Vec<(Json, [Scenario; 2])> {
+    let base = Scenario::load(root().join("tests/data/gates/base.json")).unwrap().set("sweep.seeds", "6").unwrap();
+    let sides = |row: &Json| {
+        let old = with(base.clone(), &row["given"]);
+        (row.clone(), [old.clone(), with(old, &row["change"])])
+    };
+    read_json("tests/data/gates/changes.json")[list].as_array().unwrap().iter().map(sides).collect()
+}
+
+/// The screens of those comparisons that end with this status.
+fn ending_with(status: Status, rows: impl IntoIterator<Item = [Scenario; 2]>) -> String {
+    let all = rows.into_iter().map(|[old, new]| old.sweep().unwrap().compare(&new.sweep().unwrap()).unwrap());
+    all.filter(|changes| changes.status() == status).map(|changes| changes.details(120)).collect()
+}
+
+#[test]
+#[ignore = "slow"]
+fn no_bad_change_passes_and_no_harmless_one_fails() {
+    for (list, rows, wrong) in [("bad", 25, Status::Passed), ("harmless", 8, Status::Violated)] {
+        let all = planted(list);
+        assert_eq!(all.len(), rows);
+        let screens = ending_with(wrong, all.into_iter().map(|(_, sides)| sides));
+        assert!(screens.is_empty(), "{screens}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn check_and_drill_see_the_harms_that_they_claim_to() {
+    let mut as_is = CheckOptions::default();
+    as_is.as_is = true;
+    for (row, sides) in planted("bad") {
+        if let Some(kind) = row["check"].as_str() {
+            let [old, new] = sides.clone().map(|side| {
+                let check = side.seeds(1..=2).check_with(&as_is).unwrap();
+                check.harms().iter().find(|harm| harm.kind.key() == kind).map_or(0, |harm| harm.total)
+            });
+            assert!(new > 4 * old, "{row}: {old} → {new}");
+        }
+        if let Some(drill) = row["drill"].as_str() {
+            let drills = sides.map(|side| {
+                let light = side.set("clients.app.arrival.open.rate", "20/s").unwrap();
+                light.drills(&["none=1s", drill]).unwrap().scenario().clone().seeds(1..=5)
+            });
+            assert_ne!(ending_with(Status::Violated, [drills]), "", "{row}");
+        }
+    }
+}

@@ -147,6 +147,9 @@ pub enum ReadOrder {
         reset: Span,
         /// Latency samples are rounded down to a multiple of this duration.
         tick: Span,
+        /// Whether a replica is timed from the start of the read, instead of from when it is asked. A replica that
+        /// answers speculative retries then looks slow too (Cassandra's `ResponseVerbHandler`).
+        from_start: bool,
     },
     /// The coordinator prefers the replicas to which it has the fewest outstanding reads.
     LeastOutstanding,

@@ -99,6 +99,8 @@ choice! {
             reset: Span = "10min",
             /// Samples are rounded down to this.
             tick: Span = "1ms",
+            /// Whether a replica is timed from the start of the read, so that the wait before a speculative retry counts against it.
+            from_start: bool = false,
         },
         /// The replicas with the fewest unanswered reads of this coordinator first; ties at random.
         least_outstanding => LeastOutstanding {},

@@ -155,7 +155,10 @@ fn draw_owners(draws: &mut Draws) {
 
 fn draw_reads(draws: &mut Draws, is_register: bool) {
     if !pick(draws, "cluster.reads.ask", json!([[1, null], [5, "needed"], [1, 2]])).is_null() {
-        let latency = json!({ "latency": { "badness": 0.1, "tick": "100us", "every": "50ms", "reset": "5s" } });
+        let mut latency = json!({ "latency": { "badness": 0.1, "tick": "100us", "every": "50ms", "reset": "5s" } });
+        if draws.stream("stores.from_start").chance(0.5) {
+            latency["latency"]["from_start"] = json!(true);
+        }
         pick(draws, "cluster.reads.order", json!([[1, null], [2, "nearest"], [1, "random"], [2, latency]]));
         if draws.stream("stores.outstanding").chance(0.3) {
             let order = draws.choose("stores.counted", &[(1, "least_outstanding"), (1, "two_choices")]);

@@ -36,7 +36,7 @@ impl Requests {
         if !cx.memory.detector.is_quiescent() && !shared.reads_as_dynamo {
             replicas.sort_by_key(|replica| !cx.trusts(replica.node) && !mutant::is(Mutant::SUSPECTS_NOT_ASKED_LAST));
         }
-        if let ReadOrder::Latency { badness, every, reset, tick } = order {
+        if let ReadOrder::Latency { badness, every, reset, tick, .. } = order {
             let rules = scores::Rules {
                 every,
                 reset,

@@ -10,6 +10,7 @@ use crate::node::message::ReadPart;
 use crate::node::request::Requests;
 use crate::node::request::selector::ReplicaRead;
 use crate::node::request::tally::{Replica, Request, Work};
+use crate::protocol::config::ReadOrder;
 use crate::protocol::operation::RequestId;
 use crate::protocol::policy::Load;
 use crate::version::Siblings;
@@ -19,7 +20,9 @@ impl Requests {
     #[inline(never)]
     pub(super) fn measure_sent(&mut self, cx: &Context, id: RequestId, node: NodeId, part: ReadPart) {
         if let Some(scores) = &mut self.scores {
-            scores.sent(cx.now, id, node);
+            let from_start = matches!(cx.shared.config.reads.order, ReadOrder::Latency { from_start: true, .. });
+            let request = if from_start { self.open.get_mut(id) } else { None };
+            scores.sent(cx.now, id, node, request.map_or(Span::ZERO, |request| cx.now.since(request.began_at)));
         }
         if let Some(trips) = &mut self.round_trips {
             trips.sent(cx.now, id, node);

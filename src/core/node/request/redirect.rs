@@ -5,10 +5,8 @@
 use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::node::Context;
-use crate::node::message::ReadPart;
 use crate::node::outputs::RequestHeader;
 use crate::node::request::quorum::{self, Access};
-use crate::node::request::selector::ReplicaRead;
 use crate::node::request::tally::{Replica, ReplyState, Target, Work};
 use crate::node::request::{Requests, profile, replica_message, set_later_timer, target_rules};
 use crate::protocol::operation::RequestId;
@@ -24,12 +22,7 @@ impl Requests {
         id: RequestId,
         view: &View,
     ) {
-        if let Some(selector) = &mut self.selector {
-            // The message does not say which round it answers.
-            for part in [ReadPart::Data, ReadPart::DataAgain] {
-                selector.answered(cx.now, ReplicaRead::new(id, from, part), None);
-            }
-        }
+        self.measure_refusal(cx, id, from);
         let Some(request) = self.open.get_mut(id) else { return };
         let RequestHeader { op, attempt, key, .. } = request.header;
         let access = if matches!(request.work, Work::Get(_)) { Access::Read } else { Access::Write };
@@ -68,6 +61,9 @@ impl Requests {
         request.asked_later.push((new_owner, cx.now));
         set_later_timer(cx, id, request);
         let message = replica_message(id, request, &target, false);
+        if access == Access::Read {
+            self.measure_sent(cx, id, new_owner, part);
+        }
         self.send(cx, new_owner, (op, attempt), message);
     }
 }

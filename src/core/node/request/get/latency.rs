@@ -18,7 +18,7 @@ use crate::version::Siblings;
 impl Requests {
     /// Records that a read was sent to `node`, for each latency tracker that is in use.
     #[inline(never)]
-    pub(super) fn measure_sent(&mut self, cx: &Context, id: RequestId, node: NodeId, part: ReadPart) {
+    pub(in crate::node::request) fn measure_sent(&mut self, cx: &Context, id: RequestId, node: NodeId, part: ReadPart) {
         if let Some(scores) = &mut self.scores {
             let from_start = matches!(cx.shared.config.reads.order, ReadOrder::Latency { from_start: true, .. });
             let request = if from_start { self.open.get_mut(id) } else { None };
@@ -29,6 +29,15 @@ impl Requests {
         }
         if let Some(selector) = &mut self.selector {
             selector.sent(cx.now, ReplicaRead::new(id, node, part));
+        }
+    }
+
+    /// Records that `from` has answered that it no longer owns the key. That is no sample of its latency, but it must
+    /// not count as a timeout either.
+    pub(in crate::node::request) fn measure_refusal(&mut self, cx: &Context, id: RequestId, from: NodeId) {
+        // The message does not say which round it answers.
+        for part in [ReadPart::Data, ReadPart::DataAgain] {
+            self.measure_answer(cx, (from, 0), (id, part), None);
         }
     }
 

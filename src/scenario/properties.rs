@@ -291,10 +291,12 @@ impl<'a> Facts<'a> {
         repair.every.is_some_and(|every| self.settles_in(every) < rounds)
     }
 
-    /// How long connections may stay stalled after the last cut.
+    /// How long connections may stay stalled after the last cut or packet loss.
     fn longest_stall(&self) -> Span {
         let cuts = self.does(|action| matches!(action, Action::Cut(_)), |chaos| chaos.cut != Mechanism::Off);
-        let connections = self.spec.network.connections.as_on().filter(|_| cuts);
+        let links = self.does(|action| matches!(action, Action::Link(_)), |chaos| chaos.link != Mechanism::Off);
+        let loses = links || self.loses_messages();
+        let connections = self.spec.network.connections.as_on().filter(|rules| cuts || loses && rules.recovers_losses);
         connections.map_or(Span::ZERO, |rules| rules.longest_wait(self.spec.duration.unwrap_or(Span::MAX)))
     }
 

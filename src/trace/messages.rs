@@ -121,7 +121,12 @@ impl Trace<'_> {
             MessageFate::Deliver(at) => {
                 fields.push(("arrives_ms", json!(at.as_ms())));
                 let may_be_held = self.holding_cuts > 0 && header.from.as_node().and(header.to.as_node()).is_some();
-                format!("arrives {}{}", instant(at), if may_be_held { " unless the cut stops it" } else { "" })
+                let condition = match (may_be_held, self.names.config.retransmits_lost_packets()) {
+                    (true, _) => " unless the cut stops it",
+                    (false, true) => " unless packet loss delays it",
+                    (false, false) => "",
+                };
+                format!("arrives {}{condition}", instant(at))
             }
             MessageFate::Twice(first, second) => {
                 fields.push(("arrives_ms", json!(first.as_ms())));
@@ -166,7 +171,7 @@ impl Trace<'_> {
         let (word, what) = match end {
             Reception::Taken if has_waited => ("taken", format!("received, {to} resumes")),
             Reception::Taken if was_held => ("taken", format!("received by retransmission, sent {}", instant(sent_at))),
-            Reception::Stopped if was_held => ("stopped", "LOST, held by a cut for too long".to_string()),
+            Reception::Stopped if was_held => ("stopped", "LOST, held by its connection for too long".to_string()),
             Reception::Taken => ("taken", "received".to_string()),
             Reception::Stopped => ("stopped", "LOST, cut in flight".to_string()),
             Reception::ReceiverDown => ("receiver_down", format!("LOST, {to} is down")),

@@ -116,7 +116,7 @@ threats! {
     TimestampsCount = "a Lamport clock may give a later write the smaller timestamp",
     TimestampsRenewed = "a write that is sent or coordinated again gets a later timestamp",
     SiblingsDiscarded = "nodes keep only the newest of two concurrent writes",
-    ConnectionsStall = "after a cut, connections wait for their next retransmission",
+    ConnectionsStall = "after a cut or a loss, connections wait for their next retransmission",
     SharedNodes = "several replicas of a key may be on one node",
     RingsReclaimed = "Riak's claim may lay the whole ring out anew, or leave it uneven",
 }

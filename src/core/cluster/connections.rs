@@ -2,13 +2,13 @@
 //! retransmission after the cut heals, unless the connection has been given up by then.
 //!
 //! Each direction stalls separately, so that a one-way cut stays one-way. Connections of clients follow the rules of
-//! their drivers instead.
+//! their drivers instead. Random loss is handled in `packet_loss`.
 
 use std::collections::BTreeMap;
 
 use crate::kernel::ids::{Endpoint, GroupId, NodeId};
 use crate::kernel::sort;
-use crate::kernel::time::SimTime;
+use crate::kernel::time::{SimTime, Span};
 use crate::network::Connections;
 
 use super::environment::{Environment, Listener};
@@ -21,6 +21,7 @@ pub(super) type Direction = (NodeId, NodeId);
 /// One direction of a connection that a network cut has blocked, with the messages that wait for retransmission.
 struct Stall {
     since: SimTime,
+    round_trip: Span,
     /// The incarnations of sender and receiver when the stall began. A crash of either node closes the connection.
     incarnations: [u32; 2],
     /// The time of the next retransmission. It is `None` once the connection has been given up, after which the cut
@@ -34,7 +35,6 @@ struct Stall {
 pub(super) struct Stalls(BTreeMap<Direction, Stall>);
 
 impl Stalls {
-    #[inline(always)]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -50,10 +50,22 @@ impl Stalls {
 }
 
 impl Environment<'_> {
+    /// Returns whether a message that is due gets past random loss and cuts.
+    #[inline(never)]
+    pub(super) fn passes_connection(&mut self, delivery: &mut Delivery) -> bool {
+        let passes = (!self.losses.is_on() || self.passes_losses(delivery)) && self.passes_cuts(delivery);
+        self.may_hold_messages = self.losses.is_on() || !self.stalls.is_empty();
+        passes
+    }
+
+    /// Returns the messages that wait in connections for a retransmission.
+    pub(super) fn held_messages(&self) -> impl Iterator<Item = &Delivery> {
+        self.stalls.held().chain(self.losses.held())
+    }
+
     /// Returns whether a message gets past the current network cuts and stalled connections. If not, the message is
     /// held for retransmission or dropped.
-    #[inline(never)]
-    pub(super) fn passes_cuts(&mut self, delivery: &mut Delivery) -> bool {
+    fn passes_cuts(&mut self, delivery: &mut Delivery) -> bool {
         let is_cut = self.transport.meets_cut(self.now, delivery.sent_at, &delivery.header);
         let between_nodes = delivery.header.from.as_node().zip(delivery.header.to.as_node());
         if let Some((rules, (from, to))) = self.config.network.connections.zip(between_nodes) {
@@ -62,7 +74,7 @@ impl Environment<'_> {
             // suspicion.
             self.give_up_if_due(rules, (to, from));
             if is_cut && !self.stalls.0.contains_key(&(from, to)) {
-                self.stall(rules, (from, to));
+                self.stall(rules, (from, to), self.transport.round_trip(&delivery.header));
             }
             if let Some(stall) = self.stalls.0.get_mut(&(from, to)).filter(|stall| stall.retransmits_at.is_some()) {
                 stall.held.push(Delivery { message: delivery.message.take(), ..*delivery });
@@ -70,7 +82,7 @@ impl Environment<'_> {
             }
         }
         if is_cut {
-            self.lose_to_cut(delivery);
+            self.lose_in_flight(delivery);
         }
         !is_cut
     }
@@ -90,18 +102,25 @@ impl Environment<'_> {
         let place = |delivery: &Delivery| (delivery.sent_at, delivery.header.number);
         sort::by(&mut held, |one, other| place(one).cmp(&place(other)));
         for mut delivery in held {
-            // A store that drops expired requests measures their age from the time they were sent (Cassandra's
-            // `internode_timeout`).
-            let protocol = &self.shared.config;
-            let timeout =
-                delivery.message.expires_after(protocol).filter(|_| protocol.storage.queue.expires_at_timeout);
-            if timeout.is_some_and(|timeout| self.now.since(delivery.sent_at) > timeout) {
-                self.lose_to_cut(&delivery);
+            if self.has_expired(&delivery) {
+                self.lose_in_flight(&delivery);
             } else {
                 self.arrived += 1;
                 self.deliver_to_node(listener, direction.1, &mut delivery);
             }
         }
+    }
+
+    /// Whether a held request is past its timeout in a store that drops such requests. Their age counts from when they
+    /// were sent (Cassandra's `internode_timeout`), which a node cannot know of a client's request.
+    pub(super) fn has_expired(&self, delivery: &Delivery) -> bool {
+        let protocol = &self.shared.config;
+        protocol.storage.queue.expires_at_timeout
+            && delivery.header.from.as_node().is_some()
+            && delivery
+                .message
+                .expires_after(protocol)
+                .is_some_and(|timeout| self.now.since(delivery.sent_at) > timeout)
     }
 
     /// Reopens the connections that were given up and whose cut has healed, so that the next cut holds their messages
@@ -112,9 +131,10 @@ impl Environment<'_> {
         self.stalls.0 = stalls;
     }
 
-    fn stall(&mut self, rules: Connections, direction: Direction) {
+    fn stall(&mut self, rules: Connections, direction: Direction, round_trip: Span) {
         let stall = Stall {
             since: self.now,
+            round_trip,
             incarnations: self.incarnations(direction),
             retransmits_at: None,
             held: Vec::new(),
@@ -133,31 +153,35 @@ impl Environment<'_> {
 
     fn back_off(&mut self, rules: Connections, direction: Direction) {
         let stall = self.stalls.0.get_mut(&direction).expect("the caller found it");
-        let at = self.now + rules.next_wait(self.now.since(stall.since));
+        let at = self.now + rules.next_wait(self.now.since(stall.since), stall.round_trip);
         stall.retransmits_at = Some(at);
         self.agenda.schedule(at, Event::Retransmit(direction));
     }
 
-    fn give_up_if_due(&mut self, rules: Connections, direction @ (from, to): Direction) {
+    fn give_up_if_due(&mut self, rules: Connections, direction: Direction) {
         let Some(stall) = self.stalls.0.get(&direction).filter(|stall| stall.retransmits_at.is_some()) else { return };
-        let has_closed = |node: NodeId, peer| {
-            self.processes.is_down(node) || rules.give_up_suspects && !self.nodes[node.index()].trusts(peer)
-        };
         let is_due = self.now.since(stall.since) >= rules.give_up_after
             || stall.incarnations != self.incarnations(direction)
-            || has_closed(from, to)
-            || has_closed(to, from);
+            || self.is_closed(rules, direction);
         if !is_due {
             return;
         }
         let mut stall = self.end_stall(direction);
-        std::mem::take(&mut stall.held).iter().for_each(|delivery| self.lose_to_cut(delivery));
+        std::mem::take(&mut stall.held).iter().for_each(|delivery| self.lose_in_flight(delivery));
         if self.is_cut(direction) {
             self.stalls.0.insert(direction, Stall { retransmits_at: None, ..stall });
         }
     }
 
-    fn lose_to_cut(&mut self, delivery: &Delivery) {
+    /// Whether either node has closed their connection, by a crash or because it suspects the other.
+    pub(super) fn is_closed(&self, rules: Connections, (from, to): Direction) -> bool {
+        let has_closed = |node: NodeId, peer| {
+            self.processes.is_down(node) || rules.give_up_suspects && !self.nodes[node.index()].trusts(peer)
+        };
+        has_closed(from, to) || has_closed(to, from)
+    }
+
+    pub(super) fn lose_in_flight(&mut self, delivery: &Delivery) {
         self.transport.network.lose_in_flight(delivery.header.leg);
         if self.interest.messages {
             self.notify_arrived(delivery, Reception::Stopped);

@@ -139,11 +139,12 @@ impl Environment<'_> {
         number
     }
 
-    /// Returns whether a message that is due reaches its destination, and counts it if so. A network cut may drop or
-    /// hold the message instead.
+    /// Returns whether a message that is due reaches its destination, and counts it if so. A network cut may drop the
+    /// message instead, or its connection may hold it.
     #[inline(always)]
     pub fn arrives(&mut self, delivery: &mut Delivery) -> bool {
-        let passes = self.transport.network.has_no_cuts() && self.stalls.is_empty() || self.passes_cuts(delivery);
+        let passes =
+            self.transport.network.has_no_cuts() && !self.may_hold_messages || self.passes_connection(delivery);
         if passes {
             self.arrived += u64::from(delivery.header.from != delivery.header.to);
         }
@@ -270,7 +271,7 @@ impl Environment<'_> {
     /// Returns the number of messages that have arrived and the number still in flight, without messages from an
     /// endpoint to itself. This empties the agenda, so call it only at the end of a run.
     pub fn arrived_and_under_way(&mut self) -> (u64, u64) {
-        let mut under_way = self.stalls.held().count() as u64;
+        let mut under_way = self.held_messages().count() as u64;
         while let Some((_, _, due)) = self.agenda.next() {
             let sent =
                 matches!(&due, Due::Event(Event::Deliver(delivery)) if delivery.header.from != delivery.header.to);

@@ -52,9 +52,8 @@ fn can_end_an_operation(env: &Environment<'_>, faults: &Faults, due: Due<&Event,
         Due::Event(Event::BackgroundTimer { node, timer: BackgroundTimer::Storage(_), .. }) => {
             env.nodes[node.index()].operations_in_storage().filter(|(op, _)| !op.is_background()).any(is_awaited)
         }
-        Due::Event(Event::Retransmit(_)) => env
-            .stalls
-            .held()
+        Due::Event(Event::Retransmit(_) | Event::ResendPacket { .. }) => env
+            .held_messages()
             .any(|held| !held.header.op.is_background() && is_awaited((held.header.op, held.header.attempt))),
         Due::Event(Event::Cpu { node, .. }) => env.backlogs[node.index()]
             .iter()

@@ -15,6 +15,11 @@ pub(super) enum Event {
     Deliver(Delivery),
     /// A connection that a network cut has stalled retransmits its messages.
     Retransmit(super::connections::Direction),
+    /// A connection retransmits a lost packet, or without a `sequence` number its retransmission timer expires.
+    ResendPacket {
+        connection: u64,
+        sequence: Option<u64>,
+    },
     /// A background timer of a node fires. It is ignored if the process has crashed since setting it.
     BackgroundTimer {
         node: NodeId,

@@ -20,6 +20,7 @@ pub mod known_keys;
 pub mod observation;
 mod observers;
 pub mod outcome;
+mod packet_loss;
 pub mod precomputed;
 mod processes;
 mod quiescence;

@@ -148,7 +148,7 @@ impl<'e, 'a> RecoveryScope<'e, 'a> {
     }
 
     fn has_stall(&self) -> bool {
-        self.env.stalls.waiting().any(|(node, peer)| self.covers(node, peer))
+        self.env.stalls.waiting().chain(self.env.losses.stalled()).any(|(node, peer)| self.covers(node, peer))
     }
 
     fn has_hint(&self, until: SimTime) -> bool {

@@ -49,6 +49,7 @@ pub(super) fn is_settled(env: &mut Environment<'_>, initial: &Rc<InitialValues>,
     let tables = nodes.iter().map(|node| (node.id(), node.table()));
     placement.pending.is_empty()
         && env.stalls.is_empty()
+        && env.losses.held().next().is_none()
         && env.views.groups() <= 1
         && (0..env.members as u32).map(NodeId).all(is_at_rest)
         && env.agenda.earliest(is_awaited).is_none()

@@ -146,31 +146,49 @@ pub struct Config {
     pub connections: Option<Connections>,
 }
 
-/// When nodes give up a connection that a cut has stalled. Until then it holds their messages.
+/// How connections retransmit, and when a stalled one is given up. Until then it holds its messages.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Connections {
     /// After it has stalled for so long.
     pub give_up_after: Span,
     /// Whether also as soon as one end suspects the other.
     pub give_up_suspects: bool,
+    /// Whether messages that are lost at random are retransmitted, also those of clients.
+    pub recovers_losses: bool,
+    /// Whether the first retransmission timeout is longer by the round trip, as in Linux.
+    pub adds_round_trip: bool,
 }
 
 impl Connections {
     /// Linux's least and greatest retransmission timeout, `TCP_RTO_MIN` and `TCP_RTO_MAX`.
     const WAITS: [Span; 2] = [Span::from_ms(200), Span::from_secs(120)];
+    /// A longer round trip counts as this one, because the mean of a heavy-tailed delay may be infinite.
+    pub(crate) const ROUND_TRIP_MAX: Span = Span::from_secs(2);
 
     /// The time until a connection that has stalled for so long retransmits, or is given up. Each wait doubles the stall.
-    pub(crate) fn next_wait(self, stalled_for: Span) -> Span {
-        self.longest_wait(stalled_for).min(Span(self.give_up_after.0.saturating_sub(stalled_for.0)))
+    pub(crate) fn next_wait(self, stalled_for: Span, round_trip: Span) -> Span {
+        self.timeout(stalled_for, round_trip).min(Span(self.give_up_after.0.saturating_sub(stalled_for.0)))
     }
 
     /// How long after the heal a connection may still be stalled, if it has been for at most so long.
     pub fn longest_wait(self, stalled_for: Span) -> Span {
-        stalled_for.clamp(Connections::WAITS[0], Connections::WAITS[1]).min(self.give_up_after)
+        // What has waited behind a lost packet follows it a round trip later.
+        let rest = if self.recovers_losses { Connections::ROUND_TRIP_MAX } else { Span::ZERO };
+        self.timeout(stalled_for, Connections::ROUND_TRIP_MAX).min(self.give_up_after) + rest
+    }
+
+    fn timeout(self, stalled_for: Span, round_trip: Span) -> Span {
+        let first = Connections::WAITS[0] + if self.adds_round_trip { round_trip } else { Span::ZERO };
+        stalled_for.clamp(first, Connections::WAITS[1])
     }
 }
 
 impl Config {
+    /// Whether connections retransmit the messages that are lost at random.
+    pub fn recovers_losses(&self) -> bool {
+        self.connections.is_some_and(|rules| rules.recovers_losses)
+    }
+
     /// An upper bound of the delay of a message in nanoseconds, without faults and queues, but for about this chance.
     pub fn delay_exceeded(&self, chance: f64) -> f64 {
         let most = |delay: &Delay| delay.legs.iter().map(|leg| leg.upper_quantile(chance)).fold(0.0, f64::max);

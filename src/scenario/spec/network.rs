@@ -42,12 +42,16 @@ object! {
 }
 
 object! {
-    /// When nodes give up a connection that a cut has stalled, and lose what it holds.
+    /// How connections retransmit, and when a stalled one is given up and loses what it holds.
     spells Connections {
         /// After it has stalled this long. The default is about that of Linux.
         give_up_after: Span = "15min",
         /// Whether also as soon as one end suspects the other.
         give_up_suspects: bool = false,
+        /// Whether messages that are lost at random are retransmitted, also those of clients, so that a loss only costs time.
+        recovers_losses: bool = false,
+        /// Whether the first retransmission timeout is 200 ms plus the mean round trip, as in Linux, instead of 200 ms.
+        adds_round_trip: bool = false,
     }
 }
 

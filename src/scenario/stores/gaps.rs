@@ -1,10 +1,11 @@
 //! What the model lacks of each store. docs/stores.md lists these, and a scenario or a run that reaches one says so.
 
 use super::Store::{self, Cassandra41, Cassandra50, Riak3, ScyllaDb6};
-use crate::cluster::config::RunConfig;
+use crate::cluster::config::{Action as RunAction, Fault, RunConfig};
 use crate::kernel::time::Span;
 use crate::measure::metrics::{FailureReason, MetricOp, Stat};
 use crate::measure::{Measured, Metric, Scope};
+use crate::network::CutSpec;
 use crate::protocol::admin::{Admin, Task};
 use crate::protocol::config::Deletes;
 use crate::protocol::disk::{DiskFate, FailingAccess};
@@ -136,8 +137,14 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         &Store::ALL,
-        Sign::None,
-        "TCP also sends again after random loss, and between clients and nodes; here only after a cut between nodes",
+        Sign::Run(|config, _| config.retransmits_lost_packets()),
+        "TCP sends more slowly after a loss, and a large message is many packets; here neither, so heavy loss or heavy traffic \
+         costs too little time",
+    ),
+    gap(
+        &Store::ALL,
+        Sign::Run(cuts_off_clients),
+        "TCP retransmits what a cut stops between clients and nodes; here it is lost",
     ),
     gap(BOTH, Sign::None, "compaction, garbage collection and disk time by size; `slow` and `pause` come near"),
     gap(BOTH, Sign::None, "TTLs, batches, lightweight transactions, timestamps per cell, a retry at a lower level"),
@@ -201,8 +208,18 @@ fn removes_after_hints(_: &RunConfig, run: &Measured) -> bool {
 }
 
 fn any_disk_error(config: &RunConfig) -> bool {
-    use crate::cluster::config::{Action, Fault};
-    config.steps.iter().any(|step| matches!(step.action, Action::Fault(Fault::DiskError { .. })))
+    config.steps.iter().any(|step| matches!(step.action, RunAction::Fault(Fault::DiskError { .. })))
+}
+
+/// Whether a cut names clients, and requests have timed out.
+fn cuts_off_clients(config: &RunConfig, run: &Measured) -> bool {
+    let names_clients = |cut: &CutSpec| match cut {
+        CutSpec::OneWay { from, to } => !from.groups.is_empty() || !to.groups.is_empty(),
+        CutSpec::Between(sides) => sides.iter().any(|side| !side.groups.is_empty()),
+    };
+    let is_it =
+        |action: &RunAction| matches!(action, RunAction::Fault(Fault::Cut(cuts)) if cuts.iter().any(names_clients));
+    config.steps.iter().any(|step| is_it(&step.action)) && failures(run, MetricOp::Ops, FailureReason::Timeout) > 0.0
 }
 
 /// Whether a crash of this kind ends.

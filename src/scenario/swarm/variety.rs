@@ -122,6 +122,10 @@ fn draw_network(draws: &mut Draws) {
             "network.connections",
             json!(["on", soon, { "give_up_after": "5s", "give_up_suspects": true }]),
         );
+        let linux = json!({ "give_up_after": "3s", "recovers_losses": true, "adds_round_trip": true });
+        if is_on(draws, "network.connections") && draws.stream("variety.recovers_losses").chance(0.4) {
+            put(draws, "network.connections", linux);
+        }
     }
     let both_ways = json!([{ "between": ["n1", "n2"], "delay": "8ms", "duplicate": 0.1, "fifo": true }]);
     let one_way = json!([{ "from": "n2", "to": "n3", "loss": 0.1, "bandwidth": "200kB/s" }]);

@@ -45,6 +45,10 @@ fn fault_of(config: &RunConfig, step: u32) -> Option<&Fault> {
     }
 }
 
+fn loses_packets(config: &RunConfig, step: u32) -> bool {
+    matches!(fault_of(config, step), Some(Fault::Link { degrade, .. }) if degrade.loss > 0.0)
+}
+
 impl FaultLog {
     pub fn new(config: &RunConfig) -> FaultLog {
         FaultLog {
@@ -105,9 +109,8 @@ impl FaultLog {
                 self.active_steps().any(|step| lies_between(at.config, step, header.from, header.to))
             }
             MessageFate::Lost(DropReason::Chance) => {
-                let loses =
-                    |step| matches!(fault_of(at.config, step), Some(Fault::Link { degrade, .. }) if degrade.loss > 0.0);
-                self.is_lossy || self.active_steps().any(loses)
+                !at.config.network.recovers_losses()
+                    && (self.is_lossy || self.active_steps().any(|step| loses_packets(at.config, step)))
             }
         };
         require!(at, FailuresAreExplained, has_cause, "lost a message ({}) without a cause", header.leg.name());
@@ -116,9 +119,12 @@ impl FaultLog {
     pub fn on_arrived(&self, at: &EndpointAt<'_>, header: Header, sent_at: SimTime, end: Reception) {
         let has_cause = match end {
             Reception::Taken | Reception::ReceiverPaused => return,
+            // A connection that recovers losses drops what it holds when it is given up.
+            Reception::Stopped if at.config.network.recovers_losses() && self.is_lossy => true,
             Reception::Stopped => self.faults.iter().rev().any(|fault| {
                 fault.ended_at.is_none_or(|end| stalled_until(at.config, fault.step, end) >= sent_at)
-                    && lies_between(at.config, fault.step, header.from, header.to)
+                    && (lies_between(at.config, fault.step, header.from, header.to)
+                        || at.config.network.recovers_losses() && loses_packets(at.config, fault.step))
             }),
             // The inbox of a paused process is lost as its crash begins.
             Reception::ReceiverDown => {

@@ -280,8 +280,12 @@ impl Judge<'_> {
 
 /// Until when a fault that ends at some time may keep messages back.
 pub(in crate::check) fn stalled_until(config: &RunConfig, step: u32, end: SimTime) -> SimTime {
-    let is_cut = matches!(config.steps[step as usize].action, Action::Fault(Fault::Cut(_)));
-    config.network.connections.filter(|_| is_cut).map_or(end, |rules| end + rules.longest_wait(Span(end.0)))
+    let stalls = match &config.steps[step as usize].action {
+        Action::Fault(Fault::Cut(_)) => true,
+        Action::Fault(Fault::Link { degrade, .. }) => degrade.loss > 0.0 && config.network.recovers_losses(),
+        _ => false,
+    };
+    config.network.connections.filter(|_| stalls).map_or(end, |rules| end + rules.longest_wait(Span(end.0)))
 }
 
 /// Whether a step is a cut that drops messages from `from` to `to`.

@@ -338,6 +338,8 @@ pub struct Patience {
     pub silent_for: Span,
     /// It also does when more requests than this have timed out.
     pub abandoned_max: Option<u32>,
+    /// While so many requests wait for a silent node, further ones go to other replicas.
+    pub in_flight_max: Option<u32>,
 }
 
 impl Driver {

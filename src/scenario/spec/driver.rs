@@ -123,7 +123,7 @@ words! {
         Ideal = "ideal",
         /// The Java driver 4: after 35 s, or when more than 256 requests have timed out.
         Java4 = "java-4",
-        /// The Java driver 3: after 30 s and one more timeout.
+        /// The Java driver 3: after 30 s and one more timeout. Meanwhile at most 1,024 requests wait for the node.
         Java3 = "java-3",
         /// The Python driver: after 75 s.
         Python = "python",
@@ -133,11 +133,11 @@ words! {
 impl DriverKind {
     /// By the defaults of each: a heartbeat follows 30 s of silence, and has a timeout of its own.
     pub(crate) fn patience(self, timeout: Option<Span>) -> Patience {
-        let after = |seconds, more| Patience { silent_for: Span::from_secs(seconds) + more, abandoned_max: None };
+        let after = |seconds, more| Patience { silent_for: Span::from_secs(seconds) + more, ..Patience::default() };
         match self {
             DriverKind::Ideal => Patience::default(),
             DriverKind::Java4 => Patience { abandoned_max: Some(256), ..after(35, Span::ZERO) },
-            DriverKind::Java3 => after(30, timeout.unwrap_or(Span::ZERO)),
+            DriverKind::Java3 => Patience { in_flight_max: Some(1_024), ..after(30, timeout.unwrap_or(Span::ZERO)) },
             // Its thread looks every 30 s, so the heartbeat comes after 30 to 60 s. It has 30 s.
             DriverKind::Python => after(75, Span::ZERO),
         }

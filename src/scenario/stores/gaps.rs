@@ -85,6 +85,12 @@ const GAPS: &[Gap] = &[
         "drivers retry some reads that time out at their coordinator; here they do not",
     ),
     gap(
+        BOTH,
+        Sign::Run(fills_connections),
+        "a Java driver has at most 1,024 requests in flight to a node, and version 3 queues 256 more for up to 5 s; here only \
+         `java-3` has that limit, for a silent replica and without the queue",
+    ),
+    gap(
         SCYLLADB,
         Sign::Scenario(|spec| {
             Demands::of(spec, &NameTable::of(spec)).reads.iter().any(|read| read.has(Of::EachRegion))
@@ -200,6 +206,16 @@ fn reads_time_out_at_coordinators(config: &RunConfig, run: &Measured) -> bool {
         coordinator.is_some_and(|coordinator| group.timeout.is_none_or(|own| own > coordinator))
     });
     outwaits_coordinator && failures(run, MetricOp::Get, FailureReason::Timeout) > 0.0
+}
+
+/// Whether a driver may have reached its limit of requests in flight: at a silent node, or on average by Little's law.
+fn fills_connections(config: &RunConfig, run: &Measured) -> bool {
+    const IN_FLIGHT_MAX: f64 = 1_024.0;
+    let has_limit = config.groups.iter().any(|group| group.driver.patience.in_flight_max.is_some());
+    let latency_s = number(run, Metric::Latency(MetricOp::Ops, Stat::Mean)) / 1e3;
+    let connections = (config.node_names.len() * config.groups.len()).max(1) as f64;
+    has_limit && failures(run, MetricOp::Ops, FailureReason::Timeout) >= IN_FLIGHT_MAX
+        || number(run, Metric::Rate(MetricOp::Ops)) * latency_s > IN_FLIGHT_MAX * connections
 }
 
 fn removes_after_hints(_: &RunConfig, run: &Measured) -> bool {

@@ -351,7 +351,11 @@ impl<'a> Facts<'a> {
             LevelsMiss => !self.intersects && self.has_levels(),
             NotFoundEarly => cluster.reads.not_found != NotFound::Counts,
             AcksWithoutCopy => self.demands.writes.iter().any(|write| write.has(Scope::HintsToo)),
-            Cleanups => self.moves() && any_action(self.spec, |action| matches!(action, Action::Cleanup(_))),
+            Cleanups => {
+                let joins = self.does(|action| matches!(action, Action::Join(_)), |chaos| chaos.join != Mechanism::Off);
+                self.moves() && any_action(self.spec, |action| matches!(action, Action::Cleanup(_)))
+                    || cluster.transfer.cleanup_before_leave && joins && self.leaves()
+            }
             CopiesChange => any_action(self.spec, |action| matches!(action, Action::Replicate(_))),
             StrandedCopies => {
                 let bans = cluster.membership.replaced_nodes == ReplacedNodes::Banned;

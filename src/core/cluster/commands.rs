@@ -1,4 +1,5 @@
-//! The rules by which a store refuses a command to join, leave or replace a node (`membership.commands`).
+//! The rules by which a store refuses a command to join, leave or replace a node (`membership.commands`), and
+//! what it does before it carries one out.
 
 use std::collections::BTreeSet;
 
@@ -80,6 +81,21 @@ impl Script {
             (Admin::Leave(node), Commands::Checked) => {
                 let gains = placement.step.as_ref().is_some_and(|step| step.gainers.contains(&node));
                 gains.then(|| "that node is receiving ranges".into())
+            }
+        }
+    }
+
+    /// Runs a cleanup on all members before a leave, if the store does. The leave may give ranges back to the nodes that
+    /// lost them by a join, whose old copies would resurrect deleted values.
+    pub fn clean_up_before(&mut self, env: &mut Environment<'_>, command: Admin) {
+        if env.config.node.transfer.cleanup_before_leave
+            && matches!(command, Admin::Leave(node) if env.serving[node.index()])
+            && self.commands.values().any(|earlier| matches!(earlier, (Admin::Join(_), true)))
+        {
+            for node in (0..env.members as u32).map(NodeId) {
+                if env.serving[node.index()] && env.processes.is_up(node) {
+                    env.dispatch(self, node, Input::Cleanup);
+                }
             }
         }
     }

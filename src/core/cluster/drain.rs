@@ -68,6 +68,7 @@ fn can_end_an_operation(env: &Environment<'_>, faults: &Faults, due: Due<&Event,
             | Event::Repair(_)
             | Event::RecoveryPoll(_)
             | Event::StreamPoll
+            | Event::CheckSources
             | Event::LoadEnds
             | Event::Measure(_),
         ) => false,

@@ -58,6 +58,8 @@ pub(super) enum Event {
     RecoveryPoll(u32),
     /// Recomputes how much disk and network throughput range streaming takes from each node.
     StreamPoll,
+    /// A joining node begins to stream, which fails if one of its sources is down.
+    CheckSources,
     /// Clients stop before `duration`, since the cluster has recovered.
     LoadEnds,
     Measure(Measure),

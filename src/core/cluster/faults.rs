@@ -73,6 +73,7 @@ impl Faults {
         self.begun[number as usize].counters = nodes.map(|&node| (node, counter(env, fault, node))).collect();
         self.begun[number as usize].client_counter = Some(counter_of_clients(env, fault));
         env.on_connections_changed(script);
+        script.check_sources(env);
         if matches!(fault, Fault::Wipe { .. }) {
             self.end(env, script, number);
         } else if let Some(lasts) = lasts {

@@ -11,6 +11,7 @@ mod delivery;
 mod drain;
 mod environment;
 mod event;
+mod failed_joins;
 mod faults;
 mod incomplete_changes;
 mod inspect;

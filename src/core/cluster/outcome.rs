@@ -53,7 +53,8 @@ pub struct MoveResult {
     pub step: u32,
     /// When the membership change was announced.
     pub from: SimTime,
-    /// When all data had reached its new replicas, or the change was cancelled; `None` if the run ended first.
+    /// When all data had reached its new replicas, or the change was cancelled; `None` if the change failed or the
+    /// run ended first.
     pub to: Option<SimTime>,
     /// The number of key replicas that had to move to another node.
     pub had_to_move: u64,

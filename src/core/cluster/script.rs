@@ -280,6 +280,7 @@ impl Script {
             return;
         }
         self.windows.open_all(env, |span| span == WindowSpan::Step(number));
+        self.clean_up_before(env, command);
         super::streams::watch(env);
         let change = env.shared.changes.len();
         self.changes.insert(change, self.moves.len());
@@ -293,8 +294,7 @@ impl Script {
             self.commands.remove(&change);
             self.moves.pop();
             self.notices.push(format!("{step}: the command changes nothing in the membership view of {node}"));
-            self.windows.close_all(env, |span| span == WindowSpan::Step(number));
-            self.step_over(env, number);
+            self.end_command(env, number);
         } else {
             env.views.announced(env.now);
         }
@@ -302,7 +302,11 @@ impl Script {
 
     fn end_move(&mut self, env: &mut Environment<'_>, place: usize) {
         self.moves[place].to = Some(env.now);
-        let step = self.moves[place].step;
+        self.end_command(env, self.moves[place].step);
+    }
+
+    /// Ends the step of a membership command, and its window.
+    pub fn end_command(&mut self, env: &mut Environment<'_>, step: u32) {
         self.windows.close_all(env, |span| span == WindowSpan::Step(step));
         self.step_over(env, step);
     }
@@ -401,6 +405,7 @@ impl Listener for Script {
     /// Ends the steps of membership changes that were cancelled, which the node knows but has neither pending nor in
     /// force. This happens if a leave withdraws an incomplete join, or if no member would be left.
     fn on_view_changed(&mut self, env: &mut Environment<'_>, node: NodeId) {
+        self.watch_sources(env, node);
         let (view, log) = (env.nodes[node.index()].view(), &env.shared.changes);
         let known = self.changes.keys().filter(|&&change| view.contains(change) && !log.get(change).moves_nothing);
         for change in known.copied().collect::<Vec<u32>>() {

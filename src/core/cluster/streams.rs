@@ -26,7 +26,7 @@ pub(super) fn watch(env: &mut Environment<'_>) {
 pub(super) fn poll(env: &mut Environment<'_>, goes_on: bool) {
     let (bulk, bandwidth) = (env.config.bulk.expect("only bulk data is watched"), env.config.network.bandwidth);
     let receivers = |node: usize| match goes_on && env.processes.is_up(NodeId(node as u32)) {
-        true => env.nodes[node].streams_to().collect(),
+        true => env.nodes[node].transfers().receivers().collect(),
         false => Vec::new(),
     };
     let receivers: Vec<Vec<NodeId>> = (0..env.members).map(receivers).collect();

@@ -32,6 +32,8 @@ pub const TRANSFER: Transfer = Transfer {
     sources: Sources::One,
     wait: Span::ZERO,
     give_up_after: None,
+    source_crash_fails_join: false,
+    cleanup_before_leave: false,
 };
 
 /// A configuration with Dynamo's defaults and `n` replicas, but without periodic tasks.

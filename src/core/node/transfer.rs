@@ -89,6 +89,26 @@ impl Transfers {
         self.source.receivers()
     }
 
+    /// When streaming begins or began for the latest membership step.
+    pub fn streams_at(&self) -> Option<SimTime> {
+        self.awaited.map(|(_, at)| at)
+    }
+
+    /// The nodes from which this node, `me`, still needs ranges for `step`: the confirmed source of each range, or else
+    /// the nodes that lose it. There are none before streaming is due.
+    pub fn awaited_sources(&self, now: SimTime, me: NodeId, step: &Step) -> Vec<NodeId> {
+        if self.awaited.is_none_or(|(ends, at)| ends != (step.from, step.to) || now < at) {
+            return Vec::new();
+        }
+        let gained = step.moves.iter().filter(|moved| moved.gainers.contains(&me));
+        let sources = gained.flat_map(|moved| match self.receiver.incoming.get(&moved.segment) {
+            Some(incoming) if incoming.has_arrived => &[][..],
+            Some(incoming) if incoming.source.is_some() => incoming.source.as_slice(),
+            _ => &moved.losers[..],
+        });
+        sources.copied().collect()
+    }
+
     /// Checks whether a new ring has come into force, and if so starts handing over the data that this node no longer
     /// owns. Returns whether the ring is new, since owners may then have left.
     pub fn check_ring(&mut self, cx: &mut Context, placement: &Placement) -> bool {

@@ -665,6 +665,10 @@ pub struct Transfer {
     /// A joining node that is suspected and has been silent for this long is sent no more writes. `None` means no
     /// limit.
     pub give_up_after: Option<Span>,
+    /// Whether a join fails if a node crashes from which it still needs a range, instead of turning to another replica.
+    pub source_crash_fails_join: bool,
+    /// Whether all running members clean up before a leave, if a node has joined (ScyllaDB).
+    pub cleanup_before_leave: bool,
 }
 
 /// When the lifetime of a tombstone begins.

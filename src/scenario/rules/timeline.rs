@@ -150,6 +150,7 @@ fn node_states(rules: &mut Rules<'_>) {
     }
     sort::by_key(&mut order, |(at, _)| *at);
     let mut leaves: Vec<usize> = Vec::new();
+    let joins_may_fail = joins_may_fail(spec);
     for (at, number) in order {
         for state in &mut node_states {
             if matches!(state.down, Some((_, Some(until))) if until <= at) {
@@ -185,7 +186,8 @@ fn node_states(rules: &mut Rules<'_>) {
                 }
             }
             Action::Join(admin) => {
-                membership(rules, &format!("{path}.join.node"), &admin.node, true, number, &mut node_states)
+                membership(rules, &format!("{path}.join.node"), &admin.node, true, number, &mut node_states);
+                name_table.node(&admin.node).into_iter().for_each(|node| node_states[node].uncertain |= joins_may_fail);
             }
             Action::Leave(admin) => {
                 membership(rules, &format!("{path}.leave.node"), &admin.node, false, number, &mut node_states);
@@ -199,6 +201,12 @@ fn node_states(rules: &mut Rules<'_>) {
             _ => {}
         }
     }
+}
+
+/// Whether a crash may fail a join, so that a script has reason to repeat it.
+fn joins_may_fail(spec: &Spec) -> bool {
+    let crashes = spec.script.iter().any(|step| matches!(step.action, Action::Crash(_)));
+    spec.cluster.transfer.source_crash_fails_join && (crashes || spec.chaos.is_some() || spec.failures.is_some())
 }
 
 /// The nodes that a step may change.

@@ -339,6 +339,10 @@ object! {
         wait: Span = "0s",
         /// A joining node that is suspected and has been silent this long gets no more writes, and does not raise W.
         give_up_after: Option<Span> as OrNever = "never",
+        /// Whether a join fails if a node crashes from which it still needs a range, instead of turning to another replica.
+        source_crash_fails_join: bool = false,
+        /// Whether all running members run a `cleanup` before a leave, if a node has joined.
+        cleanup_before_leave: bool = false,
     }
 }
 

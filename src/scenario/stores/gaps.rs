@@ -1,5 +1,7 @@
 //! What the model lacks of each store. docs/stores.md lists these, and a scenario or a run that reaches one says so.
 
+use std::collections::BTreeSet;
+
 use super::Store::{self, Cassandra41, Cassandra50, Riak3, ScyllaDb6};
 use crate::cluster::config::{Action as RunAction, Fault, RunConfig};
 use crate::kernel::time::Span;
@@ -7,13 +9,13 @@ use crate::measure::metrics::{FailureReason, MetricOp, Stat};
 use crate::measure::{Measured, Metric, Scope};
 use crate::network::CutSpec;
 use crate::protocol::admin::{Admin, Task};
-use crate::protocol::config::Deletes;
+use crate::protocol::config::{Deletes, Joins};
 use crate::protocol::disk::{DiskFate, FailingAccess};
 use crate::protocol::level::Scope as Of;
 use crate::scenario::decode::Decode;
 use crate::scenario::levels::Demands;
-use crate::scenario::name_table::{NameTable, any_action};
-use crate::scenario::spec::{Action, PutContext, Spec, Versioning};
+use crate::scenario::name_table::{NameTable, NodeInfo, any_action};
+use crate::scenario::spec::{Action, PutContext, Ring, Spec, TokenChoice, Versioning};
 use crate::workload::config::ContextRule;
 
 /// How it shows that a gap is reached.
@@ -62,6 +64,28 @@ const GAPS: &[Gap] = &[
         CASSANDRA,
         Sign::Scenario(restarts_without_disk),
         "a member that has lost its disk does not start again and must be replaced; here it restarts empty and serves",
+    ),
+    gap(
+        CASSANDRA,
+        Sign::Scenario(seed_joins),
+        "a seed joins without data; here it streams, unless `transfer.joins` is `empty`",
+    ),
+    gap(
+        CASSANDRA,
+        Sign::Scenario(allocates_in_two_racks),
+        "tokens for three copies cannot be allocated in two racks, so a new node does not start; here it joins",
+    ),
+    gap(
+        BOTH,
+        Sign::Run(|config, run| crashed_during_move(config, run, |_, is_complete| is_complete)),
+        "a membership change fails if either end of one of its streams crashes; here only a join does, by a crash of its source",
+    ),
+    gap(
+        CASSANDRA,
+        Sign::Run(|config, run| {
+            crashed_during_move(config, run, |command, is_complete| matches!(command, Admin::Join(_)) && !is_complete)
+        }),
+        "a node whose join fails stays a pending replica until it is resumed or stopped; here it withdraws",
     ),
     gap(
         BOTH,
@@ -221,6 +245,45 @@ fn fills_connections(config: &RunConfig, run: &Measured) -> bool {
 fn removes_after_hints(_: &RunConfig, run: &Measured) -> bool {
     let removes = |change: &Admin| !matches!(change, Admin::Join(_));
     run.end().changes.iter().any(removes) && run.stats(&Scope::default()).hints_created > 0
+}
+
+/// Whether a crash began during a membership change that `is_it` selects, by its command and by whether it has ended.
+fn crashed_during_move(config: &RunConfig, run: &Measured, is_it: fn(Admin, bool) -> bool) -> bool {
+    let action = |step: u32| &config.steps[step as usize].action;
+    let crashes =
+        || run.end().faults.iter().filter(|it| matches!(action(it.step), RunAction::Fault(Fault::Crash { .. })));
+    run.end().moves.iter().any(|moved| {
+        matches!(action(moved.step), RunAction::Admin { command, .. } if is_it(*command, moved.to.is_some()))
+            && crashes().any(|crash| moved.from < crash.from && moved.to.is_none_or(|to| crash.from < to))
+    })
+}
+
+/// The nodes that the script or chaos may join.
+fn joiners<'a>(spec: &'a Spec, name_table: &'a NameTable) -> impl Iterator<Item = &'a NodeInfo> {
+    let are_drawn = spec.chaos.as_ref().is_some_and(|chaos| chaos.join.as_on().is_some());
+    let scripted = spec.script.iter().filter_map(|step| match &step.action {
+        Action::Join(join) => Some(&name_table.nodes[name_table.node(&join.node)?]),
+        _ => None,
+    });
+    scripted.chain(name_table.nodes.iter().filter(move |node| are_drawn && !node.member))
+}
+
+/// Source: `StorageService.shouldBootstrap`.
+fn seed_joins(spec: &Spec) -> bool {
+    let is_seed = |node: &NodeInfo| spec.cluster.membership.seeds.iter().flatten().any(|seed| seed.0 == node.name);
+    spec.cluster.transfer.joins == Joins::WithData && joiners(spec, &NameTable::of(spec)).any(is_seed)
+}
+
+/// Source: `TokenAllocation.createStrategy`, which lets the first node of a new rack pass.
+fn allocates_in_two_racks(spec: &Spec) -> bool {
+    let name_table = NameTable::of(spec);
+    let is_refused = |joiner: &NodeInfo| {
+        let members = name_table.nodes.iter().filter(|node| node.member && node.region == joiner.region);
+        let racks: BTreeSet<&String> = members.map(|node| &node.rack).collect();
+        let has_tokens = matches!(&spec.cluster.ring, Ring::Tokens(tokens) if tokens.get(&joiner.name).is_some());
+        racks.len() == 2 && racks.contains(&joiner.rack) && !has_tokens
+    };
+    spec.cluster.placement.tokens == TokenChoice::Allocated && joiners(spec, &name_table).any(is_refused)
 }
 
 fn any_disk_error(config: &RunConfig) -> bool {

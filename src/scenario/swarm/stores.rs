@@ -230,6 +230,8 @@ fn draw_operation(draws: &mut Draws) {
         ("cluster.transfer.sources", json!(["all"])),
         ("cluster.transfer.wait", json!(["2s"])),
         ("cluster.transfer.give_up_after", json!(["2s"])),
+        ("cluster.transfer.source_crash_fails_join", json!([true])),
+        ("cluster.transfer.cleanup_before_leave", json!([true])),
         ("cluster.storage.workers_per", json!(["partition"])),
         (
             "clients.users.routing",

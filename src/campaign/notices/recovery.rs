@@ -21,8 +21,8 @@ pub(crate) fn outlasting_the_load(config: &RunConfig, measured: &Measured) -> Op
     let is_meant_to_end =
         |fault: &&FaultResult| fault.to.is_some() || config.steps[fault.step as usize].lasts.is_some();
     let not_over = faults().filter(is_meant_to_end).find(|fault| is_on(fault.to)).map(|fault| fault.step);
-    let moving =
-        || end.moves.iter().find(|change| change.from < load_ends && is_on(change.to)).map(|change| change.step);
+    let moves = || end.moves.iter().filter(|change| !end.failed_joins.contains(&change.step));
+    let moving = || moves().find(|change| change.from < load_ends && is_on(change.to)).map(|change| change.step);
     let hinted = || {
         // Hints may be for a node that stays down, or for one that was only slow long after the fault.
         let (last, over) =
@@ -54,6 +54,6 @@ pub(crate) fn is_cut_short(config: &RunConfig, measured: &Measured, fault: &Faul
         return false;
     };
     let awaits_flush = matches!(storage.flush, Flush::Every(period) if end.ended_at.since(over) <= period);
-    let is_moving = end.moves.iter().any(|change| change.to.is_none());
+    let is_moving = end.moves.iter().any(|change| change.to.is_none() && !end.failed_joins.contains(&change.step));
     over >= end.ended_at || end.hints_pending > 0 || config.has_anti_entropy() || awaits_flush || is_moving
 }

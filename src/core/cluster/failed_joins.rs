@@ -6,6 +6,7 @@
 use crate::kernel::ids::NodeId;
 use crate::node::outputs::Input;
 use crate::protocol::admin::Admin;
+use crate::protocol::config::Commands;
 
 use super::environment::Environment;
 use super::event::Event;
@@ -46,6 +47,7 @@ impl Script {
             self.notice(env.config, step, &why);
             env.dispatch(self, joiner, Input::Admin(Admin::Leave(joiner)));
             // The move gets no end time, or the failure would be measured as a quick join.
+            self.failed_joins.push(step);
             self.end_command(env, step);
         }
     }
@@ -54,6 +56,8 @@ impl Script {
 fn crashed_source(env: &mut Environment<'_>, change: u32, joiner: NodeId) -> Option<NodeId> {
     let placement = env.placement_of(joiner);
     let step = placement.step.as_ref().filter(|step| step.changes == [change] && env.processes.is_up(joiner))?;
-    let sources = env.nodes[joiner.index()].transfers().awaited_sources(env.now, joiner, step);
+    // A forced join takes a range from any live replica, like Cassandra's with `consistent.rangemovement=false`.
+    let is_strict = env.config.node.membership.commands != Commands::Forced;
+    let sources = env.nodes[joiner.index()].transfers().awaited_sources(env.now, joiner, step, is_strict);
     sources.into_iter().find(|node| env.processes.is_down(*node) && !placement.leaving.contains(node))
 }

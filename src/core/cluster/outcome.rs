@@ -96,6 +96,8 @@ pub struct RunEnd {
     /// The results of the faults, in the order in which the faults began.
     pub faults: Vec<FaultResult>,
     pub moves: Vec<MoveResult>,
+    /// The steps whose joins have failed. Their moves have no end, although nothing moves any more.
+    pub failed_joins: Vec<u32>,
     /// The recoveries from faults and membership changes, in the order in which the recoveries began.
     pub recoveries: Vec<RecoveryResult>,
     /// The final statistics of each node, indexed by node.

@@ -52,6 +52,8 @@ pub(super) struct Script {
     coordinators: Map<OpId, NodeId>,
     pub results: Vec<StepResult>,
     pub moves: Vec<MoveResult>,
+    /// The steps whose joins have failed.
+    pub failed_joins: Vec<u32>,
     /// The nodes that have received or given up a range in any completed membership change.
     affected: BTreeSet<NodeId>,
     /// Maps the number of each membership change in progress to its index in `moves`.
@@ -89,6 +91,7 @@ impl Script {
             coordinators: Map::default(),
             results: Vec::new(),
             moves: Vec::new(),
+            failed_joins: Vec::new(),
             affected: BTreeSet::new(),
             changes: BTreeMap::new(),
             commands: BTreeMap::new(),

@@ -94,9 +94,9 @@ impl Transfers {
         self.awaited.map(|(_, at)| at)
     }
 
-    /// The nodes from which this node, `me`, still needs ranges for `step`: the confirmed source of each range, or else
-    /// the nodes that lose it. There are none before streaming is due.
-    pub fn awaited_sources(&self, now: SimTime, me: NodeId, step: &Step) -> Vec<NodeId> {
+    /// The nodes from which this node, `me`, still needs ranges for `step`: the confirmed source of each range, or else,
+    /// if `is_strict`, the nodes that lose it. There are none before streaming is due.
+    pub fn awaited_sources(&self, now: SimTime, me: NodeId, step: &Step, is_strict: bool) -> Vec<NodeId> {
         if self.awaited.is_none_or(|(ends, at)| ends != (step.from, step.to) || now < at) {
             return Vec::new();
         }
@@ -104,7 +104,8 @@ impl Transfers {
         let sources = gained.flat_map(|moved| match self.receiver.incoming.get(&moved.segment) {
             Some(incoming) if incoming.has_arrived => &[][..],
             Some(incoming) if incoming.source.is_some() => incoming.source.as_slice(),
-            _ => &moved.losers[..],
+            _ if is_strict => &moved.losers[..],
+            _ => &[],
         });
         sources.copied().collect()
     }

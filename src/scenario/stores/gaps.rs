@@ -1,4 +1,4 @@
-//! What the model lacks of each store. docs/stores.md lists these, and a scenario or a run that reaches one says so.
+//! What the model lacks of each store. docs/reference/gaps.md lists these, and a scenario or a run that reaches one says so.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use crate::measure::metrics::{FailureReason, MetricOp, Stat};
 use crate::measure::{Measured, Metric, Scope};
 use crate::network::CutSpec;
 use crate::protocol::admin::{Admin, Task};
-use crate::protocol::config::{Deletes, Joins};
+use crate::protocol::config::{Deletes, Hedge, Joins, ReadOrder};
 use crate::protocol::disk::{DiskFate, FailingAccess};
 use crate::protocol::level::Scope as Of;
 use crate::scenario::decode::Decode;
@@ -77,14 +77,12 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         BOTH,
-        Sign::Run(|config, run| crashed_during_move(config, run, |_, is_complete| is_complete)),
+        Sign::Run(move_outlives_crash),
         "a membership change fails if either end of one of its streams crashes; here only a join does, by a crash of its source",
     ),
     gap(
         CASSANDRA,
-        Sign::Run(|config, run| {
-            crashed_during_move(config, run, |command, is_complete| matches!(command, Admin::Join(_)) && !is_complete)
-        }),
+        Sign::Run(|_, run| !run.end().failed_joins.is_empty()),
         "a node whose join fails stays a pending replica until it is resumed or stopped; here it withdraws",
     ),
     gap(
@@ -107,6 +105,29 @@ const GAPS: &[Gap] = &[
         BOTH,
         Sign::Run(reads_time_out_at_coordinators),
         "drivers retry some reads that time out at their coordinator; here they do not",
+    ),
+    gap(
+        CASSANDRA,
+        Sign::Run(occupies_all_threads),
+        "a node coordinates 128 requests at a time, and others wait up to 12 s before their timeout starts; here there is no \
+         limit, so slow requests delay no others, and overload causes timeouts much sooner",
+    ),
+    gap(
+        CASSANDRA,
+        Sign::Run(|config, run| {
+            matches!(config.node.reads.hedge, Hedge::Percentile(_)) && number(run, Metric::StorageUtilization) >= 0.75
+        }),
+        "with storage 80 % busy, speculative retries raised the P99 above 1 s in both real runs; here in half of the seeds, so \
+         run many",
+    ),
+    gap(
+        CASSANDRA,
+        Sign::Scenario(|spec| {
+            matches!(spec.cluster.reads.order, ReadOrder::Latency { .. })
+                && any_action(spec, |action| matches!(action, Action::Slow(_)))
+        }),
+        "coordinators stay with a replica that turns slow more often than here, so the P99 of its first 30 s is about a quarter \
+         too low",
     ),
     gap(
         BOTH,
@@ -168,8 +189,8 @@ const GAPS: &[Gap] = &[
     gap(
         &Store::ALL,
         Sign::Run(|config, _| config.retransmits_lost_packets()),
-        "TCP sends more slowly after a loss, and a large message is many packets; here neither, so heavy loss or heavy traffic \
-         costs too little time",
+        "TCP sends more slowly after a loss, and a large message is many packets; here neither, so the tail is too low: \
+         at 1 % loss, a real P99 was up to 2.6 times as high",
     ),
     gap(
         &Store::ALL,
@@ -184,7 +205,7 @@ const GAPS: &[Gap] = &[
         Sign::None,
         "speculation in the second round of a read and in its repair; hint replay that blocks requests",
     ),
-    gap(CASSANDRA, Sign::None, "the deadline of 12 s from a request's arrival, and the limit of two hint targets"),
+    gap(CASSANDRA, Sign::None, "the limit of two hint targets"),
     gap(
         CASSANDRA,
         Sign::None,
@@ -212,7 +233,7 @@ const WORDS: [(&[&str], &str); 6] = [
 /// Why an unknown field or value is refused, if it is a word of a store.
 pub(in crate::scenario) fn not_modelled(word: &str) -> Option<String> {
     let (_, what) = WORDS.iter().find(|(words, _)| words.iter().any(|known| known.eq_ignore_ascii_case(word)))?;
-    Some(format!("{what} not modelled (got {word:?}); docs/stores.md lists what else is not"))
+    Some(format!("{what} not modelled (got {word:?}); docs/reference/gaps.md lists what else is not"))
 }
 
 fn number(run: &Measured, metric: Metric) -> f64 {
@@ -232,6 +253,13 @@ fn reads_time_out_at_coordinators(config: &RunConfig, run: &Measured) -> bool {
     outwaits_coordinator && failures(run, MetricOp::Get, FailureReason::Timeout) > 0.0
 }
 
+/// Whether coordinators may have more requests in flight than `native_transport_max_threads`, by Little's law. The P90
+/// stands for the mean latency of the run's worst part.
+fn occupies_all_threads(config: &RunConfig, run: &Measured) -> bool {
+    let latency_s = number(run, Metric::Latency(MetricOp::Ops, Stat::P90)) / 1e3;
+    number(run, Metric::Rate(MetricOp::Ops)) * latency_s > 128.0 * config.node_names.len() as f64
+}
+
 /// Whether a driver may have reached its limit of requests in flight: at a silent node, or on average by Little's law.
 fn fills_connections(config: &RunConfig, run: &Measured) -> bool {
     const IN_FLIGHT_MAX: f64 = 1_024.0;
@@ -247,15 +275,13 @@ fn removes_after_hints(_: &RunConfig, run: &Measured) -> bool {
     run.end().changes.iter().any(removes) && run.stats(&Scope::default()).hints_created > 0
 }
 
-/// Whether a crash began during a membership change that `is_it` selects, by its command and by whether it has ended.
-fn crashed_during_move(config: &RunConfig, run: &Measured, is_it: fn(Admin, bool) -> bool) -> bool {
-    let action = |step: u32| &config.steps[step as usize].action;
-    let crashes =
-        || run.end().faults.iter().filter(|it| matches!(action(it.step), RunAction::Fault(Fault::Crash { .. })));
-    run.end().moves.iter().any(|moved| {
-        matches!(action(moved.step), RunAction::Admin { command, .. } if is_it(*command, moved.to.is_some()))
-            && crashes().any(|crash| moved.from < crash.from && moved.to.is_none_or(|to| crash.from < to))
-    })
+/// Whether a crash began during a membership change that did not fail.
+fn move_outlives_crash(config: &RunConfig, run: &Measured) -> bool {
+    let end = run.end();
+    let is_crash = |step: u32| matches!(config.steps[step as usize].action, RunAction::Fault(Fault::Crash { .. }));
+    let crashes = || end.faults.iter().filter(|fault| is_crash(fault.step));
+    let mut moves = end.moves.iter().filter(|moved| !end.failed_joins.contains(&moved.step));
+    moves.any(|moved| crashes().any(|crash| moved.from < crash.from && moved.to.is_none_or(|to| crash.from < to)))
 }
 
 /// The nodes that the script or chaos may join.
@@ -371,7 +397,7 @@ impl Store {
         store.map_or_else(Vec::new, |store| store.notices(is_reached))
     }
 
-    /// The table of docs/stores.md.
+    /// The table of docs/reference/gaps.md.
     pub fn table_of_gaps() -> String {
         let row = |gap: &Gap| {
             let names = [(Cassandra41, "Cassandra"), (ScyllaDb6, "ScyllaDB"), (Riak3, "Riak")];

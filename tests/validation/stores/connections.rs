@@ -59,3 +59,69 @@ fn cassandra_drops_a_held_write_that_is_past_its_timeout() {
         |lasts| story(with(one_region(), "cluster.hints", "off"), &[cut("1s", lasts), put("A", 2)]).stats("C").writes;
     assert_eq!((writes("1s"), writes("3s")), (1, 0));
 }
+
+/// Linux stalled for 19.8 and 39.5 s. Here the tries come after 280 ms times a power of two.
+#[test]
+fn the_first_timeout_can_include_the_round_trip() {
+    let far = with(quiet(json!({ "adds_round_trip": true })), "network.within_region", "40ms");
+    let write = |lasts| story(far.clone(), &[cut("1s", lasts), put("A", 3)]).last();
+    assert_eq!([write("15s"), write("20s")], [("ok", 64 * 280 + 80), ("ok", 128 * 280 + 80)]);
+}
+
+fn recovering() -> Json {
+    quiet(json!({ "recovers_losses": true, "give_up_after": "5s" }))
+}
+
+fn total_loss(lasts: &str) -> Json {
+    json!({ "at": "1s", "for": lasts, "link": { "from": "A", "to": "C", "loss": 1 } })
+}
+
+#[test]
+fn a_loss_on_an_idle_connection_waits_for_the_retransmission_timeout() {
+    let write = |lasts| story(recovering(), &[total_loss(lasts), put("A", 3)]).last();
+    assert_eq!(["10ms", "1s", "6s"].map(write), [("ok", 202), ("ok", 1_602), TIMED_OUT]);
+    assert_eq!(story(quiet(json!("on")), &[total_loss("10ms"), put("A", 3)]).last(), TIMED_OUT);
+}
+
+#[test]
+fn a_later_message_reveals_a_loss_and_waits_behind_it() {
+    let latencies = |lasts, at: &str| {
+        let later = with(with(put("A", 3), "at", at), "client", "bob");
+        let steps = story(recovering(), &[total_loss(lasts), put("A", 3), later]).end.steps;
+        steps.iter().filter_map(|step| Some(step.latency?.0 / 1_000_000)).collect::<Vec<_>>()
+    };
+    // The second write arrives at 1,051 ms, the retransmission a round trip later, and both acknowledgements at 1,054 ms.
+    assert_eq!(latencies("10ms", "1050ms"), [54, 4]);
+    // After a timeout nothing new is sent until a retransmission gets through, which is at 2,601 ms.
+    assert_eq!(latencies("1s", "2100ms"), [1_602, 504]);
+}
+
+#[test]
+fn a_lost_packet_survives_a_cut_but_no_crash() {
+    let write = |fault| story(recovering(), &[total_loss("10ms"), put("A", 3), fault]).last();
+    assert_eq!(write(cut("1100ms", "200ms")), ("ok", 402));
+    assert_eq!(write(json!({ "at": "1100ms", "for": "10ms", "crash": { "nodes": "C" } })), TIMED_OUT);
+}
+
+/// Of the requests, 1 - 0.9² = 19 % lose a packet, and 2.8 % lose more than one.
+#[test]
+fn a_loss_costs_clients_a_timeout_unless_they_share_a_busy_connection() {
+    let p90 = |failures_known: &str, arrival: Json| {
+        let scenario = json!({ "version": 1, "duration": "60s",
+            "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 } },
+            "network": { "client": "1ms", "loss": 0.1, "connections": { "recovers_losses": true } },
+            "clients": [{ "name": "app", "count": 1, "arrival": arrival, "mix": { "get": 1 }, "timeout": "never",
+                "failures_known": failures_known }] });
+        let run = Scenario::from_text(&scenario.to_string()).unwrap().run().unwrap();
+        assert_eq!(run.metric("ops.success").unwrap(), 1.0);
+        run.metric("ops.latency.p90").unwrap()
+    };
+    let busy = || json!({ "open": { "rate": "50/s", "spacing": "even" } });
+    // On the shared connection the next request follows after 20 ms, and the retransmission 2 ms after that.
+    for (failures_known, arrival, ms) in
+        [("at_once", busy(), 202.0), ("by_effects", json!("closed"), 202.0), ("by_effects", busy(), 24.0)]
+    {
+        let got = p90(failures_known, arrival);
+        assert!((got / ms - 1.0).abs() < 0.01, "{failures_known}: {got}, not {ms}");
+    }
+}

@@ -71,3 +71,17 @@ fn a_driver_avoids_a_paused_node_after_a_timeout() {
     let story = story(app(100, "one"), &[json!({ "at": "0s", "pause": { "nodes": "E1" } })]);
     assert_eq!(count(&story, "E1"), 1);
 }
+
+/// The driver keeps the node for 42 s, in which its 1,024 places are filled four times. The real driver 3.11.5 failed
+/// 3,541 requests at this rate, and 4,096 at 3,000 a second.
+#[test]
+fn the_java_driver_3_limits_the_requests_that_wait_for_a_silent_node() {
+    let scenario = json!({ "version": 1, "store": "scylladb-6", "duration": "46s", "cluster": { "nodes": 3 },
+        "clients": [{ "name": "app", "arrival": { "open": { "rate": "1200/s" } }, "mix": { "get": 1 } }],
+        "script": [{ "at": "0s", "crash": { "nodes": "n2", "silent": true } }] });
+    for scenario in [scenario.clone(), with(scenario, "sample", 16)] {
+        let run = Scenario::from_text(&scenario.to_string()).unwrap().run().unwrap();
+        assert_eq!(run.metric("ops.failures.timeout").unwrap(), 4.0 * 1_024.0);
+        assert!(run.notices().iter().any(|notice| notice.contains("1,024 requests in flight")));
+    }
+}

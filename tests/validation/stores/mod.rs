@@ -6,6 +6,7 @@ mod defaults;
 mod drivers;
 mod garage;
 mod hints;
+mod joins;
 mod levels;
 mod operated;
 mod operations;
@@ -155,7 +156,7 @@ const UNAVAILABLE: (&str, u64) = ("too_few_replicas", 0);
 #[ignore = "slow"]
 fn reports_of_users_come_out_as_in_their_stores() {
     let files = json_files("tests/data/field/stores");
-    assert_eq!(files.len(), 25);
+    assert_eq!(files.len(), 28);
     let fails = |file| {
         let sweep = Scenario::load(file).unwrap().sweep().unwrap();
         (sweep.status() != Status::Passed).then(|| format!("{}: {:#?}", sweep.name(), sweep.expectations()))

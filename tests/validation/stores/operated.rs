@@ -80,11 +80,11 @@ fn the_stores_own_tests_agree_or_are_listed_gaps() {
 
 #[test]
 fn the_manual_has_the_table_of_gaps() {
-    let page = read("docs/stores.md");
+    let page = read("docs/reference/gaps.md");
     let (before, rest) = page.split_once("<!-- gaps -->\n").unwrap();
     let after = &rest[rest.find("<!-- end -->").unwrap()..];
     let page = format!("{before}<!-- gaps -->\n{}{after}", Store::table_of_gaps());
-    assert_golden("docs/stores.md", &page, "UPDATE_GOLDEN=1 cargo test stores::operated -- --include-ignored");
+    assert_golden("docs/reference/gaps.md", &page, "UPDATE_GOLDEN=1 cargo test stores::operated -- --include-ignored");
 }
 
 #[test]
@@ -98,6 +98,23 @@ fn a_gap_is_named_only_for_its_store_and_where_it_is_reached() {
     assert_eq!(notices(json!("scylladb-6"), "quorum"), 0);
     assert_eq!(notices(json!("cassandra-5.0"), "each_quorum"), 0);
     assert_eq!(notices(Json::Null, "each_quorum"), 0);
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_experiment_that_differs_from_the_real_cassandra_says_so() {
+    let gaps = ["128 requests at a time", "80 % busy", "replica that turns slow", "after a loss"];
+    for (name, reached) in [
+        ("queue-50", &gaps[..0]),
+        ("queue-80", &gaps[1..2]),
+        ("queue-110", &gaps[..2]),
+        ("slow", &gaps[2..3]),
+        ("loss", &gaps[3..]),
+    ] {
+        let run = open(&read_json(format!("tests/data/cassandra/scenarios/{name}.json"))).run().unwrap();
+        let is_named = |gap: &&str| run.notices().iter().any(|notice| notice.contains(gap));
+        assert!(reached.iter().all(is_named) && (!reached.is_empty() || !gaps.iter().any(is_named)), "{name}");
+    }
 }
 
 #[test]

@@ -137,3 +137,27 @@ fn a_spare_is_asked_after_the_peer_timeout_and_has_its_own() {
     let hedged = with(scenario, "cluster.reads.hedge", "90ms");
     assert_eq!(story(hedged, &[silent("A"), silent("B"), get("X", "one")]).last(), ("ok", 192));
 }
+
+/// A answers in 20 ms. B answers in 2 ms, but as a speculative retry after 15 ms, and 20 is less than twice 17.
+#[test]
+fn cassandra_stays_with_a_slow_replica_while_the_other_only_answers_retries() {
+    let slow = json!({ "at": "0s", "slow": { "nodes": "A", "network": 10 } });
+    let steps = [down(&["C"]), slow, get("X", "one"), with(get("X", "one"), "at", "2s")];
+    let scenario = with(one_region(), "cluster.reads.hedge", "15ms");
+    assert_eq!(story(scenario.clone(), &steps).last(), ("ok", 17));
+    assert_eq!(story(with(scenario, "cluster.reads.order.latency.from_start", false), &steps).last(), ("ok", 2));
+}
+
+/// B has given K up to D, which X does not know. B is still the first replica of L.
+#[test]
+fn a_former_owner_that_refuses_a_read_is_not_scored_as_timed_out() {
+    let scenario = json!({ "version": 1,
+        "cluster": { "nodes": ["A", "B", "C", "X", { "name": "D", "member": false }],
+            "ring": { "tokens": { "D": ["50deg"], "A": ["100deg"], "B": ["200deg"], "C": ["300deg"], "X": ["350deg"] } },
+            "replication": { "n": 2 }, "reads": { "ask": "needed", "order": "latency" }, "read_repair": "off",
+            "membership": { "gossip_every": "never" }, "transfer": { "joins": "empty" } },
+        "keys": { "K": { "at": "10deg", "value": "k" }, "L": { "at": "150deg", "value": "l" } } });
+    let join = json!({ "at": "0s", "join": { "node": "D", "via": "B" } });
+    let later = with(with(get("X", 1), "get.key", "L"), "at", "10s");
+    assert_eq!(story(scenario, &[join, get("X", 2), later]).receivers(Leg::ReadRequest), ["A", "B", "D", "B"]);
+}

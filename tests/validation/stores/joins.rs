@@ -1,0 +1,72 @@
+//! Joins that fail or are refused in the real stores, and the cleanup before a leave.
+
+use super::*;
+use crate::common::read_json;
+
+fn field(name: &str) -> Json {
+    read_json(format!("tests/data/field/stores/{name}.json"))
+}
+
+fn has_notice(scenario: &Json, words: &str) -> bool {
+    let run = Scenario::from_text(&scenario.to_string()).unwrap().run().unwrap();
+    run.notices().iter().any(|notice| notice.contains(words))
+}
+
+fn join(at: &str) -> Json {
+    json!({ "at": at, "join": { "node": "n5" } })
+}
+
+fn fault(kind: &str, at: &str, lasts: &str) -> Json {
+    json!({ "at": at, "for": lasts, kind: { "nodes": "n2" } })
+}
+
+/// Which joins are completed. The first is at 1 s, and streams for over a minute: in Cassandra from 31 s on.
+fn completed(store: Json, steps: &[Json]) -> Vec<bool> {
+    let scenario = with(field("source-dies-during-a-join"), "store", store);
+    story(scenario, &[&[join("1s")], steps].concat()).end.moves.iter().map(|moved| moved.to.is_some()).collect()
+}
+
+#[test]
+fn a_join_whose_source_crashes_fails_until_it_is_repeated() {
+    for store in ["cassandra-4.1", "scylladb-6"] {
+        assert_eq!(completed(json!(store), &[fault("crash", "45s", "1s"), join("90s")]), [false, true], "{store}");
+    }
+    assert_eq!(completed(Json::Null, &[fault("crash", "45s", "1s")]), [true]);
+}
+
+#[test]
+fn a_join_fails_only_if_a_source_is_down_when_it_is_needed() {
+    for (kind, at, lasts, is_completed) in
+        [("crash", "5s", "5s", true), ("crash", "5s", "60s", false), ("pause", "45s", "10s", true)]
+    {
+        assert_eq!(completed(json!("cassandra-4.1"), &[fault(kind, at, lasts)]), [is_completed], "{kind} {at} {lasts}");
+    }
+}
+
+#[test]
+fn a_crash_during_a_leave_gets_a_notice() {
+    let steps = [json!({ "at": "1s", "leave": { "node": "n4" } }), fault("crash", "45s", "1s")];
+    let scenario = with(field("source-dies-during-a-join"), "cluster.transfer.throttle", "20kB/s");
+    assert!(has_notice(&with(scenario, "script", steps), "either end of one of its streams"));
+}
+
+#[test]
+fn a_deleted_value_returns_after_a_leave_in_cassandra_but_not_in_scylladb() {
+    let values = |store: &str| {
+        let scenario = with(field("scylla-cleans-before-a-leave"), "store", store);
+        let mut steps = scenario["script"].as_array().unwrap().clone();
+        steps[3]["expect"] = Json::Null;
+        story(scenario, &steps).read().len()
+    };
+    assert_eq!(["cassandra-4.1", "scylladb-6"].map(values), [1, 0]);
+}
+
+#[test]
+fn a_seed_that_joins_and_a_join_in_two_racks_get_notices() {
+    let scenario = json!({ "version": 1, "store": "cassandra-4.1", "cluster": { "nodes": 4, "spares": 1 }, "script": [join("1s")] });
+    let seeds = |seeds: [&str; 2]| with(scenario.clone(), "cluster.membership.seeds", seeds);
+    assert_eq!([["n1", "n5"], ["n1", "n2"]].map(|it| has_notice(&seeds(it), "a seed joins")), [true, false]);
+    let racks = |count: u32| with(scenario.clone(), "cluster.racks", count);
+    assert_eq!([1, 2, 3].map(|count| has_notice(&racks(count), "in two racks")), [false, true, false]);
+    assert!(!has_notice(&with(racks(2), "cluster.placement.tokens", "random"), "in two racks"));
+}

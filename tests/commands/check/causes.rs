@@ -5,9 +5,10 @@ use serde_json::json;
 use super::harms::{harm, printed_json};
 use crate::common::folder;
 
-/// Only `reports` can read stale data: 1 + 2 is not greater than N = 3, and 2 + 2 is.
+/// Only `reports` can read stale data: 1 + 2 is not greater than N = 3, and 2 + 2 is. Lost messages make it frequent.
 const LEVELS: &str = r#"{ "version": 1, "store": "cassandra-4.1", "duration": "6s",
   "cluster": { "nodes": 4, "replication": { "r": "quorum", "w": "quorum" }, "storage": { "flush": "before_ack" } },
+  "network": { "connections": { "recovers_losses": false } },
   "clients": [
     { "name": "app", "count": 2, "arrival": { "open": { "rate": "40/s" } }, "keys": { "uniform": { "count": 10 } }, "mix": { "get": 1, "put": 1 } },
     { "name": "reports", "r": "one", "arrival": { "open": { "rate": "20/s" } }, "keys": { "uniform": { "count": 10 } }, "mix": { "get": 1 } } ],
@@ -15,6 +16,7 @@ const LEVELS: &str = r#"{ "version": 1, "store": "cassandra-4.1", "duration": "6
 
 /// Riak discards a tombstone after 3 s, and a copy that has missed the delete then brings the old value back.
 const RIAK: &str = r#"{ "version": 1, "store": "riak-3", "duration": "90s",
+  "network": { "connections": { "recovers_losses": false, "adds_round_trip": false } },
   "cluster": { "nodes": 5, "spares": 1, "replication": { "r": "quorum", "w": [2, { "count": 1, "of": "owners" }] },
     "storage": { "read": { "lognormal": { "median": "1ms", "p99": "15ms" } }, "write": { "lognormal": { "median": "2ms", "p99": "30ms" } } } },
   "clients": [ { "name": "sessions", "count": 6, "arrival": { "closed": { "think": "150ms" } }, "keys": { "zipf": { "count": 150 } },

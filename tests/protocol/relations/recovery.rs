@@ -19,6 +19,8 @@ fn long_after_its_faults_a_run_serves_as_one_without_them() {
         if scenario["store"] == "riak-3" {
             scenario["cluster"]["hints"] = json!({ "deliver": { "idle": "20s" } });
         }
+        // A failed join is meant to stay failed.
+        scenario["cluster"]["transfer"]["source_crash_fails_join"] = json!(false);
         // An exchange would find writes in flight, and its keys would delay requests.
         scenario["cluster"]["anti_entropy"] = json!("off");
         push(&mut scenario["script"], json!({ "at": "200s", "repair": { "nodes": "all" } }));

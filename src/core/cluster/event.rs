@@ -15,6 +15,11 @@ pub(super) enum Event {
     Deliver(Delivery),
     /// A connection that a network cut has stalled retransmits its messages.
     Retransmit(super::connections::Direction),
+    /// A connection retransmits a lost packet, or without a `sequence` number its retransmission timer expires.
+    ResendPacket {
+        connection: u64,
+        sequence: Option<u64>,
+    },
     /// A background timer of a node fires. It is ignored if the process has crashed since setting it.
     BackgroundTimer {
         node: NodeId,
@@ -53,6 +58,8 @@ pub(super) enum Event {
     RecoveryPoll(u32),
     /// Recomputes how much disk and network throughput range streaming takes from each node.
     StreamPoll,
+    /// A joining node begins to stream, which fails if one of its sources is down.
+    CheckSources,
     /// Clients stop before `duration`, since the cluster has recovered.
     LoadEnds,
     Measure(Measure),

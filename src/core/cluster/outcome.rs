@@ -53,7 +53,8 @@ pub struct MoveResult {
     pub step: u32,
     /// When the membership change was announced.
     pub from: SimTime,
-    /// When all data had reached its new replicas, or the change was cancelled; `None` if the run ended first.
+    /// When all data had reached its new replicas, or the change was cancelled; `None` if the change failed or the
+    /// run ended first.
     pub to: Option<SimTime>,
     /// The number of key replicas that had to move to another node.
     pub had_to_move: u64,
@@ -95,6 +96,8 @@ pub struct RunEnd {
     /// The results of the faults, in the order in which the faults began.
     pub faults: Vec<FaultResult>,
     pub moves: Vec<MoveResult>,
+    /// The steps whose joins have failed. Their moves have no end, although nothing moves any more.
+    pub failed_joins: Vec<u32>,
     /// The recoveries from faults and membership changes, in the order in which the recoveries began.
     pub recoveries: Vec<RecoveryResult>,
     /// The final statistics of each node, indexed by node.

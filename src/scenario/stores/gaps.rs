@@ -1,18 +1,21 @@
-//! What the model lacks of each store. docs/stores.md lists these, and a scenario or a run that reaches one says so.
+//! What the model lacks of each store. docs/reference/gaps.md lists these, and a scenario or a run that reaches one says so.
+
+use std::collections::BTreeSet;
 
 use super::Store::{self, Cassandra41, Cassandra50, Riak3, ScyllaDb6};
-use crate::cluster::config::RunConfig;
+use crate::cluster::config::{Action as RunAction, Fault, RunConfig};
 use crate::kernel::time::Span;
 use crate::measure::metrics::{FailureReason, MetricOp, Stat};
 use crate::measure::{Measured, Metric, Scope};
+use crate::network::CutSpec;
 use crate::protocol::admin::{Admin, Task};
-use crate::protocol::config::Deletes;
+use crate::protocol::config::{Deletes, Hedge, Joins, ReadOrder};
 use crate::protocol::disk::{DiskFate, FailingAccess};
 use crate::protocol::level::Scope as Of;
 use crate::scenario::decode::Decode;
 use crate::scenario::levels::Demands;
-use crate::scenario::name_table::{NameTable, any_action};
-use crate::scenario::spec::{Action, PutContext, Spec, Versioning};
+use crate::scenario::name_table::{NameTable, NodeInfo, any_action};
+use crate::scenario::spec::{Action, PutContext, Ring, Spec, TokenChoice, Versioning};
 use crate::workload::config::ContextRule;
 
 /// How it shows that a gap is reached.
@@ -63,6 +66,26 @@ const GAPS: &[Gap] = &[
         "a member that has lost its disk does not start again and must be replaced; here it restarts empty and serves",
     ),
     gap(
+        CASSANDRA,
+        Sign::Scenario(seed_joins),
+        "a seed joins without data; here it streams, unless `transfer.joins` is `empty`",
+    ),
+    gap(
+        CASSANDRA,
+        Sign::Scenario(allocates_in_two_racks),
+        "tokens for three copies cannot be allocated in two racks, so a new node does not start; here it joins",
+    ),
+    gap(
+        BOTH,
+        Sign::Run(move_outlives_crash),
+        "a membership change fails if either end of one of its streams crashes; here only a join does, by a crash of its source",
+    ),
+    gap(
+        CASSANDRA,
+        Sign::Run(|_, run| !run.end().failed_joins.is_empty()),
+        "a node whose join fails stays a pending replica until it is resumed or stopped; here it withdraws",
+    ),
+    gap(
         BOTH,
         Sign::Scenario(repairs_after_tombstones_expire),
         "an expired tombstone is streamed until it is compacted, so a repair may still delete what it covers; here it is gone \
@@ -82,6 +105,35 @@ const GAPS: &[Gap] = &[
         BOTH,
         Sign::Run(reads_time_out_at_coordinators),
         "drivers retry some reads that time out at their coordinator; here they do not",
+    ),
+    gap(
+        CASSANDRA,
+        Sign::Run(occupies_all_threads),
+        "a node coordinates 128 requests at a time, and others wait up to 12 s before their timeout starts; here there is no \
+         limit, so slow requests delay no others, and overload causes timeouts much sooner",
+    ),
+    gap(
+        CASSANDRA,
+        Sign::Run(|config, run| {
+            matches!(config.node.reads.hedge, Hedge::Percentile(_)) && number(run, Metric::StorageUtilization) >= 0.75
+        }),
+        "with storage 80 % busy, speculative retries raised the P99 above 1 s in both real runs; here in half of the seeds, so \
+         run many",
+    ),
+    gap(
+        CASSANDRA,
+        Sign::Scenario(|spec| {
+            matches!(spec.cluster.reads.order, ReadOrder::Latency { .. })
+                && any_action(spec, |action| matches!(action, Action::Slow(_)))
+        }),
+        "coordinators stay with a replica that turns slow more often than here, so the P99 of its first 30 s is about a quarter \
+         too low",
+    ),
+    gap(
+        BOTH,
+        Sign::Run(fills_connections),
+        "a Java driver has at most 1,024 requests in flight to a node, and version 3 queues 256 more for up to 5 s; here only \
+         `java-3` has that limit, for a silent replica and without the queue",
     ),
     gap(
         SCYLLADB,
@@ -136,8 +188,14 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         &Store::ALL,
-        Sign::None,
-        "TCP also sends again after random loss, and between clients and nodes; here only after a cut between nodes",
+        Sign::Run(|config, _| config.retransmits_lost_packets()),
+        "TCP sends more slowly after a loss, and a large message is many packets; here neither, so the tail is too low: \
+         at 1 % loss, a real P99 was up to 2.6 times as high",
+    ),
+    gap(
+        &Store::ALL,
+        Sign::Run(cuts_off_clients),
+        "TCP retransmits what a cut stops between clients and nodes; here it is lost",
     ),
     gap(BOTH, Sign::None, "compaction, garbage collection and disk time by size; `slow` and `pause` come near"),
     gap(BOTH, Sign::None, "TTLs, batches, lightweight transactions, timestamps per cell, a retry at a lower level"),
@@ -147,7 +205,7 @@ const GAPS: &[Gap] = &[
         Sign::None,
         "speculation in the second round of a read and in its repair; hint replay that blocks requests",
     ),
-    gap(CASSANDRA, Sign::None, "the deadline of 12 s from a request's arrival, and the limit of two hint targets"),
+    gap(CASSANDRA, Sign::None, "the limit of two hint targets"),
     gap(
         CASSANDRA,
         Sign::None,
@@ -175,7 +233,7 @@ const WORDS: [(&[&str], &str); 6] = [
 /// Why an unknown field or value is refused, if it is a word of a store.
 pub(in crate::scenario) fn not_modelled(word: &str) -> Option<String> {
     let (_, what) = WORDS.iter().find(|(words, _)| words.iter().any(|known| known.eq_ignore_ascii_case(word)))?;
-    Some(format!("{what} not modelled (got {word:?}); docs/stores.md lists what else is not"))
+    Some(format!("{what} not modelled (got {word:?}); docs/reference/gaps.md lists what else is not"))
 }
 
 fn number(run: &Measured, metric: Metric) -> f64 {
@@ -195,14 +253,78 @@ fn reads_time_out_at_coordinators(config: &RunConfig, run: &Measured) -> bool {
     outwaits_coordinator && failures(run, MetricOp::Get, FailureReason::Timeout) > 0.0
 }
 
+/// Whether coordinators may have more requests in flight than `native_transport_max_threads`, by Little's law. The P90
+/// stands for the mean latency of the run's worst part.
+fn occupies_all_threads(config: &RunConfig, run: &Measured) -> bool {
+    let latency_s = number(run, Metric::Latency(MetricOp::Ops, Stat::P90)) / 1e3;
+    number(run, Metric::Rate(MetricOp::Ops)) * latency_s > 128.0 * config.node_names.len() as f64
+}
+
+/// Whether a driver may have reached its limit of requests in flight: at a silent node, or on average by Little's law.
+fn fills_connections(config: &RunConfig, run: &Measured) -> bool {
+    const IN_FLIGHT_MAX: f64 = 1_024.0;
+    let has_limit = config.groups.iter().any(|group| group.driver.patience.in_flight_max.is_some());
+    let latency_s = number(run, Metric::Latency(MetricOp::Ops, Stat::Mean)) / 1e3;
+    let connections = (config.node_names.len() * config.groups.len()).max(1) as f64;
+    has_limit && failures(run, MetricOp::Ops, FailureReason::Timeout) >= IN_FLIGHT_MAX
+        || number(run, Metric::Rate(MetricOp::Ops)) * latency_s > IN_FLIGHT_MAX * connections
+}
+
 fn removes_after_hints(_: &RunConfig, run: &Measured) -> bool {
     let removes = |change: &Admin| !matches!(change, Admin::Join(_));
     run.end().changes.iter().any(removes) && run.stats(&Scope::default()).hints_created > 0
 }
 
+/// Whether a crash began during a membership change that did not fail.
+fn move_outlives_crash(config: &RunConfig, run: &Measured) -> bool {
+    let end = run.end();
+    let is_crash = |step: u32| matches!(config.steps[step as usize].action, RunAction::Fault(Fault::Crash { .. }));
+    let crashes = || end.faults.iter().filter(|fault| is_crash(fault.step));
+    let mut moves = end.moves.iter().filter(|moved| !end.failed_joins.contains(&moved.step));
+    moves.any(|moved| crashes().any(|crash| moved.from < crash.from && moved.to.is_none_or(|to| crash.from < to)))
+}
+
+/// The nodes that the script or chaos may join.
+fn joiners<'a>(spec: &'a Spec, name_table: &'a NameTable) -> impl Iterator<Item = &'a NodeInfo> {
+    let are_drawn = spec.chaos.as_ref().is_some_and(|chaos| chaos.join.as_on().is_some());
+    let scripted = spec.script.iter().filter_map(|step| match &step.action {
+        Action::Join(join) => Some(&name_table.nodes[name_table.node(&join.node)?]),
+        _ => None,
+    });
+    scripted.chain(name_table.nodes.iter().filter(move |node| are_drawn && !node.member))
+}
+
+/// Source: `StorageService.shouldBootstrap`.
+fn seed_joins(spec: &Spec) -> bool {
+    let is_seed = |node: &NodeInfo| spec.cluster.membership.seeds.iter().flatten().any(|seed| seed.0 == node.name);
+    spec.cluster.transfer.joins == Joins::WithData && joiners(spec, &NameTable::of(spec)).any(is_seed)
+}
+
+/// Source: `TokenAllocation.createStrategy`, which lets the first node of a new rack pass.
+fn allocates_in_two_racks(spec: &Spec) -> bool {
+    let name_table = NameTable::of(spec);
+    let is_refused = |joiner: &NodeInfo| {
+        let members = name_table.nodes.iter().filter(|node| node.member && node.region == joiner.region);
+        let racks: BTreeSet<&String> = members.map(|node| &node.rack).collect();
+        let has_tokens = matches!(&spec.cluster.ring, Ring::Tokens(tokens) if tokens.get(&joiner.name).is_some());
+        racks.len() == 2 && racks.contains(&joiner.rack) && !has_tokens
+    };
+    spec.cluster.placement.tokens == TokenChoice::Allocated && joiners(spec, &name_table).any(is_refused)
+}
+
 fn any_disk_error(config: &RunConfig) -> bool {
-    use crate::cluster::config::{Action, Fault};
-    config.steps.iter().any(|step| matches!(step.action, Action::Fault(Fault::DiskError { .. })))
+    config.steps.iter().any(|step| matches!(step.action, RunAction::Fault(Fault::DiskError { .. })))
+}
+
+/// Whether a cut names clients, and requests have timed out.
+fn cuts_off_clients(config: &RunConfig, run: &Measured) -> bool {
+    let names_clients = |cut: &CutSpec| match cut {
+        CutSpec::OneWay { from, to } => !from.groups.is_empty() || !to.groups.is_empty(),
+        CutSpec::Between(sides) => sides.iter().any(|side| !side.groups.is_empty()),
+    };
+    let is_it =
+        |action: &RunAction| matches!(action, RunAction::Fault(Fault::Cut(cuts)) if cuts.iter().any(names_clients));
+    config.steps.iter().any(|step| is_it(&step.action)) && failures(run, MetricOp::Ops, FailureReason::Timeout) > 0.0
 }
 
 /// Whether a crash of this kind ends.
@@ -275,7 +397,7 @@ impl Store {
         store.map_or_else(Vec::new, |store| store.notices(is_reached))
     }
 
-    /// The table of docs/stores.md.
+    /// The table of docs/reference/gaps.md.
     pub fn table_of_gaps() -> String {
         let row = |gap: &Gap| {
             let names = [(Cassandra41, "Cassandra"), (ScyllaDb6, "ScyllaDB"), (Riak3, "Riak")];

@@ -10,6 +10,7 @@ use crate::node::message::ReadPart;
 use crate::node::request::Requests;
 use crate::node::request::selector::ReplicaRead;
 use crate::node::request::tally::{Replica, Request, Work};
+use crate::protocol::config::ReadOrder;
 use crate::protocol::operation::RequestId;
 use crate::protocol::policy::Load;
 use crate::version::Siblings;
@@ -17,15 +18,26 @@ use crate::version::Siblings;
 impl Requests {
     /// Records that a read was sent to `node`, for each latency tracker that is in use.
     #[inline(never)]
-    pub(super) fn measure_sent(&mut self, cx: &Context, id: RequestId, node: NodeId, part: ReadPart) {
+    pub(in crate::node::request) fn measure_sent(&mut self, cx: &Context, id: RequestId, node: NodeId, part: ReadPart) {
         if let Some(scores) = &mut self.scores {
-            scores.sent(cx.now, id, node);
+            let from_start = matches!(cx.shared.config.reads.order, ReadOrder::Latency { from_start: true, .. });
+            let request = if from_start { self.open.get_mut(id) } else { None };
+            scores.sent(cx.now, id, node, request.map_or(Span::ZERO, |request| cx.now.since(request.began_at)));
         }
         if let Some(trips) = &mut self.round_trips {
             trips.sent(cx.now, id, node);
         }
         if let Some(selector) = &mut self.selector {
             selector.sent(cx.now, ReplicaRead::new(id, node, part));
+        }
+    }
+
+    /// Records that `from` has answered that it no longer owns the key. That is no sample of its latency, but it must
+    /// not count as a timeout either.
+    pub(in crate::node::request) fn measure_refusal(&mut self, cx: &Context, id: RequestId, from: NodeId) {
+        // The message does not say which round it answers.
+        for part in [ReadPart::Data, ReadPart::DataAgain] {
+            self.measure_answer(cx, (from, 0), (id, part), None);
         }
     }
 

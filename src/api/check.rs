@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use super::check_plan::{Distribute, SeedWork};
 use super::host::Abort;
 use super::{Error, Listing, Progress, Scenario, Status};
 use crate::campaign::Checks;
@@ -67,6 +68,10 @@ impl Scenario {
 
     /// Searches for seeds that violate a property, like [`check`](Scenario::check), with options.
     pub fn check_with(&self, options: &CheckOptions) -> Result<Check, Error> {
+        self.check_by(options, &mut |work| self.host.for_each(work.seeds, work.judge, work.take))
+    }
+
+    pub(super) fn check_by(&self, options: &CheckOptions, distribute: &mut Distribute<'_>) -> Result<Check, Error> {
         self.refuse_a_choice()?;
         let additions = if options.as_is { Additions::Expectation } else { Additions::Chaos };
         let swarm = Swarm::read(self.source(), &self.set, additions)?;
@@ -80,7 +85,8 @@ impl Scenario {
         let simulate = |config: &RunConfig, setting, wanted: &Checks| {
             host.simulate(config, setting, wanted, !is_built_in, None).map_err(why)
         };
-        let seeds = self.judge_seeds(&check, &simulate, additions, options.fail_fast.unwrap_or(u64::MAX).max(1))?;
+        let seeds =
+            self.judge_seeds(&check, &simulate, additions, options.fail_fast.unwrap_or(u64::MAX).max(1), distribute)?;
         let command =
             |seed| self.source.policies().command(&command::check_of_seed(self.argument(), additions, &self.set, seed));
         let mut harms = seeds.survey.as_ref().map_or_else(Vec::new, |survey| survey.harms(&command));
@@ -114,6 +120,7 @@ impl Scenario {
         simulate: &Simulator<'_>,
         additions: Additions,
         failing_max: u64,
+        distribute: &mut Distribute<'_>,
     ) -> Result<check::Seeds, Error> {
         let (host, (first, last)) = (&*self.host, check.campaign.seeds);
         let (all, total) = (Vec::from_iter(first..=last), last - first + 1);
@@ -124,7 +131,7 @@ impl Scenario {
             |seed: &u64| host.guarded(|| check.seen(*seed, simulate)).unwrap_or_else(|abort| failed(*seed, abort));
         let (mut seeds, mut early) = (check::Seeds::default(), BTreeMap::new());
         // `Err(None)` ends the work without an error.
-        let ended = host.for_each(&all, judge, |at, runs| {
+        let take = &mut |at: usize, runs: Result<Vec<SeedResult>, String>| {
             early.insert(at as u64, runs);
             while let Some(runs) = early.remove(&seeds.count()) {
                 if host.is_stopped() {
@@ -139,7 +146,8 @@ impl Scenario {
                 }
             }
             Ok(())
-        });
+        };
+        let ended = distribute(SeedWork { campaign: &check.campaign, seeds: &all, judge: &judge, take });
         ended.err().flatten().map_or(Ok(seeds), Err)
     }
 

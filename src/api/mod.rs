@@ -2,6 +2,7 @@
 //! it.
 
 mod check;
+mod check_plan;
 mod choose;
 mod compare;
 #[cfg(feature = "cli")]
@@ -69,6 +70,7 @@ pub use crate::trace::Kind as EventKind;
 #[cfg(feature = "cli")]
 pub(crate) use crate::view::ci::{junit_of_error, markdown_of_error};
 pub use check::{Check, CheckOptions, FailingRun};
+pub use check_plan::CheckPlan;
 pub use compare::CompareOptions;
 pub use drills::Drills;
 #[cfg(feature = "cli")]

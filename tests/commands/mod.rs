@@ -2,6 +2,7 @@
 
 mod advice;
 mod check;
+mod check_plan;
 mod choose;
 mod command_line;
 mod compare;

@@ -193,3 +193,6 @@ fn faulty_for<'a>(faults: impl Iterator<Item = &'a FaultResult>, until: SimTime)
     }
     total
 }
+
+super::wire::wire!(TriedFaults { runs, occurred, downs, by_shift, load_ms, faulty_ms });
+super::wire::wire!(Shift { group, start, stop });

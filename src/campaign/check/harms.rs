@@ -292,3 +292,8 @@ fn may_still_repair(Run { spec, result, .. }: &Run<'_>) -> bool {
     let has_rounds = spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.every.is_some());
     spec.settle < SETTLE_MIN || spec.settle < SETTLE && (has_rounds || result.end.hints_pending > 0)
 }
+
+super::wire::wire!(Harms { setting, runs, tallies, harmed, unsettled_runs });
+super::wire::wire!(HarmedRun { seed, amounts, has_faults, faults });
+super::wire::wire!(Tally { runs_with, amount, without_faults, first_seed, causes, assertions });
+super::wire::wire!(WithoutFaults { runs, amount });

@@ -14,6 +14,7 @@ mod harms;
 mod result;
 mod survey;
 mod totals;
+pub(crate) mod wire;
 
 use std::sync::Arc;
 

@@ -106,3 +106,5 @@ fn is_relevant(property: Property, config: &RunConfig, run: &RunResult) -> bool 
         _ => true,
     }
 }
+
+super::wire::wire!(Survey { harms, faults, relevant, guaranteed });

@@ -1,0 +1,257 @@
+//! A judged seed as bytes, on its way to the process that adds the seeds up.
+//!
+//! Both processes are the same build and nothing is stored, so the encoding has no names and no version. Unlike the
+//! JSON of result files, it keeps every bit of a float.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::CheckHarmKind;
+use super::amounts::{Amount, Amounts};
+use super::causes::{Cause, Causes};
+use super::down::{Domain, Downs};
+use super::result::{SeedResult, Violation};
+use crate::check::expectation::{Narrow, Query};
+use crate::check::{Finding, Property};
+use crate::kernel::time::Span;
+use crate::measure::metrics::{FailureReason, LossCause};
+use crate::measure::{Metric, MetricValue};
+use crate::protocol::coverage::{Coverage, CoveragePoint};
+use crate::scenario::swarm::FaultKind;
+
+/// A value that can be sent to another process.
+pub(crate) trait Wire: Sized {
+    fn write_to(&self, out: &mut Vec<u8>);
+
+    /// `None` if the bytes are not those of such a value.
+    fn read_from(input: &mut Reader<'_>) -> Option<Self>;
+}
+
+/// The bytes that are left to read.
+pub(crate) struct Reader<'a> {
+    pub bytes: &'a [u8],
+    /// A `&'static str` is read by leaking it. This set keeps that to once for each text.
+    pub leaked: &'a mut BTreeSet<&'static str>,
+}
+
+/// Implements [`Wire`] for a struct by its fields, or for an enum by its variants or by its list `ALL`. A field or a
+/// variant that is not listed does not compile. A type with private fields uses it in its own file.
+macro_rules! wire {
+    ($type:ident { $($field:tt),+ }) => {
+        const _: () = {
+            use $crate::campaign::check::wire::{Reader, Wire};
+
+            impl Wire for $type {
+                fn write_to(&self, out: &mut Vec<u8>) {
+                    $( self.$field.write_to(out); )+
+                }
+
+                #[allow(clippy::init_numbered_fields, reason = "one form serves both kinds of struct")]
+                fn read_from(input: &mut Reader<'_>) -> Option<Self> {
+                    Some(Self { $( $field: Wire::read_from(input)? ),+ })
+                }
+            }
+        };
+    };
+    ($type:ident $(<$($of:ident),+>)?: $( $variant:ident $(($($part:ident),+))? $({ $($field:ident),+ })? )|+) => {
+        const _: () = {
+            enum Tag { $($variant),+ }
+
+            impl$(<$($of: Wire),+>)? Wire for $type$(<$($of),+>)? {
+                fn write_to(&self, out: &mut Vec<u8>) {
+                    match self {$(
+                        Self::$variant $(($($part),+))? $({ $($field),+ })? => {
+                            out.push(Tag::$variant as u8);
+                            $($( $part.write_to(out); )+)?
+                            $($( $field.write_to(out); )+)?
+                        }
+                    )+}
+                }
+
+                fn read_from(input: &mut Reader<'_>) -> Option<Self> {
+                    let tag = *input.bytes.split_off_first()?;
+                    $(if tag == Tag::$variant as u8 {
+                        $($( let $part = Wire::read_from(input)?; )+)?
+                        $($( let $field = Wire::read_from(input)?; )+)?
+                        return Some(Self::$variant $(($($part),+))? $({ $($field),+ })?);
+                    })+
+                    None
+                }
+            }
+        };
+    };
+    ($type:ident::ALL) => {
+        sent_as!(
+            $type,
+            usize,
+            |value| $type::ALL.iter().position(|one| one == value).expect("`ALL` has every variant"),
+            |at| $type::ALL.get(at).copied()
+        );
+    };
+}
+pub(super) use wire;
+
+/// Implements [`Wire`] for a type by converting it to another type and back.
+macro_rules! sent_as {
+    ($type:ty, $other:ty, |$value:ident| $there:expr, |$sent:ident| $back:expr) => {
+        impl Wire for $type {
+            fn write_to(&self, out: &mut Vec<u8>) {
+                let $value = self;
+                <$other>::write_to(&$there, out);
+            }
+
+            fn read_from(input: &mut Reader<'_>) -> Option<Self> {
+                let $sent = <$other>::read_from(input)?;
+                $back
+            }
+        }
+    };
+}
+
+wire! { SeedResult {
+    seed, setting, digest, events, lasted, broken, has_failed, number, properties, unjudged, marks, answers, findings, survey
+} }
+wire!(Violation { what, example, violations });
+wire!(Query { metric, narrow });
+wire!(Narrow { window, client, nodes, step });
+wire!(Amount { events, operations });
+wire!(Amounts { 0 });
+wire!(Causes { 0 });
+wire!(Downs { most, domains });
+wire!(Span { 0 });
+wire!(Cause: Loss(cause) | Failure(reason) | Unfinished | HoldersDown);
+wire!(Domain: Rack(region, name) | Region(name) | Cluster);
+wire!(Finding: Held | Violated { violations, example } | NotJudged(reason));
+wire!(MetricValue: Number(value) | TooFewSamples | Never | NotJudged | NothingToMeasure | AtLeast(value));
+wire!(Option<T>: None | Some(value));
+wire!(Result<T, E>: Ok(value) | Err(error));
+wire!(CheckHarmKind::ALL);
+wire!(FailureReason::ALL);
+wire!(FaultKind::ALL);
+wire!(LossCause::ALL);
+wire!(Property::ALL);
+
+sent_as!(bool, u128, |value| u128::from(*value), |number| Some(number != 0));
+sent_as!(u32, u128, |value| u128::from(*value), |number| number.try_into().ok());
+sent_as!(u64, u128, |value| u128::from(*value), |number| number.try_into().ok());
+sent_as!(usize, u128, |value| *value as u128, |number| number.try_into().ok());
+sent_as!(f64, u64, |value| value.to_bits(), |bits| Some(f64::from_bits(bits)));
+sent_as!(Metric, String, |metric| metric.to_string(), |path| Metric::from_path(&path));
+sent_as!(Coverage, Vec<u64>, |all| CoveragePoint::ALL.iter().map(|point| all.count(*point)).collect(), |counts| {
+    let mut all = Coverage::default();
+    CoveragePoint::ALL.iter().zip(counts).for_each(|(point, count)| all.add(*point, count));
+    Some(all)
+});
+
+/// LEB128, because most numbers are small counts.
+impl Wire for u128 {
+    fn write_to(&self, out: &mut Vec<u8>) {
+        let mut rest = *self;
+        while rest >= 0x80 {
+            out.push(rest as u8 | 0x80);
+            rest >>= 7;
+        }
+        out.push(rest as u8);
+    }
+
+    fn read_from(input: &mut Reader<'_>) -> Option<Self> {
+        let last = input.bytes.iter().position(|byte| *byte < 0x80)?;
+        Some(input.bytes.split_off(..=last)?.iter().rfold(0, |high, byte| high << 7 | u128::from(byte & 0x7f)))
+    }
+}
+
+impl Wire for String {
+    fn write_to(&self, out: &mut Vec<u8>) {
+        self.len().write_to(out);
+        out.extend(self.as_bytes());
+    }
+
+    fn read_from(input: &mut Reader<'_>) -> Option<Self> {
+        let length = usize::read_from(input)?;
+        String::from_utf8(input.bytes.split_off(..length)?.into()).ok()
+    }
+}
+
+impl Wire for &'static str {
+    fn write_to(&self, out: &mut Vec<u8>) {
+        self.to_string().write_to(out);
+    }
+
+    fn read_from(input: &mut Reader<'_>) -> Option<Self> {
+        let text = String::read_from(input)?;
+        let text = input.leaked.get(text.as_str()).copied().unwrap_or_else(|| text.leak());
+        input.leaked.insert(text);
+        Some(text)
+    }
+}
+
+macro_rules! tuple {
+    ($($type:ident $at:tt),+) => {
+        impl<$($type: Wire),+> Wire for ($($type),+) {
+            fn write_to(&self, out: &mut Vec<u8>) {
+                $( self.$at.write_to(out); )+
+            }
+
+            fn read_from(input: &mut Reader<'_>) -> Option<Self> {
+                Some(($($type::read_from(input)?),+))
+            }
+        }
+    };
+}
+tuple!(A 0, B 1);
+tuple!(A 0, B 1, C 2);
+
+impl<T: Wire> Wire for Vec<T> {
+    fn write_to(&self, out: &mut Vec<u8>) {
+        write_all(self.iter(), out);
+    }
+
+    fn read_from(input: &mut Reader<'_>) -> Option<Self> {
+        let mut items = Vec::new();
+        for _ in 0..usize::read_from(input)? {
+            items.push(T::read_from(input)?);
+        }
+        Some(items)
+    }
+}
+
+impl<T: Wire, const N: usize> Wire for [T; N] {
+    fn write_to(&self, out: &mut Vec<u8>) {
+        write_all(self.iter(), out);
+    }
+
+    fn read_from(input: &mut Reader<'_>) -> Option<Self> {
+        Vec::<T>::read_from(input)?.try_into().ok()
+    }
+}
+
+impl<T: Wire + Ord> Wire for BTreeSet<T> {
+    fn write_to(&self, out: &mut Vec<u8>) {
+        write_all(self.iter(), out);
+    }
+
+    fn read_from(input: &mut Reader<'_>) -> Option<Self> {
+        let mut set = BTreeSet::new();
+        set.extend(Vec::<T>::read_from(input)?);
+        Some(set)
+    }
+}
+
+impl<K: Wire + Ord, V: Wire> Wire for BTreeMap<K, V> {
+    fn write_to(&self, out: &mut Vec<u8>) {
+        write_all(self.keys(), out);
+        self.values().for_each(|value| value.write_to(out));
+    }
+
+    fn read_from(input: &mut Reader<'_>) -> Option<Self> {
+        let mut map = BTreeMap::new();
+        for key in Vec::read_from(input)? {
+            map.insert(key, V::read_from(input)?);
+        }
+        Some(map)
+    }
+}
+
+fn write_all<'a, T: Wire + 'a>(items: impl ExactSizeIterator<Item = &'a T>, out: &mut Vec<u8>) {
+    items.len().write_to(out);
+    items.for_each(|item| item.write_to(out));
+}

@@ -33,6 +33,7 @@ pub struct SweepWriter {
     plan: Plan,
     shard: Option<Shard>,
     long_table: bool,
+    has_spot_checks: bool,
     pub(super) ongoing: OpenSweep,
     /// The runs that must end before more are planned, sorted by seed and setting. `missing` counts the unfinished
     /// ones.
@@ -76,7 +77,7 @@ impl Plan {
         let probes = all.filter(|(_, names)| !names.is_empty() && seen.insert(names.clone())).map(|(setting, names)| {
             let what = format!(
                 "is not deterministic: two runs of setting {setting} with seed {seed} differ. Take time and random draws \
-                 from `cx`, and do not depend on the order of a hash set"
+                 from `cx`, keep no state in libraries, and do not depend on the order of a hash set"
             );
             (Job { setting, seed }, Error::Bug(plugin::failure(&Vec::from_iter(names).join("` or `"), &what)))
         });
@@ -110,7 +111,7 @@ impl Plan {
     }
 
     /// Simulates one run of a sweep. A panic is recorded as the result of the run.
-    fn record(&self, host: &dyn Host, job: Job) -> Result<Record, Error> {
+    pub(super) fn record(&self, host: &dyn Host, job: Job) -> Result<Record, Error> {
         let (wanted, Job { setting, seed }) = (&self.campaign.wanted, job);
         let Some(number) = self.campaign.loaded.settings.get(setting).map(|setting| setting.number) else {
             return Err(self.scenario.error(format!("no setting {setting}")));
@@ -162,6 +163,9 @@ impl Worker {
 
 impl SweepWriter {
     pub(super) fn open(plan: &Plan, destination: &Destination, shard: Option<Shard>) -> Result<SweepWriter, Error> {
+        if destination.has_spot_checks {
+            plan.spot_check_of(destination, shard).simulate()?;
+        }
         let (path, header) = (destination.path(), Provenance::of(&plan.campaign, shard.map(Shard::pair)).header);
         let resumes = matches!(destination.existing, Existing::Resume | Existing::ResumeIfInterrupted);
         // A batch system can only retry the same command, so a shard repairs its journal.
@@ -197,6 +201,7 @@ impl SweepWriter {
             plan,
             shard,
             long_table,
+            has_spot_checks: destination.has_spot_checks,
             ongoing,
             round: Vec::new(),
             missing: 0,
@@ -256,6 +261,9 @@ impl SweepWriter {
                 Err(Error::Interrupted(_)) => return Err(self.interrupted(done + jobs.len())),
                 ended => ended.and_then(|()| self.advance())?,
             }
+        }
+        if self.has_spot_checks {
+            self.plan.spot_check_of(&self.ongoing.directory.path().into(), self.shard).simulate()?;
         }
         Ok(())
     }

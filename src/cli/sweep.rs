@@ -98,7 +98,7 @@ pub(super) fn simulate_as(name: &str, plan: Plan, common: &Common, how: &How) ->
     let plan = plan.host(host.clone());
     let name = how.shard.map(Shard::pair).map_or(name.into(), |(number, of)| format!("shard-{number}-of-{of}"));
     let destination = common.destination(&plan, &name).long_table(how.long);
-    let destination = if how.resume { destination.existing(Existing::Resume) } else { destination };
+    let mut destination = if how.resume { destination.existing(Existing::Resume) } else { destination };
     let path = destination.path().to_path_buf();
     if how.dry_run {
         let clock = cpu_clock();
@@ -110,6 +110,7 @@ pub(super) fn simulate_as(name: &str, plan: Plan, common: &Common, how: &How) ->
         };
     }
     if super::load::are_policies_interpreted() {
+        destination.has_spot_checks = true;
         let worker = plan.worker();
         for (job, error) in plan.policy_probes() {
             if worker.simulate(job, &*host)? != worker.simulate(job, &*host)? {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::journal::{self, Codec, Shelf};
+use super::journal::{self, Codec, Damage, Shelf};
 use super::provenance::{Header, Provenance};
 use super::run_dir::StoredResults;
 use crate::campaign::Campaign;
@@ -54,4 +54,13 @@ impl EarlierRuns {
     pub fn text(&self, setting: u32, seed: u64) -> Option<String> {
         self.shelf.text(*self.places.get(&(setting, seed))?).ok()
     }
+}
+
+/// The digests in a journal by setting and seed, as far as it can be read; none if it is not of the `wanted` runs.
+pub(crate) fn digests(path: &Path, campaign: &Campaign, wanted: Option<&Provenance>) -> BTreeMap<(u32, u64), u128> {
+    let mut digests = BTreeMap::new();
+    let note = |Record { kept, .. }, _| digests.insert((kept.setting, kept.seed), kept.digest).is_none();
+    // What is wrong with the journal is reported when the sweep opens it.
+    let _ = journal::read_with(path, |found| found.differs(wanted?), Damage::Drop, &mut Codec::new(campaign), note);
+    digests
 }

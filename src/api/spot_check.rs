@@ -1,0 +1,81 @@
+//! Repeats some stored runs of a sweep, because a policy may depend on more than the source whose hash results record.
+
+use std::collections::BTreeMap;
+
+use super::{Destination, Error, Existing, Job, Plan, Shard};
+use crate::campaign::RunSummary;
+use crate::protocol::plugin;
+use crate::results::journal::{self, Codec};
+use crate::results::provenance::Provenance;
+use crate::results::reuse::digests;
+
+/// One in so many runs of a setting is repeated.
+const STRIDE: usize = 50;
+
+/// Stored runs with policies that must come out the same when they are simulated again.
+#[derive(Debug)]
+pub struct SpotCheck {
+    plan: Plan,
+    /// By setting and seed.
+    digests: BTreeMap<(u32, u64), u128>,
+}
+
+impl Plan {
+    /// Picks from the runs that a sweep into `destination` would keep. Nothing there is changed. Use it before
+    /// [`begin_sweep`](Plan::begin_sweep), and again before the sweep is finished.
+    pub fn spot_check(&self, destination: impl Into<Destination>) -> SpotCheck {
+        self.spot_check_of(&destination.into(), None)
+    }
+
+    pub(super) fn spot_check_of(&self, destination: &Destination, shard: Option<Shard>) -> SpotCheck {
+        let (campaign, mut picked) = (&*self.campaign, BTreeMap::new());
+        let settings = campaign.loaded.settings.iter().filter(|setting| !setting.spec.policy_names().is_empty());
+        if destination.existing != Existing::Overwrite && settings.clone().next().is_some() {
+            let (path, wanted) = (destination.path(), Provenance::of(campaign, shard.map(Shard::pair)));
+            let mut stored = digests(&path.join(journal::NAME), campaign, Some(&wanted));
+            if shard.is_none() && self.earlier_runs(destination).is_some() {
+                stored.extend(digests(&path.join(journal::FINISHED), campaign, None));
+            }
+            for setting in settings {
+                let runs = stored.range((setting.number, 0)..=(setting.number, u64::MAX));
+                // State that outlives runs shows when a used process repeats the first run, or a new one the last.
+                let first = runs.clone().next().filter(|_| picked.is_empty());
+                picked.extend(runs.rev().step_by(STRIDE).chain(first).map(|(run, digest)| (*run, *digest)));
+            }
+        }
+        SpotCheck { plan: self.clone(), digests: picked }
+    }
+}
+
+impl SpotCheck {
+    /// The runs to simulate again.
+    pub fn jobs(&self) -> Vec<Job> {
+        self.digests.keys().map(|&(setting, seed)| Job { setting: setting as usize, seed }).collect()
+    }
+
+    /// Compares a run that a [`Worker`](super::Worker) has simulated with the stored one.
+    pub fn verify(&self, run: &str) -> Result<(), Error> {
+        let record = Codec::new(&self.plan.campaign).record(run.as_bytes());
+        let record = record.filter(|run| self.digests.contains_key(&(run.kept.setting, run.kept.seed)));
+        self.compare(&record.ok_or_else(|| Error::stored("a run is damaged, or is not one to repeat".into()))?.kept)
+    }
+
+    /// Repeats the runs in this process.
+    pub(super) fn simulate(&self) -> Result<(), Error> {
+        let host = &*self.plan.scenario.host;
+        self.jobs().into_iter().try_for_each(|job| self.compare(&self.plan.record(host, job)?.kept))
+    }
+
+    fn compare(&self, &RunSummary { setting, seed, digest, .. }: &RunSummary) -> Result<(), Error> {
+        if self.digests[&(setting, seed)] == digest {
+            return Ok(());
+        }
+        let names = Vec::from_iter(self.plan.campaign.loaded.settings[setting as usize].spec.policy_names());
+        let what = format!(
+            "is not deterministic, or a library or file that it uses has changed: setting {setting} with seed {seed} gave \
+             another run when it was repeated. Take time and random draws from `cx`, and keep no state in libraries. \
+             --force discards the stored runs"
+        );
+        Err(Error::Bug(plugin::failure(&names.join("` or `"), &what)))
+    }
+}

@@ -35,6 +35,7 @@ mod selection;
 mod setting;
 mod shrink;
 mod spot_check;
+mod summary;
 mod sweep;
 mod trace;
 mod writer;

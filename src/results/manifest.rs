@@ -154,6 +154,10 @@ impl ManifestFile {
         Build { program: self.program.clone(), mark: self.build.as_deref().unwrap_or(unmarked).into() }
     }
 
+    pub(crate) fn has_current_format(&self) -> bool {
+        self.format() == FORMAT
+    }
+
     /// The data files and the policies; `None` if they were not recorded.
     fn inputs(&self) -> Option<DataHashes> {
         let mut data = self.data.clone().unwrap_or_else(|| (self.format() >= 3).then(DataHashes::new))?;

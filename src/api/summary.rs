@@ -1,0 +1,37 @@
+//! The summary of stored results, for programs that read the tables themselves.
+
+use std::path::Path;
+
+use super::{Error, Results};
+use crate::encoding::Encoded;
+use crate::results::files::pretty;
+use crate::results::run_dir::StoredResults;
+use crate::results::summary::{SUMMARY, Summary};
+
+impl Results {
+    /// Opens a directory like [`open`](Results::open), but loads its tables only when they are needed, since they may
+    /// be larger than memory. Results of an earlier format need them immediately.
+    pub fn open_lazily(path: impl AsRef<Path>) -> Result<Results, Error> {
+        let stored = StoredResults::read(path.as_ref())?;
+        if !stored.declared.has_current_format() || stored.declared.shard.is_some() {
+            return Results::open(path);
+        }
+        stored.check(SUMMARY)?;
+        if stored.declared.is_of_a_sweep() {
+            stored.check("summary.csv")?;
+        }
+        Results::written(path.as_ref())
+    }
+
+    /// `summary.json` in the current format. What an earlier format lacks is computed from its other files.
+    pub fn summary_json(&self) -> Result<Vec<u8>, Error> {
+        if self.manifest.has_current_format() {
+            return self.file(SUMMARY);
+        }
+        let json = match &self.summary {
+            Summary::Run(run) => run.encode(),
+            Summary::Sweep(sweep) => sweep.encode(),
+        };
+        Ok(pretty(&json).into())
+    }
+}

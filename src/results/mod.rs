@@ -8,6 +8,7 @@ pub(crate) mod error;
 pub(crate) mod files;
 mod histograms;
 pub mod journal;
+mod line_ends;
 mod lock;
 pub(crate) mod manifest;
 pub(crate) mod merge;

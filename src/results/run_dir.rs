@@ -15,7 +15,7 @@ use super::files::{OutputError, pretty, publish, sorted_entries, write_new};
 use super::lock::DirectoryLock;
 use super::manifest::{FORMAT, ManifestFile, is_of_format_1};
 use super::provenance::{BUILD, Build, Header, Provenance, program};
-use super::{earlier_builds, journal};
+use super::{earlier_builds, journal, line_ends};
 use crate::encoding::{Encoded, Named};
 use crate::kernel::sort;
 
@@ -266,7 +266,8 @@ impl StoredResults {
             return Err(Cause::LaterResults { build: Build { program, mark }, format }.at(place));
         }
         if !is_of_format_1(&manifest) && !is_sealed(&text) {
-            return Err(Cause::Unsealed.at(place));
+            let cause = if is_sealed(&text.replace("\r\n", "\n")) { Cause::LineEnds } else { Cause::Unsealed };
+            return Err(cause.at(place));
         }
         let declared = ManifestFile::decode(&manifest).map_err(|mismatch| Cause::Mismatch(mismatch).at(place))?;
         Ok(StoredResults { path: path.to_path_buf(), manifest, declared })
@@ -305,8 +306,11 @@ impl StoredResults {
                 length => hash.update(&piece[..length]),
             }
         }
-        let is_same = self.declared.files.get(name) == Some(&format!("{:032x}", hash.digest128()));
-        if is_same { Ok(()) } else { Err(Cause::Edited.at(place)) }
+        match self.declared.files.get(name) {
+            Some(wanted) if *wanted == format!("{:032x}", hash.digest128()) => Ok(()),
+            Some(wanted) if line_ends::are_converted(&place, wanted) => Err(Cause::LineEnds.at(place)),
+            _ => Err(Cause::Edited.at(place)),
+        }
     }
 }
 

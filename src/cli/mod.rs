@@ -336,9 +336,14 @@ pub fn main_with_interpreter(
     stop::on_signals();
     panics::on_panics();
     let option = clap::arg!(--policies <FILE> "Python file with the classes that the scenario names as policy:NAME");
-    let option = interpreter.map(|_| option.global(true).value_parser(clap::value_parser!(PathBuf)));
-    let matches = help::grouped(Arguments::command().args(option)).get_matches_from(arguments);
-    let policies = interpreter.and_then(|read| Some((read, matches.get_one::<PathBuf>("policies")?)));
+    let option = option.global(true).hide(interpreter.is_none()).value_parser(clap::value_parser!(PathBuf));
+    let matches = help::grouped(Arguments::command().arg(option)).get_matches_from(arguments);
+    let read = interpreter.unwrap_or(|_| {
+        Err("--policies: this program cannot run Python. Install the Python package (`pip install ./python` in a clone), \
+             and run `python -m dynamo_sim` with the same arguments"
+            .into())
+    });
+    let policies = matches.get_one::<PathBuf>("policies").map(|file| (read, file));
     if let (Some((_, leading)), Some((_, file))) = (&mut launcher, policies) {
         leading.extend(["--policies".into(), file.into()]);
     }

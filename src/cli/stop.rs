@@ -14,6 +14,9 @@ const HEARD: u8 = 1;
 /// A signal was received.
 const ASKED: u8 = 2;
 
+/// How long work with Python policies may take to stop.
+const PATIENCE: std::time::Duration = std::time::Duration::from_secs(3);
+
 static STATE: AtomicU8 = AtomicU8::new(AT_ONCE);
 
 /// `signal-hook` needs a flag to set. Nothing reads it: the failed write already reports the error.
@@ -39,6 +42,13 @@ fn on_signal() {
     if STATE.compare_exchange(HEARD, ASKED, Ordering::SeqCst, Ordering::SeqCst).is_err() {
         say("interrupted");
         std::process::exit(INTERRUPTED);
+    }
+    // A policy that loops never lets its run see the signal. The journal has all finished runs in any case.
+    if super::load::are_policies_interpreted() {
+        let _ = std::thread::Builder::new().spawn(|| {
+            std::thread::park_timeout(PATIENCE);
+            on_signal();
+        });
     }
 }
 

@@ -17,6 +17,7 @@ from ._calibrate import Calibration, Finding, Imported, fit, import_files
 from ._compare import Changes, compare
 from ._errors import ClusterError, ExpectationError, OutputError, PolicyError, Problem, ScenarioError, WorkerMismatchError
 from ._nines import Nines, nines
+from ._open import open as open  # Not in `__all__`, where `import *` would hide the built-in function.
 from ._play import Source, check, choose, drill, predict, run, schema, shrink, sweep, trace, validate
 from ._results import Check, Figure, Prediction, Result, Run, Shrunk, Size, Sweep
 from ._table import Table

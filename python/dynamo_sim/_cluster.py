@@ -1,4 +1,4 @@
-"""Sweeps on the workers of a Dask cluster.
+"""Sweeps and checks on the workers of a Dask cluster.
 
 A run is a function of text, overrides, data files and seed, so a task is a list of runs, and what a lost worker had played is
 played elsewhere. A task is named by its content: who asks for the same again gets what is there already. Workers find files
@@ -13,11 +13,12 @@ import itertools
 import logging
 import time
 from collections.abc import Generator
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from . import _native
 from ._build import build
-from ._errors import ClusterError, ScenarioError, WorkerMismatchError
+from ._errors import ClusterError, PolicyError, ScenarioError, WorkerMismatchError
+from ._work import Plan, Work, simulate
 
 if TYPE_CHECKING:
     from distributed import Client, Future
@@ -36,13 +37,13 @@ _TASKS_MIN = 128
 _WARN_AFTER = 5.0
 _WARN_EVERY = 300.0
 
-_RESUME = "Finished runs are kept in the output directory: start the sweep again to continue"
+_RESUME = "Start it again; a sweep continues with the runs in its output directory"
 
 
 class _Input(NamedTuple):
     """Everything but setting and seed that decides a run, as the client sees it."""
 
-    what: _native.What
+    work: Work
     # Name and hash of each data file.
     data: tuple[tuple[str, str], ...]
     build: str
@@ -55,15 +56,15 @@ def _worker_name() -> str:
 
 
 @functools.lru_cache(maxsize=4)
-def _plan(wanted: _Input) -> _native.Plan:
+def _plan(wanted: _Input) -> Plan:
     """Loads the scenario on a worker, which must see what the client sees."""
     if build() != wanted.build:
         raise WorkerMismatchError(
             f"{_worker_name()} has {build()}, and the client {wanted.build}: install the same build everywhere"
         )
-    advice = "every worker needs the client's data files under the same path, unchanged during the sweep"
+    advice = "every worker needs the client's data files under the same path, unchanged until the last run"
     try:
-        planned = _native.Plan(wanted.what)
+        planned = wanted.work.plan()
     except ScenarioError as wrong:
         raise WorkerMismatchError(f"{_worker_name()} cannot load the scenario: {advice}\n{wrong}") from None
     if other := sorted({name for name, _ in set(planned.data) ^ set(wanted.data)}):
@@ -71,16 +72,16 @@ def _plan(wanted: _Input) -> _native.Plan:
     return planned
 
 
-def _play(wanted: _Input, jobs: list[tuple[int, int]]) -> tuple[float, list[str | None]]:
+def _play(wanted: _Input, jobs: list[tuple[int, int]]) -> tuple[float, list[Any]]:
     """Plays runs on a worker. Returns the seconds that they took, and the runs."""
     planned, stop = _plan(wanted), _native.Stop()
     begun = time.perf_counter()
-    runs = [planned.play(place, seed, stop) for place, seed in jobs]
+    runs = simulate(planned, jobs, stop)
     return time.perf_counter() - begun, runs
 
 
 def _lost_scheduler() -> ClusterError:
-    return ClusterError(f"the connection to the Dask scheduler was lost, or the sweep was cancelled there. {_RESUME}")
+    return ClusterError(f"the connection to the Dask scheduler was lost, or the work was cancelled there. {_RESUME}")
 
 
 class _Tasks:
@@ -98,7 +99,7 @@ class _Tasks:
         self._look_at = 0.0
         self._warn_at = time.monotonic() + _WARN_AFTER
         self.in_flight: set[Future] = set()
-        self.has_policies = wanted.what[4] is not None
+        self.has_policies = wanted.work.what[4] is not None
 
     def threads(self) -> int:
         """The threads of all workers. Warns while there are none."""
@@ -112,7 +113,7 @@ class _Tasks:
             elif now >= self._warn_at:
                 self._warn_at = now + _WARN_EVERY
                 _log.warning(
-                    "the Dask cluster has no worker; the sweep waits for one. Batch jobs may still be queued, or have "
+                    "the Dask cluster has no worker; the runs wait for one. Batch jobs may still be queued, or have "
                     "reached their walltime: `cluster.adapt` replaces those, `cluster.scale` does not"
                 )
         return sum(self._workers.values())
@@ -181,7 +182,7 @@ def _runs(tasks: _Tasks, left: list[tuple[int, int]]) -> Generator[str, None, No
         if name and name not in played:
             played[name] = runs
         elif name and played.pop(name) != runs:
-            why = "one of the machines may be faulty, and its runs are in the results: start over with `force`"
+            why = "one of the machines may be faulty, and a sweep has kept its runs: start that over with `force`"
             if tasks.has_policies:
                 why = f"a policy is not deterministic or imports other code there, or {why}"
             raise ClusterError(f"two workers disagree about task {name}: {why}")
@@ -195,19 +196,19 @@ def _runs(tasks: _Tasks, left: list[tuple[int, int]]) -> Generator[str, None, No
 
 
 def played_by(
-    client: Client, what: _native.What, planned: _native.Plan, left: list[tuple[int, int]]
+    client: Client, work: Work, planned: Plan, left: list[tuple[int, int]]
 ) -> Generator[str, None, None]:
     """Hands runs to the workers of a client, and yields them as they end. Raises `ClusterError`."""
     from concurrent.futures import CancelledError
 
     from distributed import KilledWorker
 
-    tasks = _Tasks(client, _Input(what, tuple(planned.data), build()))
+    tasks = _Tasks(client, _Input(work, tuple(planned.data), build()))
     try:
         if tasks.has_policies and any(threads > 1 for threads in client.nthreads().values()):
             _log.warning("Dask workers have several threads, which wait for each other in Python policies: give each one")
         yield from _runs(tasks, left)
-    except (ClusterError, ScenarioError):
+    except (ClusterError, PolicyError, ScenarioError):
         raise
     except KilledWorker as killed:
         why = "workers died on the same runs too often, perhaps at their memory limit or walltime"

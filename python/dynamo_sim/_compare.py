@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import json
 import os
-import re
 from contextlib import ExitStack
 from typing import Any
 
 from . import _native
 from ._results import Result
+from ._screen import plain
 
 
 class Changes:
@@ -18,7 +18,7 @@ class Changes:
     def __init__(self, summary: str, text: str, markdown: str, junit: str) -> None:
         self.summary: dict[str, Any] = json.loads(summary)
         self.markdown, self.junit = markdown, junit
-        self._text = re.sub(r"\x1b\[\d+m", "", text)
+        self._text = plain(text)
 
     @property
     def status(self) -> str:
@@ -51,6 +51,10 @@ def compare(
     results cannot be read, and `ScenarioError` if they have no setting in common.
     """
     with ExitStack() as stack:
-        paths = [stack.enter_context(side._saved()) if isinstance(side, Result) else side for side in (old, new)]
-        share = None if tolerance is None else str(tolerance)
-        return Changes(*_native.compare(os.fspath(paths[0]), os.fspath(paths[1]), share))
+
+        def located(side: Result | str | os.PathLike[str]) -> tuple[str, bool]:
+            if isinstance(side, Result):
+                return os.fspath(stack.enter_context(side._saved())), side._is_temporary
+            return os.fspath(side), False
+
+        return Changes(*_native.compare(located(old), located(new), None if tolerance is None else str(tolerance)))

@@ -34,7 +34,7 @@ class PolicyError(RuntimeError):
 
 
 class ClusterError(RuntimeError):
-    """A Dask cluster that could not finish a sweep."""
+    """A Dask cluster that could not finish a sweep or a check."""
 
 
 class WorkerMismatchError(ClusterError):

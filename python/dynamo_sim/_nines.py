@@ -11,6 +11,7 @@ from typing import Any
 from . import _native
 from ._figures import Figure, Figures
 from ._play import Source, _jobs, _of, _stoppable, _what
+from ._screen import plain
 from ._table import Table, is_integer, is_number
 
 
@@ -22,12 +23,18 @@ class Nines:
     """
 
     def __init__(
-        self, summary: dict[str, Any], table: bytes, figures: Figures, losses: list[dict[str, Any] | None]
+        self,
+        summary: dict[str, Any],
+        table: bytes,
+        figures: Figures,
+        losses: list[dict[str, Any] | None],
+        screen: str = "",
     ) -> None:
         self.summary = summary
         self.figures = figures
         self.losses = losses
         self._csv = table
+        self._screen = screen
 
     @property
     def status(self) -> str:
@@ -50,6 +57,9 @@ class Nines:
         texts = [axis for axis in values[0] if not all(is_number(of[axis]) for of in values)]
         integers = [axis for axis in values[0] if all(is_integer(of[axis]) for of in values)]
         return Table(self._csv, texts, integers)
+
+    def __str__(self) -> str:
+        return plain(self._screen) or repr(self)
 
     def __repr__(self) -> str:
         count = len(self.settings)
@@ -79,6 +89,7 @@ def nines(
     what = _what(scenario, overrides, _of(seed))
     goal = (None if precision is None else str(precision), budget)
     place = None if out is None else (os.fspath(out), force)
-    text, table, drawings, losses = _stoppable(lambda stop: _native.nines(what, goal, place, _jobs(jobs), stop))
+    text, table, drawings, losses, screen = _stoppable(lambda stop: _native.nines(what, goal, place, _jobs(jobs), stop))
     figures = Figures((figure.name, figure) for figure in map(Figure._of, drawings))
-    return Nines(json.loads(text), table, figures, [None if loss is None else json.loads(loss) for loss in losses])
+    scenarios = [None if loss is None else json.loads(loss) for loss in losses]
+    return Nines(json.loads(text), table, figures, scenarios, screen)

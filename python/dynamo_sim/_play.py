@@ -6,22 +6,23 @@ import json
 import os
 import tempfile
 import warnings
-from collections.abc import Callable, Generator, Iterable, Mapping
-from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
+from collections.abc import Iterable, Mapping
 from contextlib import closing
-from itertools import islice
 from pathlib import Path
-from typing import Any, TypeAlias, TypeVar
+from typing import Any, TypeAlias
 
 from . import _native
+from ._check import distributed_check
 from ._examples import example
+from ._files import MANIFEST
 from ._policies import Policies, read
-from ._processes import Processes
 from ._results import Check, Prediction, Run, Shrunk, Size, Sweep
+from ._runner import Runner
+from ._threads import stoppable as _stoppable
+from ._work import Work, policies_in, reproducible
 
 Source: TypeAlias = str | os.PathLike[str] | Mapping[str, Any]
 Seeds: TypeAlias = int | str | range | None
-T = TypeVar("T")
 
 MAX_MEMORY = 4 << 30
 
@@ -70,18 +71,14 @@ def _of(seed: int | None) -> str | None:
     return None if seed is None else f"{seed}..{seed}"
 
 
-def _stoppable(act: Callable[[_native.Stop], T | None]) -> T:
-    """Does something in a thread of its own, so that this one hears of Ctrl-C."""
-    stop = _native.Stop()
-    with ThreadPoolExecutor(1) as pool:
-        acting = pool.submit(act, stop)
-        try:
-            done = acting.result()
-        except BaseException:
-            stop.set()
-            raise
-    assert done is not None, "nobody has stopped it"
-    return done
+def _plan(what: _native.What, goal: _native.Goal | None = None) -> _native.Plan:
+    """Planning constructs the policies, so Ctrl-C must be able to stop it too."""
+    return _stoppable(lambda _: _native.Plan(what, goal))
+
+
+def _classes(what: _native.What) -> list[str]:
+    """The names of all policies in the source."""
+    return [*what[4].levels, *what[4].selections] if what[4] else []
 
 
 def _jobs(jobs: int | None) -> int:
@@ -102,7 +99,7 @@ def validate(scenario: Source, *, overrides: Mapping[str, Any] | None = None, po
 
     Raises `ScenarioError` with everything that is wrong.
     """
-    return _native.Plan(_what(scenario, overrides, None, policies=policies)).notices
+    return _plan(_what(scenario, overrides, None, policies=policies)).notices
 
 
 def schema() -> dict[str, Any]:
@@ -125,11 +122,12 @@ def run(
     `max_memory` is in bytes. `policies` is a Python file, or its text, with the classes that the scenario names as
     "policy:NAME"; see `dynamo_sim.policy`. Raises `ScenarioError` and `PolicyError`.
     """
-    planned = _native.Plan(_what(scenario, overrides, _of(seed), max_memory, policies=policies))
+    planned = _plan(_what(scenario, overrides, _of(seed), max_memory, policies=policies))
     if len(planned.jobs()) != 1:
         raise ValueError(f"the scenario has {len(planned.jobs())} runs: `sweep` runs them, or `seed` and `overrides` pick one")
-    status, digests, files = _stoppable(lambda stop: planned.single(stop, history))
-    return Run(planned, status, digests, dict(files))
+    status, digests, pairs = _stoppable(lambda stop: reproducible(policies_in(planned), lambda: planned.single(stop, history)))
+    files = dict(pairs)
+    return Run(files.pop(MANIFEST), status, digests, files)
 
 
 def sweep(
@@ -217,7 +215,7 @@ def drill(
     in each. The other arguments and the errors are those of `sweep`.
     """
     own = _what(scenario, overrides, _seeds(seeds), max_memory, policies=policies)
-    name, text = _native.drills(own, [names] if isinstance(names, str) else list(names))
+    name, text = _stoppable(lambda _: _native.drills(own, [names] if isinstance(names, str) else list(names)))
     what = ((name, text, own[0][2] or os.getcwd()), (), *own[2:])
     return _swept(what, (False, _bounds(require), None, None, None), jobs, client, progress, out, force)
 
@@ -235,7 +233,7 @@ def _swept(
     out: str | os.PathLike[str] | None,
     force: bool,
 ) -> Sweep:
-    planned = _native.Plan(what, goal)
+    planned = _plan(what, goal)
     # Workers know nothing of the goal, so they get the overrides that it stands for.
     what = (what[0], tuple(planned.overrides), *what[2:])
     place = None
@@ -243,28 +241,24 @@ def _swept(
         place = tempfile.TemporaryDirectory(prefix="dynamo-sim-")
         out = place.name
     directory = Path(out)
-    processes, ongoing = Processes(what, planned, _jobs(jobs)), None
+    runner, ongoing = Runner(Work(what), planned, _jobs(jobs), client), None
     try:
-        processes.verify()
+        if not force:
+            runner.verify(planned.spot_check(str(directory)))
+        for job, message in planned.policy_probes():
+            runner.probe(job, message)
         ongoing = planned.begin(str(directory), force)
         while left := planned.jobs(ongoing):
-            if client is not None:
-                from ._cluster import played_by
-
-                runs = played_by(client, what, planned, left)
-            elif what[4] and _jobs(jobs) > 1:
-                runs = processes.played(left)
-            else:
-                runs = _played_here(planned, left, _jobs(jobs))
-            with closing(runs):
+            with closing(runner.results(left)) as runs:
                 for one in _watched(runs, len(left), progress):
                     ongoing.add(one)
+        runner.verify(planned.spot_check(str(directory)))
         status = planned.finish(ongoing)
     finally:
         # A notebook keeps the traceback of an interruption, and with it this frame: the directory would stay locked.
         del ongoing
-        processes.close()
-    swept = Sweep(planned, status, directory, place)
+        runner.close()
+    swept = Sweep(status, directory, place)
     if what[4] and (failed := swept.summary.get("failed")):
         first = "setting {setting}, seed {seed}: {because}".format(**failed[0])
         warnings.warn(f"{len(failed)} of the runs failed and have no numbers; {first}", stacklevel=3)
@@ -281,26 +275,6 @@ def _watched(runs: Iterable[str], total: int, progress: bool) -> Iterable[str]:
     return tqdm(runs, total=total, unit="run")
 
 
-def _played_here(planned: _native.Plan, left: list[tuple[int, int]], jobs: int) -> Generator[str, None, None]:
-    """Plays runs in threads. Whoever stops asking stops them."""
-    stop = _native.Stop()
-    waiting = iter(left)
-    with ThreadPoolExecutor(jobs) as pool:
-
-        def begin(count: int) -> set[Any]:
-            return {pool.submit(planned.play, place, seed, stop) for place, seed in islice(waiting, count)}
-
-        try:
-            playing = begin(2 * jobs)
-            while playing:
-                done, playing = wait(playing, return_when=FIRST_COMPLETED)
-                playing |= begin(len(done))
-                for future in done:
-                    yield future.result()
-        finally:
-            stop.set()
-
-
 def check(
     scenario: Source | None = None,
     *,
@@ -309,15 +283,21 @@ def check(
     policies: Policies = None,
     as_is: bool = False,
     jobs: int | None = None,
+    client: Any = None,
     max_memory: int = MAX_MEMORY,
 ) -> Check:
     """Looks for seeds that violate a property, by default 1 to 1000.
 
-    Each seed draws faults, and without a scenario the cluster's settings too; `as_is` leaves a scenario as it is. Raises
-    `ScenarioError`.
+    Each seed draws faults, and without a scenario the cluster's settings too; `as_is` leaves a scenario as it is. `jobs`,
+    `client` and `policies` are as in `sweep`, and the result does not depend on where the seeds run. Raises
+    `ScenarioError`, `PolicyError` and `ClusterError`.
     """
     what = _what(scenario, overrides, _seeds(seeds), max_memory, policies=policies)
-    return Check(json.loads(_stoppable(lambda stop: _native.check(what, as_is, _threads(jobs, policies), stop))))
+    if client is None and policies is None:
+        text, screen = _stoppable(lambda stop: _native.check(what, as_is, _jobs(jobs), stop))
+    else:
+        text, screen = distributed_check(what, as_is, _jobs(jobs), client)
+    return Check(json.loads(text), screen)
 
 
 def predict(
@@ -344,8 +324,8 @@ def predict(
     what = _what(scenario, overrides, _seeds(seeds))
     played = "ladder" if ladder else "scenario" if simulate else "nothing"
     model = (trials, seed, all)
-    text, table = _stoppable(lambda stop: _native.predict(what, model, list(after), played, _jobs(jobs), stop))
-    return Prediction(json.loads(text), table)
+    text, table, screen = _stoppable(lambda stop: _native.predict(what, model, list(after), played, _jobs(jobs), stop))
+    return Prediction(json.loads(text), table, screen)
 
 
 def shrink(
@@ -368,7 +348,8 @@ def shrink(
     """
     what = _what(scenario, overrides, _of(seed), policies=policies)
     which = (chaos or scenario is None, setting)
-    found = _stoppable(lambda stop: _native.shrink(what, which, property, budget, _threads(jobs, policies), stop))
+    search = (what, which, property, budget, _threads(jobs, policies))
+    found = _stoppable(lambda stop: reproducible(_classes(what), lambda: _native.shrink(*search, stop)))
     text, broken, example, (before, after), runs, is_smallest = found
     return Shrunk(json.loads(text), broken, example, Size(*before), Size(*after), runs, is_smallest)
 
@@ -398,5 +379,5 @@ def trace(
     what = _what(scenario, overrides, _of(seed), policies=policies)
     only = (list(keys), list(nodes), list(ops), list(kinds))
     which = (chaos or scenario is None, setting)
-    lines = _stoppable(lambda stop: _native.trace(what, which, only, (start, end), all, stop))
+    lines = _stoppable(lambda stop: reproducible(_classes(what), lambda: _native.trace(what, which, only, (start, end), all, stop)))
     return [json.loads(line) for line in lines]

@@ -6,7 +6,6 @@ import json
 import os
 import re
 import shlex
-import sys
 import traceback
 from importlib.util import decode_source
 from pathlib import Path
@@ -14,6 +13,7 @@ from types import ModuleType, TracebackType
 from typing import NamedTuple, TypeAlias
 
 from ._errors import ScenarioError
+from ._modules import Sources, collect, executed
 
 Policies: TypeAlias = str | os.PathLike[str] | None
 
@@ -24,9 +24,8 @@ _HOOKS = {"level": ["on_result"], "rank": ["on_sent", "on_response"]}
 class Code(NamedTuple):
     """Policies as every process gets them."""
 
-    # The file without its directory, as messages name it.
-    name: str
-    text: str
+    directory: str
+    sources: Sources
     # How the commands that repeat a run begin.
     program: str
     # The names of the classes of each kind.
@@ -46,31 +45,26 @@ class WrongResult(Exception):
 def read(policies: str | os.PathLike[str]) -> Code:
     """Reads a file, or takes a text of several lines. Raises `ScenarioError` unless it executes and has a policy."""
     if not isinstance(policies, str | os.PathLike):
-        raise TypeError("`policies` is the path of a file or its text, because results record a hash of the source")
+        raise TypeError(
+            "`policies` is the path of a file or its text, because workers need the source and results record its "
+            'hash. In a notebook, begin the cell with `%%writefile mine.py`, and pass policies="mine.py"'
+        )
     given = os.fspath(policies)
     path, source = ("policies.py", given.encode()) if "\n" in given else (given, Path(given).read_bytes())
-    name = Path(path).name
+    name, directory = Path(path).resolve().name, Path(path).resolve().parent
+    sources: Sources = ()
     try:
-        text = decode_source(source)
-        members = vars(executed(name, text))
+        sources = collect(directory, name, decode_source(source))
+        members = vars(executed(str(directory), sources))
     except (Exception, SystemExit) as error:
-        message = described(name, error, error.__traceback__)
+        message = described(sources, error, error.__traceback__)
         raise ScenarioError(f"{path} {message}", [(None, None, "policies", message)]) from error
     classes = [key for key in members if isinstance(members[key], type) and re.fullmatch(r"(?a)[A-Za-z]\w{0,63}", key)]
     levels, selections = (tuple(key for key in classes if hasattr(members[key], method)) for method in _HOOKS)
     if not levels and not selections:
         message = "has no class with a method `level` or `rank`"
         raise ScenarioError(f"{path} {message}", [(None, None, "policies", message)])
-    return Code(name, text, f"dynamo-sim --policies {shlex.quote(path)}", levels, selections)
-
-
-def executed(name: str, text: str) -> ModuleType:
-    """A new module with this source."""
-    module = ModuleType("dynamo_sim_policies")
-    # Dataclasses look their module up while they are defined.
-    sys.modules[module.__name__] = module
-    exec(compile(text, name, "exec", dont_inherit=True), vars(module))
-    return module
+    return Code(str(directory), sources, f"dynamo-sim --policies {shlex.quote(path)}", levels, selections)
 
 
 def constructed(module: ModuleType, name: str, parameters: str) -> object:
@@ -84,13 +78,14 @@ def constructed(module: ModuleType, name: str, parameters: str) -> object:
     return kind(**json.loads(parameters))
 
 
-def described(name: str, error: BaseException, trace: TracebackType | None) -> str:
-    """What a policy did wrong, with the last line of the file `name` that led to it."""
-    lines = [line for frame, line in traceback.walk_tb(trace) if frame.f_code.co_filename == name]
-    message = str(error)
-    if isinstance(error, SyntaxError) and error.filename == name and error.lineno:
-        lines, message = [error.lineno], error.msg
+def described(sources: Sources, error: BaseException, trace: TracebackType | None) -> str:
+    """What a policy did wrong, with the last line of its sources that led to it."""
+    files, message = dict(sources), str(error)
+    frames = ((frame.f_code.co_filename, line) for frame, line in traceback.walk_tb(trace))
+    lines = [f"{file}:{line}" for file, line in frames if file in files]
+    if isinstance(error, SyntaxError) and error.filename in files and error.lineno:
+        lines, message = [f"{error.filename}:{error.lineno}"], error.msg
     if not isinstance(error, WrongResult):
         message = f"raised {type(error).__name__}: {message}".removesuffix(": ")
     # The message goes into results, which must not depend on where objects lie in memory.
-    return re.sub(r" at 0x[0-9a-fA-F]+", "", message) + (f" ({name}:{lines[-1]})" if lines else "")
+    return re.sub(r" at 0x[0-9a-fA-F]+", "", message) + (f" ({lines[-1]})" if lines else "")

@@ -10,90 +10,120 @@ import pickle
 import signal
 import subprocess
 import sys
+import threading
 from collections.abc import Generator
 from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
 from contextlib import suppress
+from queue import SimpleQueue
+from typing import Any, BinaryIO
 
 from . import _native
 from ._errors import PolicyError
+from ._work import Job, Work, simulate
 
-Job = tuple[int, int]
+if sys.platform == "win32":
+    import msvcrt
 
-_SERVE = "import sys; sys.path[:] = sys.argv[1:]; from dynamo_sim._processes import serve; serve()"
+_SERVE = "import sys; sys.path[:] = sys.argv[2:]; from dynamo_sim._processes import serve; serve(int(sys.argv[1]))"
 
 
 class Processes:
-    """The worker processes of one sweep. They start when they are first needed."""
+    """The worker processes of one sweep or check. They start when they are needed."""
 
-    def __init__(self, what: _native.What, planned: _native.Plan, count: int) -> None:
-        self._what, self._planned, self._data, self._count = what, planned, planned.data, count
-        self._workers: list[subprocess.Popen[bytes]] = []
-        self._threads = ThreadPoolExecutor(max(2, count))
+    def __init__(self, work: Work, data: list[tuple[str, str]]) -> None:
+        self._work, self._data = work, data
+        self._workers: list[_Worker] = []
 
-    def verify(self) -> None:
-        """Simulates the first run of each policy in two processes. Raises `PolicyError` if they differ."""
-        for job, message in self._planned.policy_probes():
-            one, other = self._played([job, job], 2)
-            if one != other:
-                raise PolicyError(message)
-
-    def played(self, jobs: list[Job]) -> Generator[str, None, None]:
-        """Yields the runs as they end."""
-        return self._played(jobs, min(self._count, len(jobs)))
+    def results(self, jobs: list[Job], count: int) -> Generator[Any, None, None]:
+        """Runs `count` jobs at a time, and yields their results as they come."""
+        count = min(count, len(jobs))
+        while len(self._workers) < count:
+            self._workers.append(_Worker())
+        waiting = ((self._work, self._data, job) for job in jobs)
+        busy = {worker.thread.submit(worker.ask, *next(waiting)): worker for worker in self._workers[:count]}
+        while busy:
+            for future in wait(busy, return_when=FIRST_COMPLETED).done:
+                worker, result = busy.pop(future), future.result()
+                if request := next(waiting, None):
+                    busy[worker.thread.submit(worker.ask, *request)] = worker
+                yield result
 
     def close(self) -> None:
         """Ends the processes, also in the middle of a run."""
-        for worker in self._workers:
-            worker.kill()
-        self._threads.shutdown()
-        for worker in self._workers:
-            with suppress(OSError), worker:
-                pass
+        while self._workers:
+            self._workers.pop().close()
 
-    def _played(self, jobs: list[Job], count: int) -> Generator[str, None, None]:
-        while len(self._workers) < count:
-            command = [sys.executable, "-c", _SERVE, *sys.path]
-            self._workers.append(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE))
-        waiting = iter(jobs)
-        busy = {self._threads.submit(self._ask, worker, next(waiting)): worker for worker in self._workers[:count]}
-        while busy:
-            for future in wait(busy, return_when=FIRST_COMPLETED).done:
-                worker, run = busy.pop(future), future.result()
-                if job := next(waiting, None):
-                    busy[self._threads.submit(self._ask, worker, job)] = worker
-                yield run
 
-    def _ask(self, worker: subprocess.Popen[bytes], job: Job) -> str:
-        assert worker.stdin and worker.stdout
+class _Worker:
+    """A process, and the thread that waits for its answers."""
+
+    def __init__(self) -> None:
+        # Answers have a pipe of their own, because anything may print to standard output, even while Python starts.
+        reading, writing = os.pipe()
+        self._answers = os.fdopen(reading, "rb")
+        inherit: dict[str, Any]
+        if sys.platform == "win32":
+            handle = msvcrt.get_osfhandle(writing)
+            os.set_handle_inheritable(handle, True)
+            inherit = {"startupinfo": subprocess.STARTUPINFO(lpAttributeList={"handle_list": [handle]})}
+        else:
+            handle, inherit = writing, {"pass_fds": [writing]}
         try:
-            pickle.dump((self._what, self._data, job), worker.stdin)
-            worker.stdin.flush()
-            answer = pickle.load(worker.stdout)
+            command = [sys.executable, "-u", "-c", _SERVE, str(handle), *sys.path]
+            self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, **inherit)
+        finally:
+            os.close(writing)
+        self.thread = ThreadPoolExecutor(1)
+
+    def ask(self, work: Work, data: list[tuple[str, str]], job: Job) -> Any:
+        assert self._process.stdin
+        try:
+            pickle.dump((work, data, job), self._process.stdin)
+            self._process.stdin.flush()
+            answer = pickle.load(self._answers)
         except (EOFError, OSError, pickle.UnpicklingError):
-            ended = f"the process of setting {job[0]}, seed {job[1]} ended with status {worker.wait()}"
+            setting = "" if work.is_check else f"setting {job[0]}, "
+            ended = f"the process of {setting}seed {job[1]} ended with status {self._process.wait()}"
             raise PolicyError(f"{ended}: a policy has ended it, or it ran out of memory") from None
         if isinstance(answer, Exception):
             raise answer
         return answer
 
+    def close(self) -> None:
+        with suppress(OSError), self._process, self._answers:
+            self._process.kill()
+            self.thread.shutdown()
 
-def serve() -> None:
-    """A worker: answers each job on standard input with its run, until the sweep ends."""
+
+def serve(pipe: int) -> None:
+    """A worker: answers each job on standard input with its result in `pipe`."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
-    # What a policy reads or prints must not mix with the jobs and the runs.
-    jobs, runs = os.fdopen(os.dup(0), "rb"), os.fdopen(os.dup(1), "wb")
+    if sys.platform == "win32":
+        pipe = msvcrt.open_osfhandle(pipe, os.O_WRONLY)
+    os.set_inheritable(pipe, False)
+    requests: SimpleQueue[Any] = SimpleQueue()
+    threading.Thread(target=_receive, args=(os.fdopen(os.dup(0), "rb"), requests), daemon=True).start()
+    # A policy must not read the jobs, and what it prints goes to standard error.
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
     os.dup2(2, 1)
-    sys.stdout = sys.stderr
-    planned = None
-    with suppress(EOFError, BrokenPipeError), runs:
+    plan = None
+    with suppress(BrokenPipeError), os.fdopen(pipe, "wb") as answers:
         while True:
-            what, data, (setting, seed) = pickle.load(jobs)
+            work, data, job = requests.get()
             try:
-                planned = planned or _native.Plan(what)
-                if planned.data != data:
-                    raise OSError("a data file of the scenario has changed during the sweep")
-                pickle.dump(planned.play(setting, seed, _native.Stop()), runs)
+                plan = plan or work.plan()
+                if plan.data != data:
+                    raise OSError("a data file of the scenario has changed since the first run")
+                pickle.dump(simulate(plan, [job], _native.Stop())[0], answers)
             except Exception as error:
-                pickle.dump(error, runs)
-            runs.flush()
+                pickle.dump(error, answers)
+            answers.flush()
+
+
+def _receive(jobs: BinaryIO, requests: SimpleQueue[Any]) -> None:
+    """Passes jobs on. The pipe closes however the parent ends, and then this process ends too, even within a run."""
+    try:
+        while True:
+            requests.put(pickle.load(jobs))
+    finally:
+        os._exit(1)

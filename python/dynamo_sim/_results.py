@@ -18,37 +18,28 @@ from ._answer import Answer
 from ._errors import ExpectationError
 from ._figures import Figure as Figure
 from ._figures import Figures, Where, pairs
+from ._files import MANIFEST, Files, written
+from ._screen import plain
 from ._table import GUARD, Table, column_types, is_integer, is_number, numeric_columns
-
-
-class Files(Mapping[str, bytes]):
-    """The files that a manifest names, read when they are asked for."""
-
-    def __init__(self, directory: Path, temporary: tempfile.TemporaryDirectory[str] | None = None) -> None:
-        """`temporary` is the directory if it goes with these files: whoever has them has it."""
-        self._directory, self._temporary = directory, temporary
-        self._names = json.loads((directory / "manifest.json").read_bytes())["files"]
-
-    def __getitem__(self, name: str) -> bytes:
-        if name not in self._names:
-            raise KeyError(name)
-        return (self._directory / name).read_bytes()
-
-    def __iter__(self) -> Iterator[str]:
-        return iter(self._names)
-
-    def __len__(self) -> int:
-        return len(self._names)
 
 
 class Result:
     """Judged results. `files` are those that the command line writes, by name."""
 
-    def __init__(self, plan: _native.Plan, status: str, digests: list[str], files: Mapping[str, bytes]) -> None:
-        self._plan = plan
+    def __init__(self, manifest: bytes, status: str, digests: list[str], files: Mapping[str, bytes]) -> None:
+        self._manifest = manifest
         self.status = status
         self.digests = digests
         self.files = files
+
+    def __str__(self) -> str:
+        """The screen of the command line."""
+        with self._saved() as directory:
+            return plain(_native.screen(directory))
+
+    def __getstate__(self) -> dict[str, Any]:
+        """A copy makes its own figures and tables from the files."""
+        return {name: value for name, value in vars(self).items() if not isinstance(value, Figures | Table)}
 
     @property
     def notices(self) -> list[str]:
@@ -87,14 +78,22 @@ class Result:
 
         Raises `OutputError` if the directory holds something else, unless `force` is set.
         """
-        self._plan.save(str(directory), list(self.files.items()), self.digests, force)
+        with self._saved() as own:
+            _native.save(own, Path(directory), force)
         return Path(directory)
 
     @contextmanager
     def _saved(self) -> Iterator[Path]:
         """A directory with the files."""
-        with tempfile.TemporaryDirectory() as directory:
-            yield self.save(directory)
+        if isinstance(self.files, Files):
+            yield self.files.verified()
+        else:
+            with written({**self.files, MANIFEST: self._manifest}) as directory:
+                yield Path(directory)
+
+    @property
+    def _is_temporary(self) -> bool:
+        return not isinstance(self.files, Files) or self.files.temporary is not None
 
     @cached_property
     def figures(self) -> dict[str, Figure]:
@@ -164,7 +163,7 @@ class Run(Result):
         return None if lines is None else [json.loads(line) for line in lines.splitlines()]
 
     def __repr__(self) -> str:
-        return f"<Run of {self._plan.name}, seed {self.seed}: {self.status}, digest {self.digest}>"
+        return f"<Run of {self.summary['scenario']}, seed {self.seed}: {self.status}, digest {self.digest}>"
 
     def _repr_html_(self) -> str:
         shown = ["get.count", "get.success", "get.latency.p50_ms", "get.latency.p99_ms", "get.latency.p999_ms"]
@@ -213,17 +212,16 @@ class _Request(NamedTuple):
 class Sweep(Result):
     """All settings of a scenario with all seeds. Its files lie in `directory`."""
 
-    def __init__(
-        self, plan: _native.Plan, status: str, directory: Path, temporary: tempfile.TemporaryDirectory[str] | None = None
-    ) -> None:
-        """`temporary` is the directory if it goes with the sweep."""
-        digests = json.loads((directory / "manifest.json").read_bytes())["digests"]
-        super().__init__(plan, status, digests, Files(directory, temporary))
-        self.directory = directory
+    files: Files
 
-    @contextmanager
-    def _saved(self) -> Iterator[Path]:
-        yield self.directory
+    def __init__(self, status: str, directory: Path, temporary: tempfile.TemporaryDirectory[str] | None = None) -> None:
+        """`temporary` is the directory if it goes with the sweep."""
+        files = Files(directory, temporary)
+        super().__init__(files.manifest, status, json.loads(files.manifest)["digests"], files)
+
+    @property
+    def directory(self) -> Path:
+        return self.files.directory
 
     def _figures(self, drawings: list[_native.Drawing]) -> Figures:
         request = partial(_Request, self.files, self.directory)
@@ -343,7 +341,7 @@ class Sweep(Result):
         # The tables may be large, and need not be read for this.
         settings = len(self.summary["settings"])
         runs = len(self.digests) + len(self.summary.get("failed", ()))
-        return f"<Sweep of {self._plan.name}: {settings} settings, {runs} runs, {self.status}>"
+        return f"<Sweep of {self.summary['scenario']}: {settings} settings, {runs} runs, {self.status}>"
 
     def _repr_html_(self) -> str:
         answer = self.answer._repr_html_() if self.answer else ""
@@ -354,8 +352,12 @@ class Sweep(Result):
 class Check:
     """The result of a check over many seeds. `summary` is the JSON of `dynamo-sim check`."""
 
-    def __init__(self, summary: dict[str, Any]) -> None:
+    def __init__(self, summary: dict[str, Any], screen: str = "") -> None:
         self.summary = summary
+        self._screen = screen
+
+    def __str__(self) -> str:
+        return plain(self._screen) or repr(self)
 
     @property
     def status(self) -> str:
@@ -391,9 +393,13 @@ class Check:
 class Prediction:
     """What the WARS model says, and what runs showed. `summary` is the JSON of `dynamo-sim predict`."""
 
-    def __init__(self, summary: dict[str, Any], table: bytes) -> None:
+    def __init__(self, summary: dict[str, Any], table: bytes, screen: str = "") -> None:
         self.summary = summary
         self._csv = table
+        self._screen = screen
+
+    def __str__(self) -> str:
+        return plain(self._screen) or repr(self)
 
     @cached_property
     def table(self) -> Table:

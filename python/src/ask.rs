@@ -1,35 +1,15 @@
-//! `check`, `compare`, `drill`, `predict`, `shrink` and `trace`: what the command line prints as JSON, or `None` after a stop.
+//! `drill`, `predict`, `shrink` and `trace`: what the command line prints as JSON, or `None` after a stop.
 
 use std::ops::ControlFlow;
 
 use pyo3::prelude::*;
 
-use dynamo_sim::{
-    CheckOptions, CompareOptions, Comparison, PredictOptions, Results, ScenarioSize, ShrinkOptions, parse,
-};
+use dynamo_sim::{Comparison, PredictOptions, ScenarioSize, ShrinkOptions, parse};
 
 use crate::error::{caught, detached, exception};
 use crate::stop::Stop;
+use crate::stored::WIDTH;
 use crate::what::{What, Which};
-
-/// What `dynamo-sim check --format json` prints.
-#[pyfunction]
-pub fn check(py: Python<'_>, what: What, as_is: bool, jobs: usize, stop: &Stop) -> PyResult<Option<String>> {
-    let mut options = CheckOptions::default();
-    options.as_is = as_is;
-    stop.work(py, jobs, |host| Ok(what.scenario()?.host(host).check_with(&options)?.json()))
-}
-
-/// What `dynamo-sim compare` prints as JSON, text, Markdown and JUnit.
-#[pyfunction]
-pub fn compare(py: Python<'_>, old: &str, new: &str, tolerance: Option<&str>) -> PyResult<[String; 4]> {
-    detached(py, || {
-        let mut options = CompareOptions::default();
-        options.tolerance = tolerance.map_or(Ok(options.tolerance), parse::share)?;
-        let changes = Results::open(old)?.compare_with(&Results::open(new)?, &options)?;
-        Ok([changes.json(), changes.details(100), changes.markdown(), changes.junit()])
-    })
-}
 
 /// The name and the text of the scenario that `dynamo-sim drill --write` writes.
 #[pyfunction]
@@ -40,7 +20,7 @@ pub fn drills(py: Python<'_>, what: What, names: Vec<String>) -> PyResult<(Strin
     })
 }
 
-/// What `dynamo-sim predict` prints as JSON and as CSV. `model` is the number of trials, their seed, and whether every R and
+/// What `dynamo-sim predict` prints as JSON, CSV and text. `model` is the number of trials, their seed, and whether every R and
 /// W are asked for; `simulate` is `nothing`, `scenario` or `ladder`.
 #[pyfunction(name = "predict")]
 pub fn prediction(
@@ -51,7 +31,7 @@ pub fn prediction(
     simulate: &str,
     jobs: usize,
     stop: &Stop,
-) -> PyResult<Option<(String, Vec<u8>)>> {
+) -> PyResult<Option<(String, Vec<u8>, String)>> {
     stop.work(py, jobs, |host| {
         let mut options = PredictOptions::default();
         (options.trials, options.seed, options.all_quorums) = model;
@@ -62,7 +42,7 @@ pub fn prediction(
             _ => Comparison::Scenario,
         };
         let prediction = what.scenario()?.host(host).predict_with(&options)?;
-        Ok((prediction.json(), prediction.csv()))
+        Ok((prediction.json(), prediction.csv(), prediction.text(WIDTH)))
     })
 }
 

@@ -7,6 +7,7 @@
 
 mod ask;
 mod calibrate;
+mod check;
 mod error;
 mod figures;
 mod nines;
@@ -14,6 +15,7 @@ mod plan;
 mod policy;
 mod program;
 mod stop;
+mod stored;
 mod what;
 
 use pyo3::prelude::*;
@@ -27,21 +29,25 @@ mod _native {
     use super::*;
 
     #[pymodule_export]
-    use super::ask::{check, compare, drills, prediction, shrunk, traced};
+    use super::ask::{drills, prediction, shrunk, traced};
     #[pymodule_export]
     use super::calibrate::{fit, import_files};
+    #[pymodule_export]
+    use super::check::{CheckPlan, check};
     #[pymodule_export]
     use super::figures::{Drawing, drawings};
     #[pymodule_export]
     use super::nines::estimate;
     #[pymodule_export]
-    use super::plan::{Ongoing, Plan};
+    use super::plan::{Ongoing, Plan, SpotCheck};
     #[pymodule_export]
     use super::policy::arguments::{Load, PolicyContext, Replica, Request, RequestResult, Response};
     #[pymodule_export]
     use super::program::{examples, main};
     #[pymodule_export]
     use super::stop::Stop;
+    #[pymodule_export]
+    use super::stored::{compare, opened, save, screen};
 
     /// Name and version of the simulator.
     #[pyfunction(name = "program")]

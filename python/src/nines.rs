@@ -8,10 +8,11 @@ use dynamo_sim::{Existing, Scenario, parse};
 
 use crate::figures::Drawing;
 use crate::stop::Stop;
+use crate::stored::WIDTH;
 use crate::what::What;
 
-/// JSON, CSV, the figures, and the likeliest loss of each setting.
-type Estimates = (String, Vec<u8>, Vec<Drawing>, Vec<Option<String>>);
+/// JSON, CSV, the figures, the likeliest loss of each setting, and the screen.
+type Estimates = (String, Vec<u8>, Vec<Drawing>, Vec<Option<String>>, String);
 
 /// Does what `dynamo-sim nines` does. `goal` is the precision and the budget; `out` is a directory to write into, and
 /// whether to overwrite it. Returns `None` if it was stopped.
@@ -35,6 +36,6 @@ pub fn estimate(
         };
         let figures = nines.figures().into_iter().map(Drawing).collect();
         let losses = nines.settings().map(|setting| setting.likeliest_loss_with_files_in(what.directory())).collect();
-        Ok((nines.json(), nines.csv(), figures, losses))
+        Ok((nines.json(), nines.csv(), figures, losses, nines.text(WIDTH)))
     })
 }

@@ -43,6 +43,21 @@ impl Ongoing {
     }
 }
 
+/// Stored runs that must come out the same again.
+#[pyclass(frozen, module = "dynamo_sim._native")]
+pub struct SpotCheck(dynamo_sim::SpotCheck);
+
+#[pymethods]
+impl SpotCheck {
+    fn jobs(&self) -> Vec<(usize, u64)> {
+        self.0.jobs().into_iter().map(|job| (job.setting, job.seed)).collect()
+    }
+
+    fn verify(&self, py: Python<'_>, run: &str) -> PyResult<()> {
+        detached(py, || self.0.verify(run))
+    }
+}
+
 /// All runs of a scenario: each of its settings with each seed.
 #[pyclass(frozen, module = "dynamo_sim._native")]
 pub struct Plan {
@@ -114,6 +129,11 @@ impl Plan {
         stop.work(py, 1, |host| self.worker.simulate(Job { setting: place, seed }, &*host))
     }
 
+    /// Picks some of the runs with policies that a sweep into this directory would keep.
+    fn spot_check(&self, py: Python<'_>, directory: &str) -> SpotCheck {
+        SpotCheck(py.detach(|| self.plan.spot_check(directory)))
+    }
+
     /// Begins the sweep in a directory, or goes on with it if it was interrupted there.
     fn begin(&self, py: Python<'_>, directory: &str, force: bool) -> PyResult<Ongoing> {
         let existing = if force { Existing::Overwrite } else { Existing::ResumeIfInterrupted };
@@ -126,7 +146,7 @@ impl Plan {
         ongoing.with(py, |writer| Some(writer.take()?.finish().map(|sweep| sweep.status().key())))
     }
 
-    /// Simulates the only run. Returns status, digests and files.
+    /// Simulates the only run. Returns status, digests, and the files with their manifest.
     fn single(
         &self,
         py: Python<'_>,
@@ -135,14 +155,8 @@ impl Plan {
     ) -> PyResult<Option<(&'static str, Vec<String>, Files)>> {
         stop.work(py, 1, |host| {
             let run = self.plan.clone().history(history).host(host).run()?;
-            let files = run.file_names().map(|name| Ok((name.to_string(), run.file(name)?)));
+            let files = run.file_names().chain(["manifest.json"]).map(|name| Ok((name.to_string(), run.file(name)?)));
             Ok((run.status().key(), run.digests(), files.collect::<Result<_, Error>>()?))
         })
-    }
-
-    /// Writes files into a directory as the command line does, with a manifest.
-    fn save(&self, py: Python<'_>, directory: &str, files: Files, digests: Vec<String>, force: bool) -> PyResult<()> {
-        let existing = if force { Existing::Overwrite } else { Existing::Refuse };
-        detached(py, || self.plan.results(files, &digests)?.save(Destination::new(directory).existing(existing)))
     }
 }

@@ -3,6 +3,7 @@
 pub mod arguments;
 
 use std::cell::{OnceCell, RefCell};
+use std::ffi::OsString;
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
 
@@ -20,8 +21,8 @@ const HELPERS: &str = "dynamo_sim._policies";
 /// The source of policies, as `_policies.Code` has it.
 #[derive(FromPyObject, Clone)]
 pub struct Code {
-    name: String,
-    text: String,
+    directory: OsString,
+    sources: Vec<(String, String)>,
     program: String,
     levels: Vec<String>,
     selections: Vec<String>,
@@ -42,7 +43,8 @@ impl Code {
             let (code, class) = (Arc::clone(&code), class.clone());
             move |parameters: &mut Parameters| Instance::new(&code, &class, parameters)
         };
-        let policies = Policies::new(&self.program, &self.text);
+        let texts = Vec::from_iter(self.sources.iter().map(|(_, text)| text.as_str()));
+        let policies = Policies::new(&self.program, &texts.join("\0"));
         let policies = self.levels.iter().fold(policies, |all, class| all.levels(class, constructor(class)));
         self.selections.iter().fold(policies, |all, class| all.replica_selection(class, constructor(class)))
     }
@@ -51,7 +53,7 @@ impl Code {
     fn attempt<T>(&self, work: impl FnOnce(Python<'_>) -> PyResult<T>) -> T {
         let done = Python::attach(|py| {
             work(py).map_err(|error| {
-                let arguments = (&self.name, error.value(py), error.traceback(py));
+                let arguments = (&self.sources, error.value(py), error.traceback(py));
                 let text = py.import(HELPERS).and_then(|helpers| helpers.call_method1("described", arguments));
                 text.map_or_else(|_| error.to_string(), |text| text.to_string())
             })
@@ -84,7 +86,7 @@ impl Instance {
             let helpers = py.import(HELPERS)?;
             let module = match MODULE.with_borrow(Weak::upgrade) {
                 Some(module) => module,
-                None => Rc::new(helpers.call_method1("executed", (&code.name, &code.text))?.unbind()),
+                None => Rc::new(helpers.call_method1("executed", (&code.directory, &code.sources))?.unbind()),
             };
             MODULE.set(Rc::downgrade(&module));
             let object = helpers.call_method1("constructed", (&*module, class, parameters.json()))?;

@@ -1,0 +1,44 @@
+"""Opens the results in a directory."""
+
+from __future__ import annotations
+
+import json
+import os
+from pathlib import Path
+
+from . import _native
+from ._errors import OutputError
+from ._files import MANIFEST, Files
+from ._results import Run, Sweep
+
+
+def open(directory: str | os.PathLike[str]) -> Run | Sweep:
+    """Opens the results of `run`, `sweep`, `merge`, `choose` or `drill`, which any release may have written.
+
+    Nothing is simulated. `summary` has the current format, and the tables have the columns that were stored. Raises
+    `OutputError` if the directory holds no such results, or a file is damaged.
+    """
+    path = Path(directory)
+    if not (path / MANIFEST).is_file():
+        raise OutputError(f"{path}: {_why_not(path)}")
+    is_sweep, text = _native.opened(path)
+    summary = json.loads(text)
+    result: Run | Sweep
+    if is_sweep:
+        result = Sweep(summary["status"], path)
+    else:
+        files = Files(path)
+        result = Run(files.manifest, summary["status"], [summary["digest"]], files)
+    result.summary = result.summary | summary
+    return result
+
+
+def _why_not(path: Path) -> str:
+    if not path.is_dir():
+        return "there is no such directory"
+    if (path / "journal.partial").exists():
+        return "the sweep is not finished; resume it, or let `dynamo-sim merge --partial` write its finished runs"
+    if (path / "nines.json").exists():
+        return "holds estimates of `nines`, and no runs; read nines.json or nines.csv directly"
+    below = sorted(str(found.parent) for found in path.glob(f"*/{MANIFEST}") if not found.match("shard-*/*"))
+    return "holds no results of a run or a sweep" + (f"; did you mean {' or '.join(below[:3])}?" if below else "")

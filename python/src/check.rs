@@ -1,0 +1,65 @@
+//! `check`, in this process or with seeds that the Python half distributes.
+
+use pyo3::prelude::*;
+use pyo3::types::PyIterator;
+
+use dynamo_sim::{Check, CheckOptions};
+
+use crate::error::detached;
+use crate::stop::Stop;
+use crate::what::What;
+
+/// What `dynamo-sim check` prints as JSON and as text.
+type Shown = (String, String);
+
+/// Seeds, each with its record.
+type Records = Vec<(u64, Vec<u8>)>;
+
+fn shown(check: Check) -> Shown {
+    (check.json(), check.text())
+}
+
+fn options(as_is: bool) -> CheckOptions {
+    let mut options = CheckOptions::default();
+    options.as_is = as_is;
+    options
+}
+
+/// Judges all seeds in threads.
+#[pyfunction]
+pub fn check(py: Python<'_>, what: What, as_is: bool, jobs: usize, stop: &Stop) -> PyResult<Option<Shown>> {
+    stop.work(py, jobs, |host| what.scenario()?.host(host).check_with(&options(as_is)).map(shown))
+}
+
+/// The seeds of a check.
+#[pyclass(frozen, module = "dynamo_sim._native")]
+pub struct CheckPlan(dynamo_sim::CheckPlan);
+
+#[pymethods]
+impl CheckPlan {
+    #[new]
+    fn new(py: Python<'_>, what: What, as_is: bool) -> PyResult<CheckPlan> {
+        detached(py, || what.scenario()?.plan_check(&options(as_is)).map(CheckPlan))
+    }
+
+    #[getter]
+    fn seeds(&self) -> Vec<u64> {
+        self.0.seeds().to_vec()
+    }
+
+    /// Name and hash of each data file.
+    #[getter]
+    fn data(&self) -> Vec<(String, String)> {
+        self.0.data_files().into_iter().collect()
+    }
+
+    fn judge(&self, py: Python<'_>, seeds: Vec<u64>, stop: &Stop) -> PyResult<Option<Records>> {
+        stop.work(py, 1, |host| Ok(seeds.iter().copied().zip(self.0.clone().host(host).judge(&seeds)?).collect()))
+    }
+
+    /// Adds up the records as they come. If the iterator raises an exception, the remaining ones count as missing.
+    fn finish(&self, py: Python<'_>, records: Py<PyIterator>, jobs: usize, stop: &Stop) -> PyResult<Option<Shown>> {
+        let next = || Python::attach(|py| records.bind(py).clone().next()?.ok()?.extract::<Vec<u8>>().ok());
+        stop.work(py, jobs, |host| self.0.clone().host(host).finish(std::iter::from_fn(next)).map(shown))
+    }
+}

@@ -14,6 +14,7 @@ mod front_door;
 mod import;
 mod nines;
 mod predict;
+mod recipes;
 mod shrink;
 mod signals;
 mod sure;

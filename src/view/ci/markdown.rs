@@ -19,6 +19,11 @@ impl Markdown {
         Markdown(format!("### {} {}\n\n", sign(status), literal(verdict, "|")))
     }
 
+    /// Begins a report that has no verdict, and therefore no sign.
+    pub fn without_verdict(heading: &str) -> Markdown {
+        Markdown(format!("### {}\n\n", literal(heading, "|")))
+    }
+
     pub fn paragraph(&mut self, text: &str) {
         self.0 += &format!("{}\n\n", line(text));
     }

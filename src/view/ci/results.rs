@@ -34,7 +34,9 @@ impl Report<'_> {
 
     pub fn markdown(&self) -> String {
         let cases = self.cases();
-        let mut page = Markdown::new(self.status, &format!("{}: {}", self.name, self.verdict(&cases)));
+        let heading = format!("{}: {}", self.name, self.verdict(&cases));
+        let mut page =
+            if cases.is_empty() { Markdown::without_verdict(&heading) } else { Markdown::new(self.status, &heading) };
         let sweep = if let Summary::Sweep(sweep) = self.summary { Some(&**sweep) } else { None };
         let answer = sweep.and_then(|sweep| sweep.answer.as_ref());
         if let Some(answer) = answer.filter(|_| self.is_choice) {

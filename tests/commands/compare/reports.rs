@@ -1,18 +1,17 @@
-//! Markdown and JUnit of every command, and the workflow of the manual.
+//! Markdown and JUnit of every command.
 
 use std::path::Path;
 use std::process::Command;
 
 use super::folder_with;
-use crate::common::{Folder, PROGRAM, folder, printed, read, status, text};
+use crate::common::{Folder, PROGRAM, printed, status, text};
 
-/// Runs a script as a step of a workflow, and returns its exit status and what it printed.
+/// Runs a shell script, and returns its exit status and what it printed.
 pub fn shell(folder: &Folder, script: &str) -> (i32, String) {
     let script = format!("PATH=$PROGRAMS:$PATH\n{script}");
     let mut bash = Command::new("bash");
     bash.args(["-ec", &script]).current_dir(folder.path()).env("PROGRAMS", Path::new(PROGRAM).parent().unwrap());
-    let settings = [("SCENARIO", "cluster.json"), ("SEEDS", "5"), ("DRILLS", "node-down=2s"), ("DRILL_SEEDS", "5")];
-    let output = bash.envs(settings).env("GITHUB_STEP_SUMMARY", "summary.md").output().expect("bash starts");
+    let output = bash.output().expect("bash starts");
     (status(&output), printed(&output))
 }
 
@@ -22,7 +21,7 @@ fn both_reports_agree_with_the_exit_status() {
     let folder = folder_with("calm");
     let axis = r#"--set sweep.axes=[{"name":"r","path":"cluster.replication.r","values":[1,2]}]"#;
     for (command, wanted) in [
-        ("run s.json -o a", 0),
+        (r#"run s.json -o a --set expect=[{"metric":"get.count","at_least":1}]"#, 0),
         (r#"run s.json -o b --set expect=[{"metric":"get.count","equals":0}]"#, 1),
         ("sweep s.json -o c --seeds 5 --require get.latency.p9999<1s", 3),
         ("sweep s.json -o d --seeds 5 --require get.latency.p50<1ms --set cluster.replication.r=2", 1),
@@ -51,25 +50,4 @@ fn both_reports_agree_with_the_exit_status() {
     let (stale, xml) =
         (&folder.json("a/summary.json")["metrics"]["stale.reads"], folder.ok("run s.json --format junit"));
     assert!(xml.contains(&format!(r#"name="harm: {stale} stale reads""#)), "{xml}");
-}
-
-#[test]
-fn the_workflow_of_the_manual_finds_a_weaker_quorum() {
-    let scenario = r#"{ "version": 1, "duration": "2s",
-      "cluster": { "nodes": 3, "versioning": "dotted", "replication": { "r": 2, "w": 2, "quorum": "strict" } },
-      "network": { "within_region": "20ms", "client": "1ms" }, "expect": [ { "metric": "lost.writes", "equals": 0 } ],
-      "clients": [ { "name": "users", "arrival": { "open": { "rate": "20/s" } }, "keys": { "uniform": { "count": 20 } }, "mix": { "write_then_read": 1 } } ] }"#;
-    let weaker = scenario.replace(r#""r": 2, "w": 2"#, r#""r": 1, "w": 1"#);
-    let folder = folder(&[("base/cluster.json", scenario), ("cluster.json", &weaker)]);
-    let page = read("docs/ci.md");
-    let steps = page.split("run: |\n").skip(1).map(|rest| rest.split("\n      - ").next().unwrap());
-    let ended: Vec<_> = steps.filter(|step| !step.contains("cargo")).map(|step| shell(&folder, step)).collect();
-    let summary = folder.read("summary.md");
-    assert_eq!(Vec::from_iter(ended.iter().map(|step| step.0)), [0, 0, 1, 1], "{ended:#?}\n{summary}");
-    assert_eq!(summary.lines().filter(|line| line.starts_with("### ")).count(), 4, "{summary}");
-    for (row, verdict) in
-        [("| stale reads |", "worse"), ("| get P50 |", "better"), ("| node-down: stale reads |", "worse")]
-    {
-        assert!(summary.lines().any(|line| line.starts_with(row) && line.contains(verdict)), "{row}\n{summary}");
-    }
 }

@@ -1,0 +1,72 @@
+# Copy this file to .github/workflows/, and adapt the values of `env`.
+name: cluster
+on: pull_request
+permissions:
+  contents: read
+env:
+  # The repository of the simulator, and a commit of it. Pull requests from forks could not read them from `vars`.
+  DYNAMO_SIM_GIT: https://example.org/dynamo-sim.git
+  DYNAMO_SIM_REV: COMMIT
+  SCENARIO: cluster.json
+  SEEDS: 80
+  DRILLS: node-down rolling-restart
+  DRILL_SEEDS: 10
+jobs:
+  simulate:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 2
+      - name: Check out the baseline
+        run: |
+          # HEAD merges the pull request into its base branch. The event's `base.sha` can be older than that parent.
+          git worktree add --quiet --detach "$RUNNER_TEMP/base" 'HEAD^1'
+          if [ ! -f "$RUNNER_TEMP/base/$SCENARIO" ]; then
+            printf 'The base branch has no %s yet, so nothing is compared.\n\n' "$SCENARIO" >> "$GITHUB_STEP_SUMMARY"
+          fi
+      - uses: actions/cache/restore@v4
+        id: program
+        with:
+          path: ~/.cargo/bin/dynamo-sim
+          key: dynamo-sim-${{ runner.os }}-${{ runner.arch }}-${{ env.DYNAMO_SIM_REV }}
+      - name: Build the program
+        if: steps.program.outputs.cache-hit != 'true'
+        run: |
+          rustup toolchain install stable --profile minimal
+          cargo +stable install --locked --git "$DYNAMO_SIM_GIT" --rev "$DYNAMO_SIM_REV" dynamo-sim
+      - name: Save it before a check can fail
+        if: steps.program.outputs.cache-hit != 'true'
+        uses: actions/cache/save@v4
+        with:
+          path: ~/.cargo/bin/dynamo-sim
+          key: ${{ steps.program.outputs.cache-primary-key }}
+      - name: Properties
+        run: |
+          dynamo-sim check "$SCENARIO" --seeds "$SEEDS" --format markdown >> "$GITHUB_STEP_SUMMARY"
+      - name: Drills
+        if: ${{ !cancelled() }}
+        run: |
+          read -ra drills <<< "$DRILLS"
+          dynamo-sim drill "$SCENARIO" "${drills[@]}" --seeds "$DRILL_SEEDS" -o results/pr-drills --format markdown >> "$GITHUB_STEP_SUMMARY"
+      - name: Compare the drills
+        if: ${{ !cancelled() }}
+        run: |
+          [ -f "$RUNNER_TEMP/base/$SCENARIO" ] || exit 0
+          read -ra drills <<< "$DRILLS"
+          # A violated expectation must not end the step. Missing results fail the comparison.
+          dynamo-sim drill "$RUNNER_TEMP/base/$SCENARIO" "${drills[@]}" --seeds "$DRILL_SEEDS" -o results/base-drills --quiet || true
+          dynamo-sim compare results/base-drills results/pr-drills --format markdown >> "$GITHUB_STEP_SUMMARY"
+      - name: Compare the scenario
+        if: ${{ !cancelled() }}
+        run: |
+          [ -f "$RUNNER_TEMP/base/$SCENARIO" ] || exit 0
+          dynamo-sim sweep "$RUNNER_TEMP/base/$SCENARIO" --seeds "$SEEDS" -o results/base --quiet || true
+          dynamo-sim sweep "$SCENARIO" --seeds "$SEEDS" -o results/pr --quiet || true
+          dynamo-sim compare results/base results/pr --format markdown >> "$GITHUB_STEP_SUMMARY"
+      - name: Keep the results, which the replay commands need
+        if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: results
+          path: results

@@ -1,0 +1,131 @@
+//! The recipes in `examples/`, with mocks in place of Slurm and Kubernetes, and what else people meet in CI.
+
+use std::path::Path;
+use std::process::Command;
+
+use crate::common::{Folder, PROGRAM, assert_same_files, folder, printed, read, root, status};
+
+const SCENARIO: &str = r#"{ "version": 1, "duration": "2s",
+  "cluster": { "nodes": 3, "versioning": "dotted", "replication": { "r": 2, "w": 2, "quorum": "strict" } },
+  "network": { "within_region": "20ms", "client": "1ms" }, "expect": [ { "metric": "lost.writes", "equals": 0 } ],
+  "clients": [ { "name": "users", "arrival": { "open": { "rate": "20/s" } }, "keys": { "uniform": { "count": 20 } }, "mix": { "write_then_read": 1 } } ] }"#;
+
+/// Runs a script with `examples/RECIPE` as its `$0`. Returns its exit status and what it printed.
+fn shell(folder: &Folder, recipe: &str, script: &str) -> (i32, String) {
+    let mut bash = Command::new("bash");
+    // Within a git hook, such variables would point git to this repository.
+    let script = format!("PATH=$PROGRAMS:$PATH; unset ${{!GIT_*}}\n{script}");
+    bash.args(["-ec", &script]).arg(root().join("examples").join(recipe)).current_dir(folder.path());
+    let output = bash.env("PROGRAMS", Path::new(PROGRAM).parent().unwrap()).output().expect("bash starts");
+    (status(&output), printed(&output))
+}
+
+/// Runs the workflow for a pull request that changes `cluster.json`. Returns the status of each step, and the summary.
+fn pull_request(base: Option<&str>, new: &str) -> (Vec<i32>, String) {
+    let folder = folder(&Vec::from_iter(base.map(|base| ("cluster.json", base))));
+    let commit = "export GIT_CONFIG_GLOBAL=/dev/null; git init -q; git add .
+        git -c user.name=test -c user.email=test@example.org commit -q --allow-empty -m change";
+    assert_eq!(shell(&folder, "", commit).0, 0);
+    folder.write("cluster.json", new);
+    assert_eq!(shell(&folder, "", commit).0, 0);
+    let env = "SCENARIO=cluster.json SEEDS=5 DRILLS=node-down=2s DRILL_SEEDS=5 RUNNER_TEMP=tmp GITHUB_STEP_SUMMARY=summary.md";
+    let workflow = read("examples/github/cluster.yml");
+    let steps = workflow.split("run: |\n").skip(1).map(|rest| rest.split("\n      - ").next().unwrap());
+    let ended = steps.filter(|step| !step.contains("cargo")).map(|step| shell(&folder, "", &format!("{env}\n{step}")));
+    (ended.map(|(status, _)| status).collect(), folder.read("summary.md"))
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_workflow_finds_a_weaker_quorum() {
+    let (ended, summary) = pull_request(Some(SCENARIO), &SCENARIO.replace(r#""r": 2, "w": 2"#, r#""r": 1, "w": 1"#));
+    assert_eq!(ended, [0, 0, 0, 1, 1], "{summary}");
+    assert_eq!(summary.lines().filter(|line| line.starts_with("### ")).count(), 4, "{summary}");
+    for (row, verdict) in
+        [("| stale reads |", "worse"), ("| get P50 |", "better"), ("| node-down: stale reads |", "worse")]
+    {
+        assert!(summary.lines().any(|line| line.starts_with(row) && line.contains(verdict)), "{row}\n{summary}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn without_a_baseline_the_workflow_says_so_and_passes() {
+    let (ended, summary) = pull_request(None, SCENARIO);
+    assert_eq!(ended, [0; 5], "{summary}");
+    assert!(summary.starts_with("The base branch has no cluster.json"), "{summary}");
+    assert_eq!(summary.lines().filter(|line| line.starts_with("### ")).count(), 2, "{summary}");
+}
+
+#[test]
+fn a_report_without_expectations_has_no_tick() {
+    let folder = folder(&[("s.json", SCENARIO)]);
+    assert!(folder.ok("run s.json --format markdown").starts_with("### ✅"));
+    assert!(folder.ok("run s.json --format markdown --set expect=null -o untested").starts_with("### s: "));
+}
+
+#[test]
+fn converted_line_ends_are_told_from_an_edit() {
+    let folder = folder(&[("s.json", SCENARIO)]);
+    folder.ok("run s.json -o base");
+    for file in ["base/manifest.json", "base/summary.json", "base/latency.csv"] {
+        let text = folder.read(file);
+        folder.write(file, text.replace('\n', "\r\n"));
+        folder.refused("compare base base", 2, ".gitattributes");
+        folder.write(file, text.replace('\n', "\r\n") + "\r\n");
+        folder.refused("compare base base", 2, "damaged or edited");
+        folder.write(file, text);
+    }
+}
+
+#[test]
+fn python_policies_are_referred_to_the_package() {
+    for command in ["--policies mine.py run smallest", "run smallest --policies mine.py"] {
+        folder(&[]).refused(command, 2, "python -m dynamo_sim");
+    }
+}
+
+/// Runs a recipe on a short `trade.json`, and asserts that it gives the files of a local sweep.
+fn follow(recipe: &str, script: &str) -> Folder {
+    let scenario = read("examples/trade.json").replace("500/s", "20/s").replace(r#""seeds": 10"#, r#""seeds": 2"#);
+    let folder = folder(&[("trade.json", &scenario)]);
+    let (status, output) = shell(&folder, recipe, script);
+    assert_eq!(status, 0, "{output}");
+    folder.ok("sweep trade.json -o local");
+    assert_same_files(&folder.files("results/trade/sweep"), &folder.files("local"));
+    folder
+}
+
+#[test]
+fn the_merge_of_a_slurm_retry_gets_the_options_and_waits_for_earlier_jobs() {
+    let script = r#"
+        squeue() { echo 7; }
+        sbatch() {
+          echo "$@" > last
+          while [[ $1 == --* ]]; do [[ $1 == --array=* ]] && tasks=${1#*=}; shift; done
+          for task in ${tasks//[,-]/ }; do SLURM_CPUS_PER_TASK=1 SLURM_ARRAY_TASK_ID=$task sh "$@" >&2; done
+          echo '9;cluster'
+        }
+        SHARDS=2
+        . "$0" trade.json --array=1
+        . "$0" trade.json --array=2 --partition=all"#;
+    let merge = follow("slurm/submit.sh", script).read("last");
+    assert!(merge.contains("--partition=all") && merge.contains("--dependency=afterany:7:9 "), "{merge}");
+}
+
+#[test]
+fn the_kubernetes_recipe_takes_the_scenario_in_and_the_results_out() {
+    let script = r#"
+        kubectl() {
+          case $1 in
+            apply) pod=$(sed -n 's/^ *- i=/i=/p'); for at in 0 1; do (cd work; JOB_COMPLETION_INDEX=$at sh -c "$pod"); done ;;
+            cp) if [[ $2 == --* ]]; then cp -r "work/${3#*:}" "$4"; else cp "$2" "${3#*:/}"; fi ;;
+            exec) (cd work; "${@:4}") ;;
+            get) echo SuccessCriteriaMet Complete ;;
+          esac
+        }
+        mkdir work
+        SHARDS=2
+        . "$0" image trade.json"#;
+    follow("kubernetes/run.sh", script);
+}

@@ -2,6 +2,7 @@
 //! it.
 
 mod check;
+mod check_plan;
 mod choose;
 mod compare;
 #[cfg(feature = "cli")]
@@ -33,6 +34,8 @@ mod scenario;
 mod selection;
 mod setting;
 mod shrink;
+mod spot_check;
+mod summary;
 mod sweep;
 mod trace;
 mod writer;
@@ -69,6 +72,7 @@ pub use crate::trace::Kind as EventKind;
 #[cfg(feature = "cli")]
 pub(crate) use crate::view::ci::{junit_of_error, markdown_of_error};
 pub use check::{Check, CheckOptions, FailingRun};
+pub use check_plan::CheckPlan;
 pub use compare::CompareOptions;
 pub use drills::Drills;
 #[cfg(feature = "cli")]
@@ -99,6 +103,7 @@ pub use run::Run;
 pub use scenario::Scenario;
 pub use setting::Setting;
 pub use shrink::{Counterexample, CounterexampleFiles, ScenarioSize, ShrinkOptions};
+pub use spot_check::SpotCheck;
 pub use sweep::{Shard, ShardResult, Sweep};
 pub use trace::{Finds, Trace, TraceFormat};
 pub use writer::{Job, SweepWriter, Worker};

@@ -2,6 +2,7 @@
 
 mod advice;
 mod check;
+mod check_plan;
 mod choose;
 mod command_line;
 mod compare;
@@ -14,6 +15,7 @@ mod gates;
 mod import;
 mod nines;
 mod predict;
+mod recipes;
 mod shrink;
 mod signals;
 mod sure;

@@ -214,3 +214,8 @@ fn may_still_repair(kind: CheckHarmKind, Run { spec, result, .. }: &Run<'_>) -> 
     !kind.is_judged_after(spec.settle)
         || kind.declaration().needs_settle && spec.settle < SETTLE && (has_rounds || result.end.hints_pending > 0)
 }
+
+super::wire::wire!(Harms { setting, runs, tallies, harmed, unsettled_runs });
+super::wire::wire!(HarmedRun { seed, amounts, has_faults, faults });
+super::wire::wire!(Tally { runs_with, amount, without_faults, first_seed, causes, assertions });
+super::wire::wire!(WithoutFaults { runs, amount });

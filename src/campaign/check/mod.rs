@@ -15,6 +15,7 @@ mod harms;
 mod result;
 mod survey;
 mod totals;
+pub(crate) mod wire;
 
 use std::sync::Arc;
 

@@ -65,7 +65,7 @@ impl Requests {
             level_state.spares.retain(|spare| spare.node != new_owner);
         }
         request.targets.push(target);
-        request.asked_later.push((new_owner, cx.now));
+        request.asked_later.push((target.replica(), cx.now));
         set_later_timer(cx, id, request);
         let message = replica_message(id, request, &target, false);
         self.send(cx, new_owner, (op, attempt), message);

@@ -50,7 +50,7 @@ impl Requests {
         sets_timer: bool,
     ) {
         let Some(request) = self.open.get_mut(id) else { return };
-        request.asked_later.extend(places.iter().map(|&place| (request.targets[place].node, cx.now)));
+        request.asked_later.extend(places.iter().map(|&place| (request.targets[place].replica(), cx.now)));
         if sets_timer {
             set_later_timer(cx, id, request);
         }

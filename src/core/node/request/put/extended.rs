@@ -68,7 +68,7 @@ impl Requests {
             return;
         };
         let first = request.targets.len();
-        request.asked_later.extend(level_state.spares.iter().map(|target| (target.node, cx.now)));
+        request.asked_later.extend(level_state.spares.iter().map(|target| (target.replica(), cx.now)));
         request.targets.append(&mut level_state.spares);
         set_later_timer(cx, id, request);
         self.send_copies_by_region(cx, id, first);

@@ -228,7 +228,7 @@ impl Faults {
     /// An administrator restarts crashed nodes. A paused process resumes only at the end of its pause.
     pub fn restart(&mut self, env: &mut Environment<'_>, script: &mut Script, nodes: &[NodeId]) {
         for &node in nodes {
-            if env.processes.is_down(node)
+            while env.processes.is_down(node)
                 && let Some(fault) = env.processes.stopped_by(node)
             {
                 resume(env, script, node, fault);
@@ -316,10 +316,17 @@ fn notify_peers(env: &mut Environment<'_>, script: &mut Script, nodes: &[NodeId]
     }
 }
 
-/// Crashes a node's process. Returns the number of keys and hints that the node loses in the crash.
+/// Crashes a node's process, or prolongs its outage if it is down. Returns the number of keys and hints that it loses.
 fn crash(env: &mut Environment<'_>, node: NodeId, disk: DiskFate, fault: u32) -> u64 {
     if env.processes.is_down(node) {
-        return 0;
+        env.processes.keep_down(node, fault, env.passed_over(node));
+        if disk != DiskFate::Lost {
+            return 0;
+        }
+        let holder = &mut env.nodes[node.index()];
+        let lost = u64::from(holder.table().len()) + holder.wipe(&mut env.shared);
+        notify_data_lost(env, node, Some(disk));
+        return lost;
     }
     for waiting in env.processes.take_inbox(node) {
         if let Waiting::Message(delivery) = waiting

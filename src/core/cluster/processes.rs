@@ -117,6 +117,11 @@ impl Processes {
         process.stops = vec![Stop { fault, passed_over }];
     }
 
+    /// Keeps a crashed process down until a further crash has ended too.
+    pub fn keep_down(&mut self, node: NodeId, fault: u32, passed_over: u64) {
+        self.all[node.index()].stops.push(Stop { fault, passed_over });
+    }
+
     /// Marks the machine of a crashed process as powered off until the restart.
     pub fn lose_power(&mut self, node: NodeId) {
         self.all[node.index()].is_without_power = true;

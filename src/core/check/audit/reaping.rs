@@ -25,6 +25,8 @@ pub(super) struct Reaping {
     keys: Map<u64, KeyId>,
     /// The orders that it has, the earliest first.
     orders: VecDeque<(SimTime, KeyId, Siblings)>,
+    /// The keys that it has read as their sole owner. They may have more owners by the time of the removal.
+    read_alone: BTreeSet<KeyId>,
 }
 
 impl Reaping {
@@ -36,7 +38,8 @@ impl Reaping {
         for (mail, is_inbound) in inbound.chain(at.sent.iter().map(|mail| (mail, mail.peer == at.who))) {
             match mail.message {
                 Message::Read { request, key, .. } if !is_inbound || mail.peer == at.who => {
-                    _ = self.keys.insert(request.0, *key)
+                    self.keys.insert(request.0, *key);
+                    self.read_alone.extend((at.owners(*key) == [at.me]).then_some(*key));
                 }
                 Message::ReadReply { request, siblings: Some(held), .. } if is_inbound => {
                     self.see(*request, mail.node(), held)
@@ -93,7 +96,7 @@ impl Reaping {
         for node_event in &at.node_events {
             // A sole owner gives itself the order without a message.
             let NodeEvent::Reaped { key } = **node_event else { continue };
-            let is_due = due.contains(&key) || at.owners(key).len() == 1;
+            let is_due = due.contains(&key) || at.owners(key).len() == 1 || self.read_alone.contains(&key);
             require!(at, LifetimesAreKept, is_due, "removed a tombstone of {} before its time", at.names().key(key));
         }
     }

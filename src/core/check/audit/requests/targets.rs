@@ -5,6 +5,7 @@ use smallvec::SmallVec;
 use crate::check::audit::step::AuditedStep;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::{SimTime, Span};
+use crate::node::message::Message;
 use crate::protocol::config::{
     Config, Counting, Deletes, Detector, KeptFrom, OwnCopy, Pending, Quorum, QuorumSettings, Reads, RemoteWrites,
     Suspects, Unavailable,
@@ -186,9 +187,17 @@ impl Targets {
         self.gaining.iter().map(|(node, _)| *node).filter(|node| self.adds_pending && !self.owners.contains(node))
     }
 
-    /// Whether any of them has been asked.
-    pub fn has_pending(&self) -> bool {
-        self.pending().any(|node| self.has(node))
+    /// Whether any of them has been asked, or is in this step: a coordinator that stores its own copy first asks the
+    /// others only as it answers itself.
+    pub fn has_pending(&self, at: &AuditedStep<'_>) -> bool {
+        let is_asked_now = |node: NodeId| {
+            at.sent.iter().any(|mail| match mail.message {
+                Message::Write { .. } => mail.node() == node,
+                Message::Relay(relay) => relay.copies.iter().any(|copy| copy.node == node),
+                _ => false,
+            })
+        };
+        self.pending().any(|node| self.has(node) || is_asked_now(node))
     }
 
     /// Takes the answer of a node. Returns whether it was asked, and had not answered.

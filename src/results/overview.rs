@@ -233,18 +233,18 @@ fn siblings(measured: &Measured) -> Option<SiblingCounts> {
 }
 
 fn hints(measured: &Measured) -> Option<HintAccount> {
-    let (stats, real) = (measured.stats(&Scope::default()), |hints: u64| hints * measured.sample());
+    let stats = measured.stats(&Scope::default());
     let all = stats.hints_delivered + stats.hints_replaced + stats.hints_expired + stats.hints_lost + stats.hints_held;
     (all + stats.hints_dropped > 0).then(|| HintAccount {
-        stored: real(stats.hints_created),
-        from_warmup: real(all.saturating_sub(stats.hints_created)),
-        delivered: real(stats.hints_delivered),
-        replaced: real(stats.hints_replaced),
-        expired: real(stats.hints_expired),
-        lost: real(stats.hints_lost),
-        pending: real(stats.hints_held),
-        pending_at_end: real(measured.end().hints_pending),
-        dropped: real(stats.hints_dropped),
+        stored: stats.hints_created,
+        from_warmup: all.saturating_sub(stats.hints_created),
+        delivered: stats.hints_delivered,
+        replaced: stats.hints_replaced,
+        expired: stats.hints_expired,
+        lost: stats.hints_lost,
+        pending: stats.hints_held,
+        pending_at_end: measured.end().hints_pending,
+        dropped: stats.hints_dropped,
     })
 }
 

@@ -121,8 +121,8 @@ pub fn timeline(config: &RunConfig, measured: &Measured) -> Vec<u8> {
         let mut cells = vec![decimal(row.at.as_ms()), rate];
         cells.extend(row.ended.map(|[ended, ok]| share([ok, ended])));
         cells.extend(row.p99.map(|p99| p99.filter(|_| is_full).map_or(String::new(), |ns| decimal(ns as f64 / 1e6))));
-        let divergent = divergent.get(bucket).map_or(String::new(), |keys| (keys * sample).to_string());
-        cells.extend([share(row.stale), (row.hints_pending * sample).to_string(), divergent]);
+        let divergent = divergent.get(bucket).map_or(String::new(), u64::to_string);
+        cells.extend([share(row.stale), row.hints_pending.to_string(), divergent]);
         cells.extend(row.bytes.iter().map(|bytes| if is_full { bytes.to_string() } else { String::new() }));
         cells.push(row.faults.iter().map(|step| step_name(config, *step)).collect::<Vec<_>>().join(" "));
         rows.push(cells);

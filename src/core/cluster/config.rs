@@ -444,8 +444,8 @@ pub struct RunConfig {
     pub measure: Measure,
     /// Whether client metrics are also reported for each region separately.
     pub by_region: bool,
-    /// The sampling factor: each simulated key or operation represents this number of real ones. Rates, key counts and
-    /// throttles in this configuration are already divided by it.
+    /// The sampling factor: each simulated operation represents this number of real ones, and rates are already
+    /// divided by it. Keys have [their own weights](KnownKeys::weight).
     pub sample: u32,
     pub bulk: Option<Bulk>,
     /// The name of the real store whose defaults the scenario uses. It affects only notices, not the simulation.

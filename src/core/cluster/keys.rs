@@ -19,6 +19,10 @@ use super::known_keys::{FirstValue, Literal, Place};
 pub(super) fn place(config: &RunConfig, shared: &mut Shared, view: &View, nodes: &mut [Node]) -> Rc<InitialValues> {
     let placement = shared.placement(view);
     let mut positions = config.precomputed.hashes(config);
+    if config.sample > 1 {
+        super::sampled_keys::spread(config, &shared.layout, &placement.ring, &mut positions);
+        nodes.iter_mut().for_each(|node| node.weigh_hints(&config.keys.weights));
+    }
     for (key, place) in config.keys.places() {
         positions[key.index()] = match place {
             Place::Hash => continue,
@@ -30,6 +34,7 @@ pub(super) fn place(config: &RunConfig, shared: &mut Shared, view: &View, nodes:
         };
     }
     shared.keys = Directory::new(&shared.layout, positions);
+    shared.keys.weights = config.keys.weights.clone();
     let mut segments = vec![NO_VALUE; config.keys.preloaded()];
     for key in config.keys.first_values().flat_map(|(keys, _)| keys).map(KeyId) {
         segments[key.index()] = shared.keys.segment(key);

@@ -8,6 +8,7 @@ use std::fmt::Write;
 use std::ops::Range;
 
 use crate::kernel::ids::{GroupId, KeyId, NodeId};
+use crate::kernel::weights::{Stratum, Weights};
 
 /// How the position of a key on the ring is determined.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -50,6 +51,7 @@ pub struct KnownKeys {
     /// The ranges of keys that share an initial value. Maps the first key id of a range to its exclusive end and an
     /// index into `values`.
     firsts: BTreeMap<u32, (u32, usize)>,
+    pub(crate) weights: Weights,
 }
 
 impl KnownKeys {
@@ -153,6 +155,22 @@ impl KnownKeys {
         self.named.push(name.to_string());
         self.numbers.insert(name.to_string(), key);
         key
+    }
+
+    /// Makes these keys a sample. `strata` cover the numbered keys, and any other key stands for `sample` real ones.
+    pub fn set_sample(&mut self, strata: Vec<Stratum>, sample: u32) {
+        self.weights = Weights { strata, sample: sample.into() };
+    }
+
+    /// The numbered keys of a sample; empty in a full run.
+    pub fn strata(&self) -> &[Stratum] {
+        &self.weights.strata
+    }
+
+    /// The number of real keys that a key stands for.
+    #[inline]
+    pub fn weight(&self, key: KeyId) -> u64 {
+        self.weights.of(key)
     }
 
     /// Sets the position of a key on the ring.

@@ -27,6 +27,7 @@ mod reachability;
 mod recovery;
 mod repairs;
 mod replication;
+mod sampled_keys;
 mod script;
 mod settling;
 mod simulation;

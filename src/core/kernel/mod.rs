@@ -19,3 +19,4 @@ pub(crate) mod sampler;
 pub mod sort;
 pub mod time;
 pub(crate) mod timers;
+pub mod weights;

@@ -167,8 +167,8 @@ impl Measured {
         Measured { marks, ..self }
     }
 
-    /// The real keys and operations that a simulated one stands for. Metrics are multiplied by it; tallies, totals and
-    /// timelines are not.
+    /// The real operations that a simulated one stands for. Metrics are multiplied by it; tallies, totals and timelines
+    /// are not. Hints and differing keys are real numbers everywhere.
     pub fn sample(&self) -> u64 {
         self.sample.into()
     }

@@ -7,8 +7,10 @@ use super::metrics::{AntiEntropyCount, Metric};
 pub(super) enum Scaling {
     /// A share, a duration on the real clock, or a count of something that is not thinned.
     Same,
-    /// It counts keys or operations.
+    /// It counts operations, which all have the same weight.
     Sampled,
+    /// It counts keys or hints. Their weights differ, so the run has added those up.
+    Weighted,
     /// It counts what a change of the members moves.
     Moved,
     /// It depends on queues, or mixes thinned traffic with other.
@@ -21,24 +23,26 @@ impl Metric {
         self.scaling() == Scaling::Unknown
     }
 
+    /// Whether it counts operations, keys or hints, of which a sampled run sees only a part.
+    pub fn counts_sampled_events(&self) -> bool {
+        matches!(self.scaling(), Scaling::Sampled | Scaling::Weighted)
+    }
+
     pub(super) fn scaling(&self) -> Scaling {
         use Metric::*;
         match self {
             Count(_) | Rate(_) | Failures(..) | Goodput(_) | Throughput(_) | Unfinished(_) | StaleReads => {
                 Scaling::Sampled
             }
-            LostWrites | Lost(_) | LostByCleanup | LostNeverStored | LostInitialValues | UnreachableWrites => {
-                Scaling::Sampled
-            }
+            LostWrites | Lost(_) | LostByCleanup | LostNeverStored | UnreachableWrites => Scaling::Sampled,
             OverwrittenWrites | PhantomWrites | ResurrectedItems | SessionViolations(_) | SiblingsFalse => {
                 Scaling::Sampled
             }
-            SiblingsFalseDominance | ClockTruncated | LinearizableViolations | LinearizableUndecided => {
-                Scaling::Sampled
-            }
-            RegularViolations | DivergentKeysMax | DivergentKeysMean | DivergentKeysEnd => Scaling::Sampled,
-            Hints(_) | HintsHeldMax | HintsBytesMax | HintsReplaced | HintsPastWindow => Scaling::Sampled,
-            ReadRepairWrites | AntiEntropy(AntiEntropyCount::Keys) | FaultsFailures => Scaling::Sampled,
+            SiblingsFalseDominance | ClockTruncated | ReadRepairWrites | FaultsFailures => Scaling::Sampled,
+            LostInitialValues | LinearizableViolations | LinearizableUndecided => Scaling::Weighted,
+            RegularViolations | DivergentKeysMax | DivergentKeysMean | DivergentKeysEnd => Scaling::Weighted,
+            Hints(_) | HintsHeldMax | HintsBytesMax | HintsReplaced | HintsPastWindow => Scaling::Weighted,
+            AntiEntropy(AntiEntropyCount::Keys) => Scaling::Weighted,
             MovementKeys | MovementScanned | MovementDuplicates | MovementBytes => Scaling::Moved,
             Latency(..) | LatencySent(..) | LatencyOk(..) | Vulnerability(_) | AtomicityWidening(_) => Scaling::Unknown,
             QueueWait(_) | QueueLengthMax | QueueRefused | QueueExpired | BackgroundRate => Scaling::Unknown,

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use crate::kernel::ids::KeyId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::SimTime;
+use crate::kernel::weights::Weights;
 use crate::node::machines::Machines;
 use crate::node::members::detector::Detector;
 use crate::node::shared::Shared;
@@ -23,6 +24,11 @@ impl Node {
     /// Gives the node its share of the initial values, which has `keys` keys.
     pub(crate) fn begin_with(&mut self, values: &Rc<InitialValues>, keys: u32) {
         self.disk.table = Table::with_initial(Share { values: Rc::clone(values), node: self.id }, keys);
+    }
+
+    /// Makes the node's hints count as those of a sample with these keys.
+    pub(crate) fn weigh_hints(&mut self, keys: &Weights) {
+        self.disk.hints.weigh(keys);
     }
 
     /// Stores a version without any event, as data that existed before the run began.
@@ -78,7 +84,7 @@ impl Node {
     /// Erases all data on the node's disk. Returns the number of hints that were lost.
     pub fn wipe(&mut self, shared: &mut Shared) -> u64 {
         let hints = self.disk.hints.len();
-        self.stats.hints_lost += hints;
+        self.stats.hints_lost += self.disk.hints.real_len();
         self.stats.hints_held = 0;
         self.stats.hints_bytes = 0;
         self.disk.table.clear();

@@ -103,8 +103,17 @@ pub(super) struct Handoff {
 impl Context<'_> {
     /// Stores a write as a hint for `owner`, unless the hint window has passed or the hint store is full.
     pub(super) fn store_hint(&mut self, owner: NodeId, key: KeyId, version: &Version) -> Added {
+        self.store_hint_for_writes(owner, key, version, self.shared.keys.weights.sample)
+    }
+
+    /// Stores a read repair as a hint. A key is repaired once, however many real reads the simulated one stands for.
+    pub(super) fn store_repair_as_hint(&mut self, owner: NodeId, key: KeyId, version: &Version) -> Added {
+        self.store_hint_for_writes(owner, key, version, self.disk.hints.weight(key))
+    }
+
+    fn store_hint_for_writes(&mut self, owner: NodeId, key: KeyId, version: &Version, real_writes: u64) -> Added {
         if self.is_past_window(owner) {
-            self.stats.hints_past_window += 1;
+            self.stats.hints_past_window += real_writes;
             self.out.reach(CoveragePoint::HintPastWindow);
             self.out.report(|| NodeEvent::HintPastWindow { owner, key, version: version.clone() });
             return Added::Dropped;
@@ -116,13 +125,16 @@ impl Context<'_> {
         let added = self.disk.hints.add(owner, key, version, self.disk.scheme, self.now);
         match added {
             Added::Stored { replaced } => {
-                self.stats.hints_created += 1;
-                self.stats.hints_replaced += u64::from(replaced);
+                // In a sample, the real writes may outnumber the real keys. The surplus has replaced other hints.
+                let weight = self.disk.hints.weight(key);
+                let surplus = real_writes.saturating_sub(weight);
+                self.stats.hints_created += weight + surplus;
+                self.stats.hints_replaced += weight * u64::from(replaced) + surplus;
                 self.out.report(|| NodeEvent::HintStored { owner, key, version: version.clone(), replaced });
             }
             Added::AlreadyThere => {}
             Added::Dropped => {
-                self.stats.hints_dropped += 1;
+                self.stats.hints_dropped += real_writes;
                 self.out.report(|| NodeEvent::HintDropped { owner, key, expired: false, version: version.clone() });
             }
         }
@@ -132,7 +144,7 @@ impl Context<'_> {
 
     /// Updates the statistics of the current and peak number and size of the stored hints.
     pub(super) fn gauge_hints(&mut self) {
-        self.stats.hints_held = self.disk.hints.len();
+        self.stats.hints_held = self.disk.hints.real_len();
         self.stats.hints_bytes = self.disk.hints.bytes();
         self.stats.hints_held_max = self.stats.hints_held_max.max(self.stats.hints_held);
         self.stats.hints_bytes_max = self.stats.hints_bytes_max.max(self.stats.hints_bytes);
@@ -258,7 +270,7 @@ impl Handoff {
         self.acked_by.remove(&at);
         if let Some(version) = cx.disk.hints.get(at).map(|hint| hint.version.clone()) {
             cx.disk.hints.remove(at);
-            cx.stats.hints_delivered += 1;
+            cx.stats.hints_delivered += cx.disk.hints.weight(at.key);
             let redirected = by != Some(at.owner);
             cx.out.report(|| NodeEvent::HintDelivered { owner: at.owner, key: at.key, redirected, version });
         }

@@ -13,6 +13,7 @@ use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::{SimTime, Span};
+use crate::kernel::weights::Weights;
 use crate::version::siblings::{Effect, effect};
 use crate::version::{ClockScope, Scheme, Version};
 
@@ -65,6 +66,9 @@ pub struct Hints {
     max: Option<u64>,
     /// Whether the store acts as a log, which keeps a hint even after a newer hint supersedes it.
     is_log: bool,
+    /// The real hints that a hint stands for, by its key, and their sum over the store.
+    weights: Weights,
+    real_len: u64,
 }
 
 impl Hints {
@@ -76,6 +80,21 @@ impl Hints {
     /// Sets whether the store acts as a log, which keeps a hint even after a newer hint supersedes it.
     pub(crate) fn logging(self, is_log: bool) -> Hints {
         Hints { is_log, ..self }
+    }
+
+    /// Gives an empty store the weights of a sample. A log has a hint for each write, and any other store for each key.
+    pub(crate) fn weigh(&mut self, keys: &Weights) {
+        self.weights = if self.is_log { Weights { strata: Vec::new(), sample: keys.sample } } else { keys.clone() };
+    }
+
+    /// The number of real hints that a hint of this key stands for.
+    pub(crate) fn weight(&self, key: KeyId) -> u64 {
+        self.weights.of(key)
+    }
+
+    /// The number of real hints that the stored ones stand for.
+    pub(crate) fn real_len(&self) -> u64 {
+        self.real_len
     }
 
     /// Stores `version` as a hint for the replica `owner`. Unless the store acts as a log, the owner's hints that the
@@ -91,7 +110,7 @@ impl Hints {
             }
         }
         let replaced = if self.is_log { 0 } else { covered.len() as u32 };
-        if replaced == 0 && self.max.is_some_and(|max| self.len() >= max) {
+        if replaced == 0 && self.max.is_some_and(|max| self.real_len >= max) {
             return Added::Dropped;
         }
         for &at in &covered {
@@ -100,7 +119,8 @@ impl Hints {
         let at = HintKey { owner, key, seq: self.next_seq };
         self.next_seq += 1;
         let bytes = version.wire_bytes();
-        self.bytes += bytes;
+        self.real_len += self.weight(key);
+        self.bytes += bytes * self.weight(key);
         self.by_age.insert(at.seq, at);
         self.by_owner.insert((owner, at.seq));
         if !is_obsolete {
@@ -121,7 +141,7 @@ impl Hints {
         self.hints.is_empty()
     }
 
-    /// The total size of all stored hints, in bytes.
+    /// The total size of the real hints that the stored ones stand for, in bytes.
     pub fn bytes(&self) -> u64 {
         self.bytes
     }
@@ -207,7 +227,8 @@ impl Hints {
         self.by_age.remove(&at.seq);
         self.by_owner.remove(&(at.owner, at.seq));
         self.remove_from_key_index(at);
-        self.bytes -= hint.bytes;
+        self.real_len -= self.weight(at.key);
+        self.bytes -= hint.bytes * self.weight(at.key);
         true
     }
 
@@ -235,7 +256,8 @@ impl Hints {
 
     /// Deletes all hints, as when the disk is wiped. The sequence numbers continue.
     pub fn clear(&mut self) {
-        *self = Hints { max: self.max, is_log: self.is_log, next_seq: self.next_seq, ..Hints::default() };
+        let weights = std::mem::take(&mut self.weights);
+        *self = Hints { weights, max: self.max, is_log: self.is_log, next_seq: self.next_seq, ..Hints::default() };
     }
 }
 

@@ -131,6 +131,13 @@ pub enum KeyChoice {
         /// Moves the keys that stand for several ranks to other places on the ring.
         shift: u64,
     },
+    /// The keys of a sample: `real` chooses among the real keys, for which those of `strata` stand in order.
+    Sampled {
+        real: Box<KeyChoice>,
+        strata: Vec<crate::kernel::weights::Stratum>,
+        /// The real operations that a simulated one stands for.
+        sample: u32,
+    },
     /// As Zipf, by recency of writes.
     Latest {
         count: u64,

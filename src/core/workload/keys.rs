@@ -11,6 +11,7 @@ use crate::kernel::rng::Purpose;
 use super::config::KeyChoice;
 use super::mix::last_positions;
 use super::ranks::Ranks;
+use super::sampled::SampledKeys;
 use super::session::Draws;
 use super::zipf::Zipf;
 
@@ -34,6 +35,7 @@ enum Kind {
     Uniform { count: u64 },
     Zipf(Zipf),
     ZipfByRank(Box<Ranks>),
+    Sampled(Box<SampledKeys>),
     Latest { law: Zipf, count: u64, written: u64 },
     Hot { hot: u64, cold: u64, hot_last: Option<u64> },
     Sequential { count: u64, next: u64 },
@@ -54,7 +56,7 @@ impl Keys {
             | KeyChoice::Latest { count, .. }
             | KeyChoice::Hot { count, .. }
             | KeyChoice::Sequential { count } => *count,
-            KeyChoice::New => 1,
+            KeyChoice::New | KeyChoice::Sampled { .. } => 1,
             KeyChoice::Only(keys) => keys.len() as u64,
         };
         assert!(count > 0, "a group has keys to choose from");
@@ -64,6 +66,9 @@ impl Keys {
             KeyChoice::Zipf { count, exponent } => Kind::Zipf(Zipf::new(*count, *exponent)),
             &KeyChoice::ZipfByRank { count, exponent, ranks_per_key, share_max, shift } => {
                 Kind::ZipfByRank(Box::new(Ranks::new(count, exponent, ranks_per_key, share_max, shift)))
+            }
+            KeyChoice::Sampled { real, strata, sample } => {
+                Kind::Sampled(Box::new(SampledKeys::new(real, strata, *sample)))
             }
             // Initially, as if all keys had been written in order.
             KeyChoice::Latest { count, exponent } => {
@@ -101,6 +106,7 @@ impl Keys {
             Kind::Uniform { count } => below(0, *count),
             Kind::Zipf(law) => law.sample(bits),
             Kind::ZipfByRank(ranks) => ranks.key_of(ranks.law.sample(bits)),
+            Kind::Sampled(keys) => return keys.pick(draws, write),
             Kind::Latest { count, written, .. } if write => {
                 *written = (*written + 1) % *count;
                 *written

@@ -4,11 +4,13 @@ pub mod config;
 pub(crate) mod keys;
 pub(crate) mod mix;
 mod ranks;
+mod sampled;
 pub(crate) mod session;
 pub(crate) mod values;
 pub(crate) mod zipf;
 
 pub use arrivals::rate_at;
+pub use zipf::sum_between as zipf_sum;
 
 /// The kind of an operation in counts, in the order of results. The get and the put of an update are counted as well.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

@@ -1,4 +1,6 @@
 //! A sample of keys under Zipf's law: which simulated key stands for which ranks.
+//!
+//! This serves the released `KeyChoice::ZipfByRank`. Scenarios use `sampled` instead.
 
 use super::zipf::{Zipf, sum_between};
 use crate::kernel::math;

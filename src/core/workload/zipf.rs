@@ -131,7 +131,7 @@ fn integral_inverse(s: f64, y: f64) -> f64 {
 
 /// The sum of i^-s from `first` to `last`, both included, by Euler and Maclaurin: exact to the digits of
 /// a number from `first` = 1000 on.
-pub(super) fn sum_between(s: f64, first: u64, last: u64) -> f64 {
+pub fn sum_between(s: f64, first: u64, last: u64) -> f64 {
     let (a, b) = (first as f64, last as f64);
     let f = |x: f64| math::pow(x, -s);
     let slope = |x: f64| -s * math::pow(x, -s - 1.0);

@@ -8,7 +8,7 @@ use super::{Case, START, Subject, span, until_recovered};
 use crate::cluster::config::Bulk;
 use crate::kernel::time::Span;
 use crate::measure::wording::significant;
-use crate::scenario::build::sample::value_size;
+use crate::scenario::build::sample::{value_size, write_share};
 use crate::scenario::rules::unsampled_keys;
 use crate::scenario::spec::{Arrival, ClientGroup, Ring};
 
@@ -48,11 +48,7 @@ fn time_to_move(subject: &Subject<'_>) -> Result<f64, &'static str> {
 /// The seconds in which one holder would deliver all hints of so long an outage; `None` without a throttle.
 fn time_to_replay(subject: &Subject<'_>, outage: f64) -> Option<f64> {
     let Some(hints) = subject.config.node.hints else { return Some(0.0) };
-    let written = |(group, rate): (&ClientGroup, &f64)| {
-        let mix = &group.mix;
-        let writes = mix.update + mix.remove + mix.put + mix.delete + mix.write_then_read;
-        rate * writes / (writes + mix.get) * value_size(group, subject.files)
-    };
+    let written = |(group, rate): (&ClientGroup, &f64)| rate * write_share(group) * value_size(group, subject.files);
     let written: f64 = subject.spec.clients.iter().zip(&subject.rates).map(written).sum();
     let hinted = hints.window.map_or(outage, |window| outage.min(window.as_secs()));
     let shares = if hints.throttle_is_shared { subject.members().count().max(2) - 1 } else { 1 };

@@ -67,13 +67,13 @@ fn the_stale_reads_of_a_cut_depend_on_the_keys() {
     assert_stale_reads_of_a_cut(1_000, 300_000);
 }
 
-fn assert_long_outage(regions: &[&str], rate: u32, data: &str, window_s: u32, error: f64) -> Drilled {
+fn assert_long_outage(regions: &[&str], rate: u32, data: &str, window_s: u32) -> Drilled {
     let set = format!("--set cluster.data={data} --set cluster.hints.window={window_s}s");
     let drilled = drill(&cluster(regions, rate, 10_000), &format!("long-outage {set}"));
     // Half of the operations are writes, and the node has a copy of half of them. It gets hints for 3/4 of its outage.
     let hints = f64::from(rate) / 4.0 * f64::from(window_s);
-    assert_near("hints", drilled.metric("hints.created"), hints, error);
-    assert_near("without a hint", drilled.metric("hints.past_window"), hints / 3.0, error);
+    assert_near("hints", drilled.metric("hints.created"), hints, 0.05);
+    assert_near("without a hint", drilled.metric("hints.past_window"), hints / 3.0, 0.05);
     // A neighbour on the ring shares two of its three ranges, and coordinates half of their writes from its region.
     // Each holder divides 1 MiB/s by the number of its peers.
     let (held, peers) = (hints * (2.0 / 3.0) / 2.0 / regions.len() as f64, (6 * regions.len() - 1) as f64);
@@ -85,19 +85,14 @@ fn assert_long_outage(regions: &[&str], rate: u32, data: &str, window_s: u32, er
 #[test]
 #[ignore = "slow"]
 fn an_outage_beyond_the_hint_window_leaves_hints_and_writes_to_repair() {
-    assert_long_outage(&["east"], 1_000, "10GB", 5_400, 0.05);
+    assert_long_outage(&["east"], 1_000, "10GB", 5_400);
 }
 
 #[test]
 #[ignore = "too slow for CI: takes a minute"]
 fn an_outage_of_four_hours_leaves_hints_for_a_day() {
-    // The sample has 500 keys in use. The node's half of them has a relative deviation of 1/√500 = 4.5 %; allow two.
-    let drilled = assert_long_outage(&["east", "west"], 20_000, "1320GB", 10_800, 0.09);
-    let (millions, said) = (drilled.metric("hints.past_window") / 1e6, &drilled.said);
-    assert!(
-        said.contains(&format!("{millions:.0} million writes got no hint and need a repair within 9.8 d")),
-        "{said}"
-    );
+    let Drilled { said, .. } = assert_long_outage(&["east", "west"], 20_000, "1320GB", 10_800);
+    assert!(said.contains("18 million writes got no hint and need a repair within 9.8 d"), "{said}");
 }
 
 #[test]

@@ -71,7 +71,8 @@ impl OpenExchanges {
                 Some(ExchangeMessage::Keys { items, .. }) => {
                     let Some(rate) = config.throttle else { continue };
                     self.throttle.admits(at, if at.is_instant { 0 } else { WINDOW * self.heard.len() as u64 }, "keys");
-                    self.throttle.charge(at.now, items.iter().map(|(_, held)| siblings_bytes(held)).sum(), rate);
+                    let bytes = items.iter().map(|(key, held)| siblings_bytes(held) * at.config.keys.weight(*key));
+                    self.throttle.charge(at.now, bytes.sum(), rate);
                 }
                 _ => {}
             }

@@ -92,10 +92,11 @@ impl KeptHints {
             }
             NodeEvent::HintDropped { expired: false, .. } => {
                 let most = at.protocol().hints.and_then(|hints| hints.max_per_node);
+                let held = if at.config.sample > 1 { at.here.hints().real_len() } else { self.count };
                 require!(
                     at,
                     LimitsAreKept,
-                    most.is_some_and(|most| self.count >= most),
+                    most.is_some_and(|most| held >= most),
                     "dropped a hint although it had room"
                 );
             }
@@ -336,7 +337,7 @@ impl Deliveries {
     fn charge(&mut self, at: &AuditedStep<'_>, mail: Mail<'_>, config: Hints) {
         if let (Message::Hints { hints, .. }, Some(rate), true) = (mail.message, config.throttle, mail.peer != at.who) {
             let shares = if config.throttle_is_shared { at.placement.ring.members().len().max(2) - 1 } else { 1 };
-            let bytes = hints.iter().map(|(_, version)| version.wire_bytes()).sum();
+            let bytes = hints.iter().map(|(key, version)| version.wire_bytes() * at.here.hints().weight(*key)).sum();
             self.throttle(at, mail.node(), config).charge(at.now, bytes, rate / shares as f64);
         }
     }

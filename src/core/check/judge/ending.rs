@@ -50,9 +50,12 @@ impl Judge<'_> {
         self.numbers.widening = self.widenings.take().map(Widenings::finish);
         if let Some(linear) = self.linear.take() {
             let verdicts = linear.finish();
-            let of = |wanted: fn(&KeyVerdict) -> bool| verdicts.iter().filter(|(_, verdict)| wanted(verdict)).count();
-            let undecided = of(|verdict| matches!(verdict, KeyVerdict::Undecided)) as u64;
-            let illegal = of(|verdict| matches!(verdict, KeyVerdict::Illegal { .. })) as u64;
+            let of = |wanted: fn(&KeyVerdict) -> bool| -> u64 {
+                let keys = verdicts.iter().filter(|(_, verdict)| wanted(verdict));
+                keys.map(|(key, _)| self.config.keys.weight(*key)).sum()
+            };
+            let undecided = of(|verdict| matches!(verdict, KeyVerdict::Undecided));
+            let illegal = of(|verdict| matches!(verdict, KeyVerdict::Illegal { .. }));
             self.numbers.linearizable = Some([illegal, undecided]);
             self.found.undecided = undecided;
             for (key, verdict) in verdicts {
@@ -93,7 +96,7 @@ impl Judge<'_> {
     fn check_hints(&mut self, nodes: Inspector<'_>) {
         let mut sums = Stats::default();
         nodes.iter().for_each(|node| sums.add(node.stats()));
-        let pending: u64 = nodes.iter().map(|node| node.hints().len()).sum();
+        let pending: u64 = nodes.iter().map(|node| node.hints().real_len()).sum();
         let gone = sums.hints_delivered + sums.hints_expired + sums.hints_lost + sums.hints_replaced;
         if sums.hints_created != gone + pending {
             self.found.add(Property::HintsConserved, || {
@@ -258,7 +261,8 @@ impl Judge<'_> {
                 self.numbers.unreachable += away.map(|write| u64::from(write.acked)).sum::<u64>();
             }
             if let Some(lost) = &mut self.numbers.lost_initial_values {
-                *lost += u64::from(truth.lost_initial_value(&there.seen, self.tombstones_go));
+                *lost +=
+                    u64::from(truth.lost_initial_value(&there.seen, self.tombstones_go)) * self.config.keys.weight(key);
             }
             for put in truth.acked_without(&there.seen).filter(is_kept) {
                 if there.has(put.put) {

@@ -86,7 +86,7 @@ impl Judge<'_> {
         let differs = differ(live.map(|owner| owner.held.versions()));
         let differed = std::mem::replace(&mut replicated.differ, differs);
         debug_assert!(nodes.is_none_or(|nodes| differs == self.live_differ(key, nodes)));
-        self.record_difference([differed, differs], key_count);
+        self.record_difference(key, [differed, differs], key_count);
     }
 
     /// Compares the live replicas of keys whose owners have changed, crashed or restarted.
@@ -98,7 +98,7 @@ impl Judge<'_> {
             if differs != differed {
                 self.replicas.of(key).differ = differs;
             }
-            self.record_difference([differed, differs], nodes.keys.len());
+            self.record_difference(key, [differed, differs], nodes.keys.len());
         }
     }
 
@@ -109,15 +109,17 @@ impl Judge<'_> {
     }
 
     #[inline(always)]
-    fn record_difference(&mut self, [differed, differs]: [bool; 2], key_count: u32) {
+    fn record_difference(&mut self, key: KeyId, [differed, differs]: [bool; 2], key_count: u32) {
         let divergence = &mut self.divergence;
         if differs != differed {
             (divergence.sum, divergence.since) = (divergence.sum(self.now), self.now);
-            divergence.keys = if differs { divergence.keys + 1 } else { divergence.keys - 1 };
+            let weight = self.config.keys.weight(key);
+            divergence.keys = if differs { divergence.keys + weight } else { divergence.keys - weight };
             self.numbers.divergent_max = self.numbers.divergent_max.max(divergence.keys);
         }
         if divergence.tolerated.1 != key_count {
-            let tolerated = (1.0 - self.config.measure.converged_share) * f64::from(key_count);
+            let tolerated =
+                (1.0 - self.config.measure.converged_share) * self.config.keys.weights.total(key_count) as f64;
             divergence.tolerated = (tolerated as u64, key_count);
         }
         if std::mem::replace(&mut divergence.is_beyond_tolerance, divergence.keys > divergence.tolerated.0) {

@@ -23,7 +23,9 @@ impl Exchanges {
     pub(super) fn send_keys(&mut self, cx: &mut Context, number: u32) {
         let throttle = cx.shared.config.anti_entropy.and_then(|config| config.throttle);
         while let Some(exchange) = self.exchanges.get_mut(&number) {
-            let bytes_of = |key: KeyId| item_bytes(&Siblings::from(cx.disk.table.get(key)));
+            // The throttle is charged for all the real keys that a key of a sample stands for.
+            let weight = |key: KeyId| if throttle.is_some() { cx.shared.keys.weights.of(key) } else { 1 };
+            let bytes_of = |key: KeyId| item_bytes(&Siblings::from(cx.disk.table.get(key))) * weight(key);
             match exchange.next(cx.now, throttle.map(|rate| (rate, self.free_at)), bytes_of) {
                 SendAction::Wait => return,
                 SendAction::Pause(until) => return pause(cx, number, exchange, until),
@@ -53,7 +55,7 @@ impl Exchanges {
         for (key, theirs) in keys {
             let lacking = version::missing(cx.disk.table.get(key), &theirs);
             if !lacking.is_empty() {
-                cx.stats.exchange_keys += 1;
+                cx.stats.exchange_keys += cx.shared.keys.weights.of(key);
                 cx.stats.exchange_bytes += item_bytes(&lacking);
                 items.push((key, lacking));
             }
@@ -104,7 +106,7 @@ impl Exchanges {
     ) {
         let mut exchange = self.find(from, op).and_then(|number| self.get_mut(number));
         for (key, theirs) in items {
-            cx.stats.exchange_wasted += u64::from(theirs.same(cx.disk.table.get(key)));
+            cx.stats.exchange_wasted += u64::from(theirs.same(cx.disk.table.get(key))) * cx.shared.keys.weights.of(key);
             let mut is_useful = false;
             for version in theirs.iter() {
                 is_useful |= cx.apply_by(key, version, AppliedBy::AntiEntropy);

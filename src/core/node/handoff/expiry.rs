@@ -10,7 +10,7 @@ use crate::protocol::node_event::NodeEvent;
 pub(super) fn expire(cx: &mut Context) {
     let Some(ttl) = cx.shared.config.hints.and_then(|hints| hints.ttl) else { return };
     for (at, version) in cx.disk.hints.expire(cx.now, ttl) {
-        cx.stats.hints_expired += 1;
+        cx.stats.hints_expired += cx.disk.hints.weight(at.key);
         cx.out.report(|| NodeEvent::HintDropped { owner: at.owner, key: at.key, expired: true, version });
     }
     cx.gauge_hints();

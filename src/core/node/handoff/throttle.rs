@@ -31,7 +31,7 @@ impl Handoff {
         hints: Box<Vec<(KeyId, Version)>>,
     ) {
         if let Some(rate) = rate(cx) {
-            let bytes: u64 = hints.iter().map(|(_, version)| version.wire_bytes()).sum();
+            let bytes: u64 = hints.iter().map(|(key, version)| version.wire_bytes() * cx.disk.hints.weight(*key)).sum();
             let free_at = if shares_throttle(cx) { self.free_for.entry(to).or_default() } else { &mut self.free_at };
             *free_at = cx.now.max(*free_at) + Span((bytes as f64 / rate * 1e9) as u64);
         }
@@ -78,8 +78,8 @@ impl Handoff {
 pub(super) fn limit_batch(cx: &mut Context, batch: &mut Vec<(HintKey, Version)>) {
     let Some(rate) = rate(cx) else { return };
     let mut bytes = 0.0;
-    let fitting = batch.iter().take_while(|(_, version)| {
-        bytes += version.wire_bytes() as f64;
+    let fitting = batch.iter().take_while(|(at, version)| {
+        bytes += (version.wire_bytes() * cx.disk.hints.weight(at.key)) as f64;
         bytes <= rate
     });
     let count = fitting.count().max(1);

@@ -110,7 +110,7 @@ fn drop_expired_hints(cx: &mut Context, key: KeyId) {
     let expired = hints.filter(|(_, hint)| cx.is_over(&hint.version)).map(|(at, hint)| (*at, hint.version.clone()));
     for (at, version) in expired.collect::<Vec<_>>() {
         cx.disk.hints.remove(at);
-        cx.stats.hints_expired += 1;
+        cx.stats.hints_expired += cx.disk.hints.weight(at.key);
         cx.out.report(|| NodeEvent::HintDropped { owner: at.owner, key, expired: true, version });
     }
     cx.gauge_hints();

@@ -1,0 +1,59 @@
+//! The choice of keys in a sampled run: an operation draws a real key, and uses the simulated key that stands for it.
+
+use super::config::KeyChoice;
+use super::keys::{Keys, Picked};
+use super::session::Draws;
+use crate::kernel::ids::KeyId;
+use crate::kernel::rng::Purpose;
+use crate::kernel::weights::Stratum;
+
+#[derive(Clone, Debug)]
+pub(super) struct SampledKeys {
+    real: RealKeys,
+    /// Each with the number of the first real key that it stands for.
+    strata: Vec<(u64, Stratum)>,
+}
+
+#[derive(Clone, Debug)]
+enum RealKeys {
+    Drawn(Keys),
+    /// A sequence also advances by the operations that are not simulated.
+    Sequence {
+        count: u64,
+        next: u64,
+        stride: u64,
+    },
+}
+
+impl SampledKeys {
+    pub fn new(real: &KeyChoice, strata: &[Stratum], sample: u32) -> SampledKeys {
+        let real = match *real {
+            KeyChoice::Sequential { count } => RealKeys::Sequence { count, next: 0, stride: sample.into() },
+            _ => RealKeys::Drawn(Keys::new(real, KeyId(0))),
+        };
+        let numbered = strata.iter().scan(0, |end, stratum| {
+            let start = *end;
+            *end += u64::from(stratum.count) * stratum.weight;
+            Some((start, *stratum))
+        });
+        SampledKeys { real, strata: numbered.collect() }
+    }
+
+    #[inline(never)]
+    pub fn pick(&mut self, draws: Draws, write: bool) -> Picked {
+        let real = match &mut self.real {
+            RealKeys::Drawn(keys) => match keys.pick(draws, write) {
+                Picked::Key(key) => u64::from(key.0),
+                Picked::NewKey => return Picked::NewKey,
+            },
+            RealKeys::Sequence { count, next, stride } => {
+                // Each pass begins at a random key. Otherwise all passes would skip the same keys.
+                let key = if next < count { *next } else { draws.below(Purpose::Key, 0, *stride.min(count)) };
+                *next = key + *stride;
+                key
+            }
+        };
+        let (start, stratum) = self.strata[self.strata.partition_point(|(start, _)| *start <= real) - 1];
+        Picked::Key(KeyId(stratum.first + ((real - start) / stratum.weight) as u32))
+    }
+}

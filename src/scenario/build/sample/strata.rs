@@ -1,0 +1,188 @@
+//! Which keys a sample simulates.
+//!
+//! The real keys of a prefix are cut wherever their popularity changes. In each part, one key is simulated for `sample`
+//! real ones, and so gets as many operations as a real one. A part keeps more if a group would be left with too few.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use super::{changes_members, keys_per_counted};
+use crate::kernel::weights::Stratum;
+use crate::scenario::files::Files;
+use crate::scenario::name_table::NameTable;
+use crate::scenario::spec::{Arrival, ClientGroup, KeyChoice, Spec};
+use crate::workload::zipf_sum;
+
+/// The fewest keys of a group, in all and on each node. With fewer, a node's share of them would be too coarse.
+const KEYS_MIN: f64 = 60.0;
+const KEYS_OF_NODE_MIN: f64 = 30.0;
+/// The keys of a group that has enough operations for them.
+const KEYS_WANTED: f64 = 500.0;
+/// With so many writes during a fault, a key misses one almost surely, as do the busier real keys that it stands for.
+const WRITES_OF_KEY: f64 = 5.0;
+/// With fewer operations, a hot key would stay stale for a large part of the run.
+const OPERATIONS_OF_HOT_KEY: f64 = 200.0;
+/// The keys that are simulated for a change of the members, at least and at most.
+const KEYS_TO_MOVE: (f64, f64) = (20_000.0, 500_000.0);
+/// Those that each source of a stream sends, so that its share is right within a few percent.
+const KEYS_OF_SOURCE: f64 = 500.0;
+
+/// The simulated keys of a scenario.
+pub(super) struct KeySample {
+    pub strata: Vec<Stratum>,
+    /// By group; `None` for one that counts no keys.
+    pub groups: Vec<Option<GroupKeys>>,
+}
+
+#[derive(Clone)]
+pub(super) struct GroupKeys {
+    /// The strata that its clients use.
+    pub used: Range<usize>,
+    /// The number of those keys, and of the cold ones that it preloads.
+    pub count: u32,
+}
+
+/// A group that counts its keys.
+struct Group<'a> {
+    number: usize,
+    spec: &'a ClientGroup,
+    count: u64,
+    operation_rate: f64,
+    write_rate: f64,
+}
+
+impl<'a> Group<'a> {
+    fn of((number, spec): (usize, &'a ClientGroup)) -> Option<Group<'a>> {
+        let count = spec.keys.count().filter(|count| *count > 0)?.into();
+        let operation_rate = if let Arrival::Open(open) = &spec.arrival { open.rate.per_second() } else { 0.0 };
+        Some(Group { number, spec, count, operation_rate, write_rate: operation_rate * super::write_share(spec) })
+    }
+
+    /// The real keys at which its popularity changes.
+    fn cuts(&self) -> Vec<u64> {
+        let inner = match &self.spec.keys {
+            KeyChoice::Zipf(_) => (0..32).map(|power| 1 << power).collect(),
+            KeyChoice::Hot(keys) => vec![keys.hot.into()],
+            _ => Vec::new(),
+        };
+        inner.into_iter().filter(|cut| (1..self.count).contains(cut)).chain([self.count]).collect()
+    }
+
+    /// The share of its operations that go to real keys between two cuts.
+    fn share(&self, part: &Range<u64>) -> f64 {
+        let among = |count: u64| (part.end - part.start) as f64 / count as f64;
+        match &self.spec.keys {
+            KeyChoice::Zipf(law) => {
+                zipf_sum(law.exponent, part.start + 1, part.end) / zipf_sum(law.exponent, 1, self.count)
+            }
+            KeyChoice::Hot(keys) if (1..self.count).contains(&keys.hot.into()) => match u64::from(keys.hot) {
+                hot if part.start < hot => keys.share.0 * among(hot),
+                hot => (1.0 - keys.share.0) * among(self.count - hot),
+            },
+            _ => among(self.count),
+        }
+    }
+}
+
+/// What decides the number of keys, besides the groups.
+struct Sizes {
+    sample: f64,
+    /// The length of the longest fault, or else of the run.
+    seconds: f64,
+    keys_min: f64,
+    /// `None` unless the members change.
+    keys_to_move: Option<f64>,
+}
+
+impl Sizes {
+    fn of(spec: &Spec, sample: u32) -> Sizes {
+        let name_table = NameTable::of(spec);
+        let members = name_table.nodes.iter().filter(|node| node.member).count().max(1) as f64;
+        let share_of_node = (f64::from(spec.cluster.replication.n) / members).min(1.0);
+        let to_move = KEYS_OF_SOURCE * members / name_table.regions.len().max(1) as f64 / share_of_node;
+        let lasts = spec.script.iter().filter_map(|step| step.for_).max().or(spec.duration);
+        Sizes {
+            sample: sample.into(),
+            seconds: lasts.map_or(0.0, |span| span.as_secs()),
+            keys_min: KEYS_MIN.max(KEYS_OF_NODE_MIN / share_of_node),
+            keys_to_move: changes_members(spec).then(|| to_move.clamp(KEYS_TO_MOVE.0, KEYS_TO_MOVE.1)),
+        }
+    }
+
+    /// The simulated keys that a group needs for a part of its real ones.
+    fn needed(&self, group: &Group<'_>, part: &Range<u64>) -> f64 {
+        let keys =
+            |rate: f64, each: f64| (rate * self.seconds / self.sample / each).min(KEYS_WANTED).max(self.keys_min);
+        let (of_operations, of_keys) = (group.share(part), (part.end - part.start) as f64 / group.count as f64);
+        let if_hot = keys(group.operation_rate, OPERATIONS_OF_HOT_KEY) * of_operations;
+        if_hot.max(keys(group.write_rate, WRITES_OF_KEY) * of_operations.min(of_keys))
+    }
+}
+
+impl KeySample {
+    pub fn of(spec: &Spec, files: &Files, sample: u32) -> KeySample {
+        let sizes = Sizes::of(spec, sample);
+        let mut keys = KeySample { strata: Vec::new(), groups: vec![None; spec.clients.len()] };
+        let mut rest: Vec<Group<'_>> = spec.clients.iter().enumerate().filter_map(Group::of).collect();
+        let largest = rest.iter().filter(|group| group.spec.preload).map(|group| group.count).max().unwrap_or(1);
+        // A run numbers the keys of its prefixes in this order too.
+        while let Some(prefix) = rest.first().map(|group| &group.spec.key_prefix) {
+            let sharing: Vec<Group<'_>>;
+            (sharing, rest) = rest.into_iter().partition(|group| group.spec.key_prefix == *prefix);
+            let first = keys.count();
+            keys.add_used(&sharing, &sizes);
+            let preloading = sharing.iter().filter(|group| group.spec.preload && spec.cluster.data.is_some());
+            let Some(group) = preloading.max_by_key(|group| group.count) else { continue };
+            let real = group.count as f64 * keys_per_counted(spec, files);
+            let cold = (real - group.count as f64).max(0.0);
+            let simulated = match sizes.keys_to_move {
+                Some(all) => real.min(all * group.count as f64 / largest as f64) - f64::from(keys.count() - first),
+                None => cold / sizes.sample,
+            };
+            let simulated = simulated.max(sizes.keys_min.min(cold)).round();
+            if simulated > 0.0 {
+                keys.add(Stratum::default(), cold.round() as u64, simulated as u64);
+                let count = keys.count() - first;
+                keys.groups[group.number].iter_mut().for_each(|own| own.count = count);
+            }
+        }
+        keys
+    }
+
+    /// The number of simulated keys. It saturates, far above what a run may have.
+    fn count(&self) -> u32 {
+        self.strata.last().map_or(0, |last| last.first.saturating_add(last.count))
+    }
+
+    /// Adds the keys that the groups of one prefix use.
+    fn add_used(&mut self, groups: &[Group<'_>], sizes: &Sizes) {
+        let (first_stratum, first_key, mut start) = (self.strata.len(), self.count(), 0);
+        for end in groups.iter().flat_map(Group::cuts).collect::<BTreeSet<u64>>() {
+            let (part, real) = (start..end, (end - start) as f64);
+            let (mut stratum, mut simulated) = (Stratum::default(), real / sizes.sample);
+            for group in groups.iter().filter(|group| end <= group.count) {
+                simulated = simulated.max(sizes.needed(group, &part));
+                stratum.operation_rate += group.operation_rate * group.share(&part) / real;
+                stratum.write_rate += group.write_rate * group.share(&part) / real;
+            }
+            let simulated = simulated.ceil().min(real) as u64;
+            stratum.is_real = u64::from(self.count() - first_key) + simulated == end;
+            self.add(stratum, end - start, simulated);
+            let keys = GroupKeys { used: first_stratum..self.strata.len(), count: self.count() - first_key };
+            for group in groups.iter().filter(|group| group.count == end) {
+                self.groups[group.number] = Some(keys.clone());
+            }
+            start = end;
+        }
+    }
+
+    /// Divides real keys among simulated ones. Weights are whole, so the first keys may stand for one more.
+    fn add(&mut self, mut stratum: Stratum, real: u64, simulated: u64) {
+        let (weight, heavier) = (real / simulated, real % simulated);
+        for (count, weight) in [(heavier, weight.saturating_add(1)), (simulated - heavier, weight)] {
+            (stratum.first, stratum.count, stratum.weight) =
+                (self.count(), count.try_into().unwrap_or(u32::MAX), weight);
+            self.strata.extend((count > 0).then_some(stratum));
+        }
+    }
+}

@@ -112,9 +112,12 @@ pub(super) fn answer(config: &RunConfig, measured: &Measured, query: &Query) -> 
     }
     let Some(scope) = scope(config, &plain(query).narrow) else { return MetricValue::NothingToMeasure };
     let value = measured.value(&query.metric, &scope);
-    let Some(percentile) = Percentile::of(query).filter(|_| measured.has_full_load()) else { return value };
+    let Some(percentile) = Percentile::of(query) else { return value };
     let pool = Pool::of(measured.tally(scope.window, scope.client), &percentile.population);
-    with_failures_last(&percentile, Times { ok: &pool.ok, failed: pool.failed }).unwrap_or(value)
+    // A sample has no latencies, but it shows when failures alone reach the percentile.
+    with_failures_last(&percentile, Times { ok: &pool.ok, failed: pool.failed })
+        .filter(|ranked| measured.has_full_load() || *ranked == MetricValue::Never)
+        .unwrap_or(value)
 }
 
 /// `None` if no operation failed, so that the metric has the value.
@@ -154,6 +157,7 @@ pub(crate) fn apply(loaded: &Loaded, expectations: &[Expectation], runs: &dyn Ru
             *judgement = Judgement { expectation: number, ..worst };
         }
     }
+    super::sample::verdicts::qualify(loaded, expectations, runs, judgements);
 }
 
 fn is_no_better(one: &Judgement, other: &Judgement, metric: &Metric) -> bool {

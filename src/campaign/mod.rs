@@ -46,6 +46,7 @@ pub mod region_timeline;
 mod replication;
 pub(crate) mod rounds;
 pub(crate) mod run_result;
+pub mod sample;
 pub mod shrink;
 mod shrunk;
 pub mod simulate;
@@ -262,7 +263,9 @@ impl Campaign {
         let kept = aggregate.kept(&self.wanted);
         let judgements = self.evaluate(&kept);
         let evidence = self.evidence(&aggregate).map_err(|error| error.to_string())?;
-        let notices = [notices::sweep::of_settings(&self.loaded, &aggregate)?, advice::warnings(&evidence)].concat();
+        let of_samples = sample::verdicts::notices(&self.loaded, &self.expectations, &judgements);
+        let notices =
+            [of_samples, notices::sweep::of_settings(&self.loaded, &aggregate)?, advice::warnings(&evidence)].concat();
         let contenders = Contender::all(&self.loaded, self.seeds.0)?;
         let frontier = Frontier::of(&contenders, &evidence);
         let advice = Advice::new(contenders, evidence, self.questions(), self.sampling, &self.trial());

@@ -1,11 +1,11 @@
 //! One run from its configuration to its numbers: a function of plain data, without files.
 
 use super::auxiliary::is_auxiliary;
-use super::gate;
 use super::names::{scope, step_name};
 use super::notices::kind::NO_EFFECT;
 use super::notices::{load, recovery};
 use super::run_result::{Checks, RunResult};
+use super::{gate, sample};
 use crate::check::Marker;
 use crate::check::audit::Auditor;
 use crate::check::expectation::Query;
@@ -70,6 +70,7 @@ pub(crate) fn simulate_while(
     }
     if keeps_all || !wanted.queries.is_empty() {
         end.notices.extend(measured.iter().flat_map(|measured| load::after(config, measured)));
+        end.notices.extend(measured.iter().filter_map(|measured| sample::notice(config, measured)));
         let unrecovered = measured.as_ref().and_then(|measured| recovery::outlasting_the_load(config, measured));
         end.notices.extend(unrecovered.as_deref().map(recovery::notice));
     }

@@ -13,6 +13,7 @@ use crate::campaign::advice::axes::Contender;
 use crate::campaign::advice::cases::candidates;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::region_timeline::RegionTimeline;
+use crate::campaign::sample::{Quantity, calls_rough};
 use crate::encoding::record;
 use crate::measure::Metric;
 use crate::measure::metrics::HintCount;
@@ -206,7 +207,7 @@ impl CaseRow {
         ((row.movement_ms, row.still_moving), (row.recovered_ms, row.not_recovered)) =
             (time(movement), time(recovered));
         row.moved_bytes = bytes;
-        row.recovered_is_rough = row.sample > 1 && count(hints) < SAMPLED_FEW * row.sample;
+        row.recovered_is_rough |= row.sample > 1 && count(hints) < SAMPLED_FEW * row.sample;
         row.waited_s = row.waited_s.filter(|_| spec.after_recovery.is_some());
         (row.divergent_keys, row.lost_writes) = (count(divergent), count(lost));
         row.add_repair(spec, count(unhinted));
@@ -215,6 +216,7 @@ impl CaseRow {
 
     /// Adds one run's timeline to the row.
     fn add(&mut self, timeline: &RegionTimeline) {
+        self.recovered_is_rough |= timeline.notices.iter().any(|notice| calls_rough(notice, Quantity::Recovery));
         let (outage, seconds) = (timeline.outage(), |ns: u64| ns as f64 / 1e9);
         if outage.failed > self.failed {
             (self.failed, self.failed_fraction) = (outage.failed, outage.share);

@@ -32,7 +32,6 @@ pub(crate) fn exemption(expectation: &Expectation, case: &Spec) -> Option<(&'sta
     }
     let path = metric.to_string();
     let reason = match () {
-        () if metric.needs_full_load() && case.sample.is_some_and(|sample| sample > 1) => "runs at full load",
         () if path.starts_with("movement.") && !moves && !is_random => "changes the members",
         () if is_of_faults && !has_faults && !(moves && path == "recovered.after") => "has a fault",
         () => return None,

@@ -290,6 +290,10 @@ impl Requirement {
             Target::Metric { query, percentile, .. } => {
                 let auxiliary = |metric: &Metric| gate::answered(checks, run, &auxiliary(metric, &query.narrow));
                 match gate::answered(checks, run, query).or_else(|| auxiliary(&query.metric)) {
+                    _ if row.sample() > 1 && query.metric.needs_full_load() => {
+                        let unmeasured = if self.settings.is_some() { Reading::Exempt } else { Reading::Absent };
+                        failures_in_sample(&query.metric, row, &auxiliary).unwrap_or(unmeasured)
+                    }
                     Some(MetricValue::NothingToMeasure) => Reading::Absent,
                     _ if percentile.is_some() => self.read_latencies(latencies).unwrap_or(Reading::NotStored),
                     Some(MetricValue::Number(value)) => {
@@ -342,7 +346,7 @@ impl Requirement {
         if let Some(&Query { metric: Metric::Nines(kind), .. }) = self.query() {
             return self.analyze_nines(margin(kind), readings.first().copied().unwrap_or(Reading::Unknown));
         }
-        if readings.first() == Some(&Reading::Exempt) {
+        if !readings.is_empty() && readings.iter().all(|reading| *reading == Reading::Exempt) {
             let (value, low, high, failed, note) = (None, None, None, None, "does not apply".into());
             let verdict = BoundFit { fit: Fit::Meets, value, low, high, violated_runs: 0, note, failed };
             return InterimAnalysis { verdict, is_stuck: false, is_open: false, part: None };
@@ -405,11 +409,14 @@ impl Requirement {
                 () => (low.max(limit), high),
             })
         });
+        // A sample has no latencies, so its share is that of the failures.
+        let failed_in_sample = analysis.verdict.value.filter(|_| latency.is_none());
         let finite = |time: Option<f64>| time.filter(|time| time.is_finite());
         let (value, (low, high)) = (latency.map(|latency| latency.value), interval.unzip());
         (analysis.verdict.value, analysis.verdict.low, analysis.verdict.high) =
             (finite(value), finite(low), finite(high));
-        analysis.verdict.failed = latency.filter(|one| one.value.is_infinite()).map(|one| one.failed.fraction());
+        analysis.verdict.failed =
+            latency.filter(|one| one.value.is_infinite()).map(|one| one.failed.fraction()).or(failed_in_sample);
     }
 
     /// Whether one event breaks the bound, so that no interval can lie on its good side.
@@ -479,6 +486,18 @@ pub fn subject(query: &Query) -> String {
     let parts = [("in", &narrow.window), ("of", &narrow.client), ("at", &nodes), ("of", &narrow.step)];
     let parts = parts.into_iter().filter_map(|(word, name)| Some(format!(" {word} {}", name.as_ref()?)));
     std::iter::once(query.metric.to_string()).chain(parts).collect()
+}
+
+/// The failures of a sampled run, if they alone reach a percentile of latency.
+fn failures_in_sample(
+    metric: &Metric,
+    row: &Row,
+    auxiliary: &dyn Fn(&Metric) -> Option<MetricValue>,
+) -> Option<Reading> {
+    let op = gate::counted_op(metric).filter(|_| auxiliary(metric) == Some(MetricValue::Never))?;
+    let operations = auxiliary(&Metric::Count(op))?.number()? / row.sample() as f64;
+    let count = (operations * (1.0 - auxiliary(&Metric::Success(op))?.number()?)).round() as u64;
+    Some(Reading::Slow { beyond: Events { count, operations: operations as u64 }, near: count })
 }
 
 /// The counts behind a share, where the run has them. Its row has those of all clients.

@@ -19,6 +19,8 @@ use crate::measure::wording::{counted, list};
 
 /// The name of the axis.
 const AXIS: &str = "drill";
+/// The drill in which nothing happens.
+pub(crate) const BASELINE: &str = "none";
 
 const WARMUP: Span = Span::from_secs(10);
 /// When a drill begins, after the warm-up and a time without faults.
@@ -67,7 +69,7 @@ enum Runs {
 }
 
 const DRILLS: [(&str, Runs, Target, Writer); 15] = [
-    ("none", Runs::Always, Target::Cluster, short::none),
+    (BASELINE, Runs::Always, Target::Cluster, short::none),
     ("node-down", Runs::ByDefault, Target::Node, short::node_down),
     ("node-killed", Runs::IfItApplies, Target::Node, short::node_killed),
     ("node-pause", Runs::ByDefault, Target::Node, short::node_pause),

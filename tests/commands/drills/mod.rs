@@ -6,13 +6,14 @@ mod command;
 mod places;
 mod quiescent;
 mod sample;
+mod sample_verdicts;
 mod table;
 mod turns;
 mod windows;
 
 use serde_json::{Value as Json, json};
 
-use crate::common::{Folder, folder};
+use crate::common::{Folder, folder, read_json, root};
 
 /// Cassandra with six nodes in three racks of each region, at LOCAL_QUORUM. Each has two tokens, evenly spaced.
 fn cluster(regions: &[&str], rate: u32, keys: u32) -> Json {
@@ -36,6 +37,13 @@ fn cluster(regions: &[&str], rate: u32, keys: u32) -> Json {
 
 fn with(scenario: &Json) -> Folder {
     folder(&[("x.json", &scenario.to_string())])
+}
+
+/// A folder with a scenario of `tests/data/field/samples`, whose first group has this rate.
+fn field_file(name: &str, rate: u32) -> Folder {
+    let mut scenario = read_json(root().join(format!("tests/data/field/samples/{name}.json")));
+    scenario["clients"][0]["arrival"]["open"]["rate"] = json!(format!("{rate}/s"));
+    with(&scenario)
 }
 
 #[track_caller]

@@ -1,9 +1,11 @@
 //! Runs on a sample of the keys and operations agree with the full one.
 
-use dynamo_sim::workload::config::KeyChoice;
+use dynamo_sim::kernel::ids::KeyId;
 use serde_json::{Value as Json, json};
 
-use super::{assert_near, cluster, with};
+use super::{assert_near, cluster, field_file, with};
+
+const EQUAL_RANGES: &str = r#"--set cluster.ring={"owners":["n1","n2","n3","n4","n5","n6"]}"#;
 
 /// One of six nodes is down for 300 s, twice the hint window, under 2000 operations a second at ONE.
 fn outage(keys: Json) -> Json {
@@ -58,7 +60,7 @@ fn a_sample_counts_for_the_whole_and_has_no_latency() {
 fn a_few_hot_keys_do_not_become_one() {
     let scenario = outage(json!({ "hot": { "count": 300_000, "hot": 10, "share": 0.5 } }));
     let config = crate::common::config(&scenario.to_string(), &[("sample", "100")], 1);
-    assert_eq!(config.groups[0].keys, KeyChoice::Hot { count: 3_000, hot: 10, share: 0.5 });
+    assert_eq!([0, 9, 10].map(|key| config.keys.weight(KeyId(key))), [1, 1, 100]);
 }
 
 /// The node serves a share s of the reads, and returns with nearly all of its keys behind. New writes mend them with the time
@@ -84,7 +86,10 @@ fn cold_keys_are_moved_and_not_used() {
     (scenario["script"], scenario["cluster"]["data"]) =
         (json!([{ "at": "10s", "leave": { "node": "n1" } }]), json!("1TB"));
     let config = crate::common::config(&scenario.to_string(), &[("sample", "100")], 1);
-    assert_eq!((&config.groups[0].keys, config.keys.count()), (&KeyChoice::Uniform { count: 3_000 }, 20_000));
+    let strata = || config.keys.strata().iter();
+    let used: u32 = strata().filter(|stratum| stratum.operation_rate > 0.0).map(|stratum| stratum.count).sum();
+    let real: u64 = strata().map(|stratum| u64::from(stratum.count) * stratum.weight).sum();
+    assert_eq!((used, config.keys.count(), real), (3_000, 20_000, 1_000_000_000));
 }
 
 #[test]
@@ -105,4 +110,63 @@ fn a_sample_does_not_starve_the_percentile_of_a_hedge() {
     folder.ok("sweep x.json --seeds 10 --set sample=200 -o out");
     let runs = folder.table("out/runs.csv");
     assert!(runs.iter().all(|run| run["get.success"].parse() == Ok(1.0)));
+}
+
+/// Reads of the small group need all copies, and one of nine nodes has a copy of a third of the keys.
+#[test]
+#[ignore = "slow"]
+fn a_small_group_keeps_enough_keys() {
+    let folder = field_file("small-group", 900);
+    folder.exits("drill x.json none=1s long-outage -o out", 1, &[]);
+    let success = folder.json("out/summary.json")["expect"][0]["value"].as_f64().expect("it is a number");
+    assert_near("success", success, 2.0 / 3.0, 0.05);
+}
+
+/// Each of the 1,000 keys is written 45 times. Of six equal ranges the node has three, each with another stand-in,
+/// which so holds 167 hints of 1 kB, and sends them at 10 kB/s.
+#[test]
+fn hints_that_replace_each_other_weigh_as_much_as_their_keys() {
+    let folder = field_file("sample-hints", 300);
+    folder.ok(&format!("sweep x.json --seeds 1 --set sample=50 {EQUAL_RANGES} -o out"));
+    let run = &folder.table("out/runs.csv")[0];
+    for (column, wanted, tolerance) in [
+        ("divergent_keys.max", 500.0, 0.05),
+        ("hints.delivered", 500.0, 0.05),
+        ("hints.created", 22_500.0, 0.15),
+        ("recovered.after_ms", 16_700.0, 0.15),
+    ] {
+        assert_near(column, run[column].parse().expect("it is a number"), wanted, tolerance);
+    }
+}
+
+#[test]
+fn a_node_has_its_share_of_few_sampled_keys_in_every_seed() {
+    let mut scenario = outage(json!({ "uniform": { "count": 100_000 } }));
+    (scenario["script"], scenario["duration"]) = (json!([{ "at": "1s", "wipe": { "nodes": "n4" } }]), json!("2s"));
+    let folder = with(&scenario);
+    folder.ok("sweep x.json --seeds 5 --set sample=500 -o out");
+    for run in folder.table("out/runs.csv") {
+        assert_near("keys", run["divergent_keys.max"].parse().expect("it is a number"), 50_000.0, 0.035);
+    }
+}
+
+/// 75,000 real hints are 15 in this sample.
+#[test]
+fn numbers_that_rest_on_few_events_are_called_rough() {
+    let folder = with(&outage(json!({ "uniform": { "count": 3_000_000 } })));
+    folder.exits(
+        "run x.json --set sample=5000 -o out",
+        0,
+        &["a rough measure of", "hints, recovery time, differing keys"],
+    );
+}
+
+/// As after a short one, each stand-in holds 167 hints of 1 kB, and sends them at 10 kB/s.
+#[test]
+#[ignore = "slow"]
+fn hints_that_replace_each_other_take_no_longer_after_a_long_outage() {
+    let folder = field_file("sample-hints", 300);
+    folder.ok(&format!("drill x.json none=1s long-outage=1h --set cluster.data=1GB {EQUAL_RANGES} -o out"));
+    let took = folder.table("out/runs.csv")[1]["recovered.after_ms"].parse().expect("it is a number");
+    assert_near("recovery", took, 16_700.0, 0.15);
 }

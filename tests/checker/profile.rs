@@ -43,7 +43,7 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
     ),
     ("it becomes crashes and replacements before a run begins", &["failures"]),
     (
-        "it only divides rates, keys and throttles, or slows storage down",
+        "the relations draw it, and compare it with full runs and with arithmetic",
         &["sample", "cluster.data", "cluster.storage.throughput"],
     ),
     (

@@ -6,6 +6,10 @@ use std::ops::RangeInclusive;
 use dynamo_sim::kernel::rng::{Purpose, Stream};
 use serde_json::{Value as Json, json};
 
+/// The paper's Dynamo and each store.
+pub const STORES: [Option<&str>; 5] =
+    [None, Some("cassandra-4.1"), Some("riak-3"), Some("scylladb-6"), Some("cassandra-5.0")];
+
 /// The random choices of one case.
 pub struct Draws {
     pub seed: u64,
@@ -15,10 +19,14 @@ pub struct Draws {
 #[allow(clippy::disallowed_methods, reason = "the variable only says how many cases are drawn")]
 pub fn cases(count: u64) -> impl Iterator<Item = Draws> {
     let times = std::env::var("RELATIONS_TIMES").map_or(1, |times| times.parse().expect("RELATIONS_TIMES is a count"));
-    (1..=count * times).map(|seed| Draws { seed, stream: Stream::new(seed, Purpose::Placement, u64::MAX) })
+    (1..=count * times).map(Draws::new)
 }
 
 impl Draws {
+    pub fn new(seed: u64) -> Draws {
+        Draws { seed, stream: Stream::new(seed, Purpose::Placement, u64::MAX) }
+    }
+
     pub fn number(&mut self, range: RangeInclusive<u32>) -> u32 {
         range.start() + self.stream.below(u64::from(range.end() - range.start()) + 1) as u32
     }
@@ -93,7 +101,7 @@ impl Draws {
         cluster["storage"]["workers_per"] = self.choice(json!(["node", "partition"]));
     }
 
-    /// Up to so many faults of `n1` and `n2` that begin between 1 and 3 s. A node that is down cannot crash, so each does once.
+    /// Up to so many faults of `n1` and `n2` that begin between 1 and 3 s. A script may not crash a named node that is down.
     pub fn faults(&mut self, count: u32) -> Vec<Json> {
         let mut crashed = BTreeSet::new();
         let faults = (0..count).map(|_| self.fault());

@@ -6,10 +6,14 @@
 mod bounds;
 mod clocks;
 mod drawn;
+mod mirrors;
 mod neutral;
+mod pairs;
 mod recovery;
 mod rings;
+mod samples;
 mod shortcuts;
+mod tolerated;
 
 use std::collections::BTreeMap;
 

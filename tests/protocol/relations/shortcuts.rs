@@ -107,32 +107,3 @@ fn a_run_that_ends_once_it_has_settled_gives_the_numbers_of_the_whole() {
 /// Sums and means over the whole length of a run.
 const GROW_WITH_TIME: &[&str] =
     &["run.events", "divergent_keys.mean", "detection.false_positive", "detection.disagreement"];
-
-/// The manual states about 10 % for one sample, so the mean of four has 5 %, and may be off by three times that.
-#[test]
-#[ignore = "slow"]
-fn samples_give_the_numbers_of_the_full_run_within_their_error() {
-    for mut draws in cases(3) {
-        let store = ["cassandra-4.1", "riak-3", "scylladb-6"][draws.seed as usize % 3];
-        let mut scenario = json!({
-            "version": 1, "seed": draws.seed, "store": store, "duration": "100s",
-            "cluster": { "nodes": draws.number(5..=6), "replication": { "r": 1, "w": 1 }, "anti_entropy": "off",
-                "ring": { "equal_partitions": { "partitions": 64, "assignment": "claimed" } }, "hints": { "scan_every": "1h" } },
-            "clients": [{ "name": "app", "arrival": { "open": { "rate": "300/s" } }, "keys": { "uniform": { "count": 10_000 } },
-                "mix": { "get": 1, "put": 1 } }],
-            "script": [
-                { "at": "5s", "for": draws.ms(50_000..=70_000), "crash": { "nodes": "n1" } },
-                { "at": draws.ms(10_000..=30_000), "for": "50s", "crash": { "nodes": "n2" } }
-            ]
-        });
-        let full = run(&scenario, &[]);
-        let samples = [0, 1, 2, 3].map(|more| {
-            scenario["seed"] = json!(draws.seed + more);
-            run(&scenario, &[("sample", "10")])
-        });
-        for path in ["ops.count", "ops.throughput", "ops.success", "hints.created", "divergent_keys.max"] {
-            let (full, mean) = (metric(&full, path), samples.iter().map(|run| metric(run, path)).sum::<f64>() / 4.0);
-            assert!((mean / full - 1.0).abs() < 0.15, "{path}: {mean} in samples, {full} in full\n{scenario}");
-        }
-    }
-}

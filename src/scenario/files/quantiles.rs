@@ -47,8 +47,24 @@ pub(super) fn read<T: Quantity>(text: &str, dimension: Dimension) -> Result<Pars
         }
     }
     errors.or(())?;
+    drop_rounded_repeats(&mut points, |point| (point.at.0, point.value));
     check_points(&points).map_err(FileErrors::of_file)?;
     Ok(Parsed { value: points, notices: sheet.notices })
+}
+
+/// A spectrum such as HdrHistogram's halves the tail until its rounded fractions repeat. Keeps the last row of each
+/// such fraction. Other repeats stay, since they show that a table has several series.
+pub(super) fn drop_rounded_repeats<P: Copy, V: PartialOrd>(rows: &mut Vec<P>, point: impl Fn(&P) -> (f64, V)) {
+    const TAIL: f64 = 0.99;
+    if rows.first().is_some_and(|first| point(first).0 < TAIL) && rows.is_sorted_by_key(&point) {
+        rows.dedup_by(|next, kept| {
+            let is_repeat = point(next).0 == point(kept).0 && point(next).0 > TAIL;
+            if is_repeat {
+                *kept = *next;
+            }
+            is_repeat
+        });
+    }
 }
 
 /// The columns of fractions and of values.

@@ -25,10 +25,14 @@ fn shown(text: &str) -> String {
 
 /// The operation and the quantiles of each series.
 fn points(text: &str) -> Vec<String> {
+    labelled_points("", text)
+}
+
+fn labelled_points(label: &str, text: &str) -> Vec<String> {
     let between =
         |series: &str, from: &str, to: &str| series.split_once(from).unwrap().1.split_once(to).unwrap().0.to_string();
     let own = |series: &str| between(series, "kind: ", ",") + &between(series, "points: ", "]");
-    shown(text).split("Series {").skip(1).map(own).collect()
+    format!("{:?}", measured(&[(label, text)])).split("Series {").skip(1).map(own).collect()
 }
 
 #[test]
@@ -109,6 +113,24 @@ fn a_scenario_matches_the_log_and_the_table_of_its_own_run() {
     }
     let slower = folder.ok("fit small.json --measured get,tag:ops.ok,unit:us=run/latency.hlog --samples 4000 --force");
     assert!(slower.contains("-100%"), "{slower}");
+}
+
+#[test]
+fn columns_of_other_operations_are_no_gets() {
+    let runs = field("../workloads/ycsb-runs-as-a-table.csv");
+    let without_time: String = runs.lines().flat_map(|line| [line.split_once(',').unwrap().1, "\n"]).collect();
+    let gets = "quantile,get_us\n0.95,820\n0.99,1040\n";
+    for text in [&runs, &runs.replace("CLEANUP", "READ-FAILED"), &without_time] {
+        assert_eq!([points(text), labelled_points("get", text)], [points(gets), points(gets)], "{text}");
+    }
+    assert_eq!(points(&runs.replace("READ", "UPDATE")), points(&gets.replace("get", "put")));
+    assert_eq!(labelled_points("get", "read_p95_us,read_p99_us,scan_p99_us\n820,1040,9000\n"), points(gets));
+}
+
+#[test]
+fn a_spectrum_may_repeat_its_rounded_percentiles() {
+    let read = labelled_points("get,unit:ms", &field("../workloads/spectrum.hgrm"));
+    assert_eq!(read, points("quantile,get_ms\n0.5,1.1\n0.9,2\n0.990625,5\n"));
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::label::level;
 use super::meaning::{Content, Meaning, is_among};
-use super::{Resolution, kind, word};
+use super::{Label, Resolution, kind, word, ycsb};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::measure::wording::{counted, list};
@@ -58,11 +58,11 @@ struct Columns {
     values: Vec<(Column, Meaning)>,
 }
 
-/// The series of a table; `None` if the text has no column of latencies. `unit` is that of bare numbers.
-pub(super) fn read(text: &str, unit: Option<Span>) -> Result<Option<Parsed<Vec<SeriesCells>>>, FileErrors> {
+/// The series of a table; `None` if the text has no column of latencies.
+pub(super) fn read(text: &str, label: &Label) -> Result<Option<Parsed<Vec<SeriesCells>>>, FileErrors> {
     const SKIPPED_MAX: usize = 8;
     let Some(mut sheet) = sheet(text) else { return Ok(None) };
-    let Some(columns) = Columns::of(&mut sheet, unit)? else { return Ok(None) };
+    let Some(columns) = Columns::of(&mut sheet, label)? else { return Ok(None) };
     let (mut all, mut errors, mut skipped) = (AllCells::new(), FileErrors::default(), BTreeMap::new());
     for row in sheet.rows() {
         if let Some(label) = columns.reason_to_skip(&row, &sheet.headings) {
@@ -79,7 +79,7 @@ pub(super) fn read(text: &str, unit: Option<Span>) -> Result<Option<Parsed<Vec<S
         .iter()
         .map(|(label, (line, count))| format!("skipped: {} with {label}, from line {line} on", counted(count, "row")));
     let mut notices: Vec<String> = skipped.chain(columns.account(&sheet.headings)).chain(sheet.notices).collect();
-    if columns.time.is_some() {
+    if columns.time.is_some() || sheet.headings.iter().any(|own| ycsb::name_in_heading(&own.text).is_some()) {
         all.values_mut().for_each(medians);
         notices.push(
             "each percentile is the median of its rows; over the whole time it is higher if it has spikes".into(),
@@ -122,12 +122,16 @@ fn cell<'a>(row: &'a Row<'_>, column: Option<usize>) -> Option<&'a str> {
 }
 
 impl Columns {
-    fn of(sheet: &mut Sheet<'_>, unit: Option<Span>) -> Result<Option<Columns>, FileErrors> {
+    fn of(sheet: &mut Sheet<'_>, label: &Label) -> Result<Option<Columns>, FileErrors> {
         let Some(first) = sheet.rows().find(|row| row.cells.iter().any(|cell| is_numeric(cell))) else {
             return Ok(None);
         };
         let mut columns = Columns::labels(sheet, &first);
-        let chosen = columns.latencies(&sheet.headings, &first).map_err(|error| error.on_line(sheet.line))?;
+        let mut chosen = columns.latencies(&sheet.headings, &first).map_err(|error| error.on_line(sheet.line))?;
+        // Beside a column that names the label's operation, one that names none is of something else, such as scans.
+        if label.kind.is_some() && chosen.iter().any(|(_, own)| own.kind == label.kind) {
+            chosen.retain(|(_, own)| own.kind.is_some());
+        }
         if chosen.is_empty() {
             return Ok(None);
         }
@@ -142,7 +146,7 @@ impl Columns {
         let mark = sheet.mark(&chosen.iter().map(|(number, _)| *number).chain(columns.quantile).collect::<Vec<_>>());
         for (number, meaning) in chosen {
             let mut column = sheet.column(number, Dimension::Time, mark)?;
-            let of_label = unit.and_then(|unit| quantity::number(&unit.0.to_string(), Context::default()).ok());
+            let of_label = label.unit.and_then(|unit| quantity::number(&unit.0.to_string(), Context::default()).ok());
             column.context.unit = column.context.unit.or(of_label);
             sheet.inherit_unit(&mut column);
             columns.values.push((column, meaning));

@@ -1,6 +1,6 @@
 //! What the heading of a column says about the latencies in it.
 
-use super::kind;
+use super::{kind, ycsb};
 use crate::scenario::files::heading::{Heading, is_unit};
 use crate::scenario::files::quantiles::named;
 use crate::scenario::quantity::{Dimension, Unit};
@@ -43,6 +43,9 @@ impl Meaning {
             None if has(SUMMARIES) => Content::Summary,
             None => Content::Values,
         };
+        if let Some(kind) = ycsb::name_in_heading(&heading.text).map(ycsb::operation) {
+            return Meaning { content: if kind.is_some() { content } else { Content::Other }, kind };
+        }
         // Without a percentile, `reads` are counted.
         let singular = |word: &String| word.strip_suffix('s').filter(|_| percentile.is_some()).and_then(kind);
         Meaning { content, kind: words.iter().find_map(|word| kind(word).or_else(|| singular(word))) }

@@ -18,6 +18,7 @@ use columns::{QuantileRow, SeriesCells};
 use label::kind;
 use report::Report;
 
+use super::quantiles::drop_rounded_repeats;
 use super::{FileErrors, Parsed, histogram_log};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
@@ -188,7 +189,7 @@ impl Found<'_> {
 
     fn table(&mut self, text: &str) -> Result<(), FileErrors> {
         let unknown = || FileErrors::of_file(format!("no latencies are recognised in it; fit reads {FORMATS}"));
-        let table = columns::read(text, self.label.unit)?.ok_or_else(unknown)?;
+        let table = columns::read(text, self.label)?.ok_or_else(unknown)?;
         self.notes.extend(table.notices);
         table.value.into_iter().try_for_each(|cells| self.add(cells).map(|_| ()))
     }
@@ -211,6 +212,7 @@ fn of_samples(mut values: Vec<Span>) -> Result<Points, FileErrors> {
 }
 
 fn of_quantiles(mut rows: Vec<QuantileRow>) -> Result<Points, FileErrors> {
+    drop_rounded_repeats(&mut rows, |row| (row.fraction, row.value));
     sort::by(&mut rows, |one, other| one.fraction.total_cmp(&other.fraction));
     if let Some(pair) =
         rows.windows(2).find(|pair| pair[0].fraction == pair[1].fraction || pair[0].value > pair[1].value)

@@ -28,6 +28,12 @@ pub(super) fn operation(name: &str) -> Option<OpKind> {
     }
 }
 
+/// The name in a heading such as `[READ] 99thPercentileLatency(us)`, of a table with a row for each run.
+pub(super) fn name_in_heading(heading: &str) -> Option<&str> {
+    let (name, metric) = heading.strip_prefix('[')?.split_once(']')?;
+    metric.to_ascii_lowercase().contains("percentilelatency").then_some(name)
+}
+
 /// `None` if the text is not YCSB's.
 pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors> {
     let is_summary = ["percentilelatency(", "[overall]"].iter().any(|sign| lower.contains(sign)) && text.contains(']');

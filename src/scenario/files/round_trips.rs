@@ -177,17 +177,47 @@ impl RoundTrips {
         row[to].replace(entry)
     }
 
+    /// The numbers of a region's rows and columns. A label such as `EU (Paris) eu-west-3` has its name as a word.
+    fn numbers_of(&self, name: &str, regions: &[String], notices: &mut Vec<String>) -> Result<Vec<usize>, InputError> {
+        let mut numbers = self.regions.spellings(name, regions);
+        // A table may have the bare code on one side and a long label on the other.
+        let is_code = name.contains(|c: char| c.is_ascii_digit());
+        if regions.len() == 1 || !numbers.is_empty() && !is_code {
+            return Ok(numbers);
+        }
+        let has_name = |label: &str| {
+            label.split(|c: char| c.is_whitespace() || "()[],:/".contains(c)).any(|word| is_alike(word, name))
+        };
+        let labels = self.regions.0.iter().filter(|(label, _)| !is_alike(label, name) && has_name(label));
+        let (rows, columns): (Vec<_>, Vec<_>) =
+            labels.partition(|(_, number)| self.entries.get(**number).is_some_and(|row| !row.is_empty()));
+        if let ([(one, _), (other, _), ..], _) | (_, [(one, _), (other, _), ..]) = (&rows[..], &columns[..]) {
+            let error = InputError::new(format!("the region {name:?} may be {} or {}", excerpt(one), excerpt(other)));
+            let hint = "call it by a word that only one label has, such as its code";
+            return if numbers.is_empty() { Err(error.hint(hint)) } else { Ok(numbers) };
+        }
+        for (label, number) in rows.into_iter().chain(columns) {
+            notices.extend((!is_code).then(|| format!("the region {name:?} is taken to be {}", excerpt(label))));
+            numbers.push(*number);
+        }
+        if numbers.is_empty() {
+            let hint = nearest_or_all(name, &mut self.regions.0.keys().map(String::as_str));
+            return Err(InputError::new(format!("no row or column for the region {name:?}")).hint(printable(&hint)));
+        }
+        Ok(numbers)
+    }
+
     /// The delays between all of these regions.
     ///
     /// # Errors
     /// All that the table does not say.
     pub fn ways(&self, regions: &[String]) -> Result<Ways, FileErrors> {
-        let numbers: Vec<Vec<usize>> = regions.iter().map(|name| self.regions.spellings(name, regions)).collect();
-        let mut errors = FileErrors::default();
-        for (name, _) in regions.iter().zip(&numbers).filter(|(_, numbers)| numbers.is_empty() && regions.len() > 1) {
-            let hint = nearest_or_all(name, &mut self.regions.0.keys().map(String::as_str));
-            let error = InputError::new(format!("no row or column for the region {name:?}"));
-            errors.add(self.first_line, error.hint(printable(&hint)));
+        let (mut numbers, mut notices, mut errors) = (Vec::new(), Vec::new(), FileErrors::default());
+        for name in regions {
+            match self.numbers_of(name, regions, &mut notices) {
+                Ok(own) => numbers.push(own),
+                Err(error) => errors.add(self.first_line, error),
+            }
         }
         errors.clone().or(())?;
         let entry = |from: usize, to: usize| {
@@ -225,7 +255,7 @@ impl RoundTrips {
         let tiny = is_tiny.then(|| {
             "all round trips are below 1 ms; if they are seconds, write `s` in the corner of the table".into()
         });
-        errors.or(Ways { all, notices: mirrored.into_iter().chain(tiny).collect() })
+        errors.or(Ways { all, notices: notices.into_iter().chain(mirrored).chain(tiny).collect() })
     }
 }
 

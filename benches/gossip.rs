@@ -103,6 +103,7 @@ fn config() -> Config {
             write: Dist::Constant(0),
             workers: Some(1),
             workers_per_partition: false,
+            throughput: None,
             flush: Flush::BeforeAck,
             buffer: None,
             cache: None,

@@ -112,7 +112,7 @@ impl Scenario {
                 Closed { think } if think.mean() >= 1e9 => {
                     significant(f64::from(group.sessions) * 1e9 / think.mean(), 3)
                 }
-                _ => significant(rate, 3).max(1e-3),
+                _ => significant(rate / group.operations_per_arrival(), 3).max(1e-3),
             }
         };
         Ok(given.zip(0..).map(|(rate, number)| rate.unwrap_or_else(|| of_group(number))).collect())

@@ -9,6 +9,8 @@ use crate::cluster::config::RunConfig;
 use crate::kernel::time::SimTime;
 use crate::measure::metrics::MetricOp;
 use crate::measure::{Measured, Metric, MetricValue};
+use crate::protocol::config::Conflicts;
+use crate::protocol::operation::Outcome;
 use crate::workload::config::{Arrival, GroupConfig, OperationKind};
 use crate::workload::rate_at;
 
@@ -55,20 +57,29 @@ fn last_change(config: &RunConfig, measured: &Measured, load_ends: SimTime) -> S
 /// The mean gets and puts of an operation: the timeline counts operations as they begin, but gets and puts as they end.
 fn requests_per_operation(config: &RunConfig, at: SimTime) -> Option<f64> {
     let of_kind = |kind: OperationKind| match kind {
-        OperationKind::Delete => 0.0,
-        OperationKind::Get | OperationKind::Put => 1.0,
-        OperationKind::Update | OperationKind::Remove | OperationKind::WriteThenRead => 2.0,
+        OperationKind::Delete => (0.0, 1.0),
+        OperationKind::Get | OperationKind::Put => (1.0, 1.0),
+        OperationKind::Update | OperationKind::Remove => (2.0, 1.0),
+        OperationKind::WriteThenRead => (2.0, 2.0),
     };
-    let of_group = |group: &GroupConfig| {
-        let requests: f64 = group.mix.iter().map(|(kind, weight)| weight * of_kind(*kind)).sum();
-        requests / group.mix.iter().map(|(_, weight)| weight).sum::<f64>()
+    let add = |sum: (f64, f64), (weight, (requests, operations)): (f64, (f64, f64))| {
+        (sum.0 + weight * requests, sum.1 + weight * operations)
     };
-    let open = config.groups.iter().map(|group| (rate_at(group, at).0, group)).filter(|(rate, _)| *rate > 0.0);
-    let (requests, rate) = open.fold((0.0, 0.0), |sum, (rate, group)| (sum.0 + rate * of_group(group), sum.1 + rate));
+    let of_arrival = |group: &GroupConfig| {
+        group.operations_of_arrival().map(|(kind, count)| (count, of_kind(kind))).fold((0.0, 0.0), add)
+    };
+    let groups = config.groups.iter().map(|group| (rate_at(group, at).0, of_arrival(group)));
+    let (requests, rate) = groups.fold((0.0, 0.0), add);
     let mean = requests / rate;
+    let has_conflicts = config.node.coordination.conflicts == Conflicts::Refused;
     let keeps_the_mean = |group: &GroupConfig| match group.arrival {
+        // Nobody knows in advance how often its updates begin again.
+        _ if has_conflicts && group.retries > 0 && group.driver.retry.on.contains(&Outcome::Refused) => false,
         Arrival::Open { .. } => true,
-        Arrival::Closed { .. } => (of_group(group) - mean).abs() < 1e-9,
+        Arrival::Closed { .. } => {
+            let (requests, operations) = of_arrival(group);
+            (requests / operations - mean).abs() < 1e-9
+        }
         Arrival::Trace(_) => false,
     };
     (rate > 0.0 && config.groups.iter().all(keeps_the_mean)).then_some(mean)

@@ -14,7 +14,7 @@ use super::run_result::{Checks, RunSummary};
 use crate::check::expectation::{BoundKind, Expectation, Narrow, Query, Subject};
 use crate::check::{self, Finding, Judgement, Property, Runs, Verdict};
 use crate::cluster::config::RunConfig;
-use crate::measure::metrics::{MetricOp, Narrowing, Unit};
+use crate::measure::metrics::{MetricOp, Narrowing, OpClass, Unit};
 use crate::measure::wording::{beside, share};
 use crate::measure::{Measured, Metric, MetricValue};
 use crate::scenario::Loaded;
@@ -35,6 +35,8 @@ fn bounded(expectation: &Expectation) -> Option<&Query> {
             | Metric::Latency(..)
             | Metric::LatencyOk(..)
             | Metric::LatencySent(..)
+            | Metric::MultiGetSuccess
+            | Metric::MultiGetLatency(_)
             | Metric::StaleFraction
             | Metric::FreshAt(_)
             | Metric::Visibility(_)
@@ -81,10 +83,11 @@ pub(crate) fn parts(loaded: &Loaded, expectation: &Expectation) -> Vec<Part> {
 }
 
 /// The kind of operation whose counts make a share, or whose failures rank last in a percentile.
-pub(crate) fn counted_op(metric: &Metric) -> Option<MetricOp> {
+pub(crate) fn counted_op(metric: &Metric) -> Option<OpClass> {
     match *metric {
-        Metric::Success(op) | Metric::Latency(op, _) | Metric::LatencySent(op, _) => Some(op),
-        Metric::StaleFraction => Some(MetricOp::Get),
+        Metric::Success(op) | Metric::Latency(op, _) | Metric::LatencySent(op, _) => Some(op.into()),
+        Metric::MultiGetSuccess | Metric::MultiGetLatency(_) => Some(OpClass::MultiGet),
+        Metric::StaleFraction => Some(MetricOp::Get.into()),
         _ => None,
     }
 }
@@ -98,7 +101,7 @@ pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
     for expectation in expectations {
         let parts = parts(loaded, expectation);
         for Query { metric, narrow } in bounded(expectation).into_iter().chain(parts.iter().map(|part| &part.query)) {
-            let counts = counted_op(metric).into_iter().flat_map(|op| [Metric::Count(op), Metric::Success(op)]);
+            let counts = counted_op(metric).into_iter().flat_map(|op| [op.count(), op.success()]);
             checks.queries.extend(counts.chain([metric.clone()]).map(|metric| auxiliary(&metric, narrow)));
         }
     }
@@ -180,8 +183,7 @@ impl Clients<'_> {
     /// Says so where failures have made a percentile slower than the metric is.
     fn explain(&self, judgement: &mut Judgement) {
         let Some((percentile, op)) = Percentile::of(self.own).zip(counted_op(&self.own.metric)) else { return };
-        let success =
-            judgement.broken_by.and_then(|seed| self.answer(judgement.setting, seed, &Metric::Success(op)).number());
+        let success = judgement.broken_by.and_then(|seed| self.answer(judgement.setting, seed, &op.success()).number());
         let failed = success.map(|success| 1.0 - success).filter(|failed| *failed > 0.0);
         let (measured, runs) =
             judgement.because.split_at(judgement.because.find(" (").unwrap_or(judgement.because.len()));
@@ -218,8 +220,8 @@ impl Runs for Clients<'_> {
 
 /// `6% of gets failed, and it allows 1%`. `when` follows the verb.
 pub(crate) fn failures(percentile: &Percentile, failed: f64, when: &str) -> String {
-    let operation = match percentile.population.op {
-        MetricOp::Ops => "operation",
+    let operation = match percentile.population.class() {
+        OpClass::Single(MetricOp::Ops) => "operation",
         op => op.word(),
     };
     let allowed = 1.0 - percentile.q;

@@ -263,6 +263,9 @@ fn plain_work(group: &mut ClientGroup) {
         value_size,
         context,
         one_at_a_time,
+        scrambled: false,
+        fan_out: None,
+        spread_trace: None,
         ..group.clone()
     };
 }

@@ -6,7 +6,7 @@ use super::buckets::Buckets;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
 use crate::measure::histogram::{self, Histogram, LARGEST};
-use crate::measure::metrics::{MetricOp, Stat};
+use crate::measure::metrics::{MetricOp, OpClass, Stat};
 use crate::measure::tally::Tally;
 
 /// Which operations, and from when their time counts.
@@ -21,22 +21,30 @@ pub struct Population {
     pub op: MetricOp,
     /// From the real sending, and not from the intended start.
     pub from_sent: bool,
+    /// Whole multi-gets, and not single gets.
+    pub is_multi_get: bool,
 }
 
 impl Population {
     /// Of all clients, from the intended start.
-    pub(crate) fn of(op: MetricOp, window: Option<&str>) -> Population {
+    pub(crate) fn of(class: impl Into<OpClass>, window: Option<&str>) -> Population {
+        let single = class.into().single();
         Population {
             window: window.filter(|name| *name != "all").map(String::from),
             client: None,
-            op,
+            op: single.unwrap_or(MetricOp::Get),
             from_sent: false,
+            is_multi_get: single.is_none(),
         }
+    }
+
+    pub(crate) fn class(&self) -> OpClass {
+        if self.is_multi_get { OpClass::MultiGet } else { self.op.into() }
     }
 
     /// Whether it is one of those that every journal has.
     pub(crate) fn is_whole(&self) -> bool {
-        *self == Population::of(self.op, None)
+        *self == Population::of(self.class(), None)
     }
 
     pub(crate) fn narrow(&self) -> Narrow {
@@ -56,7 +64,7 @@ pub struct Pool {
 
 impl Pool {
     pub(super) fn of(tally: &Tally, population: &Population) -> Pool {
-        let (kind, from_sent) = (population.op as usize, population.from_sent);
+        let (kind, from_sent) = (population.class().index(), population.from_sent);
         let failed = tally.latency(kind, Some(1), from_sent).count() + tally.unfinished(kind);
         Pool { ok: Buckets::of(&tally.latency(kind, Some(0), from_sent)), failed }
     }
@@ -116,9 +124,9 @@ pub struct Percentile {
 impl Percentile {
     /// `None` if the query asks for anything else.
     pub fn of(query: &Query) -> Option<Percentile> {
-        let (Metric::Latency(op, stat) | Metric::LatencyOk(op, stat) | Metric::LatencySent(op, stat)) = query.metric
-        else {
-            return None;
+        let (op, stat) = match query.metric {
+            Metric::LatencyOk(op, stat) | Metric::LatencySent(op, stat) => (op.into(), stat),
+            _ => OpClass::of_latency(&query.metric)?,
         };
         let q = match stat {
             Stat::Mean => return None,

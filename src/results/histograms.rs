@@ -7,7 +7,7 @@ use super::store::Store;
 use super::tables::{csv, texts};
 use crate::campaign::aggregate::Aggregate;
 use crate::measure::histogram::Histogram;
-use crate::measure::metrics::MetricOp;
+use crate::measure::metrics::{MetricOp, OpClass};
 use crate::measure::number::decimal;
 use crate::scenario::Loaded;
 use crate::scenario::files::histogram_log::tagged_cells;
@@ -39,9 +39,9 @@ pub(super) fn file(loaded: &Loaded, aggregate: &Aggregate) -> (&'static str, Vec
     let mut all = vec![texts(&COLUMNS)];
     for setting in loaded.settings.iter().map(|setting| setting.number) {
         for (&(kind, outcome), histogram) in aggregate.distributions(setting).into_iter().flat_map(|all| &all.latency) {
-            if outcome == 0 && MetricOp::ALL[kind] != MetricOp::Ops {
+            if outcome == 0 && OpClass::ALL[kind] != MetricOp::Ops.into() {
                 let cells = histogram.cells.iter().map(|(cell, count)| (Histogram::<11>::least(*cell), *count));
-                all.extend(rows(setting, MetricOp::ALL[kind].word(), &cells.collect::<Vec<_>>()));
+                all.extend(rows(setting, OpClass::ALL[kind].word(), &cells.collect::<Vec<_>>()));
             }
         }
     }

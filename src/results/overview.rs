@@ -6,7 +6,7 @@ use super::summary::{Value, with_six_decimals};
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::encoding::{Named, record};
 use crate::kernel::ids::NodeId;
-use crate::measure::metrics::{MetricOp, Stat, Unit};
+use crate::measure::metrics::{MetricOp, OpClass, Stat, Unit};
 use crate::measure::{Measured, Metric, MetricValue, Scope};
 
 const STATS: [Stat; 4] = [Stat::P50, Stat::P99, Stat::P999, Stat::Max];
@@ -116,8 +116,8 @@ impl RunOverview {
     pub(super) fn of(config: &RunConfig, measured: &Measured) -> RunOverview {
         let (phases, all) = (phases(config, measured), Scope::default());
         let windows = || std::iter::once(0).chain(phases.iter().copied());
-        let ops = MetricOp::ALL.iter().copied().filter(|op| *op != MetricOp::Ops);
-        let ops = ops.filter(|op| measured.tally(0, None).started_and_ok(*op as usize)[0] > 0);
+        let ops = OpClass::ALL.iter().copied().filter(|op| *op != MetricOp::Ops.into());
+        let ops = ops.filter(|op| measured.tally(0, None).started_and_ok(op.index())[0] > 0);
         let busiest = |(node, share): (NodeId, f64)| BusiestNode {
             node: config.node_names[node.index()].clone(),
             utilization: with_six_decimals(share),
@@ -170,14 +170,15 @@ fn during(config: &RunConfig, measured: &Measured) -> String {
 }
 
 /// The row of a window, and below it one of its successes if failures change its latencies. None without operations.
-fn rows(config: &RunConfig, measured: &Measured, op: MetricOp, window: u32) -> Vec<OperationRow> {
-    let [begun, ok] = measured.tally(window, None).started_and_ok(op as usize);
+fn rows(config: &RunConfig, measured: &Measured, op: OpClass, window: u32) -> Vec<OperationRow> {
+    let [begun, ok] = measured.tally(window, None).started_and_ok(op.index());
     if begun == 0 {
         return Vec::new();
     }
     let scope = Scope { window, ..Scope::default() };
-    let all = STATS.map(|stat| measured.value(&Metric::Latency(op, stat), &scope));
-    let of_successes = STATS.map(|stat| measured.value(&Metric::LatencyOk(op, stat), &scope));
+    let all = STATS.map(|stat| measured.value(&op.latency(stat), &scope));
+    let of_successes =
+        op.single().map_or(all, |op| STATS.map(|stat| measured.value(&Metric::LatencyOk(op, stat), &scope)));
     let row = |count: u64, ok_only, latencies: [MetricValue; 4]| {
         let number = |latency: &MetricValue| match latency {
             MetricValue::AtLeast(least) => Value::of(Some(*least), Unit::Ms),

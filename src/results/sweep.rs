@@ -16,7 +16,7 @@ use crate::check::Judgement;
 use crate::check::expectation::Query;
 use crate::encoding::{Encoded, Named};
 use crate::measure::Metric;
-use crate::measure::metrics::{FailureReason, LossCause, MetricOp, Unit};
+use crate::measure::metrics::{FailureReason, LossCause, MetricOp, OpClass, Unit};
 use crate::measure::number::decimal;
 use crate::results::files::{OutputError, pretty};
 use crate::results::run_dir::RunDir;
@@ -189,7 +189,7 @@ impl Sweep<'_> {
             let latency = self.results.folded.distributions(setting.number).map(|all| &all.latency);
             for ((kind, outcome), spread) in latency.into_iter().flatten() {
                 let shares = tables::quantiles(&QUANTILES, spread.count, spread.max, |q| spread.quantile(q));
-                let of = texts(&[MetricOp::ALL[*kind].word(), tables::OUTCOMES[*outcome]]);
+                let of = texts(&[OpClass::ALL[*kind].word(), tables::OUTCOMES[*outcome]]);
                 rows.extend(shares.map(|cells| [of_setting(setting), of.clone(), cells.to_vec()].concat()));
             }
         }

@@ -20,7 +20,7 @@ use crate::encoding::rounded;
 use crate::kernel::time::Span;
 use crate::measure::freshness::Freshness;
 use crate::measure::histogram::{Histogram, LARGEST};
-use crate::measure::metrics::MetricOp;
+use crate::measure::metrics::OpClass;
 use crate::measure::number::{decimal, plain};
 use crate::measure::share::LEVEL;
 use crate::measure::tally::DurationStats;
@@ -134,7 +134,7 @@ pub fn timeline(config: &RunConfig, measured: &Measured) -> Vec<u8> {
 fn latencies(measured: &Measured) -> impl Iterator<Item = ([&'static str; 2], Cow<'_, DurationStats>)> {
     let tally = measured.tally(0, None);
     // Kinds have the same order in the vocabulary and in the tally.
-    let kinds = MetricOp::ALL.iter().enumerate();
+    let kinds = OpClass::ALL.iter().enumerate();
     let all = kinds.flat_map(|(kind, op)| (0..OUTCOMES.len()).map(move |outcome| (kind, op.word(), outcome)));
     let spreads =
         all.map(move |(kind, op, outcome)| ([op, OUTCOMES[outcome]], tally.latency(kind, Some(outcome), false)));
@@ -316,7 +316,7 @@ pub(super) fn append_pooled(rows: &mut [Vec<String>], of: &[(&[Latency], &str)])
     let Some((header, rows)) = rows.split_first_mut() else { return };
     for op in OPS {
         let mut failed = vec![String::new(); rows.len()];
-        for metric in STATS.into_iter().rev().map(|stat| Metric::Latency(op, stat)) {
+        for metric in STATS.into_iter().rev().map(|stat| op.latency(stat)) {
             let found: Vec<_> = of.iter().map(|(latencies, window)| pooled_in(latencies, window, &metric)).collect();
             if found.iter().all(Option::is_none) {
                 continue;

@@ -16,7 +16,7 @@ const PURPOSES: &[(&str, &[File])] = by_purpose! {
         "quickstart" "smallest" "nrw-tradeoff" "chaos" "cart-split-brain" "node-dies";
     "Questions of the cookbook":
         "three-zones" "zone-down" "lost-updates" "without-anti-entropy" "one-write" "three-regions"
-        "tokens-and-repair" "racks-and-regions" "riak-allow-mult";
+        "tokens-and-repair" "racks-and-regions" "riak-allow-mult" "fan-out";
     "A real cluster, beside its measurements":
         "garage";
     "Faults under load":
@@ -38,7 +38,7 @@ const PURPOSES: &[(&str, &[File])] = by_purpose! {
     "Tail latency and overload":
         "replica-selection" "retry-storm";
     "Clients and network":
-        "retries" "trace-replay" "thin-pipe";
+        "ycsb" "retries" "trace-replay" "thin-pipe";
     "Curves with known values":
         "pbs-lnkd-ssd" "pbs-lnkd-disk" "pbs-ymmr" "pbs-wan" "order-statistics" "phi-accrual" "figure-8" "figure-6"
         "figure-4" "gossip-rounds";

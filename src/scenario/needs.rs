@@ -97,7 +97,7 @@ pub fn estimate(spec: &Spec) -> (u64, String, String) {
         if let (Arrival::Open(open), Some(duration)) = (&group.arrival, spec.duration) {
             let lasts = group.stop.unwrap_or(duration).0.saturating_sub(group.start.0) as f64 / 1e9;
             let all = group.operations.0.map_or(f64::INFINITY, |limit| limit as f64 * sessions);
-            operations = (open.rate.per_second() * lasts).min(all).floor();
+            operations = ((open.rate.per_second() * lasts).min(all) * group.operations_per_arrival()).floor();
             let of_its_key = if group.keys == KeyChoice::New { KEY + used(1.0, 1.0) } else { 0.0 };
             let rate = format!("{path}.arrival.open.rate");
             parts.push((operations * (OPERATION + of_its_key), rate, format!("{operations} operations")));

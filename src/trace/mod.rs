@@ -263,6 +263,17 @@ impl<'a> Trace<'a> {
         self.say_as(now, &about, who, self.op_name(&about), (text, fields));
     }
 
+    fn on_restart(&mut self, now: SimTime, [put, get]: [OpId; 2], key: KeyId, after: Span) {
+        let about = About::new(Kind::Operations, "restart").key(key).op(Some(put));
+        if !self.wants(now, &about) {
+            return;
+        }
+        let (who, next) = (self.names.session(put.session()), self.names.op(get, None));
+        let text = format!("put refused: the update begins again as {next}, after {}", length(after));
+        let fields = vec![("client", json!(who)), ("key", json!(self.names.key(key)))];
+        self.say_as(now, &about, who, self.op_name(&about), (text, fields));
+    }
+
     fn on_started(&mut self, now: SimTime, (op, kind, part): (OpId, OpKind, bool), session: SessionId, key: KeyId) {
         let step = self.next_step.remove(&session);
         self.recent.begins(op, key, step);
@@ -355,6 +366,7 @@ impl Observer for Trace<'_> {
             }
             Observation::LevelChosen { op, key, level, .. } => self.on_level(now, (*op, *key), *level),
             Observation::Resent { op, key, resend, .. } => self.on_resent(now, (*op, *key), *resend),
+            &Observation::UpdateRestarts { put, get, key, after, .. } => self.on_restart(now, [put, get], key, after),
             Observation::Finished(finished) => self.on_finished(now, finished),
             Observation::Node { node, note, nodes, .. } => self.on_node_event((now, *node), note, *nodes),
             Observation::Sent { header, message, fate, .. } => self.on_sent(now, *header, message, *fate),
@@ -371,6 +383,7 @@ impl Observer for Trace<'_> {
             Observation::Placed { .. }
             | Observation::Over(_)
             | Observation::Merged { .. }
+            | Observation::MultiGetEnded(_)
             | Observation::WindowOpens { .. }
             | Observation::WindowCloses { .. }
             | Observation::Bucket { .. }

@@ -27,7 +27,7 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
     ),
     ("`check` chooses it", &["seed"]),
     ("it needs a user's policy", &["clients.levels"]),
-    ("it reads a file", &["clients.arrival.trace", "network.round_trips"]),
+    ("it reads a file", &["clients.arrival.trace", "clients.spread_trace", "network.round_trips"]),
     (
         "it stands for fields that are drawn; CI checks the profile with each store",
         &[
@@ -42,10 +42,7 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
         ],
     ),
     ("it becomes crashes and replacements before a run begins", &["failures"]),
-    (
-        "it only divides rates, keys and throttles, or slows storage down",
-        &["sample", "cluster.data", "cluster.storage.throughput"],
-    ),
+    ("it only divides rates, keys and throttles", &["sample", "cluster.data"]),
     (
         "it spells out a cluster or keys such as the drawn fields make",
         &[

@@ -5,6 +5,7 @@ mod dialects;
 mod fuzz;
 mod histories;
 mod limits;
+mod public_formats;
 mod scenario_format;
 mod scenario_fuzz;
 mod scenarios;

@@ -68,7 +68,7 @@ impl Role {
         };
         let is_load = |path: &str| {
             let parts: Vec<&str> = path.split('.').collect();
-            matches!(parts[..], ["clients", _, "arrival" | "count" | "operations", ..])
+            matches!(parts[..], ["clients", _, "arrival" | "count" | "operations" | "fan_out", ..])
         };
         match () {
             () if axis.cases => Role::Other,

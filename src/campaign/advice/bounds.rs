@@ -427,7 +427,7 @@ impl Requirement {
     }
 
     fn counts_failures(&self) -> bool {
-        self.query().is_some_and(|query| matches!(query.metric, Metric::Success(_)))
+        self.query().is_some_and(|query| matches!(query.metric, Metric::Success(_) | Metric::MultiGetSuccess))
     }
 
     fn value(&self, reading: Reading) -> Option<f64> {
@@ -493,6 +493,7 @@ fn counts(query: &Query, share: f64, row: &Row, auxiliary: &dyn Fn(&Metric) -> O
             (share, number(Metric::Count(MetricOp::Get))? * number(Metric::Success(MetricOp::Get))?)
         }
         Metric::Success(op) => (1.0 - share, number(Metric::Count(op))?),
+        Metric::MultiGetSuccess => (1.0 - share, number(Metric::MultiGetCount)?),
         _ => return None,
     };
     Some(Events { count: (share * operations).round() as u64, operations: operations.round() as u64 })

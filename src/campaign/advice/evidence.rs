@@ -12,7 +12,7 @@ use crate::campaign::aggregate::{Aggregate, Distributions, Row};
 use crate::campaign::pool::Percentile;
 use crate::campaign::run_result::{Checks, RunSummary};
 use crate::measure::Metric;
-use crate::measure::metrics::{FailureReason, MetricOp, Stat};
+use crate::measure::metrics::{FailureReason, MetricOp, OpClass, Stat};
 
 /// The whole of a run.
 pub const ALL: &str = "all";
@@ -20,7 +20,12 @@ pub const ALL: &str = "all";
 pub const BEFORE: &str = "before";
 
 pub(super) const WINDOWS: [&str; 2] = [ALL, BEFORE];
-pub(crate) const OPS: [MetricOp; 3] = [MetricOp::Get, MetricOp::Put, MetricOp::Update];
+pub(crate) const OPS: [OpClass; 4] = [
+    OpClass::Single(MetricOp::Get),
+    OpClass::Single(MetricOp::Put),
+    OpClass::Single(MetricOp::Update),
+    OpClass::MultiGet,
+];
 /// In the order of preference.
 pub(crate) const STATS: [Stat; 3] = [Stat::P999, Stat::P99, Stat::P50];
 
@@ -51,11 +56,11 @@ pub struct Sample {
 
 /// By window, kind of operation and percentile; NaN where there is none, which takes half the memory of an option.
 #[derive(Clone, Copy, Debug)]
-struct Percentiles([[[f64; 3]; 3]; 2]);
+struct Percentiles([[[f64; 3]; OPS.len()]; 2]);
 
 impl Default for Percentiles {
     fn default() -> Percentiles {
-        Percentiles([[[f64::NAN; 3]; 3]; 2])
+        Percentiles([[[f64::NAN; 3]; OPS.len()]; 2])
     }
 }
 
@@ -63,8 +68,8 @@ impl Sample {
     fn of(run: &RunSummary, row: &Row) -> Sample {
         // Where only the members change, the latency during the change is what settings differ in.
         let is_compared = |window| window == ALL || row.number(&Metric::FaultsHits).is_some();
-        let latency = |window, op, stat| {
-            number(row, Some(window), &Metric::Latency(op, stat)).filter(|_| is_compared(window)).unwrap_or(f64::NAN)
+        let latency = |window, op: OpClass, stat| {
+            number(row, Some(window), &op.latency(stat)).filter(|_| is_compared(window)).unwrap_or(f64::NAN)
         };
         Sample {
             seed: run.seed,
@@ -85,7 +90,7 @@ impl Sample {
 
     /// One of the [`Latencies`], in milliseconds.
     pub fn latency(&self, window: &str, metric: &Metric) -> Option<f64> {
-        let Metric::Latency(op, stat) = metric else { return None };
+        let (op, stat) = &OpClass::of_latency(metric)?;
         let of_window = &self.latencies.0[WINDOWS.iter().position(|known| *known == window)?];
         let of_op = &of_window[OPS.iter().position(|known| known == op)?];
         Some(of_op[STATS.iter().position(|known| known == stat)?]).filter(|time| !time.is_nan())
@@ -252,7 +257,7 @@ pub(crate) fn pooled_in<'a>(latencies: &'a [Latency], window: &str, metric: &Met
 pub struct Latencies {
     /// [`BEFORE`] if it has operations, since the timeouts of a fault are failures and would hide how fast the rest is.
     pub window: &'static str,
-    /// At most one of reads and one of writes.
+    /// At most one each of multi-gets, reads and writes.
     pub metrics: Vec<Metric>,
     /// What is missing, and what is used in its place.
     pub notes: Vec<String>,
@@ -262,11 +267,12 @@ impl Latencies {
     /// Of the runs of these settings.
     pub fn of(settings: &[impl AsRef<[Sample]>]) -> Latencies {
         let samples = || settings.iter().flat_map(AsRef::as_ref).filter(|sample| !sample.failed);
-        let has_any = |op| samples().any(|sample| sample.latency(ALL, &Metric::Latency(op, Stat::P50)).is_some());
-        let writes = if has_any(MetricOp::Put) { MetricOp::Put } else { MetricOp::Update };
-        let ops: Vec<MetricOp> = [MetricOp::Get, writes].into_iter().filter(|op| has_any(*op)).collect();
-        let best = |window: &str, op: MetricOp| {
-            let has_all = |stat: &Stat| samples().all(|run| run.latency(window, &Metric::Latency(op, *stat)).is_some());
+        let has_any = |op: OpClass| samples().any(|sample| sample.latency(ALL, &op.latency(Stat::P50)).is_some());
+        let writes = if has_any(MetricOp::Put.into()) { MetricOp::Put } else { MetricOp::Update };
+        let ops: Vec<OpClass> =
+            [OpClass::MultiGet, MetricOp::Get.into(), writes.into()].into_iter().filter(|op| has_any(*op)).collect();
+        let best = |window: &str, op: OpClass| {
+            let has_all = |stat: &Stat| samples().all(|run| run.latency(window, &op.latency(*stat)).is_some());
             STATS.into_iter().find(has_all)
         };
         let known = |window: &str| ops.iter().filter(|op| best(window, **op).is_some()).count();
@@ -274,7 +280,7 @@ impl Latencies {
         let mut found = Latencies { window, metrics: Vec::new(), notes: Vec::new() };
         for op in ops.iter().copied() {
             let (stat, word) = (best(window, op), op.word());
-            found.metrics.extend(stat.map(|stat| Metric::Latency(op, stat)));
+            found.metrics.extend(stat.map(|stat| op.latency(stat)));
             found.notes.extend(match stat {
                 Some(Stat::P999) => None,
                 Some(stat) => Some(format!("{} of {word}s is used: too few samples for P99.9", percentile(stat))),

@@ -17,6 +17,7 @@ use crate::encoding::{keyed, record};
 use crate::kernel::math::exp;
 use crate::kernel::sort;
 use crate::measure::Metric;
+use crate::measure::metrics::OpClass;
 use crate::measure::wording::{count, counted, list, share, significant};
 use crate::scenario::Loaded;
 
@@ -328,7 +329,7 @@ impl<'a> Group<'a> {
         let (better, worse) = (&self.members[winner], &self.members[loser]);
         let reason = |lead: Lead| match &self.measures[lead.criterion] {
             Measure::Latency(_, metric) => {
-                let Metric::Latency(op, stat) = metric else { unreachable!("settings are compared by percentiles") };
+                let (op, stat) = &OpClass::of_latency(metric).expect("settings are compared by percentiles");
                 let (name, ratio) =
                     (format!("in a typical run its {} {}", op.word(), percentile(*stat)), exp(lead.log_ratio));
                 match ratio < 2.0 {

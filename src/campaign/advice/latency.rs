@@ -9,7 +9,6 @@ use super::evidence::{OPS, STATS};
 use crate::campaign::aggregate::{Aggregate, Distributions};
 use crate::campaign::pool::{Percentile, Times};
 use crate::check::expectation::Query;
-use crate::measure::Metric;
 
 /// A pooled percentile in milliseconds. Where failures reach it, or an end of an interval, that is infinite.
 #[derive(Clone, PartialEq, Debug)]
@@ -113,9 +112,11 @@ pub(super) fn of_setting(
 ) -> io::Result<Vec<Latency>> {
     let Some(all) = aggregate.distributions(setting) else { return Ok(Vec::new()) };
     let mut percentiles = bounded.to_vec();
-    for population in all.populations().filter(|one| OPS.contains(&one.op) && one.client.is_none() && !one.from_sent) {
+    for population in
+        all.populations().filter(|one| OPS.contains(&one.class()) && one.client.is_none() && !one.from_sent)
+    {
         let of =
-            |stat| Percentile::of(&Query { metric: Metric::Latency(population.op, stat), narrow: population.narrow() });
+            |stat| Percentile::of(&Query { metric: population.class().latency(stat), narrow: population.narrow() });
         percentiles.extend(STATS.into_iter().filter_map(of).filter(|percentile| !bounded.contains(percentile)));
     }
     let mut estimator = Estimator::new(percentiles, all);

@@ -9,8 +9,7 @@ use super::bounds::Requirement;
 use super::evidence::{ALL, Latencies, STATS, Sample, pooled_in};
 use super::latency::Latency;
 use crate::encoding::record;
-use crate::measure::Metric;
-use crate::measure::metrics::MetricOp;
+use crate::measure::metrics::{MetricOp, OpClass};
 
 /// The seeds of the first analysis. From 10 seeds, a third of the sweeps with a rare bad run would end before it.
 pub const FIRST_ANALYSIS: usize = 40;
@@ -93,8 +92,8 @@ impl SettingPrecision {
         target: f64,
     ) -> SettingPrecision {
         let window = Latencies::of(&[samples]).window;
-        let headline = |op: MetricOp| {
-            let all = || STATS.into_iter().filter_map(|stat| pooled_in(pooled, window, &Metric::Latency(op, stat)));
+        let headline = |op: OpClass| {
+            let all = || STATS.into_iter().filter_map(|stat| pooled_in(pooled, window, &op.latency(stat)));
             let per_analysis =
                 |one: &Latency| (one.failed.operations * FIRST_ANALYSIS as u64) as f64 / samples.len() as f64;
             all().find(|one| per_analysis(one) * (1.0 - one.percentile.q) >= BEYOND_MIN).or_else(|| all().next_back())
@@ -102,7 +101,8 @@ impl SettingPrecision {
         let bounded = bounds.iter().filter_map(Requirement::percentile).filter(|one| one.population.client.is_none());
         let bounded = bounded.filter_map(|percentile| pooled.iter().find(|one| one.percentile == *percentile));
         let mut latencies: Vec<LatencyEstimate> = Vec::new();
-        for latency in [MetricOp::Get, MetricOp::Put].into_iter().filter_map(headline).chain(bounded) {
+        let classes = [OpClass::MultiGet, MetricOp::Get.into(), MetricOp::Put.into()];
+        for latency in classes.into_iter().filter_map(headline).chain(bounded) {
             let estimate = LatencyEstimate::of(latency).filter(|estimate| !latencies.contains(estimate));
             latencies.extend(estimate);
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::campaign::buckets::Buckets;
 use crate::campaign::pool::{Percentile, Pool, Population, Times};
 use crate::measure::freshness::Freshness;
-use crate::measure::metrics::MetricOp;
+use crate::measure::metrics::{MetricOp, OpClass};
 
 /// Outcomes that latencies are told apart by.
 pub const OUTCOMES: usize = 2;
@@ -13,12 +13,14 @@ pub const OUTCOMES: usize = 2;
 /// What is added up by setting.
 #[derive(Clone, Debug, Default)]
 pub struct Distributions {
-    /// Latency from the intended start by kind of operation (its place in the vocabulary) and outcome (0 `ok`, 1 failed).
+    /// Latency from the intended start by kind of operation ([`OpClass::index`]) and outcome (0 `ok`, 1 failed).
     pub latency: BTreeMap<(usize, usize), Buckets>,
     /// How reads become fresh.
     pub freshness: Freshness,
     /// The operations that never ended, by kind.
     pub unfinished: [u64; MetricOp::ALL.len()],
+    /// The multi-gets that never ended.
+    pub unfinished_multi_gets: u64,
     /// Latencies in a window, of a group or from the sending: those with a bound, those before the first fault, and where
     /// regions are measured those during the faults, of all clients and of each region.
     pub pools: BTreeMap<Population, Pool>,
@@ -36,21 +38,23 @@ impl Distributions {
             own.failed += pool.failed;
         }
         self.unfinished.iter_mut().zip(other.unfinished).for_each(|(own, other)| *own += other);
+        self.unfinished_multi_gets += other.unfinished_multi_gets;
         self.freshness.add_run(&other.freshness, seed);
     }
 
     /// The populations whose latencies may be there.
     pub(crate) fn populations(&self) -> impl Iterator<Item = Population> {
-        MetricOp::ALL.iter().map(|op| Population::of(*op, None)).chain(self.pools.keys().cloned())
+        OpClass::ALL.iter().map(|op| Population::of(*op, None)).chain(self.pools.keys().cloned())
     }
 
     /// The operations that a percentile is about; `None` if there are none, or if they were not stored.
     pub(crate) fn times(&self, percentile: &Percentile) -> Option<Times<'_>> {
         static NONE: Buckets = Buckets { cells: Vec::new(), count: 0, min: 0, max: 0 };
-        let (population, kind) = (&percentile.population, percentile.population.op as usize);
+        let (population, kind) = (&percentile.population, percentile.population.class().index());
+        let unfinished = if population.is_multi_get { self.unfinished_multi_gets } else { self.unfinished[kind] };
         let of = |outcome: usize| self.latency.get(&(kind, outcome)).unwrap_or(&NONE);
         let times = match population.is_whole() {
-            true => Times { ok: of(0), failed: of(1).count + self.unfinished[kind] },
+            true => Times { ok: of(0), failed: of(1).count + unfinished },
             false => self.pools.get(population).map(|pool| Times { ok: &pool.ok, failed: pool.failed })?,
         };
         Some(percentile.among(times)).filter(|times| times.operations() > 0)

@@ -10,7 +10,7 @@ use crate::campaign::pool::{Percentile, Pool, Population};
 use crate::campaign::region_timeline::RegionTimeline;
 use crate::campaign::run_result::{RunResult, RunSummary};
 use crate::cluster::config::{Action, RunConfig, WindowSpan};
-use crate::measure::metrics::{HintCount, MessageClass, MetricOp, Stat};
+use crate::measure::metrics::{HintCount, MessageClass, MetricOp, OpClass, Stat};
 use crate::measure::{Measured, Metric, MetricValue, Scope};
 
 /// Metrics of some scope, in the order of the vocabulary.
@@ -104,7 +104,7 @@ impl Record {
         let measured = result.measured.as_ref().expect("a run comes here with all its numbers");
         let tally = measured.tally(0, None);
         let mut latency = BTreeMap::new();
-        for kind in 0..MetricOp::ALL.len() {
+        for kind in 0..OpClass::ALL.len() {
             for outcome in 0..OUTCOMES {
                 let spread = tally.latency(kind, Some(outcome), false);
                 if spread.count() > 0 && measured.has_full_load() {
@@ -133,6 +133,7 @@ impl Record {
                 latency,
                 freshness: tally.freshness.clone(),
                 unfinished: std::array::from_fn(|kind| tally.unfinished(kind)),
+                unfinished_multi_gets: tally.unfinished(OpClass::MultiGet.index()),
                 pools: pools(config, result, measured),
             },
         }
@@ -148,8 +149,8 @@ fn pools(config: &RunConfig, result: &RunResult, measured: &Measured) -> BTreeMa
         places.extend(regions.map(|region| ("during", Some(format!("{REGION}{region}")))));
     }
     let headline = places.into_iter().flat_map(|(window, client)| {
-        let of = |op| Population { client: client.clone(), ..Population::of(op, Some(window)) };
-        [MetricOp::Get, MetricOp::Put, MetricOp::Update].map(of)
+        let of = |op: OpClass| Population { client: client.clone(), ..Population::of(op, Some(window)) };
+        [MetricOp::Get.into(), MetricOp::Put.into(), MetricOp::Update.into(), OpClass::MultiGet].map(of)
     });
     let pool = |population: Population| {
         let scope = scope(config, &population.narrow())?;
@@ -187,6 +188,8 @@ pub(super) fn is_headline(metric: &Metric) -> bool {
                 MetricOp::Get | MetricOp::Put | MetricOp::Update | MetricOp::Delete,
                 Stat::P50 | Stat::P99 | Stat::P999
             )
+            | Metric::MultiGetSuccess
+            | Metric::MultiGetLatency(Stat::P50 | Stat::P99 | Stat::P999)
             | Metric::StaleFraction
             | Metric::Hints(HintCount::Created | HintCount::Delivered)
             | Metric::Messages(MessageClass::All)
@@ -199,7 +202,7 @@ pub fn headline() -> Vec<Metric> {
 }
 
 fn is_of_windows(metric: &Metric) -> bool {
-    is_headline(metric) || matches!(metric, Metric::Count(_))
+    is_headline(metric) || matches!(metric, Metric::Count(_) | Metric::MultiGetCount)
 }
 
 /// The metrics that a row has of each window: the headline, and the counts by which shares are pooled.

@@ -178,5 +178,6 @@ fn no_queues(spec: &Spec) -> Overrides {
     let storage = &spec.cluster.storage;
     let takes_time = [&storage.read, &storage.write].iter().any(|time| time.encode() != Span::ZERO.encode());
     let workers = set_if(takes_time && storage.workers.0.is_some(), "cluster.storage.workers", "unlimited");
-    [workers, set_if(spec.cluster.cpu != Span::ZERO, "cluster.cpu", "0s")].concat()
+    let throughput = set_if(storage.throughput.0.is_some(), "cluster.storage.throughput", "unlimited");
+    [workers, throughput, set_if(spec.cluster.cpu != Span::ZERO, "cluster.cpu", "0s")].concat()
 }

@@ -193,7 +193,9 @@ impl Timer<'_> {
         let storage = &self.config.node.storage;
         let workers = storage.workers.filter(|_| !storage.workers_per_partition).map_or(f64::INFINITY, f64::from);
         let stats = finished.nodes.iter().map(|node| node.stats());
-        let busiest = stats.map(|own| (own.storage_busy as f64 / workers).max(own.cpu_busy as f64)).fold(0.0, f64::max);
+        let busiest = stats
+            .map(|own| (own.storage_busy as f64 / workers).max(own.cpu_busy.max(own.pipe_busy) as f64))
+            .fold(0.0, f64::max);
         busiest / finished.ended_at.0.max(1) as f64
     }
 }

@@ -155,7 +155,9 @@ fn when(config: &RunConfig, phase: &Phase) -> String {
 
 /// The mean disk time of an operation at all its replicas that run, in seconds.
 fn disk_time(config: &RunConfig, group: &GroupConfig, phase: &Phase) -> f64 {
-    let [read, write] = [&config.node.storage.read, &config.node.storage.write].map(|time| time.mean() / 1e9);
+    let storage = &config.node.storage;
+    let transfer = storage.transfer_ns(group.value_size.mean());
+    let [read, write] = [&storage.read, &storage.write].map(|time| (time.mean() + transfer) / 1e9);
     let profile = config.node.profiles[usize::from(group.profile.0)];
     let (n, up) = (f64::from(profile.n), phase.up.len() as f64);
     let reached = match profile.quorum {
@@ -173,9 +175,7 @@ fn disk_time(config: &RunConfig, group: &GroupConfig, phase: &Phase) -> f64 {
         OperationKind::Put | OperationKind::Delete => write,
         OperationKind::Update | OperationKind::Remove | OperationKind::WriteThenRead => read + write,
     };
-    let all: f64 = group.mix.iter().map(|(kind, weight)| weight * of_one(*kind)).sum();
-    let weights: f64 = group.mix.iter().map(|(_, weight)| weight).sum();
-    all / weights
+    group.operations_of_arrival().map(|(kind, count)| count * of_one(kind)).sum()
 }
 
 #[cfg(test)]

@@ -253,7 +253,8 @@ pub fn broken(result: &StepResult) -> &[String] {
 /// Whether no group of clients asks again before it has its answer.
 fn groups_wait(ready: &Candidate) -> bool {
     let groups = &ready.built.config.groups;
-    groups.iter().all(|group| group.one_at_a_time || matches!(group.arrival, Arrival::Closed { .. }))
+    groups.iter().all(|group| group.fan_out.is_none_or(|keys| keys == 1))
+        && groups.iter().all(|group| group.one_at_a_time || matches!(group.arrival, Arrival::Closed { .. }))
 }
 
 /// Whether a scripted client asks for something before it has the answer to what it asked before.

@@ -224,6 +224,8 @@ impl Observer for Marker<'_> {
             Observation::FirstValue { .. }
             | Observation::Started { .. }
             | Observation::LevelChosen { .. }
+            | Observation::MultiGetEnded(_)
+            | Observation::UpdateRestarts { .. }
             | Observation::Resent { .. }
             | Observation::Merged { .. }
             | Observation::Sent { .. }

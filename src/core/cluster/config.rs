@@ -465,7 +465,11 @@ impl RunConfig {
         let tail = (1.0 - percentile).clamp(1e-9, 1.0 - 1e-9);
         let read =
             f64::from(messages) * self.network.delay_exceeded(tail) + self.node.storage.read.upper_quantile(tail);
-        Span(read as u64).min(latest)
+        let transfer = self.node.storage.throughput.map_or(0.0, |_| {
+            let sizes = self.groups.iter().map(|group| group.value_size.upper_quantile(tail));
+            self.node.storage.transfer_ns(sizes.fold(0.0, f64::max))
+        });
+        Span((read + transfer) as u64).min(latest)
     }
 
     /// Builds the layout of the ring, the part that does not depend on the current membership.
@@ -525,7 +529,7 @@ impl RunConfig {
     /// Returns the expected number of operations that clients begin before `until`, without retries. Returns `None` if
     /// a group is closed-loop, because its rate depends on latency.
     pub fn operations_before(&self, until: SimTime) -> Option<f64> {
-        self.groups.iter().map(|group| expected(group, until)).sum()
+        self.groups.iter().map(|group| Some(expected(group, until)? * group.operations_per_arrival())).sum()
     }
 
     /// Whether any client merges siblings in a way that depends on their timestamps, and writes the result back.

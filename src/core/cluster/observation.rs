@@ -59,6 +59,20 @@ pub struct Finished<'a> {
     pub nodes: Inspector<'a>,
 }
 
+/// The end of a read of several keys. Each of its gets is reported as an operation of its own.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct MultiGetEnd {
+    pub group: GroupId,
+    pub session: SessionId,
+    /// A bit mask of the measurement windows that were open when the multi-get was due.
+    pub windows: u64,
+    /// The time since its intended start.
+    pub latency: Span,
+    /// That of the first get that failed, or else `Ok`; `None` if the run has ended before the last get.
+    pub outcome: Option<Outcome>,
+}
+
 #[derive(Clone, Copy, Debug)]
 pub enum Observation<'a> {
     /// All replicas of a key start the run with this version.
@@ -190,6 +204,18 @@ pub enum Observation<'a> {
     /// An interval over which the nodes' loads are compared has ended.
     LoadWindow {
         totals: &'a Totals<'a>,
+    },
+    MultiGetEnded(&'a MultiGetEnd),
+    /// The `put` of an update was refused, and is about to be reported as finished. The update begins again with `get`
+    /// after a backoff of `after`.
+    UpdateRestarts {
+        put: OpId,
+        get: OpId,
+        group: GroupId,
+        key: KeyId,
+        /// A bit mask of the measurement windows that were open when the update was due.
+        windows: u64,
+        after: Span,
     },
 }
 

@@ -9,7 +9,7 @@ use super::measured::{Measured, MetricValue, Scope};
 use super::metrics::{
     AntiEntropyCount, HintCount, LoadKind, LossCause, MessageClass, Metric, MetricOp, Stat, VisibilityQuantile,
 };
-use super::tally::{DurationStats, KINDS};
+use super::tally::{DurationStats, KINDS, MULTI_GET};
 use super::window::{WindowTotals, imbalance};
 use crate::cluster::outcome::MoveResult;
 use crate::kernel::ids::NodeId;
@@ -88,6 +88,15 @@ impl<'a> At<'a> {
             }
             Metric::LatencyOk(op, stat) => of_spread(&self.latency(op, LatencyKind::OfSuccesses), stat, needed, 1e-6),
 
+            Metric::MultiGetCount => count(tally.started_and_ok(MULTI_GET)[0]),
+            Metric::MultiGetSuccess => {
+                let [started, ok] = tally.started_and_ok(MULTI_GET);
+                ratio(ok as f64, started as f64)
+            }
+            Metric::MultiGetLatency(stat) => {
+                of_latencies(&tally.latency(MULTI_GET, None, false), tally.unfinished(MULTI_GET), stat, needed)
+            }
+            Metric::MultiGetUnfinished => count(tally.unfinished(MULTI_GET)),
             Metric::StaleReads => when(reads > 0.0, count(tally.stale)),
             Metric::StaleFraction => ratio(tally.stale as f64, reads),
             Metric::StaleVersions(stat) => of_spread(&tally.missed, stat, needed, 1.0),

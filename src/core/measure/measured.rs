@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use super::formulas::{At, recovery};
 use super::judged::Judged;
 use super::load::{Holdings, all_loads};
-use super::metrics::{LoadKind, Metric, MetricOp};
+use super::metrics::{LoadKind, Metric, OpClass};
 use super::recorder::Recorder;
 use super::regions::RegionBucket;
 use super::sample::Scaling;
@@ -91,6 +91,7 @@ pub struct Measured {
     has_retries: bool,
     has_hedges: bool,
     has_budget: bool,
+    has_multi_gets: bool,
     /// What policies may choose for reads and for writes.
     listed_levels: [Vec<LevelName>; 2],
     has_overwrites: bool,
@@ -151,6 +152,7 @@ impl Measured {
                 choices.flat_map(|choice| &choice.among[side]).copied().map(LevelName::of).collect()
             }),
             has_budget: config.groups.iter().any(|group| group.driver.retry.budget.is_some()),
+            has_multi_gets: config.groups.iter().any(|group| group.fan_out.is_some()),
             has_overwrites: config.node.versioning.puts_overwrite(),
             has_hints: config.node.hints.is_some(),
             has_read_repair: config.node.read_repair.is_some(),
@@ -279,6 +281,12 @@ impl Measured {
             Metric::HedgesSent | Metric::HedgesWon => return self.has_hedges,
             Metric::LevelShare(side, level) => return self.listed_levels[*side as usize].contains(level),
             Metric::RetriesDenied => return self.has_budget,
+            Metric::MultiGetCount
+            | Metric::MultiGetSuccess
+            | Metric::MultiGetLatency(_)
+            | Metric::MultiGetUnfinished => {
+                return self.has_multi_gets;
+            }
             Metric::RunSample => return !self.has_full_load(),
             Metric::OverwrittenWrites => return self.has_overwrites,
             Metric::QueueRefused => return self.queue.limit.is_some(),
@@ -300,8 +308,8 @@ impl Measured {
     pub fn samples(&self, scope: &Scope) -> Vec<(String, u64)> {
         let tally = self.tally(scope.window, scope.client);
         let mut samples = Vec::new();
-        for op in MetricOp::ALL.iter().filter(|_| self.has_full_load()) {
-            samples.push((format!("{}.latency", op.word()), tally.latency(*op as usize, None, false).count()));
+        for op in OpClass::ALL.iter().filter(|_| self.has_full_load()) {
+            samples.push((format!("{}.latency", op.word()), tally.latency(op.index(), None, false).count()));
         }
         samples.push(("stale.age".into(), tally.stale_age.count()));
         samples.push(("siblings".into(), tally.siblings.count()));
@@ -359,10 +367,12 @@ impl Measured {
         &self.recorder.windows[scope.window as usize]
     }
 
-    /// The node in question whose storage is busiest, and for what share of its workers' time; nothing where storage takes
-    /// no time or any number of accesses at once.
+    /// The node in question whose storage is busiest, with the utilisation of its workers, or of its throughput if that
+    /// is higher. Returns `None` if storage takes no time, or if neither is limited.
     pub fn busiest_storage(&self, scope: &Scope) -> Option<(NodeId, f64)> {
-        self.busiest(scope, self.workers?, |stats| stats.storage_busy)
+        let workers = self.workers.and_then(|workers| self.busiest(scope, workers, |stats| stats.storage_busy));
+        let pipe = self.busiest(scope, 1, |stats| stats.pipe_busy);
+        pipe.into_iter().chain(workers).max_by(|one, other| one.1.total_cmp(&other.1))
     }
 
     /// The node in `scope` whose CPU is busiest, with its utilisation. Returns `None` if requests cost no CPU time.

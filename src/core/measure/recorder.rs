@@ -310,6 +310,7 @@ impl Observer for Recorder {
         false
     }
 
+    #[expect(clippy::too_many_lines, reason = "a table with a row for each observation")]
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         if let Some(regions) = &mut self.regions {
             regions.observe(now, self.open, observation);
@@ -329,6 +330,12 @@ impl Observer for Recorder {
             }
             &Observation::Resent { kind, part, group, windows, resend, .. } => {
                 self.each_open(windows, group.index(), |tally| tally.resends.record(kind, part, resend));
+            }
+            &Observation::UpdateRestarts { group, windows, .. } => {
+                self.each_open(windows, group.index(), |tally| tally.resends.record_restart());
+            }
+            Observation::MultiGetEnded(end) => {
+                self.each_open(end.windows, end.group.index(), |it| it.multi_get_ended(end))
             }
             Observation::Finished(finished) => {
                 self.on_finished(finished);

@@ -104,6 +104,12 @@ impl Regions {
                 let region = self.region(group, op.session());
                 self.each_open(windows, region, |tally| tally.resends.record(kind, part, resend));
             }
+            Observation::UpdateRestarts { put, group, windows, .. } => {
+                self.each_open(windows, self.region(group, put.session()), |tally| tally.resends.record_restart());
+            }
+            Observation::MultiGetEnded(end) => {
+                self.each_open(end.windows, self.region(end.group, end.session), |tally| tally.multi_get_ended(end));
+            }
             Observation::Finished(finished) => self.on_finished(open, finished),
             Observation::FaultBegins { .. } => {
                 self.fault_began_at = now;

@@ -47,6 +47,8 @@ impl Metric {
             Messages(_) | Bytes(_) | BytesAcrossRacks | BytesAcrossRegions => Scaling::Unknown,
             AntiEntropy(AntiEntropyCount::Hashes) | AntiEntropyBytes | AntiEntropyFullScan => Scaling::Unknown,
             AntiEntropyAmplification => Scaling::Unknown,
+            MultiGetCount | MultiGetUnfinished => Scaling::Sampled,
+            MultiGetLatency(_) => Scaling::Unknown,
             _ => Scaling::Same,
         }
     }

@@ -104,6 +104,7 @@ impl Trials {
             || hints.is_some()
             || super::scene::outside_the_model(config).is_some()
             || !is_instant
+            || storage.throughput.is_some()
             || storage.cache.is_some()
             || storage.buffer.is_some()
         {

@@ -44,7 +44,7 @@ pub struct Shared {
     pub write_time: Sampler,
     /// Service time of a read that finds its object in the cache.
     pub hit_time: Sampler,
-    /// Whether storage takes no time at all: service times are zero, and there is neither a cache nor a write buffer.
+    /// Whether storage takes no time at all: it has no service times, limit of throughput, cache or write buffer.
     pub instant_storage: bool,
     /// Whether the failure detector is perfect, so that a suspected node is really unreachable.
     pub certain: bool,
@@ -78,6 +78,7 @@ impl Shared {
         let hit_time = config.storage.cache.as_ref().map_or(Dist::Constant(0), |cache| cache.hit.clone()).compile();
         let instant_storage = read_time.is_zero()
             && write_time.is_zero()
+            && config.storage.throughput.is_none()
             && config.storage.cache.is_none()
             && config.storage.buffer.is_none();
         let asks_first_n = config.coordination.suspects == Suspects::Asked && !layout.config().has_vnodes();

@@ -5,6 +5,7 @@ pub(crate) mod admission;
 pub(super) mod buffer;
 pub(super) mod cache;
 mod lanes;
+mod pipe;
 mod progress;
 pub(super) mod queue;
 pub(super) mod replica;

@@ -782,9 +782,16 @@ pub struct Storage {
     pub buffer: Option<Buffer>,
     pub cache: Option<Cache>,
     pub background: Background,
+    /// The bytes per second that a node's disk reads and writes. With `None`, size takes no time.
+    pub throughput: Option<f64>,
 }
 
 impl Storage {
+    /// The time that an idle disk takes to transfer so many bytes.
+    pub fn transfer_ns(&self, bytes: f64) -> f64 {
+        self.throughput.map_or(0.0, |throughput| bytes * 1e9 / throughput)
+    }
+
     /// The number of storage workers that all requests of a node share. Returns `None` if workers are unlimited or
     /// belong to single partitions.
     pub(crate) fn shared_workers(&self) -> Option<u32> {

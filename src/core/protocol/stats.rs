@@ -152,6 +152,8 @@ stats! {
     bytes_across_racks: Sum,
     /// Bytes sent to nodes in other regions, plus bytes to and from clients in those regions.
     bytes_across_regions: Sum,
+    /// The time in which the disk transferred bytes, in nanoseconds.
+    pipe_busy: Sum,
 }
 
 impl Stats {

@@ -151,6 +151,11 @@ pub enum KeyChoice {
     /// Every write creates a key; reads use earlier keys.
     New,
     Only(Vec<KeyId>),
+    /// YCSB's `zipfian`: Zipf over ten billion ranks, which are hashed onto the keys.
+    ScrambledZipf {
+        count: u64,
+        exponent: f64,
+    },
 }
 
 /// The operations of clients.
@@ -396,4 +401,20 @@ pub struct GroupConfig {
     pub driver: Driver,
     /// Whether a perfect lock admits one operation of the group at a time.
     pub one_at_a_time: bool,
+    /// If set, each get of the mix is a multi-get of this many keys.
+    pub fan_out: Option<u32>,
+}
+
+impl GroupConfig {
+    /// Each kind of operation with the mean number of them that one arrival begins. A multi-get counts as its gets.
+    pub fn operations_of_arrival(&self) -> impl Iterator<Item = (OperationKind, f64)> {
+        let total: f64 = self.mix.iter().map(|(_, weight)| weight).sum();
+        let keys = |kind| self.fan_out.filter(|_| kind == OperationKind::Get).map_or(1.0, f64::from);
+        self.mix.iter().map(move |&(kind, weight)| (kind, keys(kind) * weight / total))
+    }
+
+    /// The mean number of operations that one arrival begins: 1 without multi-gets.
+    pub fn operations_per_arrival(&self) -> f64 {
+        self.fan_out.map_or(1.0, |_| self.operations_of_arrival().map(|(_, count)| count).sum())
+    }
 }

@@ -11,6 +11,7 @@ use crate::kernel::rng::Purpose;
 use super::config::KeyChoice;
 use super::mix::last_positions;
 use super::ranks::Ranks;
+use super::scrambled::ScrambledZipf;
 use super::session::Draws;
 use super::zipf::Zipf;
 
@@ -34,6 +35,7 @@ enum Kind {
     Uniform { count: u64 },
     Zipf(Zipf),
     ZipfByRank(Box<Ranks>),
+    ScrambledZipf(ScrambledZipf),
     Latest { law: Zipf, count: u64, written: u64 },
     Hot { hot: u64, cold: u64, hot_last: Option<u64> },
     Sequential { count: u64, next: u64 },
@@ -51,6 +53,7 @@ impl Keys {
             KeyChoice::Uniform { count }
             | KeyChoice::Zipf { count, .. }
             | KeyChoice::ZipfByRank { count, .. }
+            | KeyChoice::ScrambledZipf { count, .. }
             | KeyChoice::Latest { count, .. }
             | KeyChoice::Hot { count, .. }
             | KeyChoice::Sequential { count } => *count,
@@ -65,6 +68,7 @@ impl Keys {
             &KeyChoice::ZipfByRank { count, exponent, ranks_per_key, share_max, shift } => {
                 Kind::ZipfByRank(Box::new(Ranks::new(count, exponent, ranks_per_key, share_max, shift)))
             }
+            KeyChoice::ScrambledZipf { count, exponent } => Kind::ScrambledZipf(ScrambledZipf::new(*count, *exponent)),
             // Initially, as if all keys had been written in order.
             KeyChoice::Latest { count, exponent } => {
                 Kind::Latest { law: Zipf::new(*count, *exponent), count: *count, written: count - 1 }
@@ -93,7 +97,7 @@ impl Keys {
     /// With `latest` a write uses the key after the last written one, round robin, so that reads prefer recently
     /// written keys. With `new` a write creates a key and a read uses an earlier one; a read before the first write
     /// creates a key as well.
-    #[inline]
+    #[inline(always)]
     pub fn pick(&mut self, draws: Draws, write: bool) -> Picked {
         let bits = |turn| draws.bits(Purpose::Key, turn);
         let below = |turn, bound| draws.below(Purpose::Key, turn, bound);
@@ -101,6 +105,7 @@ impl Keys {
             Kind::Uniform { count } => below(0, *count),
             Kind::Zipf(law) => law.sample(bits),
             Kind::ZipfByRank(ranks) => ranks.key_of(ranks.law.sample(bits)),
+            Kind::ScrambledZipf(law) => law.sample(bits(0)),
             Kind::Latest { count, written, .. } if write => {
                 *written = (*written + 1) % *count;
                 *written

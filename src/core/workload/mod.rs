@@ -4,6 +4,7 @@ pub mod config;
 pub(crate) mod keys;
 pub(crate) mod mix;
 mod ranks;
+mod scrambled;
 pub(crate) mod session;
 pub(crate) mod values;
 pub(crate) mod zipf;

@@ -2,7 +2,7 @@
 //!
 //! Every draw is a function of (seed, purpose, session, number of the operation), so a session needs no generator and
 //! takes 16 bytes: another mix does not change its keys, other keys do not change its sizes, and answers of the cluster
-//! change nothing. The times of operations are in `arrivals`.
+//! change nothing, unless they make an update begin again. The times of operations are in `arrivals`.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -113,6 +113,17 @@ impl Session {
         Planned { number, kind, key, size, item: item(kind, draws) }
     }
 
+    /// Draws a further get of a multi-get.
+    pub fn next_get(&mut self, group: &mut GroupState) -> Planned {
+        let (number, draws) = self.next_draws();
+        Planned { number, kind: OperationKind::Get, key: group.keys.pick(draws, false), size: 0, item: 0 }
+    }
+
+    /// Takes the number of the next operation, for an update that begins again.
+    pub fn next_number(&mut self) -> u32 {
+        self.next_draws().0
+    }
+
     /// The operation of a row of a trace.
     pub fn traced_operation(&mut self, trace: &Trace, row: u32, id: GroupId, group: &GroupState) -> Planned {
         let (number, draws) = self.next_draws();
@@ -190,6 +201,7 @@ pub(super) mod tests {
             retries: 0,
             driver: Default::default(),
             one_at_a_time: false,
+            fan_out: None,
         }
     }
 

@@ -119,13 +119,13 @@ impl Tail {
 }
 
 /// The integral of x^-s from 1.
-fn integral(s: f64, x: f64) -> f64 {
+pub(super) fn integral(s: f64, x: f64) -> f64 {
     let ln = math::ln(x);
     // exp_m1 keeps the digits where s is close to 1.
     if s == 1.0 { ln } else { math::exp_m1((1.0 - s) * ln) / (1.0 - s) }
 }
 
-fn integral_inverse(s: f64, y: f64) -> f64 {
+pub(super) fn integral_inverse(s: f64, y: f64) -> f64 {
     if s == 1.0 { math::exp(y) } else { math::exp(math::ln_1p((1.0 - s) * y) / (1.0 - s)) }
 }
 

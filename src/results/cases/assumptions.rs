@@ -52,6 +52,7 @@ fn keys(group: &ClientGroup) -> String {
     match (&group.arrival, &group.keys) {
         (Arrival::Trace(_), _) => "the keys of a trace".into(),
         (_, KeyChoice::Uniform(_) | KeyChoice::Sequential(_)) => format!("{}, equally likely", keys()),
+        (_, KeyChoice::Zipf(law)) if group.scrambled => format!("{}, scrambled Zipf {}", keys(), law.exponent),
         (_, KeyChoice::Zipf(law) | KeyChoice::Latest(law)) => format!("{}, Zipf {}", keys(), law.exponent),
         (_, KeyChoice::Hot(hot)) => format!("{}, {} of them hot", keys(), count(hot.hot.into())),
         (_, KeyChoice::New) => "new keys".into(),

@@ -20,7 +20,7 @@ use crate::encoding::Encoded;
 use crate::kernel::time::Span;
 use crate::measure::freshness::{Freshness, Threshold};
 use crate::measure::histogram::{Histogram, LARGEST};
-use crate::measure::metrics::MetricOp;
+use crate::measure::metrics::{MetricOp, OpClass};
 use crate::measure::{Metric, MetricValue};
 use crate::results::packed::{Packer, Unpacker};
 
@@ -164,13 +164,13 @@ impl Codec {
         put("latency", packed(&|to| distributions.latency.iter().for_each(|one| pack_latency(to, one))).into());
         put("fresh", packed(&|to| pack_freshness(to, &distributions.freshness)).into());
         let pool = |(population, pool): (&Population, &Pool)| {
-            let Population { window, client, op, from_sent } = population;
+            let Population { window, client, from_sent, .. } = population;
             json!([
                 window,
                 client,
                 from_sent,
                 pool.failed,
-                packed(&|to| pack_latency(to, (&(*op as usize, 0), &pool.ok)))
+                packed(&|to| pack_latency(to, (&(population.class().index(), 0), &pool.ok)))
             ])
         };
         put("pools", distributions.pools.iter().map(pool).collect());
@@ -273,15 +273,16 @@ pub(super) fn latencies_of(json: &Json, layout: &Layout, row: &Row) -> Option<Di
     let pool = |json: &Json| {
         let ((kind, _), ok) = unpack_latency(json[4].as_str()?)?.pop_first()?;
         let [window, client] = [0, 1].map(|at| json[at].as_str().map(String::from));
-        let population = Population { window, client, op: MetricOp::ALL[kind], from_sent: json[2].as_bool()? };
+        let population =
+            Population { window, client, from_sent: json[2].as_bool()?, ..Population::of(OpClass::ALL[kind], None) };
         Some((population, Pool { ok, failed: json[3].as_u64().filter(|failed| is_count(*failed))? }))
     };
-    let unfinished =
-        |kind: usize| row.number(&Metric::Unfinished(MetricOp::ALL[kind])).map_or(0, |count| u64::from(count as u32));
+    let count = |metric: Metric| row.number(&metric).map_or(0, |count| u64::from(count as u32));
     Some(Distributions {
         latency: unpack_latency(json["latency"].as_str().unwrap_or_default())?,
         freshness: Freshness::default(),
-        unfinished: std::array::from_fn(unfinished),
+        unfinished: std::array::from_fn(|kind| count(Metric::Unfinished(MetricOp::ALL[kind]))),
+        unfinished_multi_gets: count(Metric::MultiGetUnfinished),
         pools: json["pools"].as_array().into_iter().flatten().map(pool).collect::<Option<_>>()?,
     })
 }
@@ -329,7 +330,7 @@ fn unpack_latency(text: &str) -> Option<BTreeMap<(usize, usize), Buckets>> {
             cells.count = cells.count.checked_add(count).filter(|count| is_count(*count))?;
             cells.cells.push((last, count));
         }
-        let is_sound = kind < MetricOp::ALL.len() && outcome < OUTCOMES && cells.min <= cells.max;
+        let is_sound = kind < OpClass::ALL.len() && outcome < OUTCOMES && cells.min <= cells.max;
         all.insert(Some((kind, outcome)).filter(|_| is_sound)?, cells);
     }
     Some(all)

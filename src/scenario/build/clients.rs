@@ -44,6 +44,7 @@ impl Builder<'_> {
             retries: u32::from(self.byte(&format!("{path}.retries"), group.retries)),
             driver: driver(group),
             one_at_a_time: group.one_at_a_time,
+            fan_out: group.fan_out,
         }
     }
 
@@ -93,7 +94,7 @@ impl Builder<'_> {
             from::Arrival::Trace(trace) => {
                 let recorded = &self.files.traces[&trace.file];
                 let keys = recorded.keys.iter().map(|key| self.keys.id(key).unwrap_or(KeyId(0)));
-                to::Arrival::Trace(recorded.replayed(trace, keys.collect()))
+                to::Arrival::Trace(recorded.timed(group.spread_trace).replayed(trace, keys.collect()))
             }
         }
     }
@@ -107,6 +108,9 @@ impl Builder<'_> {
         let count = u64::from(group.keys.count().unwrap_or(0));
         match &group.keys {
             from::KeyChoice::Uniform(_) => to::KeyChoice::Uniform { count },
+            from::KeyChoice::Zipf(keys) if group.scrambled => {
+                to::KeyChoice::ScrambledZipf { count, exponent: keys.exponent }
+            }
             from::KeyChoice::Zipf(keys) => to::KeyChoice::Zipf { count, exponent: keys.exponent },
             from::KeyChoice::Latest(keys) => to::KeyChoice::Latest { count, exponent: keys.exponent },
             from::KeyChoice::Hot(keys) => to::KeyChoice::Hot { count, hot: keys.hot.into(), share: keys.share.0 },

@@ -136,6 +136,7 @@ impl Builder<'_> {
                 .as_on()
                 .map(|cache| to::Cache { count: cache.count, hit: self.dist("cluster.storage.cache.hit", &cache.hit) }),
             background: storage.background,
+            throughput: throughput(&storage.throughput),
         }
     }
 

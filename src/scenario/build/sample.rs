@@ -110,6 +110,8 @@ impl GroupKeys {
         Some(match &group.keys {
             KeyChoice::Uniform(_) => to::KeyChoice::Uniform { count },
             KeyChoice::Sequential(_) => to::KeyChoice::Sequential { count },
+            // The hot ranks keep their shares on any number of keys.
+            KeyChoice::Zipf(keys) if group.scrambled => to::KeyChoice::ScrambledZipf { count, exponent: keys.exponent },
             KeyChoice::Zipf(keys) => {
                 let (ranks_per_key, shift) = (self.weight.into(), xxh3_64(&seed.to_le_bytes()));
                 to::KeyChoice::ZipfByRank { count, exponent: keys.exponent, ranks_per_key, share_max, shift }

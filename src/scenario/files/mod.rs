@@ -13,6 +13,7 @@ mod quantiles;
 mod replay;
 mod round_trips;
 pub(crate) mod samples;
+mod seconds;
 mod sheet;
 mod table;
 mod trace;
@@ -129,9 +130,9 @@ impl Files {
         for group in &mut spec.clients {
             let Arrival::Trace(TraceArrival { file, .. }) = &group.arrival else { continue };
             reader.once(&format!("clients.{}.arrival.trace", group.name), file, &mut self.traces, Trace::read);
-            let Some(trace) = self.traces.get(file) else { continue };
+            let Some(trace) = self.traces.get_mut(file) else { continue };
             let says_count = paths::get(tree, &format!("clients.{}.count", group.name)).is_some();
-            let findings = trace.fit(group, says_count, spec.duration);
+            let findings = trace.prepare(group.spread_trace).fit(group, says_count, spec.duration);
             findings.notices.into_iter().for_each(|notice| reader.cx.notice(notice));
             findings.wrong.into_iter().for_each(|(path, reason)| reader.cx.error_in(tree, &path, reason));
         }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::seconds;
 use super::trace::Trace;
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::{SimTime, Span};
@@ -25,7 +26,35 @@ struct Outside {
     late: usize,
 }
 
+/// A trace with the times that a group gives its rows: as recorded, or spread over their seconds.
+pub(in crate::scenario) struct TimedTrace {
+    rows: Arc<Vec<TraceRow>>,
+    clients: Option<u32>,
+    is_spread: bool,
+}
+
 impl Trace {
+    /// `spread` is the group's field `spread_trace`.
+    pub(in crate::scenario) fn timed(&self, spread: Option<bool>) -> TimedTrace {
+        let is_spread = spread.unwrap_or(self.is_in_whole_seconds);
+        let rows = match is_spread {
+            true => self.spread_rows.clone().unwrap_or_else(|| Arc::new(seconds::spread(&self.rows))),
+            false => self.rows.clone(),
+        };
+        TimedTrace { rows, clients: self.clients, is_spread }
+    }
+
+    /// Keeps the spread rows if a group needs them, so that its runs share them.
+    pub(super) fn prepare(&mut self, spread: Option<bool>) -> TimedTrace {
+        let timed = self.timed(spread);
+        if timed.is_spread {
+            self.spread_rows = Some(timed.rows.clone());
+        }
+        timed
+    }
+}
+
+impl TimedTrace {
     /// The trace as a group replays it.
     pub fn replayed(&self, how: &TraceArrival, keys: Arc<[KeyId]>) -> Replayed {
         let TraceArrival { offset: SignedSpan(offset), speed, period, .. } = *how;
@@ -62,6 +91,11 @@ impl Trace {
                 "arrival.trace.loop",
                 format!("must be longer than the trace, which spans {}", Span(last.0 - first.0)),
             );
+        }
+        if self.is_spread && group.spread_trace.is_none() {
+            let text = "all times are whole seconds, so the rows of each second are spread evenly over it \
+                        (the group's `\"spread_trace\": false` keeps them together)";
+            notices.push(text.to_string());
         }
         match self.clients {
             Some(clients) if says_count && clients != group.count => {

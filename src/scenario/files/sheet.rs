@@ -97,6 +97,14 @@ impl<'a> Sheet<'a> {
         })
     }
 
+    /// A table without a header, in a format whose columns are known. `None` unless its first row is one of that format.
+    pub fn of_format(text: &'a str, names: &[&str], is_row: impl Fn(&Row<'_>) -> bool) -> Option<Sheet<'a>> {
+        let first = |table: Table<'a>| Some((table, table.rows().find(|row| !row.is_comment())?));
+        let mut firsts = Table::candidates(text).ok()?.into_iter().filter_map(first);
+        let (table, first) = firsts.find(|(_, row)| row.width() == names.len() && is_row(row))?;
+        Some(Sheet { headings: names.iter().copied().map(Heading::new).collect(), ..Sheet::bare(table, first) })
+    }
+
     /// A sheet without a header, from its first row of data on.
     fn bare(table: Table<'a>, first: Row<'a>) -> Sheet<'a> {
         let preamble: Vec<Row<'a>> = table.rows().take_while(|row| row.line < first.line).collect();

@@ -9,7 +9,7 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::text::check_line_count;
 
 /// The most lines of a table.
-const MAX_LINES: usize = 10_000_000;
+pub(super) const MAX_LINES: usize = 10_000_000;
 /// The most cells of a row.
 const MAX_COLUMNS: usize = 4_096;
 

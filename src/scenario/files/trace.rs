@@ -7,8 +7,8 @@ use super::cells::key_of;
 use super::dates::{self, DateOrder};
 use super::heading::Heading;
 use super::sheet::{Column, Sheet, is_missing, no_rows};
-use super::table::Row;
-use super::{FileErrors, Parsed};
+use super::table::{MAX_LINES, Row};
+use super::{FileErrors, Parsed, seconds};
 use crate::kernel::time::Span;
 use crate::scenario::decimal::Decimal;
 use crate::scenario::errors::nearest_or_all;
@@ -27,19 +27,43 @@ pub struct Trace {
     pub keys: Vec<String>,
     /// How many clients the rows number; `None` without a column `client`.
     pub clients: Option<u32>,
+    /// Whether the times seem to be truncated to seconds.
+    pub(super) is_in_whole_seconds: bool,
+    /// The rows spread over their seconds, once a group has asked for that.
+    pub(super) spread_rows: Option<Arc<Vec<TraceRow>>>,
 }
 
 /// The names of each column. The others count only where the first is absent, and only the first three columns are required.
-const COLUMNS: [&[&str]; 5] = [
-    &["at", "time", "timestamp", "time_stamp", "ts", "t", "datetime", "date_time", "start", "start_time", "date"],
+const COLUMNS: [&[&str]; 6] = [
+    &[
+        "at",
+        "time",
+        "timestamp",
+        "time_stamp",
+        "ts",
+        "t",
+        "datetime",
+        "date_time",
+        "start",
+        "start_time",
+        "date",
+        OP_TIME,
+    ],
     &["op", "operation", "command", "cmd", "method", "action", "type"],
-    &["key", "object", "item", "id"],
-    &["size"],
-    &["client"],
+    &["key", "object", "item", "id", "anonymized_key"],
+    &["size", "value_size"],
+    &["client", "client_id"],
+    &["op_count"],
 ];
 
+/// The column of times in CacheLib's traces, which counts seconds.
+const OP_TIME: &str = "op_time";
+
+/// The columns of Twitter's cache traces, which are published without a header.
+const TWITTER: [&str; 7] = ["at_s", "key", "key_size", "size_bytes", "client", "op", "ttl"];
+
 /// The words for operations; other stores have other words.
-const OPERATIONS: [(&str, OperationKind); 10] = [
+const OPERATIONS: [(&str, OperationKind); 20] = [
     ("get", OperationKind::Get),
     ("put", OperationKind::Put),
     ("update", OperationKind::Update),
@@ -50,6 +74,17 @@ const OPERATIONS: [(&str, OperationKind); 10] = [
     ("set", OperationKind::Put),
     ("insert", OperationKind::Put),
     ("del", OperationKind::Delete),
+    // The verbs of memcached. The read before a `cas` is a row of its own.
+    ("gets", OperationKind::Get),
+    ("get_lease", OperationKind::Get),
+    ("set_lease", OperationKind::Put),
+    ("add", OperationKind::Put),
+    ("replace", OperationKind::Put),
+    ("cas", OperationKind::Put),
+    ("append", OperationKind::Update),
+    ("prepend", OperationKind::Update),
+    ("incr", OperationKind::Update),
+    ("decr", OperationKind::Update),
 ];
 
 /// Unix times from 2010 to 2039, in seconds.
@@ -63,14 +98,14 @@ struct Reader {
     key: usize,
     size: Option<Column>,
     client: Option<usize>,
+    op_count: Option<usize>,
     keys: BTreeMap<String, u32>,
     clients: BTreeMap<String, u32>,
 }
 
 impl Trace {
     pub(super) fn read(text: &str) -> Result<Parsed<Trace>, FileErrors> {
-        let score = |headings: &[Heading]| (0..3).filter(|kind| !find(headings, *kind).is_empty()).count();
-        let mut sheet = Sheet::with_names(text, score)?;
+        let mut sheet = sheet(text)?;
         let mut reader = Reader::new(&mut sheet)?;
         // A key may begin with `#`. A time, an operation and a size cannot.
         let may_look_like_comment =
@@ -79,13 +114,16 @@ impl Trace {
         for row in sheet.rows_and_comments().filter(|row| may_look_like_comment || !row.is_comment()) {
             let width = sheet.headings.len();
             match sheet.check_width(&row, width, width).and_then(|()| reader.row(&row)) {
-                Ok(read) => {
+                Ok((_, repeats)) if repeats > MAX_LINES - rows.len() => {
+                    return Err(InputError::over_limit(MAX_LINES, "operations").on_line(row.line).into());
+                }
+                Ok((read, repeats)) => {
                     if rows.last().is_some_and(|last| last.at > read.at) {
                         let error = InputError::new("the rows are not in the order of time").field("at");
                         errors.add(row.line, error.got(excerpt(row.cell(reader.at.number))).hint("sort them"));
                     }
                     marked = marked.or(row.is_comment().then_some(row.line));
-                    rows.push(read);
+                    rows.extend(std::iter::repeat_n(read, repeats));
                 }
                 Err(_) if row.is_comment() => {}
                 Err(reason) => errors.add(row.line, reason),
@@ -102,13 +140,33 @@ impl Trace {
         let mut keys = vec![String::new(); reader.keys.len()];
         reader.keys.into_iter().for_each(|(name, number)| keys[number as usize] = name);
         let clients = reader.client.map(|_| reader.clients.len() as u32);
-        Ok(Parsed { value: Trace { rows: Arc::new(rows), keys, clients }, notices: sheet.notices })
+        let is_in_whole_seconds = seconds::are_truncated(&rows);
+        let trace = Trace { rows: Arc::new(rows), keys, clients, is_in_whole_seconds, spread_rows: None };
+        Ok(Parsed { value: trace, notices: sheet.notices })
     }
+}
+
+fn sheet(text: &str) -> Result<Sheet<'_>, FileErrors> {
+    let score = |headings: &[Heading]| (0..3).filter(|kind| !find(headings, *kind).is_empty()).count();
+    let named = Sheet::with_names(text, score)?;
+    if score(&named.headings) == 3 {
+        return Ok(named);
+    }
+    let is_twitters = |row: &Row<'_>| {
+        [0, 2, 3, 6].iter().all(|at| row.cell(*at).parse::<u64>().is_ok()) && operation(row.cell(5)).is_some()
+    };
+    let Some(mut sheet) = Sheet::of_format(text, &TWITTER, is_twitters) else { return Ok(named) };
+    sheet.notices.push(format!("without a header, it is read as a cache trace of Twitter: {}", TWITTER.join(",")));
+    Ok(sheet)
+}
+
+fn operation(word: &str) -> Option<OperationKind> {
+    OPERATIONS.iter().find(|(known, _)| word.eq_ignore_ascii_case(known)).map(|(_, operation)| *operation)
 }
 
 /// The columns of one kind, by the first of its names that occurs.
 fn find(headings: &[Heading], kind: usize) -> Vec<usize> {
-    let dimension = [Some(Dimension::Time), None, None, Some(Dimension::Size), None][kind];
+    let dimension = [Some(Dimension::Time), None, None, Some(Dimension::Size), None, None][kind];
     let fits = |heading: &Heading| {
         heading.unit.is_none() || dimension.is_some_and(|dimension| heading.unit_of(dimension) != Unit::Unknown)
     };
@@ -121,10 +179,10 @@ fn find(headings: &[Heading], kind: usize) -> Vec<usize> {
 }
 
 /// The place of each of [`COLUMNS`]. What is guessed or ignored gets a notice.
-fn places(sheet: &mut Sheet<'_>) -> Result<[Option<usize>; 5], InputError> {
-    let found: [Vec<usize>; 5] = std::array::from_fn(|kind| find(&sheet.headings, kind));
+fn places(sheet: &mut Sheet<'_>) -> Result<[Option<usize>; COLUMNS.len()], InputError> {
+    let found: [Vec<usize>; COLUMNS.len()] = std::array::from_fn(|kind| find(&sheet.headings, kind));
     if found.iter().all(Vec::is_empty) {
-        let names = COLUMNS.map(|names| names[0]).join(",");
+        let names = COLUMNS.map(|names| names[0])[..5].join(",");
         return Err(InputError::new(format!("the first row must name the columns ({names})")));
     }
     for (kind, columns) in found.iter().enumerate() {
@@ -157,7 +215,7 @@ fn places(sheet: &mut Sheet<'_>) -> Result<[Option<usize>; 5], InputError> {
 impl Reader {
     fn new(sheet: &mut Sheet<'_>) -> Result<Reader, FileErrors> {
         let places = places(sheet).map_err(|error| error.on_line(sheet.line))?;
-        let [Some(at), Some(op), Some(key), size, client] = places else {
+        let [Some(at), Some(op), Some(key), size, client, op_count] = places else {
             unreachable!("the first three are required")
         };
         if key != 0 && client != Some(0) {
@@ -175,6 +233,9 @@ impl Reader {
         if let Some((name, power)) = units.into_iter().find(is_unix_time) {
             at.context.unit = Some(Decimal::whole(1).shifted(power));
             sheet.notices.push(format!("the times have no unit and are read as Unix times in {name}"));
+        } else if first.is_some() && sheet.headings[at.number].name == OP_TIME {
+            at.context.unit = Some(Decimal::whole(1).shifted(9));
+            sheet.notices.push("the times have no unit and are read in seconds, as CacheLib logs them".into());
         }
         let mut size = size.map(|size| sheet.column(size, Dimension::Size, mark)).transpose()?;
         if let Some(size) = size.as_mut().filter(|size| size.context.unit.is_none()) {
@@ -187,7 +248,7 @@ impl Reader {
             size.context.unit = Some(Decimal::whole(1));
         }
         let date_order = DateOrder::of(sheet.rows().map(|row| row.cell(at.number).to_string()));
-        Ok(Reader { at, date_order, op, key, size, client, keys: BTreeMap::new(), clients: BTreeMap::new() })
+        Ok(Reader { at, date_order, op, key, size, client, op_count, keys: BTreeMap::new(), clients: BTreeMap::new() })
     }
 
     fn time(&self, row: &Row<'_>) -> Result<u64, InputError> {
@@ -197,10 +258,11 @@ impl Reader {
         date.unwrap_or_else(|| self.at.required(row))
     }
 
-    fn row(&mut self, row: &Row<'_>) -> Result<TraceRow, InputError> {
+    /// The operation of a row, and how often it was made.
+    fn row(&mut self, row: &Row<'_>) -> Result<(TraceRow, usize), InputError> {
         let at = Span(self.time(row).map_err(|error| error.field("at"))?);
         let word = ascii(row.cell(self.op));
-        let Some((_, operation)) = OPERATIONS.into_iter().find(|(known, _)| word.eq_ignore_ascii_case(known)) else {
+        let Some(operation) = operation(&word) else {
             let error = InputError::new(format!("unknown operation {}", excerpt(&word))).field("op");
             return Err(if is_missing(&word) { error } else { error.suggest(&word, OPERATIONS.map(|(word, _)| word)) });
         };
@@ -211,9 +273,14 @@ impl Reader {
                 return Err(InputError::new("is empty").field(name));
             }
         }
+        let count = |cell: &str| {
+            let error = || InputError::new("not a count").field("op_count").got(excerpt(cell)).allowed("1 or more");
+            cell.strip_suffix(".0").unwrap_or(cell).parse().ok().filter(|count| *count > 0).ok_or_else(error)
+        };
+        let repeats = self.op_count.map_or(Ok(1), |column| count(row.cell(column)))?;
         let key = number(&mut self.keys, &key_of(row.cell(self.key)));
         let client = self.client.map(|client| number(&mut self.clients, row.cell(client)));
-        Ok(TraceRow { at, key, client, size, operation })
+        Ok((TraceRow { at, key, client, size, operation }, repeats))
     }
 }
 

@@ -4,6 +4,7 @@ use super::Rules;
 use super::cluster::{finite, quorum};
 use crate::kernel::time::Span;
 use crate::measure::wording::counted;
+use crate::protocol::config::{Fanout, ReadOrder};
 use crate::scenario::levels::{QuorumOverride, Replicas};
 use crate::scenario::spec::*;
 
@@ -14,6 +15,8 @@ pub(super) fn check(rules: &mut Rules<'_>) {
     let spec = rules.spec;
     for group in &spec.clients {
         client(rules, group);
+        workload(rules, group);
+        shared_coordinator(rules, group);
     }
     for number in 0..spec.script.len() {
         step_quorum(rules, number);
@@ -57,6 +60,40 @@ fn client(rules: &mut Rules<'_>, group: &ClientGroup) {
         && stop <= group.start
     {
         rules.fail(format!("{path}.stop"), format!("{stop} is not after `start` {}", group.start));
+    }
+}
+
+/// The most keys of a multi-get.
+const FAN_OUT_MAX: u32 = 10_000;
+
+/// The fields that change what a group's `mix`, `keys` and `arrival` mean.
+fn workload(rules: &mut Rules<'_>, group: &ClientGroup) {
+    let path = |field: &str| format!("clients.{}.{field}", group.name);
+    if let Some(keys) = group.fan_out.filter(|keys| !(1..=FAN_OUT_MAX).contains(keys)) {
+        rules.fail(path("fan_out"), format!("out of range (got {keys}, allowed 1 to {FAN_OUT_MAX})"));
+    }
+    if group.fan_out.is_some() && group.mix.get == 0.0 {
+        rules.notice(&path("fan_out"), "has no effect without `get` in the mix");
+    }
+    if group.scrambled && !matches!(group.keys, KeyChoice::Zipf(_)) {
+        rules.notice(&path("scrambled"), "has no effect unless `keys` is `zipf`");
+    }
+    if group.spread_trace.is_some() && !matches!(group.arrival, Arrival::Trace(_)) {
+        rules.notice(&path("spread_trace"), "has no effect unless `arrival` is a trace");
+    }
+}
+
+/// One coordinator that sees the reads of all sessions chooses replicas far better than independent clients could.
+fn shared_coordinator(rules: &mut Rules<'_>, group: &ClientGroup) {
+    let reads = &rules.spec.cluster.reads;
+    let learns = !matches!(reads.order, ReadOrder::List | ReadOrder::Nearest | ReadOrder::Random);
+    if learns && reads.ask != Fanout::All && group.count > 1 && matches!(group.routing, Routing::ClientDriven(_)) {
+        let text = format!(
+            "the {} sessions share one coordinator, so `cluster.reads.order` knows the reads of all; \
+             independent clients know less, and need a group each",
+            group.count
+        );
+        rules.notice(&format!("clients.{}.routing", group.name), text);
     }
 }
 
@@ -167,6 +204,7 @@ fn estimate(rules: &mut Rules<'_>) {
         if let Some(limit) = group.operations.0 {
             operations = operations.min(limit as f64 * f64::from(group.count));
         }
+        operations *= group.operations_per_arrival();
         total += operations;
         if largest.as_ref().is_none_or(|(most, _)| operations > *most) {
             largest = Some((operations, format!("clients.{}.arrival.open.rate", group.name)));

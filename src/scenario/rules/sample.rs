@@ -11,9 +11,6 @@ pub(super) fn check(rules: &mut Rules<'_>) {
             rules
                 .notice("cluster.data", "without `sample`, a change of the members moves only the keys of the clients");
         }
-        if spec.cluster.data.is_none() && spec.cluster.storage.throughput.0.is_some() {
-            rules.notice("cluster.storage.throughput", "has no effect without `cluster.data` and `sample`");
-        }
         return;
     };
     rules.positive("sample", sample);

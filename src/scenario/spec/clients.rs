@@ -41,14 +41,21 @@ object! {
         operations: OrUnlimited<u64> = "unlimited",
         /// When operations begin.
         arrival: Arrival,
+        /// Whether the rows of a trace are spread evenly over their second. Default: only if all times are whole seconds
+        /// and most rows share theirs.
+        spread_trace: Option<bool>,
         /// Which keys the operations use; not with a trace.
         keys: KeyChoice = {"uniform": {"count": 1000}},
+        /// Makes `zipf` keys those of YCSB's `zipfian`: a rank among ten billion is hashed onto the keys.
+        scrambled: bool = false,
         /// Groups with the same prefix share their keys.
         key_prefix: Name = "k",
         /// Whether the keys exist at the start; does not apply to `new`.
         preload: bool = true,
         /// Weights of the operations.
         mix: Mix = {"get": 0.9, "update": 0.1},
+        /// Makes each `get` of the mix a multi-get: this many keys are read in parallel, and the client waits for all.
+        fan_out: Option<u32>,
         /// In `write_then_read`, the time from the write's response to the read.
         read_after: DistSpec<Span> = "0s",
         /// The type of values, and how siblings are merged.
@@ -89,13 +96,20 @@ impl ClientGroup {
     pub fn new(name: Name, arrival: Arrival) -> ClientGroup {
         decoded(&json!({ "name": name.encode(), "arrival": arrival.encode() })).expect("all else has a default")
     }
+
+    /// The mean number of operations that one arrival begins, if a multi-get counts as its gets.
+    pub(crate) fn operations_per_arrival(&self) -> f64 {
+        let Mix { get, update, remove, put, delete, write_then_read } = self.mix;
+        let share = get / (get + update + remove + put + delete + write_then_read);
+        self.fan_out.map_or(1.0, |keys| 1.0 + share * (f64::from(keys) - 1.0))
+    }
 }
 
 fn check_client(client: &ClientGroup, node: &Node, cx: &mut Errors) {
     if !matches!(client.arrival, Arrival::Trace(_)) {
         return;
     }
-    for name in ["keys", "mix"] {
+    for name in ["keys", "mix", "fan_out"] {
         if let Some(field) = node.get(name).filter(|field| field.value != super::Value::Null) {
             cx.within(name, |cx| {
                 cx.error(&field.origin, "cannot be used with a trace, which names the keys and operations")
@@ -383,7 +397,7 @@ choice! {
         load_balancer => LoadBalancer(LoadBalancer),
         /// Sends to a replica of the key.
         ring_aware => RingAware(Polling),
-        /// The client coordinates by itself (Dynamo §6.4).
+        /// The client coordinates by itself (Dynamo §6.4). All sessions of a group share one coordinator.
         client_driven => ClientDriven(Polling),
     }
 }

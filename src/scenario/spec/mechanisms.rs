@@ -363,7 +363,7 @@ object! {
         cache: Mechanism<Cache> = "off",
         /// Limits background work.
         background: Background = "unlimited",
-        /// What a disk reads or writes in bulk. In a run with a `sample`, a stream takes its share of it.
+        /// What a disk reads and writes in all, so that large values take longer. With `sample`, streams take their share.
         throughput: OrUnlimited<super::Throughput> = "unlimited",
     }
 }

@@ -90,6 +90,7 @@ fn draw_storage(draws: &mut Draws) {
         return;
     }
     vary(draws, 40, "cluster.storage.workers", json!([2, 4, "unlimited"]));
+    vary(draws, 15, "cluster.storage.throughput", json!(["300kB/s", "5MB/s"]));
     vary(draws, 25, "cluster.storage.cache", json!([{ "count": 3, "hit": "20us" }]));
     let admission = json!({ "admission": { "target": "2ms", "percentile": 0.9, "over": "5s", "slices": 3 } });
     vary(draws, 40, "cluster.storage.background", json!([{ "slices": { "count": 1 } }, admission]));
@@ -188,6 +189,11 @@ fn draw_workload(draws: &mut Draws) {
     if vary(draws, if is_on(draws, "chaos.join") { 40 } else { 12 }, "clients.users.keys", keys) {
         put(draws, "clients.readers.keys", drawn(draws, "clients.users.keys"));
     }
+    if drawn(draws, "clients.users.keys") == skewed[0] && vary(draws, 50, "clients.users.scrambled", json!([true])) {
+        put(draws, "clients.readers.scrambled", json!(true));
+    }
+    vary(draws, 3, "clients.users.fan_out", json!([1, 2]));
+    vary(draws, 4, "clients.readers.fan_out", json!([2, 4]));
     vary(draws, 2, "clients.readers.key_prefix", json!(["other"]));
     if vary(draws, 10, "clients.users.preload", json!([false])) {
         put(draws, "clients.readers.preload", json!(false));
@@ -241,6 +247,10 @@ fn draw_overload(draws: &mut Draws) {
     let percentile =
         json!({ "percentile": 0.8, "at_least": "1ms", "at_most": "50ms", "every": "200ms", "half_life": "1s" });
     vary(draws, 16, "clients.users.retries", retries);
+    if drawn(draws, "cluster.coordination")["conflicts"] == "refused" {
+        let paced = json!({ "times": 3, "on": ["refused"], "backoff": backoff("full"), "budget": budget });
+        vary(draws, 30, "clients.users.retries", json!([{ "times": 2, "on": ["refused", "timeout"] }, paced]));
+    }
     vary(draws, 10, "clients.users.hedge", json!(["always", "2ms", "30ms", percentile]));
 }
 

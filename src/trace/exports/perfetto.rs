@@ -163,11 +163,12 @@ impl Writer<'_> {
     fn add_operations(&mut self, chosen: &BTreeSet<u32>) {
         let recording = self.recording;
         let chosen: BTreeSet<OpId> = chosen.iter().map(|at| whole(recording.operations[*at as usize].id)).collect();
-        for operation in recording.operations.iter().filter(|operation| chosen.contains(&whole(operation.id))) {
+        for operation in recording.operations.iter().filter(|operation| chosen.contains(&recording.whole(operation.id)))
+        {
             let ends = operation.ends.unwrap_or(recording.end).max(operation.begins + INSTANT);
             // A script may begin an operation before the last one of its client is over.
             let lanes = self.lanes.entry(operation.session).or_default();
-            let of = whole(operation.id);
+            let of = recording.whole(operation.id);
             let free = lanes.iter().position(|(last, end)| (operation.part && *last == of) || *end <= operation.begins);
             let lane = free.unwrap_or(lanes.len());
             if lane == lanes.len() {

@@ -48,6 +48,8 @@ pub struct Recording {
     pub messages: Vec<Message>,
     /// In the order in which they began. An update's get and put are operations of their own, after the update.
     pub operations: Vec<Operation>,
+    /// The update that each get belongs to with which it began again.
+    restarts: Map<OpId, OpId>,
     /// In the order in which they were made; the initial value of a key first.
     pub versions: Vec<Made>,
     /// What nodes store, key by key: each entry holds from its time to the next of the same node and key.
@@ -73,6 +75,12 @@ pub struct Recording {
 }
 
 impl Recording {
+    /// The id of the whole operation that a get or put belongs to.
+    pub(crate) fn whole(&self, part: OpId) -> OpId {
+        let first = super::names::whole(part);
+        self.restarts.get(&first).copied().unwrap_or(first)
+    }
+
     /// The index of a version in `versions`.
     pub fn index_of(&self, version: &Version) -> Option<u32> {
         self.places.get(&(version.write(), version.hash())).copied()

@@ -563,6 +563,9 @@ impl Observer for Recorder<'_> {
             Observation::Started { op, kind, group, session, key, intended_at, part, .. } => {
                 self.on_started(now, Started { op, kind, part, group, session, key }, intended_at);
             }
+            Observation::UpdateRestarts { put, get, .. } => {
+                self.recording.restarts.insert(get, self.recording.whole(put));
+            }
             Observation::Finished(finished) => self.on_finished(now, finished),
             Observation::Node { node, note, nodes } => self.on_node_event((now, node), note, nodes),
             Observation::Placed { placement, nodes } => self.on_placed(now, placement, nodes),
@@ -589,6 +592,7 @@ impl Observer for Recorder<'_> {
             | Observation::Handled(_)
             | Observation::RingFetched { .. }
             | Observation::LevelChosen { .. }
+            | Observation::MultiGetEnded(_)
             | Observation::Resent { .. }
             | Observation::Merged { .. }
             | Observation::LoadWindow { .. } => {}

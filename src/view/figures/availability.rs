@@ -1,6 +1,6 @@
 //! How many operations succeed during the worst fault.
 
-use super::common::{OPERATIONS, axis, distinct, finite, series, window_words, with_interval};
+use super::common::{OPERATIONS, axis, distinct, finite, plural, series, window_words, with_interval};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::harms::HarmKind;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
@@ -84,7 +84,7 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
         // An update is a put with a get before it: the same points would be drawn twice.
         let is_seen = drawn.iter().any(|series| places(&series.points) == places(&points));
         if !is_seen {
-            drawn.push(series(format!("{op}s"), color, SeriesStyle::Dots, points));
+            drawn.push(series(plural(op), color, SeriesStyle::Dots, points));
         }
     }
     if drawn.is_empty() {

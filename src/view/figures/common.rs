@@ -20,7 +20,7 @@ pub const MOST_PANELS: usize = 6;
 /// Settings that fit below each other as names.
 pub const MOST_NAMES: usize = 60;
 /// Kinds of operations.
-pub const OPERATIONS: [&str; 3] = ["get", "put", "update"];
+pub const OPERATIONS: [&str; 4] = ["get", "put", "update", "multi_get"];
 
 /// A value as a label: a number says of what it is.
 pub fn value_label(axis: &str, value: &str) -> String {
@@ -123,6 +123,11 @@ pub fn metric_axis(column: &str, scale: Scale) -> Axis {
     axis(metric_label(column), scale, metric_form(column))
 }
 
+/// One of [`OPERATIONS`] in a sentence: `gets`, `multi-gets`.
+pub fn plural(op: &str) -> String {
+    format!("{}s", op.replace('_', "-"))
+}
+
 /// Whether a metric is written as a percentage.
 fn metric_form(column: &str) -> Form {
     let is_share = column.ends_with(".success")
@@ -138,7 +143,7 @@ pub fn metric_label(column: &str) -> String {
     let (name, unit) = split_unit(column.strip_prefix(POOLED).unwrap_or(column));
     let ops = |word: &str| match word {
         "ops" => "all operations".to_string(),
-        word if OPERATIONS.contains(&word) => format!("{word}s"),
+        word if OPERATIONS.contains(&word) => plural(word),
         other => other.to_string(),
     };
     let words = match name.split('.').collect::<Vec<_>>()[..] {

@@ -16,12 +16,14 @@ use crate::view::numbers::with_point;
 /// What settings are compared by, whether or not it has a bound.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Topic {
+    MultiGetLatency,
     ReadLatency,
     WriteLatency,
     Harm(HarmKind),
 }
 
-const TOPICS: [Topic; 5] = [
+const TOPICS: [Topic; 6] = [
+    Topic::MultiGetLatency,
     Topic::ReadLatency,
     Topic::WriteLatency,
     Topic::Harm(HarmKind::StaleReads),
@@ -32,6 +34,7 @@ const TOPICS: [Topic; 5] = [
 impl Topic {
     fn of(column: &str) -> Option<Topic> {
         match column.split('.').collect::<Vec<_>>()[..] {
+            ["multi_get", "latency", _] => Some(Topic::MultiGetLatency),
             ["get", "latency", _] => Some(Topic::ReadLatency),
             ["put" | "update", "latency", _] => Some(Topic::WriteLatency),
             [_, "success"] => Some(Topic::Harm(HarmKind::FailedOperations)),
@@ -41,6 +44,7 @@ impl Topic {
 
     fn title(self) -> String {
         match self {
+            Topic::MultiGetLatency => "Multi-get latency".into(),
             Topic::ReadLatency => "Read latency".into(),
             Topic::WriteLatency => "Write latency".into(),
             Topic::Harm(kind) => capital(kind.words()),
@@ -50,6 +54,7 @@ impl Topic {
     /// What is wrong with a setting that breaks a bound on it.
     fn complaint(self) -> &'static str {
         match self {
+            Topic::MultiGetLatency => "slow multi-gets",
             Topic::ReadLatency => "slow reads",
             Topic::WriteLatency => "slow writes",
             Topic::Harm(HarmKind::FailedOperations) => "failures",
@@ -93,6 +98,7 @@ pub fn all(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
         criteria.extend(bounded(Some(topic)));
         if criteria.len() == before {
             criteria.extend(match topic {
+                Topic::MultiGetLatency => of_latency(settings, drawn, "multi_get", topic),
                 Topic::ReadLatency => of_latency(settings, drawn, "get", topic),
                 Topic::WriteLatency => of_latency(settings, drawn, "put", topic),
                 Topic::Harm(kind) => of_harm(drawn, kind),
@@ -256,7 +262,7 @@ fn of_bound(drawn: &[&Setting], at: usize, bound: &Bound, topic: Option<Topic>) 
         Some(topic @ Topic::WriteLatency) if op != "put" => {
             (topic.title(), format!("{} of {op}s {scope}", statistic(metric)))
         }
-        Some(topic @ (Topic::ReadLatency | Topic::WriteLatency)) => {
+        Some(topic @ (Topic::MultiGetLatency | Topic::ReadLatency | Topic::WriteLatency)) => {
             (topic.title(), format!("{} {scope}", statistic(metric)))
         }
         Some(_) if display.is_inverted && op != "ops" => (format!("Failed {op}s"), scope),

@@ -1,7 +1,7 @@
 //! The throughput–latency curve of a sweep over load, with its bounds.
 
 use super::common::listed;
-use super::common::{Estimate, MOST_LINES, OPERATIONS, axis, distinct, metric_axis, metric_label, not_drawn};
+use super::common::{Estimate, MOST_LINES, axis, distinct, metric_axis, metric_label, not_drawn};
 use super::common::{failing, series, tail_latency, window_words, with_interval};
 use super::metric::scale_of;
 use super::settings::{Setting, Settings};
@@ -130,7 +130,7 @@ fn panel(label: String, series: Vec<Series>) -> Panel {
     Panel { title: String::new(), y: Axis { least, ..axis(label, scale, Form::Plain) }, series }
 }
 
-/// The panel of throughput, and a note if the results lack the right metric for it.
+/// The panel of throughput, and a note where it could be misread.
 fn throughput(settings: &Settings, lines: &Lines<'_>) -> (Panel, Option<String>) {
     const METRIC: &str = "ops.throughput_per_s";
     let is_stored = settings.list.iter().any(|setting| with_interval(&setting.summary, METRIC).is_some());
@@ -138,7 +138,9 @@ fn throughput(settings: &Settings, lines: &Lines<'_>) -> (Panel, Option<String>)
     let y = Axis { least: Some(0.0), ..metric_axis(metric, Scale::Linear) };
     let series = lines.series(|setting| with_interval(&setting.summary, metric));
     let doubt = "These results count operations where they began, so goodput is too high beyond saturation.";
-    (Panel { title: String::new(), y, series }, (!is_stored).then(|| doubt.into()))
+    let of_gets =
+        settings.files.settings.has("multi_get.count").then_some("Throughput counts each get of a multi-get.");
+    (Panel { title: String::new(), y, series }, (!is_stored).then_some(doubt).or(of_gets).map(String::from))
 }
 
 struct Latencies {
@@ -156,7 +158,7 @@ fn latencies(settings: &Settings, lines: &Lines<'_>) -> Latencies {
     let mut failures: Vec<String> = bounds().filter_map(|(at, bound)| failing_bound(settings, at, bound)).collect();
     let mut are_pooled = !panels.is_empty();
     if panels.is_empty() {
-        for metric in OPERATIONS[..2].iter().filter_map(|op| tail_latency(settings, op, "all")) {
+        for metric in ["multi_get", "get", "put"].iter().filter_map(|op| tail_latency(settings, op, "all")) {
             are_pooled = metric.starts_with(POOLED);
             failures.extend(failing(settings, "all", &metric));
             panels.push(panel(metric_label(&metric), lines.series(|setting| with_interval(&setting.summary, &metric))));

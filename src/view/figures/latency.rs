@@ -1,6 +1,6 @@
 //! Latencies as the share of operations that are slower: the tail is what is seen.
 
-use super::common::{MOST_LINES, MOST_PANELS, OPERATIONS, about_run, axis, distinct};
+use super::common::{MOST_LINES, MOST_PANELS, OPERATIONS, about_run, axis, distinct, plural};
 use super::common::{finite, listed, not_drawn, series, value_label};
 use super::settings::{Setting, Settings};
 use crate::plot::figure::{Figure, Form, Panel, Point, Scale, SeriesStyle};
@@ -62,7 +62,7 @@ pub fn of_run(run: &RunFiles) -> Option<Figure> {
     let [bins, quantiles] = [&run.histograms, &run.latency].map(|table| table.rows().collect::<Vec<_>>());
     let lines = OPERATIONS.iter().enumerate().filter_map(|(color, op)| {
         let points = points(&bins, &quantiles, op);
-        (!points.is_empty()).then(|| series(format!("{op}s"), color, SeriesStyle::Line, points))
+        (!points.is_empty()).then(|| series(plural(op), color, SeriesStyle::Line, points))
     });
     let lines: Vec<_> = lines.collect();
     if lines.is_empty() {
@@ -89,7 +89,7 @@ pub fn of_sweep(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
     if curves.is_empty() {
         return None;
     }
-    let y = || axis(format!("Share of {op}s that are slower"), Scale::Log, Form::Percent);
+    let y = || axis(format!("Share of {} that are slower", plural(op)), Scale::Log, Form::Percent);
     let mut notes = Vec::new();
     let mut panels = Vec::new();
     if !settings.files.histograms.has("count") {
@@ -136,8 +136,8 @@ pub fn of_sweep(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
             notes.push(format!("Lines of one colour are settings that differ in axes other than {by}."));
         }
     }
-    let title = format!("Latency distribution of {op}s");
-    Some(figure(&format!("latency-{op}"), title, about, panels, notes))
+    let title = format!("Latency distribution of {}", plural(op));
+    Some(figure(&format!("latency-{}", op.replace('_', "-")), title, about, panels, notes))
 }
 
 /// As many of the values as there are colours, evenly spread with both ends.

@@ -357,7 +357,8 @@ pub fn of_expectations(settings: &Settings, others: &[Drawing]) -> Vec<Figure> {
     let words = sweep.values.expect.iter().filter_map(|one| one.text.split_whitespace().next());
     let is_shown = |metric: &str| {
         let is_drawn = |name: &str| others.iter().any(|figure| figure.caption().name.starts_with(name));
-        (is_drawn("trade-off") && (metric.starts_with("stale.") || metric.contains("latency.p999")))
+        (is_drawn("trade-off")
+            && (metric.starts_with("stale.") || metric.contains("latency.p999") && !metric.starts_with("multi_get")))
             || (is_drawn("throughput-latency") && metric.contains(".latency."))
             || (is_drawn("stale-reads") && kind_of(metric).is_some() && metric.starts_with("stale."))
             || (is_drawn("availability") && metric.ends_with(".success"))

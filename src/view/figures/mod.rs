@@ -73,6 +73,7 @@ const OF_SWEEPS: &[(&str, OfSweep)] = &[
     ("latency-get", |sweep| each(latency::of_sweep(sweep, "get", "r"), Drawing::Chart)),
     ("latency-put", |sweep| each(latency::of_sweep(sweep, "put", "w"), Drawing::Chart)),
     ("latency-update", |sweep| each(latency::of_sweep(sweep, "update", "w"), Drawing::Chart)),
+    ("latency-multi-get", |sweep| each(latency::of_sweep(sweep, "multi_get", "r"), Drawing::Chart)),
     ("convergence", |sweep| each(metric::convergence(sweep), Drawing::Chart)),
     ("balance", |sweep| each(metric::balance(sweep), Drawing::Chart)),
 ];

@@ -1,6 +1,6 @@
 // Of a sweep: choose N, R and W (or whatever its axes are), and see what a client would then meet.
 
-const OPERATIONS = ["get", "put", "update"];
+const OPERATIONS = ["get", "put", "update", "multi_get"];
 const MOST_BUTTONS = 12; // values of an axis, above which it is a list
 const QUANTILES = [["p50_ms", "P50"], ["p99_ms", "P99"], ["p999_ms", "P99.9"]];
 
@@ -21,7 +21,7 @@ function bySetting(rows) {
   for (const row of rows) groups.get(Number(row.setting)).push(row);
   return (setting) => groups.get(setting.setting) || [];
 }
-const SWITCHED = /^(get|put|update)\.latency\.p(50|99|999)_ms$/;
+const SWITCHED = /^(get|put|update|multi_get)\.latency\.p(50|99|999)_ms$/;
 
 /** The settings of a sweep with their numbers, and what is known of two of them together. */
 class Sweep {

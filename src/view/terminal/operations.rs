@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::{DIM, align, paragraph, table};
-use crate::measure::metrics::MetricOp;
+use crate::measure::metrics::{MetricOp, OpClass};
 use crate::measure::wording::{brief, count, percent};
 use crate::results::overview::{OperationRow, RunOverview};
 use crate::results::summary::Value;
@@ -30,6 +30,10 @@ pub(super) fn operations(out: &mut String, overview: &RunOverview, width: usize)
         (
             rows.iter().any(|row| row.op == MetricOp::Update.word()),
             "an update is a get and a put, which count in their rows too".into(),
+        ),
+        (
+            rows.iter().any(|row| row.op == OpClass::MultiGet.word()),
+            "a multi_get waits for all its gets, which count in their row too".into(),
         ),
         (
             rows.iter().any(|row| row.latencies_ms.contains(&Value::Unknown)),

@@ -358,7 +358,7 @@ fn figures_go_beside_the_results_and_are_named() {
     assert!(lines.iter().all(|line| directory.path().join(line).is_file()));
     let said = text(&output.stderr);
     assert!(
-        said.contains("small/sweep: no data for throughput-latency, lost-writes, latency-put, latency-update, balance"),
+        said.contains("small/sweep: no data for throughput-latency, lost-writes, latency-put, latency-update, latency-multi-get, balance"),
         "{said}"
     );
     let again = common::run(&["plot", "small/sweep", "--figure", "quorums", "-o", "out"], directory.path());

@@ -181,8 +181,9 @@ impl Account {
         (group, windows): (GroupId, u64),
         intended_at: SimTime,
     ) {
-        // The second part of an operation has an odd number, and belongs to the windows of the first.
-        if intended_at == at.now && op.number().is_multiple_of(2) {
+        // The second part of an operation has an odd number, and belongs to the windows of the first. So does each
+        // get of an update that begins again.
+        if intended_at == at.now && !is_part && op.number().is_multiple_of(2) {
             let is_right =
                 |(bit, (since, _)): (usize, &(Option<SimTime>, u64))| since.is_some() == (windows >> bit & 1 == 1);
             require!(

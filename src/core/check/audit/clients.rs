@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use super::fault_log::FaultLog;
+use super::restarts::is_conflict;
 use super::step::{AuditedStep, EndpointAt};
 use crate::check::judge::Violations;
 use crate::check::properties::Property;
@@ -178,7 +179,7 @@ impl Clients {
                 got == versions.versions(),
                 "reports other versions of {name} than it received"
             );
-        } else if group.driver.retry.on.contains(&outcome) {
+        } else if group.driver.retry.on.contains(&outcome) && !is_conflict(finished) {
             let is_spent = u32::from(number) >= group.retries.min(u8::MAX.into());
             require!(at, FailuresAreExplained, is_spent, "gave up {name} as `{word}` with retries left");
         }

@@ -44,6 +44,7 @@ mod reaping;
 mod recovery;
 mod replicas;
 mod requests;
+mod restarts;
 mod stale;
 mod step;
 mod throttle;
@@ -352,6 +353,8 @@ impl Observer for Auditor<'_> {
             Observation::Node { .. }
             | Observation::StepBegins { .. }
             | Observation::LevelChosen { .. }
+            | Observation::MultiGetEnded(_)
+            | Observation::UpdateRestarts { .. }
             | Observation::Resent { .. } => {}
             Observation::Bucket { .. } | Observation::LoadWindow { .. } | Observation::FirstValue { .. } => {}
             Observation::Placed { placement, nodes } => {

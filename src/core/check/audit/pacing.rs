@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use smallvec::{SmallVec, smallvec};
 
+use super::restarts::{Restarts, is_conflict};
 use super::step::EndpointAt;
 use crate::cluster::observation::{Finished, Observation, Reception, Resend};
 use crate::kernel::ids::{Endpoint, GroupId, OpId};
@@ -166,7 +167,7 @@ impl Operation {
             let mut replies = self.requests.iter().filter_map(|request| request.reply.as_ref());
             let is_received = replies.any(|(_, versions, _)| versions.versions() == got);
             require!(at, RepliesFollowAnswers, is_received, "reports other versions of {name} than it received");
-        } else if group.driver.retry.on.contains(&outcome) {
+        } else if group.driver.retry.on.contains(&outcome) && !is_conflict(finished) {
             let is_spent = self.retried == group.retries || self.next_number() > LAST || self.denied_at == Some(at.now);
             require!(at, FailuresAreExplained, is_spent, "gave up {name} as `{}` with retries left", outcome.word());
         }
@@ -179,6 +180,8 @@ pub(super) struct Pacing {
     open: BTreeMap<OpId, Operation>,
     /// By group: what its budget lacks of being full.
     spent: Map<GroupId, u64>,
+    /// Of all groups, paced or not.
+    restarts: Restarts,
 }
 
 impl Pacing {
@@ -188,11 +191,12 @@ impl Pacing {
 
     pub fn observe(&mut self, at: &EndpointAt<'_>, observation: &Observation<'_>) {
         let of = |op: OpId| EndpointAt { who: Endpoint::client(op.session()), ..*at };
+        self.restarts.observe(at, observation);
         match *observation {
             Observation::Started { op, kind, group, .. } if kind != OpKind::Update && Pacing::applies_to(at, group) => {
                 let deposit = at.config.groups[group.index()].driver.retry.budget.map_or(0, |budget| budget.deposit);
                 let spent = self.spent.entry(group).or_default();
-                *spent = spent.saturating_sub(deposit);
+                *spent = spent.saturating_sub(if self.restarts.before(op) == 0 { deposit } else { 0 });
                 let (is_get, requests) = (kind == OpKind::Get, smallvec![Request::new(0, at.now)]);
                 self.open
                     .insert(op, Operation { group, is_get, requests, retried: 0, waited: Span::ZERO, denied_at: None });
@@ -215,6 +219,13 @@ impl Pacing {
                 self.on_reply(at, (header.op, header.attempt), message);
             }
             Observation::Resent { op, resend, .. } => self.on_resent(&of(op), op, resend),
+            Observation::UpdateRestarts { put, group, .. } => {
+                let Some(budget) = at.config.groups[group.index()].driver.retry.budget else { return };
+                let spent = self.spent.entry(group).or_default();
+                *spent += Budget::TOKEN;
+                let is_covered = *spent <= u64::from(budget.burst) * Budget::TOKEN;
+                require!(of(put), LimitsAreKept, is_covered, "exceeded its budget of retries");
+            }
             Observation::Finished(finished) => {
                 let Some(mut operation) = self.open.remove(&finished.op) else { return };
                 let group = &at.config.groups[operation.group.index()];

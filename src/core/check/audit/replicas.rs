@@ -247,6 +247,10 @@ fn is_service_time(at: &AuditedStep<'_>, time: Span) -> bool {
     let factor = at.here.hardware().storage_factor / capacity;
     let hit = config.storage.cache.as_ref().map(|cache| &cache.hit);
     [&config.storage.read, &config.storage.write].into_iter().chain(hit).any(|dist| match dist {
+        // The time of the bytes comes on top.
+        Dist::Constant(constant) if config.storage.throughput.is_some() => {
+            *constant as f64 * factor <= time.0 as f64 + 1.0
+        }
         Dist::Constant(constant) => (*constant as f64 * factor - time.0 as f64).abs() <= 1.0,
         _ => true,
     })

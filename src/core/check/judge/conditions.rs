@@ -301,7 +301,8 @@ pub(in crate::check) fn lies_between(config: &RunConfig, step: u32, from: Endpoi
 fn is_prompt(config: &RunConfig) -> bool {
     let (network, storage) = (&config.network, &config.node.storage);
     let is_instant = [&storage.read, &storage.write].into_iter().all(|time| time.upper_quantile(RARELY) == 0.0);
-    let queues = network.bandwidth.is_some() || network.links.iter().any(|link| link.bandwidth.is_some());
+    let queues =
+        storage.throughput.or(network.bandwidth).is_some() || network.links.iter().any(|link| link.bandwidth.is_some());
     let header = network.delay_exceeded(1e-12);
     let of_steps = config.steps.iter().filter_map(|step| match &step.action {
         Action::Operation(operation) => operation.timeout,

@@ -83,7 +83,14 @@ impl SessionMemory {
     pub fn make_value(&mut self, data: Data, op: &mut PendingOperation, read: &[Version], merged: Option<Value>) {
         self.next_item = self.next_item.wrapping_add(1);
         let counted = if matches!(data, Data::Counter(_)) {
-            self.count(op.session(), op.key, op.kind == OperationKind::Remove)
+            let takes = op.kind == OperationKind::Remove;
+            if op.restarts.is_some() {
+                // The refused round has counted this step already.
+                let counted = self.counted.get_mut(&(op.session(), op.key)).expect("an earlier round made a value");
+                counted.added -= u64::from(!takes);
+                counted.taken -= u64::from(takes);
+            }
+            self.count(op.session(), op.key, takes)
         } else {
             Part { writer: u64::from(op.session().0), added: 0, taken: 0 }
         };

@@ -12,10 +12,12 @@ mod load;
 mod lookahead;
 mod memory;
 mod merging;
+mod multi_get;
 mod operation;
 mod pacing;
 mod pool;
 mod resending;
+mod restart;
 mod routing;
 mod unfinished;
 mod unresponsive;
@@ -50,6 +52,7 @@ use super::script::Script;
 use group::{Group, Intent};
 use lookahead::Lookahead;
 use memory::SessionMemory;
+use multi_get::PendingMultiGet;
 use operation::{Answer, PendingOperation, Stage, second_part};
 use routing::Router;
 
@@ -62,6 +65,7 @@ pub(super) struct Clients {
     /// The number of operation ids that each scripted client has used.
     scripted: Vec<u32>,
     operations: Slab<PendingOperation>,
+    multi_gets: Slab<PendingMultiGet>,
     memory: SessionMemory,
     router: Router,
     lookahead: Option<Lookahead>,
@@ -91,6 +95,7 @@ impl Clients {
             sessions: (0..sessions).map(|session| Session::new(config.seed, SessionId(session))).collect(),
             scripted: vec![0; sessions as usize],
             operations: Slab::new(),
+            multi_gets: Slab::new(),
             memory,
             router: Router::new(config),
             lookahead: None,
@@ -162,8 +167,24 @@ impl Clients {
     }
 
     fn begin_operation(&mut self, env: &mut Environment<'_>, script: &mut Script, intent: Intent) {
-        let Intent { session, at, windows, .. } = intent;
-        let mut planned = self.plan(env, intent);
+        let planned = self.plan(env, intent);
+        match env.config.groups[env.transport.group(intent.session).index()].fan_out {
+            Some(keys) if planned.kind == OperationKind::Get => {
+                self.begin_multi_get(env, script, intent, planned, keys)
+            }
+            _ => self.begin_planned(env, script, intent, planned, None),
+        }
+    }
+
+    #[inline(always)]
+    fn begin_planned(
+        &mut self,
+        env: &mut Environment<'_>,
+        script: &mut Script,
+        Intent { session, at, windows, .. }: Intent,
+        mut planned: Planned,
+        multi_get: Option<u32>,
+    ) {
         if let Some(load) = self.load {
             planned.key = Clients::key_under(load, env, session, planned);
         }
@@ -193,6 +214,7 @@ impl Clients {
             windows,
             size: planned.size,
             item: planned.item,
+            multi_get,
             ..PendingOperation::new(op_id, id, planned.kind, key, env.now)
         };
         if !op.reads() {
@@ -259,7 +281,7 @@ impl Clients {
         let op = &self.operations[slot];
         let (kind, is_part) = op.counted_as();
         notify_started(env, op, kind, is_part);
-        if op.is_paced {
+        if op.is_paced && op.restarts.is_none() {
             self.groups[op.group.index()].pacing.deposit();
         }
         self.send_request(env, script, slot);
@@ -476,6 +498,9 @@ impl Clients {
             script.on_answered(env, op.op, result, answer.written.map_or(answer.read, Siblings::one));
             return;
         }
+        if op.multi_get.is_some_and(|slot| !self.ends_multi_get(env, slot, answer.outcome)) {
+            return;
+        }
         if let Some(intent) = self.groups[op.group.index()].lock(op.session()).leave() {
             self.begin_operation(env, script, intent);
         }
@@ -535,6 +560,7 @@ fn notify_started(env: &mut Environment<'_>, op: &PendingOperation, kind: OpKind
 }
 
 /// Notifies the observers that a get or put has finished. If that ends an update, the update is reported as well.
+#[inline(always)]
 fn notify_finished(env: &mut Environment<'_>, op: &PendingOperation, answer: &Answer, verdict: Option<&ReadVerdict>) {
     if !env.interest.operations {
         return;
@@ -542,9 +568,9 @@ fn notify_finished(env: &mut Environment<'_>, op: &PendingOperation, answer: &An
     let (kind, part) = op.counted_as();
     let ended_at = env.now;
     let never_tried = op.next_kind().filter(|_| answer.outcome != Outcome::Ok);
-    let mut notify = |kind, part, (intended_at, sent_at)| {
+    let mut notify = |id, kind, part, (intended_at, sent_at)| {
         env.observe_finished(|nodes| Finished {
-            op: op.op,
+            op: id,
             group: op.group,
             session: op.session(),
             kind,
@@ -563,8 +589,10 @@ fn notify_finished(env: &mut Environment<'_>, op: &PendingOperation, answer: &An
             nodes,
         });
     };
-    notify(kind, part, (op.stage_at, op.first_sent_at));
-    if op.stage == Stage::PutOfUpdate || (op.stage == Stage::GetOfUpdate && answer.outcome != Outcome::Ok) {
-        notify(OpKind::Update, false, (op.intended_at, op.began_at));
+    notify(op.op, kind, part, (op.stage_at, op.first_sent_at));
+    let is_last_put = op.stage == Stage::PutOfUpdate && !op.is_between_parts;
+    if is_last_put || (op.stage == Stage::GetOfUpdate && answer.outcome != Outcome::Ok) {
+        let id = op.restarts.as_ref().map_or(op.op, |restarts| restarts.first_put);
+        notify(id, OpKind::Update, false, (op.intended_at, op.began_at));
     }
 }

@@ -36,6 +36,15 @@ pub(super) struct Hedged {
     contacted: Option<NodeId>,
 }
 
+/// What an update keeps when it begins again.
+pub(super) struct Restarts {
+    /// The id under which the end of the whole update is reported.
+    pub first_put: OpId,
+    pub count: u32,
+    /// The backoff before the latest restart.
+    pub backed_off: Span,
+}
+
 /// An operation in progress.
 pub(super) struct PendingOperation {
     /// The id of the current get or put. The second part of an operation has its own id.
@@ -51,7 +60,7 @@ pub(super) struct PendingOperation {
     pub retried: u32,
     /// Whether the operation's group hedges reads, backs off before retries or has a retry budget.
     pub is_paced: bool,
-    /// Whether a `write_then_read` operation is waiting between its write and its read, with no request outstanding.
+    /// Whether a `write_then_read`, or an update that begins again, is waiting between a put and the get after it.
     pub is_between_parts: bool,
     /// The length of the backoff before the latest retry.
     pub backed_off: Span,
@@ -91,6 +100,9 @@ pub(super) struct PendingOperation {
     pub asked: Option<NodeId>,
     /// Whether the read missed an acknowledged write. Only scripted operations report this.
     pub stale: Option<bool>,
+    /// The slot of the multi-get that this get belongs to.
+    pub multi_get: Option<u32>,
+    pub restarts: Option<Box<Restarts>>,
 }
 
 impl PendingOperation {
@@ -134,6 +146,8 @@ impl PendingOperation {
             via: None,
             asked: None,
             stale: None,
+            multi_get: None,
+            restarts: None,
         }
     }
 
@@ -229,6 +243,12 @@ impl PendingOperation {
     /// own id.
     pub fn begin_second_part(&mut self, stage: Stage, now: SimTime) {
         self.op = second_part(self.op);
+        self.begin_part(stage, now);
+    }
+
+    /// Resets the request state for a get or put whose id is set already.
+    #[inline(always)]
+    pub fn begin_part(&mut self, stage: Stage, now: SimTime) {
         self.stage = stage;
         self.stage_at = now;
         self.first_sent_at = now;

@@ -14,7 +14,7 @@ use crate::kernel::rng::{Purpose, tag};
 use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
 
-use super::operation::PendingOperation;
+use super::operation::{PendingOperation, Stage};
 use super::{Clients, pacing};
 
 impl Clients {
@@ -78,6 +78,9 @@ impl Clients {
     ) -> bool {
         let op = &mut self.operations[slot];
         let Some(group) = env.config.groups.get(op.group.index()) else { return false };
+        if (op.stage, outcome) == (Stage::PutOfUpdate, Outcome::Refused) {
+            return self.restart_update(env, slot);
+        }
         let rule = &group.driver.retry;
         if !op.may_retry(outcome, (group.retries, rule)) {
             return false;
@@ -86,10 +89,7 @@ impl Clients {
             notify(env, op, Resend::Denied);
             return false;
         }
-        if let Some(backoff) = rule.backoff {
-            let bits = env.shared.draws.bits(Purpose::Backoff, env.shared.draw_key(op.op), tag(0, 0, op.attempt));
-            op.backed_off = pacing::backoff(backoff, op.retried, op.backed_off, bits);
-        }
+        op.backed_off = draw_backoff(env, op, op.retried, op.backed_off);
         op.retry(rule.to);
         if mutant::is(Mutant::LATENCY_FROM_LAST_ATTEMPT) {
             op.stage_at = env.now;
@@ -108,11 +108,22 @@ impl Clients {
     pub fn on_retry_timer(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: u32) {
         let op = &self.operations[slot as usize];
         env.record(op.op.0, u64::from(op.attempt), 10 << 56);
-        self.send_request(env, script, slot as usize);
+        if op.is_between_parts {
+            self.read_again(env, script, slot as usize);
+        } else {
+            self.send_request(env, script, slot as usize);
+        }
     }
 }
 
-fn notify(env: &mut Environment<'_>, op: &PendingOperation, resend: Resend) {
+/// The wait before a retry that follows `retried` others, of which the latest waited for `last`.
+pub(super) fn draw_backoff(env: &Environment<'_>, op: &PendingOperation, retried: u32, last: Span) -> Span {
+    let Some(backoff) = env.config.groups[op.group.index()].driver.retry.backoff else { return Span::ZERO };
+    let bits = env.shared.draws.bits(Purpose::Backoff, env.shared.draw_key(op.op), tag(0, 0, op.attempt));
+    pacing::backoff(backoff, retried, last, bits)
+}
+
+pub(super) fn notify(env: &mut Environment<'_>, op: &PendingOperation, resend: Resend) {
     if env.interest.operations {
         let (kind, part) = op.counted_as();
         let &PendingOperation { op, group, key, windows, .. } = op;

@@ -4,10 +4,11 @@ use crate::cluster::environment::Environment;
 use crate::cluster::outcome::UnfinishedOperation;
 use crate::kernel::ids::{KeyId, OpId};
 use crate::workload::OpKind;
+use crate::workload::config::OperationKind;
 
-use super::Clients;
 use super::group::{Group, Intent};
 use super::operation::PendingOperation;
+use super::{Clients, multi_get};
 
 impl Clients {
     /// Whether no operation is in progress. Lock queues need no check: an operation waits for a lock only while another
@@ -17,15 +18,24 @@ impl Clients {
     }
 
     /// Lists the operations that are in progress or wait for a lock, including their gets and puts that never started.
-    pub fn unfinished(&mut self, env: &Environment<'_>) -> Vec<UnfinishedOperation> {
+    /// Observers are notified of the unfinished multi-gets.
+    pub fn unfinished(&mut self, env: &mut Environment<'_>) -> Vec<UnfinishedOperation> {
         let mut all = Vec::new();
         for (_, op) in &self.operations {
             all.extend(parts_of(op, true).skip(usize::from(op.is_between_parts)));
         }
+        for (_, pending) in &self.multi_gets {
+            multi_get::notify_end(env, pending.intent, None);
+        }
         for intent in self.groups.iter().flat_map(Group::waiting).collect::<Vec<Intent>>() {
             let (kind, group) = (self.plan(env, intent).kind, env.transport.group(intent.session));
             let op = PendingOperation::new(OpId::of_session(intent.session, 0), group, kind, KeyId(0), intent.at);
-            all.extend(parts_of(&PendingOperation { windows: intent.windows, ..op }, false));
+            let op = PendingOperation { windows: intent.windows, ..op };
+            let fan_out = env.config.groups[group.index()].fan_out.filter(|_| kind == OperationKind::Get);
+            if fan_out.is_some() {
+                multi_get::notify_end(env, intent, None);
+            }
+            all.extend((0..fan_out.unwrap_or(1)).flat_map(|_| parts_of(&op, false)));
         }
         all
     }

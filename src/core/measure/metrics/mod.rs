@@ -3,11 +3,13 @@
 //! Expectations, `summary.json`, CSV columns and plots use these paths. How a metric is measured is not known here. A new
 //! metric goes to the end of the table, so that existing columns keep their places.
 
+mod class;
 mod parts;
 mod unit;
 
 use std::fmt;
 
+pub use class::OpClass;
 pub use parts::LossCause;
 pub use parts::{
     After, AntiEntropyCount, FailureReason, HintCount, LevelName, LevelSide, LoadKind, MessageClass, MetricOp,
@@ -297,7 +299,7 @@ metrics! {
     QueueWait(stat: Stat) = "queue.wait.{}", Ms, Node;
     /// Maximum length of a storage queue.
     QueueLengthMax = "queue.length_max", Count, Node;
-    /// Utilization of the storage workers of the busiest node.
+    /// Utilization of the storage of the busiest node: of its workers, or of its throughput if that is higher.
     StorageUtilization = "storage.utilization", Fraction, Node;
     /// Utilization of the busiest link that has a bandwidth.
     NetworkUtilization = "network.utilization", Fraction, Run;
@@ -365,6 +367,14 @@ metrics! {
     RunSample = "run.sample", Count, Run;
     /// Share of a level among the choices of policies for reads or for writes.
     LevelShare(side: LevelSide, level: LevelName) = "levels.{}.{}", Fraction, Client;
+    /// Reads of several keys that were started in the window.
+    MultiGetCount = "multi_get.count", Count, Client;
+    /// Share of started multi-gets whose gets all succeeded.
+    MultiGetSuccess = "multi_get.success", Fraction, Client;
+    /// From the intended start of a multi-get to the end of its last get.
+    MultiGetLatency(stat: Stat) = "multi_get.latency.{}", Ms, Client;
+    /// Multi-gets with a get that had not ended when the run did.
+    MultiGetUnfinished = "multi_get.unfinished", Count, Client;
 }
 
 impl Metric {
@@ -378,6 +388,8 @@ impl Metric {
                 | Metric::Throughput(_)
                 | Metric::Success(_)
                 | Metric::SuccessWorst(_)
+                | Metric::MultiGetCount
+                | Metric::MultiGetSuccess
                 | Metric::FreshAt(_)
                 | Metric::WithinVersions(_)
                 | Metric::WithinVersionsAt(..)

@@ -21,7 +21,7 @@ pub(crate) struct BufferWriter {
     /// Whether the writer is active: its next step is scheduled, or one of its disk writes is in progress.
     pub is_awake: bool,
     /// The key that is being written to disk, with the versions that it had when the disk write began.
-    writing: Option<(KeyId, Siblings)>,
+    pub(super) writing: Option<(KeyId, Siblings)>,
     /// The key that the writer chose last. The writer continues with the next higher key.
     last: Option<KeyId>,
 }

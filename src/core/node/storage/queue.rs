@@ -125,6 +125,8 @@ pub struct StorageQueue {
     /// How many of `waiting` are background jobs.
     background_in_line: u32,
     waiting_background: VecDeque<Queued>,
+    /// When the disk will have transferred the bytes of all accesses in service.
+    pub(super) pipe_free_at: SimTime,
 }
 
 impl StorageQueue {
@@ -141,6 +143,7 @@ impl StorageQueue {
             waiting: VecDeque::new(),
             background_in_line: 0,
             waiting_background: VecDeque::new(),
+            pipe_free_at: SimTime::ZERO,
         }
     }
 
@@ -240,6 +243,12 @@ impl StorageQueue {
         let slot = place.key() as u32;
         let Queued { job, since, done, .. } = place.insert(queued);
         Access { slot, job, number: *done, since: *since }
+    }
+
+    /// Returns the job that is being served in `slot`, and the index of its current access.
+    pub(super) fn in_service(&self, slot: u32) -> (&Job, u32) {
+        let Queued { job, done, .. } = &self.slots[slot as usize];
+        (job, *done)
     }
 
     /// Ends the access in `slot`. Returns the job if this was its last access; otherwise the job returns to the end of

@@ -48,8 +48,8 @@ fn voided(cluster: &Cluster, action: &Action) -> Vec<(&'static str, &'static str
             "loses no more than \"kept\", since `cluster.storage.flush` is \"before_ack\"",
         )],
         Action::Slow(slow) => {
-            let is_instant =
-                [&storage.read, &storage.write].iter().all(|time| **time == DistSpec::Constant(Span::ZERO));
+            let is_instant = storage.throughput.0.is_none()
+                && [&storage.read, &storage.write].iter().all(|time| **time == DistSpec::Constant(Span::ZERO));
             vec![(slow.storage != 1.0 && is_instant, "slow.storage", "has no effect while storage takes no time")]
         }
         _ => Vec::new(),

@@ -1,0 +1,51 @@
+//! The retry of an update whose put was refused as a conflict. The same context would be refused again, so the update
+//! begins again at its get.
+//!
+//! Each round has a get and a put with new ids, which observers see like any others. The update is reported once.
+
+use crate::cluster::environment::Environment;
+use crate::cluster::event::Event;
+use crate::cluster::observation::{Observation, Resend};
+use crate::cluster::script::Script;
+use crate::kernel::ids::OpId;
+use crate::kernel::time::Span;
+use crate::protocol::operation::Outcome;
+
+use super::operation::{Answer, PendingOperation, Restarts, Stage};
+use super::{Clients, notify_finished, resending};
+
+impl Clients {
+    /// Ends the refused put of an update and schedules its next get. Returns false, and does neither, if the retry rule
+    /// or the budget forbids that.
+    pub(super) fn restart_update(&mut self, env: &mut Environment<'_>, slot: usize) -> bool {
+        let op = &mut self.operations[slot];
+        let config = &env.config.groups[op.group.index()];
+        let none = Restarts { first_put: op.op, count: 0, backed_off: Span::ZERO };
+        let &Restarts { first_put, count, backed_off } = op.restarts.as_deref().unwrap_or(&none);
+        if count >= config.retries || !config.driver.retry.on.contains(&Outcome::Refused) {
+            return false;
+        }
+        if !self.groups[op.group.index()].pacing.withdraw() {
+            resending::notify(env, op, Resend::Denied);
+            return false;
+        }
+        let after = resending::draw_backoff(env, op, count, backed_off);
+        let get = OpId::of_session(op.session(), 2 * self.sessions[op.session().index()].next_number());
+        op.restarts = Some(Box::new(Restarts { first_put, count: count + 1, backed_off: after }));
+        op.is_between_parts = true;
+        if env.interest.operations {
+            let PendingOperation { op: put, group, key, windows, .. } = *op;
+            env.observe(&Observation::UpdateRestarts { put, get, group, key, windows, after });
+        }
+        notify_finished(env, op, &Answer::without_data(Outcome::Refused), None);
+        op.op = get;
+        env.schedule(after, Event::Retry(slot as u32));
+        true
+    }
+
+    /// Sends the get of an update whose backoff has passed.
+    pub(super) fn read_again(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: usize) {
+        self.operations[slot].begin_part(Stage::GetOfUpdate, env.now);
+        self.start_part(env, script, slot);
+    }
+}

@@ -1,0 +1,79 @@
+//! What has a count, a share of successes and latencies: a kind of operation, or multi-gets.
+
+use super::{Metric, MetricOp, Stat};
+
+/// Operations that are measured together.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum OpClass {
+    /// Operations on one key.
+    Single(MetricOp),
+    /// Reads of several keys. Their gets also count as single operations.
+    MultiGet,
+}
+
+impl From<MetricOp> for OpClass {
+    fn from(op: MetricOp) -> OpClass {
+        OpClass::Single(op)
+    }
+}
+
+impl OpClass {
+    /// In the order of [`OpClass::index`].
+    pub const ALL: &'static [OpClass] = &[
+        OpClass::Single(MetricOp::Get),
+        OpClass::Single(MetricOp::Put),
+        OpClass::Single(MetricOp::Update),
+        OpClass::Single(MetricOp::Delete),
+        OpClass::Single(MetricOp::Ops),
+        OpClass::MultiGet,
+    ];
+
+    /// The number by which tallies and journals know it.
+    pub const fn index(self) -> usize {
+        match self {
+            OpClass::Single(op) => op as usize,
+            OpClass::MultiGet => MetricOp::ALL.len(),
+        }
+    }
+
+    /// How a path writes it.
+    pub const fn word(self) -> &'static str {
+        match self {
+            OpClass::Single(op) => op.word(),
+            OpClass::MultiGet => "multi_get",
+        }
+    }
+
+    /// The kind of a single operation; `None` for multi-gets.
+    pub const fn single(self) -> Option<MetricOp> {
+        match self {
+            OpClass::Single(op) => Some(op),
+            OpClass::MultiGet => None,
+        }
+    }
+
+    /// Its metric `count`.
+    pub fn count(self) -> Metric {
+        self.single().map_or(Metric::MultiGetCount, Metric::Count)
+    }
+
+    /// Its metric `success`.
+    pub fn success(self) -> Metric {
+        self.single().map_or(Metric::MultiGetSuccess, Metric::Success)
+    }
+
+    /// One of its metrics `latency`.
+    pub fn latency(self, stat: Stat) -> Metric {
+        self.single().map_or(Metric::MultiGetLatency(stat), |op| Metric::Latency(op, stat))
+    }
+
+    /// The inverse of [`OpClass::latency`]; `None` for any other metric.
+    pub fn of_latency(metric: &Metric) -> Option<(OpClass, Stat)> {
+        match *metric {
+            Metric::Latency(op, stat) => Some((op.into(), stat)),
+            Metric::MultiGetLatency(stat) => Some((OpClass::MultiGet, stat)),
+            _ => None,
+        }
+    }
+}

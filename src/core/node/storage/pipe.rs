@@ -1,0 +1,44 @@
+//! The throughput of a disk. All workers of a node share one pipe, which the bytes of their accesses pass in order.
+
+use crate::kernel::time::Span;
+use crate::node::Context;
+use crate::node::message::Message;
+use crate::node::storage::queue::{BackgroundTask, JobWork};
+use crate::version::Version;
+
+impl Context<'_> {
+    /// Puts the bytes of the access in `slot` into the pipe, and returns the time until they have passed. `slowdown` is
+    /// the factor by which this disk is slower than configured.
+    #[inline(never)]
+    pub(super) fn pass_pipe(&mut self, slot: u32, slowdown: f64) -> Span {
+        let bytes = self.bytes_of(slot);
+        if bytes == 0 {
+            return Span::ZERO;
+        }
+        let own = (self.shared.config.storage.transfer_ns(bytes as f64) * slowdown).round() as u64;
+        self.stats.pipe_busy = self.stats.pipe_busy.saturating_add(own);
+        let free_at = &mut self.memory.storage.pipe_free_at;
+        let wait = free_at.0.saturating_sub(self.now.0);
+        let time = Span(wait.saturating_add(own)).min(Span::MAX);
+        *free_at = self.now + time;
+        time
+    }
+
+    fn bytes_of(&self, slot: u32) -> u64 {
+        let sum = |versions: &[Version]| versions.iter().map(|version| u64::from(version.size())).sum();
+        let (job, access) = self.memory.storage.in_service(slot);
+        match &job.work {
+            // A digest is computed from the whole value, so it weighs as much.
+            JobWork::Request(Message::Read { key, .. }) => sum(&self.disk.held(*key)),
+            JobWork::Request(Message::Write { version, .. } | Message::Repair { version, .. }) => version.size().into(),
+            JobWork::Request(Message::Hints { hints, .. }) => {
+                hints.get(access as usize).map_or(0, |(_, version)| version.size().into())
+            }
+            JobWork::Background { task: BackgroundTask::BufferWriter, .. } => {
+                self.memory.buffer_writer.writing.as_ref().map_or(0, |(_, versions)| sum(versions))
+            }
+            // Transfers and anti-entropy have throttles, and `cluster::streams` charges streams of real size.
+            JobWork::Request(_) | JobWork::Background { .. } => 0,
+        }
+    }
+}

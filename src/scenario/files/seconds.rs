@@ -1,0 +1,28 @@
+//! Traces that are logged in whole seconds, as those of Twitter and Meta are. Replayed as they stand, each second would
+//! be one burst.
+
+use crate::kernel::time::Span;
+use crate::workload::config::TraceRow;
+
+const SECOND_NS: u64 = 1_000_000_000;
+
+fn by_second(rows: &[TraceRow]) -> impl Iterator<Item = &[TraceRow]> {
+    rows.chunk_by(|one, next| one.at.0 / SECOND_NS == next.at.0 / SECOND_NS)
+}
+
+/// Whether all times are whole seconds, and most rows share theirs with another row.
+pub(super) fn are_truncated(rows: &[TraceRow]) -> bool {
+    let alone = || by_second(rows).filter(|rows| rows.len() == 1).count();
+    rows.iter().all(|row| row.at.0.is_multiple_of(SECOND_NS)) && 2 * alone() < rows.len()
+}
+
+/// The rows of each second at equal distances within it, in their order.
+pub(super) fn spread(rows: &[TraceRow]) -> Vec<TraceRow> {
+    let mut spread = Vec::with_capacity(rows.len());
+    for second in by_second(rows) {
+        let (start, count) = (second[0].at.0 / SECOND_NS * SECOND_NS, second.len() as u64);
+        let at = |place: u64| Span(start + place * SECOND_NS / count);
+        spread.extend(second.iter().zip(0..).map(|(row, place)| TraceRow { at: at(place), ..*row }));
+    }
+    spread
+}

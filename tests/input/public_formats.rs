@@ -1,0 +1,70 @@
+//! Traces, round trips and percentiles in the formats in which they are published.
+
+use dynamo_sim::{Scenario, Status};
+
+use super::{QUANTILES, ROUND_TRIPS, TRACE, run_of, with_data};
+use crate::common::root;
+
+fn spread(is_on: bool) -> String {
+    TRACE.replace(r#""arrival""#, &format!(r#""spread_trace": {is_on}, "arrival""#))
+}
+
+#[test]
+fn files_from_the_field_have_their_expected_results() {
+    for name in ["trace-in-whole-seconds", "trace-with-repeats", "regions-with-long-names"] {
+        let run =
+            Scenario::load(root().join(format!("tests/data/field/workloads/{name}.json"))).unwrap().run().unwrap();
+        assert_eq!(run.status(), Status::Passed, "{}", run.text(120));
+    }
+}
+
+#[test]
+fn only_rows_that_share_whole_seconds_are_spread_unless_the_group_decides() {
+    let trace = |times: [u32; 4]| {
+        format!("at_ms,op,key\n{},put,a\n{},get,a\n{},get,b\n{},get,c\n", times[0], times[1], times[2], times[3])
+    };
+    let even = run_of(TRACE, trace([0, 250, 500, 750]));
+    assert_eq!(run_of(TRACE, trace([0; 4])), even);
+    assert_eq!(run_of(&spread(true), trace([0, 0, 0, 1])), even);
+    assert_ne!(run_of(&spread(false), trace([0; 4])), even);
+    assert!(with_data(TRACE, trace([0; 4])).unwrap().notices.iter().any(|notice| notice.contains("spread_trace")));
+    for times in [[0, 0, 0, 1], [0, 0, 1_000, 2_000]] {
+        assert_eq!(run_of(TRACE, trace(times)), run_of(&spread(false), trace(times)));
+    }
+}
+
+#[test]
+fn cache_traces_are_read_with_or_without_a_header() {
+    let clean = "at_ms,op,key,size,client\n0,get,n:a,0,1\n250,put,n:a,90,1\n500,update,n:b,8,2\n750,update,n:b,8,2\n";
+    let twitter = "0,n:a,3,0,1,gets,0\r\n0,n:a,3,90,1,cas,60\r\n0,n:b,3,8,2,incr,0\r\n0,n:b,3,8,2,append,0";
+    let named = format!("time_s,anonymized key,key size,value size,client id,operation,TTL\n{twitter}");
+    let counted =
+        "op_time,key,op,op_count,size,client\n0,n:a,GET_LEASE,1,0,1\n0,n:a,SET_LEASE,1,90,1\n0,n:b,DECR,2,8,2\n";
+    for text in [twitter, &named, counted] {
+        assert_eq!(run_of(TRACE, text), run_of(TRACE, clean), "{text}");
+    }
+    for count in ["0", "-1", "1.5", "", "10000001", "99999999999999999999999"] {
+        let error = with_data(TRACE, format!("op_time,op_count,op,key\n0,{count},GET,a\n")).unwrap_err();
+        assert!(error.contains("data:2"), "{error}");
+    }
+}
+
+#[test]
+fn a_region_is_a_whole_word_of_one_label() {
+    let regions = |names: &str| ROUND_TRIPS.replace(r#""london", "tokyo", "sydney""#, names);
+    let rows = "North (Oslo) no-1,1,20,180\nNorth (Alta) no-10,20,1,200\nSouth (Lima) pe-1,184,200,1\n";
+    let long = format!(",North (Oslo) no-1,North (Alta) no-10,South (Lima) pe-1\n{rows}");
+    let codes = regions(r#""no-1", "pe-1""#);
+    for text in [long.clone(), format!("ms,no-1,no-10,pe-1\n{rows}")] {
+        assert_eq!(run_of(&codes, text), run_of(&codes, "ms,no-1,pe-1\nno-1,,180\npe-1,184,\n"));
+    }
+    let error = with_data(&regions(r#""north", "lima""#), long).unwrap_err();
+    assert!(error.contains("Oslo") && error.contains("Alta") && !error.contains("Lima"), "{error}");
+}
+
+#[test]
+fn rounded_fractions_may_repeat_in_the_tail_of_a_distribution() {
+    let clean = run_of(QUANTILES, "q,ms\n0,1\n0.999998,41\n1,44\n");
+    assert_eq!(run_of(QUANTILES, "q,ms\n0,1\n0.999998,40\n0.999998,41\n1,43\n1,44\n"), clean);
+    assert!(with_data(QUANTILES, "q,ms\n0,1\n0.5,2\n0.5,3\n1,4\n").is_err());
+}

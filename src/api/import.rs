@@ -14,8 +14,8 @@ use crate::scenario::source::Memory;
 pub struct Import(Imported);
 
 impl Import {
-    /// Reads `cassandra.yaml`, CQL, Kubernetes manifests, and the output of `nodetool status`, `ring`, `tablehistograms`
-    /// and `proxyhistograms`, in any subset. Each is recognised by its content.
+    /// Reads `cassandra.yaml`, CQL, Kubernetes manifests, YCSB workloads, and the output of `nodetool status`, `ring`,
+    /// `tablehistograms` and `proxyhistograms`, in any subset. Each is recognised by its content.
     pub fn load(paths: impl IntoIterator<Item: AsRef<Path>>) -> Result<Import, Error> {
         let files: Vec<InputFile> = paths.into_iter().map(InputFile::load).collect::<Result<_, _>>()?;
         Import::new(&files, &ImportOptions::default())

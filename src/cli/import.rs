@@ -13,7 +13,7 @@ pub(super) const LEVELS: [&str; 9] =
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ImportArguments {
-    /// cassandra.yaml, CQL, a Kubernetes manifest, or output of nodetool status, ring, tablehistograms and proxyhistograms; `-` is standard input
+    /// cassandra.yaml, CQL, a Kubernetes manifest, a YCSB workload, or output of nodetool status, ring, tablehistograms and proxyhistograms; `-` is standard input
     #[arg(required = true, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     files: Vec<String>,
     /// File of the scenario; `-` is standard output

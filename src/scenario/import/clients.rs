@@ -1,4 +1,5 @@
-//! What no file of a cluster says: the load, the consistency levels and the round trips.
+//! What no file of a cluster says: the load, the consistency levels and the round trips. A YCSB workload then replaces
+//! some of the assumptions.
 
 use core::time::Duration;
 
@@ -14,7 +15,7 @@ use crate::scenario::input_error::InputError;
 const RATE: &str = "1000/s";
 const READS: f64 = 0.5;
 const VALUE_SIZE: &str = "1kB";
-const KEYS: u32 = 10_000;
+pub(super) const KEYS: u32 = 10_000;
 
 pub(super) fn write(
     topology: &Topology<'_>,

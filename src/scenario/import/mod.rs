@@ -7,6 +7,7 @@ pub(crate) mod read;
 mod shares;
 mod storage;
 mod topology;
+mod workload;
 mod writer;
 
 use core::time::Duration;
@@ -114,6 +115,7 @@ pub fn import(contents: &Contents, options: &ImportOptions) -> Result<Imported, 
     topology.write(&copies, contents, &mut writer)?;
     topology.write_data(&copies, &mut writer);
     clients::write(&topology, &copies, options, &mut writer)?;
+    workload::write(&contents.workload, &mut writer)?;
     mechanisms::write(contents, &mut writer);
     schema.write_table(&mut writer)?;
     storage::write(contents, &schema, &mut writer);

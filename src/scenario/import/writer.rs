@@ -57,6 +57,12 @@ impl Writer {
         self.assume(subject, text, option);
     }
 
+    /// Takes an assumption back, because a file has the value. Returns false if there is none: an option has given it.
+    pub fn retract(&mut self, subject: &str, path: &str) -> bool {
+        self.findings.assumed.retain(|finding| finding.subject != subject);
+        self.tree["origins"].as_object_mut().and_then(|origins| origins.shift_remove(path)).is_some()
+    }
+
     /// The value that the store's defaults give a field of the cluster.
     pub fn default(&self, path: &str) -> Json {
         self.store.defaults().pointer(&format!("/{}", path.replace('.', "/"))).cloned().unwrap_or_default()

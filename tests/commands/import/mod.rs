@@ -4,6 +4,7 @@ mod damage;
 mod field;
 mod origins;
 mod published;
+mod ycsb;
 
 use dynamo_sim::{Finding, Import, ImportOptions, InputFile};
 use serde_json::{Value as Json, json};

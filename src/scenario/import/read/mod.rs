@@ -10,6 +10,7 @@ mod paste;
 pub mod schema;
 pub mod settings;
 mod yaml;
+pub mod ycsb;
 
 use std::fmt;
 
@@ -24,7 +25,8 @@ use crate::scenario::input_error::InputError;
 
 /// The kinds of content that [`Contents::add`] recognises.
 pub const FORMATS: &str = "cassandra.yaml or scylla.yaml; CQL that creates keyspaces and tables; the output of nodetool \
-                           status, ring, tablehistograms and proxyhistograms; manifests of K8ssandra and Scylla Operator";
+                           status, ring, tablehistograms and proxyhistograms; manifests of K8ssandra and Scylla Operator; \
+                           workload files of YCSB";
 
 const CONFIGURATIONS_MAX: usize = 256;
 
@@ -75,6 +77,8 @@ pub struct Contents {
     pub histograms: Vec<Histograms>,
     /// The nodes that manifests ask for, a table for each data centre.
     pub declared: Vec<NodeTable>,
+    /// The properties of YCSB workloads.
+    pub workload: Vec<ycsb::Property>,
     /// The release that a manifest asks for.
     pub version: Option<(String, Place)>,
     /// What was understood and not taken: its subject, and why.
@@ -100,6 +104,7 @@ impl Contents {
         self.status.extend(status);
         self.ring.extend(ring);
         self.statements.extend(schema::read(&mut paste)?);
+        self.workload.extend(ycsb::read(&mut paste));
         settings::read(&mut paste, self)?;
         if self.count() == before {
             self.skipped.push(file.into());
@@ -125,7 +130,7 @@ impl Contents {
 
     fn count(&self) -> usize {
         let tables = self.status.len() + self.ring.len() + self.declared.len() + self.histograms.len();
-        self.settings.len() + self.statements.len() + tables
+        self.settings.len() + self.statements.len() + self.workload.len() + tables
     }
 }
 

@@ -1,0 +1,257 @@
+//! Clients from the properties of YCSB's `CoreWorkload`, with its defaults. An option of `import` takes precedence.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+use serde_json::{Value as Json, json};
+
+use super::clients::KEYS;
+use super::read::ycsb::Property;
+use super::writer::{Writer, encoded, shown};
+use crate::measure::wording::{self, counted, share};
+use crate::scenario::input_error::InputError;
+use crate::scenario::rules::SESSIONS;
+use crate::scenario::scalars::Size;
+use crate::scenario::text::excerpt;
+
+/// More records would take gigabytes, and a run touches only a few of them.
+const RECORDS_MAX: u64 = 10_000_000;
+/// The most unused properties of a file that are named.
+const LISTED_MAX: usize = 100;
+const DISTRIBUTIONS: [&str; 5] = ["uniform", "zipfian", "latest", "hotspot", "sequential"];
+
+/// Replaces what was assumed about the clients. Each property is taken, listed, or an error.
+pub(super) fn write(all: &[Property], writer: &mut Writer) -> Result<(), InputError> {
+    if all.is_empty() {
+        return Ok(());
+    }
+    // As in YCSB, the last value of a name counts.
+    let by_name = all.iter().map(|property| (property.name.as_str(), property)).collect();
+    let mut workload = Workload { by_name, used: BTreeSet::new(), writer };
+    workload.check_class()?;
+    workload.write_mix()?;
+    workload.write_keys()?;
+    workload.write_size()?;
+    workload.write_load()?;
+    workload.write_levels();
+    workload.list_the_rest(all);
+    Ok(())
+}
+
+impl Property {
+    fn error(&self, reason: &str) -> InputError {
+        self.place.locate(InputError::new(reason).field(&self.name).got(excerpt(&self.value)))
+    }
+}
+
+struct Workload<'a> {
+    by_name: BTreeMap<&'a str, &'a Property>,
+    /// The names that a finding accounts for.
+    used: BTreeSet<&'a str>,
+    writer: &'a mut Writer,
+}
+
+impl<'a> Workload<'a> {
+    fn get(&mut self, name: &str) -> Option<&'a Property> {
+        let property = *self.by_name.get(name)?;
+        self.used.insert(&property.name);
+        Some(property)
+    }
+
+    fn has(&mut self, name: &str, value: &str) -> Option<bool> {
+        self.get(name).map(|property| property.value.eq_ignore_ascii_case(value))
+    }
+
+    /// The place of the first of these properties that is given.
+    fn source(&self, names: &[&str]) -> String {
+        let given = names.iter().find_map(|name| self.by_name.get(name));
+        given.map_or("YCSB's default".into(), |property| property.place.to_string())
+    }
+
+    fn count(&mut self, name: &str, range: RangeInclusive<u64>) -> Result<Option<u64>, InputError> {
+        let Some(property) = self.get(name) else { return Ok(None) };
+        let error = || property.error("not a count in range").allowed(format!("{} to {}", range.start(), range.end()));
+        property.value.parse().ok().filter(|count| range.contains(count)).map(Some).ok_or_else(error)
+    }
+
+    fn number(&mut self, name: &str, default: f64, most: f64) -> Result<f64, InputError> {
+        let Some(property) = self.get(name) else { return Ok(default) };
+        let number = property.value.parse().ok().filter(|number| (0.0..=most).contains(number));
+        number.ok_or_else(|| property.error("not a number in range").allowed(format!("0 to {most}")))
+    }
+
+    fn leave_out(&mut self, subject: &str, text: &str, names: &[&str]) {
+        self.writer.leave_out(subject, text, self.source(names));
+    }
+
+    fn take(&mut self, subject: &str, text: String, names: &[&str]) {
+        self.writer.take(subject, text, self.source(names));
+    }
+
+    fn check_class(&mut self) -> Result<(), InputError> {
+        // go-ycsb calls it `core`.
+        match self.get("workload").filter(|class| !class.value.ends_with(".CoreWorkload") && class.value != "core") {
+            Some(class) => Err(class.error("only YCSB's CoreWorkload is simulated")),
+            None => Ok(()),
+        }
+    }
+
+    fn write_mix(&mut self) -> Result<(), InputError> {
+        const NAMES: [&str; 4] =
+            ["readproportion", "updateproportion", "insertproportion", "readmodifywriteproportion"];
+        // YCSB divides by the sum, so percentages work too.
+        const MOST: f64 = 100.0;
+        if self.number("scanproportion", 0.0, MOST)? > 0.0 {
+            let error = self.by_name["scanproportion"].error("scans are not simulated");
+            return Err(error.hint("set it to 0; a group's `fan_out` reads several keys, but not a range"));
+        }
+        if !self.writer.retract("share of reads", "clients.app.mix") {
+            return Ok(());
+        }
+        let mut weights = [0.95, 0.05, 0.0, 0.0];
+        for (weight, name) in weights.iter_mut().zip(NAMES) {
+            *weight = self.number(name, *weight, MOST)?;
+        }
+        let ([read, update, insert, cycle], total) = (weights, weights.iter().sum::<f64>());
+        if total == 0.0 {
+            return Err(self.by_name[NAMES[0]].error("all proportions are 0").hint("give one a share"));
+        }
+        // YCSB's update writes without reading.
+        let mix = [("get", read), ("put", update + insert), ("update", cycle)];
+        let mix = mix.iter().filter(|(_, weight)| *weight > 0.0);
+        let mix = mix.map(|(op, weight)| (*op, (weight / total * 1e9).round() / 1e9));
+        self.writer.set("clients.0.mix", mix.clone().map(|(op, part)| (op, encoded(&part))).collect());
+        self.take("mix", Vec::from_iter(mix.map(|(op, part)| format!("{} {op}s", share(part)))).join(", "), &NAMES);
+        let is_latest = self.has("requestdistribution", "latest") == Some(true);
+        if insert > 0.0 {
+            let text = match is_latest {
+                true => "an insert overwrites the oldest key, which reads may choose before it is acknowledged",
+                false => "an insert is a put of an existing key, so keys are written more often than in YCSB",
+            };
+            self.leave_out("new records", text, &["insertproportion"]);
+        }
+        if update + cycle > 0.0 && is_latest {
+            let text = "YCSB updates the newest keys; here each write takes the oldest and makes it the newest";
+            self.leave_out("keys of updates", text, &["requestdistribution"]);
+        }
+        if self.has("writeallfields", "true") != Some(true) && update + cycle > 0.0 {
+            self.leave_out("partial writes", "YCSB updates one field; a put writes all", &["writeallfields"]);
+        }
+        if self.has("readallfields", "true") == Some(false) {
+            self.leave_out("partial reads", "YCSB reads one field; a get reads all", &["readallfields"]);
+        }
+        Ok(())
+    }
+
+    fn write_keys(&mut self) -> Result<(), InputError> {
+        self.writer.retract("keys", "clients.app.keys");
+        let records = self.count("recordcount", 0..=i64::MAX as u64)?.filter(|count| *count > 0);
+        let count = records.map_or(KEYS.into(), |count| count.min(RECORDS_MAX));
+        if records.is_none() {
+            self.writer.assume_field("number of keys", "clients.app.keys", count, "recordcount");
+        } else if records != Some(count) {
+            self.leave_out(
+                "further records",
+                &format!("only {} are simulated", counted(count, "key")),
+                &["recordcount"],
+            );
+        }
+        let distribution = self.get("requestdistribution");
+        let name = distribution.map_or("uniform", |property| &property.value);
+        let keys = match name {
+            "zipfian" => json!({ "zipf": { "count": count } }),
+            "hotspot" => self.hot_keys(count)?,
+            _ if DISTRIBUTIONS.contains(&name) => json!({ name: { "count": count } }),
+            _ => {
+                return Err(self.by_name["requestdistribution"]
+                    .error("not simulated")
+                    .allowed(DISTRIBUTIONS.join(", ")));
+            }
+        };
+        self.writer.set("clients.0.keys", keys);
+        if name == "zipfian" {
+            self.writer.set("clients.0.scrambled", json!(true));
+        }
+        self.take("keys", format!("{count}, {name}"), &["requestdistribution", "recordcount"]);
+        Ok(())
+    }
+
+    fn hot_keys(&mut self, count: u64) -> Result<Json, InputError> {
+        let hot = (self.number("hotspotdatafraction", 0.2, 1.0)? * count as f64) as u64;
+        let share = self.number("hotspotopnfraction", 0.8, 1.0)?;
+        Ok(json!({ "hot": { "count": count, "hot": hot.max(1), "share": encoded(&share) } }))
+    }
+
+    fn write_size(&mut self) -> Result<(), InputError> {
+        if !self.writer.retract("value size", "clients.app.value_size") {
+            return Ok(());
+        }
+        let fields = self.count("fieldcount", 1..=i32::MAX as u64)?.unwrap_or(10);
+        let length = self.count("fieldlength", 1..=i32::MAX as u64)?.unwrap_or(100);
+        let size = encoded(&Size(fields * length));
+        let text = format!("{}: {} of {}", shown(&size), counted(fields, "field"), counted(length, "byte"));
+        self.take("value size", text, &["fieldlength", "fieldcount"]);
+        self.writer.change("clients.0.value_size", size);
+        if self.has("fieldlengthdistribution", "constant") == Some(false) {
+            self.leave_out("field lengths", "every field has the full `fieldlength`", &["fieldlengthdistribution"]);
+        }
+        Ok(())
+    }
+
+    /// Threads and target are mostly given on YCSB's command line. Without either, the assumed rate stays.
+    fn write_load(&mut self) -> Result<(), InputError> {
+        let threads = self.count("threadcount", 1..=SESSIONS.into())?;
+        if let Some(threads) = threads {
+            self.writer.set("clients.0.count", json!(threads));
+            self.take("sessions", threads.to_string(), &["threadcount"]);
+        }
+        let target = self.count("target", 0..=i32::MAX as u64)?.filter(|target| *target > 0);
+        if threads.or(target).is_none() || !self.writer.retract("load", "clients.app.arrival.open.rate") {
+            self.used.remove("target");
+        } else if let Some(target) = target {
+            self.writer.set("clients.0.arrival.open.rate", json!(format!("{target}/s")));
+            self.take("load", format!("{target}/s in all"), &["target"]);
+            let text = "YCSB's threads fall behind a slow store; these clients keep the rate, with random gaps";
+            self.leave_out("pacing", text, &["target"]);
+        } else {
+            self.writer.set("clients.0.arrival", json!("closed"));
+            self.take("load", "each session sends when it has its last response".into(), &["threadcount"]);
+        }
+        Ok(())
+    }
+
+    fn write_levels(&mut self) {
+        for (side, field) in [("read", "r"), ("write", "w")] {
+            let (subject, path) = (format!("{side} level"), format!("cluster.replication.{field}"));
+            for name in ["cassandra", "scylla"].map(|binding| format!("{binding}.{side}consistencylevel")) {
+                if self.by_name.contains_key(name.as_str())
+                    && self.writer.retract(&subject, &path)
+                    && let Some(level) = self.get(&name)
+                {
+                    self.writer.set(&path, json!(level.value.to_lowercase()));
+                    self.writer.take(&subject, level.value.to_lowercase(), &level.place);
+                }
+            }
+        }
+    }
+
+    /// Lists only names, since a value may be a password or an address.
+    fn list_the_rest(&mut self, all: &[Property]) {
+        for name in ["operationcount", "maxexecutiontime"] {
+            if self.get(name).is_some() {
+                self.leave_out(name, "a run lasts the scenario's `duration`", &[name]);
+            }
+        }
+        let is_replaced = |own: &&Property| self.by_name[own.name.as_str()].value != own.value;
+        for of_file in all.chunk_by(|one, other| one.place.file == other.place.file) {
+            let (replaced, mut unused): (Vec<_>, Vec<_>) = of_file.iter().partition(is_replaced);
+            unused.retain(|own| !self.used.contains(own.name.as_str()));
+            for (subject, list) in [("set again later", replaced), ("unused properties", unused)] {
+                if let Some(first) = list.first() {
+                    let names = wording::list(list.iter().map(|own| own.name.as_str()), LISTED_MAX);
+                    self.writer.leave_out(subject, names, &first.place);
+                }
+            }
+        }
+    }
+}

@@ -8,3 +8,4 @@ mod order_statistics;
 mod pbs;
 mod placement_vectors;
 mod stores;
+mod workloads;

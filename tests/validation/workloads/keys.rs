@@ -1,0 +1,46 @@
+//! YCSB's scrambled Zipfian.
+
+use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim::kernel::time::SimTime;
+
+use super::*;
+use crate::common::config;
+
+struct KeyCounts(Vec<f64>);
+
+impl Observer for KeyCounts {
+    fn interest(&self) -> Interest {
+        Interest { operations: true, ..Interest::default() }
+    }
+
+    fn observe(&mut self, _: SimTime, observation: &Observation<'_>) {
+        if let Observation::Started { key, .. } = observation {
+            self.0[key.index()] += 1.0;
+        }
+    }
+}
+
+#[test]
+fn the_hottest_keys_have_the_numbers_and_shares_of_ycsb() {
+    // YCSB's hashes of 0 and 1, known from its first keys: user6284781860667377211 and user8517097267634966620.
+    let hashes = [6_284_781_860_667_377_211_u64, 8_517_097_267_634_966_620];
+    // The total weight is YCSB's ZETAN, or with the exponent 1 a harmonic number.
+    for (count, exponent, total, second) in [(1_000, 0.99, 26.469, 0.5035), (20_000, 1.0, 23.603, 0.5)] {
+        let keys = format!(r#"{{ "zipf": {{ "count": {count}, "exponent": {exponent} }} }}"#);
+        let set = [("clients.u.keys", keys.as_str()), ("clients.u.scrambled", "true"), (RATE, "5000/s")];
+        let mut counts = KeyCounts(vec![0.0; count as usize]);
+        dynamo_sim::cluster::run(&config(IDEAL, &set, 1), &mut [&mut counts]);
+        let all: f64 = counts.0.iter().sum();
+        for (hash, weight) in hashes.into_iter().zip([1.0, second]) {
+            let (seen, expected) = (counts.0[(hash % count) as usize], all * (weight / total + 1.0 / count as f64));
+            assert!((seen - expected).abs() < 3.5 * expected.sqrt(), "{seen} of {all}, expected {expected}");
+        }
+    }
+}
+
+#[test]
+fn no_node_is_as_hot_as_under_plain_zipf() {
+    let scenario = file("tests/data/field/workloads/ycsb-zipfian.json");
+    assert_eq!(with(scenario.clone(), &[("clients.app.scrambled", "false")]).run().unwrap().status(), Status::Violated);
+    passed(scenario);
+}

@@ -1,0 +1,37 @@
+//! The scenarios of `docs/methods/published.md`, whose expectations have the values of formulas and other simulators.
+
+use super::*;
+use crate::common::load_text;
+
+fn assert_repeats(name: &str) {
+    let sweep = file(&format!("scenarios/published/{name}.json")).sweep().unwrap();
+    assert_eq!(sweep.status(), Status::Passed, "{}", sweep.text(120).unwrap());
+}
+
+#[test]
+#[ignore = "slow"]
+fn retries_and_random_quorums_have_the_published_values() {
+    ["jitter", "retry-budget", "random-quorums"].into_iter().for_each(assert_repeats);
+}
+
+#[test]
+#[ignore = "too slow for CI: three million reads"]
+fn queues_have_the_published_values() {
+    ["supermarket", "fork-join", "two-copies", "changing-servers"].into_iter().for_each(assert_repeats);
+}
+
+#[test]
+fn sessions_that_share_what_a_coordinator_learns_get_a_notice() {
+    for (count, order, is_noticed) in
+        [("150", "two_choices", true), ("1", "two_choices", false), ("150", "random", false)]
+    {
+        let set = [
+            ("clients.u.routing", "client_driven"),
+            ("clients.u.count", count),
+            ("cluster.reads.ask", "needed"),
+            ("cluster.reads.order", order),
+        ];
+        let notices = load_text(IDEAL, &set).notices;
+        assert_eq!(notices.iter().any(|notice| notice.contains("clients.u.routing")), is_noticed, "{notices:?}");
+    }
+}

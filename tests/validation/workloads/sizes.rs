@@ -1,0 +1,61 @@
+//! Values take time by their size where a disk has a throughput.
+
+use super::*;
+
+const DISK: (&str, &str) = ("cluster.storage.throughput", "100MB/s");
+const SIZE: &str = "clients.u.value_size";
+
+#[test]
+fn a_disk_serves_no_more_bytes_than_its_throughput() {
+    // One worker is held for 10 ms and 100 µs; with more, only the pipe limits.
+    for (workers, rate) in [("1", 99.0), ("8", 100.0), ("unlimited", 100.0)] {
+        let run = passed(with(file("tests/data/field/workloads/large-values.json"), &[(WORKERS, workers)]));
+        assert_close(&run, "get.throughput", rate, 0.002);
+        assert_close(&run, "storage.utilization", 1.0, 0.002);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn mixed_sizes_queue_as_in_m_g_1_at_every_replica() {
+    let sizes = r#"{ "mixture": [{ "weight": 0.9, "of": "100kB" }, { "weight": 0.1, "of": "1100kB" }] }"#;
+    let keys = ("clients.u.keys", r#"{ "uniform": { "count": 1000000 } }"#);
+    for (n, workers) in [("1", "1"), ("3", "32")] {
+        let cluster = [("cluster.nodes", n), ("cluster.replication.n", n), (WORKERS, workers)];
+        let run = passed(with(ideal(&[DISK, (SIZE, sizes), keys, (RATE, "250/s"), ("duration", "600s")]), &cluster));
+        // 2 + 0.25 × 13 / (2 × 0.5).
+        assert_close(&run, "get.latency.mean", 5.25, 0.04);
+        assert_close(&run, "storage.utilization", 0.5, 0.02);
+    }
+}
+
+/// Three operations on one key of 1 MB, far apart.
+fn three(set: Set<'_>) -> Run {
+    let group = [
+        ("clients.u.arrival", r#"{ "closed": { "think": "100ms" } }"#),
+        ("clients.u.keys", r#"{ "only": ["K"] }"#),
+        ("clients.u.operations", "3"),
+    ];
+    passed(ideal(&[&[DISK, (SIZE, "1MB")], &group[..], &CHECKED, set].concat()))
+}
+
+#[test]
+fn a_read_weighs_all_siblings_and_a_write_its_version() {
+    let blind = [("clients.u.mix", r#"{ "write_then_read": 1 }"#), ("clients.u.context", "none"), (READ, "1ms")];
+    let run = three(&blind);
+    assert_close(&run, "put.latency.max", 10.0, 0.0);
+    // Of 2, 3 and 4 siblings.
+    assert_close(&run, "get.latency.mean", 31.0, 0.0);
+}
+
+#[test]
+fn memory_weighs_nothing_and_a_slow_disk_has_less_throughput() {
+    let cached = three(&[("cluster.storage.cache", r#"{ "hit": "1ms" }"#)]);
+    assert_close(&cached, "get.latency.mean", (10.0 + 1.0 + 1.0) / 3.0, 0.0);
+    let buffered = three(&[("cluster.storage.buffer", "on"), ("clients.u.mix", r#"{ "put": 1 }"#)]);
+    assert_close(&buffered, "put.latency.max", 0.0, 0.0);
+    // The buffer is written out later: 30 ms of 10 s.
+    assert_close(&buffered, "storage.utilization", 0.003, 0.0);
+    let slow = three(&[("script", r#"[{ "at": "0s", "for": "1s", "slow": { "nodes": "all", "storage": 3 } }]"#)]);
+    assert_close(&slow, "get.latency.max", 30.0, 0.0);
+}

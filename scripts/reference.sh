@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Plays what the pages and figures in results/reference/ are made of and writes them anew. With --check: fails where they
-# would differ. Usage: scripts/reference.sh [--check] [pbs] [ledger] [figure] [cart] [intervals] [fit] [nines] [error-rates] [scale] [machines]
+# would differ. Usage: scripts/reference.sh [--check] [pbs] [ledger] [figure] [cart] [fan_out] [intervals] [fit] [nines] [error-rates] [scale] [machines]
 # Without names the ledger and the figures. The others take many minutes and have a short form in `cargo test`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -42,6 +42,15 @@ cart() {
   keep "$work/cart.svg"
 }
 
+# The tail of a page against its number of keys, for the cookbook.
+fan_out() {
+  cargo run --release --quiet -- sweep fan-out --quiet --out "$work/fan-out"
+  cargo run --release --quiet -- plot "$work/fan-out" --y multi_get.latency.p99 --x keys --rename 'keys=Keys of a page' \
+    --width 140mm --font-size 9pt --no-title --format svg --out "$work/pages" >/dev/null
+  mv "$work"/pages/*.svg "$work/fan-out.svg"
+  keep "$work/fan-out.svg"
+}
+
 # Nines beside known values, and what racks and regions buy.
 nines() {
   cargo test --test suite nines::known::reference -- --ignored
@@ -59,7 +68,7 @@ for page in "$@"; do
     pbs | intervals) cargo test --profile bench --test suite "$page::" -- --ignored ;;
     error-rates) cargo test --test suite error_rates:: -- --ignored ;;
     fit) cargo test --test suite fit::reference -- --ignored ;;
-    figure | cart | nines) "$page" ;;
+    figure | cart | fan_out | nines) "$page" ;;
     # With the Python package of scripts/python.sh. Numbers of a machine are not compared.
     scale)
       cargo build --release --quiet

@@ -27,7 +27,7 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
     ),
     ("`check` chooses it", &["seed"]),
     ("it needs a user's policy", &["clients.levels"]),
-    ("it reads a file", &["clients.arrival.trace", "network.round_trips"]),
+    ("it reads a file", &["clients.arrival.trace", "clients.spread_trace", "network.round_trips"]),
     (
         "it stands for fields that are drawn; CI checks the profile with each store",
         &[
@@ -44,7 +44,7 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
     ("it becomes crashes and replacements before a run begins", &["failures"]),
     (
         "the relations draw it, and compare it with full runs and with arithmetic",
-        &["sample", "cluster.data", "cluster.storage.throughput"],
+        &["sample", "cluster.data"],
     ),
     (
         "it spells out a cluster or keys such as the drawn fields make",

@@ -11,7 +11,7 @@ use crate::campaign::pool::{Percentile, Pool, Population};
 use crate::campaign::region_timeline::RegionTimeline;
 use crate::campaign::run_result::{RunResult, RunSummary};
 use crate::cluster::config::{Action, RunConfig, WindowSpan};
-use crate::measure::metrics::{HintCount, MessageClass, MetricOp, Stat};
+use crate::measure::metrics::{HintCount, MessageClass, MetricOp, OpClass, Stat};
 use crate::measure::{Measured, Metric, MetricValue, Scope};
 
 /// Metrics of some scope, in the order of the vocabulary.
@@ -107,7 +107,7 @@ impl Record {
         let measured = result.measured.as_ref().expect("a run comes here with all its numbers");
         let tally = measured.tally(0, None);
         let mut latency = BTreeMap::new();
-        for kind in 0..MetricOp::ALL.len() {
+        for kind in 0..OpClass::ALL.len() {
             for outcome in 0..OUTCOMES {
                 let spread = tally.latency(kind, Some(outcome), false);
                 if spread.count() > 0 && measured.has_full_load() {
@@ -139,6 +139,7 @@ impl Record {
                 latency,
                 freshness: tally.freshness.clone(),
                 unfinished: std::array::from_fn(|kind| tally.unfinished(kind)),
+                unfinished_multi_gets: tally.unfinished(OpClass::MultiGet.index()),
                 pools,
             },
         }
@@ -160,8 +161,8 @@ fn pools(
     }
     places.extend(groups.iter().map(|group| (group.window.as_deref().unwrap_or("all"), Some(group.name.clone()))));
     let headline = places.into_iter().flat_map(|(window, client)| {
-        let of = |op| Population { client: client.clone(), ..Population::of(op, Some(window)) };
-        [MetricOp::Get, MetricOp::Put, MetricOp::Update].map(of)
+        let of = |op: OpClass| Population { client: client.clone(), ..Population::of(op, Some(window)) };
+        [MetricOp::Get.into(), MetricOp::Put.into(), MetricOp::Update.into(), OpClass::MultiGet].map(of)
     });
     let pool = |population: Population| {
         let scope = scope(config, &population.narrow())?;
@@ -199,6 +200,8 @@ pub(super) fn is_headline(metric: &Metric) -> bool {
                 MetricOp::Get | MetricOp::Put | MetricOp::Update | MetricOp::Delete,
                 Stat::P50 | Stat::P99 | Stat::P999
             )
+            | Metric::MultiGetSuccess
+            | Metric::MultiGetLatency(Stat::P50 | Stat::P99 | Stat::P999)
             | Metric::StaleFraction
             | Metric::Hints(HintCount::Created | HintCount::Delivered)
             | Metric::Messages(MessageClass::All)
@@ -211,7 +214,7 @@ pub fn headline() -> Vec<Metric> {
 }
 
 fn is_of_windows(metric: &Metric) -> bool {
-    is_headline(metric) || matches!(metric, Metric::Count(_))
+    is_headline(metric) || matches!(metric, Metric::Count(_) | Metric::MultiGetCount)
 }
 
 /// The metrics that a row has of each window: the headline, and the counts by which shares are pooled.

@@ -12,6 +12,7 @@ use super::config::KeyChoice;
 use super::mix::last_positions;
 use super::ranks::Ranks;
 use super::sampled::SampledKeys;
+use super::scrambled::ScrambledZipf;
 use super::session::Draws;
 use super::zipf::Zipf;
 
@@ -36,6 +37,7 @@ enum Kind {
     Zipf(Zipf),
     ZipfByRank(Box<Ranks>),
     Sampled(Box<SampledKeys>),
+    ScrambledZipf(ScrambledZipf),
     Latest { law: Zipf, count: u64, written: u64 },
     Hot { hot: u64, cold: u64, hot_last: Option<u64> },
     Sequential { count: u64, next: u64 },
@@ -53,6 +55,7 @@ impl Keys {
             KeyChoice::Uniform { count }
             | KeyChoice::Zipf { count, .. }
             | KeyChoice::ZipfByRank { count, .. }
+            | KeyChoice::ScrambledZipf { count, .. }
             | KeyChoice::Latest { count, .. }
             | KeyChoice::Hot { count, .. }
             | KeyChoice::Sequential { count } => *count,
@@ -70,6 +73,7 @@ impl Keys {
             KeyChoice::Sampled { real, strata, sample } => {
                 Kind::Sampled(Box::new(SampledKeys::new(real, strata, *sample)))
             }
+            KeyChoice::ScrambledZipf { count, exponent } => Kind::ScrambledZipf(ScrambledZipf::new(*count, *exponent)),
             // Initially, as if all keys had been written in order.
             KeyChoice::Latest { count, exponent } => {
                 Kind::Latest { law: Zipf::new(*count, *exponent), count: *count, written: count - 1 }
@@ -98,7 +102,7 @@ impl Keys {
     /// With `latest` a write uses the key after the last written one, round robin, so that reads prefer recently
     /// written keys. With `new` a write creates a key and a read uses an earlier one; a read before the first write
     /// creates a key as well.
-    #[inline]
+    #[inline(always)]
     pub fn pick(&mut self, draws: Draws, write: bool) -> Picked {
         let bits = |turn| draws.bits(Purpose::Key, turn);
         let below = |turn, bound| draws.below(Purpose::Key, turn, bound);
@@ -107,6 +111,7 @@ impl Keys {
             Kind::Zipf(law) => law.sample(bits),
             Kind::ZipfByRank(ranks) => ranks.key_of(ranks.law.sample(bits)),
             Kind::Sampled(keys) => return keys.pick(draws, write),
+            Kind::ScrambledZipf(law) => law.sample(bits(0)),
             Kind::Latest { count, written, .. } if write => {
                 *written = (*written + 1) % *count;
                 *written

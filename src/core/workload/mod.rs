@@ -5,6 +5,7 @@ pub(crate) mod keys;
 pub(crate) mod mix;
 mod ranks;
 mod sampled;
+mod scrambled;
 pub(crate) mod session;
 pub(crate) mod values;
 pub(crate) mod zipf;

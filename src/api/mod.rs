@@ -33,6 +33,9 @@ mod scenario;
 mod selection;
 mod setting;
 mod shrink;
+mod stored_scenario;
+#[cfg(feature = "cli")]
+mod suggestions;
 mod sweep;
 mod trace;
 mod writer;

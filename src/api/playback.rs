@@ -114,18 +114,13 @@ impl Results {
         let (Some(path), Summary::Run(summary)) = (self.path(), &self.summary) else {
             return Err(Error::input("only the saved results of a single run can be played back"));
         };
-        let (set, seed) = (self.manifest.set.0.clone(), summary.seed);
-        let scenario = Scenario::load(path.join("scenario.json"))?
-            .policies(policies)
-            .overrides(set)
-            .seed(seed)
-            .max_memory(max_memory);
+        let (scenario, seed) = (self.scenario(policies)?.max_memory(max_memory), summary.seed);
         let selection = scenario.select(1)?;
         let expected = selection.campaign.expected_properties(selection.setting().number);
         let run =
             recorded(&selection.config, expected, &Opening::default()).map_err(|error| scenario.error(error.into()))?;
         if summary.digest != format!("{:032x}", run.digest) {
-            let why = "the scenario stored with these results gives a different run: they come from another build, or from `--chaos` (for that, use `trace --chaos --seed N --format html`)";
+            let why = "the scenario stored with these results gives a different run: they come from another build or other policies";
             return Err(Error::about(&path.to_string_lossy())(why.into()));
         }
         let page = Runs {

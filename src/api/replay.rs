@@ -5,16 +5,17 @@ use super::selection::Selection;
 use super::{Error, Scenario, Status};
 use crate::campaign::{Checks, RunResult, RunSummaries};
 use crate::check::Judgement;
+use crate::measure::wording::list;
 use crate::protocol::plugin;
 #[cfg(feature = "cli")]
 use crate::{results::summary::of_run::of_campaign, scenario::Loaded, view::terminal};
 
 /// A run that was repeated.
-#[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the text needs the scenario"))]
 pub struct Replay {
     selection: Selection,
     run: RunResult,
     judgements: Vec<Judgement>,
+    stored_digest: Option<u128>,
 }
 
 impl Scenario {
@@ -25,6 +26,7 @@ impl Scenario {
     pub fn replay(&self) -> Result<Replay, Error> {
         let selection = self.select(1)?;
         let (campaign, setting) = (&selection.campaign, selection.setting().number);
+        let stored_digest = self.stored_digest(setting, selection.seed)?;
         let mut run = self.host.simulate(&selection.config, setting, &campaign.wanted, true, None)?;
         let policies = selection.setting().spec.policy_names();
         if !policies.is_empty() {
@@ -37,7 +39,17 @@ impl Scenario {
         campaign.explain_steps(&mut run);
         let mut judgements = campaign.evaluate(&RunSummaries::new(&campaign.wanted, [run.kept()]));
         judgements.retain(|judgement| judgement.setting == setting);
-        Ok(Replay { selection, run, judgements })
+        Ok(Replay { selection, run, judgements, stored_digest })
+    }
+
+    /// Fails if the scenario is that of results which lack the run.
+    pub(crate) fn stored_digest(&self, setting: u32, seed: u64) -> Result<Option<u128>, Error> {
+        let Some(stored) = &self.stored else { return Ok(None) };
+        stored.digests.get(&(setting, seed)).copied().ok_or_else(|| {
+            let seeds: Vec<String> = stored.seeds(setting).map(|seed| seed.to_string()).collect();
+            let seeds = if seeds.is_empty() { "none".into() } else { list(seeds.iter().map(String::as_str), 8) };
+            Error::input(format!("the results have no run with seed {seed} in this setting; its seeds: {seeds}"))
+        })
     }
 }
 
@@ -56,6 +68,16 @@ impl Replay {
         self.run.end.digest
     }
 
+    /// The digest of the stored run, if the scenario is that of [`Results::scenario`](crate::Results::scenario).
+    pub fn stored_digest(&self) -> Option<u128> {
+        self.stored_digest
+    }
+
+    /// Why the run may differ from the stored one, such as another build or changed policies.
+    pub fn caveats(&self) -> &[String] {
+        self.selection.scenario.stored.as_ref().map_or(&[], |stored| &stored.caveats)
+    }
+
     /// The verdict on this run alone.
     pub fn status(&self) -> Status {
         Status::of(&self.judgements, self.run.has_broken_step())
@@ -64,8 +86,24 @@ impl Replay {
     /// The summary of the run as the command line prints it, `width` columns wide, with ANSI styles.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
+        self.screen(terminal::Verbosity::Answer, width)
+    }
+
+    /// The summary with all tables and faults, as `--details` prints it.
+    #[cfg(feature = "cli")]
+    pub fn details(&self, width: usize) -> String {
+        self.screen(terminal::Verbosity::Details, width)
+    }
+
+    #[cfg(feature = "cli")]
+    fn screen(&self, verbosity: terminal::Verbosity, width: usize) -> String {
         let Selection { campaign, notices, config, .. } = &self.selection;
-        terminal::run(&of_campaign(campaign, notices, config, &self.run, &self.judgements), width)
+        // The combinations that a sweep skipped are of no concern to this run.
+        let is_own = |notice: &&String| campaign.loaded.skipped.iter().all(|one| !notice.ends_with(&one.because));
+        let notices: Vec<String> = notices.iter().filter(is_own).cloned().collect();
+        let run = of_campaign(campaign, &notices, config, &self.run, &self.judgements);
+        let verdict = self.stored_digest.map(|stored| terminal::replayed(self.digest(), stored, self.caveats(), width));
+        verdict.unwrap_or_default() + &terminal::run(&run, verbosity, width)
     }
 }
 

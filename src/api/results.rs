@@ -20,7 +20,7 @@ use crate::results::run_dir::{MANIFEST, StoredResults};
 use crate::results::run_dir::{Manifest, RunDir};
 use crate::results::store::Store;
 use crate::results::summary::{ExpectationOfRun, ExpectationOfSweep, SUMMARY, Summary, SummaryOfSweep, Value};
-use crate::results::{journal, ongoing};
+use crate::results::{data_copies, journal, ongoing};
 #[cfg(feature = "cli")]
 use crate::view::terminal::{self, Verbosity};
 
@@ -60,6 +60,7 @@ impl Plan {
     ) -> Result<Results, Error> {
         let mut files: BTreeMap<String, Vec<u8>> =
             files.into_iter().map(|(name, bytes)| (name.into(), bytes)).collect();
+        files.extend(data_copies::of(&self.campaign.loaded).into_iter().map(|(name, bytes)| (name, bytes.to_vec())));
         // A sweep that stops early has fewer seeds than its plan.
         let summary = files.get(SUMMARY).and_then(|bytes| serde_json::from_slice(bytes).ok());
         let seeds = summary.and_then(|json| SummaryOfSweep::decode(&json).ok()).map(|summary| summary.seeds);
@@ -69,6 +70,15 @@ impl Plan {
         let text = manifest.text(&Provenance::of(&self.campaign, None), &hashes);
         files.insert(MANIFEST.into(), text.into_bytes());
         Results::of_store(Store::Memory(files))
+    }
+
+    /// Whether a directory holds finished results that this plan would neither repeat nor extend.
+    #[cfg(feature = "cli")]
+    pub(crate) fn finds_other_results(&self, destination: &Destination) -> bool {
+        let (path, runs) = (destination.path(), Provenance::of(&self.campaign, None));
+        StoredResults::read(path).is_ok_and(|stored| stored.declared.is_in_the_way_of(&runs))
+            && !path.join(journal::NAME).exists()
+            && self.earlier_runs(destination).is_none()
     }
 }
 
@@ -224,7 +234,7 @@ impl Results {
     #[cfg(feature = "cli")]
     fn screen(&self, verbosity: Verbosity, width: usize) -> String {
         match &self.summary {
-            Summary::Run(run) => terminal::run(run, width),
+            Summary::Run(run) => terminal::run(run, verbosity, width),
             Summary::Sweep(sweep) => terminal::sweep(sweep, self.manifest.is_choice(), verbosity, width),
         }
     }
@@ -243,13 +253,15 @@ impl Results {
 
     #[cfg(feature = "cli")]
     fn for_ci(&self) -> crate::view::ci::results::Report<'_> {
+        // The details of a sweep can be longer than a report may be.
+        let screen = if self.is_sweep() { self.text(100) } else { self.details(100) };
         crate::view::ci::results::Report {
             name: self.name(),
             status: self.status(),
             summary: &self.summary,
             is_choice: self.manifest.is_choice(),
             assumed_delays: self.assumed_delays(),
-            screen: anstream::adapter::strip_str(&self.text(100)).to_string(),
+            screen: anstream::adapter::strip_str(&screen).to_string(),
         }
     }
 

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use serde_json::{Value as Json, json};
 
 use super::choose::Goal;
+use super::stored_scenario::StoredRuns;
 use super::{Error, Host, Policies, Seeds, Source, Threads};
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::window_vocabulary;
@@ -40,6 +41,8 @@ pub struct Scenario {
     pub(super) shown: Vec<Query>,
     pub(super) max_memory: u64,
     pub(super) host: Arc<dyn Host>,
+    /// The runs of the results that it was restored from.
+    pub(super) stored: Option<Arc<StoredRuns>>,
 }
 
 impl Scenario {
@@ -90,6 +93,7 @@ impl Scenario {
             shown: Vec::new(),
             max_memory: needs::ALLOWED,
             host: Arc::new(Threads::default()),
+            stored: None,
         }
     }
 

@@ -38,7 +38,7 @@ pub(super) fn compare(arguments: &CompareArguments) -> Result<u8, Stop> {
 }
 
 /// The results in a directory, or the only ones below it.
-fn open(path: &Path) -> Result<Results, Stop> {
+pub(super) fn open(path: &Path) -> Result<Results, Stop> {
     if path.is_file() {
         return refuse(format!("{}: needs a directory of results, such as `sweep FILE -o DIR` writes", path.display()));
     }

@@ -13,6 +13,20 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Other", &["completions", "help"]),
 ];
 
+/// The three uses, with which the help begins.
+const USES: &str = "  dynamo-sim run quickstart               replay a scenario
+  dynamo-sim check mine.json --seeds 100  test it under random faults
+  dynamo-sim sweep curves                 try all N, R and W …
+  dynamo-sim plot results/curves          … and draw the curves";
+
+pub(super) const REPLAY: &str = "\
+Examples:
+  dynamo-sim replay results/quickstart/run-1                   a stored run
+  dynamo-sim replay results/curves/sweep --setting 4 --seed 2  one run of a stored sweep
+  dynamo-sim replay mine.json --seed 7 --verify                in two processes
+
+Exit status with results or --expect-digest: 0 if the digest is the same, otherwise 1.";
+
 pub(super) const RUN: &str = "\
 Examples:
   dynamo-sim run quickstart                               an example
@@ -100,7 +114,7 @@ To load them in each new shell, add this line:
 pub(super) fn grouped(command: clap::Command) -> clap::Command {
     let header = *command.get_styles().get_header();
     let name = *command.get_styles().get_literal();
-    let mut text = String::from("{about-with-newline}\n{usage-heading} {usage}\n");
+    let mut text = format!("{{about-with-newline}}\n{USES}\n\n{{usage-heading}} {{usage}}\n");
     for (group, members) in GROUPS {
         let _ = writeln!(text, "\n{header}{group}:{header:#}");
         for member in *members {

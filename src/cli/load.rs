@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use super::out::{Stop, say};
-use crate::{InputFile, Policies, Scenario, Seeds};
+use crate::{InputFile, Policies, Results, Scenario, Seeds};
 
 /// The memory limit of `--max-memory`, in bytes.
 static ALLOWED: AtomicU64 = AtomicU64::new(u64::MAX);
@@ -57,6 +57,23 @@ pub(super) fn open(file: &str, set: &[(String, String)], seeds: Option<Seeds>) -
         .fold(scenario.policies(policies()), Scenario::seeds)
         .overrides(set.to_vec())
         .max_memory(allowed()))
+}
+
+/// The scenario of the results in a directory; `None` if the argument is a file or an example.
+pub(super) fn stored(argument: &str) -> Result<Option<Scenario>, Stop> {
+    if argument == "-" || !Path::new(argument).is_dir() || Scenario::example(argument).is_ok() {
+        return Ok(None);
+    }
+    Ok(Some(super::compare::open(Path::new(argument))?.scenario(policies())?.max_memory(allowed())))
+}
+
+/// Warns if a file is the scenario of stored results, and would silently give other runs than theirs.
+pub(super) fn warn_if_stored(file: &str, scenario: &Scenario) {
+    let directory = Path::new(file).parent().filter(|_| Path::new(file).ends_with("scenario.json"));
+    let directory = directory.map(|path| if path.as_os_str().is_empty() { Path::new(".") } else { path });
+    if let Some(note) = directory.and_then(|path| Results::open(path).ok()?.left_out_by(scenario)) {
+        say(&format!("{file}: note: {note}"));
+    }
 }
 
 /// Standard input, which a person may take long to type.

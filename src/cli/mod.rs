@@ -94,7 +94,8 @@ enum Command {
     /// Print the events of a run, all or only those of a key, node, operation or time
     #[command(after_help = help::TRACE)]
     Trace(trace::TraceArguments),
-    /// Repeat a run, or verify that two processes produce the same run
+    /// Repeat a run from its results or its scenario, and check its digest
+    #[command(after_help = help::REPLAY)]
     Replay(replay::ReplayArguments),
     /// Predict staleness and latency by the WARS model, and compare with runs
     Predict(predict::PredictArguments),
@@ -252,7 +253,7 @@ struct Common {
     /// Format of standard output
     #[arg(long, value_enum, default_value_t = Format::Text)]
     format: Format,
-    /// Of a sweep, print all settings, tables and reasons
+    /// Print all settings, tables, faults and notes
     #[arg(long)]
     details: bool,
 }
@@ -267,6 +268,22 @@ impl Common {
     fn destination(&self, plan: &crate::Plan, name: &str) -> Destination {
         let path = self.results.out.clone().unwrap_or_else(|| Path::new("results").join(plan.name()).join(name));
         Destination::new(path).existing(self.results.existing())
+    }
+
+    /// As [`destination`](Common::destination), but if the default directory holds other results, `NAME-2` or the next
+    /// that does not.
+    fn free_destination(&self, plan: &crate::Plan, name: &str) -> Destination {
+        let (first, mut number) = (self.destination(plan, name), 1);
+        let mut free = first.clone();
+        while self.results.out.is_none() && !self.results.force && plan.finds_other_results(&free) {
+            number += 1;
+            free = self.destination(plan, &format!("{name}-{number}"));
+        }
+        if number > 1 {
+            let (first, free) = (first.path().display(), free.path().display());
+            out::say(&format!("note: {first} holds other results, so these go to {free}"));
+        }
+        free
     }
 }
 

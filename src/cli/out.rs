@@ -65,7 +65,7 @@ pub(super) fn print_file(results: &Results, name: &str) -> Result<u8, Stop> {
 
 /// Prints the text of results, and where they are.
 pub(super) fn print_results(results: &Results, text: &str) -> Result<u8, Stop> {
-    print_styled(&format!("{text}results in {}\n", results.path().unwrap_or(Path::new("")).display()))
+    print_styled(&format!("{text}{}\n", results.next_step(super::load::policies())))
 }
 
 /// Prints data as it is. Returns the exit status of a command that has done its work with it.

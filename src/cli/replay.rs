@@ -4,6 +4,7 @@ use super::out::{Stop, print_styled, say, terminal_width};
 use super::trace::Which;
 use super::verify::{self, Twin};
 use super::{BROKEN, HELD};
+use crate::Replay;
 
 /// Arguments of `replay`.
 #[derive(Debug, clap::Args)]
@@ -16,6 +17,9 @@ pub(super) struct ReplayArguments {
     /// Simulate the run in two processes and compare them event by event
     #[arg(long)]
     verify: bool,
+    /// Print all tables and faults
+    #[arg(long, conflicts_with = "verify")]
+    details: bool,
     /// For the second process of a verification: print one line per event
     #[arg(long, hide = true)]
     stream: bool,
@@ -40,12 +44,20 @@ pub(super) fn replay(arguments: &ReplayArguments) -> Result<u8, Stop> {
     if arguments.verify {
         let trace = scenario.trace()?;
         let (seed, setting) = (arguments.other_seed.unwrap_or(trace.run().seed), trace.run().setting);
+        let stored = scenario.stored_digest(setting as u32, trace.run().seed)?;
         let digest = verify::verify(&trace, &Twin { which, text: scenario.source().text(), seed, setting })?;
-        return Ok(digest.map_or(BROKEN, |digest| compare(*expect_digest, digest).unwrap_or(HELD)));
+        return Ok(digest.map_or(BROKEN, |digest| {
+            compare(*expect_digest, digest).or_else(|| compare(stored, digest)).unwrap_or(HELD)
+        }));
     }
     let replay = scenario.replay()?;
-    print_styled(&replay.text(terminal_width()))?;
-    let status = if expect_digest.is_some() { HELD } else { replay.status().exit_code() };
+    let screen = if arguments.details { Replay::details } else { Replay::text };
+    print_styled(&screen(&replay, terminal_width()))?;
+    let status = match replay.stored_digest().or(*expect_digest) {
+        Some(expected) if expected == replay.digest() => HELD,
+        Some(_) => BROKEN,
+        None => replay.status().exit_code(),
+    };
     Ok(compare(*expect_digest, replay.digest()).unwrap_or(status))
 }
 

@@ -3,7 +3,7 @@
 use super::host::{Display, Terminal};
 use super::out::{Stop, print_data, print_file, print_results, say, terminal_width};
 use super::sweep::{self, How};
-use super::{Format, HELD, RunArguments, load};
+use super::{Common, Format, HELD, RunArguments, load};
 use crate::wording::counted;
 
 /// Checks a scenario without simulating it.
@@ -25,12 +25,15 @@ pub(super) fn validate(file: &str, set: &[(String, String)], expand: bool) -> Re
 /// Runs a scenario and writes its results.
 pub(super) fn run(arguments: &RunArguments) -> Result<u8, Stop> {
     let common = &arguments.common;
-    let plan = common.scenario(&arguments.file)?.chaos(arguments.chaos).history(arguments.history).validate()?;
+    let scenario = common.scenario(&arguments.file)?.chaos(arguments.chaos);
+    load::warn_if_stored(&arguments.file, &scenario);
+    let plan = scenario.history(arguments.history).validate()?;
     if plan.run_count() > 1 {
         return sweep::simulate(plan, common, &How::default());
     }
     let seed = *plan.seeds().start();
-    let mut destination = common.destination(&plan, &format!("run-{seed}"));
+    let place = if arguments.chaos { Common::destination } else { Common::free_destination };
+    let mut destination = place(common, &plan, &format!("run-{seed}"));
     // `check` prints such commands, and they must work whatever has been run before.
     if arguments.chaos && common.results.out.is_none() && !common.results.force {
         for number in 1.. {
@@ -44,6 +47,7 @@ pub(super) fn run(arguments: &RunArguments) -> Result<u8, Stop> {
     let run = host.end(plan.host(host.clone()).run_into(destination))?;
     match common.format {
         _ if common.results.quiet => Ok(HELD),
+        Format::Text if common.details => print_results(&run, &run.details(terminal_width())),
         Format::Text => print_results(&run, &run.text(terminal_width())),
         Format::Json => print_file(&run, "summary.json"),
         Format::Csv => print_data(&run.csv()?),
@@ -61,7 +65,7 @@ mod tests {
 
     use super::*;
     use crate::cli::options::ResultOptions;
-    use crate::cli::{BAD_INPUT, Common, NO_OUTPUT};
+    use crate::cli::{BAD_INPUT, NO_OUTPUT};
     use crate::results::files::sorted_entries;
     use crate::{History, Scenario, Status};
 
@@ -373,7 +377,7 @@ mod tests {
         let scenario = PAIR
             .replace("EXPECT", r#"{ "metric": "get.count", "above": 1 }, { "metric": "lost.writes", "equals": 0 }"#);
         let arguments = arguments(directory.path(), &scenario, "out", |_| {});
-        let text = Scenario::load(&arguments.file).and_then(|scenario| scenario.run()).expect("it runs").text(80);
+        let text = Scenario::load(&arguments.file).and_then(|scenario| scenario.run()).expect("it runs").details(80);
         let plain = anstream::adapter::strip_str(&text).to_string();
         let lines: Vec<&str> =
             plain.lines().filter(|line| !line.contains("digest") && !line.contains("events")).collect();
@@ -381,7 +385,8 @@ mod tests {
     }
 
     const GOLDEN: &str = "\
-pair
+✗ pair, seed 1: 1 of 3 expectations violated.
+  No lost writes, failures or stale reads.
 One write, one read.
 
        count  success  p50 ms  p99 ms  p99.9 ms  max ms
@@ -394,7 +399,6 @@ One write, one read.
   stale reads  0
 
   ✓ step r
-
   ✗ get.count above 1     measured 1
   ✓ lost.writes equals 0  0
 

@@ -74,6 +74,7 @@ pub(super) fn sweep(arguments: &SweepArguments) -> Result<u8, Stop> {
         return refuse("--show: shards print no table; give it to `merge`");
     }
     let scenario = precision.iter().copied().fold(bounds.apply(common.scenario(file)?)?, Scenario::precision);
+    super::load::warn_if_stored(file, &scenario);
     simulate(budget.iter().copied().fold(scenario, Scenario::budget).validate()?, common, how)
 }
 
@@ -97,7 +98,9 @@ pub(super) fn simulate_as(name: &str, plan: Plan, common: &Common, how: &How) ->
     let host = host(common);
     let plan = plan.host(host.clone());
     let name = how.shard.map(Shard::pair).map_or(name.into(), |(number, of)| format!("shard-{number}-of-{of}"));
-    let destination = common.destination(&plan, &name).long_table(how.long);
+    // `merge` is given shards by the pattern of their names.
+    let place = if how.shard.is_some() { Common::destination } else { Common::free_destination };
+    let destination = place(common, &plan, &name).long_table(how.long);
     let destination = if how.resume { destination.existing(Existing::Resume) } else { destination };
     let path = destination.path().to_path_buf();
     if how.dry_run {

@@ -16,7 +16,7 @@ use crate::{EventKind, Finds, Layout, PlaybackOptions, Scenario, Seeds, Trace, T
 /// One run of a scenario.
 #[derive(Debug, clap::Args)]
 pub(super) struct Which {
-    /// Scenario file or name of an example; `-` is standard input. With --chaos and without a file: the built-in profile of `check`
+    /// Scenario file, name of an example or directory of results; `-` is standard input. With --chaos and without a file: the built-in profile of `check`
     #[arg(
         required_unless_present = "chaos",
         default_value_if("chaos", "true", Scenario::PROFILE),
@@ -133,10 +133,19 @@ struct ExportArguments {
 
 impl Which {
     pub fn scenario(&self) -> Result<Scenario, Stop> {
-        let scenario = load::open(&self.file, &self.set, self.seed.map(|seed| Seeds::Range(seed, seed)))?;
+        let scenario = match load::stored(&self.file)? {
+            Some(_) if self.chaos || !self.set.is_empty() => {
+                return refuse("--set and --chaos would change the stored run; give them with a scenario file");
+            }
+            Some(stored) => self.seed.into_iter().fold(stored, Scenario::seed),
+            None => {
+                load::open(&self.file, &self.set, self.seed.map(|seed| Seeds::Range(seed, seed)))?.chaos(self.chaos)
+            }
+        };
+        load::warn_if_stored(&self.file, &scenario);
         let scenario = self.place.iter().fold(scenario, |scenario, (axis, value)| scenario.setting_with(axis, value));
         let scenario = self.setting.into_iter().fold(scenario, Scenario::setting);
-        Ok(scenario.chaos(self.chaos).host(Terminal::new(None, Display::Time)))
+        Ok(scenario.host(Terminal::new(None, Display::Time)))
     }
 }
 

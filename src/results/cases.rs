@@ -260,7 +260,7 @@ impl CaseRow {
         }
     }
 
-    fn compare_harm(&self, other: &CaseRow) -> Ordering {
+    pub(crate) fn compare_harm(&self, other: &CaseRow) -> Ordering {
         let harms = |row: &CaseRow| {
             let stale = [row.stale_during, row.stale_in_recovery].map(|stale| stale.map(|stale| stale.fraction()));
             let [stale, p99] =

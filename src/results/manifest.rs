@@ -40,6 +40,8 @@ record! {
         pub build: Option<String> [Sparse],
         /// The value of each override, by its path.
         pub set: Named<String> [Sparse],
+        /// Path and value of all overrides in order, if a path was set twice, which `set` cannot say. Since format 8.
+        pub set_in_order: Vec<(String, String)> [Sparse],
         /// The number of the shard from 1, and of how many.
         pub shard: Option<(u32, u32)> [Sparse],
         /// Those that any setting has.
@@ -132,6 +134,17 @@ impl ManifestFile {
     /// The number of its format.
     pub(crate) fn format(&self) -> u64 {
         self.format.unwrap_or(if self.xxh3.is_none() { 1 } else { 2 })
+    }
+
+    /// Path and value of each override, in the order in which they were applied.
+    pub(crate) fn overrides(&self) -> &[(String, String)] {
+        if self.set_in_order.is_empty() { &self.set.0 } else { &self.set_in_order }
+    }
+
+    /// Whether its results keep these runs out of their directory.
+    #[cfg(feature = "cli")]
+    pub(crate) fn is_in_the_way_of(&self, runs: &Provenance) -> bool {
+        self.other_runs(runs).is_some() && !self.is_superseded_by(runs)
     }
 
     /// Whether it is of a sweep, and not of a single run or a shard.

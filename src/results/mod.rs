@@ -3,6 +3,7 @@
 pub(crate) mod cases;
 pub mod command;
 pub(crate) mod compare;
+pub(crate) mod data_copies;
 mod earlier_builds;
 pub(crate) mod error;
 pub(crate) mod files;

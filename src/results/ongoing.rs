@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::command::{assignments, quoted};
+use super::data_copies;
 use super::error::{Cause, StoredError};
 use super::files::OutputError;
 use super::journal::{self, Codec, Damage, Journal, Lines, Shelf};
@@ -297,6 +298,10 @@ pub(crate) fn close_with_seeds(
     digests: &[String],
 ) -> Result<(), OutputError> {
     directory.write("scenario.json", campaign.loaded.text.as_bytes())?;
+    // A shard is not replayed, and `merge` reads the data files itself.
+    if shard.is_none() {
+        data_copies::of(&campaign.loaded).iter().try_for_each(|(name, bytes)| directory.write(name, bytes))?;
+    }
     let scenario_hash = &format!("{:032x}", campaign.loaded.hash);
     directory.finish(&Manifest { scenario_hash, set, shard, seeds, digests })?;
     directory.remove(journal::NAME)?;

@@ -2,10 +2,11 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
+use super::summary::of_run::metrics;
 use super::summary::{Value, with_six_decimals};
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::encoding::{Named, record};
-use crate::kernel::ids::NodeId;
+use crate::kernel::ids::{GroupId, NodeId};
 use crate::measure::metrics::{MetricOp, Stat, Unit};
 use crate::measure::{Measured, Metric, MetricValue, Scope};
 
@@ -23,6 +24,8 @@ record! {
         pub operations: Vec<OperationRow>,
         /// What the window `during` covers, in words; missing if the rows have no phases.
         pub during: String [Sparse],
+        /// Of several groups of clients, the main metrics of each in that window. Since format 8.
+        pub clients_during: Named<Named<Value>> [Sparse],
         /// The requests that were sent in addition or were shed, by kind; missing in a run on a sample.
         pub requests: Named<u64> [Sparse],
         /// If any read had several.
@@ -130,6 +133,7 @@ impl RunOverview {
             sample: measured.sample(),
             operations: ops.flat_map(|op| windows().flat_map(move |at| rows(config, measured, op, at))).collect(),
             during: if phases.is_empty() { String::new() } else { during(config, measured) },
+            clients_during: clients_during(config, measured, &phases),
             requests: if measured.has_full_load() { requests(measured) } else { Named::default() },
             siblings: siblings(measured),
             hints: hints(measured),
@@ -153,6 +157,17 @@ fn phases(config: &RunConfig, measured: &Measured) -> Vec<u32> {
     let has_median =
         |window: &u32| of(Metric::Latency(MetricOp::Ops, Stat::P50), *window) != MetricValue::TooFewSamples;
     if phases.len() > 1 && phases.iter().any(has_median) { phases } else { Vec::new() }
+}
+
+fn clients_during(config: &RunConfig, measured: &Measured, phases: &[u32]) -> Named<Named<Value>> {
+    let during = phases.iter().find(|window| config.windows[**window as usize].span == WindowSpan::During);
+    let Some(&window) = during.filter(|_| config.groups.len() > 1) else { return Named::default() };
+    let is_main = |metric: &Metric| match metric {
+        Metric::LatencyOk(_, stat) => STATS.contains(stat),
+        _ => matches!(metric, Metric::Count(_) | Metric::Success(_) | Metric::StaleFraction),
+    };
+    let of = |id| metrics(measured, &Scope { window, client: Some(GroupId(id)), ..Scope::default() }, is_main);
+    config.groups.iter().zip(0..).map(|(group, id)| (group.name.clone(), of(id))).collect()
 }
 
 fn during(config: &RunConfig, measured: &Measured) -> String {

@@ -3,6 +3,7 @@
 //! A file appears under its name only when it is whole: it is written under another name, forced to disk and renamed.
 //! The manifest comes last and names all others.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::{BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
@@ -340,12 +341,14 @@ impl Manifest<'_> {
     }
 
     pub(super) fn declared(&self) -> ManifestFile {
+        let paths: BTreeSet<&String> = self.set.iter().map(|(path, _)| path).collect();
         ManifestFile {
             format: Some(FORMAT),
             scenario_hash: self.scenario_hash.into(),
             program: program(),
             build: Some(BUILD.into()),
             set: Named(self.set.to_vec()),
+            set_in_order: if paths.len() < self.set.len() { self.set.to_vec() } else { Vec::new() },
             shard: self.shard,
             seeds: self.seeds.to_vec(),
             digests: self.digests.to_vec(),

@@ -9,7 +9,7 @@ use crate::campaign::advice::answer::BoundFit;
 use crate::campaign::advice::axes::is_of_fits;
 use crate::campaign::advice::bounds::subject;
 use crate::campaign::advice::estimate::mean_and_error;
-use crate::campaign::advice::evidence::{ALL, pooled_in};
+use crate::campaign::advice::evidence::{ALL, STATS, pooled_in};
 use crate::campaign::advice::harms::HarmKind;
 use crate::campaign::advice::latency::Latency;
 use crate::campaign::advice::precision::LatencyEstimate;
@@ -158,6 +158,19 @@ pub(super) fn columns(
     }
     asked.iter().try_for_each(|query| all.asked(query))?;
     Ok(all.columns)
+}
+
+/// Of gets and of puts, the highest percentile for which all runs of each setting together have enough samples.
+///
+/// # Errors
+/// The numbers of the runs cannot be read.
+pub(super) fn tail_latencies(results: &Results) -> Result<Vec<Column>, String> {
+    let window = results.advice.latencies.window;
+    let is_known = |metric: &Metric| results.advice.pooled.iter().all(|own| pooled_in(own, window, metric).is_some());
+    let highest = |op| STATS.into_iter().map(|stat| Metric::Latency(op, stat)).find(is_known);
+    let mut tails = Columns { results, columns: Vec::new(), shown: Vec::new() };
+    tails.of_rows(&Vec::from_iter([MetricOp::Get, MetricOp::Put].into_iter().filter_map(highest)), window)?;
+    Ok(tails.columns)
 }
 
 /// The greatest value over the least. `floor` is added to both, so that a count of 0 beside 1 is no great difference.

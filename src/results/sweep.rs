@@ -172,6 +172,8 @@ impl Sweep<'_> {
             answer: advice.answer.clone(),
             precision: advice.precision.clone(),
             columns: settings_table::columns(loaded, self.results, ranked, shown)?,
+            tail_latencies: settings_table::tail_latencies(self.results)?,
+            assumes_one_worker: loaded.assumes_one_worker,
             cases: cases::tables(loaded, &advice.contenders, aggregate)?,
             totals: totals(aggregate)?,
             has_step_expectations: has_step_expectations(loaded),

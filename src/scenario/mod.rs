@@ -87,6 +87,8 @@ pub struct Loaded {
     pub skipped: Vec<Skipped>,
     /// The text as it was given.
     pub text: String,
+    /// Whether requests queue for a single storage worker only because that is the default.
+    pub(crate) assumes_one_worker: bool,
     overrides: Overrides,
 }
 
@@ -271,7 +273,18 @@ impl<'a> Draft<'a> {
         // It is printed, and a terminal would obey control characters.
         let about = base.about.replace(char::is_control, " ");
         let (hash, text) = (overrides.hash(source.text()), source.text().to_string());
-        Some(Loaded { name, about, hash, base, settings, files, notices, skipped, text, overrides: overrides.clone() })
+        let (assumes_one_worker, overrides) = (self.assumes_one_worker(&base, &settings), overrides.clone());
+        Some(Loaded { name, about, hash, base, settings, files, notices, skipped, text, assumes_one_worker, overrides })
+    }
+
+    fn assumes_one_worker(&self, base: &Spec, settings: &[Setting]) -> bool {
+        let specs = || settings.iter().map(|setting| &setting.spec);
+        let is_default =
+            |spec: &Spec| spec.expanded_store.is_none() && spec.cluster.storage.workers == base.cluster.storage.workers;
+        let instant = spec::DistSpec::Constant(Default::default());
+        let takes_time = |spec: &Spec| spec.cluster.storage.read != instant || spec.cluster.storage.write != instant;
+        let is_given = self.says("cluster.storage.workers") || self.says("cluster.storage.workers_per");
+        !is_given && !base.clients.is_empty() && specs().all(is_default) && specs().any(takes_time)
     }
 }
 

@@ -1,6 +1,9 @@
 //! The stored table of cases, such as drills, in words. The terminal and the page show the same ones.
 
 mod sentences;
+mod worst;
+
+pub(super) use worst::worst;
 
 use crate::measure::wording::{count, counted, significant};
 use crate::results::cases::{CaseRow, CaseTable, StaleReads};
@@ -93,7 +96,7 @@ fn failed(row: &CaseRow) -> String {
     match (row.failed, row.sample) {
         (0, 1) => "0".into(),
         (0, _) => "none seen".into(),
-        (1..EVENTS_FEW, 1) => count(row.failed),
+        (1..EVENTS_FEW, 1) => counted(row.failed, "op"),
         (1..EVENTS_FEW, _) => format!("{} seen", row.failed),
         _ => format!("{} for {}", percent(row.failed_fraction), time(row.outage_s)),
     }

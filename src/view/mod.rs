@@ -8,6 +8,7 @@ pub(crate) mod check;
 pub(crate) mod ci;
 pub mod figures;
 pub(crate) mod fit;
+mod headline;
 mod html;
 #[cfg(feature = "cli")]
 pub(crate) mod import;
@@ -26,6 +27,9 @@ fn assumed_delays(paths: &[String], named: usize) -> Option<String> {
     let some = crate::measure::wording::list(paths.iter().map(String::as_str), named);
     (!paths.is_empty()).then(|| format!("Latencies rest on assumed delays: {some}"))
 }
+
+/// For results with `assumes_one_worker`. That default can change the share of stale reads tenfold.
+const ONE_WORKER: &str = "Assumed: one storage worker a node (cluster.storage.workers), so reads wait for writes.";
 
 /// For wherever failures are shown before the first fault.
 const IN_FLIGHT: &str = "operations count where they began, so a fault fails some of those just before it";

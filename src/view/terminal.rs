@@ -6,9 +6,13 @@ mod answer;
 mod cases;
 mod changes;
 mod facts;
+pub(super) mod grid;
 mod harms;
 mod nines;
+mod notes;
+mod opening;
 mod operations;
+mod phases;
 mod run;
 mod settings;
 mod sweep;
@@ -21,7 +25,7 @@ use crate::check::Verdict;
 use crate::measure::wording::counted;
 pub use changes::changes;
 pub use nines::nines;
-pub use run::run;
+pub use run::{replayed, run};
 pub use sweep::sweep;
 
 pub(super) const BOLD: &str = "\u{1b}[1m";
@@ -151,9 +155,12 @@ fn sign(verdict: Verdict) -> (&'static str, &'static str) {
     }
 }
 
-/// One line, if latencies rest on any of these delays.
-fn assumed_delays(out: &mut String, paths: &[String], width: usize) {
+/// A line if latencies rest on any of these delays, and one for the default of one storage worker.
+fn assumptions(out: &mut String, paths: &[String], one_worker: bool, width: usize) {
     super::assumed_delays(paths, 2).inspect(|text| paragraph(out, "  ", 4, text, width, YELLOW));
+    if one_worker {
+        paragraph(out, "  ", 4, super::ONE_WORKER, width, YELLOW);
+    }
 }
 
 #[cfg(test)]

@@ -184,8 +184,7 @@ fn a_sweep_with_bounds_begins_with_the_cheapest_setting_that_meets_them() {
     assert_eq!(names(&sweep, Fit::Fails), ["N=3 R=1 W=1", "N=3 R=2 W=2"]);
     assert_eq!(sweep.status(), Status::Violated, "the status follows each run");
     assert!(
-        screen(&sweep)
-            .starts_with("slo 3 settings, 20 seeds each, 60 runs N=3 R=1 W=2 is the cheapest setting that meets all 3")
+        screen(&sweep).starts_with("slo, 3 settings, 20 seeds: N=3 R=1 W=2 is the cheapest setting that meets all 3")
     );
     assert_shows(
         &sweep,

@@ -192,7 +192,7 @@ fn a_finished_sweep_takes_more_seeds_without_running_the_old_ones_again() {
         place.refused(&format!("{sweep} {other} -o out"), 4, "--force");
     }
     assert!(!place.exits(&format!("{sweep} --seeds 1..10 -o whole --force"), 0, &[]).contains("taken from"));
-    place.exits(&format!("{sweep} --precision 50% -o out"), 0, &["18 runs were taken", "40 seeds each"]);
+    place.exits(&format!("{sweep} --precision 50% -o out"), 0, &["18 runs were taken", "2 settings, 40 seeds:"]);
     place.write("whole/journal.jsonl", place.read("whole/journal.jsonl").replacen("\"seed\":2", "\"seed\":3", 1));
     place.refused(&format!("{sweep} --seeds 1..11 -o whole"), 4, "--force");
 }

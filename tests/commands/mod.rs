@@ -13,6 +13,8 @@ mod front_door;
 mod import;
 mod nines;
 mod predict;
+mod replay;
+mod screens;
 mod shrink;
 mod signals;
 mod sure;

@@ -200,7 +200,7 @@ fn what_waits_at_a_paused_node_is_told_and_what_a_crash_takes_too() {
 #[test]
 fn a_run_is_replayed_and_its_digest_compared() {
     let (status, out, said) = run_in_root(&["replay", CE3]);
-    assert!(out.contains("✓") && out.contains("stale reads"), "{out}{said}");
+    assert!(out.contains("✓") && out.contains("1 read (50%) was stale"), "{out}{said}");
     let digest = out.lines().find_map(|line| line.strip_prefix("digest ")).expect("it names the run").to_string();
     assert!(matches!(status, 0 | 3), "as a run of it: {said}");
     let (status, ..) = run_in_root(&["replay", CE3, "--expect-digest", &digest]);

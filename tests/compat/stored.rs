@@ -455,7 +455,11 @@ fn partial_results_compare_no_runs_of_different_seeds_and_replace_no_complete_on
     folder.write("data.json", WITH_DATA.replace(r#""sweep": { "seeds": 8 }"#, sweep));
     folder.exits("sweep data.json -o whole", 0, &[]);
     folder.exits("sweep data.json --shard 1/2 -o half", 0, &[]);
-    folder.exits("merge data.json half --partial -o some", 3, &["different seeds", "up to 2 seeds each, 3 runs"]);
+    folder.exits(
+        "merge data.json half --partial -o some",
+        3,
+        &["different seeds", "up to 2 seeds", "3 of the sweep's 6 runs"],
+    );
     folder.exits("merge data.json half --partial -o whole", 4, &["results of more runs"]);
     folder.exits("sweep data.json --shard 1/6 -o sixth", 0, &[]);
     folder.exits("merge data.json sixth --partial -o one", 3, &["1 of the sweep's 6 runs"]);

@@ -217,6 +217,7 @@ fn only_scenario_knows_how_an_experiment_is_spelled() {
 /// What the views of runs and sweeps may name: stored values, the vocabulary of metrics, wording, and drawing. Scenarios,
 /// configurations and runs are not among them.
 const STORED: &[&str] = &[
+    "campaign::Status",
     "campaign::advice::answer::",
     "campaign::advice::axes::CANDIDATES",
     "campaign::advice::estimate::SEEDS_MIN",
@@ -230,6 +231,7 @@ const STORED: &[&str] = &[
     "check::evaluate::median",
     "check::expectation::shown",
     "encoding::Encoded",
+    "encoding::Named",
     "kernel::",
     "measure::Metric;",
     "measure::metrics::",
@@ -258,7 +260,7 @@ const STORED: &[&str] = &[
 #[test]
 fn the_views_of_runs_and_sweeps_get_only_stored_results() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/view");
-    let mut files = vec![root.join("terminal.rs"), root.join("cases.rs")];
+    let mut files = vec![root.join("terminal.rs"), root.join("cases.rs"), root.join("headline.rs")];
     files
         .extend(["terminal", "cases", "page", "figures"].iter().flat_map(|folder| rust_files_below(root.join(folder))));
     // `nines` makes no runs.

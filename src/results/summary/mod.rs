@@ -70,6 +70,8 @@ record! {
         pub origins: Named<String> [Sparse],
         /// The paths of the assumed delays, on which its latencies rest.
         pub assumed_delays: Vec<String> [Sparse],
+        /// Whether storage takes time and the scenario leaves `cluster.storage.workers` at 1. Since format 8.
+        pub assumes_one_worker: bool [Sparse],
         /// Since format 7.
         pub overview: Option<RunOverview> [Sparse],
     }
@@ -192,6 +194,10 @@ record! {
         pub precision: Option<Precision> [Sparse],
         /// The table that compares the settings, the most important column first.
         pub columns: Vec<Column> [Sparse],
+        /// Of gets and of puts, the highest percentile that each setting has the samples for. Since format 8.
+        pub tail_latencies: Vec<Column> [Sparse],
+        /// Whether storage takes time and the scenario leaves `cluster.storage.workers` at 1. Since format 8.
+        pub assumes_one_worker: bool [Sparse],
         /// If an axis has cases: their table for each candidate.
         pub cases: Vec<CaseTable> [Sparse],
         /// The failures by reason, the losses by cause and the rarer harms in all runs together, by the name of their
@@ -325,7 +331,6 @@ pub(crate) fn schema() -> Json {
     })
 }
 
-#[cfg(feature = "cli")]
 impl SummaryOfRun {
     /// A metric of the whole run, if it has a value.
     pub(crate) fn metric(&self, metric: &crate::measure::Metric) -> Option<f64> {

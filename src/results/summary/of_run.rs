@@ -44,7 +44,11 @@ pub fn number(value: f64, unit: Unit) -> Json {
 }
 
 /// A scope's metrics.
-fn metrics(measured: &Measured, scope: &Scope, wanted: impl Fn(&Metric) -> bool) -> Named<Value> {
+pub(in crate::results) fn metrics(
+    measured: &Measured,
+    scope: &Scope,
+    wanted: impl Fn(&Metric) -> bool,
+) -> Named<Value> {
     let values = measured.values(scope, wanted).into_iter();
     values.map(|(metric, value)| (metric.column(), Value::of(value.number(), metric.unit()))).collect()
 }
@@ -117,6 +121,7 @@ pub(crate) fn of_campaign(
         about: loaded.about.clone(),
         origins: origins(&setting.spec),
         assumed_delays: assumed_delays(&setting.spec),
+        assumes_one_worker: loaded.assumes_one_worker,
         ..of_run(&about, config, run)
     }
 }
@@ -170,6 +175,7 @@ fn of_run(about: &RunDescription<'_>, config: &RunConfig, run: &RunResult) -> Su
         about: String::new(),
         origins: Named::default(),
         assumed_delays: Vec::new(),
+        assumes_one_worker: false,
         overview: Some(RunOverview::of(config, measured)),
     }
 }

@@ -18,6 +18,7 @@ mod table;
 mod trace;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use round_trips::RoundTrips;
 use trace::Trace;
@@ -35,6 +36,9 @@ use super::visit::{DistAt, distributions};
 use super::{identity, paths, text};
 use crate::kernel::time::Span;
 
+/// The size of the largest data file that results keep a copy of, as it is saved.
+pub(crate) const COPY_MAX: usize = 8 << 20;
+
 /// What the files of a scenario say, by name.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct Files {
@@ -47,6 +51,8 @@ pub struct Files {
     pub(super) policies: Policies,
     /// xxh3 of each file's text, with LF line ends, and of the code of each policy in use, for the manifest.
     pub hashes: BTreeMap<String, u128>,
+    /// The files as they were read, for results. On disk they may change before a sweep ends.
+    pub(crate) copies: BTreeMap<String, Arc<[u8]>>,
 }
 
 /// Distributions in files.
@@ -119,7 +125,7 @@ impl Files {
         self.policies = source.policies();
         self.policies.check(spec, tree, &mut self.hashes, cx);
         let steps: Vec<String> = (0..spec.script.len()).map(|number| format!("script.{number}")).collect();
-        let mut reader = Reader { tree, source, hashes: &mut self.hashes, cx };
+        let mut reader = Reader { tree, source, hashes: &mut self.hashes, copies: &mut self.copies, cx };
         for (path, dist) in distributions(spec, &steps) {
             match dist {
                 DistAt::Duration(dist) => reader.dist(&path, dist, Dimension::Time, &mut self.durations),
@@ -151,6 +157,7 @@ struct Reader<'a> {
     tree: &'a Node,
     source: &'a dyn Source,
     hashes: &'a mut BTreeMap<String, u128>,
+    copies: &'a mut BTreeMap<String, Arc<[u8]>>,
     cx: &'a mut Errors,
 }
 
@@ -187,6 +194,7 @@ impl Reader<'_> {
             return;
         }
         let parsed = self.source.file(file).map_err(FileErrors::of_file).and_then(|bytes| {
+            self.copies.extend((bytes.len() <= COPY_MAX).then(|| (file.to_string(), bytes[..].into())));
             let decoded = text::decode(bytes, MAX_BYTES)?;
             self.hashes.insert(file.to_string(), identity::of_data(&decoded.text));
             self.notice(path, file, decoded.notice);

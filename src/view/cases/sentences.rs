@@ -9,7 +9,7 @@ use crate::scenario::text::printable;
 const NAMED_MAX: usize = 6;
 
 /// A real number, which a sample only estimates.
-fn amount(number: u64, row: &CaseRow) -> String {
+pub(super) fn amount(number: u64, row: &CaseRow) -> String {
     if row.sample > 1 { format!("≈{}", rough(number as f64)) } else { count(number) }
 }
 

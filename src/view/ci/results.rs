@@ -7,8 +7,9 @@ use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, MetricOp};
 use crate::measure::wording::{count, counted};
 use crate::results::summary::{Summary, SummaryOfRun, SummaryOfSweep};
-use crate::view::assumed_delays;
 use crate::view::cases::{CaseSheet, Selection};
+use crate::view::terminal::grid::Grids;
+use crate::view::{ONE_WORKER, assumed_delays, headline};
 
 /// All that is said of some results.
 pub(crate) struct Report<'a> {
@@ -41,6 +42,13 @@ impl Report<'_> {
             page.paragraph(&answer.statement);
             page.list(answer.bounds.iter().map(|bound| &bound.text));
         }
+        let (finding, one_worker) = match self.summary {
+            Summary::Run(run) => (headline::of_run(run), run.assumes_one_worker),
+            Summary::Sweep(sweep) => (headline::of_sweep(sweep), sweep.assumes_one_worker),
+        };
+        if !self.is_choice && !finding.is_empty() {
+            page.paragraph(&finding);
+        }
         if !self.is_choice || self.status == Status::Failed {
             page.problems(&cases);
         }
@@ -60,8 +68,17 @@ impl Report<'_> {
                 page.table(header, sheet.rows.into_iter().map(|(_, cells)| cells));
                 sheet.losses.into_iter().chain(sheet.findings).chain([sheet.legend, sheet.assumptions]).collect()
             }
-            None => self.harms(),
+            // The first paragraph has all harms of a single setting.
+            None if !self.is_choice && sweep.is_none_or(|sweep| sweep.settings.len() == 1) => Vec::new(),
+            None => match sweep.filter(|_| !self.is_choice).and_then(|sweep| Grids::of(sweep, 100)) {
+                Some(grids) => {
+                    page.code(&format!("{}  {}", grids.text(), grids.legend()));
+                    Vec::new()
+                }
+                None => self.harms(),
+            },
         };
+        notes.extend(one_worker.then(|| ONE_WORKER.into()));
         notes.splice(..0, answer.iter().flat_map(|answer| answer.warnings.clone()));
         page.list(notes.into_iter().chain(assumed_delays(&self.assumed_delays, 3)));
         page.collapsible("Numbers and notes", |page| page.code(&self.screen));

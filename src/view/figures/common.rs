@@ -40,10 +40,16 @@ pub fn shortened(text: &str) -> String {
     }
 }
 
+/// The words for a caption, if results rest on that default.
+pub fn one_worker(is_assumed: bool) -> &'static str {
+    if is_assumed { ", one storage worker a node (the default)" } else { "" }
+}
+
 /// The line below the title of a run's figure.
 pub fn about_run(run: &RunFiles, points: &str) -> String {
     let values: String = run.values.setting.0.iter().map(|(axis, value)| format!(", {axis}={value}")).collect();
-    format!("{}{values}, seed {}. {points}", run.values.scenario, run.values.seed).trim_end().to_string()
+    let worker = one_worker(run.values.assumes_one_worker);
+    format!("{}{values}, seed {}{worker}. {points}", run.values.scenario, run.values.seed).trim_end().to_string()
 }
 
 /// A cell that is a number one can draw.

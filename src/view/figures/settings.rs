@@ -287,7 +287,8 @@ impl<'a> Settings<'a> {
         };
         let scenario = &self.files.values.scenario;
         let only: String = self.request.only.iter().map(|(axis, value)| format!(", {axis}={value}")).collect();
-        format!("{scenario}{only}: {settings}, {}. {points}", self.seeds_text()).trim_end().to_string()
+        let worker = super::common::one_worker(self.files.values.assumes_one_worker);
+        format!("{scenario}{only}: {settings}, {}{worker}. {points}", self.seeds_text()).trim_end().to_string()
     }
 
     /// `seed 1`, `seeds 1–5` or how many.

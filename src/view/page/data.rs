@@ -10,8 +10,8 @@ use crate::results::error::{Cause, StoredError};
 use crate::results::reader::{Results, RunFiles, SweepFiles, Table};
 use crate::results::summary::SummaryOfSweep;
 use crate::scenario::sweep::written_name;
-use crate::view::assumed_delays;
 use crate::view::cases::{CaseSheet, Selection};
+use crate::view::{ONE_WORKER, assumed_delays, headline};
 
 /// The data of a page.
 ///
@@ -30,6 +30,8 @@ fn of_run(run: &RunFiles) -> Json {
         "name": run.values.scenario,
         "title": format!("run of seed {}", run.values.seed),
         "about": run.values.about,
+        "headline": headline::of_run(&run.values),
+        "one_worker": run.values.assumes_one_worker.then_some(ONE_WORKER),
         "assumed_delays": assumed_delays(&run.values.assumed_delays, usize::MAX),
         "has_step_expectations": run.values.steps.iter().any(|step| step.held.is_some()),
         "summary": run.values.encode(),
@@ -45,6 +47,8 @@ fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
         "name": sweep.values.scenario,
         "title": "sweep",
         "about": sweep.values.about,
+        "headline": sweep.values.answer.is_none().then(|| headline::of_sweep(&sweep.values)),
+        "one_worker": sweep.values.assumes_one_worker.then_some(ONE_WORKER),
         "has_step_expectations": sweep.values.has_step_expectations,
         "assumed_delays": assumed_delays(&sweep.values.assumed_delays(), usize::MAX),
         "cases": cases(&sweep.values, sweep.origin.is_choice()),

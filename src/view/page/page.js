@@ -46,9 +46,11 @@ function header(sweep) {
   fill(document.getElementById("head"), {}, [
     el("p", { class: "kind" }, DATA.cases && sweep.axes.some((axis) => axis.cases && axis.name === "drill") ? "Drills" : isSweep ? "Sweep" : "Run", !(DATA.cases && isUntested) && el("span", { class: `status ${word}`, title: meaning }, isUntested ? meaning : `${sign} ${word}${sweep && sweep.answer && word === "violated" && manifest.sampling?.rule !== "choice" ? " in single runs" : ""}`)),
     el("h1", {}, DATA.name),
+    DATA.headline && el("p", { id: "headline" }, DATA.headline),
     DATA.about && el("p", { class: "lead" }, DATA.about),
     el("dl", { class: "facts" }, facts),
     DATA.assumed_delays && el("p", { class: "warning", id: "assumed-delays" }, `${DATA.assumed_delays}.`),
+    DATA.one_worker && el("p", { class: "warning", id: "one-worker" }, DATA.one_worker),
     DATA.omissions && el("p", { class: "hint", id: "omissions" }, DATA.omissions),
   ]);
 }
@@ -272,7 +274,8 @@ function settingsTable(sweep, chooser) {
     value: (setting) => sweep.total(setting, kind).value,
     cell: (setting) => {
       const harm = sweep.harm(setting, kind);
-      const note = harm && `in ${plain(harm.runs_with)} of ${plain(harm.runs)} runs${sweep.total(setting, kind).note === GUARANTEED ? " (never)" : harm.total === 0 ? ` (≤ ${percent(Number(harm.high.toPrecision(3)))})` : ""}`;
+      const noun = { lost_writes: "write", stale_reads: "read", failed_operations: "failure" }[kind];
+      const note = harm && `${noun}${harm.total === 1 ? "" : "s"}, in ${plain(harm.runs_with)} of ${plain(harm.runs)} runs${sweep.total(setting, kind).note === GUARANTEED ? " (never)" : harm.total === 0 ? ` (≤ ${percent(Number(harm.high.toPrecision(3)))})` : ""}`;
       return el("td", { class: "number", "data-harm": kind }, shown(harm && harm.total, "plain"), harm && el("span", { class: "note", title: harm.text }, note));
     },
   });
@@ -313,6 +316,7 @@ function runNumbers() {
   return section("numbers", "All metrics",
     matrix("By window", { all: summary.metrics, ...summary.windows }, "windows"),
     matrix("By client", summary.clients, "clients"),
+    matrix("By client, during the faults", summary.overview?.clients_during || {}, "clients-during"),
     matrix("By node", summary.nodes, "nodes"));
 }
 

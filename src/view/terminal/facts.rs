@@ -1,8 +1,9 @@
 //! The facts of one run below its table of operations, a line each.
 
+use std::collections::BTreeSet;
 use std::fmt::Write;
 
-use super::{RED, RESET, YELLOW, paragraph};
+use super::{RED, RESET, Verbosity, YELLOW, paragraph};
 use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, LevelName, LevelSide, LossCause, MetricOp, Stat};
 use crate::measure::wording::{brief, count, counted, duration, percent};
@@ -12,9 +13,12 @@ use crate::results::summary::{FaultOutcome, SummaryOfRun, Value};
 /// Each is a name and a text.
 type Facts = Vec<(String, String)>;
 
-/// Writes all facts, with their texts under each other.
-pub(super) fn facts(out: &mut String, run: &SummaryOfRun, columns: usize) {
-    let mut facts = losses(run);
+/// With more faults, a screen has a line for each kind.
+const FAULTS_MAX: usize = 4;
+
+/// Writes the facts, with their texts under each other.
+pub(super) fn facts(out: &mut String, run: &SummaryOfRun, verbosity: Verbosity, columns: usize) {
+    let mut facts = losses(run, verbosity);
     for (name, side) in [("read levels", LevelSide::R), ("write levels", LevelSide::W)] {
         let share = |level: &LevelName| {
             Some(format!("{} at {}", percent(run.metric(&Metric::LevelShare(side, *level))?), level.word()))
@@ -22,11 +26,16 @@ pub(super) fn facts(out: &mut String, run: &SummaryOfRun, columns: usize) {
         let shares: Vec<String> = LevelName::ALL.iter().filter_map(share).collect();
         facts.extend((!shares.is_empty()).then(|| (name.into(), shares.join(", "))));
     }
-    run.overview.iter().for_each(|overview| mechanisms(&mut facts, run, overview));
-    if let Some(share) = run.metric(&Metric::NetworkUtilization) {
+    run.overview.iter().for_each(|overview| mechanisms(&mut facts, run, overview, verbosity));
+    if let Some(share) = run.metric(&Metric::NetworkUtilization).filter(|_| verbosity == Verbosity::Details) {
         facts.push(("busiest link".into(), format!("in use {} of the time", percent(share))));
     }
-    facts.extend(run.faults.iter().map(|one| (format!("fault {}", one.step), fault(run, one))));
+    if run.faults.len() <= verbosity.of(FAULTS_MAX) {
+        facts.extend(run.faults.iter().map(|one| (format!("fault {}", one.step), fault(run, one))));
+    } else {
+        let kinds: BTreeSet<&str> = run.faults.iter().map(|one| &one.kind[..]).collect();
+        facts.extend(kinds.into_iter().map(|kind| (format!("{kind} faults"), faults_of_kind(run, kind))));
+    }
     let width = facts.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0);
     if width > 0 {
         out.push('\n');
@@ -52,13 +61,20 @@ pub(super) fn lost_writes(of: impl Fn(Metric) -> Option<f64>) -> String {
     by_reason(LossCause::ALL.iter().map(|cause| (cause.word(), of(Metric::Lost(*cause)))))
 }
 
-/// What clients must know first, also where it is 0: failures, lost writes, stale reads.
-fn losses(run: &SummaryOfRun) -> Facts {
+/// Failures, lost writes and stale reads. A screen has only what its first lines do not say: the reasons.
+fn losses(run: &SummaryOfRun, verbosity: Verbosity) -> Facts {
     let (mut facts, of) = (Facts::new(), |metric: Metric| run.metric(&metric));
-    if of(Metric::Count(MetricOp::Ops)).is_some_and(|begun| begun > 0.0) {
+    let has_any = |metric: Metric| of(metric) > Some(0.0);
+    let has_failures = FailureReason::ALL.iter().any(|reason| has_any(Metric::Failures(MetricOp::Ops, *reason)));
+    if has_failures || verbosity == Verbosity::Details && has_any(Metric::Count(MetricOp::Ops)) {
         let applied = of(Metric::PhantomWrites).filter(|writes| *writes > 0.0);
         let applied = applied.map(|writes| format!("; {} took effect", counted(writes, "failed write")));
         facts.push(("failed".into(), failures(of) + &applied.unwrap_or_default()));
+    }
+    if verbosity == Verbosity::Answer {
+        let causes = LossCause::ALL.iter().filter(|cause| has_any(Metric::Lost(**cause))).count();
+        facts.extend((causes > 1).then(|| ("lost writes".into(), lost_writes(of))));
+        return facts;
     }
     let harm = |name: &str, metric: Metric, meaning: &str| {
         let number = of(metric).filter(|number| *number > 0.0)?;
@@ -85,7 +101,7 @@ fn counts(all: &[(u64, &str)]) -> Vec<String> {
     all.iter().filter(|(number, _)| *number > 0).map(|(number, what)| format!("{} {what}", count(*number))).collect()
 }
 
-fn mechanisms(facts: &mut Facts, run: &SummaryOfRun, overview: &RunOverview) {
+fn mechanisms(facts: &mut Facts, run: &SummaryOfRun, overview: &RunOverview, verbosity: Verbosity) {
     let mut add = |name: &str, text: Option<String>| facts.extend(text.map(|text| (name.into(), text)));
     let of = |kind: &str| overview.requests.get(kind).copied().unwrap_or(0);
     for (name, parts) in [
@@ -99,6 +115,10 @@ fn mechanisms(facts: &mut Facts, run: &SummaryOfRun, overview: &RunOverview) {
     ] {
         add(name, (!parts.is_empty()).then(|| parts.join(", ")));
     }
+    add("moved", overview.moved.as_ref().and_then(|moved| movement(moved, run.metric(&Metric::MovementTime))));
+    if verbosity == Verbosity::Answer {
+        return;
+    }
     let siblings = overview.siblings.as_ref().map(|siblings| {
         let read = if siblings.some_not_found { "read that found its key" } else { "read" };
         format!("{} per {read}, at most {}", brief(siblings.mean), count(siblings.max))
@@ -106,7 +126,6 @@ fn mechanisms(facts: &mut Facts, run: &SummaryOfRun, overview: &RunOverview) {
     add("siblings", siblings);
     add("hints", overview.hints.as_ref().map(hints));
     add("read repairs", run.metric(&Metric::ReadRepairWrites).filter(|repairs| *repairs > 0.0).map(brief));
-    add("moved", overview.moved.as_ref().and_then(|moved| movement(moved, run.metric(&Metric::MovementTime))));
     let [disk, cpu] = [&overview.busiest_disk, &overview.busiest_cpu]
         .map(|one| one.as_ref().map(|one| format!("{}, in use {} of the time", one.node, percent(one.utilization))));
     add("busiest disk", disk);
@@ -155,6 +174,27 @@ fn movement(moved: &MovedCopies, slowest_ms: Option<f64>) -> Option<String> {
         1 => format!("{text} in {took}"),
         changes => format!("{text}; the slowest of {changes} changes took {took}"),
     })
+}
+
+/// How many faults of a kind there were, and the worst that followed. Faults may overlap, so nothing is summed.
+fn faults_of_kind(run: &SummaryOfRun, kind: &str) -> String {
+    let all = || run.faults.iter().filter(|one| one.kind == kind);
+    let mut text = count(all().count() as u64);
+    if let idle @ 1.. = all().filter(|one| one.hits == 0).count() {
+        let _ = write!(text, " ({} without effect)", count(idle as u64));
+    }
+    let slowest = |time: fn(&FaultOutcome) -> Option<Value>| {
+        let timed = all().filter_map(|one| Some((time(one)?.number().unwrap_or(f64::INFINITY), one)));
+        timed.max_by(|a, b| a.0.total_cmp(&b.0).then(b.1.cut_short.cmp(&a.1.cut_short))).map(|(_, one)| one)
+    };
+    let failed = all().filter_map(|one| one.failures).max().filter(|failed| *failed > 0);
+    let worst = [
+        failed.map(|failed| format!(", {} failed", counted(failed, "operation"))),
+        slowest(|one| one.recovered_ms).map(recovered),
+        slowest(|one| one.recovery_ms.filter(|ms| ms.number() != Some(0.0))).map(restored),
+    ];
+    let worst: String = worst.into_iter().flatten().collect();
+    if worst.is_empty() { text } else { format!("{text}; at worst{worst}") }
 }
 
 /// What a fault did, to whom, and how long its effects lasted.

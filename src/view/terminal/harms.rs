@@ -1,15 +1,37 @@
 //! The harms of a sweep: for each kind the settings that had any, and what the zeros of the others are worth.
 
 use super::facts::{failures, lost_writes};
-use super::{DIM, Verbosity, align, paragraph, table};
+use super::{DIM, align, paragraph, table};
 use crate::campaign::advice::harms::{Harm, HarmKind};
 use crate::measure::Metric;
 use crate::measure::metrics::MetricOp;
 use crate::measure::wording::{brief, count, counted, interval, share};
 use crate::results::summary::SummaryOfSweep;
 
-/// Writes the harms, then their causes. On a screen each kind has a line.
-pub(super) fn harms(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verbosity, width: usize) {
+/// What the first lines of a screen do not say of the harms: the worst settings, unless a grid shows them, the causes,
+/// and what a zero is worth.
+pub(super) fn briefly(out: &mut String, sweep: &SummaryOfSweep, has_grid: bool, width: usize) {
+    let mut lines: Vec<String> = Vec::new();
+    for kind in HarmKind::ALL.into_iter().filter(|_| !has_grid && sweep.settings.len() > 1) {
+        let some: Vec<&Harm> = sweep.harms.iter().filter(|harm| harm.kind == kind && harm.total > 0).collect();
+        lines.extend(worst(&some, sweep));
+    }
+    // Sums over settings that compete would be nobody's numbers.
+    lines.extend(causes(sweep, sweep.settings.len() == 1));
+    let zeros = sweep.harms.iter().filter(|harm| harm.total == 0 && !is_guaranteed(harm, sweep));
+    lines.extend(zeros.min_by_key(|harm| harm.runs).filter(|harm| harm.runs > 1).map(|harm| {
+        format!(
+            "Based on {}, a problem that occurs in under {} of runs could be missed.",
+            counted(harm.runs, "seed"),
+            share(harm.high)
+        )
+    }));
+    out.push_str(if lines.is_empty() { "" } else { "\n" });
+    lines.iter().for_each(|line| paragraph(out, "  ", 2, line, width, ""));
+}
+
+/// Writes a table for each kind of harm, then their causes.
+pub(super) fn in_detail(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
     let mut lines: Vec<String> = Vec::new();
     let mut unseen: Vec<&Harm> = Vec::new();
     for kind in HarmKind::ALL {
@@ -22,10 +44,6 @@ pub(super) fn harms(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verbosi
         if some.is_empty() {
             lines.extend(guaranteed.map(|zero| format!("{}: {zero}", kind.words())));
             unseen.extend(weakest);
-            continue;
-        }
-        if verbosity == Verbosity::Answer {
-            lines.push(worst(&some, sweep));
             continue;
         }
         out.push('\n');
@@ -45,31 +63,26 @@ pub(super) fn harms(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verbosi
         let kinds: Vec<&str> = unseen.iter().map(|harm| harm.kind.words()).collect();
         lines.push(format!("{}: {}", kinds.join(", "), zero(weakest, sweep)));
     }
-    // Sums over settings that compete would be nobody's numbers.
-    let of_all = if sweep.settings.len() > 1 { "all runs of all settings" } else { "all runs" };
-    lines.extend(causes(sweep, of_all, verbosity == Verbosity::Details || sweep.settings.len() == 1));
+    lines.extend(causes(sweep, true));
     out.push_str(if lines.is_empty() { "" } else { "\n" });
     lines.iter().for_each(|line| paragraph(out, "  ", 2, line, width, ""));
 }
 
 /// Whether the configuration rules this harm out.
-fn is_guaranteed(harm: &Harm, sweep: &SummaryOfSweep) -> bool {
+pub(super) fn is_guaranteed(harm: &Harm, sweep: &SummaryOfSweep) -> bool {
     let mut guarantees = sweep.settings.get(harm.setting).into_iter().flat_map(|setting| &setting.guarantees);
     harm.kind == HarmKind::StaleReads && guarantees.any(|one| one.property == "regular" && one.guaranteed)
 }
 
-/// How many settings had a harm, and the one with the greatest share.
-fn worst(harms: &[&Harm], sweep: &SummaryOfSweep) -> String {
-    let harm = harms.iter().max_by(|a, b| a.fraction.total_cmp(&b.fraction)).expect("some setting has it");
-    let (total, runs) = (harm.kind.counted(harm.total), counted(harm.runs, "run"));
-    let own = format!("{total} ({}) in {} of {runs}", share(harm.fraction), count(harm.runs_with as u64));
-    match (sweep.settings.len(), sweep.name_of(harm.setting)) {
-        (1, _) => own,
-        (all, name) => {
-            let (some, all) = (count(harms.len() as u64), counted(all, "setting"));
-            format!("{} in {some} of {all}; worst is {name} with {own}", harm.kind.words())
-        }
-    }
+/// The setting with the greatest share of a harm.
+fn worst(harms: &[&Harm], sweep: &SummaryOfSweep) -> Option<String> {
+    let harm = harms.iter().max_by(|a, b| a.fraction.total_cmp(&b.fraction))?;
+    let (name, total, runs) = (sweep.name_of(harm.setting), harm.kind.counted(harm.total), counted(harm.runs, "run"));
+    Some(format!(
+        "worst is {name} with {total} ({}) in {} of {runs}",
+        share(harm.fraction),
+        count(harm.runs_with as u64)
+    ))
 }
 
 /// What a zero says, of the setting with the fewest runs.
@@ -103,7 +116,8 @@ fn of_kind(kind: HarmKind, harms: &[&Harm], sweep: &SummaryOfSweep) -> String {
 }
 
 /// What went wrong in all runs of all settings together, and `by_cause` what the harms were due to.
-fn causes(sweep: &SummaryOfSweep, of_all: &str, by_cause: bool) -> Vec<String> {
+fn causes(sweep: &SummaryOfSweep, by_cause: bool) -> Vec<String> {
+    let of_all = if sweep.settings.len() > 1 { "all runs of all settings" } else { "all runs" };
     let total = |metric: Metric| sweep.totals.get(&metric.column())?.number();
     let others = [
         ("unfinished operations", Metric::Unfinished(MetricOp::Ops)),

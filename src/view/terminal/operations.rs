@@ -20,13 +20,7 @@ pub(super) fn operations(out: &mut String, overview: &RunOverview, width: usize)
     let _ = write!(out, "\n{}", align(&mut shown, 1));
     let notes = [
         (!during.is_empty(), format!("during: {during}; operations count in the phase in which they began")),
-        (
-            *sample > 1,
-            format!(
-                "1 in {} keys and operations is simulated: counts are multiplied, and latency is unknown",
-                count(*sample)
-            ),
-        ),
+        (*sample > 1, sample_note(*sample)),
         (
             rows.iter().any(|row| row.op == MetricOp::Update.word()),
             "an update is a get and a put, which count in their rows too".into(),
@@ -40,6 +34,10 @@ pub(super) fn operations(out: &mut String, overview: &RunOverview, width: usize)
     for (_, note) in notes.iter().filter(|(applies, _)| *applies) {
         paragraph(out, "  ", 2, note, width, DIM);
     }
+}
+
+pub(super) fn sample_note(sample: u64) -> String {
+    format!("1 in {} keys and operations is simulated: counts are multiplied, and latency is unknown", count(sample))
 }
 
 fn cells(row: &OperationRow) -> Vec<String> {

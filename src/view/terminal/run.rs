@@ -1,64 +1,95 @@
-//! What a person reads on a terminal when a run is over: its operations, its facts, then the verdicts.
+//! What a person reads on a terminal when a run is over: the answer, its operations, its facts, then each verdict.
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use super::facts::facts;
 use super::operations::operations;
-use super::{DIM, GREEN, NOTHING_TESTED, RED, RESET, Title, assumed_delays, called, head, notices, paragraph, sign};
+use super::phases::phases;
+use super::{
+    BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, YELLOW, assumptions, called, notices, opening, paragraph,
+    sign,
+};
 use crate::check::Verdict;
 use crate::check::expectation::shown;
 use crate::measure::metrics::Unit;
-use crate::measure::wording::{brief, counted, duration};
+use crate::measure::wording::{brief, counted, duration, list};
 use crate::results::summary::expectation_kind::ExpectationKind;
 use crate::results::summary::{ExpectationOfRun, PropertyOutcome, StepOutcome, SummaryOfRun, Value};
 
+/// The most steps of one outcome that a screen lists.
+const LISTED_MAX: usize = 10;
+
 /// One run in so many columns.
-pub fn run(run: &SummaryOfRun, width: usize) -> String {
-    let (mut out, overview) = (String::new(), run.overview.as_ref());
-    head(&mut out, &Title { name: &run.scenario, about: &run.about, notices: &[], width });
+pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
+    let (mut out, is_detailed) = (String::new(), verbosity == Verbosity::Details);
+    opening::of_run(&mut out, run, width);
+    if is_detailed {
+        size(&mut out, run, width);
+    }
+    if let Some(overview) = &run.overview {
+        if is_detailed {
+            operations(&mut out, overview, width);
+        }
+        phases(&mut out, run, overview, verbosity, width);
+        if overview.sessions > 0 && overview.sample == 1 {
+            assumptions(&mut out, &run.assumed_delays, run.assumes_one_worker, width);
+        }
+    } else {
+        paragraph(&mut out, "\n  ", 2, "Results of this format have their latencies only on the page.", width, DIM);
+    }
+    facts(&mut out, run, verbosity, width);
+    if !run.expect.is_empty() || run.steps.iter().any(|step| step.held.is_some()) {
+        out.push('\n');
+    } else if is_detailed {
+        let _ = writeln!(out, "\n  {DIM}{NOTHING_TESTED}{RESET}");
+    }
+    steps(&mut out, &run.steps, verbosity, width);
+    expectations(&mut out, &run.expect, width);
+    unasserted(&mut out, &run.properties, width);
+    notices(&mut out, "\n", run.notices.iter(), width);
+    let more = if is_detailed { "" } else { "  --details prints all tables and faults\n" };
+    let _ = writeln!(out, "\n{DIM}{more}digest {}{RESET}", run.digest);
+    out
+}
+
+/// What stands above the replay of a stored run.
+pub fn replayed(digest: u128, stored: u128, caveats: &[String], width: usize) -> String {
+    let ((color, mark), text) = match digest == stored {
+        true => (sign(Verdict::Held), "Reproduced: the replay has the digest of the stored run.".into()),
+        false => (sign(Verdict::Broken), format!("Not reproduced: the stored run has another digest, {stored:032x}.")),
+    };
+    let mut out = String::new();
+    paragraph(&mut out, &format!("{color}{mark}{RESET} "), 2, &text, width, BOLD);
+    caveats.iter().for_each(|text| paragraph(&mut out, "  ", 2, text, width, YELLOW));
+    out + "\n"
+}
+
+fn size(out: &mut String, run: &SummaryOfRun, width: usize) {
+    let overview = run.overview.as_ref();
     let about = [
         Some(counted(run.nodes.0.len(), "node")),
         overview.map(|overview| counted(overview.sessions, "session")),
         Some(format!("{} of virtual time", duration(run.virtual_ms))),
         overview.map(|overview| counted(overview.events, "event")),
-        Some(format!("seed {}", run.seed)),
     ];
-    paragraph(&mut out, "", 0, &about.into_iter().flatten().collect::<Vec<_>>().join(", "), width, DIM);
-    match overview {
-        Some(overview) => operations(&mut out, overview, width),
-        None => {
-            paragraph(&mut out, "\n  ", 2, "Results of this format have their latencies only on the page.", width, DIM)
-        }
-    }
-    if overview.is_some_and(|overview| overview.sessions > 0 && overview.sample == 1) {
-        assumed_delays(&mut out, &run.assumed_delays, width);
-    }
-    facts(&mut out, run, width);
-    steps(&mut out, &run.steps, width);
-    expectations(&mut out, &run.expect, width);
-    if run.expect.is_empty() && run.steps.iter().all(|step| step.held.is_none()) {
-        let _ = writeln!(out, "\n  {DIM}{NOTHING_TESTED}{RESET}");
-    }
-    unasserted(&mut out, &run.properties, width);
-    notices(&mut out, "\n", run.notices.iter(), width);
-    let _ = writeln!(out, "\n{DIM}digest {}{RESET}", run.digest);
-    out
+    paragraph(out, "", 0, &about.into_iter().flatten().collect::<Vec<_>>().join(", "), width, DIM);
 }
 
-fn steps(out: &mut String, steps: &[StepOutcome], width: usize) {
+fn steps(out: &mut String, steps: &[StepOutcome], verbosity: Verbosity, width: usize) {
     let with = |held: Option<bool>| steps.iter().filter(move |step| step.held == held);
-    if steps.iter().any(|step| step.held.is_some()) {
-        out.push('\n');
-    }
+    let most = verbosity.of(LISTED_MAX);
     let passed: Vec<&str> = with(Some(true)).map(|step| step.step.as_str()).collect();
     if !passed.is_empty() {
-        let text = if let [one] = passed[..] { called(one) } else { format!("steps {}", passed.join(", ")) };
+        let text = if let [one] = passed[..] { called(one) } else { format!("steps {}", list(passed, most)) };
         paragraph(out, &format!("  {GREEN}✓{RESET} "), 4, &text, width, "");
     }
-    for step in with(Some(false)) {
+    for step in with(Some(false)).take(most) {
         let text = format!("{}: {}", called(&step.step), step.broken.join("; "));
         paragraph(out, &format!("  {RED}✗{RESET} "), 4, &text, width, "");
+    }
+    if let more @ 1.. = with(Some(false)).skip(most).count() {
+        let _ = writeln!(out, "  {RED}✗{RESET} and {}", counted(more, "more step"));
     }
     for step in with(None).filter(|step| step.inspects) {
         let found = step.values.as_ref().map_or("not found".into(), |values| values.join(", "));
@@ -98,10 +129,6 @@ fn seen(value: Value, unit: Option<Unit>) -> String {
 
 /// One line an expectation: sign, text, and what came out, under each other where they fit.
 fn expectations(out: &mut String, judgements: &[ExpectationOfRun], width: usize) {
-    if judgements.is_empty() {
-        return;
-    }
-    out.push('\n');
     let length = |judgement: &ExpectationOfRun| said(judgement).0.chars().count();
     // Where the longest text leaves no room for what came out, that goes to a line of its own.
     let column = judgements.iter().map(length).filter(|length| *length <= width / 2 + 4).max().unwrap_or(0);

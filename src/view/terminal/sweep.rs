@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
+use super::grid::Grids;
 use super::{
-    DIM, GREEN, NOTHING_TESTED, RED, RESET, Title, Verbosity, answer, assumed_delays, called, cases, harms, head,
-    notices, paragraph, settings, sign,
+    DIM, GREEN, NOTHING_TESTED, RED, RESET, Title, Verbosity, answer, assumptions, called, cases, harms, head, notes,
+    notices, opening, paragraph, settings, sign,
 };
 use crate::campaign::advice::answer::{Answer, Fit};
 use crate::campaign::advice::frontier::Frontier;
-use crate::campaign::notices::kind::{Notice, NoticeKind};
 use crate::check::Verdict;
 use crate::measure::wording::counted;
 use crate::results::summary::expectation_kind::ExpectationKind;
@@ -18,72 +18,70 @@ use crate::results::summary::{ExpectationOfSweep, SummaryOfSweep, ViolatedStep};
 /// A sweep in so many columns. It `is_choice` if `choose` has made it.
 pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, width: usize) -> String {
     let (mut out, has_cases) = (String::new(), sweep.has_cases());
-    head(&mut out, &Title { name: &sweep.scenario, about: &sweep.about, notices: &[], width });
-    let runs = || sweep.settings.iter().map(|setting| setting.runs);
-    let (seeds, all) = (runs().max().unwrap_or(0), counted(sweep.settings.len(), "setting"));
-    let up_to = if runs().any(|runs| runs < seeds) { "up to " } else { "" };
-    let about = format!("{all}, {up_to}{} each, {}", counted(seeds, "seed"), counted(runs().sum::<usize>(), "run"));
-    if !has_cases || seeds > 1 {
-        paragraph(&mut out, "", 0, &about, width, DIM);
+    let is_detailed = verbosity == Verbosity::Details;
+    if is_choice {
+        head_of_choice(&mut out, sweep, width);
+    } else {
+        opening::of_sweep(&mut out, sweep, width);
     }
-    out.push('\n');
     sweep.answer.iter().for_each(|found| answer::answer(&mut out, sweep, found, is_choice, verbosity, width));
     sweep.precision.iter().for_each(|reached| answer::precision(&mut out, reached, width));
     cases::cases(&mut out, sweep, is_choice, verbosity, width);
-    let is_plain = !is_choice && !has_cases || verbosity == Verbosity::Details;
-    if is_plain || sweep.columns.iter().any(|column| column.asked) {
+    let is_plain = !is_choice && !has_cases;
+    // A precision needs the intervals of the table.
+    let grids = Grids::of(sweep, width).filter(|_| is_plain && sweep.precision.is_none());
+    let has_table = is_detailed
+        || sweep.columns.iter().any(|column| column.asked)
+        || is_plain && grids.is_none() && !sweep.columns.is_empty();
+    if let Some(grids) = &grids {
+        out.push_str(&grids.text());
+        paragraph(&mut out, "  ", 2, &grids.legend(), width, DIM);
+        out.push_str(if has_table { "\n" } else { "" });
+    }
+    if has_table {
         settings::settings(&mut out, sweep, verbosity, width);
     }
-    assumed_delays(&mut out, &sweep.assumed_delays(), width);
-    if is_plain {
-        harms::harms(&mut out, sweep, verbosity, width);
+    assumptions(&mut out, &sweep.assumed_delays(), sweep.assumes_one_worker, width);
+    if is_detailed {
+        harms::in_detail(&mut out, sweep, width);
+    } else if is_plain {
+        harms::briefly(&mut out, sweep, grids.is_some(), width);
     }
     violated_steps(&mut out, &sweep.violated_steps, verbosity, width);
     // A choice has its own verdicts, and too few seeds of the other settings to compare them.
     if !is_choice {
         let _ = match (sweep.expect.is_empty(), &sweep.answer) {
-            (true, _) if sweep.has_step_expectations || has_cases => Ok(()),
+            (true, _) if sweep.has_step_expectations || has_cases || !is_detailed => Ok(()),
             (true, _) => writeln!(out, "\n  {DIM}{NOTHING_TESTED}{RESET}"),
             (false, Some(_)) => writeln!(out, "\n  {DIM}The exit status goes by the values of single runs:{RESET}"),
             (false, None) => writeln!(out),
         };
         let expectations = sweep.expect.chunk_by(|a, b| a.expectation == b.expectation);
         expectations.for_each(|all| expectation(&mut out, all, sweep, verbosity, width));
-        sweep.frontier.iter().for_each(|frontier| compared(&mut out, frontier, verbosity, width));
+        // In a grid nearly every setting is on the frontier, since each step of R or W buys something.
+        let frontier = sweep.frontier.iter().filter(|_| is_detailed || grids.is_none());
+        frontier.for_each(|frontier| compared(&mut out, frontier, verbosity, width));
     }
-    // The table of cases says of each how far it has recovered.
-    let is_said = |notice: &&String| {
-        has_cases && Notice::decode(notice).kind == NoticeKind::Unrecovered
-            || sweep.answer.iter().any(|answer| answer.warnings.contains(notice))
-    };
-    let mut out = format!("{}\n", out.trim_end_matches('\n'));
-    let told = sweep.notices.iter().filter(|notice| !is_said(notice));
-    if has_cases && verbosity == Verbosity::Answer {
-        // The table and its sentences leave little of a screen.
-        notices(&mut out, if sweep.expect.is_empty() { "" } else { "\n" }, joined(told).iter(), width);
-    } else {
-        notices(&mut out, "\n", told, width);
-    }
+    // Sections that are left out leave their empty lines.
+    let mut out = format!("{}\n", out.trim_end_matches('\n')).replace("\n\n\n", "\n\n");
+    let gap = if is_detailed || is_choice || !sweep.expect.is_empty() { "\n" } else { "" };
+    notices(&mut out, gap, notes::of_sweep(sweep, grids.as_ref(), verbosity).iter(), width);
     if verbosity == Verbosity::Answer
-        && (is_choice || sweep.frontier.as_ref().is_some_and(|frontier| frontier.conclusive))
+        && (is_choice || grids.is_some() || sweep.frontier.as_ref().is_some_and(|frontier| frontier.conclusive))
     {
         let _ = writeln!(out, "\n  {DIM}--details prints all settings, tables and reasons{RESET}");
     }
     out
 }
 
-/// Notices, with those that follow each other and begin with the same words before a colon as one.
-fn joined<'a>(notices: impl Iterator<Item = &'a String>) -> Vec<String> {
-    let mut all: Vec<String> = Vec::new();
-    for notice in notices {
-        match (notice.split_once(": "), all.last_mut()) {
-            (Some((subject, rest)), Some(last)) if last.starts_with(&format!("{subject}: ")) => {
-                last.push_str(&format!(" • {rest}"));
-            }
-            _ => all.push(notice.clone()),
-        }
-    }
-    all
+fn head_of_choice(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
+    head(out, &Title { name: &sweep.scenario, about: &sweep.about, notices: &[], width });
+    let runs = || sweep.settings.iter().map(|setting| setting.runs);
+    let (seeds, all) = (runs().max().unwrap_or(0), counted(sweep.settings.len(), "setting"));
+    let up_to = if runs().any(|runs| runs < seeds) { "up to " } else { "" };
+    let about = format!("{all}, {up_to}{} each, {}", counted(seeds, "seed"), counted(runs().sum::<usize>(), "run"));
+    paragraph(out, "", 0, &about, width, DIM);
+    out.push('\n');
 }
 
 fn violated_steps(out: &mut String, steps: &[ViolatedStep], verbosity: Verbosity, width: usize) {

@@ -70,15 +70,20 @@ fn the_key_numbers_of_a_page_are_those_of_the_screen() {
     let script = "const all = (selector) => [...document.querySelectorAll(selector)];
         return { tiles: Object.fromEntries(all('.tile').map((one) => [one.dataset.metric, one.querySelector('data').textContent])),
           rows: all('#summary .cases tbody tr').map((row) => [...row.children].map((cell) => cell.textContent)),
+          headline: document.getElementById('headline')?.textContent,
           sections: all('main h2').map((one) => one.textContent), figures: all('#summary figure').length,
           text: all('header, main').map((one) => one.textContent).join(' ') };";
     let pages = all_seen(&COMMANDS.map(|(name, _)| folder.read(&format!("{name}.html"))), script);
     let [run, sweep, choice, _] = screens.each_ref().map(|screen| one_line(screen));
+    let details = one_line(&folder.ok("report run --text --details"));
+    for (page, screen) in [(0, run), (3, one_line(&screens[3]))] {
+        assert!(screen.contains(pages[page]["headline"].as_str().expect("the page begins with it")), "{screen}");
+    }
     let tile = |page: usize, metric: &str| pages[page]["tiles"][metric].as_str().expect("there is a tile").to_string();
     for (screen, says) in [
-        (&run, format!("stale reads {} (", tile(0, "stale.reads"))),
-        (&run, format!("lost writes {} ", tile(0, "lost.writes"))),
-        (&run, format!("read repairs {} ", tile(0, "read_repair.writes"))),
+        (&details, format!("stale reads {} (", tile(0, "stale.reads"))),
+        (&details, format!("lost writes {} ", tile(0, "lost.writes"))),
+        (&details, format!("read repairs {} ", tile(0, "read_repair.writes"))),
         (&sweep, format!("with {} stale read", tile(1, "stale.reads"))),
         (&sweep, format!("with {} failed operation", tile(1, "failed"))),
         (&choice, format!(" {} stale read", tile(2, "stale.reads"))),

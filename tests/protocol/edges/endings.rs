@@ -17,7 +17,7 @@ fn assert_accounted(run: &Run, op: &str) {
 #[test]
 fn operations_that_have_begun_run_to_their_timeout_as_with_a_settle() {
     let (cut_off, settled) = (run("never-answered", &[]), run("never-answered", &["settle=3s"]));
-    cut_off.must_exit(1).must_say("get 19,887 89.73%");
+    cut_off.must_exit(1).must_say_in_detail("get 19,887 89.73%");
     assert_eq!(cut_off.metric("get.latency.p99_ms").round(), 1_001.0);
     for column in ["get.count", "get.success", "get.latency.mean_ms", "get.failures.timeout", "get.unfinished"] {
         assert_eq!(cut_off.metric(column), settled.metric(column), "{column}");
@@ -32,7 +32,7 @@ fn what_can_never_end_is_unfinished_and_leaves_the_latencies_open_that_it_decide
         |expect: &str| run("never-answered", &[&NO_TIMEOUTS[..], &[&format!("expect=[{expect}]")]].concat());
     let stuck = expecting(r#"{"metric": "get.latency.p99", "at_most": "5ms"}"#);
     stuck.must_exit(1).must_say("10.3% of gets failed, and it allows 1%");
-    stuck.must_say("get 19,887 89.73%").must_say("unfinished 2,042").must_say("≥ ");
+    stuck.must_say_in_detail("get 19,887 89.73%").must_say_in_detail("unfinished 2,042").must_say_in_detail("≥ ");
     assert!(stuck.summary["virtual_ms"].as_f64().is_some_and(|ms| ms < 10_010.0), "nothing is left to wait for");
     assert_accounted(&stuck, "get");
     expecting(r#"{"metric": "get.latency.p50", "at_most": "5ms"}"#).must_exit(0);

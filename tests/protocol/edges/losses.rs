@@ -13,14 +13,16 @@ fn a_write_on_stopped_nodes_is_out_of_reach_and_not_lost() {
     assert_eq!(stopped_by(r#""crash": {"nodes": ["A", "B", "C"]}"#), [0.0, 0.0, 1.0]);
     assert_eq!(stopped_by(r#""crash": {"nodes": ["A", "B"]}"#), [0.0, 0.0, 0.0]);
     assert_eq!(stopped_by(r#""crash": {"nodes": ["A", "B", "C"], "disk": "lost"}"#), [1.0, 1.0, 0.0]);
-    run("paused-is-not-lost", &[]).must_say("unreachable writes 1");
+    run("paused-is-not-lost", &[])
+        .must_say("1 write ended up only on nodes")
+        .must_say_in_detail("unreachable writes 1");
 }
 
 #[test]
 fn initial_values_that_are_gone_are_counted_and_shown() {
     let wiped = run("only-copy-wiped", &[]);
     let deleted = wiped.summary["faults"][0]["hits"].as_f64().expect("keys were wiped");
-    wiped.must_exit(0).must_say("lost initial values");
+    wiped.must_exit(0).must_say("initial values got lost");
     assert_eq!((wiped.metric("copies.min"), wiped.metric("copies.end_min")), (0.0, 0.0));
     let read_only = run("only-copy-wiped", &[r#"clients.app.mix={"get": 1}"#]);
     assert_eq!(read_only.must_exit(0).metric("lost.initial_values"), deleted);

@@ -46,7 +46,7 @@ fn the_removal_of_a_dead_node_does_not_wait_for_another_that_is_being_removed() 
 fn a_range_whose_only_owner_is_dead_and_removed_is_taken_over_empty() {
     let removed =
         run("two-dead-nodes-removed", &[r#"cluster.replication={"n": 1, "r": 1, "w": 1, "quorum": "strict"}"#]);
-    removed.must_exit(0).must_say("lost initial values");
+    removed.must_exit(0).must_say("initial values got lost");
     assert!(removed.metric("movement.time_ms") >= 30_000.0, "a live owner has half a minute to send it");
 }
 

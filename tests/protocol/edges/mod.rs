@@ -8,6 +8,7 @@ mod membership;
 mod requests;
 mod screen;
 
+use dynamo_sim::Results;
 use serde_json::Value as Json;
 
 use crate::common::{folder, one_line, printed, root, status};
@@ -17,6 +18,8 @@ struct Run {
     status: i32,
     /// What it printed, with single blanks between words.
     screen: String,
+    /// What `--details` prints, likewise.
+    details: String,
     summary: Json,
 }
 
@@ -25,13 +28,20 @@ impl Run {
         self.summary["metrics"][column].as_f64().unwrap_or_else(|| panic!("no {column}: {}", self.screen))
     }
 
+    /// Whether the screen or the details have these words.
     fn says(&self, words: &str) -> bool {
-        self.screen.contains(words)
+        self.screen.contains(words) || self.details.contains(words)
     }
 
     #[track_caller]
     fn must_say(&self, words: &str) -> &Run {
-        assert!(self.says(words), "no {words:?} in: {}", self.screen);
+        assert!(self.screen.contains(words), "no {words:?} in: {}", self.screen);
+        self
+    }
+
+    #[track_caller]
+    fn must_say_in_detail(&self, words: &str) -> &Run {
+        assert!(self.details.contains(words), "no {words:?} in: {}", self.details);
         self
     }
 
@@ -50,5 +60,7 @@ fn run(name: &str, set: &[&str]) -> Run {
     let output = command.args(set.iter().flat_map(|set| ["--set", set])).output().expect("the program starts");
     let screen = one_line(&printed(&output));
     assert!(folder.join("out/summary.json").exists(), "{screen}");
-    Run { status: status(&output), screen, summary: folder.json("out/summary.json") }
+    let details = Results::open(folder.join("out")).expect("they were written").details(100);
+    let details = one_line(&anstream::adapter::strip_str(&details).to_string());
+    Run { status: status(&output), screen, details, summary: folder.json("out/summary.json") }
 }

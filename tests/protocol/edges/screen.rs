@@ -7,7 +7,7 @@ const OPEN: &str = r#"clients.u.arrival={"open": {"rate": "2000/s"}}"#;
 #[test]
 fn quick_failures_do_not_hide_the_latency_of_successes() {
     let refused = run("quick-failures", &[]);
-    refused.must_exit(1).must_say("ok only").must_say("of gets failed, and it allows 50%");
+    refused.must_exit(1).must_say_in_detail("ok only").must_say("of gets failed, and it allows 50%");
     assert!(refused.metric("get.latency.p50_ms") < 1.0 && refused.metric("get.latency_ok.p50_ms") > 11.0);
     run("quick-failures", &[r#"expect=[{"metric": "get.latency_ok.p50", "at_most": "2ms"}]"#]).must_exit(1);
     assert!(!run("quick-failures", &["script=null"]).says("ok only"));
@@ -62,8 +62,8 @@ fn the_line_of_hints_adds_up() {
     let replaced = run("hints-none-replaced", &few_keys);
     let ends =
         ["delivered", "replaced", "expired", "lost", "pending"].map(|end| replaced.metric(&format!("hints.{end}")));
-    assert_eq!(replaced.must_say("replaced by newer ones").metric("hints.created"), ends.iter().sum::<f64>());
-    run("hints-none-replaced", &["warmup=4s"]).must_say("left from the warm-up");
+    assert_eq!(replaced.must_say_in_detail("replaced by newer ones").metric("hints.created"), ends.iter().sum::<f64>());
+    run("hints-none-replaced", &["warmup=4s"]).must_say_in_detail("left from the warm-up");
 }
 
 #[test]
@@ -81,7 +81,7 @@ fn reads_that_find_nothing_do_not_count_as_less_than_one_sibling() {
     let blind = [r#"clients.app.mix={"get": 0.95, "put": 0.05}"#, "clients.app.context=none", "expect=null"];
     let wiped = run("only-copy-wiped", &blind);
     assert!(wiped.metric("siblings.mean") < 1.0, "{}", wiped.screen);
-    wiped.must_say("siblings 1.").must_say("per read that found its key");
+    wiped.must_say_in_detail("siblings 1.").must_say_in_detail("per read that found its key");
 }
 
 #[test]
@@ -96,7 +96,7 @@ fn a_skew_takes_effect_only_where_a_clock_decides() {
 
 /// The cells of the row of a phase below that of gets.
 fn phase_of_gets<'a>(run: &'a Run, phase: &str) -> Vec<&'a str> {
-    let (_, gets) = run.screen.split_once("max ms get ").expect("the table begins with gets");
+    let (_, gets) = run.details.split_once("max ms get ").expect("the table begins with gets");
     gets.split(' ').skip_while(|word| *word != phase).skip(1).take(6).collect()
 }
 

@@ -1,0 +1,55 @@
+//! The commands that the command line suggests for stored results.
+
+use std::path::Path;
+
+use super::{Policies, Results, Scenario};
+use crate::results::command::{assignments, quoted};
+use crate::results::summary::Summary;
+
+impl Results {
+    /// The last line of a screen: where the results are, and what to do with them.
+    pub(crate) fn next_step(&self, policies: &Policies) -> String {
+        match &self.summary {
+            Summary::Run(_) => format!("Repeat: {}", self.replay_command(policies)),
+            // The few operations of a script give nothing to draw.
+            Summary::Sweep(sweep)
+                if self.manifest.is_choice() || sweep.tail_latencies.is_empty() && !sweep.has_cases() =>
+            {
+                format!("results in {}", self.argument())
+            }
+            Summary::Sweep(_) => format!("Draw: dynamo-sim plot {}", self.argument()),
+        }
+    }
+
+    /// A note on what `given`, a scenario that was read from the `scenario.json` of these results, lacks of their runs.
+    pub(crate) fn left_out_by(&self, given: &Scenario) -> Option<String> {
+        let policies = given.source().policies();
+        let unset = self.manifest.overrides().iter().filter(|(path, _)| given.set.iter().all(|(own, _)| own != path));
+        let mut options = assignments(&unset.cloned().collect::<Vec<_>>());
+        let (stored, (first, last)) = (self.scenario(&policies).ok(), self.manifest.provenance().header.seeds);
+        let base = stored.as_ref().unwrap_or(given).loaded().ok().map(|(loaded, _)| loaded.base);
+        if given.seeds.is_none() && base.is_none_or(|base| base.sweep.seeds.bounds(base.seed.0) != (first, last)) {
+            options += &if first == last { format!(" --seed {first}") } else { format!(" --seeds {first}..{last}") };
+        }
+        if stored.is_some_and(|stored| stored.chaos) && !given.chaos {
+            options += " --chaos";
+        }
+        let data = self.manifest.data.iter().flatten().flat_map(|files| files.keys());
+        let missing = data.filter(|file| given.source().file(file).is_err()).map(String::as_str);
+        let all: Vec<&str> = [options.trim()].into_iter().filter(|text| !text.is_empty()).chain(missing).collect();
+        (!all.is_empty()).then(|| {
+            let (all, command) = (all.join(" and "), self.replay_command(&policies));
+            format!("this file alone leaves out {all}; `{command}` repeats a stored run")
+        })
+    }
+
+    fn replay_command(&self, policies: &Policies) -> String {
+        policies.command(&format!("dynamo-sim replay {}", self.argument()))
+    }
+
+    fn argument(&self) -> String {
+        let path = self.path().unwrap_or(Path::new("")).to_string_lossy();
+        // The bare name would mean the example.
+        if Scenario::example(&path).is_ok() { format!("./{path}") } else { quoted(&path) }
+    }
+}

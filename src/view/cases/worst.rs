@@ -1,0 +1,75 @@
+//! The sentences above the table of cases: which was the worst, and how bad.
+
+use super::{EVENTS_FEW, percent, rough, sentences, time};
+use crate::measure::wording::counted;
+use crate::results::cases::{CaseRow, CaseTable, StaleReads};
+use crate::results::summary::SummaryOfSweep;
+use crate::scenario::text::printable;
+
+/// The drill without a fault.
+const BASELINE: &str = "none";
+/// A smaller rise of P99 may be chance.
+const RISE_MIN: f64 = 1.25;
+
+/// The worst case by lost writes, then failures, stale reads and P99, in the numbers of its row.
+pub(crate) fn worst(sweep: &SummaryOfSweep) -> Option<String> {
+    let all = || sweep.cases.iter().flat_map(|table| table.rows.iter().map(move |row| (table, row)));
+    let has_faults = all().any(|(_, row)| row.name != BASELINE);
+    // Reversed, so that the first of equals is the maximum.
+    let faults = || all().filter(|(_, row)| row.name != BASELINE || !has_faults).rev();
+    let name = |table: &CaseTable, row: &CaseRow| match sweep.cases.len() {
+        1 => printable(&row.name).into_owned(),
+        _ => printable(&format!("{} with {}", row.name, table.candidate)).into_owned(),
+    };
+    let (table, row) = faults().max_by(|(_, a), (_, b)| a.lost_writes.cmp(&b.lost_writes).then(a.compare_harm(b)))?;
+    let lost = match row.lost_writes {
+        0 => None,
+        1 => Some("1 acknowledged write is lost".into()),
+        lost => Some(format!("{} acknowledged writes are lost", sentences::amount(lost, row))),
+    };
+    let effects = [Some(failures(row)), lost, stalest(row).map(stale), slowdown(table, row)];
+    let effects = match Vec::from_iter(effects.into_iter().flatten()).split_last()? {
+        (only, []) => only.clone(),
+        (last, others) => format!("{}, and {last}", others.join(", ")),
+    };
+    let subject = if has_faults { format!("Worst: {}.", name(table, row)) } else { "Only the baseline ran.".into() };
+    // One failure outranks any number of stale reads, which must not go unsaid.
+    let shown = faults().filter(|(_, row)| row.worst).filter_map(|(table, row)| Some((table, row, stalest(row)?)));
+    let other = shown.filter(|one| one.2.stale >= EVENTS_FEW).max_by(|a, b| a.2.fraction().total_cmp(&b.2.fraction()));
+    let other = other.filter(|(.., reads)| stalest(row).is_none_or(|own| own.fraction() < reads.fraction()));
+    let other = other.map(|(table, row, reads)| format!(" In {}, {}.", name(table, row), stale(reads)));
+    Some(format!("{subject} {effects}.{}", other.unwrap_or_default()))
+}
+
+fn failures(row: &CaseRow) -> String {
+    match (row.failed, row.sample) {
+        (0, 1) => "No operation fails".into(),
+        (0, _) => "No failure is seen in a sample".into(),
+        (1, 1) => "1 operation fails".into(),
+        (2..EVENTS_FEW, 1) => format!("{} operations fail", row.failed),
+        (1..EVENTS_FEW, _) => format!("A sample has {}", counted(row.failed, "failure")),
+        _ => format!("Up to {} of operations fail for {}", percent(row.failed_fraction), time(row.outage_s)),
+    }
+}
+
+/// The reads of the phase with the greatest share of stale ones.
+fn stalest(row: &CaseRow) -> Option<StaleReads> {
+    let phases = [row.stale_during, row.stale_in_recovery].into_iter().flatten();
+    phases.filter(|reads| reads.stale > 0).max_by(|a, b| a.fraction().total_cmp(&b.fraction()))
+}
+
+fn stale(reads: StaleReads) -> String {
+    match reads.stale {
+        ..EVENTS_FEW => "some reads are stale".into(),
+        _ => format!("{} of reads are stale", percent(reads.fraction())),
+    }
+}
+
+/// The P99 that rises most over that of the baseline.
+fn slowdown(table: &CaseTable, row: &CaseRow) -> Option<String> {
+    let baseline = table.rows.iter().find(|row| row.name == BASELINE)?;
+    let both = [("write", baseline.write_p99_ms, row.write_p99_ms), ("read", baseline.read_p99_ms, row.read_p99_ms)];
+    let known = both.into_iter().filter_map(|(kind, from, to)| Some((kind, from?, to?)));
+    let (kind, from, to) = known.max_by(|a, b| (a.2 / a.1).total_cmp(&(b.2 / b.1)))?;
+    (to > RISE_MIN * from).then(|| format!("{kind} P99 rises from {} to {} ms", rough(from), rough(to)))
+}

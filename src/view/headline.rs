@@ -1,0 +1,116 @@
+//! The sentences with which the screen, the page and the Markdown of a run or a sweep begin.
+
+use super::cases;
+use crate::campaign::advice::harms::{Harm, HarmKind};
+use crate::measure::Metric;
+use crate::measure::metrics::{FailureReason, LossCause, MetricOp};
+use crate::measure::wording::{brief, count, counted, quantity, share};
+use crate::results::settings_table::Column;
+use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
+
+/// What went wrong for the clients of a run, and then what did not. Empty if nothing was measured.
+pub(super) fn of_run(run: &SummaryOfRun) -> String {
+    let of = |metric: Metric| run.metric(&metric);
+    let (mut sentences, mut absent) = (Vec::new(), Vec::new());
+    let operations = of(Metric::Count(MetricOp::Ops)).unwrap_or(0.0);
+    let of_all = |number: f64| format!("{} of {}", brief(number), counted(operations, "operation"));
+    let was = |number: f64| if number == 1.0 { "was" } else { "were" };
+    match of(Metric::LostWrites) {
+        Some(0.0) => absent.push("lost writes"),
+        Some(lost) => {
+            let cause = LossCause::ALL.iter().find(|cause| of(Metric::Lost(**cause)) == Some(lost));
+            let (writes, cause) = (counted(lost, "acknowledged write"), cause.map_or("", |cause| lost_to(*cause)));
+            sentences.push(format!("{writes}{} {} lost{cause}.", in_brackets(of(Metric::LostFraction)), was(lost)));
+        }
+        None => {}
+    }
+    let failures = FailureReason::ALL.iter().filter_map(|reason| of(Metric::Failures(MetricOp::Ops, *reason)));
+    let (failed, unfinished) = (failures.sum::<f64>(), of(Metric::Unfinished(MetricOp::Ops)).unwrap_or(0.0));
+    sentences.extend((failed > 0.0).then(|| format!("{} failed.", of_all(failed))));
+    sentences.extend((unfinished > 0.0).then(|| format!("{} never finished.", of_all(unfinished))));
+    absent.extend((operations > 0.0 && failed + unfinished == 0.0).then_some("failures"));
+    match (of(Metric::StaleReads), in_brackets(of(Metric::StaleFraction))) {
+        (Some(0.0), _) => absent.extend(of(Metric::StaleFraction).map(|_| "stale reads")),
+        (Some(stale), share) => sentences.push(format!("{}{share} {} stale.", counted(stale, "read"), was(stale))),
+        (None, _) => {}
+    }
+    for (metric, noun, fate) in [
+        (Metric::LostInitialValues, "initial value", "got lost"),
+        (Metric::UnreachableWrites, "write", "ended up only on nodes that are down or paused"),
+        (Metric::ResurrectedItems, "removed item", "came back"),
+    ] {
+        let number = of(metric).filter(|number| *number > 0.0);
+        sentences.extend(number.map(|number| format!("{} {fate}.", counted(number, noun))));
+    }
+    sentences.extend(none_of(&absent, if of(Metric::RunSample).is_some() { " seen in a sample" } else { "" }));
+    sentences.join(" ")
+}
+
+/// Files may have rounded a small share to 0, which is then left out.
+fn in_brackets(fraction: Option<f64>) -> String {
+    fraction.filter(|fraction| *fraction > 0.0).map_or(String::new(), |fraction| format!(" ({})", share(fraction)))
+}
+
+fn lost_to(cause: LossCause) -> &'static str {
+    match cause {
+        LossCause::LastWriteWins => " to a higher timestamp",
+        LossCause::ClockCollision => " to a collision of vector clocks",
+        LossCause::Truncation => " to a truncated vector clock",
+        LossCause::StandInCrash => " with the disk of a stand-in",
+        LossCause::HintExpired => " with an expired hint",
+        LossCause::DiskLoss => " with a disk",
+        LossCause::Unflushed => " in a crash before the flush",
+        LossCause::Tombstone => " to a tombstone",
+        LossCause::Cleanup => " in a cleanup",
+        LossCause::NeverStored => " without ever being stored",
+        LossCause::Unexplained => "",
+    }
+}
+
+/// `No lost writes, failures or stale reads.`
+fn none_of(harms: &[&str], ending: &str) -> Option<String> {
+    Some(match harms.split_last()? {
+        (only, []) => format!("No {only}{ending}."),
+        (last, others) => format!("No {} or {last}{ending}.", others.join(", ")),
+    })
+}
+
+/// The worst drill, or the harms of a sweep. Without any, how far its settings are apart.
+pub(super) fn of_sweep(sweep: &SummaryOfSweep) -> String {
+    if sweep.has_cases() {
+        return cases::worst(sweep).unwrap_or_default();
+    }
+    let (mut seen, mut absent) = (Vec::new(), Vec::new());
+    for kind in HarmKind::ALL {
+        let all = || sweep.harms.iter().filter(|harm| harm.kind == kind);
+        let some: Vec<&Harm> = all().filter(|harm| harm.total > 0).collect();
+        let name = if kind == HarmKind::FailedOperations { "failures" } else { kind.words() };
+        let most = share(some.iter().map(|harm| harm.fraction).fold(0.0, f64::max));
+        match (&some[..], sweep.settings.len()) {
+            ([], _) => absent.extend(all().next().map(|_| name)),
+            ([only], 1) => {
+                let (with, runs) = (count(only.runs_with as u64), counted(only.runs, "run"));
+                seen.push(format!("{} ({most}) in {with} of {runs}", kind.counted(only.total)));
+            }
+            ([_], _) => seen.push(format!("{name} in 1 setting ({most})")),
+            _ => seen.push(format!("{name} in {} (up to {most})", counted(some.len(), "setting"))),
+        }
+    }
+    let rarer = [(Metric::LostInitialValues, "lost initial values"), (Metric::UnreachableWrites, "unreachable writes")];
+    let rarer = rarer.into_iter().filter(|(metric, _)| sweep.totals.get(&metric.column()).is_some());
+    seen.extend(rarer.map(|(_, name)| name.to_string()));
+    let first = match seen.join(", ").split_at_checked(1) {
+        Some((initial, rest)) => Some(format!("{}{rest}.", initial.to_uppercase())),
+        None => sweep.columns.iter().find_map(range),
+    };
+    Vec::from_iter(first.into_iter().chain(none_of(&absent, " seen"))).join(" ")
+}
+
+/// The least and the greatest value of a column, if they differ and each setting has one.
+fn range(column: &Column) -> Option<String> {
+    let values: Vec<f64> = column.cells.iter().map(|cell| cell.value).collect::<Option<_>>()?;
+    let unit = Metric::from_path(&column.of)?.unit();
+    let end = |pick: fn(f64, f64) -> f64| Some(quantity(values.iter().copied().reduce(pick)?, unit));
+    let (subject, least, most) = (format!("{} {}", column.of, column.narrowed), end(f64::min)?, end(f64::max)?);
+    (least != most).then(|| format!("{} ranges from {least} to {most}.", subject.trim_end()))
+}

@@ -1,0 +1,172 @@
+//! A sweep over R and W as grids: a harm in the cells, and the latencies of reads and writes in the margins.
+
+use super::harms::is_guaranteed;
+use super::{align, answer, columns, table};
+use crate::campaign::advice::harms::HarmKind;
+use crate::encoding::Named;
+use crate::measure::Metric;
+use crate::measure::metrics::{MetricOp, Stat};
+use crate::measure::wording::{brief, share, significant};
+use crate::results::settings_table::Column;
+use crate::results::summary::{AxisOfSweep, SettingOfSweep, SkippedSetting, SummaryOfSweep};
+use crate::scenario::sweep::written_name;
+
+/// With more values of the other axes, a table is easier to read.
+const PANELS_MAX: usize = 6;
+
+/// The grids of a sweep.
+pub(crate) struct Grids<'a> {
+    sweep: &'a SummaryOfSweep,
+    r: &'a AxisOfSweep,
+    w: &'a AxisOfSweep,
+    /// The settings of each combination of the other axes.
+    panels: Vec<Vec<&'a SettingOfSweep>>,
+}
+
+/// The axis whose label in each setting is this property of the setting.
+fn axis_of(sweep: &SummaryOfSweep, property: fn(&SettingOfSweep) -> String) -> Option<&AxisOfSweep> {
+    let is_it = |axis: &AxisOfSweep, setting: &SettingOfSweep| {
+        setting.values.get(&axis.name).is_some_and(|label| label.eq_ignore_ascii_case(&property(setting)))
+    };
+    sweep.axes.iter().find(|axis| sweep.settings.iter().all(|setting| is_it(axis, setting)))
+}
+
+impl<'a> Grids<'a> {
+    /// `None` unless one axis varies R and another W, and the grids fit into so many columns.
+    pub fn of(sweep: &'a SummaryOfSweep, width: usize) -> Option<Grids<'a>> {
+        let r = axis_of(sweep, |one| one.levels.as_ref().map_or(one.r.to_string(), |levels| levels.r.clone()))?;
+        let w = axis_of(sweep, |one| one.levels.as_ref().map_or(one.w.to_string(), |levels| levels.w.clone()))?;
+        let is_flat = r.name == w.name || r.values.len().min(w.values.len()) < 2;
+        if is_flat || sweep.has_cases() || sweep.tail_latencies.is_empty() {
+            return None;
+        }
+        let mut grids = Grids { sweep, r, w, panels: Vec::new() };
+        for setting in &sweep.settings {
+            match grids.panel_of(&setting.values) {
+                Some(at) => grids.panels[at].push(setting),
+                None if grids.panels.len() == PANELS_MAX => return None,
+                None => grids.panels.push(vec![setting]),
+            }
+        }
+        grids.text().lines().all(|line| columns(line) <= width).then_some(grids)
+    }
+
+    fn other_axes(&self) -> impl Iterator<Item = &str> {
+        self.sweep.axes.iter().map(|axis| &axis.name[..]).filter(|name| *name != self.r.name && *name != self.w.name)
+    }
+
+    fn panel_of(&self, values: &Named<String>) -> Option<usize> {
+        self.panels.iter().position(|panel| self.other_axes().all(|axis| panel[0].values.get(axis) == values.get(axis)))
+    }
+
+    /// Whether a combination was skipped because its R or W exceeds N.
+    pub fn exceeds_n(&self, skipped: &SkippedSetting) -> bool {
+        let count = |axis: &AxisOfSweep| skipped.values.get(&axis.name)?.parse::<u32>().ok();
+        self.panel_of(&skipped.values)
+            .is_some_and(|at| count(self.r).max(count(self.w)) > Some(self.panels[at][0].n.into()))
+    }
+
+    /// The harms that have a grid: stale reads, and the others if any setting had them.
+    fn harms(&self) -> Vec<HarmKind> {
+        let has_grid = |kind: &HarmKind| {
+            self.sweep.harms.iter().any(|harm| harm.kind == *kind && (harm.total > 0 || *kind == HarmKind::StaleReads))
+        };
+        let all = [HarmKind::StaleReads, HarmKind::FailedOperations, HarmKind::LostWrites];
+        let kinds: Vec<HarmKind> = all.into_iter().filter(has_grid).collect();
+        if kinds.is_empty() { vec![HarmKind::FailedOperations] } else { kinds }
+    }
+
+    /// All grids, without styles.
+    pub fn text(&self) -> String {
+        Vec::from_iter(self.panels.iter().map(|panel| self.panel(panel))).join("\n")
+    }
+
+    /// How to read them.
+    pub fn legend(&self) -> String {
+        let is_before = self.sweep.tail_latencies.iter().any(|column| !column.narrowed.is_empty());
+        let has_never =
+            self.sweep.harms.iter().any(|harm| self.harms().contains(&harm.kind) && is_guaranteed(harm, self.sweep));
+        let parts = [
+            (true, "of all runs together"),
+            (is_before, "latencies before the first fault"),
+            (has_never, "never: the configuration rules it out"),
+            (self.sweep.answer.is_some(), "✓ within bounds, ✗ not, ? undecided"),
+        ];
+        Vec::from_iter(parts.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text)).join("; ")
+    }
+
+    fn panel(&self, panel: &[&'a SettingOfSweep]) -> String {
+        let lines = |axis: &'a AxisOfSweep| -> Vec<(&String, Vec<usize>)> {
+            let with = |label| panel.iter().filter(move |one| one.values.get(&axis.name) == Some(label));
+            let all = axis.values.iter().map(|label| (label, Vec::from_iter(with(label).map(|one| one.setting))));
+            all.filter(|(_, settings)| !settings.is_empty()).collect()
+        };
+        let (by_r, by_w, mut rows) = (lines(self.r), lines(self.w), Vec::<Vec<String>>::new());
+        for (at, kind) in self.harms().into_iter().enumerate() {
+            // Only the first grid has the margins and the verdicts.
+            let [reads, writes] = [MetricOp::Get, MetricOp::Put].map(|op| self.latency(op).filter(|_| at == 0));
+            let mut header = vec![format!("{}: {}", self.title(panel[0]), kind.words())];
+            header.extend(by_w.iter().map(|(w, _)| format!("W={w}")));
+            header.extend(reads.map(|(percentile, _)| format!("read {percentile}")));
+            rows.extend((at > 0).then(|| vec![String::new()]));
+            rows.push(header);
+            for (r, in_row) in &by_r {
+                let settings = by_w.iter().map(|(_, in_column)| in_row.iter().find(|one| in_column.contains(one)));
+                let mut row = vec![format!("  R={r}")];
+                row.extend(settings.map(|one| one.map_or("skipped".into(), |one| self.cell(*one, kind, at == 0))));
+                row.extend(reads.map(|(_, latencies)| margin(latencies, in_row)));
+                rows.push(row);
+            }
+            if let Some((percentile, latencies)) = writes {
+                let cells = by_w.iter().map(|(_, in_column)| margin(latencies, in_column));
+                rows.push([format!("  write {percentile}")].into_iter().chain(cells).collect());
+            }
+        }
+        align(table(&rows[0]).add_rows(&rows[1..]), 1).replace(" \n", "\n")
+    }
+
+    fn title(&self, setting: &SettingOfSweep) -> String {
+        let n = axis_of(self.sweep, |one| one.n.to_string());
+        let others = self.other_axes().filter(|axis| n.is_none_or(|n| n.name != *axis));
+        let values = others.filter_map(|axis| Some(format!(" {}={}", written_name(axis), setting.values.get(axis)?)));
+        format!("N={}{}", setting.n, values.collect::<String>())
+    }
+
+    /// The name and the values of the stored percentile.
+    fn latency(&self, op: MetricOp) -> Option<(&'static str, &'a Column)> {
+        [(Stat::P999, "P99.9"), (Stat::P99, "P99"), (Stat::P50, "P50")].into_iter().find_map(|(stat, name)| {
+            let path = Metric::Latency(op, stat).to_string();
+            Some((name, self.sweep.tail_latencies.iter().find(|column| column.of == path)?))
+        })
+    }
+
+    fn cell(&self, setting: usize, kind: HarmKind, with_verdict: bool) -> String {
+        let text = match self.sweep.harms.iter().find(|harm| (harm.setting, harm.kind) == (setting, kind)) {
+            None => "–".into(),
+            Some(harm) if harm.total > 0 => share(harm.fraction),
+            Some(harm) if is_guaranteed(harm, self.sweep) => "never".into(),
+            Some(_) => "none seen".into(),
+        };
+        match self.sweep.answer.iter().flat_map(|answer| &answer.settings).find(|one| one.setting == setting) {
+            Some(verdict) if with_verdict => format!("{text} {}", answer::sign(verdict.fit).1),
+            _ => text,
+        }
+    }
+}
+
+/// The latencies of the settings in a row or column, as a range if they differ. Where failed operations reach the
+/// percentile it is no time.
+fn margin(latencies: &Column, settings: &[usize]) -> String {
+    let cells = || settings.iter().filter_map(|setting| latencies.cells.get(*setting));
+    let end =
+        |pick: fn(f64, f64) -> f64| cells().filter_map(|cell| cell.value).reduce(pick).map(|ms| significant(ms, 2));
+    let time = end(f64::min).zip(end(f64::max)).map(|(least, most)| match least < most {
+        true => format!("{}–{} ms", brief(least), brief(most)),
+        false => format!("{} ms", brief(most)),
+    });
+    match (time, cells().any(|cell| cell.failed.is_some())) {
+        (Some(time), true) => format!("{time} or fails"),
+        (None, true) => "fails".into(),
+        (time, false) => time.unwrap_or("–".into()),
+    }
+}

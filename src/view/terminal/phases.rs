@@ -1,0 +1,125 @@
+//! The short table of a run: what clients got before, during and after the faults, and by group where groups differ.
+
+use std::fmt::Write;
+
+use super::{DIM, Verbosity, align, columns, paragraph, table};
+use crate::encoding::Named;
+use crate::kernel::sort;
+use crate::measure::Metric;
+use crate::measure::metrics::{MetricOp, Stat};
+use crate::measure::wording::{brief, counted, share, significant};
+use crate::results::overview::RunOverview;
+use crate::results::summary::{SummaryOfRun, Value};
+
+const PERCENTILES: [(Stat, &str); 3] = [(Stat::P50, "P50"), (Stat::P99, "P99"), (Stat::P999, "P99.9")];
+/// An update has no columns, since it is a get and a put.
+const OPS: [MetricOp; 3] = [MetricOp::Get, MetricOp::Put, MetricOp::Delete];
+const COUNT: Metric = Metric::Count(MetricOp::Ops);
+const SUCCESS: Metric = Metric::Success(MetricOp::Ops);
+/// Fewer operations, such as those of a script, have no percentile and no share worth showing.
+const OPERATIONS_MIN: f64 = 20.0;
+const GROUPS_ON_A_SCREEN: usize = 4;
+
+struct Row<'a> {
+    label: String,
+    metrics: &'a Named<Value>,
+}
+
+impl Row<'_> {
+    fn get(&self, metric: &Metric) -> Option<f64> {
+        self.metrics.get(&metric.column())?.number()
+    }
+
+    /// Whether its clients fare clearly worse than those of another row.
+    fn is_worse_than(&self, other: &Row<'_>) -> bool {
+        let failures = |row: &Row<'_>| Some((1.0 - row.get(&SUCCESS)?, row.get(&COUNT)?));
+        let stale = |row: &Row<'_>| row.get(&Metric::StaleFraction).zip(row.get(&Metric::Count(MetricOp::Get)));
+        let shares = [failures(self).zip(failures(other)), stale(self).zip(stale(other))];
+        let latencies = OPS.into_iter().flat_map(|op| [Stat::P50, Stat::P99].map(|stat| Metric::LatencyOk(op, stat)));
+        shares.into_iter().flatten().any(|(own, other)| exceeds(own, other))
+            || latencies.filter_map(|one| self.get(&one).zip(other.get(&one))).any(|(own, other)| own > 2.0 * other)
+    }
+}
+
+/// Whether a share of so many operations exceeds another by a tenth, and by four standard errors.
+fn exceeds((share, of): (f64, f64), (other, of_other): (f64, f64)) -> bool {
+    let both = (share * of + other * of_other) / (of + of_other);
+    let variance = both * (1.0 - both) * (1.0 / of + 1.0 / of_other);
+    share > 1.1 * other && (share - other) * (share - other) > 16.0 * variance
+}
+
+/// A row for each group of clients, the worst first; none if they fare alike.
+fn groups(all: &Named<Named<Value>>) -> Vec<Row<'_>> {
+    let rows = || {
+        let rows = all.0.iter().map(|(name, metrics)| Row { label: format!("  {name}"), metrics });
+        rows.filter(|row| row.get(&COUNT) >= Some(OPERATIONS_MIN))
+    };
+    let mut ranked = Vec::from_iter(rows().map(|row| (rows().filter(|other| row.is_worse_than(other)).count(), row)));
+    if ranked.iter().all(|(better, _)| *better == 0) {
+        return Vec::new();
+    }
+    sort::by_key(&mut ranked, |(better, row)| (std::cmp::Reverse(*better), row.label.clone()));
+    ranked.into_iter().map(|(_, row)| row).collect()
+}
+
+/// Writes the table. The details have a longer one, and need this one only for its groups.
+pub(super) fn phases(out: &mut String, run: &SummaryOfRun, overview: &RunOverview, verbosity: Verbosity, width: usize) {
+    let mut rows = vec![Row { label: "whole run".into(), metrics: &run.metrics }];
+    let faults = if run.faults.len() == 1 && overview.moved.is_none() { &run.faults[0].step[..] } else { "" };
+    let (mut below, mut of_groups) = (1, groups(&run.clients));
+    for (phase, metrics) in ["before", "during", "after"].into_iter().filter_map(|at| Some((at, run.windows.get(at)?)))
+    {
+        if overview.operations.iter().any(|row| row.phase == phase) {
+            rows.push(Row { label: format!("{phase} {faults:.16}").trim_end().into(), metrics });
+            let differing = if phase == "during" { groups(&overview.clients_during) } else { Vec::new() };
+            if !differing.is_empty() {
+                (below, of_groups) = (rows.len(), differing);
+            }
+        }
+    }
+    if rows[0].get(&COUNT) < Some(OPERATIONS_MIN) || verbosity == Verbosity::Details && of_groups.is_empty() {
+        return;
+    }
+    let more = of_groups.split_off(of_groups.len().min(verbosity.of(GROUPS_ON_A_SCREEN))).len();
+    rows.splice(below..below, of_groups);
+    let mut text = laid_out(&rows, &PERCENTILES);
+    if text.lines().any(|line| columns(line) > width) {
+        text = laid_out(&rows, &PERCENTILES[1..]);
+    }
+    let _ = write!(out, "\n{text}");
+    let notes = [
+        Some(match overview.sample {
+            1 => "latencies in ms, of successful operations".into(),
+            sample => super::operations::sample_note(sample),
+        }),
+        text.contains('–').then(|| "– too few samples".into()),
+        (!overview.during.is_empty() && (faults.is_empty() || run.faults[0].in_warmup))
+            .then(|| format!("during: {}", overview.during)),
+        (more > 0).then(|| format!("{} with --details", counted(more, "more group"))),
+    ];
+    paragraph(out, "  ", 2, &Vec::from_iter(notes.into_iter().flatten()).join("; "), width, DIM);
+}
+
+fn laid_out(rows: &[Row<'_>], percentiles: &[(Stat, &str)]) -> String {
+    let mut shown = vec![("operations".to_string(), COUNT), ("success".into(), SUCCESS)];
+    if rows[0].get(&Metric::StaleReads) > Some(0.0) {
+        shown.push(("stale".into(), Metric::StaleFraction));
+    }
+    for op in OPS.into_iter().filter(|op| rows[0].get(&Metric::LatencyOk(*op, Stat::P50)).is_some()) {
+        let first = shown.len();
+        shown.extend(percentiles.iter().map(|(stat, name)| (name.to_string(), Metric::LatencyOk(op, *stat))));
+        shown[first].0.insert_str(0, &format!("{} ", op.word()));
+    }
+    let headings = shown.iter().map(|(heading, _)| heading.clone());
+    let mut table = table(&Vec::from_iter([String::new()].into_iter().chain(headings)));
+    for row in rows {
+        let cells = shown.iter().map(|(_, metric)| match (row.get(metric), metric) {
+            (None, _) => "–".into(),
+            (Some(fraction), Metric::Success(_) | Metric::StaleFraction) => share(fraction),
+            (Some(ms @ ..1.0), Metric::LatencyOk(..)) => brief(significant(ms, 3)),
+            (Some(value), _) => brief(value),
+        });
+        table.add_row(Vec::from_iter([row.label.clone()].into_iter().chain(cells)));
+    }
+    align(&mut table, 1)
+}

@@ -1,0 +1,98 @@
+//! A directory of results is all that a replay needs.
+
+use std::fs;
+
+use dynamo_sim::{Policies, Scenario};
+
+use crate::common::{Folder, copy, folder, root};
+
+const SCENARIO: &str = r#"// The comment must survive the name scenario.json.
+{ "version": 1, "duration": "300ms", "cluster": { "nodes": 3 },
+  "network": { "within_region": { "samples": { "file": "../data/my delays.csv" } } },
+  "clients": [ { "name": "app", "arrival": { "open": { "rate": "200/s" } } } ] }"#;
+const DELAYS: &str = "1ms\n2ms\n7ms\n";
+const SAME: &str = "✓ Reproduced";
+
+fn project() -> Folder {
+    folder(&[("in/study/a.jsonc", SCENARIO), ("in/data/my delays.csv", DELAYS)])
+}
+
+/// The results of a command, alone in a new folder.
+fn published(project: Folder, command: &str) -> Folder {
+    project.ok(&format!("{command} -o out"));
+    let elsewhere = folder(&[]);
+    copy(&project.join("out"), &elsewhere.join("paper"));
+    elsewhere
+}
+
+#[test]
+fn a_run_replays_to_its_digest_after_its_originals_are_deleted() {
+    // Only in this order do the overrides give R=1.
+    let set = r#"--set cluster.replication.r=3 --set cluster.replication={"w":3} --set cluster.replication.r=1"#;
+    let place = published(project(), &format!("run in/study/a.jsonc --seed 7 {set}"));
+    let summary = place.json("paper/summary.json");
+    place.exits("replay paper", 0, &[SAME, "a, seed 7", summary["digest"].as_str().unwrap()]);
+    place.exits("replay paper --verify", 0, &["two processes"]);
+    place.exits("report paper --playback", 0, &["playback.html"]);
+    place.refused("replay paper --seed 1", 2, "no run with seed 1 in this setting; its seeds: 7");
+    place.refused("replay paper --set duration=1s", 2, "would change the stored run");
+}
+
+#[test]
+fn any_run_of_a_sweep_replays() {
+    let axis = r#"--set sweep.axes=[{"name":"r","path":"cluster.replication.r","values":[1,4,2]}]"#;
+    let place = published(project(), &format!("sweep in/study/a.jsonc --seeds 4..5 {axis}"));
+    let digests = place.json("paper/manifest.json")["digests"].take();
+    for (which, at) in [("--setting 0", 0), ("--where r=2 --seed 5", 3)] {
+        place.exits(&format!("replay paper {which}"), 0, &[SAME, digests[at].as_str().unwrap()]);
+    }
+    place.refused("replay paper", 2, "choose one with --setting");
+}
+
+#[test]
+fn runs_with_random_faults_replay() {
+    for scenario in ["in/study/a.jsonc", ""] {
+        published(project(), &format!("run {scenario} --chaos --seed 3")).exits("replay paper", 0, &[SAME]);
+    }
+}
+
+#[test]
+fn a_file_that_is_too_large_to_copy_is_asked_for_and_checked() {
+    let (project, large) = (project(), format!("{DELAYS}#{}\n", "x".repeat(8 << 20)));
+    project.write("in/data/my delays.csv", &large);
+    let place = published(project, "run in/study/a.jsonc");
+    let said = place.exits("replay paper", 2, &["../data/my delays.csv", "8 MiB"]);
+    let wanted = said.split_once("copy it to ").unwrap().1.split_once(". ").unwrap().0;
+    place.write(wanted, DELAYS);
+    place.refused("replay paper", 2, "is not the ../data/my delays.csv that these results were made with");
+    place.write(wanted, large);
+    place.exits("replay paper", 0, &[SAME]);
+}
+
+#[test]
+fn results_of_another_build_are_replayed_and_a_different_digest_fails() {
+    let place = folder(&[]);
+    copy(&root().join("tests/released/be0eea6/run"), &place.join("old"));
+    place.exits("replay old", 1, &["✗ Not reproduced", "The results are from dynamo-sim 0.1.0 (build be0eea6)"]);
+}
+
+#[test]
+fn the_stored_scenario_alone_says_what_it_leaves_out() {
+    let place = published(folder(&[]), "run smallest --seed 7 --set duration=100ms");
+    place.exits("run paper/scenario.json --set duration=50ms", 0, &["leaves out --seed 7;", "replay paper"]);
+    place.exits("sweep paper/scenario.json --seed 7 --dry-run", 0, &["leaves out --set duration=100ms;"]);
+    assert!(!place.exits("run paper/scenario.json --seed 7 --set duration=100ms", 0, &[]).contains("leaves out"));
+}
+
+#[test]
+fn results_in_memory_hold_the_data_that_was_read() {
+    let project = project();
+    let plan = Scenario::load(project.join("in/study/a.jsonc")).unwrap().seed(2).validate().unwrap();
+    fs::remove_dir_all(project.join("in")).unwrap();
+    let run = plan.run().unwrap();
+    let replay = run.scenario(&Policies::default()).unwrap().replay().unwrap();
+    assert_eq!((replay.digest(), replay.stored_digest()), (run.digest(), Some(run.digest())));
+    run.save(project.join("saved")).unwrap();
+    plan.run_into(project.join("written")).unwrap();
+    assert_eq!(project.files("saved"), project.files("written"));
+}

@@ -18,6 +18,7 @@ from ._compare import Changes, compare
 from ._errors import ClusterError, ExpectationError, OutputError, PolicyError, Problem, ScenarioError, WorkerMismatchError
 from ._nines import Nines, nines
 from ._play import Source, check, choose, drill, predict, run, schema, shrink, sweep, trace, validate
+from ._replay import Replay, replay
 from ._results import Check, Figure, Prediction, Result, Run, Shrunk, Size, Sweep
 from ._table import Table
 
@@ -37,6 +38,7 @@ __all__ = [
     "PolicyError",
     "Prediction",
     "Problem",
+    "Replay",
     "Result",
     "Run",
     "ScenarioError",
@@ -57,6 +59,7 @@ __all__ = [
     "nines",
     "policy",
     "predict",
+    "replay",
     "run",
     "schema",
     "shrink",

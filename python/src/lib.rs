@@ -13,6 +13,7 @@ mod nines;
 mod plan;
 mod policy;
 mod program;
+mod replay;
 mod stop;
 mod what;
 
@@ -40,6 +41,8 @@ mod _native {
     use super::policy::arguments::{Load, PolicyContext, Replica, Request, RequestResult, Response};
     #[pymodule_export]
     use super::program::{examples, main};
+    #[pymodule_export]
+    use super::replay::replayed;
     #[pymodule_export]
     use super::stop::Stop;
 

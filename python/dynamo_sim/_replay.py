@@ -1,0 +1,52 @@
+"""Repeating a stored run."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Mapping
+from contextlib import ExitStack
+from typing import Any
+
+from . import _native
+from ._play import MAX_MEMORY, _stoppable, _value
+from ._policies import Policies, read
+from ._results import Result
+
+
+class Replay:
+    """A stored run that was simulated again. `caveats` say why it may differ, such as another build."""
+
+    def __init__(self, digest: str, stored_digest: str | None, caveats: list[str], text: str) -> None:
+        self.digest, self.stored_digest, self.caveats = digest, stored_digest, caveats
+        self._text = re.sub(r"\x1b\[\d+m", "", text)
+
+    @property
+    def ok(self) -> bool:
+        """Whether it has the digest of the stored run."""
+        return self.digest == self.stored_digest
+
+    def __repr__(self) -> str:
+        return self._text
+
+
+def replay(
+    results: Result | str | os.PathLike[str],
+    *,
+    seed: int | None = None,
+    setting: int | Mapping[str, Any] | None = None,
+    policies: Policies = None,
+    max_memory: int = MAX_MEMORY,
+) -> Replay:
+    """Repeats a run from its results or their directory, with its seed, overrides and data files.
+
+    In a sweep, `setting` is a number or values by axis, like `{"r": 1}`, and `seed` is by default the first. Raises
+    `OutputError` if the results cannot be read, and `ScenarioError` if the run, a data file or a policy is missing.
+    """
+    values = [(axis, _value(value)) for axis, value in setting.items()] if isinstance(setting, Mapping) else []
+    choice = (seed, None if isinstance(setting, Mapping) else setting, values)
+    code = None if policies is None else read(policies)
+    with ExitStack() as stack:
+        path = os.fspath(stack.enter_context(results._saved()) if isinstance(results, Result) else results)
+        replayed = _stoppable(lambda stop: _native.replay(path, choice, code, max_memory, stop))
+    return Replay(*replayed)

@@ -1,0 +1,37 @@
+//! `replay`: repeats a stored run.
+
+use std::path::PathBuf;
+
+use pyo3::prelude::*;
+
+use dynamo_sim::{Policies, Results, Scenario};
+
+use crate::policy::Code;
+use crate::stop::Stop;
+
+/// The seed, the number of the setting, and its values on axes.
+type Choice = (Option<u64>, Option<u32>, Vec<(String, String)>);
+
+/// The digest, the stored one, the caveats, and the screen.
+type Replayed = (String, Option<String>, Vec<String>, String);
+
+/// Does what `dynamo-sim replay DIR` does. Returns `None` if it was stopped.
+#[pyfunction(name = "replay")]
+pub fn replayed(
+    py: Python<'_>,
+    directory: PathBuf,
+    choice: Choice,
+    code: Option<Code>,
+    max_memory: u64,
+    stop: &Stop,
+) -> PyResult<Option<Replayed>> {
+    let (seed, setting, values) = choice;
+    stop.work(py, 1, |host| {
+        let policies = code.as_ref().map_or_else(Policies::default, Code::policies);
+        let scenario = Results::open(directory)?.scenario(&policies)?.host(host).max_memory(max_memory);
+        let scenario = setting.into_iter().fold(seed.into_iter().fold(scenario, Scenario::seed), Scenario::setting);
+        let scenario = values.iter().fold(scenario, |scenario, (axis, value)| scenario.setting_with(axis, value));
+        let (replay, hex) = (scenario.replay()?, |digest: u128| format!("{digest:032x}"));
+        Ok((hex(replay.digest()), replay.stored_digest().map(hex), replay.caveats().to_vec(), replay.text(100)))
+    })
+}

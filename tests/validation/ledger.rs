@@ -141,9 +141,9 @@ fn numbers(id: &str, simulated: &SimulatedRun) -> Vec<String> {
 const PREFACE: &str = "\
 # The ledger of claims
 
-Five texts describe Amazon's Dynamo: an overview of the architecture, a tutorial on consistency settings with exercises, an interview
-guide, an article on get and put, and a summary of the paper. They disagree with each other, and with the paper itself (DeCandia et
-al., SOSP 2007), in places. Here each of their claims is put to the test: a scenario plays it with the whole protocol, or a
+These are common claims about Amazon's Dynamo, as overviews, tutorials and interview guides make them. Some contradict each other,
+or the paper: DeCandia et al., “Dynamo: Amazon's Highly Available Key-value Store”, SOSP 2007.
+Each claim is put to the test: a scenario plays it with the whole protocol, or a
 test computes it where it is arithmetic, and the row says what came out. One (G8) is a matter of words.
 
 - **holds**: it was so in every run.

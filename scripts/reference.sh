@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Plays what the pages and figures in results/reference/ are made of and writes them anew. With --check: fails where they
-# would differ. Usage: scripts/reference.sh [--check] [pbs] [ledger] [figure] [cart] [intervals] [fit] [nines] [error-rates] [scale] [machines]
+# would differ. Usage: scripts/reference.sh [--check] [pbs] [ledger] [figure] [scorecard] [cart] [intervals] [fit] [nines] [error-rates] [scale] [machines]
 # Without names the ledger and the figures. The others take many minutes and have a short form in `cargo test`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -9,7 +9,7 @@ if [ "${1:-}" = --check ]; then
   unset UPDATE_GOLDEN
   shift
 fi
-[ $# -gt 0 ] || set -- ledger figure cart
+[ $# -gt 0 ] || set -- ledger figure scorecard cart
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -19,20 +19,27 @@ keep() {
   if [ -n "${UPDATE_GOLDEN:-}" ]; then cp "$1" results/reference/; else cmp "$1" "results/reference/$(basename "$1")"; fi
 }
 
-# The figures of the README, from the commands that the README shows. README_RESULTS names a folder that has their results already.
+# The figures of the README and of docs/drills.md, from the commands that they show. README_RESULTS names a folder that has their results already.
 figure() {
-  if [ -z "${README_RESULTS:-}" ]; then eval "$(sed -n 's/^\$ \(cargo run --release -- choose nrw-tradeoff .*\)/\1/p' README.md) --force"; fi
-  cargo run --release --quiet -- plot "${README_RESULTS:-results}/nrw-tradeoff/choose" --figure trade-off,scorecard --format svg --out "$work/figures" >/dev/null
-  for name in trade-off scorecard; do
-    mv "$work/figures/choose-$name.svg" "$work/$name.svg"
-    keep "$work/$name.svg"
-  done
+  local results=${README_RESULTS:-$work/results}
   if [ -z "${README_RESULTS:-}" ]; then
+    cargo run --release --quiet -- sweep scenarios/curves.json --out "$results/curves/sweep"
     cargo run --release --quiet -- import scenarios/cluster/* --level local_quorum --out "$work/cluster.json" >/dev/null
-    cargo run --release --quiet -- drill "$work/cluster.json" --force
+    cargo run --release --quiet -- drill "$work/cluster.json" --out "$results/cluster-drills/sweep"
   fi
-  cargo run --release --quiet -- plot "${README_RESULTS:-results}/cluster-drills" --format svg --out "$work/figures" >/dev/null
+  cargo run --release --quiet -- plot "$results/curves" --figure trade-off --format svg --out "$work/figures" >/dev/null
+  keep "$work/figures/trade-off.svg"
+  cargo run --release --quiet -- plot "$results/cluster-drills" --format svg --out "$work/figures" >/dev/null
   keep "$work/figures/drills.svg"
+}
+
+# A choice by four bounds, for docs/figures.md.
+scorecard() {
+  cargo run --release --quiet -- choose nrw-tradeoff --out "$work/choose" --require 'get.latency.p999 in before<15ms' \
+    --require 'put.latency.p999 in before<25ms' --require 'stale.fraction<0.01%' --require 'ops.success in down>=99.9%'
+  cargo run --release --quiet -- plot "$work/choose" --figure scorecard --format svg --out "$work/figures" >/dev/null
+  mv "$work/figures/choose-scorecard.svg" "$work/scorecard.svg"
+  keep "$work/scorecard.svg"
 }
 
 # A cart that is written on both sides of a cut.
@@ -59,7 +66,7 @@ for page in "$@"; do
     pbs | intervals) cargo test --profile bench --test suite "$page::" -- --ignored ;;
     error-rates) cargo test --test suite error_rates:: -- --ignored ;;
     fit) cargo test --test suite fit::reference -- --ignored ;;
-    figure | cart | nines) "$page" ;;
+    figure | scorecard | cart | nines) "$page" ;;
     # With the Python package of scripts/python.sh. Numbers of a machine are not compared.
     scale)
       cargo build --release --quiet

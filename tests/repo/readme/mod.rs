@@ -110,6 +110,11 @@ fn the_policy_of_the_manual_is_that_of_the_example() {
 }
 
 #[test]
+fn the_scenario_of_the_readme_is_the_example() {
+    assert!(page("README.md").contains(&page("scenarios/curves.json")));
+}
+
+#[test]
 fn links_lead_somewhere() {
     for name in pages() {
         let name = name.as_str();

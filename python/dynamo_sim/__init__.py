@@ -19,6 +19,7 @@ from ._errors import ClusterError, ExpectationError, OutputError, PolicyError, P
 from ._nines import Nines, nines
 from ._open import open as open  # Not in `__all__`, where `import *` would hide the built-in function.
 from ._play import Source, check, choose, drill, predict, run, schema, shrink, sweep, trace, validate
+from ._replay import Replay, replay
 from ._results import Check, Figure, Prediction, Result, Run, Shrunk, Size, Sweep
 from ._table import Table
 
@@ -38,6 +39,7 @@ __all__ = [
     "PolicyError",
     "Prediction",
     "Problem",
+    "Replay",
     "Result",
     "Run",
     "ScenarioError",
@@ -58,6 +60,7 @@ __all__ = [
     "nines",
     "policy",
     "predict",
+    "replay",
     "run",
     "schema",
     "shrink",

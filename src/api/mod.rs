@@ -36,6 +36,9 @@ mod setting;
 mod shrink;
 mod spot_check;
 mod summary;
+mod stored_scenario;
+#[cfg(feature = "cli")]
+mod suggestions;
 mod sweep;
 mod trace;
 mod writer;

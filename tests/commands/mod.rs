@@ -16,6 +16,8 @@ mod import;
 mod nines;
 mod predict;
 mod recipes;
+mod replay;
+mod screens;
 mod shrink;
 mod signals;
 mod sure;

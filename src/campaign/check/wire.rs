@@ -108,7 +108,7 @@ macro_rules! sent_as {
 }
 
 wire! { SeedResult {
-    seed, setting, digest, events, lasted, broken, has_failed, number, properties, unjudged, marks, answers, findings, survey
+    seed, setting, digest, events, lasted, broken, has_failed, is_audited, number, properties, unjudged, marks, answers, findings, survey
 } }
 wire!(Violation { what, example, violations });
 wire!(Query { metric, narrow });
@@ -118,7 +118,7 @@ wire!(Amounts { 0 });
 wire!(Causes { 0 });
 wire!(Downs { most, domains });
 wire!(Span { 0 });
-wire!(Cause: Loss(cause) | Failure(reason) | Unfinished | HoldersDown);
+wire!(Cause: Loss(cause) | Failure(reason) | Unfinished | HoldersDown | SiblingUnion | Unrecorded);
 wire!(Domain: Rack(region, name) | Region(name) | Cluster);
 wire!(Finding: Held | Violated { violations, example } | NotJudged(reason));
 wire!(MetricValue: Number(value) | TooFewSamples | Never | NotJudged | NothingToMeasure | AtLeast(value));

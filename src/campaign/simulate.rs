@@ -68,6 +68,7 @@ pub(crate) fn simulate_while(
     if let (Some(violations), Some(auditor)) = (&mut violations, auditor) {
         violations.merge(auditor.finish(measured.as_ref()));
     }
+    end.violations.extend(violations.iter().flat_map(|found| found.sites()));
     if keeps_all || !wanted.queries.is_empty() {
         end.notices.extend(measured.iter().flat_map(|measured| load::after(config, measured)));
         let unrecovered = measured.as_ref().and_then(|measured| recovery::outlasting_the_load(config, measured));

@@ -2,7 +2,9 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-use crate::kernel::ids::{GroupId, NodeId, SessionId};
+use std::collections::BTreeMap;
+
+use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::admin::Admin;
 use crate::protocol::operation::Outcome;
@@ -78,6 +80,19 @@ pub struct UnfinishedOperation {
     pub windows: u64,
 }
 
+/// When a property was violated, and what was involved.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct ViolationSite {
+    /// `None` if the violation was found in the final state.
+    pub at: Option<SimTime>,
+    pub keys: Vec<KeyId>,
+    pub nodes: Vec<NodeId>,
+    pub operation: Option<OpId>,
+    /// What happened, without the time.
+    pub description: Option<String>,
+}
+
 /// The results of a run.
 #[derive(Clone, PartialEq, Debug)]
 pub struct RunEnd {
@@ -113,6 +128,8 @@ pub struct RunEnd {
     /// there was no change or the views still differ.
     pub gossip_convergence: Option<(u64, Span)>,
     pub notices: Vec<String>,
+    /// The site of the first violation of each property, by the property's name. It is filled in after a judged run.
+    pub violations: BTreeMap<&'static str, ViolationSite>,
     pub unfinished: Vec<UnfinishedOperation>,
     /// The changes of the membership that have come into force, in the order in which they were announced.
     pub changes: Vec<Admin>,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::labels::is_answer;
-use super::violations::{Violation, mentions, violations};
+use super::violations::{Violation, violations};
 use crate::campaign::run_result::RunResult;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{KeyId, NodeId};
@@ -182,7 +182,7 @@ impl Scope {
             self.nodes.insert(names.node_named(name)?);
         }
         let all = (0..names.config.node_names.len() as u32).map(NodeId);
-        let is_named = |node: &NodeId| self.violations.iter().any(|one| mentions(&one.example, &names.node(*node)));
+        let is_named = |node: &NodeId| self.violations.iter().any(|one| one.nodes.contains(node));
         self.nodes.extend(all.filter(is_named));
         let is_shown = |at, key| at <= self.to && self.keys.contains(&key);
         let holders = recording.stored.iter().filter(|one| is_shown(one.at, one.key)).map(|one| one.node);

@@ -23,8 +23,7 @@ pub(super) fn find_of(recording: &Recording, violation: &Violation) -> Option<us
         };
         ANOMALIES.into_iter().find_map(of)
     };
-    // The judge names a time to the microsecond.
-    first(&|find| find.at.0 / 1_000 == violation.at.0 / 1_000).or_else(|| first(&|_| true))
+    first(&|find| find.at == violation.at).or_else(|| first(&|_| true))
 }
 
 /// The index of the find to open at if nothing is violated. A kind of anomaly that begins with a fault comes before one that occurs anyway,

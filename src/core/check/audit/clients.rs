@@ -12,7 +12,7 @@ use crate::cluster::observation::{Finished, Header, Reception};
 use crate::kernel::ids::{Endpoint, GroupId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::{instant, length};
+use crate::measure::wording::length;
 use crate::network::Leg;
 use crate::node::message::Message;
 use crate::protocol::operation::Outcome;
@@ -79,8 +79,8 @@ impl Clients {
             self.fetched_at.insert(id, now).zip(poll_of(group)).is_some_and(|(last, poll)| now < last + poll);
         // A client also fetches the ring when a node tells it that its own is stale, or that it only stands in.
         if is_early && config.steps.is_empty() {
-            let text = || format!("at {}: {} polled the ring early", instant(now), group.name);
-            found.borrow_mut().add(Property::PeriodsAreKept, text);
+            let text = || format!("{} polled the ring early", group.name);
+            found.borrow_mut().add_at(Property::PeriodsAreKept, Some(now), &[], text);
         }
     }
 

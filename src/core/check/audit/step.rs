@@ -13,7 +13,6 @@ use crate::cluster::inspector::{Inspected, Inspector};
 use crate::cluster::observation::NodeStep;
 use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::time::SimTime;
-use crate::measure::wording::instant;
 use crate::node::geography::Geography;
 use crate::node::message::Message;
 use crate::node::outputs::{BackgroundTimer, Input, LocalMessage, Output};
@@ -70,7 +69,10 @@ impl<'a> EndpointAt<'a> {
             (Some(node), _) => self.names().node(node),
             (None, session) => self.names().session(session.expect("an endpoint is a node or a client")),
         };
-        self.found.borrow_mut().add(property, || format!("at {}: {who} {}", instant(self.now), text()));
+        // Formatting a name borrows the violations, so the example is written first.
+        let is_first = self.found.borrow().of(property).is_none();
+        let example = if is_first { format!("{who} {}", text()) } else { String::new() };
+        self.found.borrow_mut().add_at(property, Some(self.now), &[], || example);
     }
 
     /// Adds a violation of the cluster as a whole.
@@ -80,7 +82,7 @@ impl<'a> EndpointAt<'a> {
     }
 
     pub fn names(&self) -> Names<'a> {
-        Names(self.config)
+        Names::of(self.config).noted_in(self.found)
     }
 
     pub fn protocol(&self) -> &'a Config {

@@ -65,10 +65,14 @@ impl Judge<'_> {
         let what = format!("for operation {} of {session}, {node} counts", request_key.0.number());
         if is_short {
             let replicas = counted(replicas.len(), "replica");
-            self.violated(Property::AnswersCountOnce, || format!("{what} the responses of {replicas} as {need}"));
+            self.violated(Property::AnswersCountOnce, &[node], || {
+                format!("{what} the responses of {replicas} as {need}")
+            });
         }
         if let Some(replica) = stray {
-            self.violated(Property::AnswersCountOnce, || format!("{what} a response of {replica} to another request"));
+            self.violated(Property::AnswersCountOnce, &[node, replica], || {
+                format!("{what} a response of {replica} to another request")
+            });
         }
     }
 }

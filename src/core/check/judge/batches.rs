@@ -91,10 +91,14 @@ impl Judge<'_> {
         let what = format!("{node} deleted its hint {dot} of {key} for {owner}");
         if !is_carried {
             let property = Property::BatchesDeleteWhatTheyCarried;
-            self.violated(property, || format!("{what}, although it was not in the acknowledged batch"));
+            self.violated(property, &[node, key, owner], || {
+                format!("{what}, although it was not in the acknowledged batch")
+            });
         }
         if !is_there {
-            self.violated(Property::HintsReachOwners, || format!("{what} as delivered, but no owner has the write"));
+            self.violated(Property::HintsReachOwners, &[node, key, owner], || {
+                format!("{what} as delivered, but no owner has the write")
+            });
         }
     }
 
@@ -109,7 +113,7 @@ impl Judge<'_> {
         }
         let dots: Vec<String> = held.iter().map(|version| self.dot_name(version.dot()).to_string()).collect();
         let (node, key, dots) = (self.node_name(node), self.key_name(key), dots.join(", "));
-        self.violated(Property::BatchesDeleteWhatTheyCarried, || {
+        self.violated(Property::BatchesDeleteWhatTheyCarried, &[node, key], || {
             format!("{node} dropped [{dots}] of {key}, which differs from what it had transferred")
         });
     }

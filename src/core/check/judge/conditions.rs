@@ -156,7 +156,7 @@ impl Judge<'_> {
     pub(super) fn is_running(&mut self, node: NodeId) {
         if self.conditions.crashed.get(node.index()).copied().unwrap_or(false) {
             let node = self.node_name(node);
-            self.violated(Property::CrashesHold, || format!("{node} is active although it has crashed"));
+            self.violated(Property::CrashesHold, &[node], || format!("{node} is active although it has crashed"));
         }
     }
 
@@ -220,7 +220,7 @@ impl Judge<'_> {
         let count = (0..config.node_names.len() as u32).map(NodeId).filter(could_answer).take(needed.into()).count();
         if count < usize::from(needed) {
             let (node, key) = (self.node_name(coordinator), self.key_name(key));
-            self.violated(Property::AvailableWhenReachable, || {
+            self.violated(Property::AvailableWhenReachable, &[node, key], || {
                 let needed = counted(needed, "node");
                 format!("{node} completed an operation on {key} that needs {needed}, but could reach only {count}")
             });
@@ -239,7 +239,7 @@ impl Judge<'_> {
             && self.conditions.crashed.get(node.index()).copied().unwrap_or(false)
         {
             let node = self.node_name(node);
-            self.violated(Property::CrashesHold, || format!("{node} sends a message although it has crashed"));
+            self.violated(Property::CrashesHold, &[node], || format!("{node} sends a message although it has crashed"));
         }
     }
 
@@ -271,7 +271,7 @@ impl Judge<'_> {
         if let Some(&(step, _)) = cut {
             let name = config.steps[step as usize].name.clone().unwrap_or_else(|| format!("step {step}"));
             let (from, to, leg) = (self.endpoint_name(header.from), self.endpoint_name(header.to), header.leg.name());
-            self.violated(Property::CutsHold, || {
+            self.violated(Property::CutsHold, &[from, to], || {
                 format!("a message from {from} to {to} ({leg}) crossed the cut {name}")
             });
         }

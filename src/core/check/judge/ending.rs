@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::ground_truth::{Fate, Write};
 use super::widening::Widenings;
-use super::{Judge, entry_of};
+use super::{Judge, Names, entry_of};
 use crate::check::linear::online::KeyVerdict;
 use crate::check::properties::Property;
 use crate::cluster::inspector::Inspector;
@@ -57,10 +57,9 @@ impl Judge<'_> {
             self.found.undecided = undecided;
             for (key, verdict) in verdicts {
                 let KeyVerdict::Illegal { witness, .. } = verdict else { continue };
-                let (name, op) = (self.key_name(key), OpId(witness));
-                let session = self.session_name(op.session());
-                self.found.add(Property::Linearizable, || {
-                    format!("operation {session}#{} on {name} cannot be linearized", op.number() / 2)
+                let (name, op) = (self.key_name(key), Names::of(self.config).operation(OpId(witness)));
+                self.found.add_at(Property::Linearizable, None, &[op, name], || {
+                    format!("operation {op} on {name} cannot be linearized")
                 });
             }
         }
@@ -115,7 +114,7 @@ impl Judge<'_> {
                     let why = if has_left { "has left" } else { "is up" };
                     let (count, node) = (node.hints().of_owner(owner).count(), self.node_name(node.id()));
                     let owner = self.node_name(owner);
-                    self.found.add(Property::HintsFindOwners, || {
+                    self.found.add_at(Property::HintsFindOwners, None, &[node, owner], || {
                         format!("at the end {node} still holds {} for {owner}, which {why}", counted(count, "hint"))
                     });
                 }
@@ -138,7 +137,7 @@ impl Judge<'_> {
             let wrong = segments.filter(|segment| std::mem::take(&mut errors[segment.index()]) != 0).min();
             if let Some(segment) = wrong {
                 let name = self.node_name(node.id());
-                self.found.add(Property::TreesAgree, || {
+                self.found.add_at(Property::TreesAgree, None, &[name], || {
                     format!("the Merkle tree of {name} for range {} does not match its keys", segment.0)
                 });
             }
@@ -163,7 +162,7 @@ impl Judge<'_> {
             let (requests, exchanges) = (node.requests_open(), node.exchanges_open());
             if requests > 0 || exchanges > nodes.count() {
                 let name = self.node_name(node.id());
-                self.found.add(Property::NothingLeaks, || {
+                self.found.add_at(Property::NothingLeaks, None, &[name], || {
                     let (requests, exchanges) = (counted(requests, "request"), counted(exchanges, "exchange"));
                     format!("at the end {name} still has {requests} and {exchanges} open")
                 });
@@ -179,7 +178,7 @@ impl Judge<'_> {
                     && age >= STUBBORN + self.config.node.detector.announces_within().unwrap_or_default()
                 {
                     let (node, suspect) = (self.node_name(node.id()), self.node_name(suspect));
-                    self.found.add(Property::DetectorIsSound, || {
+                    self.found.add_at(Property::DetectorIsSound, None, &[node, suspect], || {
                         format!("at the end {node} suspects {suspect}, which has been healthy for {}", length(age))
                     });
                 }
@@ -199,7 +198,8 @@ impl Judge<'_> {
             if let Some(other) = live.find(|other| !same_versions(held, nodes.of(**other).versions(key))) {
                 let is_first = self.found.of(Property::Convergence).is_none();
                 let why = is_first.then(|| self.why_different(key, [*first, *other], nodes));
-                self.violated(Property::Convergence, || why.unwrap_or_default());
+                let involved = [self.key_name(key), self.node_name(*first), self.node_name(*other)];
+                self.violated(Property::Convergence, &involved, || why.unwrap_or_default());
                 continue;
             }
             let Some(truth) = self.truth.key(key) else { continue };
@@ -211,7 +211,7 @@ impl Judge<'_> {
                 };
                 let (key, old) = (self.key_name(key), self.dot_name(old.dot()));
                 let example = || format!("at the end {key} holds {old}, which an acknowledged {by} had replaced");
-                self.found.add(property, example);
+                self.found.add_at(property, None, &[key], example);
             }
         }
     }
@@ -288,15 +288,15 @@ impl Judge<'_> {
                 };
                 format!("no node holds write {dot} of {key}, acknowledged to {session}{more} (cause: {})", cause.word())
             };
-            self.found.add(Property::NoLostAcknowledgedWrites, example);
+            self.found.add_at(Property::NoLostAcknowledgedWrites, None, &[key], example);
             if !super::causes::is_allowed(cause, &self.config.node) {
-                self.found.add(Property::LossesAreExplained, example);
+                self.found.add_at(Property::LossesAreExplained, None, &[key], example);
             }
             if cause == LossCause::Truncation {
-                self.found.add(Property::PruningIsSafe, example);
+                self.found.add_at(Property::PruningIsSafe, None, &[key], example);
             }
             if recreates && cause == LossCause::Tombstone {
-                self.found.add(Property::RecreatedKeysSurvive, example);
+                self.found.add_at(Property::RecreatedKeysSurvive, None, &[key], example);
             }
         }
     }
@@ -312,7 +312,7 @@ impl Judge<'_> {
                 && !self.tombstones_go
             {
                 let (owner, key, dot) = (self.node_name(owner), self.key_name(key), self.dot_name(newest.dot()));
-                self.found.add(Property::NewestWriteWins, || {
+                self.found.add_at(Property::NewestWriteWins, None, &[owner, key], || {
                     format!("at the end {owner} lacks the newest write of {key}, {dot}")
                 });
             }

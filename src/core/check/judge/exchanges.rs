@@ -70,7 +70,7 @@ impl Judge<'_> {
         }
         if let Some(key) = again {
             let (node, to, key) = (self.node_name(node), self.node_name(to), self.key_name(key));
-            self.violated(Property::SecondExchangeIsQuiet, || {
+            self.violated(Property::SecondExchangeIsQuiet, &[node, key, to], || {
                 format!("{node} sends {key} to {to} again, although neither has changed it since the last exchange")
             });
         }

@@ -1,16 +1,18 @@
 //! Names in the examples of violations. They are spelled only when they are shown, which only the first violation of a
 //! property is.
 
+use std::cell::RefCell;
 use std::fmt;
 
-use super::Judge;
 use super::conditions::group_of;
+use super::{Judge, Violations};
 use crate::cluster::config::RunConfig;
-use crate::kernel::ids::{Endpoint, KeyId, NodeId, SessionId};
+use crate::cluster::outcome::ViolationSite;
+use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SessionId};
 use crate::version::Dot;
 
 #[derive(Clone, Copy)]
-pub(in crate::check) struct Name<'a>(&'a RunConfig, Named);
+pub(in crate::check) struct Name<'a>(Names<'a>, Named);
 
 #[derive(Clone, Copy)]
 enum Named {
@@ -18,15 +20,31 @@ enum Named {
     Node(NodeId),
     Session(SessionId),
     Dot(Dot),
+    Operation(OpId),
+}
+
+impl Name<'_> {
+    pub(super) fn add_to(self, site: &mut ViolationSite) {
+        match self.1 {
+            Named::Key(key) => site.keys.push(key),
+            Named::Node(node) => site.nodes.push(node),
+            Named::Operation(op) => site.operation = Some(op),
+            Named::Session(_) | Named::Dot(_) => {}
+        }
+    }
 }
 
 impl fmt::Display for Name<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Name(config, named) = *self;
+        let Name(Names { config, noted_in }, named) = *self;
+        if let Some(violations) = noted_in {
+            self.add_to(&mut violations.borrow_mut().next_site);
+        }
         match named {
             Named::Key(key) => f.write_str(&config.keys.name(key)),
             Named::Node(node) => f.write_str(config.node_names.get(node.index()).map_or("a client", String::as_str)),
-            Named::Dot(dot) => write!(f, "{}:{}", Name(config, Named::Node(dot.actor.node())), dot.counter),
+            Named::Dot(dot) => write!(f, "{}:{}", Names::of(config).node(dot.actor.node()), dot.counter),
+            Named::Operation(op) => write!(f, "{}#{}", Names::of(config).session(op.session()), op.number() / 2),
             Named::Session(session) => {
                 let place = group_of(config, session).index();
                 if let Some(group) = config.groups.get(place) {
@@ -43,37 +61,54 @@ impl fmt::Display for Name<'_> {
 
 /// The names of a run.
 #[derive(Clone, Copy)]
-pub(in crate::check) struct Names<'a>(pub &'a RunConfig);
+pub(in crate::check) struct Names<'a> {
+    config: &'a RunConfig,
+    noted_in: Option<&'a RefCell<Violations>>,
+}
 
 impl<'a> Names<'a> {
+    pub fn of(config: &'a RunConfig) -> Names<'a> {
+        Names { config, noted_in: None }
+    }
+
+    /// Names that become part of the site of the next violation when they are formatted. This spares each of the auditor's
+    /// many checks a list of the keys and nodes in its message.
+    pub fn noted_in(self, violations: &'a RefCell<Violations>) -> Names<'a> {
+        Names { noted_in: Some(violations), ..self }
+    }
+
+    pub fn operation(self, op: OpId) -> Name<'a> {
+        Name(self, Named::Operation(op))
+    }
+
     pub fn key(self, key: KeyId) -> Name<'a> {
-        Name(self.0, Named::Key(key))
+        Name(self, Named::Key(key))
     }
 
     pub fn node(self, node: NodeId) -> Name<'a> {
-        Name(self.0, Named::Node(node))
+        Name(self, Named::Node(node))
     }
 
     pub fn session(self, session: SessionId) -> Name<'a> {
-        Name(self.0, Named::Session(session))
+        Name(self, Named::Session(session))
     }
 
     pub fn dot(self, dot: Dot) -> Name<'a> {
-        Name(self.0, Named::Dot(dot))
+        Name(self, Named::Dot(dot))
     }
 }
 
 impl<'a> Judge<'a> {
     pub(super) fn key_name(&self, key: KeyId) -> Name<'a> {
-        Names(self.config).key(key)
+        Names::of(self.config).key(key)
     }
 
     pub(super) fn node_name(&self, node: NodeId) -> Name<'a> {
-        Names(self.config).node(node)
+        Names::of(self.config).node(node)
     }
 
     pub(super) fn session_name(&self, session: SessionId) -> Name<'a> {
-        Names(self.config).session(session)
+        Names::of(self.config).session(session)
     }
 
     pub(super) fn endpoint_name(&self, end: Endpoint) -> Name<'a> {
@@ -84,6 +119,6 @@ impl<'a> Judge<'a> {
     }
 
     pub(super) fn dot_name(&self, dot: Dot) -> Name<'a> {
-        Names(self.config).dot(dot)
+        Names::of(self.config).dot(dot)
     }
 }

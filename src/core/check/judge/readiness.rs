@@ -85,7 +85,7 @@ impl Judge<'_> {
             due.iter().filter(|due| due.pending_replicas.contains(&node)).filter(lacks).map(|due| due.key).collect();
         if let Some(&key) = lacking.first() {
             let (node, key, count) = (self.node_name(node), self.key_name(key), lacking.len());
-            self.violated(Property::ReadyNodesAreWhole, || {
+            self.violated(Property::ReadyNodesAreWhole, &[node, key], || {
                 let writes = counted(count, "write");
                 format!("{node} reports ready but lacks {writes} that all owners had, first on key {key}")
             });

@@ -165,7 +165,7 @@ impl Judge<'_> {
             && !(held.is_empty() && self.tombstones_go)
         {
             let (node, key, lost) = (self.node_name(node), self.key_name(key), self.dot_name(lost.dot()));
-            self.violated(Property::ReplicasNeverGoBack, || {
+            self.violated(Property::ReplicasNeverGoBack, &[node, key], || {
                 format!("{node} no longer holds {lost} of {key} or anything newer")
             });
         }
@@ -203,14 +203,16 @@ impl Judge<'_> {
         let (node, key) = (self.node_name(node), self.key_name(key));
         let is_repair = by == AppliedBy::ReadRepair;
         let property = if is_repair { Property::ReadRepairIsSound } else { Property::NoInventedValues };
-        self.violated(property, || format!("{node} stored a version of {key} that no coordinator had created"));
+        self.violated(property, &[node, key], || {
+            format!("{node} stored a version of {key} that no coordinator had created")
+        });
     }
 
     /// Read repair sends existing versions only.
     pub(super) fn on_repair_sent(&mut self, node: NodeId, key: KeyId, version: &Version) {
         if self.truth.key_mut(key).find(version).is_none() {
             let (node, key) = (self.node_name(node), self.key_name(key));
-            self.violated(Property::ReadRepairIsSound, || {
+            self.violated(Property::ReadRepairIsSound, &[node, key], || {
                 format!("{node} repairs {key} with a version that no coordinator had created")
             });
         }
@@ -241,7 +243,9 @@ impl Judge<'_> {
                 self.numbers.each_open(place, |tally| tally.guarantees[guarantee as usize][1] += 1);
             }
             let (node, key, session) = (self.node_name(node), self.key_name(key), self.session_name(op.session()));
-            self.violated(property, || format!("{node} holds a write by {session} to {key} but not {what}"));
+            self.violated(property, &[node, key], || {
+                format!("{node} holds a write by {session} to {key} but not {what}")
+            });
         }
     }
 
@@ -252,14 +256,14 @@ impl Judge<'_> {
         let is_covered = truth.any_had_seen(held.iter().filter(|version| version.is_tombstone()), held);
         if held.len() as u64 > u64::from(chains) {
             let (node, key, count) = (self.node_name(node), self.key_name(key), held.len());
-            self.violated(Property::SiblingsBounded, || {
+            self.violated(Property::SiblingsBounded, &[node, key], || {
                 let (siblings, chains) = (counted(count, "sibling"), counted(chains, "chain"));
                 format!("{node} holds {siblings} of {key} from only {chains} of writes")
             });
         }
         if is_covered {
             let (node, key) = (self.node_name(node), self.key_name(key));
-            self.violated(Property::TombstonesWin, || {
+            self.violated(Property::TombstonesWin, &[node, key], || {
                 format!("{node} holds a version of {key} that its tombstone covers")
             });
         }
@@ -311,7 +315,7 @@ impl Judge<'_> {
         });
         if let Some(version) = missed {
             let (node, key, dot) = (self.node_name(node), self.key_name(key), self.dot_name(version.dot()));
-            self.violated(Property::OwnershipKept, || {
+            self.violated(Property::OwnershipKept, &[node, key], || {
                 format!("{node} dropped {dot} of {key}, which no other node holds")
             });
         }
@@ -325,7 +329,7 @@ impl Judge<'_> {
             version.clock().entries().iter().filter(|entry| entry.actor != own).map(|entry| entry.at_ms).min();
         if oldest_kept.is_some_and(|kept| youngest_gone > kept) {
             let (node, key) = (self.node_name(node), self.key_name(key));
-            self.violated(Property::TruncationDropsOldest, || {
+            self.violated(Property::TruncationDropsOldest, &[node, key], || {
                 format!("{node} truncated the clock of a write of {key} but kept an older entry than it removed")
             });
         }

@@ -40,7 +40,7 @@ impl Judge<'_> {
         let forgotten = before.difference(view).mine;
         if forgotten > 0 {
             let node = self.node_name(node);
-            self.violated(Property::ViewsNeverFall, || {
+            self.violated(Property::ViewsNeverFall, &[node], || {
                 format!("{node} has forgotten {}", counted(forgotten, "membership change"))
             });
         }
@@ -52,7 +52,7 @@ impl Judge<'_> {
         let before = denied.replace(number);
         if let Some(before) = before.filter(|before| *before >= number) {
             let node = self.node_name(node);
-            self.violated(Property::ViewsNeverFall, || {
+            self.violated(Property::ViewsNeverFall, &[node], || {
                 format!("{node} refutes a suspicion with incarnation number {number} after using {before}")
             });
         }
@@ -64,7 +64,7 @@ impl Judge<'_> {
         let before = self.known_views.rumours.insert((node, peer), number);
         if let Some(before) = before.filter(|before| *before > number) {
             let (node, peer) = (self.node_name(node), self.node_name(peer));
-            self.violated(Property::ViewsNeverFall, || {
+            self.violated(Property::ViewsNeverFall, &[node, peer], || {
                 format!("{node} accepts gossip about {peer} with incarnation number {number} after seeing {before}")
             });
         }

@@ -77,6 +77,7 @@ use aggregate::{Aggregate, Record};
 use nines::Risks;
 use notices::load::overload;
 pub use replication::Replication;
+pub(crate) use replication::{ClientLevels, LEVEL_SEPARATOR};
 pub use run_result::{Checks, RunResult, RunSummaries, RunSummary};
 pub use simulate::simulate;
 pub use status::Status;

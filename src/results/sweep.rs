@@ -7,6 +7,7 @@ use serde_json::{Map, json};
 
 use super::notices::SettingNotices;
 use super::{cases, settings_table};
+use crate::campaign::ClientLevels;
 use crate::campaign::advice::axes::{Contender, Role};
 use crate::campaign::aggregate::{Aggregate, Numbers, headline};
 use crate::campaign::guarantees::guarantees;
@@ -321,7 +322,6 @@ fn axis(axis: &Axis) -> AxisOfSweep {
 }
 
 fn setting(setting: &Setting, of: &Replication) -> SettingOfSweep {
-    let [r, w] = of.labels();
     SettingOfSweep {
         setting: setting.number as usize,
         values: by_axis(&setting.values),
@@ -330,7 +330,7 @@ fn setting(setting: &Setting, of: &Replication) -> SettingOfSweep {
         w: of.w,
         quorum: of.quorum,
         nodes: of.nodes,
-        levels: (of.levels != [None; 2]).then_some(Levels { r, w, overlap: of.overlap }),
+        levels: stored_levels(&ClientLevels::of(&setting.spec)),
         guarantees: guarantees(&setting.spec),
         name: String::new(),
         runs: 0,
@@ -338,6 +338,12 @@ fn setting(setting: &Setting, of: &Replication) -> SettingOfSweep {
         origins: origins(&setting.spec),
         assumed_delays: assumed_delays(&setting.spec),
     }
+}
+
+/// R and W as labels, unless two counts say it all.
+pub(super) fn stored_levels(used: &ClientLevels) -> Option<Levels> {
+    let [_, r, w] = used.labels();
+    [&r, &w].iter().any(|label| label.parse::<u8>().is_err()).then(|| Levels { r, w, overlap: used.overlap() })
 }
 
 fn expectation(judgement: &Judgement) -> ExpectationOfSweep {

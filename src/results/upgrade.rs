@@ -11,14 +11,13 @@ use super::manifest::ManifestFile;
 use super::reader::{Row as Buckets, RunFiles, SweepFiles};
 use super::run_dir::StoredResults;
 use super::summary::{SettingOfSweep, Value};
-use super::sweep::has_step_expectations;
+use super::sweep::{has_step_expectations, stored_levels};
 use super::{cases, ongoing};
 use crate::campaign::Campaign;
-use crate::campaign::Replication;
 use crate::campaign::Status;
 use crate::campaign::advice::Advice;
 use crate::campaign::advice::axes::{AxisRole, Contender};
-use crate::campaign::advice::bounds::{Requirement, requirements};
+use crate::campaign::advice::bounds::{Bound, COMPARISONS, Requirement, requirements};
 use crate::campaign::advice::evidence::{ALL, Evidence, Questions};
 use crate::campaign::advice::frontier::Frontier;
 use crate::campaign::advice::promise::Promise;
@@ -29,6 +28,7 @@ use crate::campaign::aggregate::{Aggregate, Distributions, Row};
 use crate::campaign::expect::expectations;
 use crate::campaign::guarantees::guarantees;
 use crate::campaign::run_result::{Checks, RunSummary};
+use crate::campaign::{ClientLevels, Replication};
 use crate::check::expectation::{Narrow, Query};
 use crate::check::{Finding, Verdict};
 use crate::encoding::Encoded;
@@ -73,6 +73,31 @@ pub(super) fn sweep(sweep: &mut SweepFiles) {
     }
     if sweep.origin.format() < 7 {
         add_names_and_cases(sweep);
+    }
+    if sweep.origin.format() < 8 {
+        sweep.values.answer.iter_mut().flat_map(|answer| &mut answer.bounds).for_each(add_comparison_and_scope);
+        use_levels_of_clients(sweep);
+    }
+}
+
+/// Formats 4 to 7 store these only within the text: `METRIC [in WINDOW] [SCOPE] SIGN LIMIT`.
+fn add_comparison_and_scope(bound: &mut Bound) {
+    let split = |(kind, sign)| Some((kind, bound.text.rsplit_once(&format!(" {sign} "))?.0));
+    if let (None, Some((kind, subject))) = (bound.comparison, COMPARISONS.into_iter().find_map(split)) {
+        let words_before = if bound.window.is_some() { 3 } else { 1 };
+        bound.scope = subject.splitn(words_before + 1, ' ').nth(words_before).map(String::from);
+        bound.comparison = Some(kind);
+    }
+}
+
+/// Formats 1 to 7 store the cluster's N, R and W, even where clients have their own.
+fn use_levels_of_clients(sweep: &mut SweepFiles) {
+    let loaded = with_scenario(&sweep.scenario, &sweep.origin, |_, loaded| loaded);
+    let Some(loaded) = loaded.filter(|loaded| loaded.settings.len() == sweep.values.settings.len()) else { return };
+    for (stored, setting) in sweep.values.settings.iter_mut().zip(&loaded.settings) {
+        let used = ClientLevels::of(&setting.spec);
+        let Replication { n, r, w, quorum, .. } = used.replication(stored.nodes);
+        (stored.n, stored.r, stored.w, stored.quorum, stored.levels) = (n, r, w, quorum, stored_levels(&used));
     }
 }
 

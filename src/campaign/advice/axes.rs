@@ -2,8 +2,9 @@
 
 use super::load_limit::{LoadPoint, load_axis};
 use super::promise::Promise;
-use crate::campaign::Replication;
-use crate::scenario::spec::{Arrival, Axis, ClientGroup, Spec};
+use crate::campaign::replication::{ClientLevels, Replication, reads_and_writes};
+use crate::cluster::config::RunConfig;
+use crate::scenario::spec::{Axis, ClientGroup, Spec};
 use crate::scenario::sweep::written_name;
 use crate::scenario::{Loaded, build};
 
@@ -31,9 +32,9 @@ pub(crate) fn own_quorums(spec: &Spec) -> [(Vec<&str>, bool); 3] {
             group.w.is_some() || group.write_level.is_some() || group.levels.iter().any(|listed| listed.w.is_some()),
         ]
     };
-    let uses = |ClientGroup { mix, arrival, .. }: &ClientGroup| {
-        let does_both = mix.update + mix.remove + mix.write_then_read > 0.0 || matches!(arrival, Arrival::Trace(_));
-        [true, does_both || mix.get > 0.0, does_both || mix.put + mix.delete > 0.0]
+    let uses = |group: &ClientGroup| {
+        let [reads, writes] = reads_and_writes(group);
+        [true, reads, writes]
     };
     std::array::from_fn(|at| {
         let users = || spec.clients.iter().filter(|group| uses(group)[at]);
@@ -177,19 +178,22 @@ impl Contender {
     /// What makes no run although no rule forbids it.
     pub fn all(loaded: &Loaded, seed: u64) -> Result<Vec<Contender>, String> {
         let axes = &loaded.base.sweep.axes;
-        let (roles, load) = (AxisRole::all(axes), load_axis(axes));
+        let (mut roles, load) = (AxisRole::all(axes), load_axis(axes));
+        // The N, R and W of clients do not tell apart the values of an axis that no client follows.
+        for (at, path) in QUORUM_PATHS.into_iter().enumerate() {
+            if let Some(axis) = axes.iter().position(|axis| axis.path.as_deref() == Some(path))
+                && loaded.settings.iter().any(|setting| own_quorums(&setting.spec)[at].1)
+            {
+                (roles[axis].name, roles[axis].sets_only_quorums) = (path.into(), false);
+            }
+        }
+        let is_choice = axes.iter().any(|axis| axis.name.0 == CANDIDATES);
         let settings = loaded.settings.iter().map(|setting| {
             let config =
                 build::run_config(&setting.spec, seed, &loaded.files).map_err(|wrong| wrong.join("\n"))?.config;
             let labels: Vec<String> = setting.values.iter().map(|value| value.value.label()).collect();
-            let replication = Replication::of_setting(&setting.spec, &config);
-            let [r, w] = replication.labels();
-            let mut quorum = [replication.n.to_string(), r, w];
-            // An answer must not recommend a value with which no client was tried.
-            if axes.iter().any(|axis| axis.name.0 == CANDIDATES) {
-                let unused = quorum.iter_mut().zip(own_quorums(&setting.spec)).filter(|(_, (_, is_unused))| *is_unused);
-                unused.for_each(|(label, _)| *label = "own".into());
-            }
+            let quorum =
+                if is_choice { recommended(&setting.spec, &config) } else { ClientLevels::of(&setting.spec).labels() };
             let contender = Contender::with_quorum(&roles, &labels, quorum, Promise::of_clients(&config));
             Ok(Contender { load_point: load.and_then(|load| LoadPoint::of(axes, &labels, load)), ..contender })
         });
@@ -206,6 +210,16 @@ impl Contender {
         let costs = self.promises.iter().map(|promise| promise.cost());
         costs.fold((0, 0), |(copies, answers), cost| (copies.max(cost.0), answers + cost.1))
     }
+}
+
+/// The cluster's N, R and W, which `choose` recommends. It must not recommend a value with which no client was tried.
+fn recommended(spec: &Spec, config: &RunConfig) -> [String; 3] {
+    let replication = Replication::of_cluster(spec, config);
+    let [r, w] = replication.labels();
+    let mut quorum = [replication.n.to_string(), r, w];
+    let unused = quorum.iter_mut().zip(own_quorums(spec)).filter(|(_, (_, is_unused))| *is_unused);
+    unused.for_each(|(label, _)| *label = "own".into());
+    quorum
 }
 
 /// Whether N, R and W say everything about an axis. Labels that the user has written are kept.

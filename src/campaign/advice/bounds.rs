@@ -67,7 +67,39 @@ record! {
         pub limit: Option<f64>,
         /// Whether smaller values meet it.
         pub is_upper: bool,
+        /// How a value is compared with the limit; `None` for a property.
+        pub comparison: Option<BoundKind> [Sparse],
+        /// The clients, nodes or step that it is narrowed to, such as `of app`; `None` if it is about all.
+        pub scope: Option<String> [Sparse],
     }
+}
+
+keyed!(BoundKind, COMPARISONS.map(|(kind, _)| kind), BoundKind::word);
+
+/// The comparisons that a bound may have, with their signs.
+pub(crate) const COMPARISONS: [(BoundKind, &str); 5] = [
+    (BoundKind::Below, "<"),
+    (BoundKind::AtMost, "≤"),
+    (BoundKind::Above, ">"),
+    (BoundKind::AtLeast, "≥"),
+    (BoundKind::Equals, "="),
+];
+
+impl Bound {
+    /// The sign of its comparison. A bound on a share has the mirrored sign on the complement of that share.
+    pub(crate) fn sign(&self, is_mirrored: bool) -> Option<&'static str> {
+        sign(match (is_mirrored, self.comparison?) {
+            (true, BoundKind::Below) => BoundKind::Above,
+            (true, BoundKind::Above) => BoundKind::Below,
+            (true, BoundKind::AtMost) => BoundKind::AtLeast,
+            (true, BoundKind::AtLeast) => BoundKind::AtMost,
+            (_, kind) => kind,
+        })
+    }
+}
+
+fn sign(comparison: BoundKind) -> Option<&'static str> {
+    COMPARISONS.into_iter().find(|(kind, _)| *kind == comparison).map(|(_, sign)| sign)
 }
 
 record! {
@@ -182,8 +214,16 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
             Subject::Property { must_break: true, .. } => {}
             Subject::Property { properties, is_all, .. } => {
                 let text = if *is_all { "all properties".into() } else { written.property.clone().unwrap_or_default() };
-                let bound =
-                    Bound { text, expectation: number, metric: None, window: None, limit: None, is_upper: true };
+                let bound = Bound {
+                    text,
+                    expectation: number,
+                    metric: None,
+                    window: None,
+                    limit: None,
+                    is_upper: true,
+                    comparison: None,
+                    scope: None,
+                };
                 let target = Target::Properties { asserted: properties.clone(), is_all: *is_all };
                 found.push(Requirement { bound, target, known: Vec::new(), settings: None, parts: Vec::new() });
             }
@@ -211,13 +251,11 @@ impl Requirement {
     /// `None` for a comparison that has no good side, such as `close_to`.
     pub fn new(expectation: usize, query: &Query, kind: BoundKind, limit: f64) -> Option<Requirement> {
         let unit = query.metric.unit();
-        let (kind, sign) = match kind {
-            BoundKind::Below => (kind, "<"),
-            BoundKind::AtMost => (kind, "≤"),
-            BoundKind::Above => (kind, ">"),
-            BoundKind::AtLeast => (kind, "≥"),
-            BoundKind::Equals if limit == 0.0 => (BoundKind::AtMost, "="),
-            BoundKind::Equals if limit == 1.0 && unit == Unit::Fraction => (BoundKind::AtLeast, "="),
+        let (comparison, sign) = (Some(kind), sign(kind)?);
+        let kind = match kind {
+            BoundKind::Below | BoundKind::AtMost | BoundKind::Above | BoundKind::AtLeast => kind,
+            BoundKind::Equals if limit == 0.0 => BoundKind::AtMost,
+            BoundKind::Equals if limit == 1.0 && unit == Unit::Fraction => BoundKind::AtLeast,
             BoundKind::Equals | BoundKind::CloseTo => return None,
         };
         let bound = Bound {
@@ -227,6 +265,8 @@ impl Requirement {
             window: query.narrow.window.clone(),
             limit: Some(limit),
             is_upper: matches!(kind, BoundKind::Below | BoundKind::AtMost),
+            comparison,
+            scope: scope(query),
         };
         // That some operation of each run is slow says nothing of a share.
         let percentile = Percentile::of(query).filter(|percentile| percentile.q < 1.0 || bound.is_upper);
@@ -475,10 +515,16 @@ impl Requirement {
 
 /// A metric with its window, group of clients, nodes or fault.
 pub fn subject(query: &Query) -> String {
+    let window = query.narrow.window.as_ref().map(|window| format!("in {window}"));
+    [Some(query.metric.to_string()), window, scope(query)].into_iter().flatten().collect::<Vec<_>>().join(" ")
+}
+
+/// The clients, nodes or step that a query is narrowed to, in words.
+fn scope(query: &Query) -> Option<String> {
     let (narrow, nodes) = (&query.narrow, query.narrow.nodes.as_ref().map(|nodes| nodes.join(" ")));
-    let parts = [("in", &narrow.window), ("of", &narrow.client), ("at", &nodes), ("of", &narrow.step)];
-    let parts = parts.into_iter().filter_map(|(word, name)| Some(format!(" {word} {}", name.as_ref()?)));
-    std::iter::once(query.metric.to_string()).chain(parts).collect()
+    let parts = [("of", &narrow.client), ("at", &nodes), ("of", &narrow.step)];
+    let parts = parts.into_iter().filter_map(|(word, name)| Some(format!("{word} {}", name.as_ref()?)));
+    parts.reduce(|before, part| format!("{before} {part}"))
 }
 
 /// The counts behind a share, where the run has them. Its row has those of all clients.

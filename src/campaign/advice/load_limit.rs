@@ -162,8 +162,16 @@ mod tests {
         let point = |load: usize| LoadPoint { load: load as f64, label: format!("{load}/s"), line: String::new() };
         let (fits, points): (Vec<_>, Vec<_>) = verdicts.iter().map(fit).zip((1..).map(point)).unzip();
         let steps = (0..fits.len()).map(|setting| Step { setting, point: &points[setting], fits: &fits[setting] });
-        let bound =
-            Bound { text: "b".into(), expectation: 0, metric: None, window: None, limit: Some(20.0), is_upper: true };
+        let bound = Bound {
+            text: "b".into(),
+            expectation: 0,
+            metric: None,
+            window: None,
+            limit: Some(20.0),
+            is_upper: true,
+            comparison: None,
+            scope: None,
+        };
         limit(&steps.collect::<Vec<_>>(), 0, &bound).map(|limit| limit.text)
     }
 

@@ -274,6 +274,11 @@ record! {
     }
 }
 
+impl Levels {
+    /// Stands between the levels of groups of clients that differ.
+    pub(crate) const SEPARATOR: &str = crate::campaign::LEVEL_SEPARATOR;
+}
+
 record! {
     /// A combination of values that was not run.
     #[derive(Clone, PartialEq, Debug)]

@@ -242,14 +242,12 @@ fn of_bound(drawn: &[&Setting], at: usize, bound: &Bound, topic: Option<Topic>) 
         (cell, _) => cell,
     };
     let cells: Vec<Cell> = drawn.iter().zip(fits()).map(cell).collect();
-    let (subject, sign) = parts(bound);
-    let (name, scope) = subject.split_once(' ').filter(|_| bound.metric.is_some()).unwrap_or((subject, ""));
-    let window = bound.window.as_deref().unwrap_or("all");
-    let is_window_only = scope.is_empty() || scope.strip_prefix("in ") == Some(window);
-    let scope = match unit {
-        Unit::Risk => "from the failure rates".into(),
-        _ if is_window_only => window_words(window),
-        _ => scope.into(),
+    let name = known.as_ref().map_or_else(|| bound.text.clone(), Metric::to_string);
+    let scope = match (&bound.window, &bound.scope) {
+        _ if unit == Unit::Risk => "from the failure rates".into(),
+        (window, None) => window_words(window.as_deref().unwrap_or("all")),
+        (Some(window), Some(scope)) => format!("in {window} {scope}"),
+        (None, Some(scope)) => scope.clone(),
     };
     let op = metric.split('.').next().unwrap_or_default();
     let (title, detail) = match topic {
@@ -265,13 +263,7 @@ fn of_bound(drawn: &[&Setting], at: usize, bound: &Bound, topic: Option<Topic>) 
         None if bound.metric.is_none() => (name.replace('_', " "), "violations".into()),
         None => (metric_words(metric), scope),
     };
-    let sign = match (display.is_inverted, sign) {
-        (true, "<") => ">",
-        (true, ">") => "<",
-        (true, "≤") => "≥",
-        (true, "≥") => "≤",
-        (_, sign) => sign,
-    };
+    let sign = bound.sign(display.is_inverted).unwrap_or_default();
     let said = display.limit.map(|value| format!("bound {sign}\u{a0}{}", limit(value, unit).replace(' ', "\u{a0}")));
     let column = Column {
         title: if topic.is_none() && title.contains('.') { title } else { capital(&title) },
@@ -281,10 +273,4 @@ fn of_bound(drawn: &[&Setting], at: usize, bound: &Bound, topic: Option<Topic>) 
     };
     let complaint = topic.map_or_else(|| format!("violates {name}"), |topic| topic.complaint().into());
     Some(Criterion { column, cells, source: Source::Bound(at), is_latency: unit == Unit::Ms, complaint })
-}
-
-/// The text of a bound before its sign, and the sign.
-fn parts(bound: &Bound) -> (&str, &'static str) {
-    let split = |sign: &'static str| Some((bound.text.rsplit_once(&format!(" {sign} "))?.0, sign));
-    ["<", ">", "≤", "≥", "="].into_iter().find_map(split).unwrap_or((&bound.text, ""))
 }

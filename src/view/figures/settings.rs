@@ -1,6 +1,6 @@
 //! The settings of a sweep as figures need them: their labels, and their rows of each table.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Request;
 use super::common::{MOST_NAMES, MOST_SERIES, axis, capital, distinct, shortened, value_label};
@@ -13,7 +13,7 @@ use crate::measure::share::percent;
 use crate::plot::apart;
 use crate::plot::figure::{Axis, Form, Point, Scale};
 use crate::results::reader::{Row, SweepFiles, Table};
-use crate::results::summary::SettingOfSweep;
+use crate::results::summary::{Levels, SettingOfSweep};
 use crate::results::tables::POOLED;
 use crate::scenario::sweep::written_name;
 
@@ -27,7 +27,7 @@ pub struct Setting<'a> {
     values: Vec<(String, &'a str)>,
     /// N, R and W as the scenario spells them, which need not be numbers.
     quorum: [String; 3],
-    /// The N, R and W that took effect; R and W may be the names of consistency levels.
+    /// The N, R and W that clients use; R and W may be the names of consistency levels, or lists where groups differ.
     pub levels: [String; 3],
     pub stored: &'a SettingOfSweep,
     /// Its row of `summary.csv`.
@@ -121,14 +121,12 @@ fn by_setting(table: &Table) -> BTreeMap<&str, Vec<Row<'_>>> {
     rows
 }
 
-/// N, R and W: the label on an axis of that name, else what took effect.
-fn quorum(row: &Row<'_>, about: &SettingOfSweep) -> [String; 3] {
-    if let [n, r, w] = row.text(CANDIDATES).split('/').collect::<Vec<_>>()[..] {
-        return [n, r, w].map(String::from);
-    }
-    [("n", about.n), ("r", about.r), ("w", about.w)].map(|(name, count)| match row.text(name) {
-        "" => count.to_string(),
-        label => label.to_string(),
+/// N, R and W as clients use them. A word that the user has given to a value of such an axis is kept.
+fn quorum(row: &Row<'_>, levels: &[String; 3]) -> [String; 3] {
+    std::array::from_fn(|at| {
+        let (label, level) = (row.text(QUORUM_AXES[at]), &levels[at]);
+        let is_word = !label.is_empty() && label.parse::<u8>().is_err() && !level.contains(Levels::SEPARATOR);
+        if is_word { label.into() } else { level.clone() }
     })
 }
 
@@ -142,11 +140,12 @@ impl<'a> Settings<'a> {
                 tables.each_mut().map(|table| table.remove(number).unwrap_or_default());
             let named = about.levels.as_ref().map(|levels| (levels.r.clone(), levels.w.clone()));
             let (r, w) = named.unwrap_or_else(|| (about.r.to_string(), about.w.to_string()));
+            let levels = [about.n.to_string(), r, w];
             Setting {
                 number: about.setting,
                 values: all_axes.iter().map(|axis| (axis.clone(), summary.text(axis))).collect(),
-                quorum: quorum(&summary, about),
-                levels: [about.n.to_string(), r, w],
+                quorum: quorum(&summary, &levels),
+                levels,
                 stored: about,
                 histograms,
                 summary,
@@ -167,7 +166,9 @@ impl<'a> Settings<'a> {
         let varies = |axis: &&String| list.iter().any(|setting| setting.value(axis) != list[0].value(axis));
         let axes: Vec<String> = all_axes.iter().filter(varies).cloned().collect();
         let is_of_quorums = |axis: &String| QUORUM_AXES.contains(&axis.as_str()) || axis == CANDIDATES;
-        let are_quorums = !axes.is_empty() && axes.iter().all(is_of_quorums);
+        // Settings have equal levels if an axis varies a level of the cluster that no client uses.
+        let have_distinct_levels = list.iter().map(|one| &one.levels).collect::<BTreeSet<_>>().len() == list.len();
+        let are_quorums = !axes.is_empty() && have_distinct_levels && axes.iter().all(is_of_quorums);
         let seeds = || list.iter().filter_map(|setting| setting.summary.number("seeds")).map(|seeds| seeds as u64);
         let seeds = (seeds().min().unwrap_or(0), seeds().max().unwrap_or(0));
         let (answer, frontier) = (files.values.answer.as_ref(), files.values.frontier.as_ref());

@@ -45,7 +45,8 @@ impl ImageFormat {
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct PlotOptions {
-    /// The output directory; by default `figures` beside the results.
+    /// The output directory; by default `figures` beside the results. A path that ends in `.svg`, `.png`, `.pdf` or
+    /// `.csv` is the file of a single figure, unless it is a directory already.
     pub out: Option<PathBuf>,
     /// The figures to draw.
     pub figures: FigureChoice,
@@ -57,6 +58,29 @@ pub struct PlotOptions {
     pub scope: FigureScope,
     /// Changes to labels and axes, and reference curves to add.
     pub edits: FigureEdits,
+}
+
+impl PlotOptions {
+    /// The file that `out` names, with its format; `None` if it is a directory.
+    fn single_file(&self) -> Result<Option<(&Path, ImageFormat)>, Error> {
+        let is_directory = |path: &Path| path.is_dir() || path.to_string_lossy().ends_with(std::path::is_separator);
+        let Some(path) = self.out.as_deref().filter(|path| !is_directory(path)) else { return Ok(None) };
+        let refused = |reason: &str| Err(Error::input(format!("--out {}: {reason}", path.display())));
+        let format = match path.extension().unwrap_or_default().to_string_lossy().to_lowercase().as_str() {
+            "svg" => ImageFormat::Svg,
+            "png" => ImageFormat::Png,
+            "pdf" => ImageFormat::Pdf,
+            "csv" => ImageFormat::Csv,
+            "eps" | "jpg" | "jpeg" | "tiff" => {
+                return refused("the file of a figure must end in .svg, .png, .pdf or .csv");
+            }
+            _ => return Ok(None),
+        };
+        if ![format, ImageFormat::default()].contains(&self.format) {
+            return refused("its ending contradicts --format; leave that option out");
+        }
+        Ok(Some((path, format)))
+    }
 }
 
 /// What [`plot_all`] has written.
@@ -108,16 +132,18 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
     }
     each_figure_is_somewhere(choice, scope, &chosen)?;
     let notes = edits.apply(chosen.iter_mut().flat_map(|(_, figures)| figures))?;
-    each_has_its_file(options, &chosen)?;
+    let (file, file_format) = options.single_file()?.unzip();
+    file.map_or_else(|| each_has_its_file(options, &chosen), |file| is_one_figure(file, &chosen))?;
     chosen.iter().flat_map(|(_, figures)| figures).try_for_each(|figure| figure.sheet(layout).map(drop))?;
     let mut plots = Plots { paths: Vec::new(), notes };
     for (results, drawn) in &chosen {
         for figure in drawn {
             let (directory, stem) = results.file_of(figure, options);
+            let directory = file.and_then(Path::parent).map_or(directory, Path::to_path_buf);
             fs::create_dir_all(&directory)
                 .map_err(|error| OutputError { path: directory.clone(), reason: error.to_string() })?;
-            for (extension, bytes) in format.files(figure, layout)? {
-                let path = directory.join(format!("{stem}.{extension}"));
+            for (extension, bytes) in file_format.unwrap_or(*format).files(figure, layout)? {
+                let path = file.map_or_else(|| directory.join(format!("{stem}.{extension}")), Path::to_path_buf);
                 write_file(&path, bytes)?;
                 plots.paths.push(path);
             }
@@ -161,6 +187,19 @@ fn each_figure_is_somewhere(choice: &FigureChoice, scope: &FigureScope, chosen: 
         (None, None) => format!("available: {}", known.join(", ")),
     };
     Err(Error::input(format!("these results have no figure `{name}`; {hint}")))
+}
+
+fn is_one_figure(file: &Path, chosen: &Drawings<'_>) -> Result<(), Error> {
+    let names: Vec<&str> = chosen.iter().flat_map(|(_, figures)| figures).map(Figure::name).collect();
+    let reason = match names.len() {
+        1 => return Ok(()),
+        0 => "these results have no figure".into(),
+        count => format!(
+            "a file holds one figure, but there are {count} ({}); choose one with --figure, or give a directory",
+            names.join(", ")
+        ),
+    };
+    Err(Error::input(format!("--out {}: {reason}", file.display())))
 }
 
 /// Figures of two results must not have the same path.

@@ -10,8 +10,8 @@ pub(super) struct PlotArguments {
     /// Results of runs or sweeps, or directories that contain them
     #[arg(required = true, value_name = "DIR")]
     directories: Vec<PathBuf>,
-    /// Output directory [default: `figures` next to the results]
-    #[arg(short, long, value_name = "DIR")]
+    /// Output directory, or a file like fig.pdf [default: `figures` next to the results]
+    #[arg(short, long, value_name = "DIR|FILE")]
     out: Option<PathBuf>,
     /// File format
     #[arg(long, value_enum, default_value_t = ImageFormat::Both)]
@@ -19,7 +19,7 @@ pub(super) struct PlotArguments {
     /// Only these figures
     #[arg(long, value_name = "NAME", num_args = 1.., value_delimiter = ',', conflicts_with = "y")]
     figure: Vec<String>,
-    /// Draw one custom figure: this metric of a sweep …
+    /// Draw one custom figure: this metric of a sweep, or `METRIC in WINDOW` …
     #[arg(long, value_name = "METRIC", requires = "x")]
     y: Option<String>,
     /// … against this axis or metric

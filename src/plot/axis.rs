@@ -176,6 +176,8 @@ impl Ruler {
         };
         let is_inside = |value: f64| value >= least * (1.0 - 1e-9) && value <= most * (1.0 + 1e-9);
         let every = (apart / per_decade).ceil().max(1.0) as i32;
+        // Nobody counts more zeros than these.
+        let has_powers = least < if self.form == Form::Percent { 2e-8 } else { 2e-7 } || most >= 1e10;
         let mut ticks = Vec::new();
         for power in first..=last {
             let unit = pow(10.0, f64::from(power));
@@ -186,7 +188,11 @@ impl Ruler {
                 }
                 let is_named = factors.contains(&factor) && power.rem_euclid(every) == 0;
                 if is_named || per_decade > 60.0 {
-                    let text = if is_named { written(value, self.form, value) } else { String::new() };
+                    let text = match is_named {
+                        true if has_powers => scientific(value, value),
+                        true => written(value, self.form, value),
+                        false => String::new(),
+                    };
                     ticks.push(Tick { at: self.place(value), text });
                 }
             }
@@ -265,6 +271,9 @@ pub fn nice_step(least: f64) -> f64 {
 
 /// A value in as many digits as ticks a step apart need.
 pub fn written(value: f64, form: Form, step: f64) -> String {
+    if value != 0.0 && step != 0.0 && step.abs() < 1e-9 && value.abs() < 1e-6 {
+        return scientific(value, step);
+    }
     let (value, step, sign) = match form {
         Form::Plain => (value, step, ""),
         Form::Percent => (value * 100.0, step * 100.0, "%"),
@@ -274,6 +283,20 @@ pub fn written(value: f64, form: Form, step: f64) -> String {
     let text = format!("{:.*}", decimals, value.abs());
     let minus = if value < 0.0 && text.chars().any(|c| ('1'..='9').contains(&c)) { "−" } else { "" };
     format!("{minus}{}{sign}", apart(&text))
+}
+
+/// `10⁻⁹` or `2.5×10⁻⁹`, in as many digits as ticks a step apart need. A share is written as a fraction.
+fn scientific(value: f64, step: f64) -> String {
+    const RAISED: [char; 10] = ['⁰', '¹', '²', '³', '⁴', '⁵', '⁶', '⁷', '⁸', '⁹'];
+    let power = (log10(value.abs()) + 1e-9).floor();
+    let factor = written(value / pow(10.0, power), Form::Plain, step / pow(10.0, power));
+    let raised: String =
+        power.to_string().chars().map(|c| c.to_digit(10).map_or('⁻', |digit| RAISED[digit as usize])).collect();
+    match factor.as_str() {
+        _ if power == 0.0 => factor,
+        "1" => format!("10{raised}"),
+        _ => format!("{factor}×10{raised}"),
+    }
 }
 
 /// A value and its interval in three digits.

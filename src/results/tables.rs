@@ -109,7 +109,7 @@ pub fn timeline(config: &RunConfig, measured: &Measured) -> Vec<u8> {
         texts(&["at_ms", "ops.rate_per_s", "get.success", "put.success", "get.latency.p99_ms", "put.latency.p99_ms"]);
     header.extend(texts(&["stale.fraction", "hints.pending", "divergent_keys"]));
     header.extend(TrafficClass::ALL.iter().map(|class| format!("bytes.{}", class.name())));
-    header.push("faults".into());
+    header.extend(texts(&["faults", "get.latency_ok.p99_ms", "put.latency_ok.p99_ms"]));
     let mut rows = vec![header];
     let (sample, is_full) = (measured.sample(), measured.has_full_load());
     let divergent = measured.judged().map_or(&[][..], |judged| &judged.divergent_by_bucket);
@@ -120,11 +120,13 @@ pub fn timeline(config: &RunConfig, measured: &Measured) -> Vec<u8> {
         let rate = if seconds > 0.0 { decimal((row.started * sample) as f64 / seconds) } else { String::new() };
         let mut cells = vec![decimal(row.at.as_ms()), rate];
         cells.extend(row.ended.map(|[ended, ok]| share([ok, ended])));
-        cells.extend(row.p99.map(|p99| p99.filter(|_| is_full).map_or(String::new(), |ns| decimal(ns as f64 / 1e6))));
+        let in_ms = |ns: Option<u64>| ns.filter(|_| is_full).map_or(String::new(), |ns| decimal(ns as f64 / 1e6));
+        cells.extend(row.p99.map(in_ms));
         let divergent = divergent.get(bucket).map_or(String::new(), |keys| (keys * sample).to_string());
         cells.extend([share(row.stale), (row.hints_pending * sample).to_string(), divergent]);
         cells.extend(row.bytes.iter().map(|bytes| if is_full { bytes.to_string() } else { String::new() }));
         cells.push(row.faults.iter().map(|step| step_name(config, *step)).collect::<Vec<_>>().join(" "));
+        cells.extend(row.p99_ok.map(in_ms));
         rows.push(cells);
     }
     csv(rows)

@@ -10,6 +10,8 @@ use crate::network::TrafficClass;
 
 /// As many latencies speak for a 99th percentile.
 const SAMPLES: u64 = 1_000;
+/// The 99th percentile of fewer latencies is just their maximum.
+const LEAST_SUCCESSES: u64 = 100;
 
 /// A bucket of the timeline.
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -23,6 +25,8 @@ pub struct Row {
     /// The 99th percentile of the latency of gets and of puts that ended, in nanoseconds: of as many buckets together as
     /// have 1000. `None` in those at the end that have fewer.
     pub p99: [Option<u64>; 2],
+    /// The 99th percentile of the successes among these operations. The buckets at the end have one too.
+    pub p99_ok: [Option<u64>; 2],
     /// Successful reads that were stale, and all successful reads.
     pub stale: [u64; 2],
     /// Hints held at the end.
@@ -38,8 +42,9 @@ pub struct Timeline {
     pub rows: Vec<Row>,
     /// The bucket that is not over yet.
     current: Row,
-    /// Coarser than the whole run's: half a percent is fine for a bucket, and a cache holds it.
-    latency: [DurationStats<9>; 2],
+    /// Coarser than the whole run's: half a percent is fine for a bucket, and a cache holds it. For gets and for puts,
+    /// the failures and the successes.
+    latency: [[DurationStats<9>; 2]; 2],
     /// The first row whose latencies are in it.
     since: [usize; 2],
     before: Traffic,
@@ -58,7 +63,7 @@ impl Timeline {
     pub fn ended(&mut self, kind: usize, ok: bool, ns: u64) {
         self.current.ended[kind][0] += 1;
         self.current.ended[kind][1] += u64::from(ok);
-        self.latency[kind].record(ns);
+        self.latency[kind][usize::from(ok)].record(ns);
     }
 
     /// A read has succeeded.
@@ -96,6 +101,16 @@ impl Timeline {
         if self.current.started > 0 || self.current.ended != [[0; 2]; 2] {
             self.push(now, hints_pending);
         }
+        // Without the remainder, a line could end at the latency of a fault from which the run has recovered.
+        for (kind, [_, rest]) in self.latency.iter().enumerate() {
+            if self.since[kind] > 0 && rest.count() >= LEAST_SUCCESSES {
+                let (p99, rows) = (rest.quantile(0.99), &mut self.rows[self.since[kind]..]);
+                rows.iter_mut()
+                    .rev()
+                    .skip_while(|row| row.ended[kind][1] == 0)
+                    .for_each(|row| row.p99_ok[kind] = Some(p99));
+            }
+        }
     }
 
     fn push(&mut self, now: SimTime, hints_pending: u64) {
@@ -106,11 +121,23 @@ impl Timeline {
         row.faults.sort_unstable();
         row.faults.dedup();
         self.rows.push(row);
-        for (kind, spread) in self.latency.iter_mut().enumerate().filter(|(_, spread)| spread.count() >= SAMPLES) {
-            let p99 = spread.quantile(0.99);
-            self.rows[self.since[kind]..].iter_mut().for_each(|row| row.p99[kind] = Some(p99));
+        for (kind, [failures, pool]) in self.latency.iter_mut().enumerate() {
+            if failures.count() + pool.count() < SAMPLES {
+                continue;
+            }
+            let p99_ok = (pool.count() >= LEAST_SUCCESSES).then(|| pool.quantile(0.99));
+            let mut p99 = p99_ok;
+            if failures.count() > 0 {
+                pool.add(failures);
+                failures.clear();
+                p99 = Some(pool.quantile(0.99));
+            }
+            for row in &mut self.rows[self.since[kind]..] {
+                let [ended, ok] = row.ended[kind];
+                (row.p99[kind], row.p99_ok[kind]) = (p99, p99_ok.filter(|_| ok > 0 || ended == 0));
+            }
             self.since[kind] = self.rows.len();
-            spread.clear();
+            pool.clear();
         }
     }
 }

@@ -1,6 +1,7 @@
 //! A run over time, with its faults shaded.
 
 use super::common::{about_run, axis, finite, series};
+use super::metric::scale_of;
 use crate::measure::number::plain;
 use crate::plot::apart;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle, Shade};
@@ -10,12 +11,20 @@ use crate::results::summary::FaultOutcome;
 /// A panel: its axis, and the columns with the names of their lines.
 type Strip = (Axis, &'static [(&'static str, &'static str)]);
 
-fn strips() -> Vec<Strip> {
+const P99_OF_SUCCESSES: [(&str, &str); 2] = [("get.latency_ok.p99_ms", "get"), ("put.latency_ok.p99_ms", "put")];
+/// Earlier results have only these columns.
+const P99_OF_ALL: [(&str, &str); 2] = [("get.latency.p99_ms", "get"), ("put.latency.p99_ms", "put")];
+
+fn strips(run: &RunFiles) -> Vec<Strip> {
+    let (p99, p99_columns) = match run.timeline.has(P99_OF_SUCCESSES[0].0) {
+        true => ("P99 of successes (ms)", &P99_OF_SUCCESSES),
+        false => ("P99, failures included (ms)", &P99_OF_ALL),
+    };
     let percent = |label: &str, least, most| Axis { least, most, ..axis(label, Scale::Linear, Form::Percent) };
     let count = |label: &str| Axis { least: Some(0.0), ..axis(label, Scale::Linear, Form::Plain) };
     vec![
         (count("Operations per second"), &[("ops.rate_per_s", "")]),
-        (axis("P99 (ms)", Scale::Log, Form::Plain), &[("get.latency.p99_ms", "get"), ("put.latency.p99_ms", "put")]),
+        (axis(p99, Scale::Log, Form::Plain), p99_columns),
         (percent("Success rate", None, Some(1.0)), &[("get.success", "get"), ("put.success", "put")]),
         (percent("Stale reads", Some(0.0), None), &[("stale.fraction", "")]),
         (count("Pending hints"), &[("hints.pending", "")]),
@@ -37,7 +46,7 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
     if let Some(from) = drain(&rows, end) {
         (end, _) = (Some(from), rows.pop());
     }
-    for (y, columns) in strips() {
+    for (y, columns) in strips(run) {
         let mut drawn = Vec::new();
         for (color, (column, name)) in columns.iter().enumerate() {
             let mut points: Vec<Point> = rows
@@ -71,14 +80,20 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
     if panels.is_empty() {
         return None;
     }
-    if panels.iter().any(|panel| panel.y.label == "P99 (ms)") {
-        notes.push("Each P99 pools enough buckets to cover 1,000 operations.".into());
+    if let Some(p99) = panels.iter_mut().find(|panel| panel.y.scale == Scale::Log) {
+        // An axis that spans only the values would make their noise look like events.
+        p99.y.scale = scale_of(p99.series.iter().flat_map(|series| &series.points).map(|point| point.y));
+        p99.y.least = (p99.y.scale == Scale::Linear).then_some(0.0);
+        notes.push(
+            "Each P99 pools the buckets of 1,000 operations, or of the last ones, so a step can be wider than a fault."
+                .into(),
+        );
     }
     let x = axis("Virtual time (s)", Scale::Linear, Form::Plain);
     Some(Figure {
         name: "timeline".into(),
         title: "The run over time, faults shaded".into(),
-        about: about_run(run, "One value per time bucket."),
+        about: about_run(run, "One value per time bucket. Outcomes count when an operation ends."),
         x: Axis { least: Some(0.0), most: end, ..x },
         panels,
         shades: shades(run, end),

@@ -1,26 +1,26 @@
 //! Finishes figures for a paper: labels, axes and references.
 
-use super::{Error, Figure, InputFile, parse};
-use crate::measure::wording::counted;
+use std::collections::BTreeSet;
+
+use super::{Error, Figure, InputFile, parse, references};
+use crate::measure::wording::{counted, list};
 use crate::plot::figure::Scale;
 use crate::plot::has_glyph;
-use crate::results::summary::SettingOfSweep;
 use crate::scenario::errors::nearest;
-use crate::scenario::files::curves::{self, Prediction, Reference};
-use crate::view::figures::add_predictions;
+use crate::scenario::files::curves::{self, Reference};
 use crate::view::figures::finish::{AxisChange, rename, split_rule};
 
 /// Changes to figures, spelled as the options of `plot`.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct FigureEdits {
-    /// `OLD=NEW` for each label, or part of one, to replace.
+    /// `OLD=NEW` for each label, or part of one, to replace. The name of a metric stands for its label.
     pub rename: Vec<String>,
     /// The scale of the horizontal axis, its limits, or both: `log`, `0..50`, `log,0.01%..100%`.
     pub x_axis: Option<String>,
     /// The scale of the vertical axis, its limits, or both, in the syntax of `x_axis`.
     pub y_axis: Option<String>,
-    /// Tables of `series,x,y` to draw in grey, or the CSV of a prediction for the figure `visibility`.
+    /// Tables of `series,x,y` to draw as curves, or the CSV of a prediction for the figure `visibility`.
     pub references: Vec<InputFile>,
 }
 
@@ -72,8 +72,14 @@ fn no_label(rule: &str, labels: &[String]) -> Error {
     let containing =
         labels.iter().map(String::as_str).filter(|label| label.contains(old)).min_by_key(|label| label.len());
     let near = nearest(old, labels.iter().map(String::as_str)).or(containing);
-    let hint = near.map_or("write it as the figure has it".into(), |near| format!("did you mean {near:?}?"));
-    Error::input(format!("--rename: no label is {old:?}; {hint}"))
+    let near = near.map_or(String::new(), |near| format!("did you mean {near:?}? "));
+    // Titles and notes are too long to list.
+    let is_short =
+        |label: &&String| label.chars().count() <= 60 && !label.ends_with('.') && label.contains(char::is_alphabetic);
+    let mut seen = BTreeSet::new();
+    let short: Vec<String> =
+        labels.iter().filter(is_short).filter(|label| seen.insert(*label)).map(|label| format!("{label:?}")).collect();
+    Error::input(format!("--rename: no label is {old:?}; {near}labels: {}", list(short.iter().map(String::as_str), 20)))
 }
 
 fn axis_change(text: &str) -> Result<AxisChange, String> {
@@ -108,35 +114,25 @@ fn change_axes(figures: &mut [&mut Figure], direction: usize, text: &str) -> Res
 /// Draws the reference curves of a file into the figures. Returns notices about what was guessed or skipped in the
 /// file.
 fn add_reference(figures: &mut [&mut Figure], file: &InputFile) -> Result<Vec<String>, Error> {
-    let (reference, notices) = curves::read(&file.name, &file.text)?;
-    let mut is_drawn = false;
-    for Figure { drawing, settings } in figures.iter_mut().map(|figure| &mut **figure) {
-        match &reference {
-            Reference::Curves(all) => {
-                all.iter().for_each(|one| is_drawn |= drawing.add_reference(&one.name, &one.points))
+    let (reference, mut notices) = curves::read(&file.name, &file.text)?;
+    let (mut is_drawn, mut refusal) = (false, None);
+    for figure in figures.iter_mut() {
+        match references::add(&mut figure.drawing, &figure.settings, &reference) {
+            Ok(None) => {}
+            Ok(Some(remarks)) => {
+                is_drawn = true;
+                notices.extend(remarks.iter().map(|remark| format!("in {}, {remark}", figure.name())));
             }
-            Reference::Predictions(all) => {
-                is_drawn |= add_predictions(drawing, &|number| {
-                    let own = all.iter().filter(|one| settings.get(number).is_some_and(|setting| is_of(one, setting)));
-                    own.map(|one| (one.after_ms, one.stale)).collect()
-                });
-            }
+            Err(error) => refusal = refusal.or(Some(error)),
         }
     }
-    let reason = match reference {
+    let reason = match (refusal, reference) {
         _ if is_drawn => return Ok(notices),
-        Reference::Curves(_) => "no chosen figure has two axes of numbers to draw it on",
-        Reference::Predictions(_) => "a prediction needs the figure `visibility` of a sweep with the same settings",
+        (Some(error), _) => return Err(error.in_file(&file.name).into()),
+        (None, Reference::Curves(_)) => "no chosen figure has two axes of numbers to draw it on",
+        (None, Reference::Predictions(_)) => {
+            "a prediction needs the figure `visibility` of a sweep with the same settings"
+        }
     };
     Err(Error::about(&file.name)(reason.into()))
-}
-
-/// Whether a prediction has the N, R and W of a setting, and its value on each axis that both have.
-fn is_of(prediction: &Prediction, setting: &SettingOfSweep) -> bool {
-    let cell = |column: &str| prediction.cells.iter().find(|(name, _)| name == column).map(|(_, cell)| cell);
-    let has_value = |(axis, value): &(String, String)| {
-        cell(&format!("{axis}_axis")).or_else(|| cell(axis)).is_none_or(|cell| cell == value)
-    };
-    let quorum = [("n", setting.n), ("r", setting.r), ("w", setting.w)];
-    quorum.iter().all(|(name, count)| cell(name) == Some(&count.to_string())) && setting.values.0.iter().all(has_value)
 }

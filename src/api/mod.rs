@@ -26,6 +26,7 @@ mod playback;
 mod plot;
 mod predict;
 mod program;
+mod references;
 mod replay;
 mod results;
 mod run;

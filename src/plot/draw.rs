@@ -282,7 +282,7 @@ struct Sight {
     lines: Vec<Segment>,
 }
 
-/// Draws the series of a panel; dashed lines and bars are behind the others.
+/// Draws the series of a panel; dashed lines and bars are behind the others, except for references.
 fn series(panel: &Panel, place: &Place, canvas: &mut dyn Canvas) -> Sight {
     let mut sight = Sight::default();
     let dodges = dodges(panel, place);
@@ -294,7 +294,7 @@ fn series(panel: &Panel, place: &Place, canvas: &mut dyn Canvas) -> Sight {
     }
     for is_behind in [true, false] {
         for (number, series) in panel.series.iter().enumerate() {
-            if matches!(series.mark, SeriesStyle::Dashed | SeriesStyle::Bars) != is_behind {
+            if (matches!(series.mark, SeriesStyle::Dashed | SeriesStyle::Bars) && !is_reference(series)) != is_behind {
                 continue;
             }
             let points = sight.points[number].clone();
@@ -310,6 +310,10 @@ fn series(panel: &Panel, place: &Place, canvas: &mut dyn Canvas) -> Sight {
         }
     }
     sight
+}
+
+fn is_reference(series: &Series) -> bool {
+    series.mark == SeriesStyle::Dashed && series.pale
 }
 
 /// Dots of several series in one row stand beside each other.
@@ -353,7 +357,7 @@ fn line(series: &Series, points: &[At], place: &Place, sight: &mut Sight, canvas
         for part in plane(place).line(&line, None) {
             canvas.line(&part, color(series), width, dashes);
         }
-        let is_sparse = own.len() <= MOST_DOTS_ON_LINE && series.mark != SeriesStyle::Dashed;
+        let is_sparse = own.len() <= MOST_DOTS_ON_LINE && series.mark == SeriesStyle::Line;
         if is_sparse || line.len() == 1 {
             for (_, at) in series.points[stretch].iter().zip(own).filter(|(point, _)| plane(place).has(point)) {
                 dot(*at, series, true, canvas);
@@ -457,6 +461,7 @@ fn named<'a>(panel: &'a Panel, sight: &Sight, place: &Place) -> Vec<Label<'a>> {
             let is_near = |one: &&mut Label| (one.at.0 - at.0).abs() < 2.5 && (one.at.1 - at.1).abs() < 2.5;
             let mate = labels.iter_mut().filter(|one| one.side == Side::Around && one.color == color).find(is_near);
             match mate {
+                Some(mate) if format!(", {}, ", mate.text).contains(&format!(", {text}, ")) => {}
                 Some(mate) => mate.text = format!("{}, {text}", mate.text),
                 None => labels.push(Label { text, color, series: &series.name, at: *at, side: Side::Around }),
             }

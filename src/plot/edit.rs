@@ -1,10 +1,9 @@
-//! What a user changes in a drawing: its labels, its axes, and reference curves.
+//! What a user changes in a drawing: its labels and its axes.
 
 use crate::drawing::Drawing;
-use crate::facets::{Dot, Facets, Line, Naming, Stroke};
-use crate::figure::{Axis, Figure, Point, Scale, Series, SeriesStyle};
+use crate::facets::{Facets, Line};
+use crate::figure::{Axis, Figure, Scale, Series};
 use crate::grids::Grids;
-use crate::legend::Sign;
 use crate::scorecard::Scorecard;
 use crate::strips::Strips;
 
@@ -13,7 +12,7 @@ fn of_axis(axis: &mut Axis) -> impl Iterator<Item = &mut String> {
     names.iter_mut().chain([&mut axis.label])
 }
 
-fn is_numeric(axis: &Axis) -> bool {
+pub(crate) fn is_numeric(axis: &Axis) -> bool {
     !matches!(axis.scale, Scale::Names(_))
 }
 
@@ -87,45 +86,5 @@ impl Drawing {
             Drawing::Scorecard(_) | Drawing::Strips(_) | Drawing::Grids(_) => Default::default(),
         };
         all.map(|axes| axes.into_iter().filter(|axis| is_numeric(axis)).collect())
-    }
-
-    /// Adds a grey curve to each panel that has the axes of the first. Returns whether these are axes of numbers.
-    pub fn add_reference(&mut self, name: &str, curve: &[(f64, f64)]) -> bool {
-        let points = |y_axis: &Axis| {
-            let has_place = |(_, y): &&(f64, f64)| *y > 0.0 || y_axis.scale != Scale::Log;
-            curve.iter().filter(has_place).map(|&(x, y)| Point { x, y, ..Point::default() }).collect::<Vec<_>>()
-        };
-        match self {
-            Drawing::Chart(Figure { x, panels, .. }) if is_numeric(x) && is_numeric(&panels[0].y) => {
-                const BLACK: usize = 6;
-                let y = panels[0].y.clone();
-                let series = Series {
-                    name: name.into(),
-                    color: BLACK,
-                    pale: true,
-                    mark: SeriesStyle::Dashed,
-                    points: points(&y),
-                };
-                panels.iter_mut().filter(|panel| panel.y == y).for_each(|panel| panel.series.push(series.clone()));
-            }
-            Drawing::Facets(figure) => {
-                let known = || figure.legend.iter().filter(|key| matches!(key.sign, Sign::Reference(_)));
-                let style = known().take_while(|key| key.text != name).count();
-                let key = if curve.len() > 1 { Sign::Reference(style) } else { Sign::Cross }.means(name);
-                if !figure.legend.contains(&key) {
-                    figure.legend.push(key);
-                }
-                let dots: Vec<Dot> = points(&figure.y).into_iter().map(Dot::from).collect();
-                // A line through the marks would hide a reference that agrees with them.
-                let unjoins = figure.naming == Naming::End;
-                for panel in figure.panels_mut().filter(|panel| panel.x == 0) {
-                    let joined = panel.lines.iter_mut().filter(|line| unjoins && line.stroke == Stroke::Joined);
-                    joined.for_each(|line| line.stroke = Stroke::Marks);
-                    panel.lines.push(Line { name: name.into(), style, stroke: Stroke::Reference, dots: dots.clone() });
-                }
-            }
-            _ => return false,
-        }
-        true
     }
 }

@@ -86,7 +86,7 @@ pub enum Stroke {
     Band,
     /// Crosses, which the legend explains.
     Crosses,
-    /// A grey line, which the legend explains.
+    /// A thin line, which the legend explains.
     Reference,
 }
 

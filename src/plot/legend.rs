@@ -45,7 +45,13 @@ pub(crate) const BORDER_WIDTH: f64 = 2.4;
 
 pub(crate) fn reference(line: &[At], number: usize, canvas: &mut dyn Canvas) {
     const DASHES: [Dashes; 4] = [(5, 3), (2, 2), (11, 3), WHOLE];
-    canvas.line(line, GRAY, 1.1, DASHES[number % DASHES.len()]);
+    canvas.line(line, BLACK, 1.1, DASHES[number % DASHES.len()]);
+}
+
+/// The colour and the width of a simulated line. A reference that agrees with it shows only if it is wide and pale.
+pub(crate) fn line_style(color: Color, keys: &[Key]) -> (Color, f64) {
+    let has_reference = keys.iter().any(|key| matches!(key.sign, Sign::Reference(_)));
+    if has_reference { (color.clear(0.25), 4.5) } else { (color, 1.5) }
 }
 
 pub(crate) fn cross((x, y): At, color: Color, canvas: &mut dyn Canvas) {
@@ -76,7 +82,8 @@ pub(crate) fn draw(keys: &[Key], frame: &Frame, top: f64, canvas: &mut dyn Canva
             Sign::Border => canvas.line(&line, BLACK, BORDER_WIDTH, WHOLE),
             Sign::Band => {
                 rectangle((x, y - 8.0), (x + 22.0, y), BLACK.clear(0.2), canvas);
-                canvas.line(&line, BLACK, 1.5, WHOLE);
+                let (color, width) = line_style(BLACK, keys);
+                canvas.line(&line, color, width, WHOLE);
             }
         }
         for (number, part) in wrapped(text, SMALL, right - left - indent).iter().enumerate() {

@@ -22,6 +22,7 @@ pub mod legend;
 mod pdf;
 #[cfg(not(target_family = "wasm"))]
 mod pixels;
+mod reference;
 mod released;
 pub mod scorecard;
 pub mod strips;
@@ -39,6 +40,7 @@ pub use drawing::{Caption, Drawing};
 pub use font::{fitting, has_glyph, width, wrapped};
 pub use layout::Sheet;
 pub use layout::{SMALL, TITLE};
+pub use reference::ReferenceArea;
 pub use svg::marks;
 
 /// The figure as an SVG file.

@@ -79,6 +79,16 @@ fn x_ruler(figure: &Facets, number: usize, left: f64, wide: f64) -> Ruler {
         values.extend(ends.filter(|end| most > 3.0 * least && (least / 1.25..most * 1.25).contains(end)));
     }
     let names = names_width(figure, number).min(wide * 0.6) + 13.0;
+    if figure.naming == Naming::Start && axis.scale == Scale::Log && values.contains(&0.0) {
+        // Zeros lie at the very beginning of a ruler, so the names need their room outside of it.
+        return Ruler::new(
+            axis,
+            &values,
+            left + names - 10.0,
+            left + wide,
+            Room { before: 8.0, after: 8.0, zeros: 20.0 },
+        );
+    }
     let (before, after) = match figure.naming {
         Naming::Start => (names, 8.0),
         Naming::End => (12.0, names),

@@ -12,7 +12,6 @@ use crate::labels::{Rect, Segment, Side, Wanted, placed, spread};
 use crate::layout::{SMALL, TIGHT_LINE};
 use crate::legend;
 
-const LINE_WIDTH: f64 = 1.5;
 /// A label that is further from what it names has a line to it.
 const LEADER_FROM: f64 = 14.0;
 
@@ -24,7 +23,9 @@ fn color_of(palette: &[Color], line: &Line) -> Color {
 /// Draws them; labels keep off the `remarks`.
 pub fn draw(place: &Place, remarks: &[Rect], canvas: &mut dyn Canvas) {
     let lines = &place.panel.lines;
-    let segments: Vec<Segment> = lines.iter().rev().flat_map(|line| stroke(place, line, canvas)).collect();
+    let mut from_below: Vec<&Line> = lines.iter().rev().collect();
+    from_below.sort_by_key(|line| line.stroke == Stroke::Reference);
+    let segments: Vec<Segment> = from_below.into_iter().flat_map(|line| stroke(place, line, canvas)).collect();
     for line in lines {
         line.dots.iter().filter(|dot| place.shows(dot)).for_each(|dot| mark(place, line, dot, canvas));
     }
@@ -38,6 +39,7 @@ pub fn draw(place: &Place, remarks: &[Rect], canvas: &mut dyn Canvas) {
 /// Draws a line and its intervals, and returns the line's segments.
 fn stroke(place: &Place, line: &Line, canvas: &mut dyn Canvas) -> Vec<Segment> {
     let (plane, color) = (place.plane(), color_of(&COLORS, line));
+    let (line_color, line_width) = legend::line_style(color, &place.figure.legend);
     let mut parts = plane.line(&line.dots.iter().map(|dot| place.at(dot)).collect::<Vec<_>>(), None);
     match line.stroke {
         Stroke::Reference => parts.iter().for_each(|part| legend::reference(part, line.style, canvas)),
@@ -45,7 +47,7 @@ fn stroke(place: &Place, line: &Line, canvas: &mut dyn Canvas) -> Vec<Segment> {
             for band in plane.bands(line.dots.iter().map(|dot| &dot.point)) {
                 canvas.area(&band, color.clear(0.2));
             }
-            parts.iter().for_each(|part| canvas.line(part, color, LINE_WIDTH, WHOLE));
+            parts.iter().for_each(|part| canvas.line(part, line_color, line_width, WHOLE));
         }
         Stroke::Joined | Stroke::Marks | Stroke::Crosses => parts.clear(),
     }
@@ -57,7 +59,7 @@ fn stroke(place: &Place, line: &Line, canvas: &mut dyn Canvas) -> Vec<Segment> {
         // A logarithmic axis never reaches zero, so the slope of this drop means nothing.
         let dashes = if on_shelves > 0 && place.figure.y.scale == Scale::Log { (2, 2) } else { WHOLE };
         for part in plane.line(&[place.at(&pair[0]), place.at(&pair[1])], floor) {
-            canvas.line(&part, color, LINE_WIDTH, dashes);
+            canvas.line(&part, line_color, line_width, dashes);
             parts.push(part);
         }
     }

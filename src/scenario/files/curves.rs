@@ -1,26 +1,49 @@
-//! What a figure is compared with: a table of `series,x,y`, or the table that `predict` prints.
+//! What a figure is compared with: a table of points, or the table that `predict` prints.
+
+use std::collections::BTreeSet;
 
 use super::FileErrors;
 use super::cells::unguarded;
 use super::heading::Heading;
-use super::sheet::Sheet;
-use super::table::Row;
+use super::sheet::{Sheet, is_missing, is_numeric, is_summary};
+use super::table::{Row, Table};
+use crate::measure::wording::counted;
+use crate::scenario::decimal::Decimal;
 use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::{self, Context};
+use crate::scenario::quantity::{self, AxisUnit, Context, Dimension, Refusal};
 use crate::scenario::scalars::parse_duration;
-use crate::scenario::text::{plain, printable};
+use crate::scenario::text::{excerpt, plain, printable};
 
-const OF_CURVES: [&str; 2] = ["x", "y"];
 const OF_PREDICTIONS: [&str; 3] = ["source", "metric", "value"];
+/// What the column with the names of curves may be called.
+const OF_NAMES: [&str; 6] = ["series", "label", "name", "curve", "dataset", "legend"];
+const UNNAMED: &str = "reference";
 
 pub(crate) enum Reference {
-    Curves(Vec<Curve>),
+    Curves(Curves),
     Predictions(Vec<Prediction>),
 }
 
-pub(crate) struct Curve {
-    pub name: String,
-    pub points: Vec<(f64, f64)>,
+pub(crate) struct Curves {
+    /// The headings of the columns besides x, y and `series`. They may name axes of a sweep.
+    pub others: Vec<String>,
+    pub points: Vec<ReferencePoint>,
+}
+
+pub(crate) struct ReferencePoint {
+    pub line: u32,
+    pub series: String,
+    pub x: Amount,
+    pub y: Amount,
+    /// Its cells in [`Curves::others`]; `None` for an empty one.
+    pub others: Vec<Option<String>>,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct Amount {
+    pub value: f64,
+    /// `None` for a bare number, which has the unit of the figure's axis. A percentage has [`AxisUnit::None`].
+    pub unit: Option<AxisUnit>,
 }
 
 /// The predicted share of stale reads at one time after a write.
@@ -31,63 +54,223 @@ pub(crate) struct Prediction {
     pub stale: f64,
 }
 
+/// Where a table has its points.
+struct Columns {
+    /// The columns of x and y. Digitisers write a pair for each curve, side by side.
+    pairs: Vec<[usize; 2]>,
+    /// The name of each pair.
+    titles: Vec<String>,
+    /// The column that names the curve of each row.
+    names: Option<usize>,
+    width: usize,
+}
+
 /// Reads either kind, and says what was guessed or skipped.
 pub(crate) fn read(file: &str, text: &str) -> Result<(Reference, Vec<String>), InputError> {
     let text = plain(text);
-    let is_known = |one: &&Heading| OF_CURVES.iter().chain(&OF_PREDICTIONS).any(|name| one.name == *name);
+    let is_known = |one: &&Heading| is_called(one, "x") || is_called(one, "y") || OF_PREDICTIONS.contains(&&*one.name);
     let sheet = Sheet::with_names(&text, |headings| headings.iter().filter(is_known).count());
     let mut sheet = sheet.map_err(|wrong: FileErrors| wrong.errors[0].clone().in_file(file))?;
     let column = |name: &str| sheet.headings.iter().rposition(|heading| heading.name == name);
-    let reference = match (OF_PREDICTIONS.map(column), OF_CURVES.map(column), column("series")) {
-        ([Some(source), Some(metric), Some(value)], ..) => {
-            predictions(&mut sheet, [source, metric, value]).map(Reference::Predictions)
-        }
-        (_, [Some(x), Some(y)], series) => curves(&mut sheet, series, [x, y]).map(Reference::Curves),
-        _ => Err(InputError::new("the header has no columns x and y")
+    let reference = if let [Some(source), Some(metric), Some(value)] = OF_PREDICTIONS.map(column) {
+        predictions(&mut sheet, [source, metric, value]).map(Reference::Predictions)
+    } else if let Some(columns) = by_header(&mut sheet, &text).or_else(|| by_position(&mut sheet, &text)) {
+        curves(&mut sheet, &columns).map(Reference::Curves)
+    } else {
+        Err(InputError::new("the header has no columns x and y")
             .on_line(sheet.line)
-            .hint("write `series,x,y`, or give the output of `predict --format csv`")),
+            .hint("write `series,x,y`, or give the output of `predict --format csv`"))
     };
     Ok((reference.map_err(|error| error.in_file(file))?, sheet.notices))
 }
 
-fn context(sheet: &mut Sheet<'_>, columns: &[usize]) -> Context {
-    Context { mark: sheet.mark(columns), unit: None, is_measured: true }
+/// Whether a heading is this letter, perhaps numbered: `x`, `x2`, or `X.1` as pandas writes a repeated one.
+fn is_called(heading: &Heading, letter: &str) -> bool {
+    heading.name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '_') == letter
 }
 
-fn number(sheet: &Sheet<'_>, row: &Row<'_>, column: usize, context: Context) -> Result<f64, InputError> {
-    sheet.check_width(row, column + 1, sheet.headings.len()).map_err(|error| error.on_line(row.line))?;
-    let (cell, heading) = (row.cell(column), &sheet.headings[column]);
-    let number = quantity::number(cell, context).map_err(|refusal| {
-        let error = refusal.error(cell, "number", "a number ≥ 0 in the unit of the axis, or a percentage");
-        error.on_line(row.line).field(&heading.text)
-    })?;
-    Ok(number.to_f64() / if heading.text.contains('%') && !cell.contains('%') { 100.0 } else { 1.0 })
+fn by_header(sheet: &mut Sheet<'_>, text: &str) -> Option<Columns> {
+    let width = sheet.headings.len();
+    let [xs, ys] =
+        ["x", "y"].map(|letter| Vec::from_iter((0..width).filter(|at| is_called(&sheet.headings[*at], letter))));
+    // Several columns of y may share the x before them.
+    let x_of = |number: usize, y: usize| {
+        if xs.len() == ys.len() { xs.get(number) } else { xs.iter().rfind(|x| **x < y).or(xs.first()) }
+    };
+    let pairs: Vec<[usize; 2]> =
+        ys.iter().enumerate().filter_map(|(number, &y)| Some([*x_of(number, y)?, y])).collect();
+    pairs.first()?;
+    let titles = titles(sheet, text, &pairs).unwrap_or_else(|| match pairs.len() {
+        1 => vec![UNNAMED.into()],
+        count => (1..=count).map(|number| format!("{UNNAMED} {number}")).collect(),
+    });
+    let names = OF_NAMES.iter().find_map(|name| sheet.headings.iter().position(|heading| heading.name == *name));
+    Some(Columns { pairs, titles, names: names.or_else(|| guess_names(sheet)), width })
 }
 
-/// A series that returns to its first x begins another curve of the same name.
-fn curves(sheet: &mut Sheet<'_>, series: Option<usize>, [x, y]: [usize; 2]) -> Result<Vec<Curve>, InputError> {
-    let (context, mut curves) = (context(sheet, &[x, y]), Vec::<Curve>::new());
-    for row in sheet.rows() {
-        let point = (number(sheet, &row, x, context)?, number(sheet, &row, y, context)?);
-        let name = printable(series.map_or("reference", |column| unguarded(row.cell(column))));
-        let goes_on = |curve: &&mut Curve| curve.points[0].0 != point.0 || curve.points.len() == 1;
-        match curves.iter_mut().rfind(|curve| curve.name == name).filter(goes_on) {
-            Some(curve) => curve.points.push(point),
-            None => curves.push(Curve { name: name.into(), points: vec![point] }),
+/// The names of curves that stand side by side, from the row above the header.
+fn titles(sheet: &mut Sheet<'_>, text: &str, pairs: &[[usize; 2]]) -> Option<Vec<String>> {
+    let separator = sheet.rows().next().filter(|_| pairs.len() > 1)?.onward.separator;
+    let table = Table::candidates(text).ok()?.into_iter().find(|table| table.separator == separator)?;
+    let above = table.rows().take_while(|row| row.line < sheet.line).last()?;
+    let title = |[x, y]: &[usize; 2]| [above.cell(*y), above.cell(*x)].into_iter().find(|cell| !cell.is_empty());
+    let titles: Vec<&str> = pairs.iter().filter_map(title).collect();
+    (BTreeSet::from_iter(&titles).len() == pairs.len()).then_some(())?;
+    // This replaces the notice that the row is skipped.
+    sheet.notices = vec![format!("the names of the curves are taken from line {}", above.line)];
+    Some(titles.into_iter().map(String::from).collect())
+}
+
+/// The first column of words that divides the rows into several curves.
+fn guess_names(sheet: &mut Sheet<'_>) -> Option<usize> {
+    let rows: Vec<Row<'_>> = sheet.rows().filter(|row| !is_summary(row.cell(0))).collect();
+    let divides = |column: &usize| {
+        let words: BTreeSet<&str> = rows.iter().map(|row| row.cell(*column)).collect();
+        (2..=rows.len() / 2).contains(&words.len()) && words.iter().all(|word| !word.is_empty() && !is_numeric(word))
+    };
+    let column = (0..sheet.headings.len()).find(divides)?;
+    sheet.notices.push(format!("the column {} is read as the names of curves", excerpt(&sheet.headings[column].text)));
+    Some(column)
+}
+
+/// Replaces the sheet by one without a header, if the text has the columns `x,y` or `series,x,y` and no others.
+fn by_position<'a>(sheet: &mut Sheet<'a>, text: &'a str) -> Option<Columns> {
+    let bare = Sheet::of_numbers(text, 2).ok().filter(|bare| bare.headings.is_empty())?;
+    let first = bare.rows().next()?;
+    let (width, names, order) = match first.width() {
+        2 => (2, None, "x,y"),
+        3 if !is_numeric(first.cell(0)) => (3, Some(0), "series,x,y"),
+        _ => return None,
+    };
+    *sheet = bare;
+    sheet.notices.push(format!("there is no header, so the columns are read as {order}"));
+    Some(Columns { pairs: vec![[width - 2, width - 1]], titles: vec![UNNAMED.into()], names, width })
+}
+
+/// The rows without the totals at their end. A curve may be called `mean`, but then it has several rows.
+fn without_summaries<'a>(sheet: &mut Sheet<'a>, names: Option<usize>) -> Vec<Row<'a>> {
+    let mut rows: Vec<Row<'a>> = sheet.rows().collect();
+    let is_total = |row: &Row<'_>, column: usize| {
+        is_summary(row.cell(column)) && rows.iter().filter(|other| other.cell(column) == row.cell(column)).count() == 1
+    };
+    let is_data = |row: &Row<'_>| !is_total(row, 0) && !names.is_some_and(|column| is_total(row, column));
+    let end = rows.iter().rposition(is_data).map_or(rows.len(), |last| last + 1);
+    sheet
+        .notices
+        .extend(rows.get(end).map(|row| format!("the rows from line {} on are skipped as summaries", row.line)));
+    rows.truncate(end);
+    rows
+}
+
+fn curves(sheet: &mut Sheet<'_>, Columns { pairs, titles, names, width }: &Columns) -> Result<Curves, InputError> {
+    let (rows, numbers) = (without_summaries(sheet, *names), pairs.concat());
+    let context = Context { mark: sheet.mark(&numbers), unit: None, is_measured: true };
+    let is_other = |at: &usize| !numbers.contains(at) && sheet.headings[*at].name != OF_NAMES[0];
+    let others: Vec<usize> = (0..sheet.headings.len()).filter(is_other).collect();
+    let (mut points, mut incomplete) = (Vec::new(), 0_usize);
+    for (pair, title) in pairs.iter().zip(titles) {
+        let [x, y] = [NumberColumn::of(sheet, pair[0], context)?, NumberColumn::of(sheet, pair[1], context)?];
+        for row in &rows {
+            sheet
+                .check_width(row, pairs[0][0].max(pairs[0][1]) + 1, *width)
+                .map_err(|error| error.on_line(row.line))?;
+            let missing = pair.map(|column| is_missing(row.cell(column)));
+            if missing.contains(&true) {
+                incomplete += usize::from(missing.contains(&false));
+                continue;
+            }
+            let series = match names.map(|column| unguarded(row.cell(column))) {
+                Some(name) if pairs.len() > 1 => format!("{name}, {title}"),
+                name => name.unwrap_or(title).into(),
+            };
+            let other = |at: &usize| Some(unguarded(row.cell(*at)).to_string()).filter(|cell| !cell.is_empty());
+            let (series, others) = (printable(&series).into(), others.iter().map(other).collect());
+            points.push(ReferencePoint { line: row.line, series, x: x.amount(row)?, y: y.amount(row)?, others });
         }
     }
-    if curves.is_empty() { Err(InputError::new("has no rows below its header")) } else { Ok(curves) }
+    points.first().ok_or_else(|| InputError::new("has no rows with x and y below its header"))?;
+    sheet.notices.extend((incomplete > 0).then(|| format!("skipped {} without x or y", counted(incomplete, "point"))));
+    Ok(Curves { others: others.iter().map(|at| sheet.headings[*at].text.clone()).collect(), points })
+}
+
+/// A column of x or y.
+struct NumberColumn {
+    number: usize,
+    name: String,
+    /// What a bare 1 means, if the heading has a unit.
+    one: Option<Amount>,
+    context: Context,
+}
+
+impl NumberColumn {
+    fn of(sheet: &mut Sheet<'_>, number: usize, context: Context) -> Result<NumberColumn, InputError> {
+        let Some(heading) = sheet.headings.get(number) else {
+            return Ok(NumberColumn { number, name: format!("column {}", number + 1), one: None, context });
+        };
+        let mut factor =
+            |dimension| heading.factor(dimension, &mut sheet.notices).map_err(|error| error.on_line(sheet.line));
+        let one = match factor(Dimension::Time)? {
+            Some(ns) => Some(Amount::time(ns)),
+            None => factor(Dimension::Size)?.map(Amount::size),
+        };
+        let one = one.or_else(|| Amount::read(&format!("1 {}", heading.unit.as_ref()?), context).ok());
+        if let (None, Some(unit)) = (one, &heading.unit) {
+            sheet.notices.push(format!("{} is no known unit, so the unit of the axis is assumed", excerpt(unit)));
+        }
+        Ok(NumberColumn { number, name: heading.text.clone(), one, context })
+    }
+
+    fn amount(&self, row: &Row<'_>) -> Result<Amount, InputError> {
+        let cell = row.cell(self.number);
+        let amount = Amount::read(cell, self.context).map_err(|refusal| {
+            let error = refusal.error(cell, "number", "a number ≥ 0 with or without a unit, or a percentage");
+            error.on_line(row.line).field(&self.name)
+        })?;
+        Ok(self
+            .one
+            .filter(|_| amount.unit.is_none())
+            .map_or(amount, |one| Amount { value: amount.value * one.value, ..one }))
+    }
+}
+
+impl Amount {
+    fn time(ns: Decimal) -> Amount {
+        Amount { value: ns.shifted(-6).to_f64(), unit: Some(AxisUnit::Ms) }
+    }
+
+    fn size(bytes: Decimal) -> Amount {
+        Amount { value: bytes.to_f64(), unit: Some(AxisUnit::Bytes) }
+    }
+
+    fn read(text: &str, context: Context) -> Result<Amount, Refusal> {
+        let per_second = |unit| {
+            move |(count, ns): (Decimal, u128)| Amount { value: count.to_f64() * 1e9 / ns as f64, unit: Some(unit) }
+        };
+        let of_share = quantity::ascii(text).ends_with('%').then_some(AxisUnit::None);
+        let readings = [
+            quantity::number(text, context).map(|number| Amount { value: number.to_f64(), unit: of_share }),
+            Dimension::Time.read(text, context).map(Amount::time),
+            Dimension::Size.read(text, context).map(Amount::size),
+            quantity::rate(text).map(per_second(AxisUnit::PerSecond)),
+            quantity::throughput(text).map(per_second(AxisUnit::BytesPerSecond)),
+        ];
+        let is_decisive =
+            |reading: &Result<_, _>| matches!(reading, Ok(_) | Err(Refusal::Ambiguous(_) | Refusal::Negative));
+        readings.into_iter().find(is_decisive).unwrap_or(Err(Refusal::NotANumber))
+    }
 }
 
 fn predictions(sheet: &mut Sheet<'_>, [source, metric, value]: [usize; 3]) -> Result<Vec<Prediction>, InputError> {
-    let (context, mut all) = (context(sheet, &[value]), Vec::new());
+    let context = Context { mark: sheet.mark(&[value]), unit: None, is_measured: true };
+    let (fresh, mut all) = (NumberColumn::of(sheet, value, context)?, Vec::new());
     for row in sheet.rows().filter(|row| row.cell(source) == "predicted") {
         let Some(after) = row.cell(metric).strip_prefix("fresh_at(").and_then(|rest| rest.strip_suffix(')')) else {
             continue;
         };
         let after = parse_duration(after).map_err(|error| InputError::new(error).on_line(row.line).field("metric"))?;
         let cells = sheet.headings.iter().zip(&row.cells).map(|(one, cell)| (one.text.clone(), unguarded(cell).into()));
-        let stale = 1.0 - number(sheet, &row, value, context)?;
+        sheet.check_width(&row, value + 1, sheet.headings.len()).map_err(|error| error.on_line(row.line))?;
+        let stale = 1.0 - fresh.amount(&row)?.value;
         all.push(Prediction { cells: cells.collect(), after_ms: after.as_ms(), stale });
     }
     Ok(all)

@@ -8,12 +8,12 @@ use crate::results::reader::Row;
 
 /// Windows that are no fault's and no phase's.
 const OTHER_WINDOWS: [&str; 6] = ["all", "before", "after", "settle", "during", "warmup"];
+const RECOVERY: &str = "recovery";
 
 /// The windows of faults and of the recovery. Random faults have none of their own, so `during` stands for them.
 fn fault_windows<'a>(setting: &Setting<'a>) -> impl Iterator<Item = Row<'a>> {
     let is_fault = |window: &str| !OTHER_WINDOWS.contains(&window);
-    let are_named =
-        setting.windows.iter().map(|row| row.text("window")).any(|name| is_fault(name) && name != "recovery");
+    let are_named = setting.windows.iter().map(|row| row.text("window")).any(|name| is_fault(name) && name != RECOVERY);
     let is_taken = move |window: &str| is_fault(window) || window == "during" && !are_named;
     setting.windows.iter().copied().filter(move |row| is_taken(row.text("window")))
 }
@@ -40,10 +40,8 @@ pub fn worst_failures<'a>(setting: &Setting<'a>) -> Option<Failures<'a>> {
     let row = worst(setting, "ops.success")?;
     let window = row.text("window");
     let pooled = setting.bounds.iter().zip(setting.fit.iter().flat_map(|fit| &fit.bounds)).find_map(|(bound, fit)| {
-        bound
-            .text
-            .strip_prefix(&format!("ops.success in {window} "))
-            .filter(|rest| rest.starts_with(['>', '≥', '=']))?;
+        let is_of_success = bound.metric.as_deref() == Some("ops.success") && !bound.is_upper;
+        (is_of_success && bound.window.as_deref() == Some(window) && bound.scope.is_none()).then_some(())?;
         Some((fit.value?, fit.low.zip(fit.high)))
     });
     let (success, interval) = pooled.or_else(|| with_interval(&row, "ops.success"))?;
@@ -64,6 +62,9 @@ pub fn fault_words(settings: &[&Setting]) -> String {
 pub fn availability(settings: &Settings) -> Option<Figure> {
     let y = settings.as_axis()?;
     let windows = distinct(settings.list.iter().flat_map(fault_windows).map(|row| row.text("window")));
+    let faults: Vec<&String> = windows.iter().filter(|window| *window != RECOVERY).collect();
+    let only_fault = if let [one] = faults[..] { Some(one.as_str()) } else { None };
+    let mut has_recovery = false;
     let mut drawn: Vec<Series> = Vec::new();
     for (color, op) in OPERATIONS.iter().enumerate() {
         let column = format!("{op}.success");
@@ -73,8 +74,10 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
             let Some((x, x_interval)) = with_interval(&row, &column) else { continue };
             let place = (x, at as f64);
             let window = row.text("window");
+            has_recovery |= window == RECOVERY && x < 1.0;
             // Where nearly all succeed it does not matter when the others were.
-            let is_worth_it = windows.len() > 1 && window != "during" && x < 0.999 && !is_said(&drawn, place, window);
+            let is_worth_it =
+                only_fault != Some(window) && window != "during" && x < 0.999 && !is_said(&drawn, place, window);
             let label = is_worth_it.then(|| window.to_string());
             points.push(Point { x, y: at as f64, x_interval, label, ..setting.point() });
         }
@@ -90,14 +93,19 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
     if drawn.is_empty() {
         return None;
     }
-    let title = match &windows[..] {
-        [one] => format!("Success rate {}", window_words(one)),
-        _ => "Success rate during the worst fault".to_string(),
+    let title = match only_fault {
+        Some(fault) if has_recovery => {
+            format!("Success rate {}, or in the recovery if that is worse", window_words(fault))
+        }
+        Some(fault) => format!("Success rate {}", window_words(fault)),
+        None => "Success rate during the worst fault".to_string(),
     };
     const RARE: &str =
         "Some settings fail in fewer than half of the runs, which a median hides; see the figure `failures`.";
     let failures = settings.list.iter().filter_map(|setting| setting.harm(HarmKind::FailedOperations));
     let rare = failures.into_iter().any(|harm| harm.total > 0 && 2 * harm.runs_with <= harm.runs);
+    let shared = only_fault.is_none().then(|| take_shared_label(&mut drawn)).flatten();
+    let shared = shared.map(|window| format!("All rates below 99.9% are {}.", window_words(&window)));
     let x = axis("Success rate", Scale::Linear, Form::Percent);
     Some(Figure {
         name: "availability".into(),
@@ -106,8 +114,16 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
         x: Axis { most: Some(1.0), ..x },
         panels: vec![Panel { title: String::new(), y, series: drawn }],
         shades: Vec::new(),
-        notes: rare.then(|| RARE.to_string()).into_iter().collect(),
+        notes: shared.into_iter().chain(rare.then(|| RARE.to_string())).collect(),
     })
+}
+
+/// Removes the labels of the dots if they are all the same, and returns that label.
+fn take_shared_label(drawn: &mut [Series]) -> Option<String> {
+    let labels = drawn.iter().flat_map(|series| &series.points).filter_map(|point| point.label.as_deref());
+    let [shared] = <[String; 1]>::try_from(distinct(labels)).ok()?;
+    drawn.iter_mut().flat_map(|series| &mut series.points).for_each(|point| point.label = None);
+    Some(shared)
 }
 
 /// Whether a dot nearby has this label: gets and puts often fail together.

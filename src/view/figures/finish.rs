@@ -1,5 +1,6 @@
 //! What a user changes in a figure: its labels, and the scales and limits of its axes.
 
+use super::quantity::labels_of;
 use crate::plot::Drawing;
 use crate::plot::figure::{Axis, Scale};
 
@@ -38,15 +39,19 @@ fn part_at(label: &str, at: usize, old: &str) -> Option<usize> {
     (begins && ends && !old.is_empty()).then_some(old.len())
 }
 
-/// Splits `OLD=NEW`. Labels contain `=` themselves, so OLD is the longest beginning that any of them has.
-pub fn split_rule<'a>(rule: &'a str, labels: &[String]) -> Option<(&'a str, &'a str)> {
+/// Splits `OLD=NEW`. Labels contain `=` themselves, so OLD is the longest beginning that any of them has. The name of
+/// a metric stands for its label.
+pub fn split_rule<'a>(rule: &'a str, labels: &[String]) -> Option<(String, &'a str)> {
     let has = |label: &str, old: &str| label.match_indices(old).any(|(at, _)| part_at(label, at, old).is_some());
     let mut splits = rule.rmatch_indices('=').map(|(at, _)| (rule[..at].trim(), rule[at + 1..].trim()));
-    splits.find(|(old, _)| labels.iter().any(|label| has(label, old)))
+    splits.find_map(|(old, new)| {
+        let mut meanings = [old.to_string()].into_iter().chain(labels_of(old));
+        Some((meanings.find(|old| labels.iter().any(|label| has(label, old)))?, new))
+    })
 }
 
 /// Replaces labels and their parts. What was put in is not replaced again.
-pub fn rename(drawing: &mut Drawing, rules: &[(&str, &str)]) {
+pub fn rename(drawing: &mut Drawing, rules: &[(String, &str)]) {
     for label in drawing.labels_mut() {
         let (mut renamed, mut at) = (String::new(), 0);
         while let Some(next) = label[at..].chars().next() {

@@ -6,6 +6,7 @@ use super::common::{Estimate, distinct, file_name, listed, metric_words, not_dra
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::axes::CANDIDATES;
 use crate::kernel::sort;
+use crate::results::summary::Levels;
 use crate::results::tables::POOLED;
 use crate::scenario::sweep::written_name;
 use crate::view::numbers::with_point;
@@ -52,12 +53,15 @@ impl Parameter {
         self.values(settings).into_iter().map(|value| (value.clone(), with(&value))).collect()
     }
 
-    /// Whether an axis varies this parameter: its labels are the values, or it has the name and a label for each value.
+    /// Whether an axis varies this parameter: it has a label for each value, and either its labels are levels that
+    /// clients use or it has the parameter's name.
     fn is_axis(self, settings: &Settings, axis: &str) -> bool {
         let pairs: BTreeSet<_> = settings.list.iter().map(|setting| (setting.value(axis), self.of(setting))).collect();
         let values: BTreeSet<_> = pairs.iter().map(|(_, value)| value).collect();
-        pairs.iter().all(|(label, value)| label.eq_ignore_ascii_case(value))
-            || axis.eq_ignore_ascii_case(self.letter()) && values.len() == pairs.len()
+        let is_used = |(label, value): &(&str, &str)| {
+            value.split(Levels::SEPARATOR).any(|level| level.eq_ignore_ascii_case(label))
+        };
+        values.len() == pairs.len() && (axis.eq_ignore_ascii_case(self.letter()) || pairs.iter().all(is_used))
     }
 }
 
@@ -109,6 +113,13 @@ pub fn files<'a>(figure: &str, groups: &'a [Group<'a>]) -> Vec<(&'a Group<'a>, S
 /// Whether R or W of any of these settings is the name of a consistency level.
 pub fn are_named(settings: &[&Setting]) -> bool {
     settings.iter().flat_map(|setting| &setting.levels).any(|level| level.parse::<u8>().is_err())
+}
+
+/// Explains a label such as `1&3`, if any setting has one.
+pub fn mixed_note(settings: &Settings) -> Option<String> {
+    let mixed =
+        settings.list.iter().flat_map(|setting| &setting.levels).find(|level| level.contains(Levels::SEPARATOR))?;
+    Some(format!("Clients use several levels at once, written as in {mixed}. The numbers are of all clients together."))
 }
 
 /// One percentile of the latencies of reads and of writes.

@@ -2,8 +2,9 @@
 
 use super::Request;
 use super::common::{self, Estimate, MOST_PANELS, MOST_SERIES, axis, capital, distinct, file_name, listed, lower};
-use super::common::{metric_axis, metric_label, not_drawn, series, value_label, with_interval};
-use super::harms::{SHELVES, Zero, kind_of, never_note, pooled, zero_note};
+use super::common::{metric_axis, metric_label, not_drawn, series, value_label};
+use super::harms::{SHELVES, Zero, kind_of, never_note, zero_note};
+use super::quantity::{Quantity, column, metrics, split};
 use super::settings::{Setting, Settings};
 use super::units::NumericAxis;
 use crate::kernel::sort;
@@ -11,16 +12,17 @@ use crate::plot::Drawing;
 use crate::plot::facets::{self, Dot, Facet, Facets, Line, Naming, Stroke};
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
 use crate::results::reader::{Row, SweepFiles};
-use crate::results::tables::POOLED;
 use crate::scenario::errors::nearest;
 use crate::scenario::sweep::axis_called;
 use crate::scenario::sweep::written_name;
 
 /// Figures of single metrics that are made without being asked for.
 const MOST_OF_EXPECTATIONS: usize = 6;
+/// Dots whose labels fit into one panel.
+const MOST_LABELLED: usize = 25;
 
 /// One metric against an axis, or against another metric. A colour is a value on `by`, or on the last other axis; each
-/// combination on the remaining axes has a panel.
+/// combination on the remaining axes has a panel, or a label if both are metrics and the settings are few.
 ///
 /// # Errors
 /// No such metric or axis, with the nearest there is.
@@ -42,7 +44,8 @@ pub(crate) fn custom(
     if !figure.panels.iter().flat_map(|panel| &panel.series).any(|series| series.mark == SeriesStyle::Line) {
         return Ok(Drawing::Chart(figure));
     }
-    let (Figure { name, title, about, x, panels, mut notes, .. }, kind) = (figure, kind_of(y));
+    let Figure { name, title, about, x, panels, mut notes, .. } = figure;
+    let kind = Quantity::find(&settings, y)?.and_then(|y| y.harm());
     notes.extend(never_note(&settings.list.iter().collect::<Vec<_>>(), kind.as_slice()));
     let zero = |point: &Point| Zero::of(settings.numbered(point.setting? as usize)?, kind?);
     let line = |series: Series| {
@@ -71,17 +74,16 @@ fn chart(settings: &Settings, y: &str, x: &str, by: Option<&str>) -> Result<Figu
     let (sweep, all_axes) = (settings.files, &settings.all_axes);
     let called = |name| axis_called(name, all_axes.iter().map(String::as_str)).unwrap_or(name);
     let (x, by) = (called(x), by.map(called));
-    let metrics = metrics(sweep);
-    let find_metric = |name: &str| column(&metrics, name);
-    let near = |name: &str, known: &[String]| match nearest(name, known.iter().map(String::as_str)) {
+    let metrics = metrics(&sweep.settings);
+    let near = |name: &str, known: &[String]| match nearest(split(name).0, known.iter().map(String::as_str)) {
         Some(near) => format!("; did you mean `{near}`?"),
         None => String::new(),
     };
-    let Some(y) = find_metric(y) else {
+    let Some(y) = Quantity::find(settings, y)? else {
         return Err(format!("no run has a metric `{y}`{}", near(y, &metrics)));
     };
     let is_axis = all_axes.iter().any(|axis| axis == x);
-    let x_metric = if is_axis { None } else { find_metric(x) };
+    let x_metric = if is_axis { None } else { Quantity::find(settings, x)? };
     if !is_axis && x_metric.is_none() {
         let known: Vec<String> = all_axes.iter().chain(&metrics).cloned().collect();
         let hint = near(x, &known);
@@ -100,7 +102,7 @@ fn chart(settings: &Settings, y: &str, x: &str, by: Option<&str>) -> Result<Figu
 
 /// Where the horizontal places come from.
 enum Horizontal {
-    Metric(String),
+    Metric(Quantity),
     /// An axis of numbers, rates, durations or sizes.
     Numbers(NumericAxis),
     /// An axis of names.
@@ -126,7 +128,7 @@ impl Horizontal {
 
     fn place(&self, setting: &Setting) -> Option<Estimate> {
         match self {
-            Horizontal::Metric(column) => estimate(setting, column),
+            Horizontal::Metric(metric) => metric.estimate(setting),
             Horizontal::Numbers(axis) => Some((axis.place(setting)?, None)),
             Horizontal::Names(axis, names) => {
                 let at = names.iter().position(|name| name == setting.value(axis))?;
@@ -137,15 +139,15 @@ impl Horizontal {
     }
 
     /// The point of a setting, unless it has no value.
-    fn point(&self, setting: &Setting, y: &str) -> Option<Point> {
+    fn point(&self, setting: &Setting, y: &Quantity) -> Option<Point> {
         let (x, x_interval) = self.place(setting)?;
-        let (y, y_interval) = estimate(setting, y)?;
+        let (y, y_interval) = y.estimate(setting)?;
         Some(Point { x, y, x_interval, y_interval, ..setting.point() })
     }
 
     fn axis(&self, scale: Scale) -> Axis {
         match self {
-            Horizontal::Metric(column) => metric_axis(column, scale),
+            Horizontal::Metric(metric) => metric.axis(scale),
             Horizontal::Names(_, names) => axis(self.label(), Scale::Names(names.clone()), Form::Plain),
             _ => axis(self.label(), scale, Form::Plain),
         }
@@ -153,7 +155,7 @@ impl Horizontal {
 
     fn label(&self) -> String {
         match self {
-            Horizontal::Metric(column) => metric_label(column),
+            Horizontal::Metric(metric) => metric.label(),
             Horizontal::Numbers(axis) => axis.label(),
             Horizontal::Names(axis, _) => written_name(axis).into(),
             Horizontal::Positions(axis) => format!("Size of the metadata: nodes × {axis}"),
@@ -161,19 +163,9 @@ impl Horizontal {
     }
 }
 
-/// The median of a metric with its interval. A harm is pooled over the runs instead: as a share, or as the mean of a run.
-fn estimate(setting: &Setting, column: &str) -> Option<Estimate> {
-    let Some(harm) = kind_of(column).and_then(|kind| setting.harm(kind)) else {
-        return with_interval(&setting.summary, column);
-    };
-    let scale = if column.ends_with(".fraction") { 1.0 } else { harm.operations as f64 / harm.runs as f64 };
-    let (value, interval) = pooled(harm);
-    Some((value * scale, interval.map(|(low, high)| (low * scale, high * scale))))
-}
-
-/// What to know about the harms among some columns.
-fn harm_notes(settings: &Settings, columns: &[&str]) -> Vec<String> {
-    let mut kinds: Vec<_> = columns.iter().filter_map(|column| kind_of(column)).collect();
+/// What to know about the harms among some quantities.
+fn harm_notes(settings: &Settings, shown: &[&Quantity]) -> Vec<String> {
+    let mut kinds: Vec<_> = shown.iter().filter_map(|quantity| quantity.harm()).collect();
     let all: Vec<&Setting> = settings.list.iter().collect();
     kinds.retain(|kind| all.iter().any(|setting| setting.harm(*kind).is_some()));
     let bars = if settings.seeds.1 > 1 { ", with 95 % confidence intervals" } else { "" };
@@ -193,18 +185,45 @@ pub fn scale_of(values: impl Iterator<Item = f64> + Clone) -> Scale {
     if least > 0.0 && most / least >= 10.0 { Scale::Log } else { Scale::Linear }
 }
 
-fn figure(settings: &Settings, y: &str, x: &Horizontal, by: Option<&str>) -> Figure {
+/// Names the settings that have no point, and says why.
+fn missing_notes(settings: &Settings, shown: &[&Quantity]) -> Vec<String> {
+    let mut notes = Vec::new();
+    for quantity in shown {
+        let missing = |is_infinite: bool| -> Vec<String> {
+            let all = settings.list.iter().filter(|one| quantity.estimate(one).is_none());
+            all.filter(|one| quantity.is_infinite(one) == is_infinite).map(|one| settings.label(one)).collect()
+        };
+        notes.extend(common::failing(settings, quantity.window(), &quantity.column).or(common::never(&missing(true))));
+        let (empty, name) = (missing(false), quantity.name());
+        notes.extend(
+            empty.first().map(|_| format!("Not drawn, because {name} has too little data: {}.", listed(&empty))),
+        );
+    }
+    notes
+}
+
+/// How many of these axes must have panels, so that each panel has room to label its dots with the others.
+fn panel_axis_count(settings: &Settings, axes: &[String]) -> usize {
+    let fits = |count: &usize| {
+        let panels: usize = axes[..*count].iter().map(|axis| settings.values(axis).len()).product();
+        settings.list.len() <= MOST_LABELLED * panels
+    };
+    (0..axes.len()).find(fits).unwrap_or(axes.len())
+}
+
+fn figure(settings: &Settings, y: &Quantity, x: &Horizontal, by: Option<&str>) -> Figure {
     let others: Vec<String> = settings.axes.iter().filter(|axis| *axis != x.used()).cloned().collect();
     let few = |axis: &&String| settings.has_colors_for(axis);
     let by = by.map(String::from).or_else(|| others.iter().rev().find(few).cloned()).unwrap_or_default();
     let rest: Vec<String> = others.into_iter().filter(|axis| *axis != by).collect();
-    let is_panel_label =
-        |setting: &Setting| if rest.is_empty() { String::new() } else { settings.label_on(setting, &rest) };
-    let panel_labels: Vec<String> = settings.list.iter().map(is_panel_label).collect();
+    let x_metric = if let Horizontal::Metric(metric) = x { Some(metric) } else { None };
+    let (of_panels, of_dots) = rest.split_at(x_metric.map_or(rest.len(), |_| panel_axis_count(settings, &rest)));
+    let label = |setting: &Setting, axes: &[String]| (!axes.is_empty()).then(|| settings.label_on(setting, axes));
+    let point = |one: &Setting| Some(Point { label: label(one, of_dots), ..x.point(one, y)? });
+    let panel_labels: Vec<String> = settings.list.iter().map(|one| label(one, of_panels).unwrap_or_default()).collect();
     let groups = distinct(panel_labels.iter().map(String::as_str));
     let colors = settings.values(&by);
     let mut notes = Vec::new();
-    let mut never = Vec::new();
     let mut panels = Vec::new();
     let is_line = !matches!(x, Horizontal::Metric(_) | Horizontal::Names(..));
     for group in groups.iter().take(MOST_PANELS) {
@@ -212,10 +231,7 @@ fn figure(settings: &Settings, y: &str, x: &Horizontal, by: Option<&str>) -> Fig
         for (color, value) in colors.iter().take(MOST_SERIES).enumerate() {
             let own = settings.list.iter().zip(&panel_labels);
             let own = own.filter(|(setting, label)| *label == group && setting.value(&by) == value);
-            let own: Vec<&Setting> = own.map(|(setting, _)| setting).collect();
-            let is_never = |setting: &&&Setting| setting.summary.number(y) == Some(f64::INFINITY);
-            never.extend(own.iter().filter(is_never).map(|setting| settings.label(setting)));
-            let mut points: Vec<Point> = own.iter().filter_map(|setting| x.point(setting, y)).collect();
+            let mut points: Vec<Point> = own.filter_map(|(setting, _)| point(setting)).collect();
             if points.is_empty() {
                 continue;
             }
@@ -226,35 +242,35 @@ fn figure(settings: &Settings, y: &str, x: &Horizontal, by: Option<&str>) -> Fig
             drawn.push(series(name, color, if is_line { SeriesStyle::Line } else { SeriesStyle::Dots }, points));
         }
         let title = if groups.len() > 1 { group.clone() } else { String::new() };
-        panels.push(Panel { title, y: metric_axis(y, Scale::Linear), series: drawn });
+        panels.push(Panel { title, y: y.axis(Scale::Linear), series: drawn });
     }
     notes.extend(not_drawn(&groups, MOST_PANELS));
     if colors.len() > MOST_SERIES {
         notes.push(format!("Not drawn: {by} {}.", listed(&colors[MOST_SERIES..])));
     }
-    notes.extend(common::never(&never));
+    let shown: Vec<&Quantity> = [y].into_iter().chain(x_metric).collect();
+    notes.extend(missing_notes(settings, &shown));
     let all = || panels.iter().flat_map(|panel| &panel.series).flat_map(|series| &series.points);
-    let y_scale = if y.ends_with("_ms") { scale_of(all().map(|point| point.y)) } else { Scale::Linear };
-    let form = metric_axis(y, Scale::Linear).form;
+    let y_scale = if y.column.ends_with("_ms") { scale_of(all().map(|point| point.y)) } else { Scale::Linear };
+    let form = y.axis(Scale::Linear).form;
     let x_axis = x.axis(scale_of(all().map(|point| point.x)));
     for panel in &mut panels {
         panel.y.scale = y_scale.clone();
         // Balance is read against 1, the best there is.
-        if y.ends_with(".efficiency") && form == Form::Plain {
+        if y.column.ends_with(".efficiency") && form == Form::Plain {
             panel.y.most = Some(1.0);
         }
     }
     let lines = if by.is_empty() { String::new() } else { format!(" Colours: {}.", written_name(&by)) };
-    let place = match x {
-        Horizontal::Metric(column) => column.as_str(),
-        _ => x.used(),
+    let place = x_metric.map_or(x.used().into(), Quantity::name);
+    notes.extend(harm_notes(settings, &shown));
+    let values = match x_metric.map(|x| [y, x].map(|one| one.statistic(settings))) {
+        Some([of_y, of_x]) if of_y != of_x => format!("Vertical: {} Horizontal: {}", lower(&of_y), lower(&of_x)),
+        _ => y.statistic(settings),
     };
-    notes.extend(harm_notes(settings, &[y, place]));
-    let values =
-        if kind_of(y).is_some() || is_pooled_count(y) { "All runs together.".into() } else { settings.of_column(y) };
     Figure {
-        name: file_name(&format!("{y}-against-{place}")),
-        title: format!("{} against {}", metric_label(y), lower(&x.label())),
+        name: file_name(&format!("{}-against-{place}", y.name())),
+        title: format!("{} against {}", y.label(), lower(&x.label())),
         about: settings.about(&(values + &lines)),
         x: x_axis,
         panels,
@@ -263,37 +279,16 @@ fn figure(settings: &Settings, y: &str, x: &Horizontal, by: Option<&str>) -> Fig
     }
 }
 
-/// The metrics of a sweep: columns with a `.low` beside them, and those of all runs together.
-fn metrics(sweep: &SweepFiles) -> Vec<String> {
-    let header = sweep.settings.header();
-    let pairs = header.windows(2).filter(|pair| pair[1].strip_suffix(".low") == Some(&pair[0]));
-    let pooled =
-        header.iter().filter(|name| is_pooled_count(name) && !name.ends_with(".low") && !name.ends_with(".high"));
-    pairs.map(|pair| &pair[0]).chain(pooled).cloned().collect()
-}
-
-/// Whether a column has a total or a share of all runs together.
-fn is_pooled_count(column: &str) -> bool {
-    column.starts_with("harms.") || column.starts_with(POOLED) && column.ends_with(".fraction")
-}
-
-/// The column of a metric, whose name need not have its unit.
-fn column(metrics: &[String], name: &str) -> Option<String> {
-    let names = ["", "_ms", "_bytes", "_per_s"].map(|unit| format!("{name}{unit}"));
-    names.into_iter().find(|name| metrics.contains(name))
-}
-
 /// A metric of every setting, a row each.
 pub fn by_setting(settings: &Settings, metric: &str) -> Option<Figure> {
-    let y = settings.as_axis()?;
+    let (y, quantity) = (settings.as_axis()?, Quantity::of_whole_runs(metric));
     let mut points = Vec::new();
     let mut never = Vec::new();
     for (at, setting) in settings.list.iter().enumerate() {
-        let row = setting.summary;
-        if row.number(metric) == Some(f64::INFINITY) {
+        if quantity.is_infinite(setting) {
             never.push(settings.label(setting));
         }
-        if let Some((x, x_interval)) = estimate(setting, metric) {
+        if let Some((x, x_interval)) = quantity.estimate(setting) {
             points.push(Point { x, y: at as f64, x_interval, ..setting.point() });
         }
     }
@@ -306,7 +301,7 @@ pub fn by_setting(settings: &Settings, metric: &str) -> Option<Figure> {
     if points.iter().any(is_open) {
         notes.push("An interval that reaches the edge is unbounded: some runs never got there.".into());
     }
-    notes.extend(harm_notes(settings, &[metric]));
+    notes.extend(harm_notes(settings, &[&quantity]));
     Some(Figure {
         name: file_name(metric),
         title: format!("{} by {}", metric_label(metric), settings.of_what()),
@@ -344,7 +339,7 @@ pub fn balance(settings: &Settings) -> Option<Figure> {
     if !is_there || !settings.list.iter().all(is_numeric) {
         return None;
     }
-    let figure = figure(settings, BALANCE, &Horizontal::Positions(AXIS.into()), None);
+    let figure = figure(settings, &Quantity::of_whole_runs(BALANCE), &Horizontal::Positions(AXIS.into()), None);
     let title = "Balance of the ring against the size of its metadata (Dynamo, Figure 8)".into();
     Some(Figure { name: "balance".into(), title, ..figure })
 }
@@ -353,7 +348,7 @@ pub fn balance(settings: &Settings) -> Option<Figure> {
 /// none. What another figure shows already is left out, and what is always 0.
 pub fn of_expectations(settings: &Settings, others: &[Drawing]) -> Vec<Figure> {
     let sweep = settings.files;
-    let metrics = metrics(sweep);
+    let metrics = metrics(&sweep.settings);
     let words = sweep.values.expect.iter().filter_map(|one| one.text.split_whitespace().next());
     let is_shown = |metric: &str| {
         let is_drawn = |name: &str| others.iter().any(|figure| figure.caption().name.starts_with(name));
@@ -366,11 +361,9 @@ pub fn of_expectations(settings: &Settings, others: &[Drawing]) -> Vec<Figure> {
             || (is_drawn("convergence") && metric == "convergence.time_ms")
     };
     let is_something = |column: &str| {
-        let is_not_zero = |setting: &Setting| estimate(setting, column).is_some_and(|(value, _)| value != 0.0);
-        settings
-            .list
-            .iter()
-            .any(|setting| is_not_zero(setting) || setting.summary.number(column) == Some(f64::INFINITY))
+        let quantity = Quantity::of_whole_runs(column);
+        let is_not_zero = |setting: &Setting| quantity.estimate(setting).is_some_and(|(value, _)| value != 0.0);
+        settings.list.iter().any(|setting| is_not_zero(setting) || quantity.is_infinite(setting))
     };
     let columns: Vec<String> = words.filter_map(|word| column(&metrics, word)).collect();
     let wanted = columns.iter().map(String::as_str).filter(|column| !is_shown(column) && is_something(column));
@@ -381,7 +374,7 @@ pub fn of_expectations(settings: &Settings, others: &[Drawing]) -> Vec<Figure> {
     let longest = longest.map(|(axis, _)| Horizontal::Numbers(axis));
     let make = |metric: &String| match &longest {
         Some(axis) => {
-            let figure = figure(settings, metric, axis, None);
+            let figure = figure(settings, &Quantity::of_whole_runs(metric), axis, None);
             figure.panels.iter().any(|panel| !panel.series.is_empty()).then_some(figure)
         }
         None => by_setting(settings, metric),

@@ -15,6 +15,7 @@ mod levels;
 mod load;
 mod metric;
 pub mod nines;
+mod quantity;
 mod quorums;
 mod request;
 mod scorecard;
@@ -35,7 +36,8 @@ use settings::Settings;
 pub use charts::all;
 pub use metric::against;
 pub(crate) use metric::custom;
-pub(crate) use request::Request;
+pub(crate) use request::{Request, value_on};
+pub(crate) use units::size_on;
 pub(crate) use visibility::add_predictions;
 
 type OfRun = fn(&RunFiles) -> Option<Figure>;
@@ -130,6 +132,8 @@ pub(crate) fn requested(results: &Results, request: &Request) -> Vec<Drawing> {
             if !sweep.values.has_cases() {
                 drawings.extend(metric::of_expectations(&settings, &drawings).into_iter().map(Drawing::Chart));
             }
+            let mixed = levels::mixed_note(&settings).filter(|_| !levels::groups(&settings).is_empty());
+            drawings.iter_mut().for_each(|drawing| drawing.notes_mut().extend(mixed.clone()));
             drawings
         }
     }

@@ -17,7 +17,7 @@ pub struct Request {
 }
 
 /// A setting's value on an axis. N, R and W have one even if no axis is called so.
-fn value(setting: &SettingOfSweep, axis: &str) -> Option<String> {
+pub fn value_on(setting: &SettingOfSweep, axis: &str) -> Option<String> {
     let (lower, levels) = (axis.to_lowercase(), setting.levels.as_ref());
     let called = [axis, &lower].into_iter().find_map(|name| axis_called(name, setting.values.names()));
     match (called, lower.as_str()) {
@@ -43,7 +43,7 @@ impl Request {
 
     pub fn chooses(&self, setting: &SettingOfSweep) -> bool {
         self.only.iter().all(|(axis, _)| {
-            let own = value(setting, axis);
+            let own = value_on(setting, axis);
             self.only.iter().any(|(other, value)| other == axis && own.as_ref() == Some(value))
         })
     }
@@ -52,7 +52,7 @@ impl Request {
     /// The sweep lacks an axis or a value, or no setting is left.
     pub fn check(&self, sweep: &SummaryOfSweep) -> Result<(), String> {
         for (axis, wanted) in &self.only {
-            let values: Vec<String> = sweep.settings.iter().filter_map(|setting| value(setting, axis)).collect();
+            let values: Vec<String> = sweep.settings.iter().filter_map(|setting| value_on(setting, axis)).collect();
             if values.is_empty() {
                 let axes: Vec<String> = sweep.axes.iter().map(|axis| axis.name.clone()).collect();
                 return Err(format!("--where: the sweep has no axis `{axis}`; the axes are {}", listed(&axes)));

@@ -82,7 +82,9 @@ fn figure(
     }
     let x = |side: &Parameter| {
         let operation = if *side == Parameter::R { "Read" } else { "Write" };
-        axis(format!("{operation} latency, {} (ms)", latencies.name()), Scale::Log, Form::Plain)
+        let has_zero = all.iter().any(|one| latencies.estimate(one, *side).is_some_and(|(ms, _)| ms == 0.0));
+        let scale = if has_zero { Scale::Linear } else { Scale::Log };
+        axis(format!("{operation} latency, {} (ms)", latencies.name()), scale, Form::Plain)
     };
     let letters: Vec<&str> = sides.iter().map(|side| side.letter()).collect();
     let with =

@@ -1,6 +1,7 @@
 //! An axis of a sweep as numbers, in a unit that suits their size.
 
 use super::settings::{Setting, Settings};
+use crate::plot::figure::Axis;
 use crate::scenario::quantity::AxisUnit;
 use crate::scenario::sweep::written_name;
 
@@ -19,13 +20,7 @@ impl NumericAxis {
 
     pub fn of_labels(name: &str, labels: &[String]) -> Option<NumericAxis> {
         let unit = AxisUnit::of(labels)?;
-        let units: &[(&str, f64)] = match unit {
-            AxisUnit::None => &[("", 1.0)],
-            AxisUnit::Ms => &[("µs", 1e-3), ("ms", 1.0), ("s", 1e3), ("min", 6e4), ("h", 3.6e6), ("days", 8.64e7)],
-            AxisUnit::PerSecond => &[("per hour", 1.0 / 3_600.0), ("per minute", 1.0 / 60.0), ("per second", 1.0)],
-            AxisUnit::Bytes => &[("bytes", 1.0), ("kB", 1e3), ("MB", 1e6), ("GB", 1e9)],
-            AxisUnit::BytesPerSecond => &[("bytes/s", 1.0), ("kB/s", 1e3), ("MB/s", 1e6), ("GB/s", 1e9)],
-        };
+        let units = multiples(unit);
         let most = labels.iter().filter_map(|label| unit.number(label)).fold(0.0, f64::max);
         let shown = units.iter().rev().find(|(_, size)| most >= 3.0 * size).unwrap_or(&units[0]);
         Some(NumericAxis { name: name.into(), unit, shown: *shown })
@@ -47,4 +42,24 @@ impl NumericAxis {
             unit => format!("{} ({unit})", written_name(&self.name)),
         }
     }
+}
+
+/// The units in which an axis may be drawn, each with how many of `unit` it has.
+fn multiples(unit: AxisUnit) -> &'static [(&'static str, f64)] {
+    match unit {
+        AxisUnit::None => &[("", 1.0)],
+        AxisUnit::Ms => &[("µs", 1e-3), ("ms", 1.0), ("s", 1e3), ("min", 6e4), ("h", 3.6e6), ("days", 8.64e7)],
+        AxisUnit::PerSecond => &[("per hour", 1.0 / 3_600.0), ("per minute", 1.0 / 60.0), ("per second", 1.0)],
+        AxisUnit::Bytes => &[("bytes", 1.0), ("kB", 1e3), ("MB", 1e6), ("GB", 1e9)],
+        AxisUnit::BytesPerSecond => &[("bytes/s", 1.0), ("kB/s", 1e3), ("MB/s", 1e6), ("GB/s", 1e9)],
+    }
+}
+
+/// How many of `unit` the number 1 on a drawn axis stands for; `None` if the axis measures something else. An axis
+/// states its unit in its label, in brackets.
+pub fn size_on(axis: &Axis, unit: AxisUnit) -> Option<f64> {
+    let stated = |unit| multiples(unit).iter().find(|(name, _)| axis.label.contains(&format!("({name})")));
+    let all = [AxisUnit::Ms, AxisUnit::PerSecond, AxisUnit::Bytes, AxisUnit::BytesPerSecond];
+    let (own, size) = all.into_iter().find_map(|unit| Some((unit, stated(unit)?.1))).unwrap_or((AxisUnit::None, 1.0));
+    (own == unit).then_some(size)
 }

@@ -208,6 +208,9 @@ fn without_lines(settings: &Settings, curves: &Curves) -> Vec<Key> {
 /// reads for the number of a setting. Returns whether any were added.
 pub fn add_predictions(drawing: &mut Drawing, predicted: &dyn Fn(usize) -> Vec<(f64, f64)>) -> bool {
     const MODEL: &str = "WARS model";
+    const LIMIT: &str = "In the WARS model, every replica is a network delay away from the coordinator. Where replicas \
+                         coordinate, as they do by default, their own copy has no delay, and the curves can differ widely. \
+                         `predict --ladder` shows by how much.";
     let figure = match drawing {
         Drawing::Facets(figure) if figure.name == NAME => figure,
         _ => return false,
@@ -226,6 +229,7 @@ pub fn add_predictions(drawing: &mut Drawing, predicted: &dyn Fn(usize) -> Vec<(
     }
     if is_added {
         figure.legend.insert(figure.legend.len().min(1), Sign::Cross.means(MODEL));
+        figure.notes.push(LIMIT.into());
     }
     is_added
 }

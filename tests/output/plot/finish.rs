@@ -9,7 +9,7 @@ use super::trade_offs::{drawings, number};
 use crate::common::{self, Folder, PROGRAM, assert_golden, folder, printed, read, text};
 
 /// Its curves have marks at 10, 30 and 90 ms, with 1 %, 0.2 % and no stale reads.
-fn small() -> Folder {
+pub fn small() -> Folder {
     let folder = folder(&[]);
     super::sweep(&folder.join("s"));
     folder
@@ -114,6 +114,10 @@ fn an_option_that_cannot_apply_is_refused_before_anything_is_written() {
         ("r --where r=1", "need results of a sweep"),
         ("s --percentile 95", "50, 99 and 99.9"),
         ("s --rename nevr=0", "did you mean \"never\"?"),
+        ("s --figure trade-off --rename ops.success=Up", "\"Stale reads\""),
+        ("s -o figures/all.pdf", "choose one with --figure"),
+        ("s --figure quorums --format svg -o figures/grid.pdf", "contradicts --format"),
+        ("s --figure quorums -o figures/grid.eps", "must end in"),
         ("s --rename never", "OLD=NEW"),
         ("s --x-axis square", "like log,0.01%..100%"),
         ("s --x-axis 5..1", "must rise"),
@@ -126,6 +130,25 @@ fn an_option_that_cannot_apply_is_refused_before_anything_is_written() {
         folder.refused(&format!("plot {options}"), 2, says);
         assert!(!folder.join("figures").exists(), "{options}");
     }
+}
+
+#[test]
+fn a_metric_is_renamed_by_its_name_in_cyrillic_or_vietnamese_letters() {
+    let folder = small();
+    let rules = ["--y", "ops.success in cut", "--rename", "ops.success in cut=Успішність", "--rename", "r=Số lượt đọc"];
+    let output = folder.command("plot s --x r --text -o paper/up.svg").args(rules).output().expect("it starts");
+    assert_eq!(printed(&output).trim(), "paper/up.svg", "no letter is missing");
+    let svg = folder.read("paper/up.svg");
+    assert!(svg.contains(">Успішність<") && svg.contains(">Số lượt đọc<"));
+}
+
+#[test]
+fn tiny_shares_are_written_as_powers_of_ten() {
+    let folder = small();
+    folder.ok("plot s --figure trade-off-get --y-axis log,1e-15..1 --text -o tiny.svg");
+    let svg = folder.read("tiny.svg");
+    assert!(svg.contains(">10⁻¹²<") && svg.contains(">1<") && !svg.contains("0.0000"));
+    assert!("×⁻⁰¹²³⁴⁵⁶⁷⁸⁹".chars().all(dynamo_sim::plot::has_glyph));
 }
 
 #[test]

@@ -14,6 +14,8 @@ use crate::common::{self, folder, text};
 
 mod finish;
 mod labels;
+mod levels;
+mod references;
 mod trade_offs;
 
 fn write(directory: &Path, files: &[(&str, &str)]) {
@@ -212,13 +214,18 @@ fn any_metric_is_drawn_against_any_axis_or_metric() {
     assert_eq!(series.iter().map(|series| series.name.as_str()).collect::<Vec<_>>(), ["w=1", "w=2", "w=3"]);
     assert_eq!(series.iter().map(places).collect::<Vec<_>>(), [[(1.0, 10.0)], [(2.0, 30.0)], [(3.0, 90.0)]]);
     let figure = figures::against(sweep, "stale.fraction", "put.latency.p999_ms", Some("n")).expect("both are there");
-    let panels: Vec<&str> = figure.panels.iter().map(|panel| panel.title.as_str()).collect();
-    assert_eq!(panels, ["r=1, w=1", "r=2, w=2", "r=3, w=3"]);
+    let labels: Vec<_> = figure.panels[0].series[0].points.iter().filter_map(|point| point.label.as_deref()).collect();
+    assert_eq!((figure.panels.len(), labels), (1, vec!["r=1, w=1", "r=2, w=2", "r=3, w=3"]));
+    let figure = figures::against(sweep, "ops.success in cut", "get.success in cut", Some("n")).expect("it has a cut");
+    assert_eq!(places(&figure.panels[0].series[0]), [(0.9, 1.0), (0.5, 0.75)]);
+    assert!(figure.notes[0].ends_with("too little data: 3/3/3."), "{:?}", figure.notes);
     let wrong = |y, x, by| figures::against(sweep, y, x, by).expect_err("it is wrong");
     assert_eq!(
         wrong("stale.fracton", "r", None),
         "no run has a metric `stale.fracton`; did you mean `stale.fraction`?"
     );
+    assert!(wrong("ops.success in cat", "r", None).contains("the windows are all, before, cut, crash"));
+    assert!(wrong("convergence.time in cut", "r", None).contains("only for whole runs"));
     assert!(wrong("stale.fraction", "zzz", None).contains("the axes are n, r, w"));
     assert!(wrong("stale.fraction", "r", Some("q")).contains("the axes are n, r, w"));
 }
@@ -232,10 +239,10 @@ fn the_timeline_has_gaps_where_there_is_no_value_and_shades_where_there_is_a_fau
     let labels: Vec<&str> = figure.panels.iter().map(|panel| panel.y.label.as_str()).collect();
     assert_eq!(
         labels,
-        ["Operations per second", "P99 (ms)", "Success rate", "Stale reads"],
+        ["Operations per second", "P99, failures included (ms)", "Success rate", "Stale reads"],
         "no hints, nobody compared"
     );
-    assert_eq!(figure.about, "small, seed 7. One value per time bucket.");
+    assert_eq!(figure.about, "small, seed 7. One value per time bucket. Outcomes count when an operation ends.");
     let latency = &figure.panels[1].series;
     assert_eq!(latency.len(), 1, "no put has a P99");
     assert_eq!(latency[0].points.iter().map(|point| point.x).collect::<Vec<_>>(), [0.0, 1.0, 2.0, 3.0, 4.0]);
@@ -255,6 +262,26 @@ fn the_timeline_leaves_out_the_idle_end_of_a_run() {
     let figure = named(&figures, "timeline");
     assert_eq!(figure.x.most, Some(4.0));
     assert_eq!(figure.notes[0], "Not drawn: the idle end of the run, up to 23 s.");
+}
+
+#[test]
+fn timeouts_stay_out_of_the_timelines_p99_and_the_only_fault_is_named_once() {
+    let mut scenario = trade_offs::field("split", 1);
+    scenario["settle"] = json!("2s");
+    scenario["network"] = json!({ "client": "1ms", "within_region": "1ms" });
+    let directory = folder(&[("s.json", &scenario.to_string())]);
+    directory.ok("run s.json --out out");
+    let all = figures::all(&Results::read(&directory.join("out")).expect("it was written"));
+    let gets = &named(&all, "timeline").panels[1].series[0];
+    let p99: Vec<f64> = gets.points.iter().map(|point| point.y).filter(|ms| !ms.is_nan()).collect();
+    // A get that succeeds takes two round trips of 2 ms.
+    assert!(p99.len() >= 20 && p99.iter().all(|ms| (ms - 4.0).abs() < 0.05), "{p99:?}");
+
+    scenario["sweep"]["axes"] = json!([{ "name": "r", "path": "cluster.replication.r", "values": [2, 3] }]);
+    let all = figures::all(&Results::read(&trade_offs::swept(&scenario).join("out")).expect("it was written"));
+    let figure = named(&all, "availability");
+    assert_eq!(figure.title, "Success rate during \"split\"");
+    assert!(figure.panels[0].series.iter().flat_map(|series| &series.points).all(|point| point.label.is_none()));
 }
 
 #[test]

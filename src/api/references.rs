@@ -1,0 +1,141 @@
+//! Places the curves of a user's table in a figure: in the units of its axes, and in the panels that they belong to.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::campaign::LEVEL_SEPARATOR;
+use crate::measure::wording::{counted, significant};
+use crate::plot::figure::{Axis, Form};
+use crate::plot::{Drawing, ReferenceArea};
+use crate::results::summary::SettingOfSweep;
+use crate::scenario::files::curves::{Amount, Curves, Prediction, Reference, ReferencePoint};
+use crate::scenario::input_error::InputError;
+use crate::scenario::quantity::AxisUnit;
+use crate::view::figures::{add_predictions, size_on, value_on};
+
+/// Draws a reference, and returns notices; `None` if the figure is of a kind that cannot have it.
+///
+/// # Errors
+/// Its units are not those of the axes, or its rows belong to no panel.
+pub(super) fn add(
+    drawing: &mut Drawing,
+    settings: &[SettingOfSweep],
+    reference: &Reference,
+) -> Result<Option<Vec<String>>, InputError> {
+    match reference {
+        Reference::Curves(table) => {
+            drawing.reference_area().map(|area| add_curves(drawing, &area, settings, table)).transpose()
+        }
+        Reference::Predictions(all) => {
+            let predicted = |number: usize| {
+                let own = all.iter().filter(|one| settings.get(number).is_some_and(|setting| is_of(one, setting)));
+                own.map(|one| (one.after_ms, one.stale)).collect()
+            };
+            Ok(add_predictions(drawing, &predicted).then(Vec::new))
+        }
+    }
+}
+
+/// A point with its place on the axes of a figure.
+type Placed<'a> = (&'a ReferencePoint, (f64, f64));
+
+fn add_curves(
+    drawing: &mut Drawing,
+    area: &ReferenceArea,
+    settings: &[SettingOfSweep],
+    table: &Curves,
+) -> Result<Vec<String>, InputError> {
+    let mut points: Vec<Placed> = Vec::new();
+    for point in &table.points {
+        let on = |amount, axis, name| place(amount, axis).map_err(|error| error.on_line(point.line).field(name));
+        points.push((point, (on(point.x, &area.x, "x")?, on(point.y, &area.y, "y")?)));
+    }
+    // A column of the axis that runs horizontally only repeats x.
+    let is_axis = |name: &str| {
+        settings.first().is_some_and(|one| value_on(one, name).is_some())
+            && area.x.label.split(" (").next() != Some(name)
+    };
+    let axes: Vec<usize> = (0..table.others.len()).filter(|at| is_axis(&table.others[*at])).collect();
+    let fits = |point: &ReferencePoint, setting: &SettingOfSweep| {
+        let mut cells =
+            axes.iter().filter_map(|at| point.others[*at].clone().zip(value_on(setting, &table.others[*at])));
+        cells.all(|(cell, label)| is_same([cell, label]))
+    };
+    let mut drawn_lines = BTreeSet::new();
+    for (panel, shown) in area.panels.iter().enumerate() {
+        let shown = || shown.iter().filter_map(|number| settings.get(*number as usize));
+        let own = points.iter().filter(|(point, _)| axes.is_empty() || shown().any(|setting| fits(point, setting)));
+        let own: Vec<Placed> = own.copied().collect();
+        drawn_lines.extend(own.iter().map(|(point, _)| point.line));
+        curves(&own, &axes).iter().for_each(|(name, curve)| drawing.add_reference_to(panel, name, curve));
+    }
+    let names = axes.iter().map(|at| table.others[*at].as_str()).collect::<Vec<_>>().join(", ");
+    if drawn_lines.is_empty() {
+        let error =
+            InputError::new("no panel shows a setting with the values of any row").on_line(table.points[0].line);
+        return Err(error.field(&names).hint("write them as the sweep does, or leave a cell empty for all values"));
+    }
+    let left_out = points.iter().filter(|(point, _)| !drawn_lines.contains(&point.line)).count();
+    let exceeds_all = area.y.form == Form::Percent && points.iter().any(|(_, (_, y))| *y > 1.0);
+    let notices = [
+        (left_out > 0).then(|| format!("no panel has the {names} of {}", counted(left_out, "point"))),
+        (axes.is_empty() && area.panels.len() > 1 && !settings.is_empty())
+            .then(|| "it is repeated in each panel; a column named like an axis of the sweep chooses the panel".into()),
+        exceeds_all.then(|| "y is above 100%; if it is in percent, call the column `y (%)`".into()),
+    ];
+    Ok(notices.into_iter().flatten().collect())
+}
+
+fn place(amount: Amount, axis: &Axis) -> Result<f64, InputError> {
+    let Some(unit) = amount.unit else { return Ok(amount.value) };
+    let size = size_on(axis, unit).ok_or_else(|| {
+        InputError::new(format!("its unit does not fit the axis {:?}", axis.label))
+            .hint("a number without a unit has that of the axis")
+    })?;
+    // Without the error of the conversion, which could put a point beyond the limit of an axis.
+    Ok(significant(amount.value / size, 12))
+}
+
+/// Whether two labels mean the same value, as `2` and `2.0` or `1s` and `1000ms` do.
+fn is_same(labels: [String; 2]) -> bool {
+    let [one, other] = &labels;
+    one.eq_ignore_ascii_case(other) || AxisUnit::of(&labels).is_some_and(|unit| unit.number(one) == unit.number(other))
+}
+
+/// Joins the points that have the same name and the same values on the `axes`. A series that returns to its first x
+/// begins another curve.
+fn curves<'a>(points: &[Placed<'a>], axes: &[usize]) -> Vec<(&'a str, Vec<(f64, f64)>)> {
+    // An axis that changes from each point to the next runs along the curve, as R does in the trade-off.
+    let divides = |axis: &usize| {
+        let values: BTreeSet<_> = points.iter().map(|(point, _)| (&point.series, &point.others[*axis])).collect();
+        values.len() < points.len()
+    };
+    let dividing: Vec<usize> = axes.iter().copied().filter(divides).collect();
+    let (mut curves, mut latest) = (Vec::<(&str, Vec<(f64, f64)>)>::new(), BTreeMap::new());
+    for &(point, at) in points {
+        let key = (&point.series, dividing.iter().map(|axis| &point.others[*axis]).collect::<Vec<_>>());
+        let number = latest.entry(key).or_insert(curves.len());
+        match curves.get_mut(*number).filter(|(_, curve)| curve[0].0 != at.0 || curve.len() == 1) {
+            Some((_, curve)) => curve.push(at),
+            None => {
+                *number = curves.len();
+                curves.push((&point.series, vec![at]));
+            }
+        }
+    }
+    curves
+}
+
+/// Whether a prediction has the N, R and W of a setting, and its value on each axis that both have.
+fn is_of(prediction: &Prediction, setting: &SettingOfSweep) -> bool {
+    let cell = |column: &str| prediction.cells.iter().find(|(name, _)| name == column).map(|(_, cell)| cell);
+    let has_value = |(axis, value): &(String, String)| {
+        cell(&format!("{axis}_axis")).or_else(|| cell(axis)).is_none_or(|cell| cell == value)
+    };
+    let quorum = [("n", setting.n), ("r", setting.r), ("w", setting.w)];
+    // A prediction is about one pair of levels, but such a setting's line is about all clients.
+    let is_mixed =
+        setting.levels.iter().flat_map(|levels| [&levels.r, &levels.w]).any(|one| one.contains(LEVEL_SEPARATOR));
+    !is_mixed
+        && quorum.iter().all(|(name, count)| cell(name) == Some(&count.to_string()))
+        && setting.values.0.iter().all(has_value)
+}

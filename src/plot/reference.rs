@@ -1,0 +1,84 @@
+//! Reference curves, which a user adds to a drawing.
+
+use std::collections::BTreeSet;
+
+use crate::drawing::Drawing;
+use crate::edit::is_numeric;
+use crate::facets::{Dot, Line, Naming, Stroke};
+use crate::figure::{Axis, Figure, Point, Scale, Series, SeriesStyle};
+use crate::legend::Sign;
+
+/// The panels of a drawing that can have reference curves: those with the axes of the first.
+#[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct ReferenceArea {
+    /// Their horizontal axis.
+    pub x: Axis,
+    /// Their vertical axis.
+    pub y: Axis,
+    /// For each panel, the settings that it shows.
+    pub panels: Vec<BTreeSet<u64>>,
+}
+
+impl Drawing {
+    /// `None` unless it has two axes of numbers.
+    pub fn reference_area(&self) -> Option<ReferenceArea> {
+        let (x, y, panels) = match self {
+            Drawing::Chart(Figure { x, panels, .. }) => {
+                let y = &panels.first()?.y;
+                let points = panels
+                    .iter()
+                    .filter(|panel| panel.y == *y)
+                    .map(|panel| panel.series.iter().flat_map(|series| &series.points));
+                (x, y, points.map(|points| points.filter_map(|point| point.setting).collect()).collect())
+            }
+            Drawing::Facets(figure) => {
+                let panels = figure.panels().filter(|panel| panel.x == 0);
+                let settings = panels.map(|panel| panel.dots().filter_map(|dot| dot.point.setting).collect());
+                (figure.x.first()?, &figure.y, settings.collect())
+            }
+            Drawing::Scorecard(_) | Drawing::Strips(_) | Drawing::Grids(_) => return None,
+        };
+        (is_numeric(x) && is_numeric(y)).then(|| ReferenceArea { x: x.clone(), y: y.clone(), panels })
+    }
+
+    /// Adds a curve to each panel of its [`ReferenceArea`]. Returns whether it has one.
+    pub fn add_reference(&mut self, name: &str, curve: &[(f64, f64)]) -> bool {
+        let Some(area) = self.reference_area() else { return false };
+        (0..area.panels.len()).for_each(|panel| self.add_reference_to(panel, name, curve));
+        true
+    }
+
+    /// Adds a curve to one panel of its [`ReferenceArea`].
+    pub fn add_reference_to(&mut self, panel: usize, name: &str, curve: &[(f64, f64)]) {
+        let points = |y_axis: &Axis| {
+            let has_place = |(_, y): &&(f64, f64)| *y > 0.0 || y_axis.scale != Scale::Log;
+            curve.iter().filter(has_place).map(|&(x, y)| Point { x, y, ..Point::default() }).collect::<Vec<_>>()
+        };
+        match self {
+            Drawing::Chart(Figure { panels, .. }) => {
+                const BLACK: usize = 6;
+                let y = panels[0].y.clone();
+                let Some(panel) = panels.iter_mut().filter(|panel| panel.y == y).nth(panel) else { return };
+                let (name, points) = (name.into(), points(&y));
+                panel.series.push(Series { name, color: BLACK, pale: true, mark: SeriesStyle::Dashed, points });
+            }
+            Drawing::Facets(figure) => {
+                let known = || figure.legend.iter().filter(|key| matches!(key.sign, Sign::Reference(_)));
+                let style = known().take_while(|key| key.text != name).count();
+                let key = if curve.len() > 1 { Sign::Reference(style) } else { Sign::Cross }.means(name);
+                if !figure.legend.contains(&key) {
+                    figure.legend.push(key);
+                }
+                let dots: Vec<Dot> = points(&figure.y).into_iter().map(Dot::from).collect();
+                // A line through the marks would hide a reference that agrees with them.
+                let unjoins = figure.naming == Naming::End;
+                let Some(panel) = figure.panels_mut().filter(|panel| panel.x == 0).nth(panel) else { return };
+                let joined = panel.lines.iter_mut().filter(|line| unjoins && line.stroke == Stroke::Joined);
+                joined.for_each(|line| line.stroke = Stroke::Marks);
+                panel.lines.push(Line { name: name.into(), style, stroke: Stroke::Reference, dots });
+            }
+            Drawing::Scorecard(_) | Drawing::Strips(_) | Drawing::Grids(_) => {}
+        }
+    }
+}

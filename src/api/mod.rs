@@ -36,10 +36,10 @@ mod selection;
 mod setting;
 mod shrink;
 mod spot_check;
-mod summary;
 mod stored_scenario;
 #[cfg(feature = "cli")]
 mod suggestions;
+mod summary;
 mod sweep;
 mod trace;
 mod writer;

@@ -99,7 +99,8 @@ impl Replay {
     fn screen(&self, verbosity: terminal::Verbosity, width: usize) -> String {
         let Selection { campaign, notices, config, .. } = &self.selection;
         // The combinations that a sweep skipped are of no concern to this run.
-        let is_own = |notice: &&String| campaign.loaded.skipped.iter().all(|one| !notice.ends_with(&one.because));
+        let is_own =
+            |notice: &&String| campaign.loaded.notice_kinds.of(notice) != crate::cluster::notice::NoticeKind::Skipped;
         let notices: Vec<String> = notices.iter().filter(is_own).cloned().collect();
         let run = of_campaign(campaign, &notices, config, &self.run, &self.judgements);
         let verdict = self.stored_digest.map(|stored| terminal::replayed(self.digest(), stored, self.caveats(), width));

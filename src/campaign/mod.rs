@@ -77,6 +77,7 @@ use advice::sampling::Sampling;
 use advice::trial::Trial;
 use aggregate::{Aggregate, Record};
 use nines::Risks;
+use notices::kind::{NoticeKind, NoticeKinds};
 use notices::load::overload;
 pub use replication::Replication;
 pub(crate) use replication::{ClientLevels, LEVEL_SEPARATOR};
@@ -125,6 +126,8 @@ pub struct Results {
     pub advice: Advice,
     /// What to know about the runs, such as disks and links that were asked for too much.
     pub notices: Vec<String>,
+    /// The kinds of `notices`.
+    pub notice_kinds: NoticeKinds,
 }
 
 impl Campaign {
@@ -265,13 +268,16 @@ impl Campaign {
         let kept = aggregate.kept(&self.wanted);
         let judgements = self.evaluate(&kept);
         let evidence = self.evidence(&aggregate).map_err(|error| error.to_string())?;
+        let mut notice_kinds = NoticeKinds::default();
+        let unrecovered =
+            advice::warnings(&evidence).into_iter().map(|text| notice_kinds.tag(NoticeKind::Unrecovered, text));
         let of_samples = sample::verdicts::notices(&self.loaded, &self.expectations, &judgements);
         let notices =
-            [of_samples, notices::sweep::of_settings(&self.loaded, &aggregate)?, advice::warnings(&evidence)].concat();
+            [of_samples, notices::sweep::of_settings(&self.loaded, &aggregate)?, unrecovered.collect()].concat();
         let contenders = Contender::all(&self.loaded, self.seeds.0)?;
         let frontier = Frontier::of(&contenders, &evidence);
         let advice = Advice::new(contenders, evidence, self.questions(), self.sampling, &self.trial());
-        Ok(Results { folded: aggregate, kept, judgements, frontier, advice, notices })
+        Ok(Results { folded: aggregate, kept, judgements, frontier, advice, notices, notice_kinds })
     }
 
     /// The numbers of the runs that advice is made from.

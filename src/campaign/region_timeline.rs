@@ -5,6 +5,7 @@
 use super::names::clients_in;
 use super::run_result::RunResult;
 use crate::cluster::config::{RunConfig, WindowSpan};
+use crate::cluster::notice::NoticeKinds;
 use crate::encoding::record;
 use crate::kernel::time::SimTime;
 use crate::measure::Measured;
@@ -28,6 +29,7 @@ record! {
         /// Those with clients; none unless the run measures regions.
         pub regions: Vec<RegionSeries>,
         pub notices: Vec<String> [Sparse],
+        pub(crate) notice_kinds: NoticeKinds [Sparse],
     }
 }
 
@@ -81,8 +83,13 @@ impl RegionTimeline {
     /// `None` if the run has no notices and does not measure regions.
     pub(super) fn of(config: &RunConfig, run: &RunResult) -> Option<RegionTimeline> {
         let (measured, notices) = (run.measured.as_ref()?, run.end.notices.clone());
+        let notice_kinds = run.end.notice_kinds.clone();
         if !config.by_region {
-            return (!notices.is_empty()).then(|| RegionTimeline { notices, ..RegionTimeline::default() });
+            return (!notices.is_empty()).then(|| RegionTimeline {
+                notices,
+                notice_kinds,
+                ..RegionTimeline::default()
+            });
         }
         let end = measured.end();
         let load_ends = end.load_ended_at.unwrap_or(end.ended_at).0;
@@ -95,6 +102,7 @@ impl RegionTimeline {
         let regions = timelines.filter(|(_, timeline)| !timeline.is_empty());
         Some(RegionTimeline {
             notices,
+            notice_kinds,
             bucket: config.measure.bucket.0,
             load_ends,
             faults: faults.map(span).collect(),

@@ -2,7 +2,7 @@
 
 use super::auxiliary::is_auxiliary;
 use super::names::{scope, step_name};
-use super::notices::kind::NO_EFFECT;
+use super::notices::kind::NoticeKind;
 use super::notices::{load, recovery};
 use super::run_result::{Checks, RunResult};
 use super::{gate, sample};
@@ -61,7 +61,8 @@ pub(crate) fn simulate_while(
         simulation.finish()
     };
     let Watchers { recorder, judge, auditor, marker } = watchers;
-    end.notices.extend(ineffective_faults(config, &end));
+    let ineffective = ineffective_faults(config, &end);
+    end.notices.extend(ineffective.map(|text| end.notice_kinds.tag(NoticeKind::IneffectiveFaults, text)));
     let (mut violations, judged) = judge.map(Judge::finish).unzip();
     let marks = marker.map(|marker| marker.finish(&end));
     let measured = recorder.map(|recorder| recorder.finish(config, &end, judged).with_marks(marks.clone()));
@@ -70,10 +71,12 @@ pub(crate) fn simulate_while(
     }
     end.violations.extend(violations.iter().flat_map(|found| found.sites()));
     if keeps_all || !wanted.queries.is_empty() {
-        end.notices.extend(measured.iter().flat_map(|measured| load::after(config, measured)));
-        end.notices.extend(measured.iter().filter_map(|measured| sample::notice(config, measured)));
+        end.notices.extend(measured.iter().flat_map(|measured| load::after(config, measured, &mut end.notice_kinds)));
+        end.notices
+            .extend(measured.iter().filter_map(|measured| sample::notice(config, measured, &mut end.notice_kinds)));
         let unrecovered = measured.as_ref().and_then(|measured| recovery::outlasting_the_load(config, measured));
-        end.notices.extend(unrecovered.as_deref().map(recovery::notice));
+        end.notices
+            .extend(unrecovered.map(|fault| end.notice_kinds.tag(NoticeKind::Unrecovered, recovery::notice(&fault))));
     }
     let answer = |query: &Query| match (&measured, scope(config, &query.narrow)) {
         (Some(measured), _) if is_auxiliary(query) => gate::answer(config, measured, query),
@@ -160,7 +163,7 @@ fn ineffective_faults(config: &RunConfig, end: &RunEnd) -> Option<String> {
     let more = names.len().saturating_sub(SHOWN);
     names.truncate(SHOWN);
     let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-    (!names.is_empty()).then(|| format!("faults that {NO_EFFECT}{}{more}", names.join(", ")))
+    (!names.is_empty()).then(|| format!("faults that had no effect: {}{more}", names.join(", ")))
 }
 
 /// Whether there is a judge and anything for it: without clients nobody reads or writes.

@@ -12,8 +12,8 @@ use super::summary::with_six_decimals;
 use crate::campaign::advice::axes::Contender;
 use crate::campaign::advice::cases::candidates;
 use crate::campaign::aggregate::Aggregate;
+use crate::campaign::notices::kind::NoticeKind;
 use crate::campaign::region_timeline::RegionTimeline;
-use crate::campaign::sample::{Quantity, calls_rough};
 use crate::encoding::record;
 use crate::measure::Metric;
 use crate::measure::metrics::HintCount;
@@ -216,7 +216,7 @@ impl CaseRow {
 
     /// Adds one run's timeline to the row.
     fn add(&mut self, timeline: &RegionTimeline) {
-        self.recovered_is_rough |= timeline.notices.iter().any(|notice| calls_rough(notice, Quantity::Recovery));
+        self.recovered_is_rough |= timeline.notice_kinds.iter().any(|(_, kind)| kind == NoticeKind::RoughRecovery);
         let (outage, seconds) = (timeline.outage(), |ns: u64| ns as f64 / 1e9);
         if outage.failed > self.failed {
             (self.failed, self.failed_fraction) = (outage.failed, outage.share);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::Aggregate;
-use crate::campaign::notices::kind::Notice;
+use crate::campaign::notices::kind::{NoticeKind, NoticeKinds, topic};
 use crate::measure::wording::{count, counted, list};
 
 /// The most notices about only some settings that a sweep lists.
@@ -16,6 +16,8 @@ const NAMED_MAX: usize = 3;
 pub(super) struct SettingNotices {
     /// By setting.
     pub own: Vec<Vec<String>>,
+    /// The kinds of the notices in `own`.
+    pub kinds: NoticeKinds,
     groups: Vec<Group>,
     /// The place of each key in `groups`.
     places: BTreeMap<GroupKey, usize>,
@@ -35,8 +37,8 @@ struct Group {
 /// The topic of a notice, and how many notices on that topic came before it in its run.
 type GroupKey = (String, usize);
 
-fn group_keys(notices: &[String]) -> Vec<GroupKey> {
-    let topics: Vec<String> = notices.iter().map(|text| Notice::decode(text).topic()).collect();
+fn group_keys(notices: &[String], kinds: &NoticeKinds) -> Vec<GroupKey> {
+    let topics: Vec<String> = notices.iter().map(|text| topic(text, kinds)).collect();
     let earlier = |at: usize| topics[..at].iter().filter(|other| **other == topics[at]).count();
     (0..topics.len()).map(|at| (topics[at].clone(), earlier(at))).collect()
 }
@@ -46,10 +48,15 @@ impl SettingNotices {
     /// The numbers of the runs cannot be read.
     pub fn of(campaign: &Campaign, aggregate: &Aggregate) -> Result<SettingNotices, String> {
         let settings = campaign.loaded.settings.len();
-        let mut all = SettingNotices { own: vec![Vec::new(); settings], groups: Vec::new(), places: BTreeMap::new() };
+        let mut all = SettingNotices {
+            own: vec![Vec::new(); settings],
+            kinds: campaign.loaded.notice_kinds.clone(),
+            groups: Vec::new(),
+            places: BTreeMap::new(),
+        };
         for setting in 0..settings {
             let of_scenario = &campaign.loaded.settings[setting].notices;
-            group_keys(of_scenario)
+            group_keys(of_scenario, &campaign.loaded.notice_kinds)
                 .into_iter()
                 .zip(of_scenario)
                 .for_each(|(key, text)| all.add(setting, key, text, false));
@@ -59,12 +66,15 @@ impl SettingNotices {
             }
         }
         aggregate.each(|run, row| {
-            let notices = row.course.as_ref().map_or(&[][..], |timeline| &timeline.notices);
-            for (key, text) in group_keys(notices).into_iter().zip(notices) {
-                if !Notice::decode(text).kind.is_summarized_by_sweep() {
-                    all.add(run.setting as usize, key, text, true);
+            let Some(timeline) = &row.course else { return };
+            let (notices, kinds, setting) = (&timeline.notices, &timeline.notice_kinds, run.setting as usize);
+            for (key, text) in group_keys(notices, kinds).into_iter().zip(notices) {
+                // A sweep has one notice of each of these kinds for all its runs.
+                if !matches!(kinds.of(text), NoticeKind::Unrecovered | NoticeKind::Saturated) {
+                    all.add(setting, key, text, true);
                 }
             }
+            all.kinds.copy(kinds, &all.own[setting]);
         })?;
         Ok(all)
     }
@@ -86,13 +96,17 @@ impl SettingNotices {
 
     /// The notices of a sweep. `general` may hold some that concern only some settings, whose `names` they get here.
     /// `runs` has the number of runs of each setting.
-    pub fn listed(&self, general: &[String], names: &[String], runs: &[usize]) -> Vec<String> {
+    pub fn listed(&mut self, general: &[String], names: &[String], runs: &[usize]) -> Vec<String> {
         let is_common = |group: &&Group| group.settings.len() == names.len();
         let is_own = |text: &&String| self.places.contains_key(&(text.to_string(), 0));
         let mut listed: Vec<String> = general.iter().filter(|text| !is_own(text)).cloned().collect();
         let (common, others): (Vec<&Group>, Vec<&Group>) = self.groups.iter().partition(is_common);
-        listed
-            .extend(common.into_iter().chain(others.iter().copied().take(LISTED_MAX)).map(|one| one.said(names, runs)));
+        listed.extend(
+            common
+                .into_iter()
+                .chain(others.iter().copied().take(LISTED_MAX))
+                .map(|one| self.kinds.tag(self.kinds.of(&one.text), one.said(names, runs))),
+        );
         let more = others.len().saturating_sub(LISTED_MAX);
         listed.extend((more > 0).then(|| {
             format!("{} about single settings: see `settings` in summary.json", counted(more, "more notice"))

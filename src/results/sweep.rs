@@ -132,9 +132,10 @@ impl Sweep<'_> {
     }
 
     fn values(&self, shown: &[Query]) -> Result<SummaryOfSweep, String> {
-        let (loaded, Results { folded: aggregate, kept, judgements, frontier, advice, notices }) =
+        let (loaded, Results { folded: aggregate, kept, judgements, frontier, advice, notices, notice_kinds }) =
             (&self.campaign.loaded, self.results);
-        let own = SettingNotices::of(self.campaign, aggregate)?;
+        let mut own = SettingNotices::of(self.campaign, aggregate)?;
+        own.kinds.copy(notice_kinds, notices);
         let settings = loaded.settings.iter().zip(self.replication).zip(&advice.contenders).zip(&own.own);
         let settings = settings.map(|(((one, of), contender), notices)| SettingOfSweep {
             name: contender.name.clone(),
@@ -169,6 +170,7 @@ impl Sweep<'_> {
                 .map(|(setting, seed, because, replay)| FailedRun { setting, seed, because, replay })
                 .collect(),
             notices: [own.listed(self.notices, &short_names(&advice.contenders), &runs), notices.clone()].concat(),
+            notice_kinds: own.kinds,
             harms: advice.harms.clone(),
             answer: advice.answer.clone(),
             precision: advice.precision.clone(),

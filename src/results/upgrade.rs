@@ -27,6 +27,7 @@ use crate::campaign::advice::trial::Trial;
 use crate::campaign::aggregate::{Aggregate, Distributions, Row};
 use crate::campaign::expect::expectations;
 use crate::campaign::guarantees::guarantees;
+use crate::campaign::notices::kind::of_earlier_formats;
 use crate::campaign::run_result::{Checks, RunSummary};
 use crate::campaign::{ClientLevels, Replication};
 use crate::check::expectation::{Narrow, Query};
@@ -55,6 +56,9 @@ fn with_scenario<T>(text: &str, manifest: &ManifestFile, then: impl FnOnce(Optio
 }
 
 pub(super) fn run(run: &mut RunFiles) {
+    if run.origin.format() < 8 {
+        run.values.notice_kinds = of_earlier_formats(&run.values.notices);
+    }
     if run.origin.format() >= 7 {
         return;
     }
@@ -77,6 +81,11 @@ pub(super) fn sweep(sweep: &mut SweepFiles) {
     if sweep.origin.format() < 8 {
         sweep.values.answer.iter_mut().flat_map(|answer| &mut answer.bounds).for_each(add_comparison_and_scope);
         use_levels_of_clients(sweep);
+        for setting in sweep.values.answer.iter_mut().flat_map(|answer| &mut answer.settings) {
+            setting.unconfirmed |= setting.text.starts_with("not confirmed");
+        }
+        let of_settings = sweep.values.settings.iter().flat_map(|setting| &setting.notices);
+        sweep.values.notice_kinds = of_earlier_formats(sweep.values.notices.iter().chain(of_settings));
     }
 }
 

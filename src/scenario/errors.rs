@@ -10,6 +10,7 @@ use std::sync::Arc;
 use super::json::{Node, Origin};
 use super::paths;
 use super::text::{printable, with_line_feeds};
+use crate::cluster::notice::{NoticeKind, NoticeKinds};
 
 /// How many errors are shown one by one.
 pub const SHOWN_AT_MOST: usize = 20;
@@ -50,6 +51,7 @@ struct Remarks {
     /// Each once, in the order in which they came.
     notices: Vec<String>,
     known: BTreeSet<String>,
+    kinds: NoticeKinds,
 }
 
 impl Errors {
@@ -150,6 +152,21 @@ impl Errors {
         if self.remarks.known.insert(text.clone()) {
             self.remarks.notices.push(text);
         }
+    }
+
+    /// Records a notice that screens or sweeps treat in a way of its own.
+    pub(crate) fn notice_of_kind(&mut self, kind: NoticeKind, text: &str) {
+        let text = self.remarks.kinds.tag(kind, printable(text).into_owned());
+        self.notice(text);
+    }
+
+    pub(crate) fn notice_kinds(&self) -> &NoticeKinds {
+        &self.remarks.kinds
+    }
+
+    /// Takes over the kinds of the notices of one setting.
+    pub(crate) fn copy_notice_kinds(&mut self, setting: &Errors) {
+        self.remarks.kinds.copy(setting.notice_kinds(), setting.notices());
     }
 
     /// Does `inner` one step further down the path.

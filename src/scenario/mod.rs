@@ -91,6 +91,8 @@ pub struct Loaded {
     /// Whether requests queue for a single storage worker only because that is the default.
     pub(crate) assumes_one_worker: bool,
     overrides: Overrides,
+    /// The kinds of the notices of the scenario and of all its settings.
+    pub(crate) notice_kinds: crate::cluster::notice::NoticeKinds,
 }
 
 impl Loaded {
@@ -275,7 +277,20 @@ impl<'a> Draft<'a> {
         let about = base.about.replace(char::is_control, " ");
         let (hash, text) = (overrides.hash(source.text()), source.text().to_string());
         let (assumes_one_worker, overrides) = (self.assumes_one_worker(&base, &settings), overrides.clone());
-        Some(Loaded { name, about, hash, base, settings, files, notices, skipped, text, assumes_one_worker, overrides })
+        Some(Loaded {
+            name,
+            about,
+            hash,
+            base,
+            settings,
+            files,
+            notices,
+            skipped,
+            text,
+            assumes_one_worker,
+            overrides,
+            notice_kinds: cx.notice_kinds().clone(),
+        })
     }
 
     fn assumes_one_worker(&self, base: &Spec, settings: &[Setting]) -> bool {
@@ -331,6 +346,7 @@ fn expand(
             let (bytes, path, what) = needs::estimate(&build::sample::simulated(&spec, files));
             let mut said = Errors::new(source.name(), source.text());
             said.error_in(&combination.tree, &path, Needs::message(bytes, &what));
+            cx.copy_notice_kinds(&rules);
             settings.push(Setting {
                 needs: Needs { bytes, said: said.to_string() },
                 number: settings.len() as u32,
@@ -343,7 +359,10 @@ fn expand(
         let reason = &rules.problems()[0];
         let because = format!("{}: {}", reason.path, reason.message);
         if !combination.values.is_empty() {
-            cx.notice(format!("skipped {}: {because}", sweep::describe(&combination.values)));
+            cx.notice_of_kind(
+                crate::cluster::notice::NoticeKind::Skipped,
+                &format!("skipped {}: {because}", sweep::describe(&combination.values)),
+            );
         }
         let problems = rules.take_problems();
         match &mut common {

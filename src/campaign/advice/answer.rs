@@ -14,7 +14,7 @@ use super::evidence::{Evidence, Sample};
 use super::harms::worse_than_seen;
 use super::load_limit::{LoadLimit, load_limits};
 use super::ranking::{RankBy, Ranking};
-use super::trial::{NOT_CONFIRMED, Trial};
+use super::trial::Trial;
 use crate::campaign::Status;
 use crate::encoding::record;
 use crate::kernel::sort;
@@ -60,13 +60,15 @@ record! {
         pub text: String,
         /// One for each of [`Answer::bounds`].
         pub bounds: Vec<BoundFit>,
+        /// Whether a choice gave its seeds to another setting. Since format 8.
+        pub(crate) unconfirmed: bool [Sparse],
     }
 }
 
 impl SettingFit {
     /// Whether the setting is undecided because a choice gave its seeds to another setting.
     pub fn is_unconfirmed(&self) -> bool {
-        self.text.starts_with(NOT_CONFIRMED)
+        self.unconfirmed
     }
 }
 
@@ -105,7 +107,15 @@ pub(super) fn answer(
         let verdict = trial.verdict(&analyses, seeds);
         let (text, bounds) =
             (trial.text(verdict, &analyses, seeds), analyses.into_iter().map(|analysis| analysis.verdict).collect());
-        settings.push(SettingFit { setting, name: contender.name.clone(), fit: verdict.fit, seeds, text, bounds });
+        settings.push(SettingFit {
+            setting,
+            name: contender.name.clone(),
+            fit: verdict.fit,
+            seeds,
+            text,
+            bounds,
+            unconfirmed: verdict.next_analysis.is_some(),
+        });
     }
     cases::share_verdicts(contenders, &mut settings);
     let first_cases: BTreeSet<usize> = cases::candidates(contenders).iter().map(|settings| settings[0]).collect();

@@ -9,8 +9,6 @@ use crate::campaign::gate;
 use crate::measure::metrics::Narrowing;
 use crate::measure::wording::{beside, count, counted, interval, limit};
 
-pub(crate) const NOT_CONFIRMED: &str = "not confirmed";
-
 /// A value from this share of its limit on is called close to it.
 const CLOSE: f64 = 0.9;
 
@@ -134,7 +132,7 @@ impl<'a> Trial<'a> {
         let phrases = own.filter_map(|(analysis, requirement)| self.phrase(requirement, analysis, seeds, is_left));
         let text = phrases.collect::<Vec<_>>().join("; ");
         let text = if text.is_empty() && verdict.fit == Fit::Undecided { "within the bounds so far" } else { &text };
-        if is_left { format!("{NOT_CONFIRMED}: {text}") } else { text.into() }
+        if is_left { format!("not confirmed: {text}") } else { text.into() }
     }
 
     fn phrase(

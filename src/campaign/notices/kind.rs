@@ -1,59 +1,71 @@
-//! The kinds of notices that are grouped or shown in a way of their own.
-//!
-//! Journals, `summary.json` and the released types hold a notice as its text alone. So the phrases below encode its
-//! kind and are part of the stored format: notices are written with them, and only [`Notice::decode`] reads them. If a
-//! phrase changes, `decode` must still know the old one.
+//! How the kinds of notices are stored, and which notices count as the same.
 
-pub(super) const UNRECOVERED: &str = "the load ends before the cluster has recovered";
-pub(super) const QUEUEING: &str = "latencies are those of its queue";
-pub(crate) const NO_EFFECT: &str = "had no effect: ";
+pub(crate) use crate::cluster::notice::{NoticeKind, NoticeKinds};
+use crate::encoding::{Encoded, Json, Mismatch, Named};
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum NoticeKind {
-    /// The load ended before the cluster had recovered from a fault.
-    Unrecovered,
-    /// A disk, CPU or link was saturated over a whole run, and not only in a window.
-    Saturated,
-    /// Some faults affected nothing, so the run has not tested them.
-    IneffectiveFaults,
-    Other,
-}
+const KEYS: [(NoticeKind, &str); 6] = [
+    (NoticeKind::Unrecovered, "unrecovered"),
+    (NoticeKind::Saturated, "saturated"),
+    (NoticeKind::IneffectiveFaults, "ineffective_faults"),
+    (NoticeKind::RoughRecovery, "rough_recovery"),
+    (NoticeKind::Skipped, "skipped"),
+    (NoticeKind::PartialQuorum, "partial_quorum"),
+];
 
-impl NoticeKind {
-    /// Whether a sweep has one notice of this kind for all its runs, and so leaves out those of single runs.
-    pub fn is_summarized_by_sweep(self) -> bool {
-        matches!(self, NoticeKind::Unrecovered | NoticeKind::Saturated)
-    }
-}
-
-/// A stored notice with its kind.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Notice<'a> {
-    pub kind: NoticeKind,
-    /// The text without its list of faults, since random faults have other names in each run.
-    statement: &'a str,
-}
-
-impl Notice<'_> {
-    /// Reads a notice of any format. An unknown text has the kind [`NoticeKind::Other`].
-    pub fn decode(text: &str) -> Notice<'_> {
-        let before_faults = text.split_once(NO_EFFECT).map(|(before, _)| before);
-        let kind = if text.contains(UNRECOVERED) {
-            NoticeKind::Unrecovered
-        } else if text.strip_suffix(QUEUEING).is_some_and(|before| before.ends_with("of the time: ")) {
-            NoticeKind::Saturated
-        } else if before_faults.is_some() {
-            NoticeKind::IneffectiveFaults
-        } else {
-            NoticeKind::Other
+/// The notices of each kind. A kind that only a later version knows is read as [`NoticeKind::Other`].
+impl Encoded for NoticeKinds {
+    fn encode(&self) -> Json {
+        let of_kind = |(kind, key): (NoticeKind, &'static str)| {
+            let notices = Vec::from_iter(self.iter().filter(|(_, own)| *own == kind).map(|(text, _)| text));
+            (!notices.as_slice().is_empty()).then_some((key, notices))
         };
-        Notice { kind, statement: before_faults.unwrap_or(text) }
+        KEYS.into_iter().filter_map(of_kind).collect()
     }
 
-    /// A key that is equal for notices that differ only in their numbers or in the faults that they list.
-    pub fn topic(&self) -> String {
-        self.statement.replace(|c: char| c.is_ascii_digit() || c == ',' || c == '.', "")
+    fn decode(json: &Json) -> Result<NoticeKinds, Mismatch> {
+        let (stored, mut kinds) = (Named::<Vec<String>>::decode(json)?, NoticeKinds::default());
+        for (kind, key) in KEYS {
+            stored.get(key).into_iter().flatten().for_each(|text| _ = kinds.tag(kind, text.clone()));
+        }
+        Ok(kinds)
     }
+
+    fn schema() -> Json {
+        Named::<Vec<String>>::schema()
+    }
+
+    fn empty() -> Option<NoticeKinds> {
+        Some(NoticeKinds::default())
+    }
+
+    fn is_empty(&self) -> bool {
+        self.iter().next().is_none()
+    }
+}
+
+/// A key that is equal for notices that differ only in their numbers, or in the random faults that they list.
+pub(crate) fn topic(notice: &str, kinds: &NoticeKinds) -> String {
+    match kinds.of(notice) {
+        NoticeKind::IneffectiveFaults => String::new(),
+        _ => notice.replace(|c: char| c.is_ascii_digit() || c == ',' || c == '.', ""),
+    }
+}
+
+/// Recognizes notices up to version 0.6, which stored no kinds. The phrases are those of stored files, and stay
+/// however today's notices are worded.
+pub(crate) fn of_earlier_formats<'a>(notices: impl IntoIterator<Item = &'a String>) -> NoticeKinds {
+    let mut kinds = NoticeKinds::default();
+    for text in notices {
+        let kind = match () {
+            () if text.starts_with("skipped ") => NoticeKind::Skipped,
+            () if text.contains("the load ends before the cluster has recovered") => NoticeKind::Unrecovered,
+            () if text.ends_with("of the time: latencies are those of its queue") => NoticeKind::Saturated,
+            () if text.contains("had no effect: ") => NoticeKind::IneffectiveFaults,
+            () => NoticeKind::Other,
+        };
+        kinds.tag(kind, text.clone());
+    }
+    kinds
 }
 
 #[cfg(test)]
@@ -61,26 +73,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn stored_notices_keep_their_kinds() {
-        let stored = [
+    fn notices_of_earlier_formats_get_their_kinds() {
+        for (text, kind) in [
             ("in 2 of 5 runs the load ends before the cluster has recovered from `a`", NoticeKind::Unrecovered),
             ("the disk of n1 was in use 93% of the time: latencies are those of its queue", NoticeKind::Saturated),
-            (
-                "the disk of n1 was in use 93% of the time in window a: latencies are those of its queue",
-                NoticeKind::Other,
-            ),
+            ("n1 was in use 93% of the time in window a: latencies are those of its queue", NoticeKind::Other),
             ("faults that had no effect: crash-1", NoticeKind::IneffectiveFaults),
-        ];
-        for (text, kind) in stored {
-            assert_eq!(Notice::decode(text).kind, kind, "{text}");
+        ] {
+            assert_eq!(of_earlier_formats([&text.to_string()]).of(text), kind, "{text}");
         }
     }
 
     #[test]
-    fn a_topic_ignores_numbers_and_lists_of_faults() {
-        let topic = |text| Notice::decode(text).topic();
-        assert_eq!(topic("faults that had no effect: crash"), topic("faults that had no effect: cut, pause"));
-        assert_eq!(topic("web waited 1,200.5 ms"), topic("web waited 7 ms"));
-        assert_ne!(topic("web waited 7 ms"), topic("batch waited 7 ms"));
+    fn a_stored_kind_does_not_depend_on_the_wording() {
+        let mut kinds = NoticeKinds::default();
+        let [one, other] = ["a crash", "two cuts"].map(|text| kinds.tag(NoticeKind::IneffectiveFaults, text.into()));
+        let kinds = NoticeKinds::decode(&kinds.encode()).unwrap();
+        assert_eq!(topic(&one, &kinds), topic(&other, &kinds));
+        assert_eq!(topic("web waited 1,200.5 ms", &kinds), topic("web waited 7 ms", &kinds));
+        assert_ne!(topic("web waited 7 ms", &kinds), topic("batch waited 7 ms", &kinds));
     }
 }

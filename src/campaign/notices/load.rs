@@ -1,6 +1,6 @@
 //! What can be told of a run before and after it: overload, and what its numbers hide.
 
-use super::kind::QUEUEING;
+use super::kind::{NoticeKind, NoticeKinds};
 use super::phases::{Phase, phases};
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::kernel::ids::{GroupId, NodeId};
@@ -14,6 +14,8 @@ use crate::workload::config::{Arrival, GroupConfig, OperationKind};
 /// From this share of their time on, disks and links make requests wait long.
 pub(super) const STRAINED: f64 = 0.8;
 
+pub(super) const QUEUEING: &str = "latencies are those of its queue";
+
 /// Queues absorb an overload that is over sooner.
 const BRIEF: Span = Span::from_secs(1);
 
@@ -21,16 +23,16 @@ const BRIEF: Span = Span::from_secs(1);
 const STALL_CYCLES: f64 = 10.0;
 
 /// What was asked for too much, and what closed clients hide.
-pub(crate) fn after(config: &RunConfig, measured: &Measured) -> Vec<String> {
-    let disk = strained(config, measured, |scope| {
+pub(crate) fn after(config: &RunConfig, measured: &Measured, kinds: &mut NoticeKinds) -> Vec<String> {
+    let disk = strained(config, measured, kinds, |scope| {
         let (node, share) = measured.busiest_storage(scope)?;
         Some((format!("the disk of {}", config.node_names[node.index()]), share))
     });
-    let cpu = strained(config, measured, |scope| {
+    let cpu = strained(config, measured, kinds, |scope| {
         let (node, share) = measured.busiest_cpu(scope)?;
         Some((format!("the CPU of {}", config.node_names[node.index()]), share))
     });
-    let link = strained(config, measured, |scope| {
+    let link = strained(config, measured, kinds, |scope| {
         Some(("the busiest link".into(), measured.value(&Metric::NetworkUtilization, scope).number()?))
     });
     let stalls = config.groups.iter().zip(0..).filter_map(|(group, id)| hidden_stall(group, GroupId(id), measured));
@@ -48,6 +50,7 @@ pub(crate) fn after(config: &RunConfig, measured: &Measured) -> Vec<String> {
 fn strained(
     config: &RunConfig,
     measured: &Measured,
+    kinds: &mut NoticeKinds,
     busiest: impl Fn(&Scope) -> Option<(String, f64)>,
 ) -> Option<String> {
     let of = |window| busiest(&Scope { window, ..Scope::default() }).filter(|(_, share)| *share >= STRAINED);
@@ -57,7 +60,8 @@ fn strained(
         let found = lasting.filter_map(|(window, number)| Some((of(number)?, format!(" in window {}", window.name))));
         found.max_by(|one, other| one.0.1.total_cmp(&other.0.1))
     })?;
-    Some(format!("{what} was in use {} of the time{place}: {QUEUEING}", percent(share)))
+    let kind = if place.is_empty() { NoticeKind::Saturated } else { NoticeKind::Other };
+    Some(kinds.tag(kind, format!("{what} was in use {} of the time{place}: {QUEUEING}", percent(share))))
 }
 
 /// Properties hold for a group that did nothing, which must not pass in silence.

@@ -1,6 +1,5 @@
 //! Whether a run was long enough for the cluster to recover from its faults.
 
-use super::kind::UNRECOVERED;
 use crate::campaign::names::step_name;
 use crate::cluster::config::RunConfig;
 use crate::cluster::outcome::FaultResult;
@@ -41,7 +40,7 @@ pub(crate) fn outlasting_the_load(config: &RunConfig, measured: &Measured) -> Op
 /// What a reader must know of such a fault.
 pub(crate) fn notice(fault: &str) -> String {
     format!(
-        "{UNRECOVERED} from `{fault}`, so what follows is not measured, such as the stale \
+        "the load ends before the cluster has recovered from `{fault}`, so what follows is not measured, such as the stale \
          reads of a node that returns: raise `duration`"
     )
 }

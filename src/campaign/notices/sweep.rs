@@ -1,7 +1,6 @@
 //! Notices about all runs of a sweep: overload, and changes of membership that did not complete.
 
-use super::kind::QUEUEING;
-use super::load::{STRAINED, percent};
+use super::load::{QUEUEING, STRAINED, percent};
 use crate::campaign::aggregate::{Aggregate, Numbers};
 use crate::measure::Metric;
 use crate::scenario::sweep::describe;

@@ -3,5 +3,5 @@
 mod rough;
 pub(crate) mod verdicts;
 
+pub(crate) use rough::notice;
 pub use rough::{Quantity, rough_quantities};
-pub(crate) use rough::{calls_rough, notice};

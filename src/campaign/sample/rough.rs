@@ -2,6 +2,7 @@
 //!
 //! An error is two standard deviations of a count, plus the bias of keys that get fewer operations than real ones.
 
+use crate::campaign::notices::kind::{NoticeKind, NoticeKinds};
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::kernel::ids::GroupId;
 use crate::kernel::math::{exp, sqrt};
@@ -17,8 +18,6 @@ use crate::workload::config::{Arrival, ContextRule, GroupConfig, KeyChoice, Oper
 const TOLERANCE: f64 = 0.15;
 /// A source's part of a stream is off by about so many simulated keys, since the last batch does not wait.
 const STREAM_ERROR_KEYS: f64 = 8.0;
-/// Results store a notice as its text, so this phrase and the words of [`Quantity`] are part of their format.
-const ROUGH: &str = "sample: too small for more than a rough measure of ";
 
 /// Numbers of a run that are rough together.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -83,14 +82,11 @@ pub fn rough_quantities(config: &RunConfig, measured: &Measured) -> Vec<Quantity
     errors.into_iter().filter(|(_, error)| *error > TOLERANCE).map(|(quantity, _)| quantity).collect()
 }
 
-pub(crate) fn notice(config: &RunConfig, measured: &Measured) -> Option<String> {
-    let words: Vec<&str> = rough_quantities(config, measured).into_iter().map(Quantity::words).collect();
-    (!words.is_empty()).then(|| format!("{ROUGH}{}", words.join(", ")))
-}
-
-/// Whether a stored notice names a quantity as rough.
-pub(crate) fn calls_rough(notice: &str, quantity: Quantity) -> bool {
-    notice.strip_prefix(ROUGH).is_some_and(|list| list.split(", ").any(|words| words == quantity.words()))
+pub(crate) fn notice(config: &RunConfig, measured: &Measured, kinds: &mut NoticeKinds) -> Option<String> {
+    let rough = rough_quantities(config, measured);
+    let kind = if rough.contains(&Quantity::Recovery) { NoticeKind::RoughRecovery } else { NoticeKind::Other };
+    let words = Vec::from_iter(rough.into_iter().map(Quantity::words)).join(", ");
+    (!words.is_empty()).then(|| kinds.tag(kind, format!("sample: too small for more than a rough measure of {words}")))
 }
 
 struct SampledRun<'a> {

@@ -18,6 +18,7 @@ mod inspect;
 pub mod inspector;
 mod keys;
 pub mod known_keys;
+pub mod notice;
 pub mod observation;
 mod observers;
 pub mod outcome;

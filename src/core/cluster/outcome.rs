@@ -131,6 +131,8 @@ pub struct RunEnd {
     /// there was no change or the views still differ.
     pub gossip_convergence: Option<(u64, Span)>,
     pub notices: Vec<String>,
+    /// The kinds of `notices`.
+    pub notice_kinds: super::notice::NoticeKinds,
     /// The site of the first violation of each property, by the property's name. It is filled in after a judged run.
     pub violations: BTreeMap<&'static str, ViolationSite>,
     pub unfinished: Vec<UnfinishedOperation>,

@@ -9,7 +9,7 @@ use super::side::{Side, StoredSetting};
 use super::{QUANTILES, SIDES};
 use crate::campaign::aggregate::groups::GROUPS_MAX;
 use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::notices::kind::Notice;
+use crate::campaign::notices::kind::{NoticeKind, topic};
 use crate::check::Property;
 use crate::results::error::StoredError;
 use crate::results::reader::Results;
@@ -47,8 +47,13 @@ impl<'a> Comparison<'a> {
         }
         all.rows.extend(pairs.throughput().filter(|_| has_closed_clients(settings[1], None)));
         all.add_guarantees(&pairs);
-        let topics = Vec::from_iter(settings[0].notices.iter().map(|text| Notice::decode(text).topic()));
-        let warnings = settings[1].notices.iter().filter(|text| !topics.contains(&Notice::decode(text).topic()));
+        let [old_kinds, new_kinds] = sides.map(Side::notice_kinds);
+        let topics = Vec::from_iter(settings[0].notices.iter().map(|text| topic(text, old_kinds)));
+        // Partial quorums are among the guarantees.
+        let is_news = |text: &&String| {
+            new_kinds.of(text) != NoticeKind::PartialQuorum && !topics.contains(&topic(text, new_kinds))
+        };
+        let warnings = settings[1].notices.iter().filter(is_news);
         all.notes.extend(warnings.map(|text| format!("only in new: {text}")));
         all.add_latencies(&pairs);
         all.leave_out_what_says_nothing();

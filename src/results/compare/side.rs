@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::run::StoredRun;
 use crate::campaign::guarantees::{PropertyGuarantee, guarantees};
+use crate::campaign::notices::kind::NoticeKinds;
 use crate::measure::Metric;
 use crate::measure::metrics::MetricOp;
 use crate::results::command::{assignments, quoted};
@@ -89,7 +90,14 @@ impl<'a> Side<'a> {
             Results::Run(run) => vec![setting(0, &run.values.setting.0, &run.values.guarantees, &run.values.notices)],
             Results::Sweep(sweep) => {
                 let with_runs = sweep.values.settings.iter().filter(|one| self.rows.contains_key(&one.setting));
-                with_runs.map(|one| setting(one.setting, &one.values.0, &one.guarantees, &one.notices)).collect()
+                with_runs
+                    .map(|one| {
+                        // The notices of the whole sweep are those of its setting, if it has only one.
+                        let notices =
+                            if sweep.values.settings.len() == 1 { &sweep.values.notices } else { &one.notices };
+                        setting(one.setting, &one.values.0, &one.guarantees, notices)
+                    })
+                    .collect()
             }
         }
     }
@@ -141,6 +149,13 @@ impl<'a> Side<'a> {
         let has_axes = matches!(self.files, Results::Sweep(sweep) if sweep.values.settings.len() > 1);
         let setting = if has_axes { format!(" --setting {setting}") } else { String::new() };
         format!("{command}{setting} --seed {seed}{}", assignments(&self.files.manifest().set.0))
+    }
+
+    pub(super) fn notice_kinds(&self) -> &NoticeKinds {
+        match self.files {
+            Results::Run(run) => &run.values.notice_kinds,
+            Results::Sweep(sweep) => &sweep.values.notice_kinds,
+        }
     }
 
     pub(super) fn scenario(&self) -> &str {

@@ -11,6 +11,7 @@ use super::layout::{Column, Layout, split};
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::{Distributions, OUTCOMES, Record, Row, UnknownValues, Values, window_vocabulary};
 use crate::campaign::buckets::Buckets;
+use crate::campaign::notices::kind::of_earlier_formats;
 use crate::campaign::pool::{Pool, Population};
 use crate::campaign::region_timeline::RegionTimeline;
 use crate::campaign::run_result::{Checks, RunSummary};
@@ -195,7 +196,7 @@ impl Codec {
         let mut distributions = latencies_of(&json, layout, &row)?;
         let (answers, broken_step) = match layout.schema.format {
             Format::One => (format1::answers(&json)?, format1::broken_step(&json)),
-            Format::Five | Format::Six | Format::Seven | Format::Eight | Format::Nine => {
+            Format::Five | Format::Six | Format::Seven | Format::Eight | Format::Nine | Format::Ten => {
                 distributions.freshness = unpack_freshness(text("fresh"))?;
                 (unpack_answers(text("answers"))?, json["broken_step"].as_str().map(String::from))
             }
@@ -220,7 +221,7 @@ impl Codec {
     fn finding(&mut self, json: &Json, format: Format) -> Option<Finding> {
         let (is_held, because, violations, example) = match format {
             Format::One => (json == "held", &json["open"], &json["violations"], &json["example"]),
-            Format::Five | Format::Six | Format::Seven | Format::Eight | Format::Nine => {
+            Format::Five | Format::Six | Format::Seven | Format::Eight | Format::Nine | Format::Ten => {
                 (json == 0, json, &json[0], &json[1])
             }
         };
@@ -263,8 +264,11 @@ pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
         stored.row.groups = Encoded::decode(&json["groups"]).ok()?;
     }
     if !json["course"].is_null() {
-        stored.row.course =
-            Some(Box::new(RegionTimeline::decode(&json["course"]).ok().filter(RegionTimeline::is_sound)?));
+        let mut timeline = RegionTimeline::decode(&json["course"]).ok().filter(RegionTimeline::is_sound)?;
+        if layout.schema.format == Format::Nine {
+            timeline.notice_kinds = of_earlier_formats(&timeline.notices);
+        }
+        stored.row.course = Some(Box::new(timeline));
     }
     Some(stored)
 }

@@ -28,6 +28,8 @@ pub(super) enum Format {
     Eight = 8,
     /// The timeline also has the notices of the run, and the stale reads of writes from other regions.
     Nine = 9,
+    /// Lines also have each group of clients, multi-gets, and the kinds of notices.
+    Ten = 10,
 }
 
 /// The names of the values in the lines of a journal, in the order in which they are stored.
@@ -46,7 +48,7 @@ impl Schema {
     /// What this build writes, with the names of what expectations ask if that is known.
     pub fn current(wanted: Option<&Checks>) -> Schema {
         Schema {
-            format: Format::Nine,
+            format: Format::Ten,
             columns: Metric::all().iter().map(Metric::column).collect(),
             window_columns: window_vocabulary().iter().map(Metric::column).collect(),
             answers: wanted.map(|wanted| wanted.queries.iter().map(query_name).collect()),
@@ -69,7 +71,7 @@ impl Schema {
         match self.format {
             Format::One => Some(words(include_str!("released/1-properties.txt"))),
             Format::Five => Some(words(include_str!("released/5-properties.txt"))),
-            Format::Six | Format::Seven | Format::Eight | Format::Nine => None,
+            Format::Six | Format::Seven | Format::Eight | Format::Nine | Format::Ten => None,
         }
     }
 }
@@ -132,9 +134,11 @@ impl Head {
                 }
                 (schema, SECOND_RELEASE)
             }
-            format @ 6..=9 => {
-                let schema =
-                    named(json, [Format::Six, Format::Seven, Format::Eight, Format::Nine][format as usize - 6]);
+            format @ 6..=10 => {
+                let schema = named(
+                    json,
+                    [Format::Six, Format::Seven, Format::Eight, Format::Nine, Format::Ten][format as usize - 6],
+                );
                 schema.zip(json["build"].as_str()).ok_or(Cause::NoJournal)?
             }
             format => return Err(Cause::LaterJournal { program, format }),

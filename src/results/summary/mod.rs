@@ -19,6 +19,7 @@ use crate::campaign::advice::harms::Harm;
 use crate::campaign::advice::precision::Precision;
 use crate::campaign::advice::promise::Overlap;
 use crate::campaign::guarantees::PropertyGuarantee;
+use crate::campaign::notices::kind::NoticeKinds;
 use crate::check::Verdict;
 use crate::encoding::{Encoded, Mismatch, Named, keyed, record};
 use crate::measure::metrics::Unit;
@@ -62,6 +63,8 @@ record! {
         /// Those that the run was checked for.
         pub properties: Vec<PropertyOutcome>,
         pub notices: Vec<String>,
+        /// The notices in this file that screens treat in a way of their own, by kind. Since format 8.
+        pub(crate) notice_kinds: NoticeKinds [Sparse],
         /// What the configuration promises its clients.
         pub guarantees: Vec<PropertyGuarantee> [Later],
         /// What the scenario says of itself.
@@ -186,6 +189,8 @@ record! {
         /// Runs in which the simulator failed.
         pub failed: Vec<FailedRun> [Sparse],
         pub notices: Vec<String>,
+        /// The notices in this file that screens treat in a way of their own, by kind. Since format 8.
+        pub(crate) notice_kinds: NoticeKinds [Sparse],
         /// By setting, then by kind.
         pub harms: Vec<Harm> [Later],
         /// If there are bounds.

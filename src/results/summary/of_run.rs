@@ -116,7 +116,10 @@ pub(crate) fn of_campaign(
     let properties = &expect::inspections(loaded, expectations, run);
     let about =
         RunDescription { scenario: &loaded.name, setting: &values, status: "", judgements, properties, notices };
+    let mut notice_kinds = run.end.notice_kinds.clone();
+    notice_kinds.copy(&loaded.notice_kinds, notices);
     SummaryOfRun {
+        notice_kinds,
         guarantees: guarantees(&setting.spec),
         about: loaded.about.clone(),
         origins: origins(&setting.spec),
@@ -171,6 +174,7 @@ fn of_run(about: &RunDescription<'_>, config: &RunConfig, run: &RunResult) -> Su
         expect: own().map(expectation).collect(),
         properties: about.properties.iter().map(property).collect(),
         notices: [about.notices, &run.end.notices].concat(),
+        notice_kinds: run.end.notice_kinds.clone(),
         guarantees: Vec::new(),
         about: String::new(),
         origins: Named::default(),

@@ -177,7 +177,7 @@ fn replication(rules: &mut Rules<'_>) {
         return;
     }
     if r > 0 && w > 0 && u64::from(r) + u64::from(w) <= u64::from(n) {
-        rules.notice(
+        rules.partial_quorum(
             "cluster.replication",
             format!(
                 "partial quorum (r {r} + w {w} ≤ n {n}): reads may be stale, so `regular` and `linearizable` are not asserted"
@@ -185,7 +185,7 @@ fn replication(rules: &mut Rules<'_>) {
         );
     }
     if w > 0 && w <= n / 2 {
-        rules.notice(
+        rules.partial_quorum(
             "cluster.replication.w",
             format!("{w} is not a majority of n {n}: two writes may have no replica in common"),
         );

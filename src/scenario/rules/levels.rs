@@ -189,7 +189,7 @@ fn demands(rules: &mut Rules<'_>) {
             "a read and a write may have no replica in common{reason}: reads may be stale, so `regular` and \
              `linearizable` are not asserted"
         );
-        rules.notice("cluster.replication", message);
+        rules.partial_quorum("cluster.replication", message);
     }
 }
 

@@ -74,6 +74,10 @@ impl Rules<'_> {
         self.cx.notice(format!("{path}: {}", message.as_ref()));
     }
 
+    fn partial_quorum(&mut self, path: &str, message: String) {
+        self.cx.notice_of_kind(crate::cluster::notice::NoticeKind::PartialQuorum, &format!("{path}: {message}"));
+    }
+
     /// Complains of a count that is 0.
     fn positive(&mut self, path: impl Into<String>, count: impl Into<u64>) {
         if count.into() == 0 {

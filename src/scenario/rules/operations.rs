@@ -113,7 +113,7 @@ fn own_quorum(rules: &mut Rules<'_>, path: &str, own: QuorumOverride) {
     let meets = |n: u32, r: u32, w: u32| u64::from(r) + u64::from(w) > u64::from(n);
     let are_counts = answers.iter().all(|answers| answers.level.is_none());
     if rules.cx.problems().len() == before && are_counts && !meets(longest, r, w) && meets(base.n, base.r, base.w) {
-        rules.notice(path, format!("partial quorum (r {r} + w {w} ≤ n {longest}): reads may be stale"));
+        rules.partial_quorum(path, format!("partial quorum (r {r} + w {w} ≤ n {longest}): reads may be stale"));
     }
 }
 

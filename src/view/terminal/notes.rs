@@ -2,30 +2,34 @@
 
 use super::Verbosity;
 use super::grid::Grids;
-use crate::campaign::notices::kind::{Notice, NoticeKind};
+use crate::campaign::notices::kind::NoticeKind;
 use crate::measure::wording::counted;
 use crate::results::summary::SummaryOfSweep;
 
 pub(super) fn of_sweep(sweep: &SummaryOfSweep, grids: Option<&Grids<'_>>, verbosity: Verbosity) -> Vec<String> {
     // The table of cases says of each how far it has recovered.
     let is_said = |notice: &&String| {
-        sweep.has_cases() && Notice::decode(notice).kind == NoticeKind::Unrecovered
+        sweep.has_cases() && sweep.notice_kinds.of(notice) == NoticeKind::Unrecovered
             || sweep.answer.iter().any(|answer| answer.warnings.contains(notice))
     };
     let all = sweep.notices.iter().filter(|notice| !is_said(notice));
     match verbosity {
         Verbosity::Details => all.cloned().collect(),
         // The table and its sentences leave little of a screen.
-        Verbosity::Answer if sweep.has_cases() => joined(all),
+        Verbosity::Answer if sweep.has_cases() => joined(all.filter(|notice| can_change_the_answer(notice, sweep)))
+            .into_iter()
+            .chain(skipped(sweep, grids))
+            .collect(),
         Verbosity::Answer => {
             all.filter(|notice| can_change_the_answer(notice, sweep)).cloned().chain(skipped(sweep, grids)).collect()
         }
     }
 }
 
-/// A notice stays unless it is known to be harmless. Skipped combinations get one note together.
+/// A notice stays unless it is known to be harmless. Skipped combinations get one note together, and the stale reads
+/// of partial quorums are on the screen.
 fn can_change_the_answer(notice: &str, sweep: &SummaryOfSweep) -> bool {
-    !sweep.skipped.iter().any(|skipped| notice.ends_with(&skipped.because))
+    !matches!(sweep.notice_kinds.of(notice), NoticeKind::Skipped | NoticeKind::PartialQuorum)
 }
 
 /// Nobody expects a grid to have an R or W above N.

@@ -2,6 +2,7 @@
 
 use super::config::KeyChoice;
 use super::keys::{Keys, Picked};
+use super::scrambled::ScrambledZipf;
 use super::session::Draws;
 use crate::kernel::ids::KeyId;
 use crate::kernel::rng::Purpose;
@@ -17,6 +18,7 @@ pub(super) struct SampledKeys {
 #[derive(Clone, Debug)]
 enum RealKeys {
     Drawn(Keys),
+    Scrambled(ScrambledZipf),
     /// A sequence also advances by the operations that are not simulated.
     Sequence {
         count: u64,
@@ -29,6 +31,7 @@ impl SampledKeys {
     pub fn new(real: &KeyChoice, strata: &[Stratum], sample: u32) -> SampledKeys {
         let real = match *real {
             KeyChoice::Sequential { count } => RealKeys::Sequence { count, next: 0, stride: sample.into() },
+            KeyChoice::ScrambledZipf { count, exponent } => RealKeys::Scrambled(ScrambledZipf::new(count, exponent)),
             _ => RealKeys::Drawn(Keys::new(real, KeyId(0))),
         };
         let numbered = strata.iter().scan(0, |end, stratum| {
@@ -46,6 +49,7 @@ impl SampledKeys {
                 Picked::Key(key) => u64::from(key.0),
                 Picked::NewKey => return Picked::NewKey,
             },
+            RealKeys::Scrambled(law) => law.sample_in_order(draws.bits(Purpose::Key, 0)),
             RealKeys::Sequence { count, next, stride } => {
                 // Each pass begins at a random key. Otherwise all passes would skip the same keys.
                 let key = if next < count { *next } else { draws.below(Purpose::Key, 0, *stride.min(count)) };

@@ -6,7 +6,8 @@ use super::zipf::{integral, integral_inverse, sum_between};
 use crate::kernel::math;
 use crate::kernel::rng::unit;
 
-const RANKS: u64 = 10_000_000_000;
+/// The number of ranks that YCSB draws from, whatever the number of keys.
+pub const RANKS: u64 = 10_000_000_000;
 /// The ranks whose weights are added one by one, because `sum_between` is exact only beyond them.
 const ADDED_RANKS: u64 = 1_000;
 
@@ -29,18 +30,27 @@ impl ScrambledZipf {
         ScrambledZipf { count, exponent, first: 1.0 / total, first_two: (1.0 + weight(2)) / total, rest }
     }
 
-    /// The index of the key that 64 random bits choose. As in YCSB, only the first two ranks have their exact shares,
-    /// and the others follow the continuous power law.
+    /// The index of the key that 64 random bits choose.
     #[inline(never)]
     pub fn sample(&self, bits: u64) -> u64 {
+        hash(self.rank(bits)) % self.count
+    }
+
+    /// Chooses with the same shares as `sample`, but numbers the keys from the hottest down, as a sampled run needs them.
+    pub fn sample_in_order(&self, bits: u64) -> u64 {
+        let rank = self.rank(bits);
+        if rank < self.count { rank } else { hash(rank) % self.count }
+    }
+
+    /// As in YCSB, only the first two ranks have their exact shares, and the others follow the continuous power law.
+    fn rank(&self, bits: u64) -> u64 {
         let position = unit(bits);
-        let rank = if position < self.first_two {
+        if position < self.first_two {
             u64::from(position >= self.first)
         } else {
             let among_rest = (position - self.first_two) / (1.0 - self.first_two);
             (2.0 * integral_inverse(self.exponent, among_rest * self.rest)) as u64
-        };
-        hash(rank) % self.count
+        }
     }
 }
 

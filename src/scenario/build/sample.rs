@@ -55,11 +55,12 @@ fn changes_members(spec: &Spec) -> bool {
 }
 
 /// The choice among the real keys of a group that counts them.
-fn real_choice(keys: &KeyChoice) -> Option<to::KeyChoice> {
+fn real_choice(ClientGroup { keys, scrambled, .. }: &ClientGroup) -> Option<to::KeyChoice> {
     let count = keys.count()?.into();
     Some(match keys {
         KeyChoice::Uniform(_) => to::KeyChoice::Uniform { count },
         KeyChoice::Sequential(_) => to::KeyChoice::Sequential { count },
+        KeyChoice::Zipf(keys) if *scrambled => to::KeyChoice::ScrambledZipf { count, exponent: keys.exponent },
         KeyChoice::Zipf(keys) => to::KeyChoice::Zipf { count, exponent: keys.exponent },
         KeyChoice::Hot(keys) => to::KeyChoice::Hot { count, hot: keys.hot.into(), share: keys.share.0 },
         KeyChoice::Latest(_) | KeyChoice::New | KeyChoice::Only(_) => return None,
@@ -109,7 +110,7 @@ pub(super) fn run_config(spec: &Spec, sample: u32, seed: u64, files: &Files) -> 
 /// Tells the run which real keys each of its keys stands for.
 fn weigh_keys(spec: &Spec, config: &mut RunConfig, keys: KeySample) {
     for ((group, written), own) in config.groups.iter_mut().zip(&spec.clients).zip(keys.groups) {
-        if let Some((real, own)) = real_choice(&written.keys).zip(own) {
+        if let Some((real, own)) = real_choice(written).zip(own) {
             let strata = keys.strata[own.used].to_vec();
             group.keys = to::KeyChoice::Sampled { real: Box::new(real), strata, sample: config.sample };
         }

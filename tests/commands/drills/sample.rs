@@ -170,3 +170,19 @@ fn hints_that_replace_each_other_take_no_longer_after_a_long_outage() {
     let took = folder.table("out/runs.csv")[1]["recovered.after_ms"].parse().expect("it is a number");
     assert_near("recovery", took, 16_700.0, 0.15);
 }
+
+#[test]
+fn a_sample_of_scrambled_keys_touches_as_many_as_the_full_run() {
+    let text = r#"{ "version": 1, "warmup": "0s", "duration": "4s", "settle": "1s",
+      "cluster": { "nodes": 3, "versioning": "last_write_wins", "anti_entropy": "off", "replication": { "quorum": "strict" } },
+      "clients": [ { "name": "app", "arrival": { "open": { "rate": "2000/s" } }, "mix": { "put": 1 },
+        "keys": { "zipf": { "count": 8000 } }, "scrambled": true } ],
+      "script": [ { "at": "0s", "for": "4s", "crash": { "nodes": "n1" } } ] }"#;
+    let folder = crate::common::folder(&[("s.json", text)]);
+    let [full, sampled] = ["null", "4"].map(|sample| {
+        folder.ok(&format!("run s.json -o {sample} --set sample={sample}"));
+        folder.json(&format!("{sample}/summary.json"))["metrics"]["divergent_keys.end"].as_f64().unwrap()
+    });
+    // Plain Zipf would touch about half as many.
+    assert!((sampled / full - 1.0).abs() < 0.1, "{sampled} of {full}");
+}

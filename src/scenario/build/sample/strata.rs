@@ -11,7 +11,7 @@ use crate::kernel::weights::Stratum;
 use crate::scenario::files::Files;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Arrival, ClientGroup, KeyChoice, Spec};
-use crate::workload::zipf_sum;
+use crate::workload::{SCRAMBLED_RANKS, zipf_sum};
 
 /// The fewest keys of a group, in all and on each node. With fewer, a node's share of them would be too coarse.
 const KEYS_MIN: f64 = 60.0;
@@ -72,6 +72,12 @@ impl<'a> Group<'a> {
     fn share(&self, part: &Range<u64>) -> f64 {
         let among = |count: u64| (part.end - part.start) as f64 / count as f64;
         match &self.spec.keys {
+            // The ranks beyond the number of keys fall evenly on all keys.
+            KeyChoice::Zipf(law) if self.spec.scrambled => {
+                let sum = |first, last| zipf_sum(law.exponent, first, last);
+                let beyond = sum(self.count + 1, SCRAMBLED_RANKS) * among(self.count);
+                (sum(part.start + 1, part.end) + beyond) / sum(1, SCRAMBLED_RANKS)
+            }
             KeyChoice::Zipf(law) => {
                 zipf_sum(law.exponent, part.start + 1, part.end) / zipf_sum(law.exponent, 1, self.count)
             }

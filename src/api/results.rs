@@ -260,6 +260,9 @@ impl Results {
             status: self.status(),
             summary: &self.summary,
             is_choice: self.manifest.is_choice(),
+            replay: Box::new(|setting, seed| {
+                Some(crate::results::command::replay(self.path()?, &self.manifest, Some(setting), seed))
+            }),
             assumed_delays: self.assumed_delays(),
             screen: anstream::adapter::strip_str(&screen).to_string(),
         }

@@ -9,7 +9,7 @@ use crate::encoding::keyed;
 use crate::kernel::time::Span;
 use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, MetricOp, SessionGuarantee::ReadYourWrites};
-use crate::measure::wording::count;
+use crate::measure::wording::{count, counted};
 
 /// With less `settle`, the last writes may still be on their way to a replica when the run ends.
 const SETTLE_MIN: Span = Span::from_secs(1);
@@ -19,7 +19,7 @@ pub(crate) struct Declaration {
     key: &'static str,
     words: &'static str,
     /// The noun after a count of one, and after any other count.
-    noun: [&'static str; 2],
+    pub noun: [&'static str; 2],
     /// The metric that counts the harm, or the share of successes whose complement does.
     pub metric: Metric,
     /// A metric that gives the harm as a share.
@@ -33,6 +33,8 @@ pub(crate) struct Declaration {
     pub is_permanent: bool,
     /// Whether the harm is a state at the end of the run, which more time to settle could still repair.
     pub needs_settle: bool,
+    /// The subject and the predicate of the sentence that reports the harm.
+    sentence: (&'static str, &'static str),
 }
 
 /// What a harm happens to.
@@ -68,14 +70,14 @@ harms! {
         key: "lost_writes", words: "lost writes", noun: ["lost write", "lost writes"],
         metric: Metric::LostWrites, share: Some(Metric::LostFraction), among: Among::AcknowledgedWrites,
         ruled_out_by: Some(Property::NoLostAcknowledgedWrites), risk: "acknowledged writes can be lost",
-        is_permanent: true, needs_settle: false,
+        is_permanent: true, needs_settle: false, sentence: ("acknowledged write", "got lost"),
     }
     /// Values from before the run that no node holds at the end, although no write replaced them.
     LostInitialValues {
         key: "lost_initial_values", words: "lost initial values", noun: ["lost initial value", "lost initial values"],
         metric: Metric::LostInitialValues, share: None, among: Among::StoredData,
         ruled_out_by: None, risk: "existing data can be lost",
-        is_permanent: true, needs_settle: false,
+        is_permanent: true, needs_settle: false, sentence: ("initial value", "got lost"),
     }
     /// Acknowledged writes that only crashed or paused nodes hold at the end.
     UnreachableWrites {
@@ -83,13 +85,14 @@ harms! {
         metric: Metric::UnreachableWrites, share: None, among: Among::AcknowledgedWrites,
         ruled_out_by: None, risk: "writes can be left only on nodes that are down",
         is_permanent: true, needs_settle: false,
+        sentence: ("write", "ended up only on nodes that are down or paused"),
     }
     /// Reads that miss a write that was acknowledged before they began.
     StaleReads {
         key: "stale_reads", words: "stale reads", noun: ["stale read", "stale reads"],
         metric: Metric::StaleReads, share: Some(Metric::StaleFraction), among: Among::SuccessfulReads,
         ruled_out_by: Some(Property::Regular), risk: "reads can be stale",
-        is_permanent: false, needs_settle: false,
+        is_permanent: false, needs_settle: false, sentence: ("read", "returned stale data"),
     }
     /// Reads that miss an acknowledged write of their own session.
     OwnWritesMissed {
@@ -97,7 +100,7 @@ harms! {
         metric: Metric::SessionViolations(ReadYourWrites), share: Some(Metric::SessionPerMillion(ReadYourWrites)),
         among: Among::SuccessfulReads,
         ruled_out_by: Some(Property::ReadYourWrites), risk: "clients can miss their own writes",
-        is_permanent: false, needs_settle: false,
+        is_permanent: false, needs_settle: false, sentence: ("read", "missed a write of the same client"),
     }
     /// Deleted keys and removed items that have reappeared.
     ReturningDeletes {
@@ -105,21 +108,21 @@ harms! {
         metric: Metric::ResurrectedItems, share: None, among: Among::StoredData,
         // `no_resurrected_deletes` is about whole keys, and says nothing of the items of a set.
         ruled_out_by: None, risk: "deleted data can come back",
-        is_permanent: true, needs_settle: false,
+        is_permanent: true, needs_settle: false, sentence: ("removed item", "came back"),
     }
     /// Keys whose replicas differ at the end, after time to recover.
     Divergence {
         key: "divergence", words: "replicas that stay different", noun: ["divergent key", "divergent keys"],
         metric: Metric::DivergentKeysEnd, share: None, among: Among::StoredData,
         ruled_out_by: Some(Property::Convergence), risk: "replicas can stay different",
-        is_permanent: false, needs_settle: true,
+        is_permanent: false, needs_settle: true, sentence: ("key", "differed between replicas at the end"),
     }
     /// Operations that failed or never ended.
     FailedOperations {
         key: "failed_operations", words: "failed operations", noun: ["failed operation", "failed operations"],
         metric: Metric::Success(MetricOp::Ops), share: None, among: Among::Operations,
         ruled_out_by: None, risk: "operations can fail",
-        is_permanent: false, needs_settle: false,
+        is_permanent: false, needs_settle: false, sentence: ("operation", "failed"),
     }
 }
 
@@ -139,6 +142,12 @@ impl CheckHarmKind {
     /// Formats a count of this harm: `1 lost write`, `25,687 lost writes`.
     pub(crate) fn counted(self, total: u64) -> String {
         format!("{} {}", count(total), self.declaration().noun[usize::from(total != 1)])
+    }
+
+    /// Reports a count of this harm, without a full stop: `280 removed items came back`.
+    pub(crate) fn sentence(self, total: u64) -> String {
+        let (subject, predicate) = self.declaration().sentence;
+        format!("{} {predicate}", counted(total, subject))
     }
 
     /// The harm that a metric measures, as a count or as a share.
@@ -187,5 +196,17 @@ impl CheckHarmKind {
             Among::StoredData => return Some(Events { count: count as u64, operations: 0 }),
         };
         Some(Events { count: count as u64, operations: operations.max(count).round() as u64 })
+    }
+}
+
+/// The property under whose guarantee a metric is zero.
+pub(crate) fn ruled_out_by(metric: &Metric) -> Option<Property> {
+    use Metric::*;
+    match metric {
+        Lost(_) | LostByCleanup | LostNeverStored => ruled_out_by(&LostWrites),
+        RegularViolations => Some(Property::Regular),
+        LinearizableViolations => Some(Property::Linearizable),
+        SessionViolations(guarantee) | SessionPerMillion(guarantee) => Property::from_name(guarantee.word()),
+        _ => CheckHarmKind::of_metric(metric)?.declaration().ruled_out_by,
     }
 }

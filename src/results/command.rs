@@ -1,5 +1,8 @@
 //! Commands that repeat a run, as a shell takes them.
 
+use std::path::Path;
+
+use super::manifest::ManifestFile;
 use crate::scenario::Setting;
 use crate::scenario::swarm::{Additions, BUILT_IN};
 use crate::scenario::sweep::describe;
@@ -22,6 +25,15 @@ pub(crate) fn check_of_seed(file: &str, additions: Additions, set: &[(String, St
 pub(crate) fn shrink_of_seed(file: &str, additions: Additions, set: &[(String, String)], seed: u64) -> String {
     let chaos = if additions == Additions::Chaos { " --chaos" } else { "" };
     format!("dynamo-sim shrink{}{chaos} --seed {seed}{}", argument(file), assignments(set))
+}
+
+/// The command that repeats a stored run. Results record the hash of their policies, and not the file.
+pub(crate) fn replay(directory: &Path, manifest: &ManifestFile, setting: Option<usize>, seed: u64) -> String {
+    let policies = if manifest.policies.is_empty() { "" } else { " --policies FILE" };
+    let setting = setting.map_or(String::new(), |setting| format!(" --setting {setting}"));
+    // The closing slash tells a directory from an example of the same name.
+    let directory = if directory.as_os_str().is_empty() { "DIR".into() } else { directory.join("") };
+    format!("dynamo-sim{policies} replay {}{setting} --seed {seed}", quoted(&directory.to_string_lossy()))
 }
 
 fn argument(file: &str) -> String {

@@ -11,6 +11,7 @@ use crate::campaign::ClientLevels;
 use crate::campaign::advice::axes::{Contender, Role};
 use crate::campaign::aggregate::{Aggregate, Numbers, headline};
 use crate::campaign::guarantees::guarantees;
+use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::statistics::{level, median_interval, neighbours, paired};
 use crate::campaign::{Campaign, Replication, Results, RunSummary};
 use crate::check::Judgement;
@@ -143,7 +144,8 @@ impl Sweep<'_> {
             notices: notices.clone(),
             ..setting(one, of)
         });
-        let settings: Vec<SettingOfSweep> = settings.collect();
+        let mut settings: Vec<SettingOfSweep> = settings.collect();
+        add_other_harms(&mut settings, aggregate)?;
         let runs: Vec<usize> = settings.iter().map(|setting| setting.runs).collect();
         let violated = |run: &RunSummary| {
             Some(ViolatedStep { setting: run.setting, seed: run.seed, step: run.broken_step.clone()? })
@@ -163,7 +165,7 @@ impl Sweep<'_> {
             axes: loaded.base.sweep.axes.iter().map(axis).collect(),
             settings,
             skipped: skipped.collect(),
-            expect: judgements.iter().map(expectation).collect(),
+            expect: judgements.iter().map(|one| expectation(one, kept)).collect(),
             frontier: None,
             statements: Vec::new(),
             failed: failed
@@ -298,11 +300,22 @@ pub(super) fn has_step_expectations(loaded: &Loaded) -> bool {
     loaded.settings.iter().flat_map(|setting| &setting.spec.script).any(|step| step.expect.is_some())
 }
 
+fn add_other_harms(settings: &mut [SettingOfSweep], aggregate: &Aggregate) -> Result<(), String> {
+    let add = |kind: &CheckHarmKind, numbers: Numbers| {
+        for (setting, by_seed) in settings.iter_mut().zip(numbers) {
+            let total = by_seed.into_iter().flatten().sum::<f64>() as u64;
+            setting.other_harms.0.extend((total > 0).then(|| (kind.key().into(), total)));
+        }
+    };
+    aggregate.columns(&Vec::from_iter(CheckHarmKind::others()), |row, kind| row.number(&kind.declaration().metric), add)
+}
+
 /// What went wrong in all runs of all settings together.
 fn totals(aggregate: &Aggregate) -> Result<Named<Value>, String> {
     let failures = FailureReason::ALL.iter().map(|reason| Metric::Failures(MetricOp::Ops, *reason));
     let mut metrics: Vec<Metric> = failures.chain(LossCause::ALL.iter().map(|cause| Metric::Lost(*cause))).collect();
-    metrics.extend([Metric::Unfinished(MetricOp::Ops), Metric::LostInitialValues, Metric::UnreachableWrites]);
+    metrics.push(Metric::Unfinished(MetricOp::Ops));
+    metrics.extend(CheckHarmKind::others().map(|kind| kind.declaration().metric.clone()));
     let mut totals = Vec::new();
     let add = |metric: &Metric, numbers: Numbers| {
         let sum: f64 = numbers.into_iter().flatten().flatten().sum();
@@ -338,6 +351,7 @@ fn setting(setting: &Setting, of: &Replication) -> SettingOfSweep {
         guarantees: guarantees(&setting.spec),
         name: String::new(),
         runs: 0,
+        other_harms: Named::default(),
         notices: Vec::new(),
         origins: origins(&setting.spec),
         assumed_delays: assumed_delays(&setting.spec),
@@ -350,7 +364,7 @@ pub(super) fn stored_levels(used: &ClientLevels) -> Option<Levels> {
     [&r, &w].iter().any(|label| label.parse::<u8>().is_err()).then(|| Levels { r, w, overlap: used.overlap() })
 }
 
-fn expectation(judgement: &Judgement) -> ExpectationOfSweep {
+fn expectation(judgement: &Judgement, runs: &crate::campaign::RunSummaries) -> ExpectationOfSweep {
     ExpectationOfSweep {
         text: judgement.text.clone(),
         setting: judgement.setting as usize,
@@ -360,6 +374,7 @@ fn expectation(judgement: &Judgement) -> ExpectationOfSweep {
         because: judgement.because.clone(),
         claim: judgement.claim.clone(),
         expectation: judgement.expectation as usize,
+        seed: judgement.broken_by.and_then(|at| Some(runs.of(judgement.setting).get(at as usize)?.seed)),
     }
 }
 

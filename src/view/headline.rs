@@ -2,6 +2,7 @@
 
 use super::cases;
 use crate::campaign::advice::harms::{Harm, HarmKind};
+use crate::campaign::harms::CheckHarmKind;
 use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp};
 use crate::measure::wording::{brief, count, counted, quantity, share};
@@ -34,13 +35,9 @@ pub(super) fn of_run(run: &SummaryOfRun) -> String {
         (Some(stale), share) => sentences.push(format!("{}{share} {} stale.", counted(stale, "read"), was(stale))),
         (None, _) => {}
     }
-    for (metric, noun, fate) in [
-        (Metric::LostInitialValues, "initial value", "got lost"),
-        (Metric::UnreachableWrites, "write", "ended up only on nodes that are down or paused"),
-        (Metric::ResurrectedItems, "removed item", "came back"),
-    ] {
-        let number = of(metric).filter(|number| *number > 0.0);
-        sentences.extend(number.map(|number| format!("{} {fate}.", counted(number, noun))));
+    for kind in CheckHarmKind::permanent_others() {
+        let total = run.metric(&kind.declaration().metric).filter(|total| *total > 0.0);
+        sentences.extend(total.map(|total| kind.sentence(total as u64) + "."));
     }
     sentences.extend(none_of(&absent, if of(Metric::RunSample).is_some() { " seen in a sample" } else { "" }));
     sentences.join(" ")
@@ -78,7 +75,13 @@ fn none_of(harms: &[&str], ending: &str) -> Option<String> {
 /// The worst drill, or the harms of a sweep. Without any, how far its settings are apart.
 pub(super) fn of_sweep(sweep: &SummaryOfSweep) -> String {
     if sweep.has_cases() {
-        return cases::worst(sweep).unwrap_or_default();
+        let damage = CheckHarmKind::permanent_others().filter_map(|kind| {
+            let totals =
+                sweep.settings.iter().filter_map(|one| Some((one, one.other_damage().find(|it| it.0 == kind)?.1)));
+            let (worst, total) = totals.max_by_key(|(_, total)| *total)?;
+            Some(format!("In {} with {}, {}.", counted(worst.runs, "run"), worst.name, kind.sentence(total)))
+        });
+        return Vec::from_iter(cases::worst(sweep).into_iter().chain(damage)).join(" ");
     }
     let (mut seen, mut absent) = (Vec::new(), Vec::new());
     for kind in HarmKind::ALL {
@@ -96,9 +99,8 @@ pub(super) fn of_sweep(sweep: &SummaryOfSweep) -> String {
             _ => seen.push(format!("{name} in {} (up to {most})", counted(some.len(), "setting"))),
         }
     }
-    let rarer = [(Metric::LostInitialValues, "lost initial values"), (Metric::UnreachableWrites, "unreachable writes")];
-    let rarer = rarer.into_iter().filter(|(metric, _)| sweep.totals.get(&metric.column()).is_some());
-    seen.extend(rarer.map(|(_, name)| name.to_string()));
+    let was_seen = |kind: &CheckHarmKind| sweep.totals.get(&kind.declaration().metric.column()).is_some();
+    seen.extend(CheckHarmKind::permanent_others().filter(was_seen).map(|kind| kind.words().to_string()));
     let first = match seen.join(", ").split_at_checked(1) {
         Some((initial, rest)) => Some(format!("{}{rest}.", initial.to_uppercase())),
         None => sweep.columns.iter().find_map(range),

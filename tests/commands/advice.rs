@@ -145,7 +145,7 @@ fn a_load_is_no_choice_to_dominate() {
         (sweep.frontier(), &answer.statement[..], answer.best.len()),
         (
             None,
-            "get.latency.p50 < 4 ms is met up to 1000/s; undecided at 4500/s; up to 52.2% of runs may be worse than any seen",
+            "get.latency.p50 < 4 ms is met up to 1000/s; undecided at 4500/s; based on 5 runs, a problem in under 1 run of 2 could be missed",
             0
         )
     );

@@ -143,8 +143,7 @@ fn small_quorum_example() -> Json {
 fn the_scorecard_marks_the_answer_and_why_each_other_setting_is_out() {
     let swept = Swept::of(&small_quorum_example());
     let card = swept.card("scorecard");
-    let title =
-        "N=3 R=2 W=2 is the cheapest setting that meets all 3 bounds; up to 52.2% of runs may be worse than any seen";
+    let title = "N=3 R=2 W=2 is the cheapest setting that meets all 3 bounds; based on 5 runs, a problem in under 1 run of 2 could be missed";
     assert_eq!(card.title, title, "{}", swept.screen);
     let titles: Vec<&str> = card.columns.iter().map(|column| column.title.as_str()).collect();
     assert_eq!(titles, ["Read latency", "Write latency", "Stale reads", "Failed operations"]);

@@ -225,6 +225,7 @@ const STORED: &[&str] = &[
     "campaign::advice::frontier::Frontier",
     "campaign::advice::harms::",
     "campaign::advice::precision::",
+    "campaign::harms::",
     "campaign::notices::kind::",
     "campaign::statistics::level",
     "check::Verdict",

@@ -13,7 +13,7 @@ use super::latency::Latency;
 use crate::campaign::aggregate::{Distributions, Row};
 use crate::campaign::auxiliary::auxiliary;
 use crate::campaign::gate::{self, Part};
-use crate::campaign::harms::CheckHarmKind;
+use crate::campaign::harms::ruled_out_by;
 use crate::campaign::nines::{Risks, TOO_CLOSE, margin};
 use crate::campaign::pool::Percentile;
 use crate::campaign::run_result::{Checks, RunSummary};
@@ -151,6 +151,8 @@ pub enum Reading {
     Impossible,
     /// The harm did not occur, and the configuration guarantees that it cannot.
     GuaranteedZero,
+    /// The bound forbids any event, and a sample that the user asked for saw none.
+    NoneInSample,
     /// The bound says nothing of this case, which lacks its window or cannot measure it.
     Exempt,
 }
@@ -292,8 +294,7 @@ impl Requirement {
     }
 
     fn ruled_out_in(&self, loaded: &Loaded) -> Vec<bool> {
-        let harm = self.query().and_then(|query| CheckHarmKind::of_metric(&query.metric));
-        let property = harm.and_then(|harm| harm.declaration().ruled_out_by);
+        let property = self.query().and_then(|query| ruled_out_by(&query.metric));
         let Some(property) = property.filter(|_| self.bound.is_upper && self.allows(0.0)) else { return Vec::new() };
         loaded.settings.iter().map(|setting| setting.spec.guarantee(property) == Guarantee::Guaranteed).collect()
     }
@@ -362,6 +363,11 @@ impl Requirement {
                     _ if percentile.is_some() => self.read_latencies(latencies).unwrap_or(Reading::NotStored),
                     Some(MetricValue::Number(0.0)) if self.ruled_out.get(run.setting as usize) == Some(&true) => {
                         Reading::GuaranteedZero
+                    }
+                    Some(MetricValue::Number(value))
+                        if row.sample() > 1 && self.settings.is_none() && self.forbids_any() && self.allows(value) =>
+                    {
+                        Reading::NoneInSample
                     }
                     Some(MetricValue::Number(value)) => {
                         let events = counts(query, value, row, &auxiliary).map(|events| events.simulated(row.sample()));
@@ -513,7 +519,7 @@ impl Requirement {
             Reading::Value(value) | Reading::AtLeast(value) => Some(value),
             Reading::Absent | Reading::TooFewSamples | Reading::Unknown | Reading::NotStored => None,
             Reading::GuaranteedZero => Some(0.0),
-            Reading::Impossible | Reading::Exempt => None,
+            Reading::Impossible | Reading::Exempt | Reading::NoneInSample => None,
         }
     }
 
@@ -543,6 +549,7 @@ impl Requirement {
             Reading::TooFewSamples => Some(format!("too few samples: a run needs {}", wording::count(needed))),
             Reading::AtLeast(_) if self.bound.is_upper => Some("operations that never ended decide it".into()),
             Reading::NotStored => Some("results of an earlier format lack its latencies; run the sweep again".into()),
+            Reading::NoneInSample => Some("none seen in a sample; `--set sample=null` simulates all operations".into()),
             Reading::Unknown => Some("some runs have no value for it".into()),
             _ => None,
         });
@@ -571,8 +578,8 @@ fn failures_in_sample(
     auxiliary: &dyn Fn(&Metric) -> Option<MetricValue>,
 ) -> Option<Reading> {
     let op = gate::counted_op(metric).filter(|_| auxiliary(metric) == Some(MetricValue::Never))?;
-    let operations = auxiliary(&Metric::Count(op))?.number()? / row.sample() as f64;
-    let count = (operations * (1.0 - auxiliary(&Metric::Success(op))?.number()?)).round() as u64;
+    let operations = auxiliary(&op.count())?.number()? / row.sample() as f64;
+    let count = (operations * (1.0 - auxiliary(&op.success())?.number()?)).round() as u64;
     Some(Reading::Slow { beyond: Events { count, operations: operations as u64 }, near: count })
 }
 

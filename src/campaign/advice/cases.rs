@@ -37,7 +37,10 @@ pub(super) fn share_verdicts(contenders: &[Contender], fits: &mut [SettingFit]) 
             true => text,
             false => format!("{case}{others}: {text}"),
         };
+        let unconfirmed =
+            settings.iter().map(|at| &fits[*at]).find(|one| one.fit == fit).is_some_and(|one| one.unconfirmed);
         for setting in settings {
+            fits[setting].unconfirmed = unconfirmed;
             (fits[setting].name, fits[setting].fit, fits[setting].text) = (own.name.clone(), fit, text.clone());
         }
     }

@@ -78,8 +78,7 @@ impl Sample {
             seed: run.seed,
             failed: run.failed.is_some(),
             harms: HarmKind::ALL.map(|kind| events(row, kind).unwrap_or_default()),
-            other_damage: (CheckHarmKind::ALL.iter())
-                .filter(|kind| !kind.is_headline() && kind.declaration().is_permanent)
+            other_damage: CheckHarmKind::permanent_others()
                 .filter_map(|kind| Some(kind.events(&|metric| row.number(metric))?.count))
                 .sum(),
             unavailability: row.unavailability,

@@ -57,6 +57,16 @@ impl CheckHarmKind {
     pub(crate) fn is_headline(self) -> bool {
         HarmKind::ALL.iter().any(|kind| kind.in_catalogue() == self)
     }
+
+    /// The harms that results report only as a count, and only where they occur.
+    pub(crate) fn others() -> impl Iterator<Item = CheckHarmKind> {
+        CheckHarmKind::ALL.into_iter().filter(|kind| !kind.is_headline())
+    }
+
+    /// The [`others`](Self::others) that a short screen has room for.
+    pub(crate) fn permanent_others() -> impl Iterator<Item = CheckHarmKind> {
+        CheckHarmKind::others().filter(|kind| kind.declaration().is_permanent)
+    }
 }
 
 record! {

@@ -263,9 +263,10 @@ impl Experiments<'_> {
                 _ => {}
             }
         }
+        let is_only_with_faults = case.harm.without_faults.amount.events == 0;
         Ok(match best {
-            Some(words) => Some(if most_left == 0 { words } else { format!("mostly {words}") }),
-            None => (kinds.len() > 1).then(|| "faults of several kinds".into()),
+            Some(words) => Some(if most_left == 0 && is_only_with_faults { words } else { format!("mostly {words}") }),
+            None => (kinds.len() > 1 && is_only_with_faults).then(|| "faults of several kinds".into()),
         })
     }
 

@@ -4,6 +4,7 @@
 //! does, has no full run to offer, so a notice takes the place of that verdict.
 
 use crate::campaign::auxiliary::auxiliary;
+use crate::campaign::harms::ruled_out_by;
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{BoundKind, Expectation, Query, Subject};
 use crate::check::{Judgement, Property, Runs, Verdict};
@@ -118,21 +119,4 @@ fn rests_on_zero(expectation: &Expectation, setting: &Setting, runs: &dyn Runs) 
         None => query.metric.counts_sampled_events(),
     };
     counts_events && is_always(0.0)
-}
-
-/// The property under which a metric is zero.
-fn ruled_out_by(metric: &Metric) -> Option<Property> {
-    use Metric::*;
-    match metric {
-        LostWrites | LostFraction | Lost(_) | LostByCleanup | LostNeverStored => {
-            Some(Property::NoLostAcknowledgedWrites)
-        }
-        StaleReads | StaleFraction | RegularViolations => Some(Property::Regular),
-        LinearizableViolations => Some(Property::Linearizable),
-        DivergentKeysEnd => Some(Property::Convergence),
-        SessionViolations(guarantee) | SessionPerMillion(guarantee) => {
-            Property::ALL.iter().copied().find(|property| property.name() == guarantee.word())
-        }
-        _ => None,
-    }
 }

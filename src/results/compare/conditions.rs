@@ -64,4 +64,5 @@ fn offer_the_same(old: &ClientGroup, new: &ClientGroup) -> bool {
     (old.count, old.start, old.stop, &old.operations) == (new.count, new.start, new.stop, &new.operations)
         && (&old.arrival, &old.keys, &old.mix) == (&new.arrival, &new.keys, &new.mix)
         && (&old.value_size, &old.read_after) == (&new.value_size, &new.read_after)
+        && (old.fan_out, old.scrambled) == (new.fan_out, new.scrambled)
 }

@@ -27,7 +27,9 @@ pub(super) fn edits(sides: [&Side<'_>; 2]) -> Vec<String> {
 
 /// The stored scenario with its overrides.
 fn scenario(side: &Side<'_>) -> Option<Json> {
-    Some(Draft::read(&Memory::new("scenario.jsonc", side.scenario()), &side.files.manifest().set.0).ok()?.to_json())
+    Some(
+        Draft::read(&Memory::new("scenario.jsonc", side.scenario()), side.files.manifest().overrides()).ok()?.to_json(),
+    )
 }
 
 fn differences(path: &str, old: &Json, new: &Json, all: &mut Vec<String>) {

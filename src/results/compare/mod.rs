@@ -225,7 +225,8 @@ impl Changes {
         if !only_new.is_empty() {
             notes.insert(0, format!("only in new, and not compared: {}", list(only_new, 12)));
         }
-        notes.extend(general_notes(sides[1], &rows));
+        let drills = "harms count from the fault on, for as long as both drills ran; latencies during the fault";
+        notes.extend(sides[1].has_cases().then(|| drills.into()));
         let [old, new] = names;
         Ok(Changes { old, new, edits: edits::edits(sides), seeds, tolerance, rows, notes })
     }
@@ -274,13 +275,4 @@ fn unrelated(names: &[String; 2], settings: &[Vec<StoredSetting>; 2]) -> String 
         all => format!("{} has {}", names[at], list(all.iter().map(|one| &*one.name), 3)),
     });
     format!("no setting in common: {old}; {new}. Settings are matched by their values on the axes")
-}
-
-fn general_notes(new: &Side<'_>, rows: &[Change]) -> impl Iterator<Item = String> {
-    let inputs = new.files.manifest().provenance().data.unwrap_or_default();
-    let needs_inputs = !inputs.is_empty() && rows.iter().any(|row| row.replay.is_some());
-    let inputs = list(inputs.keys().map(String::as_str), 3);
-    let drills = "harms count from the fault on, for as long as both drills ran; latencies during the fault";
-    let replay = needs_inputs.then(|| format!("a replay also needs what results do not hold: {inputs}"));
-    new.has_cases().then(|| drills.to_string()).into_iter().chain(replay)
 }

@@ -10,10 +10,11 @@ use crate::campaign::harms::{Among, CheckHarmKind};
 use crate::campaign::pool::Population;
 use crate::campaign::region_timeline::RegionTimeline;
 use crate::measure::Metric;
-use crate::measure::metrics::MetricOp;
+use crate::measure::metrics::{MetricOp, OpClass};
 
 /// The operations whose latency is compared. An update counts as a get and a put.
-pub(super) const OPS: [MetricOp; 2] = [MetricOp::Get, MetricOp::Put];
+pub(super) const OPS: [OpClass; 3] =
+    [OpClass::Single(MetricOp::Get), OpClass::Single(MetricOp::Put), OpClass::MultiGet];
 
 /// One run, or the part of it that one group of clients saw.
 #[derive(Clone, Default)]
@@ -29,7 +30,7 @@ pub(super) struct StoredRun {
     /// The operations that succeeded in a second.
     pub throughput: Option<f64>,
     /// Of the answered operations of [`OPS`]; `None` if no histograms were stored.
-    pub latencies: Option<[Buckets; 2]>,
+    pub latencies: Option<[Buckets; 3]>,
     /// The course of a drill with a fault, and the real operations that a simulated one stands for.
     pub drill: Option<(Box<RegionTimeline>, u64)>,
     pub groups: Vec<(String, StoredRun)>,
@@ -56,7 +57,7 @@ impl StoredRun {
     /// A run from a journal.
     pub fn of_record(seed: u64, digest: &str, row: &Row, latencies: &Distributions, is_drill: bool) -> StoredRun {
         let mut run = StoredRun::of_metrics(seed, digest, &|metric| row.number(metric));
-        run.latencies = Some(OPS.map(|op| latencies.latency.get(&(op as usize, 0)).cloned().unwrap_or_default()));
+        run.latencies = Some(OPS.map(|op| latencies.latency.get(&(op.index(), 0)).cloned().unwrap_or_default()));
         if let Some(timeline) = row.course.as_ref().filter(|timeline| is_drill && !timeline.faults.is_empty()) {
             run.narrow_to_the_fault(timeline, row.sample(), latencies);
         }
@@ -105,7 +106,7 @@ impl StoredRun {
     }
 }
 
-fn answered(latencies: &Distributions, window: Option<&str>, client: Option<&String>) -> [Buckets; 2] {
+fn answered(latencies: &Distributions, window: Option<&str>, client: Option<&String>) -> [Buckets; 3] {
     OPS.map(|op| {
         let population = Population { client: client.cloned(), ..Population::of(op, window) };
         latencies.pools.get(&population).map(|pool| pool.ok.clone()).unwrap_or_default()

@@ -6,8 +6,8 @@ use super::run::StoredRun;
 use crate::campaign::guarantees::{PropertyGuarantee, guarantees};
 use crate::campaign::notices::kind::NoticeKinds;
 use crate::measure::Metric;
-use crate::measure::metrics::MetricOp;
-use crate::results::command::{assignments, quoted};
+use crate::measure::metrics::OpClass;
+use crate::results::command;
 use crate::results::error::StoredError;
 use crate::results::journal::{FINISHED, FinishedJournal};
 use crate::results::reader::{self, Results};
@@ -65,7 +65,7 @@ impl<'a> Side<'a> {
     /// The settings that have runs.
     pub(super) fn settings(&self) -> Vec<StoredSetting> {
         let source = Memory::new("scenario.jsonc", self.scenario());
-        let draft = Draft::read(&source, &self.files.manifest().set.0).ok();
+        let draft = Draft::read(&source, self.files.manifest().overrides()).ok();
         let specs = draft.iter().flat_map(Draft::combinations).map(|(labels, own)| (labels, own.with_store_defaults()));
         let mut specs = BTreeMap::from_iter(specs);
         let mut setting = |number, values: &[(String, String)], stored: &[PropertyGuarantee], notices: &[String]| {
@@ -127,7 +127,7 @@ impl<'a> Side<'a> {
     }
 
     /// A quantile of the answered operations in all whole runs of a setting, in milliseconds.
-    pub(super) fn quantile(&self, setting: usize, op: MetricOp, q: f64) -> Option<f64> {
+    pub(super) fn quantile(&self, setting: usize, op: OpClass, q: f64) -> Option<f64> {
         let table = match self.files {
             Results::Run(run) => &run.latency,
             Results::Sweep(sweep) => &sweep.latency,
@@ -139,16 +139,8 @@ impl<'a> Side<'a> {
 
     /// The command that repeats a run from the stored scenario.
     pub(super) fn replay(&self, setting: usize, seed: u64) -> String {
-        let [stored, copy] =
-            ["scenario.json", "scenario.jsonc"].map(|name| quoted(&self.files.path().join(name).to_string_lossy()));
-        // Comments are stored with the scenario, and only a file with the other ending may have them.
-        let command = match serde_json::from_str::<serde_json::Value>(self.scenario().trim_start_matches('\u{feff}')) {
-            Ok(_) => format!("dynamo-sim replay {stored}"),
-            Err(_) => format!("cp {stored} {copy} && dynamo-sim replay {copy}"),
-        };
         let has_axes = matches!(self.files, Results::Sweep(sweep) if sweep.values.settings.len() > 1);
-        let setting = if has_axes { format!(" --setting {setting}") } else { String::new() };
-        format!("{command}{setting} --seed {seed}{}", assignments(&self.files.manifest().set.0))
+        command::replay(self.files.path(), self.files.manifest(), has_axes.then_some(setting), seed)
     }
 
     pub(super) fn notice_kinds(&self) -> &NoticeKinds {

@@ -19,6 +19,7 @@ use crate::campaign::advice::harms::Harm;
 use crate::campaign::advice::precision::Precision;
 use crate::campaign::advice::promise::Overlap;
 use crate::campaign::guarantees::PropertyGuarantee;
+use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::notices::kind::NoticeKinds;
 use crate::check::Verdict;
 use crate::encoding::{Encoded, Mismatch, Named, keyed, record};
@@ -253,6 +254,8 @@ record! {
         /// `N=3 R=1 W=2`, and `axis=value` for other axes.
         pub name: String [Later],
         pub runs: usize [Later],
+        /// The totals of the harms that `harms` does not have, by kind. Zeros are left out. Since format 8.
+        pub other_harms: Named<u64> [Sparse],
         /// What to know about this setting and its runs. Of notices that differ only in their numbers it has the first.
         pub notices: Vec<String> [Sparse],
         /// `given`, `measured`, `fitted` or `assumed`, by the path of a value. Any other value is given.
@@ -315,6 +318,8 @@ record! {
         pub claim: Option<String>,
         /// The number of the expectation in the scenario, from 0.
         pub expectation: usize [Later],
+        /// The first seed that violated it. Since format 8.
+        pub seed: Option<u64> [Sparse],
     }
 }
 
@@ -345,6 +350,13 @@ impl SummaryOfRun {
     /// A metric of the whole run, if it has a value.
     pub(crate) fn metric(&self, metric: &crate::measure::Metric) -> Option<f64> {
         self.metrics.get(&metric.column())?.number()
+    }
+}
+
+impl SettingOfSweep {
+    /// The permanent harms among `other_harms`, with their totals.
+    pub(crate) fn other_damage(&self) -> impl Iterator<Item = (CheckHarmKind, u64)> {
+        CheckHarmKind::permanent_others().filter_map(|kind| Some((kind, *self.other_harms.get(kind.key())?)))
     }
 }
 

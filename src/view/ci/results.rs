@@ -2,9 +2,7 @@
 
 use super::{Case, Markdown, Suite};
 use crate::campaign::Status;
-use crate::campaign::advice::harms::HarmKind;
-use crate::measure::Metric;
-use crate::measure::metrics::{FailureReason, MetricOp};
+use crate::campaign::harms::CheckHarmKind;
 use crate::measure::wording::{count, counted};
 use crate::results::summary::{Summary, SummaryOfRun, SummaryOfSweep};
 use crate::view::cases::{CaseSheet, Selection};
@@ -21,6 +19,8 @@ pub(crate) struct Report<'a> {
     pub assumed_delays: Vec<String>,
     /// The text for a terminal, without styles.
     pub screen: String,
+    /// Gives the command that repeats the run of a setting and a seed, if the results are stored.
+    pub replay: Box<dyn Fn(usize, u64) -> Option<String> + 'a>,
 }
 
 impl Report<'_> {
@@ -29,7 +29,7 @@ impl Report<'_> {
         if cases.is_empty() {
             cases.push(Case::new("runs", self.status, &self.verdict(&[])));
         }
-        cases.extend(self.harms().iter().map(|harm| Case::harm(harm, harm)));
+        cases.extend(self.harms().iter().map(|(name, text)| Case::harm(name, text)));
         Suite { output: self.screen.clone(), ..Suite::new(self.name, cases) }.xml()
     }
 
@@ -77,7 +77,7 @@ impl Report<'_> {
                     page.code(&format!("{}  {}", grids.text(), grids.legend()));
                     Vec::new()
                 }
-                None => self.harms(),
+                None => self.harms().into_iter().map(|(_, text)| text).collect(),
             },
         };
         notes.extend(one_worker.then(|| ONE_WORKER.into()));
@@ -102,7 +102,7 @@ impl Report<'_> {
     fn cases(&self) -> Vec<Case> {
         let mut cases = match self.summary {
             Summary::Run(run) => of_run(run),
-            Summary::Sweep(sweep) => of_sweep(sweep, self.is_choice),
+            Summary::Sweep(sweep) => of_sweep(sweep, self.is_choice, &self.replay),
         };
         // Earlier formats do not name the violated steps of a sweep.
         if self.status != Status::Passed && cases.iter().all(|case| case.status != Some(self.status)) {
@@ -112,26 +112,35 @@ impl Report<'_> {
     }
 
     /// What went wrong for clients, whether it is asserted or not. Of a choice, in the settings that it names.
-    fn harms(&self) -> Vec<String> {
+    /// Each has a name that does not depend on its count, and a text that has it.
+    fn harms(&self) -> Vec<(String, String)> {
         match self.summary {
             Summary::Run(run) => {
-                let failures = FailureReason::ALL.iter().map(|reason| Metric::Failures(MetricOp::Ops, *reason));
-                let failures = failures.chain([Metric::Unfinished(MetricOp::Ops)]).collect();
-                let total = |metrics: Vec<Metric>| metrics.iter().filter_map(|one| run.metric(one)).sum::<f64>() as u64;
-                let totals = [vec![Metric::LostWrites], vec![Metric::StaleReads], failures].map(total);
-                let seen = HarmKind::ALL.into_iter().zip(totals).filter(|(_, total)| *total > 0);
-                seen.map(|(kind, total)| kind.counted(total)).collect()
+                let kinds = CheckHarmKind::ALL.into_iter().filter(|kind| !kind.declaration().needs_settle);
+                let totals = kinds.filter_map(|kind| Some((kind, kind.events(&|metric| run.metric(metric))?.count)));
+                totals
+                    .filter(|(_, total)| *total > 0)
+                    .map(|(kind, total)| (kind.words().into(), kind.counted(total)))
+                    .collect()
             }
             Summary::Sweep(sweep) => {
-                let is_shown = |setting| !self.is_choice || sweep.answer.iter().any(|one| one.best.contains(&setting));
-                let mut seen =
-                    Vec::from_iter(sweep.harms.iter().filter(|harm| harm.total > 0 && is_shown(harm.setting)));
-                seen.sort_by_key(|harm| harm.kind as usize);
-                let texts = seen.into_iter().map(|harm| {
+                let headline = sweep.harms.iter().filter(|harm| harm.total > 0).map(|harm| {
                     let (total, runs) = (harm.kind.counted(harm.total), counted(harm.runs, "run"));
-                    in_setting(&format!("{total} in {} of {runs}", count(harm.runs_with as u64)), sweep, harm.setting)
+                    (
+                        harm.kind.in_catalogue(),
+                        harm.setting,
+                        format!("{total} in {} of {runs}", count(harm.runs_with as u64)),
+                    )
                 });
-                texts.collect()
+                let others = sweep.settings.iter();
+                let others = others
+                    .flat_map(|one| one.other_damage().map(|(kind, total)| (kind, one.setting, kind.sentence(total))));
+                let is_shown = |setting| !self.is_choice || sweep.answer.iter().any(|one| one.best.contains(&setting));
+                let mut seen = Vec::from_iter(headline.chain(others).filter(|(_, setting, _)| is_shown(*setting)));
+                seen.sort();
+                seen.iter()
+                    .map(|(kind, at, text)| (in_setting(kind.words(), sweep, *at), in_setting(text, sweep, *at)))
+                    .collect()
             }
         }
     }
@@ -145,7 +154,7 @@ fn of_run(run: &SummaryOfRun) -> Vec<Case> {
     steps.chain(run.expect.iter().map(|one| Case::new(&one.text, Status::of_verdict(one.held), &one.because))).collect()
 }
 
-fn of_sweep(sweep: &SummaryOfSweep, is_choice: bool) -> Vec<Case> {
+fn of_sweep(sweep: &SummaryOfSweep, is_choice: bool, replay: &dyn Fn(usize, u64) -> Option<String>) -> Vec<Case> {
     let failed = sweep.failed.iter().map(|run| {
         let name = in_setting(&format!("seed {}", run.seed), sweep, run.setting as usize);
         Case::new(&name, Status::Failed, &format!("{}\n{}", run.because, run.replay))
@@ -158,11 +167,22 @@ fn of_sweep(sweep: &SummaryOfSweep, is_choice: bool) -> Vec<Case> {
         return cases;
     }
     for one in &sweep.expect {
-        cases.push(Case::new(&in_setting(&one.text, sweep, one.setting), Status::of_verdict(one.held), &one.because));
+        let text = match one.seed {
+            Some(seed) => format!("seed {seed}: {}\n{}", one.because, replay(one.setting, seed).unwrap_or_default()),
+            None => one.because.clone(),
+        };
+        cases.push(Case::new(
+            &in_setting(&one.text, sweep, one.setting),
+            Status::of_verdict(one.held),
+            text.trim_end(),
+        ));
     }
     if sweep.has_step_expectations {
         let lines = sweep.violated_steps.iter().map(|one| {
-            in_setting(&format!("step {} with seed {}", one.step, one.seed), sweep, one.setting as usize) + "\n"
+            let command = replay(one.setting as usize, one.seed).map_or(String::new(), |command| command + "\n");
+            in_setting(&format!("step {} with seed {}", one.step, one.seed), sweep, one.setting as usize)
+                + "\n"
+                + &command
         });
         let status = if sweep.violated_steps.is_empty() { Status::Passed } else { Status::Violated };
         cases.push(Case::new("steps", status, &lines.collect::<String>()));

@@ -88,11 +88,7 @@ pub fn overlaps(setting: &SettingOfSweep) -> bool {
 
 /// That the configuration rules a harm out, or why it does not; `None` if the results do not say.
 pub fn guarantee(setting: &SettingOfSweep, kind: HarmKind) -> Option<Result<(), &str>> {
-    let property = match kind {
-        HarmKind::StaleReads => "regular",
-        HarmKind::LostWrites => "no_lost_acknowledged_writes",
-        HarmKind::FailedOperations => return None,
-    };
+    let property = kind.in_catalogue().declaration().ruled_out_by?.name();
     let found = setting.guarantees.iter().find(|one| one.property == property)?;
     Some(if found.guaranteed { Ok(()) } else { Err(&found.because) })
 }

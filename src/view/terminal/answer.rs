@@ -33,7 +33,9 @@ pub(super) fn answer(
     verbosity: Verbosity,
     width: usize,
 ) {
-    paragraph(out, "  ", 2, &answer.statement, width, BOLD);
+    let (color, mark) = sign(answer.settings.first().map_or(Fit::Undecided, |first| first.fit));
+    let begins = if is_choice { format!("{color}{mark}{RESET} ") } else { "  ".into() };
+    paragraph(out, &begins, 2, &answer.statement, width, BOLD);
     answer.warnings.iter().for_each(|text| paragraph(out, &format!("  {YELLOW}!{RESET} "), 4, text, width, YELLOW));
     for limit in
         answer.load_limits.iter().filter(|limit| !answer.statement.starts_with(&limit.text)).take(verbosity.of(5))
@@ -62,7 +64,7 @@ pub(super) fn answer(
     if is_choice || verbosity == Verbosity::Details {
         let order = (!answer.order.is_empty()).then(|| format!("ordered by {}", answer.order));
         let needs_seeds = answer.best.is_empty() && answer.with(Fit::Undecided).any(|one| !has_gap(&one));
-        let more = needs_seeds.then(|| "more seeds may decide, and reuse these runs".to_string());
+        let more = needs_seeds.then(|| "more seeds (--budget) may decide, and reuse these runs".to_string());
         let notes: Vec<String> = order.into_iter().chain(answer.notes.iter().cloned()).chain(more).collect();
         paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
     }
@@ -82,6 +84,14 @@ fn chosen(out: &mut String, sweep: &SummaryOfSweep, answer: &Answer, choice: &Se
             0 => format!("no {}", harm.kind.words()),
             total => format!("{} ({})", harm.kind.counted(total), share(harm.fraction)),
         })
+        .chain(
+            sweep
+                .settings
+                .get(choice.setting)
+                .into_iter()
+                .flat_map(|own| own.other_damage())
+                .map(|(kind, total)| kind.sentence(total)),
+        )
         .collect();
     if !harms.is_empty() {
         paragraph(out, "    ", 6, &format!("in its {}: {}", counted(choice.seeds, "run"), harms.join(", ")), width, "");
@@ -108,7 +118,7 @@ fn measured(bound: &Bound, fit: &BoundFit) -> String {
 fn settings(out: &mut String, all: &[&SettingFit], verbosity: Verbosity, width: usize) {
     let shown = |fit: Fit| {
         let own = all.iter().filter(move |setting| setting.fit == fit);
-        own.take(verbosity.of(if fit == Fit::Fails { 6 } else { 4 }))
+        own.take(verbosity.of(if fit == Fit::Fails { 4 } else { 3 }))
     };
     let number = |setting: &SettingFit| format!("#{}", setting.setting);
     let widest =

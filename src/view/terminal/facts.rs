@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use super::{RED, RESET, Verbosity, YELLOW, paragraph};
+use crate::campaign::harms::CheckHarmKind;
 use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, LevelName, LevelSide, LossCause, MetricOp, Stat};
 use crate::measure::wording::{brief, count, counted, duration, percent};
@@ -83,9 +84,10 @@ fn losses(run: &SummaryOfRun, verbosity: Verbosity) -> Facts {
     facts.extend(harm("unfinished", Metric::Unfinished(MetricOp::Ops), " had neither a response nor a timeout"));
     // Without a judge, or an acknowledged write, there is nothing to say of them.
     facts.extend(of(Metric::LostWrites).map(|_| ("lost writes".into(), lost_writes(of))));
-    facts.extend(harm("lost initial values", Metric::LostInitialValues, ""));
-    facts.extend(harm("resurrected", Metric::ResurrectedItems, " deleted or removed, and there again"));
-    facts.extend(harm("unreachable writes", Metric::UnreachableWrites, ", only on nodes that are down or paused"));
+    for kind in CheckHarmKind::others() {
+        let when = if kind.declaration().needs_settle { " at the end of the run" } else { "" };
+        facts.extend(harm(kind.declaration().noun[1], kind.declaration().metric.clone(), when));
+    }
     if let (Some(stale), Some(share)) = (of(Metric::StaleReads), of(Metric::StaleFraction)) {
         let age = of(Metric::StaleAge(Stat::Max))
             .map_or(String::new(), |ms| format!(", missing writes up to {} old", duration(ms)));

@@ -19,12 +19,13 @@ use crate::results::summary::{ExpectationOfSweep, SummaryOfSweep, ViolatedStep};
 pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, width: usize) -> String {
     let (mut out, has_cases) = (String::new(), sweep.has_cases());
     let is_detailed = verbosity == Verbosity::Details;
-    if is_choice {
-        head_of_choice(&mut out, sweep, width);
-    } else {
+    if !is_choice {
         opening::of_sweep(&mut out, sweep, width);
     }
     sweep.answer.iter().for_each(|found| answer::answer(&mut out, sweep, found, is_choice, verbosity, width));
+    if is_choice && (is_detailed || sweep.answer.is_none()) {
+        size_of_choice(&mut out, sweep, width);
+    }
     sweep.precision.iter().for_each(|reached| answer::precision(&mut out, reached, width));
     cases::cases(&mut out, sweep, is_choice, verbosity, width);
     let is_plain = !is_choice && !has_cases;
@@ -40,6 +41,9 @@ pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, widt
     }
     if has_table {
         settings::settings(&mut out, sweep, verbosity, width);
+    }
+    if is_choice && !is_detailed {
+        out.truncate(out.trim_end_matches('\n').len() + 1);
     }
     assumptions(&mut out, &sweep.assumed_delays(), sweep.assumes_one_worker, width);
     if is_detailed {
@@ -64,7 +68,7 @@ pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, widt
     }
     // Sections that are left out leave their empty lines.
     let mut out = format!("{}\n", out.trim_end_matches('\n')).replace("\n\n\n", "\n\n");
-    let gap = if is_detailed || is_choice || !sweep.expect.is_empty() { "\n" } else { "" };
+    let gap = if is_detailed || !is_choice && !sweep.expect.is_empty() { "\n" } else { "" };
     notices(&mut out, gap, notes::of_sweep(sweep, grids.as_ref(), verbosity).iter(), width);
     if verbosity == Verbosity::Answer
         && (is_choice || grids.is_some() || sweep.frontier.as_ref().is_some_and(|frontier| frontier.conclusive))
@@ -74,7 +78,7 @@ pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, widt
     out
 }
 
-fn head_of_choice(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
+fn size_of_choice(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
     head(out, &Title { name: &sweep.scenario, about: &sweep.about, notices: &[], width });
     let runs = || sweep.settings.iter().map(|setting| setting.runs);
     let (seeds, all) = (runs().max().unwrap_or(0), counted(sweep.settings.len(), "setting"));

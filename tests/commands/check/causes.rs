@@ -92,5 +92,5 @@ fn an_overload_is_not_blamed_on_the_faults_during_which_it_goes_on() {
     let [total, operations] = ["total", "operations"].map(|key| failed["without_faults"][key].as_f64().expect(key));
     assert!((0.42..0.56).contains(&(total / operations)), "{check}");
     assert_eq!(failed["gone_with"]["set"], json!({ "cluster.storage.workers": "unlimited" }), "{check}");
-    directory.exits("check slow.json --seeds 1 -j 1", 0, &["; also without faults ("]);
+    directory.exits("check slow.json --seeds 1 --details", 0, &["; also without faults ("]);
 }

@@ -37,9 +37,9 @@ fn skews_reach_the_clocks_that_stamp() {
     assert_eq!(skewed(&[("chaos.skew.among", "client:readers")]), (0, vec![0]));
 
     let directory = folder(&[("skew.json", SKEW)]);
-    directory.exits("check skew.json --seeds 1 -j 1", 1, &["clock skew 1", "gone with --set chaos.skew=off"]);
+    directory.exits("check skew.json --seeds 1 -j 1 --details", 1, &["clock skew in 1 run", "cause clock skew"]);
     let in_vain = ["No fault had any effect", "clock skew no effect"];
-    let said = directory.exits("check skew.json --seeds 1 -j 1 --set chaos.skew.among=n1", 0, &in_vain);
+    let said = directory.exits("check skew.json --seeds 1 -j 1 --details --set chaos.skew.among=n1", 0, &in_vain);
     assert!(!said.contains("Faults tried"), "{said}");
 }
 
@@ -77,7 +77,7 @@ fn a_cluster_that_survives_each_node_is_told_that_no_rack_was_tried() {
       "chaos": { "present": 1, "down_at_once": 1, "pause": "off", "cut": "off", "slow": "off", "link": "off" },
       "expect": [ { "metric": "ops.success", "at_least": 0.99 } ] }"#;
     let directory = folder(&[("racks.json", racks)]);
-    directory.exits("check racks.json --seeds 2 -j 1", 0, &["each whole rack the drill rack-down"]);
+    directory.exits("check racks.json --seeds 2 -j 1 --details", 0, &["each whole rack the drill rack-down"]);
     let down = |rack: &str, at: &str| format!(r#"{{"at":"{at}","for":"1s","crash":{{"nodes":"rack:{rack}"}}}}"#);
     for (steps, is_left_out) in [(down("b", "1s"), true), ([down("a", "1s"), down("b", "2500ms")].join(","), false)] {
         let check =

@@ -48,16 +48,16 @@ pub fn harm<'a>(check: &'a Json, kind: &str) -> &'a Json {
 fn power_failures_take_the_writes_of_a_store_that_never_flushes() {
     let directory = folder(&[("one.json", ONE_COPY)]);
     let says = ["Lost writes in", "went down before they had flushed", "power failures", "--set chaos.wipe=on"];
-    directory.exits("check one.json --seeds 1..12 -j 1", 1, &says);
+    directory.exits("check one.json --seeds 1..12 -j 1 --details", 1, &says);
     // A file that has its own `chaos` leaves the disks open too.
     directory.write("chaos.json", ONE_COPY.replace(r#""expect""#, r#""chaos": {}, "expect""#));
-    directory.exits("check chaos.json --seeds 1..12 -j 1", 1, &says);
+    directory.exits("check chaos.json --seeds 1..12 -j 1 --details", 1, &says);
     let safe = ["Not seen: lost writes", "power failures"];
-    directory.exits("check one.json --seeds 1..12 -j 1 --set cluster.storage.flush=before_ack", 0, &safe);
+    directory.exits("check one.json --seeds 1..12 -j 1 --details --set cluster.storage.flush=before_ack", 0, &safe);
     let untried = ["Not seen: lost writes", r#"power failures --set 'chaos.crash={"disk":{"tail_lost":1}}'"#];
-    directory.exits("check one.json --seeds 1..12 -j 1 --set chaos.crash.disk.kept=1", 0, &untried);
+    directory.exits("check one.json --seeds 1..12 -j 1 --details --set chaos.crash.disk.kept=1", 0, &untried);
     // What a power failure breaks is not guaranteed, so `all` raises no alarm.
-    directory.exits("check one.json --seeds 1..12 -j 1 --set expect=[]", 0, &["Lost writes in"]);
+    directory.exits("check one.json --seeds 1..12 -j 1 --details --set expect=[]", 0, &["Lost writes in"]);
 }
 
 #[test]
@@ -138,23 +138,23 @@ fn the_harms_of_a_story_are_counted_one_by_one() {
 
 #[test]
 #[ignore = "slow"]
-fn the_screen_begins_with_the_harms_and_its_lines_work() {
+fn the_harms_follow_the_verdict_and_their_lines_work() {
     let directory = folder(&[("weak.json", NO_REPAIR)]);
     let command = "check weak.json --seeds 1..6 -j 1";
     let screen = directory.ok(command);
-    assert!(screen.starts_with("weak: 5 kinds of harm in 6 runs;") && screen.lines().count() <= 40, "{screen}");
-    assert!(screen.lines().nth(3).is_some_and(|line| line.starts_with("Lost writes in ")), "{screen}");
-    assert!(!screen.contains("periods_are_kept") && screen.contains("the simulator's own checks: "), "{screen}");
+    assert!(screen.starts_with("✓ Passed: ") && screen.lines().count() <= 20, "{screen}");
+    assert!(screen.lines().nth(2).is_some_and(|line| line.starts_with("  lost writes in ")), "{screen}");
+    assert!(!screen.contains("periods_are_kept"), "{screen}");
     let details = directory.ok(&format!("{command} --details"));
     assert!(details.contains("periods_are_kept") && !details.contains("dots_unique"), "{details}");
     let junit = directory.ok(&format!("{command} --format junit"));
     assert!(junit.contains(r#"failures="0""#) && junit.contains(r#"<property name="lost_writes" value="in "#));
-    assert!(junit.contains(r#"<testcase classname="weak" name="harm: Lost writes in "#), "{junit}");
+    assert!(junit.contains(r#"<testcase classname="weak" name="harm: lost writes""#), "{junit}");
 
     let check = printed_json(&directory, "check weak.json --seeds 1..6");
     for seen in check["harms"].as_array().expect("it has harms") {
         let [kind, repeat, assertion] = ["kind", "command", "assertion"].map(|key| seen[key].as_str().expect(key));
-        assert!(screen.contains(repeat) && screen.contains(assertion), "{seen}");
+        assert!(details.contains(repeat) && details.contains(assertion), "{seen}");
         assert_eq!(harm(&printed_json(&directory, repeat), kind)["runs_with"], 1, "{repeat}");
         let pasted = NO_REPAIR.replace(r#""clients""#, &format!(r#""expect": [ {assertion} ], "clients""#));
         directory.write("pasted.json", pasted);
@@ -173,11 +173,12 @@ fn settings_are_not_added_up_and_many_failing_seeds_fit_the_screen() {
     let directory = folder(&[("story.json", &STORY.replace(r#""script""#, sweep))]);
     let output = directory.run("check story.json --seeds 1..50 -j 1");
     let screen = text(&output.stdout);
-    assert!(status(&output) == 1 && screen.lines().count() <= 40, "{screen}");
+    assert!(status(&output) == 1 && screen.lines().count() <= 20, "{screen}");
+    let screen = text(&directory.run("check story.json --seeds 1..50 --details").stdout);
     // With r=2 the writer's get fails, since it reaches one node.
     for part in [
         "Own writes missed with r=1 in 50 of 50 runs",
-        "also in 1 other setting",
+        "operations with r=1 in 50 of 50 runs: 50 of 250",
         "operations with r=2 in 50 of 50 runs: 100 of 250",
     ] {
         assert!(screen.contains(part), "{part}: {screen}");

@@ -124,9 +124,9 @@ fn a_broken_expectation_is_told_with_the_command_that_shows_it() {
     let broken = run(&["check", "own.json", "--seeds", "1..8", "--set", "cluster.nodes=4"], path);
     let printed = text(&broken.stdout);
     assert_eq!(status(&broken), 1, "{printed}{}", text(&broken.stderr));
-    let line = printed.lines().find(|line| line.starts_with("seed ")).expect("a line for a failing seed");
+    let line = printed.lines().find(|line| line.starts_with("    seed ")).expect("a line for a failing seed");
     assert!(line.contains("faults.hits equals 0: measured "), "{line}");
-    let (_, command) = line.split_once("; dynamo-sim ").expect("it ends with the command");
+    let command = printed.lines().find_map(|line| line.strip_prefix("    repeat  dynamo-sim ")).expect("a command");
     assert!(command.starts_with("run own.json --chaos --seed ") && command.ends_with(" --set cluster.nodes=4"));
     let mut again: Vec<&str> = command.split(' ').collect();
     again.extend(["--out", "again"]);
@@ -149,7 +149,7 @@ fn a_broken_expectation_is_told_with_the_command_that_shows_it() {
     let step = run(&["check", "step.json", "--seeds", "1..2", "--fail-fast", "1"], path);
     let printed = text(&step.stdout);
     assert_eq!(status(&step), 1, "{printed}");
-    assert!(printed.contains("\nseed 1: step r: ") && printed.contains("1 seed, 1 failing"), "{printed}");
+    assert!(printed.contains("seed    1: step r: ") && printed.contains("1 seed, 1 failing"), "{printed}");
 }
 
 #[test]
@@ -181,8 +181,9 @@ fn a_junit_report_is_green_only_with_exit_status_0() {
         let output = run(&[&["check", "--format", "junit"], arguments].concat(), directory.path());
         let xml = text(&output.stdout);
         let (failures, errors) = (xml.matches("<failure ").count(), xml.matches("<error ").count());
-        let totals =
-            format!("failures=\"{failures}\" errors=\"{errors}\" skipped=\"{}\"", xml.matches("<skipped ").count());
+        let totals = format!("failures=\"{failures}\" errors=\"{errors}\"");
+        let skipped = format!("skipped=\"{}\"", xml.matches("<skipped ").count());
+        assert!(xml.lines().all(|line| line.contains(&skipped) == line.contains("<testsuite ")), "{xml}");
         assert!(xml.matches(&totals).count() == 2 && xml.ends_with("</testsuites>\n"), "{xml}");
         (status(&output), failures > 0, errors > 0)
     };

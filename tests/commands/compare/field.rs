@@ -113,3 +113,18 @@ fn a_longer_run_does_not_make_more_failures_better() {
     assert_eq!((changes.status(), has_better(&changes)), (Status::Inconclusive, false));
     assert!(changes.text(100).contains("the runs differ in duration and faults"));
 }
+
+#[test]
+fn a_rare_slow_read_shows_in_pages_of_many_keys() {
+    let given = [
+        ("chaos", "null"),
+        ("duration", "1s"),
+        ("clients.app.arrival.open.rate", "20/s"),
+        ("clients.app.fan_out", "20"),
+        ("cluster.replication.r", "3"),
+    ];
+    let slow = r#"{"mixture":[{"weight":97,"of":"1ms"},{"weight":3,"of":"50ms"}]}"#;
+    let changes = swept("rare-slow", &given, &[("cluster.storage.read", slow)], 5);
+    // 9 % of gets meet a slow replica, and 84 % of pages.
+    assert_eq!(["get P50", "multi_get P50"].map(|measure| row(&changes, measure).verdict == Worse), [false, true]);
+}

@@ -29,14 +29,15 @@ fn assert_near(value: Option<f64>, wanted: f64, within: f64) {
 #[test]
 fn reads_that_take_a_tenth_longer_are_worse_by_a_tenth() {
     let changes = changed("calm", ("cluster.storage.read.exponential.mean", "2.2ms"), 40);
-    assert_eq!((changes.status(), changes.statement()), (Status::Violated, "2 worse".into()));
+    assert_eq!((changes.status(), changes.statement()), (Status::Violated, "3 worse".into()));
     // The faster of two reads is exponential with a mean of 1 ms.
     for (measure, ms, t) in [("get P50", std::f64::consts::LN_2, 28.9), ("get P99", 4.61, 11.2)] {
         let row = row(&changes, measure);
         assert_near(row.old, ms, 0.04 * ms);
         assert_near(row.new, 1.1 * row.old.unwrap(), 0.002 * ms);
         assert_near(row.t, t, 0.1 * t);
-        assert_near(row.t_critical, 2.62, 0.01);
+        // Student's t with 39 degrees of freedom at 0.025 / 6, for the six rows that differ.
+        assert_near(row.t_critical, 2.78, 0.01);
     }
     assert!(!changes.text(100).contains("equal"));
 }
@@ -53,7 +54,7 @@ fn identical_needs_equal_digests_and_equal_numbers() {
 
 #[test]
 #[ignore = "slow"]
-fn a_rare_storm_is_undecided_until_there_are_enough_seeds() {
+fn the_failures_of_a_rare_storm_are_undecided_until_there_are_enough_seeds() {
     let folder = folder(&[("s.jsonc", &format!("// A comment.\n{}", read("tests/data/compare/storm.json")))]);
     let compared = |seeds: u32, status: i32, says: &[&str]| {
         folder.ok(&format!("sweep s.jsonc --seeds {seeds} -o main"));
@@ -61,7 +62,8 @@ fn a_rare_storm_is_undecided_until_there_are_enough_seeds() {
         folder.exits("compare main pr", status, says)
     };
     compared(4, 0, &["Identical", "With other seeds the runs may differ"]);
-    compared(40, 3, &["undecided; seed 23: 61.9%, worst old "]);
+    // The far tail shows the storms before the count of failures is sure.
+    compared(40, 1, &["Worse: get P99.9.", "undecided; seed 23: 61.9%, worst old "]);
     let says = [
         "main → pr: 80 seeds; clients.users.retries 0 → 3",
         "6.17% in 10 runs worse; seed 61: 95.8%",
@@ -69,9 +71,9 @@ fn a_rare_storm_is_undecided_until_there_are_enough_seeds() {
         "no bound",
     ];
     let screen = compared(80, 1, &says);
-    let replayed = reports::shell(&folder, &screen[screen.find("cp pr/").unwrap()..]);
+    let replayed = reports::shell(&folder, &screen[screen.find("dynamo-sim replay pr/").unwrap()..]);
     assert!(replayed.1.contains(&folder.table("pr/runs.csv")[60]["digest"]), "{replayed:?}");
-    folder.exits("compare pr main", 0, &["1 better"]);
+    folder.exits("compare pr main", 0, &["Better: failed operations"]);
 }
 
 #[test]
@@ -135,10 +137,10 @@ fn a_drill_is_compared_by_its_fault_however_long_the_run() {
     };
     let changes = drill("3s").sweep().unwrap().compare(&drill("12s").sweep().unwrap()).unwrap();
     assert_eq!(changes.statement(), "No change seen", "{changes:#?}");
-    // The gets of the pause's first half time out, and the others wait for 0 to 500 ms.
-    assert_near(row(&changes, "failed operations").new, 0.5, 0.1);
+    // The gets of the pause's first half time out, and the others wait for 0 to 500 ms. Both run until 3 s.
+    assert_near(row(&changes, "failed operations").new, 0.25, 0.05);
     assert_near(row(&changes, "get P50").new, 250.0, 70.0);
-    // With 240 ms each way, the gets of 0.76 s to 1.74 s fail. Recovery is noticed at 2.1 s.
+    // With 240 ms each way, the gets of 0.76 s to 1.74 s fail.
     let far = drill("3s")
         .set("network.client", "240ms")
         .unwrap()
@@ -146,5 +148,5 @@ fn a_drill_is_compared_by_its_fault_however_long_the_run() {
         .unwrap()
         .sweep()
         .unwrap();
-    assert_near(row(&far.compare(&far).unwrap(), "failed operations").new, 0.98 / 1.34, 0.025);
+    assert_near(row(&far.compare(&far).unwrap(), "failed operations").new, 0.98 / 2.24, 0.025);
 }

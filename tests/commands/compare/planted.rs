@@ -15,7 +15,7 @@ fn with(scenario: Scenario, fields: &Json) -> Scenario {
 
 /// Each row of a list, with its old and its new scenario.
 fn planted(list: &str) -> Vec<(Json, [Scenario; 2])> {
-    let base = Scenario::load(root().join("tests/data/gates/base.json")).unwrap().set("sweep.seeds", "6").unwrap();
+    let base = Scenario::load(root().join("tests/data/gates/base.json")).unwrap();
     let sides = |row: &Json| {
         let old = with(base.clone(), &row["given"]);
         (row.clone(), [old.clone(), with(old, &row["change"])])

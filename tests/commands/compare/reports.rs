@@ -39,7 +39,9 @@ fn both_reports_agree_with_the_exit_status() {
             assert_eq!(status(&output), wanted, "{command}: {}", printed(&output));
             text(&output.stdout)
         });
-        assert_eq!((xml.contains("<failure "), xml.contains("<error ")), (wanted == 1, wanted > 1), "{command}: {xml}");
+        // A failure outranks an error, as the exit status 1 outranks 3.
+        let worst = ["<failure ", "<error "].into_iter().position(|element| xml.contains(element));
+        assert_eq!(worst, [None, Some(0), Some(1), Some(1)][wanted as usize], "{command}: {xml}");
         assert!(xml.contains("<testcase ") && xml.contains(&dynamo_sim::program()), "{xml}");
         assert!(xml.lines().filter(|line| line.contains("<test")).all(|line| line.contains(" time=")), "{xml}");
         assert!(
@@ -49,5 +51,9 @@ fn both_reports_agree_with_the_exit_status() {
     }
     let (stale, xml) =
         (&folder.json("a/summary.json")["metrics"]["stale.reads"], folder.ok("run s.json --format junit"));
-    assert!(xml.contains(&format!(r#"name="harm: {stale} stale reads""#)), "{xml}");
+    assert!(xml.contains(r#"name="harm: stale reads""#) && xml.contains(&format!("{stale} stale reads")), "{xml}");
+    let xml = text(&folder.run("sweep s.json -o f --seeds 7..8 --require get.count<1 --format junit").stdout);
+    assert!(xml.contains(r#"<failure message="seed 7: "#), "{xml}");
+    let command = &xml[xml.find("dynamo-sim replay f/").unwrap()..xml.find("</failure>").unwrap()];
+    assert!(shell(&folder, command).1.contains(&folder.table("f/runs.csv")[0]["digest"]));
 }

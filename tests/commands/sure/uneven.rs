@@ -48,7 +48,7 @@ fn closed_clients_may_keep_a_disk_busy() {
 fn the_only_node_of_a_rack_falls_behind_unseen_by_clients() {
     let answer = chosen(field("small-rack"), "put.latency.p90<100ms", 5);
     assert_undecided(&answer, "N=3 R=2 W=2", "the busiest disk is in use");
-    assert_eq!(answer.statement, "No setting is shown to meet the bound: 1 of 2 settings undecided");
+    assert_eq!(answer.statement, "Undecided: 1 of 2 settings may meet the bound");
 }
 
 #[test]

@@ -237,7 +237,7 @@ impl Requests {
         self.forward_again(cx, id);
     }
 
-    /// Forwards a put to another node, or fails it if its overall timeout has passed.
+    /// Forwards a put to another node, unless its overall timeout has passed.
     pub(super) fn forward_again(&mut self, cx: &mut Context, id: RequestId) {
         let Request { header, began_at, work, .. } = self.open.remove(id).expect("the caller found it");
         let Work::Forward { put, tried } = work else { unreachable!("only a forward is passed on") };
@@ -246,8 +246,6 @@ impl Requests {
             let placement = cx.placement();
             let arrival = Arrival { header, forwarded: RequestId::NONE, began_at, again: true, put };
             self.forward(cx, &placement, arrival, tried);
-        } else {
-            cx.out.answer(header, failure_reply(Outcome::Timeout, true));
         }
     }
 }

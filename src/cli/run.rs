@@ -341,8 +341,8 @@ mod tests {
         assert_eq!(all["ops.count"], summary["clients"]["users"]["ops.count"]);
         let timeline = std::fs::read_to_string(path.join("out/timeline.csv")).expect("it is there");
         let rows: Vec<&str> = timeline.lines().collect();
-        assert!(rows[1].ends_with(",off"), "{timeline}");
-        assert!(rows[2].ends_with(','), "no fault was on in the second bucket: {timeline}");
+        assert!(rows[1].ends_with(",off,,"), "{timeline}");
+        assert!(rows[2].ends_with(",,,"), "no fault was on in the second bucket: {timeline}");
     }
 
     #[test]

@@ -29,10 +29,10 @@ pub(super) fn heading(changes: &Changes, edits: usize) -> String {
     format!("{} → {}: {from}{}{separator}{edits}", changes.old, changes.new, counted(most, "seed"))
 }
 
-/// The rows that are worse, undecided or better, in this order, and the others.
+/// The rows that show a difference, the most urgent first, and the others.
 pub(super) fn notable_and_quiet(changes: &Changes) -> (Vec<&Change>, Vec<&Change>) {
     let (mut notable, quiet): (Vec<_>, Vec<_>) =
-        changes.rows.iter().partition(|row| row.verdict <= ChangeVerdict::Better);
+        changes.rows.iter().partition(|row| row.verdict <= ChangeVerdict::TooRare);
     notable.sort_by_key(|row| row.verdict);
     (notable, quiet)
 }

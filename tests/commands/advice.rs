@@ -198,10 +198,7 @@ fn a_sweep_with_bounds_begins_with_the_cheapest_setting_that_meets_them() {
 #[ignore = "slow"]
 fn too_few_seeds_name_the_setting_that_is_within_the_bounds_so_far() {
     let answer = swept(&slo_in_short().seeds(2)).answer().expect("there are bounds");
-    assert_eq!(
-        answer.statement,
-        "No verdict from 2 seeds, 5 are needed; N=3 R=1 W=2 is the first within all 3 bounds so far"
-    );
+    assert_eq!(answer.statement, "No verdict from 2 seeds, 5 are needed; best so far: N=3 R=1 W=2");
     assert_eq!(answer.with(Fit::Undecided).count(), 3);
 }
 

@@ -100,7 +100,7 @@ fn choose_tries_the_usual_quorums_and_adds_seeds_only_to_what_may_be_the_answer(
 #[test]
 fn the_status_of_choose_says_whether_some_setting_meets_the_bounds() {
     let place = quick();
-    place.exits("choose quick.json -o own", 1, &["No setting meets the bound", "5 seeds each", "get.count"]);
+    place.exits("choose quick.json -o own --details", 1, &["No setting meets the bound", "5 seeds each", "get.count"]);
     // No 600 gets can show that under one in a thousand is slow.
     place.exits(
         "choose quick.json --require get.latency.p999<1s --budget 6 -o few",

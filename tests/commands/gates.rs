@@ -106,7 +106,7 @@ fn the_auditor_watches_some_seeds_and_each_that_fails_and_changes_nothing() {
 #[ignore = "slow"]
 fn a_check_begins_with_its_verdict_and_fits_a_screen() {
     for (quorum, first) in
-        [("strict", "✓ Passed: both expectations held in 5 runs."), ("sloppy", "✗ Failed: stale reads in ")]
+        [("strict", "✓ Passed: both expectations were met in 5 runs."), ("sloppy", "✗ Failed: stale reads in ")]
     {
         let command = format!("check s.json --seeds 5 --set duration=3s --set cluster.replication.quorum={quorum}");
         let screen = text(&with("gate").run(&command).stdout);

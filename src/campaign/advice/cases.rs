@@ -29,7 +29,7 @@ pub(super) fn share_verdicts(contenders: &[Contender], fits: &mut [SettingFit]) 
             (fit.fit, !fit.is_unconfirmed(), violated, std::cmp::Reverse(**setting))
         };
         let worst = *settings.iter().max_by_key(says_more).expect("a candidate has a setting");
-        let SettingFit { fit, text, .. } = fits[worst].clone();
+        let SettingFit { fit, text, unconfirmed, .. } = fits[worst].clone();
         let others = settings.iter().filter(|setting| fits[**setting].fit == Fit::Fails).count().saturating_sub(1);
         let others = if others > 0 { format!(" and {others} more") } else { String::new() };
         let case = contenders[worst].case.as_ref().map_or("", |case| &case.label);
@@ -37,8 +37,6 @@ pub(super) fn share_verdicts(contenders: &[Contender], fits: &mut [SettingFit]) 
             true => text,
             false => format!("{case}{others}: {text}"),
         };
-        let unconfirmed =
-            settings.iter().map(|at| &fits[*at]).find(|one| one.fit == fit).is_some_and(|one| one.unconfirmed);
         for setting in settings {
             fits[setting].unconfirmed = unconfirmed;
             (fits[setting].name, fits[setting].fit, fits[setting].text) = (own.name.clone(), fit, text.clone());

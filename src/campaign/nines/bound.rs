@@ -105,8 +105,8 @@ impl Risks {
                 }
                 // No seed has violated it.
                 (Verdict::Broken, _) => {
-                    one.because.truncate(one.because.find(" (violated in").unwrap_or(one.because.len()));
-                    (one.because, one.broken_by) = (one.because.replace("measured", "computed"), None);
+                    let value = check::expectation::shown(one.value.unwrap_or(f64::INFINITY), one.unit);
+                    (one.because, one.broken_by) = (format!("computed {value}"), None);
                 }
                 _ => {}
             }

@@ -1,6 +1,6 @@
 //! The position of a key on the circle: three hash functions and the arithmetic of angles.
 //!
-//! Dynamo §4.3 hashes keys with MD5 to a 128-bit position; murmur3 and siphash show that the balance of the ring does
+//! Dynamo §4.1 hashes keys with MD5 to a 128-bit position; murmur3 and siphash show that the balance of the ring does
 //! not depend on that choice.
 
 use std::hash::Hasher;
@@ -10,7 +10,7 @@ use siphasher::sip128::{Hasher128, SipHasher13};
 /// The hash function of keys.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum HashKind {
-    /// MD5, read as a big-endian number (Dynamo §4.3).
+    /// MD5, read as a big-endian number (Dynamo §4.1).
     Md5,
     /// MurmurHash3 x64 128 with seed 0, in the variant of Cassandra's partitioner. The first 64 bits of the hash are
     /// the high bits of the position.

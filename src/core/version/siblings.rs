@@ -1,4 +1,4 @@
-//! The versions that a replica holds for a key, or that a read returns (Dynamo §4.4, §5.2).
+//! The versions that a replica holds for a key, or that a read returns (Dynamo §4.4, §4.5).
 //!
 //! No sibling replaces another. A key nearly always has a single version, whose allocation all replicas share, so
 //! comparisons try pointer equality first.

@@ -1,4 +1,4 @@
-//! Creates the version of a write at its coordinator (Dynamo §4.4, §5.3).
+//! Creates the version of a write at its coordinator (Dynamo §4.4, §4.5).
 //!
 //! The coordinator takes the vector clock of the client's context, increments its own counter, and truncates the clock
 //! if it has grown too long. Stale contexts and the other versioning schemes are handled in `counters`.

@@ -37,6 +37,8 @@ pub enum ChangeVerdict {
     #[default]
     Undecided,
     Better,
+    /// Only new runs had a passing harm, but so little that their other seeds can explain it.
+    TooRare,
     /// The difference is within the noise or the tolerance. That does not make the two equal.
     NoChangeSeen,
     /// The runs have the same events and the same values.
@@ -46,7 +48,8 @@ pub enum ChangeVerdict {
 keyed!(ChangeVerdict, ChangeVerdict::ALL, ChangeVerdict::words);
 
 impl ChangeVerdict {
-    const ALL: [Self; 5] = [Self::Worse, Self::Undecided, Self::Better, Self::NoChangeSeen, Self::Identical];
+    const ALL: [Self; 6] =
+        [Self::Worse, Self::Undecided, Self::Better, Self::TooRare, Self::NoChangeSeen, Self::Identical];
 
     /// The verdict's name on the screen and in JSON.
     pub const fn words(self) -> &'static str {
@@ -54,6 +57,7 @@ impl ChangeVerdict {
             Self::Worse => "worse",
             Self::Undecided => "undecided",
             Self::Better => "better",
+            Self::TooRare => "too rare to tell",
             Self::NoChangeSeen => "no change seen",
             Self::Identical => "identical",
         }
@@ -63,7 +67,7 @@ impl ChangeVerdict {
         match self {
             Self::Worse => Status::Violated,
             Self::Undecided => Status::Inconclusive,
-            Self::Better | Self::NoChangeSeen | Self::Identical => Status::Passed,
+            Self::Better | Self::TooRare | Self::NoChangeSeen | Self::Identical => Status::Passed,
         }
     }
 }
@@ -143,13 +147,13 @@ impl Changes {
     /// The verdict in words, such as `1 worse, 2 better`.
     pub fn statement(&self) -> String {
         let count = |verdict: ChangeVerdict| self.rows.iter().filter(|row| row.verdict == verdict).count();
-        let found = ChangeVerdict::ALL[..3].iter().filter(|verdict| count(**verdict) > 0);
+        let found = ChangeVerdict::ALL[..4].iter().filter(|verdict| count(**verdict) > 0);
         let found = Vec::from_iter(found.map(|verdict| format!("{} {}", count(*verdict), verdict.words()))).join(", ");
         match self.rows.iter().map(|row| row.verdict).min() {
             None => "Nothing to compare: the runs have no operations".into(),
             _ if self.are_identical() => "Identical: the same events and the same values".into(),
             Some(ChangeVerdict::NoChangeSeen | ChangeVerdict::Identical) => "No change seen".into(),
-            Some(ChangeVerdict::Better) => format!("{found}, none seen to be worse"),
+            Some(ChangeVerdict::Better | ChangeVerdict::TooRare) => format!("{found}, none seen to be worse"),
             Some(ChangeVerdict::Worse | ChangeVerdict::Undecided) => found,
         }
     }

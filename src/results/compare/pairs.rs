@@ -83,8 +83,12 @@ impl<'a> Pairs<'a> {
         let [(worst_old, _), (worst, (seed, noun))] = self.worst_runs(&events, &of);
         found.worst =
             (worst > 0.0).then(|| (seed, format!("{noun} {seed}: {}, worst old {}", shown(worst), shown(worst_old))));
-        found.has_outlier = worst > OUTLIER_FACTOR * worst_old
-            && (worst > floor || worst_old == 0.0 || kind.declaration().is_permanent);
+        // With the same seed on both sides, a harm that is new comes from the change. With others it may be chance.
+        let is_new_for_its_seed =
+            |(pair, events): (&[&StoredRun; 2], &[Events; 2])| pair[0].seed == pair[1].seed && events[1].count > 0;
+        let is_new = worst_old == 0.0 && self.pairs.iter().zip(&events).any(is_new_for_its_seed);
+        found.has_outlier =
+            worst > OUTLIER_FACTOR * worst_old && (worst > floor || is_new || kind.declaration().is_permanent);
         // Nor must the shorter run gain by having fewer operations to harm.
         let [old, new] = self.all.map(|runs| Events::sum(&Vec::from_iter(runs.iter().filter_map(of))).fraction());
         found.is_only_shorter = self.are_drills && new >= old;

@@ -1,7 +1,7 @@
 //! The rule of a comparison: a paired t-test for each row, with Bonferroni's correction over the table.
 //! `docs/methods/compare.md` has its error rates.
 
-use super::ChangeVerdict::{Better, Identical, NoChangeSeen, Undecided, Worse};
+use super::ChangeVerdict::{Better, Identical, NoChangeSeen, TooRare, Undecided, Worse};
 use super::{Change, ChangeVerdict};
 use crate::campaign::advice::estimate::{SEEDS_MIN, TAIL, mean_and_error};
 use crate::campaign::buckets::Buckets;
@@ -99,6 +99,9 @@ impl Measurement {
             let (seed, text) = self.worst.take().unzip();
             self.row.worst_seed = seed;
             return (if is_worse { Worse } else { Undecided }, Vec::from_iter(by.into_iter().chain(text)).join(", "));
+        }
+        if self.row.old_runs_with == Some(0) && self.worst.is_some() {
+            return (TooRare, "use the same seeds on both sides".into());
         }
         if -mean > margin && looks_better && !self.is_only_shorter {
             return (Better, by.unwrap_or_default());

@@ -49,6 +49,19 @@ fn a_loss_in_a_run_without_a_partner_is_not_overlooked() {
 }
 
 #[test]
+fn from_none_to_some_is_never_no_change() {
+    let stale = |first_seed, counts: &[u64]| {
+        let as_stale = |run: StoredRun| StoredRun {
+            harms: run.harms.values().map(|it| (CheckHarmKind::StaleReads, *it)).collect(),
+            ..run
+        };
+        Vec::from_iter(losing(first_seed, counts, 1_000).into_iter().map(as_stale))
+    };
+    let verdict = |first_seed| row(&stale(1, &[0; 5]), &stale(first_seed, &[0, 0, 1, 0, 0]), false).verdict;
+    assert_eq!([1, 11].map(verdict), [Undecided, ChangeVerdict::TooRare]);
+}
+
+#[test]
 fn a_longer_drill_does_not_thin_its_harms_out() {
     let (old, new) = (losing(1, &[10; 5], 1_000), losing(1, &[20; 5], 9_000));
     let found = row(&old, &new, true);

@@ -46,11 +46,11 @@ impl Report<'_> {
         let runs = counted(self.seeds.runs, "run");
         match self.outcome.verdict {
             Status::Passed => match self.own_expectations {
-                _ if self.is_built_in => format!("Passed: the simulator's own checks held in {runs}."),
-                0 => format!("Passed: the guarantees of this configuration held in {runs}."),
-                1 => format!("Passed: the expectation held in {runs}."),
-                2 => format!("Passed: both expectations held in {runs}."),
-                all => format!("Passed: all {all} expectations held in {runs}."),
+                _ if self.is_built_in => format!("Passed: the simulator's own checks found nothing in {runs}."),
+                0 => format!("Passed: the guarantees of this configuration were kept in {runs}."),
+                1 => format!("Passed: the expectation was met in {runs}."),
+                2 => format!("Passed: both expectations were met in {runs}."),
+                all => format!("Passed: all {all} expectations were met in {runs}."),
             },
             Status::Inconclusive => format!("Inconclusive: an expectation could not be judged in {runs}."),
             Status::Failed => "Failed: the program failed in a run.".into(),

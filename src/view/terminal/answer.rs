@@ -62,7 +62,8 @@ pub(super) fn answer(
     };
     settings(out, &listed, verbosity, width);
     if is_choice || verbosity == Verbosity::Details {
-        let order = (!answer.order.is_empty()).then(|| format!("ordered by {}", answer.order));
+        let order =
+            (!answer.order.is_empty()).then(|| format!("{} by {}", counted(listed.len(), "setting"), answer.order));
         let needs_seeds = answer.best.is_empty() && answer.with(Fit::Undecided).any(|one| !has_gap(&one));
         let more = needs_seeds.then(|| "more seeds (--budget) may decide, and reuse these runs".to_string());
         let notes: Vec<String> = order.into_iter().chain(answer.notes.iter().cloned()).chain(more).collect();

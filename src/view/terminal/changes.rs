@@ -61,7 +61,7 @@ pub fn changes(changes: &Changes, verbosity: Verbosity, width: usize) -> String 
 fn style(verdict: ChangeVerdict) -> &'static str {
     match verdict {
         ChangeVerdict::Worse => RED,
-        ChangeVerdict::Undecided => YELLOW,
+        ChangeVerdict::Undecided | ChangeVerdict::TooRare => YELLOW,
         ChangeVerdict::Better => GREEN,
         ChangeVerdict::NoChangeSeen | ChangeVerdict::Identical => DIM,
     }

@@ -67,7 +67,7 @@ fn the_failures_of_a_rare_storm_are_undecided_until_there_are_enough_seeds() {
     let says = [
         "main → pr: 80 seeds; clients.users.retries 0 → 3",
         "6.17% in 10 runs worse; seed 61: 95.8%",
-        "at most +3.1%",
+        "at most +3.3%",
         "no bound",
     ];
     let screen = compared(80, 1, &says);

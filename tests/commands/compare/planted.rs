@@ -13,13 +13,14 @@ fn with(scenario: Scenario, fields: &Json) -> Scenario {
     fields.fold(scenario, |scenario, (path, value)| scenario.set(path, value.to_string()).unwrap())
 }
 
+fn old_and_new(given: &Json, change: &Json) -> [Scenario; 2] {
+    let old = with(Scenario::load(root().join("tests/data/gates/base.json")).unwrap(), given);
+    [old.clone(), with(old, change)]
+}
+
 /// Each row of a list, with its old and its new scenario.
 fn planted(list: &str) -> Vec<(Json, [Scenario; 2])> {
-    let base = Scenario::load(root().join("tests/data/gates/base.json")).unwrap();
-    let sides = |row: &Json| {
-        let old = with(base.clone(), &row["given"]);
-        (row.clone(), [old.clone(), with(old, &row["change"])])
-    };
+    let sides = |row: &Json| (row.clone(), old_and_new(&row["given"], &row["change"]));
     read_json("tests/data/gates/changes.json")[list].as_array().unwrap().iter().map(sides).collect()
 }
 
@@ -47,14 +48,17 @@ fn check_and_drill_see_the_harms_that_they_claim_to() {
     as_is.as_is = true;
     for (row, sides) in planted("bad") {
         if let Some(kind) = row["check"].as_str() {
-            let [old, new] = sides.clone().map(|side| {
+            let [old, new] = sides.map(|side| {
                 let check = side.seeds(1..=2).check_with(&as_is).unwrap();
                 check.harms().iter().find(|harm| harm.kind.key() == kind).map_or(0, |harm| harm.total)
             });
             assert!(new > 4 * old, "{row}: {old} → {new}");
         }
         if let Some(drill) = row["drill"].as_str() {
-            let drills = sides.map(|side| {
+            // A drill brings its own fault.
+            let mut given = row["given"].clone();
+            given.as_object_mut().unwrap().remove("script");
+            let drills = old_and_new(&given, &row["change"]).map(|side| {
                 let light = side.set("clients.app.arrival.open.rate", "20/s").unwrap();
                 light.drills(&["none=1s", drill]).unwrap().scenario().clone().seeds(1..=5)
             });

@@ -27,6 +27,8 @@ pub struct CheckOptions {
     pub as_is: bool,
     /// Stops after this number of failing seeds.
     pub fail_fast: Option<u64>,
+    /// Whether the caller shows the notices itself, so that the host does not get them before the answer.
+    pub(crate) defers_notices: bool,
 }
 
 /// The result of checking properties over seeds.
@@ -82,7 +84,11 @@ impl Scenario {
         let is_built_in = swarm.is_built_in();
         let check = check::Check::new(swarm, loaded, (first, last)).map_err(|reason| self.error(reason))?;
         let host = &*self.host;
-        check.notices.iter().for_each(|notice| host.say(&format!("{}: note: {notice}", self.argument())));
+        check
+            .notices
+            .iter()
+            .filter(|_| !options.defers_notices)
+            .for_each(|notice| host.say(&format!("{}: note: {notice}", self.argument())));
         let simulate = |config: &RunConfig, setting, wanted: &Checks| {
             host.simulate(config, setting, wanted, !is_built_in, None).map_err(why)
         };
@@ -166,6 +172,11 @@ impl Check {
     /// The overall verdict.
     pub fn status(&self) -> Status {
         self.outcome.verdict
+    }
+
+    /// What to know about the scenario before believing the result.
+    pub fn notices(&self) -> &[String] {
+        &self.notices
     }
 
     /// The number of seeds that were checked.

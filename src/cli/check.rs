@@ -10,8 +10,9 @@ use crate::{CheckOptions, Listing, Scenario};
 pub(super) fn check(arguments: &CheckArguments) -> Result<u8, Stop> {
     let file = arguments.file.as_deref().unwrap_or(Scenario::PROFILE);
     let scenario = load::open(file, &arguments.set, arguments.seeds)?;
-    let options = CheckOptions { as_is: arguments.as_is, fail_fast: arguments.fail_fast.map(u64::from) };
-    // The screen of a file begins with its harms, which are known only at the end.
+    let options =
+        CheckOptions { as_is: arguments.as_is, fail_fast: arguments.fail_fast.map(u64::from), defers_notices: true };
+    // The screen of a file begins with its verdict, which is known only at the end.
     let is_streamed = arguments.format == VerdictFormat::Text && file == Scenario::PROFILE;
     let display = if is_streamed { Display::FailingSeeds } else { Display::Progress };
     #[expect(clippy::disallowed_types, reason = "people want to know how fast it is")]
@@ -26,6 +27,7 @@ pub(super) fn check(arguments: &CheckArguments) -> Result<u8, Stop> {
         VerdictFormat::Markdown => check.markdown(),
     };
     let status = print_data(text.as_bytes()).map_or_else(Stop::say, |_| check.status().exit_code());
+    check.notices().iter().for_each(|notice| say(&format!("note: {notice}")));
     let (seconds, count, events) = (start.elapsed().as_secs_f64(), check.seed_count(), check.event_count());
     let speed = count as f64 / seconds.max(1e-9);
     let digits = if speed < 10.0 { 2 } else { 0 };

@@ -22,7 +22,7 @@ fn a_guaranteed_zero_meets_any_upper_bound() {
     let axis = r#"--set sweep.axes=[{"name":"r","path":"cluster.replication.r","values":[1,2]}]"#;
     let command =
         format!("choose s.json --set duration=200ms --set expect=[] {axis} --budget 5 --require stale.fraction<0.001%");
-    with("gate").exits(&command, 0, &["R=2 W=2 is the cheapest", "the configuration guarantees it"]);
+    with("gate").exits(&command, 0, &["R=2 W=2 is the cheapest", "meets the bound, by a guarantee"]);
 }
 
 #[test]

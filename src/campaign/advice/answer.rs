@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::axes::Contender;
 pub use super::bounds::{Bound, BoundFit, Fit};
-use super::bounds::{Reading, subject};
+use super::bounds::{Reading, are_guaranteed_zeros, subject};
 use super::cases;
 use super::estimate::SEEDS_MIN;
 use super::evidence::{Evidence, Sample};
@@ -144,11 +144,24 @@ pub(super) fn answer(
     if first_cases.len() == contenders.len() {
         answer.load_limits = load_limits(&answer, contenders);
     }
+    let is_by_guarantee = |one: &SettingFit| {
+        let runs = &evidence.settings[one.setting];
+        (0..answer.bounds.len())
+            .all(|at| are_guaranteed_zeros(&Vec::from_iter(runs.iter().map(|run| run.readings[at]))))
+    };
+    let is_guaranteed =
+        !answer.bounds.is_empty() && answer.choice().is_some() && answer.with(Fit::Meets).all(is_by_guarantee);
     let mut of_candidates = answer.clone();
     of_candidates.settings.retain(|one| first_cases.contains(&one.setting));
     answer.statement = match answer.load_limits.first() {
         Some(lowest) if only_load_varies && contenders.iter().all(Contender::is_only_a_load) => lowest.text.clone(),
-        _ => statement(&of_candidates, trial, &ranking, (loads.len() > 1, contenders.len() / first_cases.len().max(1))),
+        _ => statement(
+            &of_candidates,
+            trial,
+            &ranking,
+            is_guaranteed,
+            (loads.len() > 1, contenders.len() / first_cases.len().max(1)),
+        ),
     };
     // The runs in which a bound had anything to measure may be fewer than the seeds.
     let meeting = answer.with(Fit::Meets).map(|one| &evidence.settings[one.setting]);
@@ -161,12 +174,6 @@ pub(super) fn answer(
     let of_setting =
         |samples| of_runs().filter(move |bound| applies(samples, *bound)).map(move |bound| measured(samples, bound));
     let runs = meeting.flat_map(|samples| of_setting(samples)).min();
-    let is_guaranteed = |one: &SettingFit| {
-        evidence.settings[one.setting].iter().any(|run| run.readings.iter().all(|it| *it == Reading::GuaranteedZero))
-    };
-    if runs.is_none() && !answer.bounds.is_empty() && answer.with(Fit::Meets).any(is_guaranteed) {
-        answer.statement += "; the configuration guarantees it";
-    }
     answer.statement.extend(runs.map(|runs| format!("; {}", worse_than_seen(runs))));
     answer
 }
@@ -184,13 +191,20 @@ fn failing_groups(answer: &Answer, trial: &Trial<'_>, contenders: &[Contender], 
     best.filter_map(|cases| cases.into_iter().find_map(warning)).collect()
 }
 
-fn statement(answer: &Answer, trial: &Trial<'_>, ranking: &Ranking<'_>, (load_varies, cases): (bool, usize)) -> String {
+fn statement(
+    answer: &Answer,
+    trial: &Trial<'_>,
+    ranking: &Ranking<'_>,
+    is_guaranteed: bool,
+    (load_varies, cases): (bool, usize),
+) -> String {
     let bounds = match answer.bounds.len() {
         1 => "the bound".to_string(),
         2 => "both bounds".into(),
         all => format!("all {all} bounds"),
     };
     let bounds = if cases > 1 { format!("{bounds} in all {cases} cases") } else { bounds };
+    let bounds = if is_guaranteed { format!("{bounds}, by a guarantee") } else { bounds };
     let [meeting, undecided, _] = Fit::ALL.map(|fit| answer.with(fit).count());
     let has_order = !answer.order.is_empty() && !load_varies;
     // A choice confirms one setting, so it cannot say how many meet the bounds.

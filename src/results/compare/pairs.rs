@@ -66,7 +66,12 @@ impl<'a> Pairs<'a> {
     }
 
     fn harm(&self, kind: CheckHarmKind) -> Option<Measurement> {
-        let of = |run: &StoredRun| run.harms.get(&kind).copied();
+        // A share of a whole drill would seem to contradict the shares from its fault on.
+        let is_count = kind.declaration().among == Among::StoredData || self.are_drills && !kind.is_headline();
+        let stored = |run: &StoredRun| run.harms.get(&kind).copied();
+        let of = |run: &StoredRun| {
+            stored(run).map(|events| if is_count { Events { operations: 1, ..events } } else { events })
+        };
         let of_pair = |pair: &[&StoredRun; 2]| match pair.map(of) {
             [Some(old), Some(new)] if self.are_drills => over_the_same_time(kind, *pair).unwrap_or_else(|| {
                 // The longer run must not thin its harms out.
@@ -74,9 +79,9 @@ impl<'a> Pairs<'a> {
             }),
             both => both.map(Option::unwrap_or_default),
         };
-        let (unit, floor, shown): (_, _, fn(f64) -> String) = match kind.declaration().among {
-            Among::StoredData => ("count", OUTLIER_COUNT_MIN, brief),
-            _ => ("fraction", OUTLIER_SHARE_MIN, share),
+        let (unit, floor, shown): (_, _, fn(f64) -> String) = match is_count {
+            true => ("count", OUTLIER_COUNT_MIN, brief),
+            false => ("fraction", OUTLIER_SHARE_MIN, share),
         };
         let events: Vec<[Events; 2]> = self.pairs.iter().map(of_pair).collect();
         let mut found = self.counts(self.values(Subject::Harm(kind), kind.words(), unit, [None; 2]), &events, &of)?;
@@ -90,7 +95,7 @@ impl<'a> Pairs<'a> {
         found.has_outlier =
             worst > OUTLIER_FACTOR * worst_old && (worst > floor || is_new || kind.declaration().is_permanent);
         // Nor must the shorter run gain by having fewer operations to harm.
-        let [old, new] = self.all.map(|runs| Events::sum(&Vec::from_iter(runs.iter().filter_map(of))).fraction());
+        let [old, new] = self.all.map(|runs| Events::sum(&Vec::from_iter(runs.iter().filter_map(stored))).fraction());
         found.is_only_shorter = self.are_drills && new >= old;
         Some(found)
     }

@@ -8,8 +8,8 @@ use crate::check::{Property, Verdict};
 use crate::measure::wording::{count, counted, list, share};
 use crate::view::seeds::{coverage, inconclusive, judgement_line, last_line, short};
 
-/// The height of the screen, less the two lines that the command line adds.
-const LINES: usize = 18;
+/// The height of the screen, less the usual notes and the line of speed that the command line adds.
+const LINES: usize = 17;
 
 /// The most violations that the screen shows.
 const VIOLATIONS_SHOWN: usize = 3;

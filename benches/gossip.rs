@@ -87,6 +87,8 @@ fn config() -> Config {
         selection: None,
         detection: None,
         transfer: Transfer {
+            cleanup_before_leave: false,
+            source_crash_fails_join: false,
             confirm: true,
             batch: 1_000_000,
             throttle: None,

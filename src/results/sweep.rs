@@ -22,6 +22,7 @@ use crate::measure::metrics::{FailureReason, LossCause, MetricOp, OpClass, Unit}
 use crate::measure::number::decimal;
 use crate::results::files::{OutputError, pretty};
 use crate::results::run_dir::RunDir;
+use crate::results::summary::expectation_kind::ExpectationSubject;
 use crate::results::summary::of_run::{assumed_delays, number, origins};
 use crate::results::summary::{
     AxisOfSweep, ExpectationOfSweep, FailedRun, Levels, SettingOfSweep, SkippedSetting, SummaryOfSweep, Value,
@@ -165,7 +166,7 @@ impl Sweep<'_> {
             axes: loaded.base.sweep.axes.iter().map(axis).collect(),
             settings,
             skipped: skipped.collect(),
-            expect: judgements.iter().map(|one| expectation(one, kept)).collect(),
+            expect: judgements.iter().map(|one| expectation(one, self.campaign, kept)).collect(),
             frontier: None,
             statements: Vec::new(),
             failed: failed
@@ -364,7 +365,7 @@ pub(super) fn stored_levels(used: &ClientLevels) -> Option<Levels> {
     [&r, &w].iter().any(|label| label.parse::<u8>().is_err()).then(|| Levels { r, w, overlap: used.overlap() })
 }
 
-fn expectation(judgement: &Judgement, runs: &crate::campaign::RunSummaries) -> ExpectationOfSweep {
+fn expectation(judgement: &Judgement, campaign: &Campaign, runs: &crate::campaign::RunSummaries) -> ExpectationOfSweep {
     ExpectationOfSweep {
         text: judgement.text.clone(),
         setting: judgement.setting as usize,
@@ -374,6 +375,7 @@ fn expectation(judgement: &Judgement, runs: &crate::campaign::RunSummaries) -> E
         because: judgement.because.clone(),
         claim: judgement.claim.clone(),
         expectation: judgement.expectation as usize,
+        subject: campaign.expectations.get(judgement.expectation as usize).map(ExpectationSubject::of),
         seed: judgement.broken_by.and_then(|at| Some(runs.of(judgement.setting).get(at as usize)?.seed)),
     }
 }

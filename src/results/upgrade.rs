@@ -10,6 +10,7 @@ use super::journal::{self, Codec, Damage};
 use super::manifest::ManifestFile;
 use super::reader::{Row as Buckets, RunFiles, SweepFiles};
 use super::run_dir::StoredResults;
+use super::summary::expectation_kind::ExpectationSubject;
 use super::summary::{SettingOfSweep, Value};
 use super::sweep::{has_step_expectations, stored_levels};
 use super::{cases, ongoing};
@@ -57,6 +58,10 @@ fn with_scenario<T>(text: &str, manifest: &ManifestFile, then: impl FnOnce(Optio
 
 pub(super) fn run(run: &mut RunFiles) {
     if run.origin.format() < 8 {
+        run.values
+            .expect
+            .iter_mut()
+            .for_each(|one| one.subject = Some(ExpectationSubject::of_earlier_formats(&one.text)));
         run.values.notice_kinds = of_earlier_formats(&run.values.notices);
     }
     if run.origin.format() >= 7 {
@@ -81,6 +86,11 @@ pub(super) fn sweep(sweep: &mut SweepFiles) {
     if sweep.origin.format() < 8 {
         sweep.values.answer.iter_mut().flat_map(|answer| &mut answer.bounds).for_each(add_comparison_and_scope);
         use_levels_of_clients(sweep);
+        sweep
+            .values
+            .expect
+            .iter_mut()
+            .for_each(|one| one.subject = Some(ExpectationSubject::of_earlier_formats(&one.text)));
         for setting in sweep.values.answer.iter_mut().flat_map(|answer| &mut answer.settings) {
             setting.unconfirmed |= setting.text.starts_with("not confirmed");
         }

@@ -144,13 +144,7 @@ pub(super) fn answer(
     if first_cases.len() == contenders.len() {
         answer.load_limits = load_limits(&answer, contenders);
     }
-    let is_by_guarantee = |one: &SettingFit| {
-        let runs = &evidence.settings[one.setting];
-        (0..answer.bounds.len())
-            .all(|at| are_guaranteed_zeros(&Vec::from_iter(runs.iter().map(|run| run.readings[at]))))
-    };
-    let is_guaranteed =
-        !answer.bounds.is_empty() && answer.choice().is_some() && answer.with(Fit::Meets).all(is_by_guarantee);
+    let is_guaranteed = is_met_by_guarantees(&answer, evidence);
     let mut of_candidates = answer.clone();
     of_candidates.settings.retain(|one| first_cases.contains(&one.setting));
     answer.statement = match answer.load_limits.first() {
@@ -176,6 +170,16 @@ pub(super) fn answer(
     let runs = meeting.flat_map(|samples| of_setting(samples)).min();
     answer.statement.extend(runs.map(|runs| format!("; {}", worse_than_seen(runs))));
     answer
+}
+
+/// Whether there is a setting to take, and no setting that meets the bounds needs its runs to show that.
+fn is_met_by_guarantees(answer: &Answer, evidence: &Evidence) -> bool {
+    let is_guaranteed = |one: &SettingFit| {
+        let readings =
+            |bound: usize| Vec::from_iter(evidence.settings[one.setting].iter().map(|run| run.readings[bound]));
+        (0..answer.bounds.len()).all(|bound| are_guaranteed_zeros(&readings(bound)))
+    };
+    !answer.bounds.is_empty() && answer.choice().is_some() && answer.with(Fit::Meets).all(is_guaranteed)
 }
 
 /// A warning for each setting to take that meets the bounds only because some group of clients is small.

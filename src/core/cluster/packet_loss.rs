@@ -47,7 +47,7 @@ struct Blocked {
     first: u64,
     /// The sequence numbers of the missing packets whose loss the sender has not noticed.
     unnoticed: BTreeSet<u64>,
-    /// The retransmission timer, which runs while there are such packets.
+    /// The retransmission timer, which runs while the sender has not noticed some lost packet.
     timer: Option<Timer>,
 }
 

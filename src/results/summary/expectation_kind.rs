@@ -1,10 +1,45 @@
-//! What a stored expectation demands.
-//!
-//! `summary.json` holds an expectation as its text, `PROPERTY holds` or `PROPERTY breaks`, in the words of a
-//! scenario's `must`. That form is part of the stored format, and only this file reads it.
+//! What a stored expectation is about.
 
-use super::{ExpectationOfRun, ExpectationOfSweep};
+use crate::check::expectation::{Expectation, Subject};
+use crate::encoding::record;
 
+const ALL: &str = "all properties";
+
+record! {
+    /// The metric or the property of an expectation.
+    #[derive(Clone, PartialEq, Eq, Debug)]
+    pub(crate) struct ExpectationSubject {
+        pub metric: Option<String> [Sparse],
+        /// Its name, or `all properties`.
+        pub property: Option<String> [Sparse],
+        /// Whether a run must violate the property.
+        pub must_break: bool [Sparse],
+    }
+}
+
+impl ExpectationSubject {
+    pub fn of(expectation: &Expectation) -> ExpectationSubject {
+        let (metric, property, must_break) = match &expectation.subject {
+            Subject::Metric { query, .. } => (Some(query.metric.to_string()), None, false),
+            Subject::Property { properties, is_all, must_break } => {
+                let named = properties.iter().flatten().next().filter(|_| !is_all);
+                (None, Some(named.map_or(ALL, |property| property.name()).into()), *must_break)
+            }
+        };
+        ExpectationSubject { metric, property, must_break }
+    }
+
+    /// Formats 1 to 7 store only a text: `PROPERTY holds`, `PROPERTY breaks`, or one that begins with its metric.
+    pub fn of_earlier_formats(text: &str) -> ExpectationSubject {
+        let (metric, property) = match text.rsplit_once(' ') {
+            Some((property, "holds" | "breaks")) => (None, Some(property.into())),
+            _ => (text.split_whitespace().next().map(String::from), None),
+        };
+        ExpectationSubject { metric, property, must_break: text.ends_with(" breaks") }
+    }
+}
+
+#[cfg(feature = "cli")]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum ExpectationKind<'a> {
     /// The named property must hold.
@@ -15,32 +50,16 @@ pub(crate) enum ExpectationKind<'a> {
     Metric,
 }
 
+#[cfg(feature = "cli")]
 impl ExpectationKind<'_> {
     /// Every property that the configuration guarantees must hold.
-    pub const ALL_HOLD: ExpectationKind<'static> = ExpectationKind::Holds("all properties");
+    pub const ALL_HOLD: ExpectationKind<'static> = ExpectationKind::Holds(ALL);
 
-    fn decode(text: &str) -> ExpectationKind<'_> {
-        match text.rsplit_once(' ') {
-            Some((property, "holds")) => ExpectationKind::Holds(property),
-            Some((property, "breaks")) => ExpectationKind::Breaks(property),
+    pub fn of(subject: Option<&ExpectationSubject>) -> ExpectationKind<'_> {
+        match subject {
+            Some(ExpectationSubject { property: Some(name), must_break: true, .. }) => ExpectationKind::Breaks(name),
+            Some(ExpectationSubject { property: Some(name), .. }) => ExpectationKind::Holds(name),
             _ => ExpectationKind::Metric,
         }
-    }
-}
-
-impl ExpectationOfRun {
-    pub(crate) fn kind(&self) -> ExpectationKind<'_> {
-        ExpectationKind::decode(&self.text)
-    }
-
-    /// How often a single property was violated, and an example. They are stored as `NAME was violated once: EXAMPLE`.
-    pub(crate) fn violation(&self, property: &str) -> Option<(&str, &str)> {
-        self.because.strip_prefix(property)?.strip_prefix(" was ")?.split_once(": ")
-    }
-}
-
-impl ExpectationOfSweep {
-    pub(crate) fn kind(&self) -> ExpectationKind<'_> {
-        ExpectationKind::decode(&self.text)
     }
 }

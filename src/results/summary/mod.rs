@@ -2,7 +2,6 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
-#[cfg(feature = "cli")]
 pub(crate) mod expectation_kind;
 pub(crate) mod of_run;
 
@@ -147,6 +146,8 @@ record! {
         pub held: Verdict,
         pub because: String [Sparse],
         pub claim: Option<String> [Sparse],
+        /// Since format 8.
+        pub(crate) subject: Option<expectation_kind::ExpectationSubject> [Sparse],
     }
 }
 
@@ -320,6 +321,8 @@ record! {
         pub expectation: usize [Later],
         /// The first seed that violated it. Since format 8.
         pub seed: Option<u64> [Sparse],
+        /// Since format 8.
+        pub(crate) subject: Option<expectation_kind::ExpectationSubject> [Sparse],
     }
 }
 

@@ -18,6 +18,7 @@ use crate::measure::metrics::{Narrowing, Unit};
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::disk::DiskFate;
 use crate::results::overview::RunOverview;
+use crate::results::summary::expectation_kind::ExpectationSubject;
 use crate::scenario::decode::Decode;
 use crate::scenario::spec::Spec;
 
@@ -118,7 +119,12 @@ pub(crate) fn of_campaign(
         RunDescription { scenario: &loaded.name, setting: &values, status: "", judgements, properties, notices };
     let mut notice_kinds = run.end.notice_kinds.clone();
     notice_kinds.copy(&loaded.notice_kinds, notices);
+    let with_subject = |one: &Judgement| ExpectationOfRun {
+        subject: expectations.get(one.expectation as usize).map(ExpectationSubject::of),
+        ..expectation(one)
+    };
     SummaryOfRun {
+        expect: judgements.iter().filter(|one| one.setting == run.setting).map(with_subject).collect(),
         notice_kinds,
         guarantees: guarantees(&setting.spec),
         about: loaded.about.clone(),
@@ -257,6 +263,7 @@ fn expectation(judgement: &Judgement) -> ExpectationOfRun {
         held: judgement.verdict,
         because: judgement.because.clone(),
         claim: judgement.claim.clone(),
+        subject: None,
     }
 }
 

@@ -349,7 +349,7 @@ pub fn balance(settings: &Settings) -> Option<Figure> {
 pub fn of_expectations(settings: &Settings, others: &[Drawing]) -> Vec<Figure> {
     let sweep = settings.files;
     let metrics = metrics(&sweep.settings);
-    let words = sweep.values.expect.iter().filter_map(|one| one.text.split_whitespace().next());
+    let words = sweep.values.expect.iter().filter_map(|one| one.subject.as_ref()?.metric.as_deref());
     let is_shown = |metric: &str| {
         let is_drawn = |name: &str| others.iter().any(|figure| figure.caption().name.starts_with(name));
         (is_drawn("trade-off")

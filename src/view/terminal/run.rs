@@ -13,7 +13,7 @@ use super::{
 use crate::check::Verdict;
 use crate::check::expectation::shown;
 use crate::measure::metrics::Unit;
-use crate::measure::wording::{brief, counted, duration, list};
+use crate::measure::wording::{brief, counted, duration, list, times};
 use crate::results::summary::expectation_kind::ExpectationKind;
 use crate::results::summary::{ExpectationOfRun, PropertyOutcome, StepOutcome, SummaryOfRun, Value};
 
@@ -45,7 +45,7 @@ pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
         let _ = writeln!(out, "\n  {DIM}{NOTHING_TESTED}{RESET}");
     }
     steps(&mut out, &run.steps, verbosity, width);
-    expectations(&mut out, &run.expect, width);
+    expectations(&mut out, run, width);
     unasserted(&mut out, &run.properties, width);
     notices(&mut out, "\n", run.notices.iter(), width);
     let more = if is_detailed { "" } else { "  --details prints all tables and faults\n" };
@@ -98,12 +98,14 @@ fn steps(out: &mut String, steps: &[StepOutcome], verbosity: Verbosity, width: u
 }
 
 /// An expectation, and what came of it.
-fn said(judgement: &ExpectationOfRun) -> (String, String) {
+fn said(judgement: &ExpectationOfRun, properties: &[PropertyOutcome]) -> (String, String) {
     let ExpectationOfRun { text, because, held: verdict, .. } = judgement;
-    match (verdict, judgement.kind()) {
-        (Verdict::Broken, ExpectationKind::Holds(name)) => match judgement.violation(name) {
-            Some((how_often, example)) => (format!("{name}: {how_often}"), example.into()),
-            None => (format!("{name}: violated"), because.clone()),
+    match (verdict, ExpectationKind::of(judgement.subject.as_ref())) {
+        (Verdict::Broken, ExpectationKind::Holds(name)) => match properties.iter().find(|one| one.name == name) {
+            Some(PropertyOutcome { asserted: true, violations: Some(violations), because: Some(example), .. }) => {
+                (format!("{name}: violated {}", times(*violations)), example.clone())
+            }
+            _ => (format!("{name}: violated"), because.clone()),
         },
         (Verdict::Broken, ExpectationKind::Breaks(name)) => (format!("{name}: expected a violation"), because.clone()),
         (Verdict::Held, ExpectationKind::ALL_HOLD) => ("all properties hold".into(), String::new()),
@@ -128,14 +130,15 @@ fn seen(value: Value, unit: Option<Unit>) -> String {
 }
 
 /// One line an expectation: sign, text, and what came out, under each other where they fit.
-fn expectations(out: &mut String, judgements: &[ExpectationOfRun], width: usize) {
-    let length = |judgement: &ExpectationOfRun| said(judgement).0.chars().count();
+fn expectations(out: &mut String, run: &SummaryOfRun, width: usize) {
+    let judgements = &run.expect;
+    let length = |judgement: &ExpectationOfRun| said(judgement, &run.properties).0.chars().count();
     // Where the longest text leaves no room for what came out, that goes to a line of its own.
     let column = judgements.iter().map(length).filter(|length| *length <= width / 2 + 4).max().unwrap_or(0);
     let mut shown = BTreeSet::new();
     for judgement in judgements {
         let (color, sign) = sign(judgement.held);
-        let (text, outcome) = said(judgement);
+        let (text, outcome) = said(judgement, &run.properties);
         // An expectation that is given twice is shown once.
         if !shown.insert((text.clone(), outcome.clone())) {
             continue;

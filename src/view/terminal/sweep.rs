@@ -133,7 +133,7 @@ fn expectation(
     let (first, name) = (&all[0], |judgement: &ExpectationOfSweep| sweep.name_of(judgement.setting));
     let worst = all.iter().map(|judgement| judgement.held).max().unwrap_or(Verdict::Held);
     let same_text = all.iter().all(|judgement| judgement.text == first.text);
-    let text = match first.kind() {
+    let text = match ExpectationKind::of(first.subject.as_ref()) {
         _ if !same_text => format!("{} …", common(all)),
         ExpectationKind::Holds(property) => property.into(),
         ExpectationKind::Breaks(property) => format!("a counterexample to {property}"),
@@ -171,7 +171,7 @@ fn expectation(
 
 /// `violated in 2 of 8 settings`. `name` is that of the first setting.
 fn outcome(all: &[ExpectationOfSweep], settings: usize, name: &str) -> String {
-    let is_demonstration = matches!(all[0].kind(), ExpectationKind::Breaks(_));
+    let is_demonstration = matches!(ExpectationKind::of(all[0].subject.as_ref()), ExpectationKind::Breaks(_));
     let word = |verdict| match (verdict, is_demonstration) {
         (Verdict::Held, false) => "passed",
         (Verdict::Broken, false) => "violated",

@@ -11,19 +11,28 @@ use crate::kernel::time::SimTime;
 use crate::measure::wording::instant;
 use crate::node::message::Message;
 use crate::node::outputs::{Input, Timer};
-use crate::protocol::config::{Coordination, Detector, Quorum, QuorumSettings, Unavailable, WriteCoordinator};
+use crate::protocol::config::{
+    Coordination, Detector, Quorum, QuorumSettings, QuorumSettingsId, Unavailable, WriteCoordinator,
+};
 use crate::protocol::node_event::NodeEvent;
 use crate::protocol::operation::{Outcome, RequestId};
 
 /// A write that no coordinator has taken over.
 struct Forward {
     key: KeyId,
-    profile: QuorumSettings,
+    /// Each try uses the settings of its time, since a `replicate` step may change N in between.
+    profile: QuorumSettingsId,
     preferred: Option<NodeId>,
     began_at: SimTime,
     tried: SmallVec<[NodeId; 2]>,
     /// When the last node tried has had its time.
     due: Option<SimTime>,
+}
+
+impl Forward {
+    fn settings<'a>(&self, at: &'a AuditedStep<'_>) -> &'a QuorumSettings {
+        &at.protocol().profiles[usize::from(self.profile.0)]
+    }
 }
 
 /// The writes that one process has forwarded.
@@ -82,7 +91,7 @@ impl Forwards {
                         "coordinated {} out of turn",
                         at.names().key(*key)
                     );
-                    let (profile, tried) = (at.protocol().profiles[usize::from(profile.0)], SmallVec::new());
+                    let (profile, tried) = (*profile, SmallVec::new());
                     self.send(
                         at,
                         Forward { key: *key, profile, preferred: put.preferred, began_at: at.now, tried, due: None },
@@ -131,7 +140,7 @@ impl Forwards {
     }
 
     fn send_again(&mut self, at: &AuditedStep<'_>, forward: Forward) {
-        if forward.profile.put_timeout.is_none_or(|timeout| at.now < forward.began_at + timeout) {
+        if forward.settings(at).put_timeout.is_none_or(|timeout| at.now < forward.began_at + timeout) {
             self.send(at, forward);
         } else {
             require!(at, TimeoutsAreKept, at.sent.is_empty(), "forwarded a write after its timeout");
@@ -151,12 +160,12 @@ impl Forwards {
     fn send(&mut self, at: &AuditedStep<'_>, mut forward: Forward) {
         let (coordination, name) = (at.protocol().coordination, at.names().key(forward.key));
         let is_new = |node| !forward.tried.contains(&node);
-        let mut able = candidates(at, forward.key, &forward.profile, |node| is_new(node) && at.trusts(node));
+        let mut able = candidates(at, forward.key, forward.settings(at), |node| is_new(node) && at.trusts(node));
         if able.is_empty()
             && at.protocol().detector != Detector::Perfect
             && coordination.unavailable == Unavailable::Tried
         {
-            able = candidates(at, forward.key, &forward.profile, is_new);
+            able = candidates(at, forward.key, forward.settings(at), is_new);
         }
         match (coordination.write_coordinator, forward.preferred) {
             (WriteCoordinator::First, _) => able.truncate(1),
@@ -189,7 +198,8 @@ impl Forwards {
         };
         require!(at, RequestsReachReplicas, able.contains(&to), "forwarded {name} to {}", at.names().node(to));
         forward.tried.push(to);
-        forward.due = coordination.forward_timeout().or(forward.profile.put_timeout).map(|timeout| at.now + timeout);
+        forward.due =
+            coordination.forward_timeout().or(forward.settings(at).put_timeout).map(|timeout| at.now + timeout);
         self.0.insert(id, forward);
     }
 }

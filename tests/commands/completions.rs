@@ -22,10 +22,12 @@ complete -C $argv[2] | string replace -r '\t.*' '' | string replace -r '(.*)' '<
 "#;
 
 /// Types a line and a tab into a terminal. What is offered to zsh is printed as well.
+///
+/// The line is not cleared with Ctrl-U: before the line editor has started, the terminal itself would obey that key.
 const ZSH: &str = r#"
 zmodload zsh/zpty
 zpty shell zsh -f -i
-zpty -w shell "PROMPT= LISTMAX=10000; autoload -Uz compinit && compinit -u -D; source <('$1' completions zsh)"
+zpty -w shell "PROMPT= LISTMAX=10000; bindkey -e; autoload -Uz compinit && compinit -u -D; source <('$1' completions zsh)"
 zpty -w shell 'compadd() {
   local -a hits
   [[ " $* " == *" -"[OAD]" "* ]] || { builtin compadd -A hits "$@"; print -l -- "<"${^hits}">" }
@@ -34,7 +36,7 @@ zpty -w shell 'compadd() {
 zpty -w shell "print REA''DY"
 zpty -r shell out '*READY*'
 zpty -w -n shell "$2"$'\t'
-zpty -w -n shell $'\C-u'"print DO''NE"$'\n'
+zpty -w -n shell $'\C-a\C-k'"print DO''NE"$'\n'
 zpty -r shell out '*DONE*'
 print -r -- $out
 "#;

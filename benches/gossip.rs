@@ -86,18 +86,7 @@ fn config() -> Config {
         detector: Detector::Local { failures: 1, retry_every: Span::from_secs(1) },
         selection: None,
         detection: None,
-        transfer: Transfer {
-            cleanup_before_leave: false,
-            source_crash_fails_join: false,
-            confirm: true,
-            batch: 1_000_000,
-            throttle: None,
-            joins: Joins::WithData,
-            leftovers: Leftovers::HandedOver,
-            sources: Sources::One,
-            wait: Span::ZERO,
-            give_up_after: None,
-        },
+        transfer: transfer(),
         moves_bulk: false,
         deletes: Deletes::kept_for(None),
         storage: Storage {
@@ -114,6 +103,21 @@ fn config() -> Config {
         },
         cpu: Span::ZERO,
         capacity: Vec::new(),
+    }
+}
+
+fn transfer() -> Transfer {
+    Transfer {
+        cleanup_before_leave: false,
+        source_crash_fails_join: false,
+        confirm: true,
+        batch: 1_000_000,
+        throttle: None,
+        joins: Joins::WithData,
+        leftovers: Leftovers::HandedOver,
+        sources: Sources::One,
+        wait: Span::ZERO,
+        give_up_after: None,
     }
 }
 

@@ -45,7 +45,9 @@ def test_print_shows_the_screen_of_the_command(verb, shop, printed_by, tmp_path,
 def test_the_results_of_each_release_open(directory, tmp_path):
     result, stored = ds.open(directory), json.loads((directory / "summary.json").read_text())
     assert isinstance(result, ds.Run if directory.name == "run" else ds.Sweep)
-    assert result.status == stored["status"] and stored["scenario"] in str(result)
+    assert result.status == stored["status"] and stored["scenario"] in repr(result)
+    # A choice begins with its answer, and does not name its scenario.
+    assert ("cheapest setting" if directory.name == "choose" else stored["scenario"]) in str(result)
     members = {name: getattr(result, name) for name in dir(result) if name[0] != "_" and name != "figures"}
     assert result.digests == (members["runs"]["digest"] if "runs" in members else [stored["digest"]])
     assert (result.save(tmp_path) / "manifest.json").read_bytes() == (directory / "manifest.json").read_bytes()

@@ -151,7 +151,7 @@ mod tests {
         assert_eq!((&metrics["stale.reads"], &metrics["put.success"]), (&json!(0), &json!(1.0)));
         assert_eq!(
             summary["expect"][0],
-            json!({ "text": "stale.reads equals 0", "value": 0, "unit": "count", "held": true })
+            json!({ "text": "stale.reads equals 0", "value": 0, "unit": "count", "held": true, "subject": { "metric": "stale.reads" } })
         );
         assert_eq!(summary["clients"]["bob"]["get.count"], json!(1));
         // Once more, byte by byte.

@@ -107,7 +107,11 @@ fn the_status_of_choose_says_whether_some_setting_meets_the_bounds() {
         3,
         &["may have missed rare slow operations", "more seeds (--budget) may decide"],
     );
-    place.exits("choose quick.json --require recovery.time<1s -o none", 3, &["5 seeds each", "recovery.time: no data"]);
+    place.exits(
+        "choose quick.json --require recovery.time<1s -o none --details",
+        3,
+        &["5 seeds each", "recovery.time: no data"],
+    );
     place.exits(
         "choose quick.json --require regular --budget 5 -o regular",
         0,

@@ -277,3 +277,12 @@ fn the_list_of_marks_says_what_each_is() {
         "{printed}"
     );
 }
+
+/// In this seed a former owner redirects a write to a suspected pending replica, which had not been asked. The new
+/// answer takes the place of the former owner's, so the two count once.
+#[test]
+fn a_redirect_to_a_pending_replica_raises_no_false_alarm() {
+    let directory = folder(&[]);
+    let output = run(&["run", "--chaos", "--seed", "301", "--set", "store=cassandra-4.1"], directory.path());
+    assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stdout));
+}

@@ -362,7 +362,7 @@ impl Open {
         let Some(placement) = own.or_else(|| shared.placements.get(&view.hash())) else { return };
         let n = at.protocol().profiles[usize::from(self.profile_id.0)].n;
         let owners = placement.ring.replicas_of(at.segment(self.key), n.into());
-        if self.is_write() && (owners.contains(&from.0) || self.targets.has_pending(at)) {
+        if self.is_write() && (owners.contains(&from.0) || self.targets.has_pending(at, from.0)) {
             self.targets.settle(from, State::Answered);
         } else if !(self.needs_replicas() && self.targets.redirect(at, from, owners)) {
             self.on_failure(at, from);

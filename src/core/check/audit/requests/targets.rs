@@ -188,8 +188,8 @@ impl Targets {
     }
 
     /// Whether any of them has been asked, or is in this step: a coordinator that stores its own copy first asks the
-    /// others only as it answers itself.
-    pub fn has_pending(&self, at: &AuditedStep<'_>) -> bool {
+    /// others only as it answers itself. One that is asked later, in the place of a former owner, does not count.
+    pub fn has_pending(&self, at: &AuditedStep<'_>, answering: NodeId) -> bool {
         let is_asked_now = |node: NodeId| {
             at.sent.iter().any(|mail| match mail.message {
                 Message::Write { .. } => mail.node() == node,
@@ -197,7 +197,8 @@ impl Targets {
                 _ => false,
             })
         };
-        self.pending().any(|node| self.has(node) || is_asked_now(node))
+        self.count(State::Replaced) == 0
+            && self.pending().any(|node| self.has(node) || answering == at.me && is_asked_now(node))
     }
 
     /// Takes the answer of a node. Returns whether it was asked, and had not answered.

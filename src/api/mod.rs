@@ -37,6 +37,7 @@ mod setting;
 mod shrink;
 mod spot_check;
 mod stored_scenario;
+mod stored_source;
 #[cfg(feature = "cli")]
 mod suggestions;
 mod summary;
@@ -67,6 +68,8 @@ pub use crate::protocol::policy::{
 pub use crate::results::cases::{CaseAssumptions, CaseRow, CaseTable, StaleReads};
 pub use crate::results::compare::{Change, ChangeVerdict, Changes};
 pub use crate::results::files::OutputError;
+#[cfg(feature = "cli")]
+pub(crate) use crate::results::files::replace as replace_file;
 pub use crate::results::merge::Coverage;
 pub use crate::scenario::import::{Finding, ImportOptions};
 pub use crate::scenario::numbers::Seeds;

@@ -3,7 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::{Error, Figure, FigureChoice, FigureEdits, FigureScope, Layout, OutputError, Results, write_file};
+use super::{Error, Figure, FigureChoice, FigureEdits, FigureScope, Layout, Results, write_file};
+use crate::results::files::{create_directory, failed, replace};
 use crate::results::summary::Summary;
 use crate::scenario::errors::nearest;
 use crate::view::figures;
@@ -140,11 +141,15 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
         for figure in drawn {
             let (directory, stem) = results.file_of(figure, options);
             let directory = file.and_then(Path::parent).map_or(directory, Path::to_path_buf);
-            fs::create_dir_all(&directory)
-                .map_err(|error| OutputError { path: directory.clone(), reason: error.to_string() })?;
+            let made =
+                if options.out.is_some() { fs::create_dir_all(&directory) } else { create_directory(&directory) };
+            made.map_err(failed(&directory))?;
             for (extension, bytes) in file_format.unwrap_or(*format).files(figure, layout)? {
                 let path = file.map_or_else(|| directory.join(format!("{stem}.{extension}")), Path::to_path_buf);
-                write_file(&path, bytes)?;
+                match file {
+                    Some(_) => write_file(&path, bytes)?,
+                    None => replace(&path, &bytes)?,
+                }
                 plots.paths.push(path);
             }
             plots.notes.extend(layout.no_title.then(|| format!("{}: {}", figure.name(), figure.caption())));

@@ -20,7 +20,7 @@ use crate::results::run_dir::{MANIFEST, StoredResults};
 use crate::results::run_dir::{Manifest, RunDir};
 use crate::results::store::Store;
 use crate::results::summary::{ExpectationOfRun, ExpectationOfSweep, SUMMARY, Summary, SummaryOfSweep, Value};
-use crate::results::{data_copies, journal, ongoing};
+use crate::results::{data_copies, journal, ongoing, untrusted};
 #[cfg(feature = "cli")]
 use crate::view::terminal::{self, Verbosity};
 
@@ -95,14 +95,13 @@ impl Results {
     }
 
     fn of_tables(tables: files::Results) -> Result<Results, Error> {
-        let results =
-            Results::new(Store::Directory(tables.path().into()), tables.manifest().clone(), tables.summary())?;
+        let results = Results::new(Store::open(tables.path())?, tables.manifest().clone(), tables.summary())?;
         Ok(Results { tables: tables.into(), ..results })
     }
 
     /// Opens results that this program has just written to a directory.
     pub(super) fn written(path: &Path) -> Result<Results, Error> {
-        Results::of_store(Store::Directory(path.into()))
+        Results::of_store(Store::open(path)?)
     }
 
     fn of_store(store: Store) -> Result<Results, Error> {
@@ -114,7 +113,12 @@ impl Results {
         Results::new(store, manifest, summary)
     }
 
-    fn new(store: Store, manifest: ManifestFile, summary: Summary) -> Result<Results, Error> {
+    fn new(store: Store, manifest: ManifestFile, mut summary: Summary) -> Result<Results, Error> {
+        let name = match &mut summary {
+            Summary::Run(run) => &mut run.scenario,
+            Summary::Sweep(sweep) => &mut sweep.scenario,
+        };
+        *name = untrusted::experiment_name(name).into();
         let settings = match &summary {
             Summary::Run(run) => vec![Setting::of_run(run)],
             Summary::Sweep(sweep) => {
@@ -288,13 +292,13 @@ impl Results {
 
     /// The content of a file, such as `runs.csv`. A file that has changed on disk is refused.
     pub fn file(&self, name: &str) -> Result<Vec<u8>, Error> {
-        self.verify([name])?;
+        self.verify([])?;
         Ok(self.store.bytes(name)?)
     }
 
     /// Opens a result file for streaming. A file that has changed on disk is refused.
     pub fn reader(&self, name: &str) -> Result<Box<dyn Read + '_>, Error> {
-        self.verify([name])?;
+        self.verify([])?;
         Ok(self.store.reader(name)?)
     }
 
@@ -332,10 +336,7 @@ impl Results {
             return Ok(tables);
         }
         self.verify([])?;
-        let tables = match &self.store {
-            Store::Directory(path) => files::Results::of_directory(path)?,
-            Store::Memory(_) => files::Results::made(&self.store, self.manifest.clone(), self.is_sweep(), None)?,
-        };
+        let tables = files::Results::made(&self.store, self.manifest.clone(), self.is_sweep())?;
         Ok(self.tables.get_or_init(|| tables))
     }
 }

@@ -16,10 +16,6 @@ impl Results {
         if !stored.declared.has_current_format() || stored.declared.shard.is_some() {
             return Results::open(path);
         }
-        stored.check(SUMMARY)?;
-        if stored.declared.is_of_a_sweep() {
-            stored.check("summary.csv")?;
-        }
         Results::written(path.as_ref())
     }
 

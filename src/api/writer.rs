@@ -10,7 +10,7 @@ use crate::campaign::aggregate::{Aggregate, Record};
 use crate::campaign::rounds::Rounds;
 use crate::kernel::sort;
 use crate::protocol::plugin;
-use crate::results::files::write_new;
+use crate::results::files::replace;
 use crate::results::journal::{self, Codec, Damage};
 use crate::results::ongoing::{OpenSweep, REPORT, Refusal, Resumption};
 use crate::results::provenance::Provenance;
@@ -277,7 +277,7 @@ impl SweepWriter {
             _ => "`sweep`",
         };
         let report = unfinished(&self.plan.campaign, total, aggregate);
-        let write = |text: String| write_new(&place.join(REPORT), text.as_bytes()).map_err(|error| error.to_string());
+        let write = |text: String| replace(&place.join(REPORT), text.as_bytes()).map_err(|error| error.to_string());
         Error::Interrupted(report.and_then(write).err().unwrap_or_else(|| {
             format!(
                 "interrupted: {} of {}{total} runs are done, {}/{REPORT} has their numbers; \

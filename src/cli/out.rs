@@ -50,6 +50,15 @@ pub(super) fn write_and_name(path: &Path, bytes: impl AsRef<[u8]>) -> Result<u8,
     print_paths([path])
 }
 
+/// Writes a file to the path that the user gave, or else in place of whatever lies at the default one.
+pub(super) fn write_to(given: Option<&Path>, default: &Path, text: &str) -> Result<u8, Stop> {
+    let Some(path) = given else {
+        crate::replace_file(default, text.as_bytes()).map_err(Error::from)?;
+        return print_paths([default]);
+    };
+    write_and_name(path, text)
+}
+
 /// Prints a line for each path.
 pub(super) fn print_paths(paths: impl IntoIterator<Item: AsRef<Path>>) -> Result<u8, Stop> {
     print_data(paths.into_iter().map(|path| format!("{}\n", path.as_ref().display())).collect::<String>().as_bytes())

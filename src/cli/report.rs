@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::out::{Stop, print_results, refuse, terminal_width, write_and_name};
+use super::out::{Stop, print_results, refuse, terminal_width, write_to};
 use super::{HELD, load};
 use crate::Results;
 
@@ -51,7 +51,9 @@ pub(super) fn report(arguments: &ReportArguments) -> Result<u8, Stop> {
             pages.push((path.with_file_name(link), results.playback_with(load::allowed(), load::policies())?));
         }
     }
-    pages.iter().try_fold(HELD, |_, (path, html)| write_and_name(path, html))
+    pages
+        .iter()
+        .try_fold(HELD, |_, (path, html)| write_to(arguments.out.as_deref().filter(|out| out == path), path, html))
 }
 
 /// The file beside the directory of the results, with its name; `report.html` for a directory `sweep`.

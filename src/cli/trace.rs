@@ -8,7 +8,7 @@ use std::time::Duration;
 use clap::ValueEnum;
 
 use super::host::{Display, Terminal};
-use super::out::{Stop, print_data, refuse, say, write_and_name, written};
+use super::out::{Stop, print_data, refuse, say, write_and_name, write_to, written};
 use super::plot::SheetArguments;
 use super::{HELD, assignment, load};
 use crate::{EventKind, Finds, Layout, PlaybackOptions, Scenario, Seeds, Trace, TraceFormat, parse};
@@ -234,5 +234,5 @@ fn playback(arguments: &TraceArguments) -> Result<u8, Stop> {
         return refuse("a page opens with one --key; others are chosen there");
     }
     let page = which.scenario()?.playback(&PlaybackOptions { from: *from, to: *to, key: key.first().cloned() })?;
-    write_and_name(&export.out.clone().unwrap_or(page.file_name.into()), page.html)
+    write_to(export.out.as_deref(), page.file_name.as_ref(), &page.html)
 }

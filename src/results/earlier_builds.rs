@@ -3,8 +3,10 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use super::files::create_directory;
 use super::manifest::ManifestFile;
 use super::run_dir::MANIFEST;
+use super::untrusted::{is_file_name, read_description};
 
 /// The folder beside the directory. It has no manifest, so `plot` and `report` of the parent do not mix old and new.
 const EARLIER: &str = "earlier";
@@ -15,26 +17,29 @@ pub(super) fn keep(path: &Path, manifest: &ManifestFile) -> io::Result<PathBuf> 
     let path = if path.file_name().is_some() { path.to_path_buf() } else { path.canonicalize()? };
     let mark: String = manifest.build().mark.chars().filter(char::is_ascii_alphanumeric).take(40).collect();
     let name = format!("{}-{mark}", path.file_name().unwrap_or_default().to_string_lossy());
-    let (earlier, text) = (path.with_file_name(EARLIER), fs::read(path.join(MANIFEST))?);
+    let (earlier, text) = (path.with_file_name(EARLIER), read_description(&path.join(MANIFEST))?);
+    create_directory(&earlier)?;
     let mut place = earlier.join(&name);
     for number in 2.. {
-        match fs::read(place.join(MANIFEST)) {
+        match read_description(&place.join(MANIFEST)) {
             // A run that was stopped has kept them already.
-            Ok(other) if other == text => return Ok(place),
-            _ if place.exists() => place = earlier.join(format!("{name}-{number}")),
+            Ok(other) if other == text && !place.is_symlink() => return Ok(place),
+            _ if place.symlink_metadata().is_ok() => place = earlier.join(format!("{name}-{number}")),
             _ => break,
         }
     }
     let partial = earlier.join(format!("{name}.partial"));
-    if partial.exists() {
+    if partial.symlink_metadata().is_ok() {
         fs::remove_dir_all(&partial)?;
     }
     fs::create_dir_all(&partial)?;
-    let names = manifest.files.names().filter(|name| !name.contains(['/', '\\']) && path.join(name).is_file());
+    let names =
+        manifest.files.names().filter(|name| is_file_name(name) && *name != MANIFEST && path.join(name).is_file());
     for name in names.chain([MANIFEST]) {
         // New files take the place of old ones by renaming, so a link keeps its content.
         let (from, to) = (path.join(name), partial.join(name));
-        fs::hard_link(&from, &to).or_else(|_| fs::copy(&from, &to).map(drop))?;
+        fs::hard_link(&from, &to)
+            .or_else(|error| if from.is_symlink() { Err(error) } else { fs::copy(&from, &to).map(drop) })?;
     }
     fs::rename(&partial, &place).map(|()| place)
 }

@@ -30,7 +30,7 @@ pub(crate) enum Cause {
     },
     NoColumn(&'static str),
     Missing,
-    NoFileName,
+    NoFileName(String),
     /// Its hash is not the one that the manifest has.
     Edited,
     /// The manifest's hash of itself does not match.
@@ -144,7 +144,7 @@ impl fmt::Display for Cause {
             Cause::NoNumber { column, cell } => write!(f, "{column} is not a number (got {cell:?})"),
             Cause::NoColumn(column) => write!(f, "there is no column `{column}`; {AGAIN}"),
             Cause::Missing => f.write_str("is missing"),
-            Cause::NoFileName => f.write_str("is not a file name"),
+            Cause::NoFileName(name) => write!(f, "{name:?} is not a file name; results name only their own files"),
             Cause::Edited => write!(f, "was damaged or edited: its hash does not match {MANIFEST} – {AGAIN}"),
             Cause::Unsealed => write!(f, "was damaged or edited: its own hash does not match – {AGAIN}"),
             Cause::LineEnds => f.write_str(

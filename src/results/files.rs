@@ -1,11 +1,12 @@
-//! Writes single files so that each is whole or absent, and lists directories in a fixed order.
+//! The one place that writes files: each is whole or absent, and no write follows a link that lay there.
 
-use std::io::Write;
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
 use serde_json::Value as Json;
 
+use super::untrusted::{self, PARTIAL};
 use crate::kernel::sort;
 
 /// Why results could not be written.
@@ -31,15 +32,57 @@ impl std::error::Error for OutputError {}
 /// # Errors
 /// What the operating system says, and of which file.
 pub fn write_new(path: &Path, bytes: &[u8]) -> Result<(), OutputError> {
-    // `/dev/stdout` is a link, to a regular file if the output is redirected.
-    let is_descriptor = path.starts_with("/dev") && path.is_symlink();
-    if is_descriptor || path.metadata().is_ok_and(|meta| !meta.is_file() && !meta.is_dir()) {
-        return fs::write(path, bytes).map_err(|error| OutputError { path: path.into(), reason: error.to_string() });
+    if is_stream(path) { fs::write(path, bytes).map_err(failed(path)) } else { replace(path, bytes) }
+}
+
+fn is_stream(path: &Path) -> bool {
+    // `/dev/stdout` is a link, to a regular file if the output is redirected. Anybody can put links into `/dev/shm`.
+    let is_descriptor = ["/dev", "/dev/fd", "/proc/self/fd"].iter().any(|of| path.parent() == Some(Path::new(of)));
+    path.symlink_metadata().is_ok_and(|meta| !meta.is_file() && !meta.is_dir() && (is_descriptor || !meta.is_symlink()))
+}
+
+/// For `map_err`: what the operating system says of a file.
+pub(crate) fn failed(path: &Path) -> impl Fn(io::Error) -> OutputError {
+    move |error| OutputError { path: path.into(), reason: error.to_string() }
+}
+
+/// Writes a file whose name the program has chosen. Unlike [`write_new`], it also replaces a pipe or a device.
+pub(crate) fn replace(path: &Path, bytes: &[u8]) -> Result<(), OutputError> {
+    publish(&partial(path), path, stage(path, bytes))
+}
+
+/// The name of a file while it is written.
+fn partial(path: &Path) -> PathBuf {
+    let mut name = path.as_os_str().to_owned();
+    name.push(PARTIAL);
+    name.into()
+}
+
+fn stage(path: &Path, bytes: &[u8]) -> io::Result<fs::File> {
+    create(&partial(path)).and_then(|mut file| file.write_all(bytes).map(|()| file))
+}
+
+/// Begins an empty file in place of whatever has that name.
+pub(super) fn create(path: &Path) -> io::Result<fs::File> {
+    remove(path).and_then(|()| fs::File::create_new(path))
+}
+
+/// Opens a file that was begun earlier, to write more.
+pub(super) fn reopen(path: &Path) -> io::Result<fs::File> {
+    untrusted::check(path).and_then(|()| fs::File::options().write(true).open(path))
+}
+
+/// Removes a file or a link, if there is one.
+pub(crate) fn remove(path: &Path) -> io::Result<()> {
+    fs::remove_file(path).or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
+}
+
+/// Makes a directory beside results, whose name the program has chosen.
+pub(crate) fn create_directory(path: &Path) -> io::Result<()> {
+    if path.is_symlink() {
+        return Err(io::Error::other("a link is in the way; remove it, or name another directory with --out"));
     }
-    let mut partial = path.as_os_str().to_owned();
-    partial.push(".partial");
-    let written = fs::File::create(&partial).and_then(|mut file| file.write_all(bytes).map(|()| file));
-    publish(Path::new(&partial), path, written)
+    fs::create_dir_all(path)
 }
 
 /// Gives a file its name once it is on disk as a whole. If writing has failed, nothing of it stays.

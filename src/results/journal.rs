@@ -13,7 +13,7 @@ mod format1;
 mod head;
 mod layout;
 
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::io::{BufRead, BufReader, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -25,8 +25,9 @@ use crate::campaign::aggregate::{Distributions, Record, Row, Rows, UnknownValues
 use crate::campaign::run_result::RunSummary;
 use crate::kernel::sort;
 use crate::results::error::{Cause, StoredError, system};
-use crate::results::files::OutputError;
+use crate::results::files::{self, OutputError};
 use crate::results::provenance::{Build, Header, Provenance};
+use crate::results::untrusted;
 pub use codec::Codec;
 use codec::{latencies_of, row_of};
 pub(crate) use finished::FinishedJournal;
@@ -152,7 +153,7 @@ struct Opened {
 }
 
 fn first_line(path: &Path) -> std::io::Result<(BufReader<File>, Vec<u8>)> {
-    let (mut reader, mut line) = (BufReader::new(File::open(path)?), Vec::new());
+    let (mut reader, mut line) = (BufReader::new(untrusted::open(path)?), Vec::new());
     reader.by_ref().take(LONGEST_HEAD).read_until(b'\n', &mut line)?;
     Ok((reader, line))
 }
@@ -289,7 +290,7 @@ impl Journal {
         let mut seal = Seal::default();
         let first = seal.line(own(&head.json()));
         let lines = Lines { seal, ..Lines::new(&head.provenance, first) };
-        let mut journal = Journal::opened(path, OpenOptions::new().write(true).create(true).truncate(true), lines)?;
+        let mut journal = Journal::opened(path, files::create(path), lines)?;
         journal.file.write_all(&journal.lines.first).map_err(|error| journal.failed(error))?;
         Ok(journal)
     }
@@ -303,7 +304,7 @@ impl Journal {
             let reason = format!("it was written by {}, and this is {}", lines.build, Build::current());
             return Err(OutputError { path: path.to_path_buf(), reason });
         }
-        let mut journal = Journal::opened(path, OpenOptions::new().write(true), lines)?;
+        let mut journal = Journal::opened(path, files::reopen(path), lines)?;
         let cut = journal.file.set_len(journal.lines.whole).and_then(|()| journal.file.seek(SeekFrom::End(0)));
         cut.map_err(|error| journal.failed(error))?;
         Ok(journal)
@@ -314,10 +315,8 @@ impl Journal {
         &self.lines
     }
 
-    fn opened(path: &Path, how: &OpenOptions, lines: Lines) -> Result<Journal, OutputError> {
-        let opened = how.open(path);
-        let file = opened.map_err(|error| OutputError { path: path.to_path_buf(), reason: error.to_string() })?;
-        Ok(Journal { path: path.to_path_buf(), file, lines })
+    fn opened(path: &Path, file: std::io::Result<File>, lines: Lines) -> Result<Journal, OutputError> {
+        Ok(Journal { path: path.to_path_buf(), file: file.map_err(files::failed(path))?, lines })
     }
 
     fn failed(&self, error: std::io::Error) -> OutputError {
@@ -351,7 +350,7 @@ impl Journal {
     pub fn sorted(&self, out: &mut dyn Write) -> std::io::Result<()> {
         let mut runs = self.lines.runs.clone();
         sort::ascending(&mut runs);
-        let mut file = File::open(&self.path)?;
+        let mut file = untrusted::open(&self.path)?;
         // Lines stand behind others now, so they are sealed anew, if they are still those that were written.
         let mut seal = Seal::default();
         let first = &self.lines.first;
@@ -386,7 +385,7 @@ impl Shelf {
     /// What the operating system says.
     pub fn open(path: &Path, codec: &Codec, stays_open: bool) -> Result<Arc<Shelf>, OutputError> {
         let fail = |error: std::io::Error| OutputError { path: path.to_path_buf(), reason: error.to_string() };
-        let file = stays_open.then(|| File::open(path)).transpose().map_err(fail)?;
+        let file = stays_open.then(|| untrusted::open(path)).transpose().map_err(fail)?;
         // A journal without a readable first line has no rows, and reading it says why.
         let schema = open(path).ok().flatten().map(|opened| opened.head.schema);
         let layout = schema.map_or_else(|| Arc::clone(&codec.own), |schema| codec.layout(schema));
@@ -403,7 +402,7 @@ impl Shelf {
     fn line(&self, at: u64) -> std::io::Result<Vec<u8>> {
         match &self.file {
             Some(file) => line_of(file, at),
-            None => line_of(&File::open(&self.path)?, at),
+            None => line_of(&untrusted::open(&self.path)?, at),
         }
     }
 }

@@ -3,6 +3,8 @@
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 
+use super::files::reopen;
+
 /// Readers and later runs skip names with this ending, so the file of a killed process is harmless.
 const LOCK_FILE: &str = "lock.partial";
 
@@ -26,7 +28,7 @@ impl DirectoryLock {
 
     fn by_file(directory: &Path) -> Option<DirectoryLock> {
         let path = directory.join(LOCK_FILE);
-        match lock(File::options().write(true).create(true).truncate(false).open(&path)) {
+        match lock(File::create_new(&path).or_else(|_| reopen(&path))) {
             Err(TryLockError::WouldBlock) => None,
             locked => Some(DirectoryLock { locked: locked.ok(), lock_file: Some(path) }),
         }

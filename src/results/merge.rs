@@ -111,6 +111,10 @@ fn part<'a>(campaign: &Campaign, directory: &'a Path, coverage: Coverage) -> Res
         (false, true, Coverage::Complete) => return Err(Cause::IncompleteShard.at(directory)),
         (false, false, _) => return Err(Cause::NoShard.at(directory)),
     };
+    // A journal's own checksums tell which line is damaged, but a link may lead to any file.
+    if is_complete && path.is_symlink() {
+        StoredResults::read(directory)?.check(journal::COMPLETE)?;
+    }
     let mut provenance = journal::provenance(&path)?;
     provenance.sampling = Sampling::Fixed;
     let hash = &mut provenance.header.scenario_hash;

@@ -28,4 +28,5 @@ pub(crate) mod store;
 pub(crate) mod summary;
 pub mod sweep;
 pub mod tables;
+pub(crate) mod untrusted;
 mod upgrade;

@@ -213,7 +213,7 @@ impl Results {
             return Err(Cause::IsShard.at(path));
         }
         let (manifest, is_sweep) = (written.declared.clone(), written.declared.is_of_a_sweep());
-        Results::made(&Store::Directory(path.into()), manifest, is_sweep, Some(&written))
+        Results::made(&Store::Directory(Box::new(written)), manifest, is_sweep)
     }
 
     /// Results that were never written: what a run or a sweep says its files are.
@@ -223,30 +223,19 @@ impl Results {
     pub fn in_memory(manifest: &Manifest<'_>, files: &[(&'static str, Vec<u8>)]) -> Result<Results, String> {
         let files: BTreeMap<_, _> = files.iter().map(|(name, bytes)| (name.to_string(), bytes.clone())).collect();
         let is_sweep = files.contains_key("runs.csv");
-        Ok(Results::made(&Store::Memory(files), manifest.declared(), is_sweep, None)?)
+        Ok(Results::made(&Store::Memory(files), manifest.declared(), is_sweep)?)
     }
 
-    /// From files, which are compared with those that were `written`. What makes no sense in a table is said with its place,
-    /// before it is said that the file is another.
-    pub(crate) fn made(
-        store: &Store,
-        origin: ManifestFile,
-        is_sweep: bool,
-        written: Option<&StoredResults>,
-    ) -> Result<Results, StoredError> {
-        let verify = |name: &str| written.map_or(Ok(()), |written| written.check(name));
+    pub(crate) fn made(store: &Store, origin: ManifestFile, is_sweep: bool) -> Result<Results, StoredError> {
         let table = |name: &str, texts: &[&str]| {
             let is_text = |column: &str| TEXTS.contains(&column) || texts.contains(&column);
-            let table = Table::parse(&store.place(name), &store.bytes(name)?, is_text)?;
-            verify(name).map(|()| table)
+            Table::parse(&store.place(name), &store.bytes(name)?, is_text)
         };
-        let scenario = || verify("scenario.json").and_then(|()| store.text("scenario.json"));
         let (path, manifest, summary) =
             (store.path().unwrap_or(Path::new("")).into(), origin.encode(), store.json(SUMMARY)?);
-        verify(SUMMARY)?;
         let has = |name: &str| match store {
             Store::Memory(files) => files.contains_key(name),
-            Store::Directory(path) => origin.files.get(name).is_some() && path.join(name).exists(),
+            Store::Directory(_) => origin.files.get(name).is_some() && store.place(name).exists(),
         };
         if !is_sweep {
             let mut run = RunFiles {
@@ -254,11 +243,11 @@ impl Results {
                 timeline: table("timeline.csv", &[])?,
                 latency: table("latency.csv", &[])?,
                 histograms: match has(histograms::OF_RUN) {
-                    true => verify(histograms::OF_RUN).and_then(|()| histograms::of_run(store))?,
+                    true => histograms::of_run(store)?,
                     false => Table::default(),
                 },
                 staleness: table("staleness.csv", &[])?,
-                scenario: scenario()?,
+                scenario: store.text("scenario.json")?,
                 path,
                 manifest,
                 summary,
@@ -283,7 +272,7 @@ impl Results {
             } else {
                 Table::default()
             },
-            scenario: scenario()?,
+            scenario: store.text("scenario.json")?,
             path,
             manifest,
             summary,

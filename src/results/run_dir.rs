@@ -12,10 +12,11 @@ use serde_json::Value as Json;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use super::error::{Cause, StoredError, system};
-use super::files::{OutputError, pretty, publish, sorted_entries, write_new};
+use super::files::{self, OutputError, failed, pretty, publish, sorted_entries};
 use super::lock::DirectoryLock;
 use super::manifest::{FORMAT, ManifestFile, is_of_format_1};
 use super::provenance::{BUILD, Build, Header, Provenance, program};
+use super::untrusted::{self, PARTIAL, is_file_name, read_description};
 use super::{earlier_builds, journal, line_ends};
 use crate::encoding::{Encoded, Named};
 use crate::kernel::sort;
@@ -68,8 +69,9 @@ impl RunDir {
             return Err(fail("another process is writing results here; --out names another directory".into()));
         };
         let entries = sorted_entries(path).map_err(system)?;
-        let names: Vec<String> = entries.into_iter().filter(|name| !name.ends_with(".partial")).collect();
-        let manifest = fs::read(path.join(MANIFEST)).ok().and_then(|bytes| serde_json::from_slice::<Json>(&bytes).ok());
+        let names: Vec<String> = entries.into_iter().filter(|name| !name.ends_with(PARTIAL)).collect();
+        let manifest =
+            read_description(&path.join(MANIFEST)).ok().and_then(|bytes| serde_json::from_slice::<Json>(&bytes).ok());
         let declared = manifest.as_ref().and_then(|manifest| ManifestFile::decode(manifest).ok());
         let other = declared.as_ref().map_or(Some("other files".into()), |manifest| manifest.other_runs(runs));
         let superseded = declared.filter(|manifest| may == OverwritePolicy::Begin && manifest.is_superseded_by(runs));
@@ -89,7 +91,7 @@ impl RunDir {
             }));
         }
         let probe = path.join("writable.partial");
-        fs::write(&probe, b"").and_then(|()| fs::remove_file(&probe)).map_err(system)?;
+        files::create(&probe).map(drop).and_then(|()| files::remove(&probe)).map_err(system)?;
         let set_aside =
             superseded.map(|old| earlier_builds::keep(path, &old).map(|place| (old.build(), place))).transpose();
         let set_aside = set_aside.map_err(|error| {
@@ -99,7 +101,7 @@ impl RunDir {
         })?;
         // What the earlier manifest names would be stale beside the new files.
         let old = manifest.as_ref().and_then(|manifest| manifest["files"].as_object());
-        let old = old.into_iter().flat_map(|files| files.keys()).filter(|name| !name.contains(['/', '\\'])).cloned();
+        let old = old.into_iter().flat_map(|files| files.keys()).filter(|name| is_file_name(name)).cloned();
         let earlier = manifest.is_some().then(|| MANIFEST.to_string()).into_iter().chain(old).collect();
         Ok(RunDir {
             path: path.to_path_buf(),
@@ -130,12 +132,7 @@ impl RunDir {
     /// What the operating system says, and of which file.
     pub fn remove(&self, name: &str) -> Result<(), OutputError> {
         let path = self.path.join(name);
-        match fs::remove_file(&path) {
-            Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-                Err(OutputError { path, reason: error.to_string() })
-            }
-            _ => Ok(()),
-        }
+        files::remove(&path).map_err(failed(&path))
     }
 
     /// Where it is.
@@ -154,7 +151,7 @@ impl RunDir {
     /// What the operating system says, and of which file.
     pub fn write(&mut self, name: &str, bytes: &[u8]) -> Result<(), OutputError> {
         self.clear()?;
-        write_new(&self.path.join(name), bytes)?;
+        files::replace(&self.path.join(name), bytes)?;
         self.written.push((name.to_string(), xxh3_128(bytes)));
         Ok(())
     }
@@ -165,10 +162,8 @@ impl RunDir {
     /// As [`RunDir::write`].
     pub fn begin(&self, name: &str) -> Result<PartialFile, OutputError> {
         let partial = self.path.join(format!("{name}.partial"));
-        match fs::File::create(&partial) {
-            Ok(file) => Ok(PartialFile { file: BufWriter::new(file), hash: Xxh3::new() }),
-            Err(error) => Err(OutputError { path: partial, reason: error.to_string() }),
-        }
+        let file = files::create(&partial).map_err(failed(&partial))?;
+        Ok(PartialFile { file: BufWriter::new(file), hash: Xxh3::new() })
     }
 
     /// The file is whole, or writing it has failed: then nothing of it stays.
@@ -259,7 +254,11 @@ impl StoredResults {
 
     pub(crate) fn read(path: &Path) -> Result<StoredResults, StoredError> {
         let place = path.join(MANIFEST);
-        let text = fs::read_to_string(&place).map_err(system(&place))?;
+        let bytes = read_description(&place).map_err(system(&place))?;
+        let text = String::from_utf8(bytes).map_err(|_| Cause::Unsealed.at(&place))?;
+        if place.is_symlink() && !is_sealed(&text) {
+            return Err(Cause::Unsealed.at(place));
+        }
         let manifest: Json = serde_json::from_str(&text).map_err(|error| Cause::Json(error).at(&place))?;
         // A later format may have other fields.
         if let Some(format) = manifest["format"].as_u64().filter(|format| *format > FORMAT) {
@@ -270,8 +269,15 @@ impl StoredResults {
             let cause = if is_sealed(&text.replace("\r\n", "\n")) { Cause::LineEnds } else { Cause::Unsealed };
             return Err(cause.at(place));
         }
-        let declared = ManifestFile::decode(&manifest).map_err(|mismatch| Cause::Mismatch(mismatch).at(place))?;
+        let declared = ManifestFile::decode(&manifest).map_err(|mismatch| Cause::Mismatch(mismatch).at(&place))?;
+        if let Some(name) = declared.files.names().find(|name| !is_file_name(name)) {
+            return Err(Cause::NoFileName(name.into()).at(place));
+        }
         Ok(StoredResults { path: path.to_path_buf(), manifest, declared })
+    }
+
+    pub(super) fn path(&self) -> &Path {
+        &self.path
     }
 
     /// The complete results of these runs, if a directory has them as they were written.
@@ -297,9 +303,12 @@ impl StoredResults {
     }
 
     pub(crate) fn check(&self, name: &str) -> Result<(), StoredError> {
+        if !is_file_name(name) {
+            return Err(Cause::NoFileName(name.into()).at(&self.path));
+        }
         let place = self.path.join(name);
         // Piece by piece: the journal of a shard may be larger than memory.
-        let (mut file, mut hash) = (fs::File::open(&place).map_err(system(&place))?, Xxh3::new());
+        let (mut file, mut hash) = (untrusted::reader(&place).map_err(system(&place))?, Xxh3::new());
         let mut piece = vec![0; 1 << 16];
         loop {
             match file.read(&mut piece).map_err(system(&place))? {

@@ -1,26 +1,31 @@
 //! Where the files of results are: in memory or in a directory.
 
 use std::collections::BTreeMap;
-use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
 use super::error::{Cause, StoredError, system};
+use super::run_dir::{MANIFEST, StoredResults};
+use super::untrusted;
 use crate::encoding::Encoded;
 
-/// The files of a run or a sweep.
+/// The files of a run or a sweep. A directory gives only files that have the hash which its manifest names.
 pub(crate) enum Store {
     Memory(BTreeMap<String, Vec<u8>>),
-    Directory(PathBuf),
+    Directory(Box<StoredResults>),
 }
 
 impl Store {
+    pub fn open(path: &Path) -> Result<Store, StoredError> {
+        Ok(Store::Directory(Box::new(StoredResults::read(path)?)))
+    }
+
     pub fn path(&self) -> Option<&Path> {
         match self {
             Store::Memory(_) => None,
-            Store::Directory(path) => Some(path),
+            Store::Directory(stored) => Some(stored.path()),
         }
     }
 
@@ -31,13 +36,14 @@ impl Store {
 
     pub fn reader(&self, name: &str) -> Result<Box<dyn Read + '_>, StoredError> {
         let place = self.place(name);
-        // The names come from a manifest, which anybody may have written.
-        if name.contains(['/', '\\']) {
-            return Err(Cause::NoFileName.at(place));
-        }
         Ok(match self {
             Store::Memory(files) => Box::new(&files.get(name).ok_or_else(|| Cause::Missing.at(place))?[..]),
-            Store::Directory(_) => Box::new(File::open(&place).map_err(system(&place))?),
+            Store::Directory(stored) => {
+                if name != MANIFEST {
+                    stored.check(name)?;
+                }
+                Box::new(untrusted::reader(&place).map_err(system(&place))?)
+            }
         })
     }
 

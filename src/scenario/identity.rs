@@ -5,7 +5,7 @@
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 /// The hash of a data file's text.
-pub(super) fn of_data(text: &str) -> u128 {
+pub(crate) fn of_data(text: &str) -> u128 {
     xxh3_128(with_lf(text).as_bytes())
 }
 

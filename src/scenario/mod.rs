@@ -16,7 +16,7 @@ pub mod errors;
 pub mod examples;
 pub mod expectations;
 pub mod files;
-mod identity;
+pub(crate) mod identity;
 pub(crate) mod import;
 pub(crate) mod input_error;
 pub mod json;

@@ -15,6 +15,7 @@ mod gates;
 mod import;
 mod nines;
 mod predict;
+mod received;
 mod recipes;
 mod replay;
 mod screens;

@@ -96,3 +96,15 @@ fn results_in_memory_hold_the_data_that_was_read() {
     plan.run_into(project.join("written")).unwrap();
     assert_eq!(project.files("saved"), project.files("written"));
 }
+
+#[test]
+fn a_large_data_file_may_have_the_name_of_a_result() {
+    let large = format!("{DELAYS}#{}\n", "x".repeat(8 << 20));
+    let project = folder(&[("a.jsonc", &SCENARIO.replace("../data/my delays", "latency")), ("latency.csv", &large)]);
+    let place = published(project, "run a.jsonc");
+    let hash = place.json("paper/manifest.json")["data"]["latency.csv"].take();
+    let copy = format!("data-{:.12}-latency.csv", hash.as_str().unwrap());
+    place.exits("replay paper", 2, &["copy it to", &copy]);
+    place.write(&format!("paper/{copy}"), large);
+    place.exits("replay paper", 0, &[SAME]);
+}

@@ -546,11 +546,4 @@ fn bad_input_is_told_before_anything_is_played() {
     if Path::new("/proc/version").exists() {
         place.refused("sweep small.jsonc -o /proc/out", 4, "/proc/out");
     }
-    #[cfg(unix)]
-    if Path::new("/dev/full").exists() {
-        std::fs::create_dir(place.join("full")).expect("it can be made");
-        std::os::unix::fs::symlink("/dev/full", place.join("full/journal.partial")).expect("a link");
-        place.refused("sweep small.jsonc -o full", 4, "--force");
-        place.refused("sweep small.jsonc -o full --force", 4, "journal.partial: No space left");
-    }
 }

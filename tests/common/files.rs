@@ -91,6 +91,21 @@ pub fn write(path: &Path, bytes: impl AsRef<[u8]>) {
     fs::write(path, bytes).expect("it can be written");
 }
 
+/// Edits the manifest of results and seals it again, as anybody can.
+pub fn reseal(results: &Path, edit: impl FnOnce(&mut Json)) {
+    let mut manifest = read_json(results.join("manifest.json"));
+    manifest.as_object_mut().expect("an object").shift_remove("xxh3");
+    edit(&mut manifest);
+    write(&results.join("manifest.json"), dynamo_sim::results::run_dir::sealed(&manifest));
+}
+
+/// Replaces a file of results, and its hash in their manifest.
+pub fn forge(results: &Path, name: &str, text: &str) {
+    write(&results.join(name), text);
+    let hash = format!("{:032x}", xxhash_rust::xxh3::xxh3_128(text.as_bytes()));
+    reseal(results, |manifest| manifest["files"][name] = hash.into());
+}
+
 /// Copies a file or a directory.
 pub fn copy(from: &Path, to: &Path) {
     if from.is_file() {

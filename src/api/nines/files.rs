@@ -5,8 +5,9 @@ use std::path::{Path, PathBuf};
 use serde_json::Value as Json;
 
 use super::{Error, Goal, Loaded, Nines, Scenario, hash, view};
-use crate::api::{Existing, Layout, OutputError, write_file};
-use crate::results::files::sorted_entries;
+use crate::api::{Existing, Layout, OutputError};
+use crate::results::files::{failed, remove, replace, sorted_entries};
+use crate::results::untrusted::read_description;
 
 const SUMMARY: &str = "nines.json";
 const TABLE: &str = "nines.csv";
@@ -25,16 +26,13 @@ impl Scenario {
     }
 }
 
-fn system(path: &Path) -> impl Fn(std::io::Error) -> OutputError {
-    move |error| OutputError { path: path.into(), reason: error.to_string() }
-}
-
 /// Makes the directory, and refuses one with other results.
 fn prepare(path: &Path, existing: Existing, loaded: &Loaded, goal: &Goal) -> Result<(), Error> {
-    std::fs::create_dir_all(path).map_err(system(path))?;
-    let earlier = std::fs::read(path.join(SUMMARY)).ok().and_then(|bytes| serde_json::from_slice::<Json>(&bytes).ok());
+    std::fs::create_dir_all(path).map_err(failed(path))?;
+    let earlier =
+        read_description(&path.join(SUMMARY)).ok().and_then(|bytes| serde_json::from_slice::<Json>(&bytes).ok());
     let is_same = earlier.is_some_and(|json| json["scenario_hash"] == hash(loaded) && json["seed"] == goal.seed);
-    if is_same || existing == Existing::Overwrite || sorted_entries(path).map_err(system(path))?.is_empty() {
+    if is_same || existing == Existing::Overwrite || sorted_entries(path).map_err(failed(path))?.is_empty() {
         return Ok(());
     }
     let reason =
@@ -53,21 +51,21 @@ impl Nines {
     /// Writes the estimates into the directory `path`. `data` is the directory of the scenario's data files.
     fn write(&self, path: &Path, data: Option<&Path>) -> Result<(), Error> {
         if path.join(SUMMARY).exists() {
-            for name in sorted_entries(path).map_err(system(path))?.iter().filter(|name| is_ours(name)) {
-                std::fs::remove_file(path.join(name)).map_err(system(&path.join(name)))?;
+            for name in sorted_entries(path).map_err(failed(path))?.iter().filter(|name| is_ours(name)) {
+                remove(&path.join(name)).map_err(failed(&path.join(name)))?;
             }
         }
-        write_file(path.join(SUMMARY), self.json())?;
-        write_file(path.join(TABLE), self.csv())?;
-        let data = std::path::absolute(data.unwrap_or(Path::new("")).join(".")).map_err(system(path))?;
+        replace(&path.join(SUMMARY), self.json().as_ref())?;
+        replace(&path.join(TABLE), self.csv().as_ref())?;
+        let data = std::path::absolute(data.unwrap_or(Path::new("")).join(".")).map_err(failed(path))?;
         for row in &self.rows {
             if let Some(story) = &row.story {
-                write_file(path.join(view::nines::story_file(row)), story.with_files_in(&data).to_string())?;
+                replace(&path.join(view::nines::story_file(row)), story.with_files_in(&data).to_string().as_ref())?;
             }
         }
         for figure in self.figures() {
-            write_file(path.join(format!("{}.svg", figure.name())), figure.svg(&Layout::default())?)?;
-            write_file(path.join(format!("{}.png", figure.name())), figure.png(&Layout::default())?)?;
+            replace(&path.join(format!("{}.svg", figure.name())), figure.svg(&Layout::default())?.as_ref())?;
+            replace(&path.join(format!("{}.png", figure.name())), figure.png(&Layout::default())?.as_ref())?;
         }
         Ok(())
     }

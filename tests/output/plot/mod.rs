@@ -10,7 +10,7 @@ use dynamo_sim::report::run_dir::sealed;
 use dynamo_sim::report::{figures, plot};
 use serde_json::json;
 
-use crate::common::{self, folder, text};
+use crate::common::{self, folder, forge, text};
 
 mod finish;
 mod labels;
@@ -460,21 +460,15 @@ fn bad_results_are_refused_with_their_place() {
             2,
             "holds no results of a run or a sweep",
         ),
-        (
-            "ragged",
-            |at| write(&at.join("r"), &[("timeline.csv", "at_ms,faults\n0,\n1\n")]),
-            &["r"],
-            2,
-            "timeline.csv:3: ",
-        ),
+        ("ragged", |at| forge(&at.join("r"), "timeline.csv", "at_ms,faults\n0,\n1\n"), &["r"], 2, "timeline.csv:3: "),
         (
             "no number",
-            |at| write(&at.join("r"), &[("staleness.csv", "after_ms,fresh\n0,1\n1,x1\n")]),
+            |at| forge(&at.join("r"), "staleness.csv", "after_ms,fresh\n0,1\n1,x1\n"),
             &["r"],
             2,
             "staleness.csv:3: fresh is not a number (got \"x1\")",
         ),
-        ("no JSON", |at| write(&at.join("r"), &[("summary.json", "{")]), &["r"], 2, "summary.json: "),
+        ("no JSON", |at| forge(&at.join("r"), "summary.json", "{"), &["r"], 2, "summary.json: "),
         ("no summary", no_summary, &["r"], 2, "summary.json: `format` must be a whole number"),
         ("missing", |at| fs::remove_file(at.join("r/latency.csv")).unwrap(), &["r"], 2, "latency.csv: "),
         (

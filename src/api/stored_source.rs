@@ -1,0 +1,108 @@
+//! The scenario and the data files of stored results. A stored scenario may name any path on the reader's machine, so
+//! a file is used only if it has the stored hash or, where none was stored, lies among the results.
+
+use std::collections::BTreeMap;
+use std::path::{Component, Path, PathBuf};
+use std::sync::Arc;
+
+use super::{Error, Results, Scenario, Source};
+use crate::results::provenance::DataHashes;
+use crate::results::{data_copies, untrusted};
+use crate::scenario::files::COPY_MAX;
+use crate::scenario::{identity, text};
+
+#[derive(Clone)]
+pub(super) struct StoredSource {
+    name: String,
+    stem: String,
+    text: String,
+    directory: PathBuf,
+    /// The names of the results' own files.
+    own_files: Vec<String>,
+    /// Empty in the formats that recorded none.
+    hashes: DataHashes,
+    /// The data files of results in memory.
+    copies: Arc<BTreeMap<String, Vec<u8>>>,
+}
+
+impl StoredSource {
+    pub fn of(results: &Results) -> Result<StoredSource, Error> {
+        let directory = results.path().unwrap_or(Path::new("")).to_path_buf();
+        let (hashes, mut copies) = (results.manifest.data.clone().flatten().unwrap_or_default(), BTreeMap::new());
+        for (file, hash) in &hashes {
+            let copy = data_copies::name(file, hash);
+            // A copy on disk is checked by the hash of its text, which git's line ends do not change.
+            if results.path().is_none() && results.file_names().any(|name| name == copy) {
+                copies.insert(file.clone(), results.file(&copy)?);
+            }
+        }
+        Ok(StoredSource {
+            name: directory.join("scenario.json").display().to_string(),
+            stem: results.name().into(),
+            text: String::from_utf8_lossy(&results.file("scenario.json")?).into(),
+            directory,
+            own_files: results.file_names().map(String::from).collect(),
+            hashes,
+            copies: copies.into(),
+        })
+    }
+
+    pub fn named(self, name: &str) -> StoredSource {
+        StoredSource { name: name.into(), ..self }
+    }
+
+    /// Where the copy of a data file is, or belongs.
+    fn place_of_copy(&self, file: &str) -> PathBuf {
+        let hash = self.hashes.get(file).cloned().unwrap_or_else(|| format!("{:032x}", identity::of_data(file)));
+        self.directory.join(data_copies::name(file, &hash))
+    }
+
+    /// The content of the file at `place`, if it may stand for the data file that the scenario calls `file`.
+    fn trusted(&self, file: &str, place: &Path) -> Option<Vec<u8>> {
+        let read = || untrusted::read(place, Scenario::MAX_BYTES).ok();
+        match self.hashes.get(file) {
+            Some(hash) => read().filter(|bytes| hash_of(bytes).as_ref() == Some(hash)),
+            None => untrusted::is_inside(place, &self.directory).then(read)?,
+        }
+    }
+
+    fn is_own_file(&self, file: &str) -> bool {
+        let path: PathBuf = Path::new(file).components().filter(|part| *part != Component::CurDir).collect();
+        self.own_files.iter().any(|own| path == Path::new(own))
+    }
+}
+
+/// The hash of a data file as manifests have it; `None` if the file is no text.
+pub(super) fn hash_of(bytes: &[u8]) -> Option<String> {
+    let decoded = text::decode(bytes.to_vec(), Scenario::MAX_BYTES).ok()?;
+    Some(format!("{:032x}", identity::of_data(&decoded.text)))
+}
+
+impl Source for StoredSource {
+    fn name(&self) -> &str {
+        &self.name
+    }
+    fn text(&self) -> &str {
+        &self.text
+    }
+    /// The original may have been a `.jsonc` file.
+    fn comments(&self) -> bool {
+        true
+    }
+    fn stem(&self) -> &str {
+        &self.stem
+    }
+    fn file(&self, name: &str) -> Result<Vec<u8>, String> {
+        let copy = self.place_of_copy(name);
+        let as_written = || (!self.is_own_file(name)).then(|| self.trusted(name, &self.directory.join(name)))?;
+        let found = self.copies.get(name).cloned().or_else(|| self.trusted(name, &copy)).or_else(as_written);
+        found.ok_or_else(|| match (copy.symlink_metadata(), copy.display()) {
+            (Ok(_), copy) => format!("{copy} is not the {name} that these results were made with"),
+            (Err(_), copy) => format!(
+                "the results hold no copy of this file; copy it to {copy}. Results keep data files of up to {} MiB, \
+                 since version 0.7.0",
+                COPY_MAX >> 20
+            ),
+        })
+    }
+}

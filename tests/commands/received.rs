@@ -1,0 +1,208 @@
+//! Somebody else's results can neither show nor change a file outside of them.
+
+#![cfg(unix)]
+
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::path::Path;
+
+use serde_json::json;
+
+use crate::common::{Folder, copy, entries, folder, forge, printed, reseal, root, status};
+
+const SCENARIO: &str = r#"{ "version": 1, "duration": "50ms", "cluster": { "nodes": 3 },
+  "network": { "within_region": { "samples": { "file": "d.csv" } } },
+  "clients": [ { "name": "app", "arrival": { "open": { "rate": "200/s" } } } ],
+  "expect": [ { "metric": "ops.count", "equals": 0 } ] }"#;
+const DELAYS: &str = "1ms\n5ms\n";
+/// As a table and as JSON, each with a value that an error would quote.
+const SECRETS: [(&str, &str); 2] = [
+    ("private/table", "SECRET\nSECRET\n"),
+    ("private/json", "{\"format\":99,\"journal\":99,\"program\":\"SECRET\"}\n"),
+];
+
+/// A reader's machine: private files, and the results of a command in `work/inbox/r`. Commands run in `work`.
+struct Machine(Folder);
+
+impl Machine {
+    fn with(command: &str) -> Machine {
+        let machine = Machine(folder(&[("work/a.json", SCENARIO), ("work/d.csv", DELAYS), SECRETS[0], SECRETS[1]]));
+        assert!(machine.run(&format!("{command} -o inbox/r")).0 <= 1);
+        machine
+    }
+
+    fn copy(&self) -> Machine {
+        let other = folder(&[]);
+        copy(self.0.path(), other.path());
+        Machine(other)
+    }
+
+    fn results(&self) -> std::path::PathBuf {
+        self.0.join("work/inbox/r")
+    }
+
+    fn names(&self) -> Vec<String> {
+        self.0.files("work/inbox/r").into_keys().collect()
+    }
+
+    /// Puts a link to a private file in place of a file of the results.
+    fn link(&self, name: &str, to: &str) {
+        let _ = fs::remove_file(self.results().join(name));
+        symlink(self.0.join(to), self.results().join(name)).unwrap();
+    }
+
+    /// Runs a command, which must leave everything outside of `work` unseen and unchanged.
+    #[track_caller]
+    fn run(&self, command: &str) -> (i32, String) {
+        let outside = || (entries(self.0.path()), self.0.files("private"));
+        let before = outside();
+        let output = self.0.command(command).current_dir(self.0.join("work")).output().unwrap();
+        let said = printed(&output);
+        assert!(!said.contains("SECRET") && status(&output) <= 4, "{command}: {said}");
+        assert!(before == outside(), "{command} wrote outside");
+        assert_holds_no_secret(&self.0.join("work"));
+        (status(&output), said)
+    }
+}
+
+fn assert_holds_no_secret(path: &Path) {
+    let kind = path.symlink_metadata().unwrap();
+    if kind.is_dir() {
+        entries(path).iter().for_each(|entry| assert_holds_no_secret(entry));
+    } else if kind.is_file() {
+        assert!(!String::from_utf8_lossy(&fs::read(path).unwrap()).contains("SECRET"), "{}", path.display());
+    }
+}
+
+const READERS: [&str; 7] = [
+    "report inbox",
+    "report inbox --playback",
+    "plot inbox --format svg",
+    "replay inbox/r",
+    "trace inbox/r --format html",
+    "shrink inbox/r --budget 2 --force",
+    "compare inbox/r inbox/r",
+];
+
+#[test]
+#[ignore = "slow"]
+fn each_stored_file_is_made_a_link_in_turn() {
+    let merges = ["merge a.json inbox/r -o all", "merge a.json inbox/r --partial -o some"];
+    for (command, readers, again) in [
+        ("run a.json --history", &READERS[..], ["", "--force"]),
+        ("sweep a.json --seeds 2", &READERS, ["--resume", "--force"]),
+        ("sweep a.json --seeds 2 --shard 1/1", &merges, ["--resume", "--force"]),
+    ] {
+        let original = Machine::with(command);
+        for name in original.names().iter().map(String::as_str).chain(["journal.partial", "unfinished.partial"]) {
+            let machine = original.copy();
+            machine.link(name, SECRETS[usize::from(name.contains(".json") || name.starts_with("journal"))].0);
+            let refusals = readers.iter().filter(|reader| machine.run(reader).1.contains(name)).count();
+            assert!(refusals > 0 || name == "history.jsonl" || name.ends_with(".partial"), "{command}: {name}");
+            let [_, forced] = again.map(|option| machine.run(format!("{command} -o inbox/r {option}").trim()).0);
+            assert!(forced <= 1 && machine.0.files("work/inbox/r") == original.0.files("work/inbox/r"), "{name}");
+        }
+    }
+}
+
+#[test]
+fn links_to_files_with_the_stored_hashes_open() {
+    let machine = Machine::with("run a.json");
+    copy(&machine.results(), &machine.0.join("private"));
+    machine.names().iter().for_each(|name| machine.link(name, &format!("private/{name}")));
+    assert_eq!(machine.run("replay inbox/r").0, 0);
+}
+
+#[test]
+fn a_data_file_outside_is_used_only_with_the_stored_hash() {
+    let machine = Machine::with("run a.json");
+    for path in ["../../../private/table", machine.0.join("private/table").to_str().unwrap(), "up/table"] {
+        machine.link("up", "private");
+        forge(&machine.results(), "scenario.json", &SCENARIO.replace("d.csv", path));
+        let hash = format!("{:032x}", xxhash_rust::xxh3::xxh3_128(DELAYS.as_bytes()));
+        for (data, of_the_right_file) in [(json!({ path: hash }), 0), (json!(null), 2)] {
+            reseal(&machine.results(), |manifest| manifest["data"] = data);
+            machine.0.write("private/table", SECRETS[0].1);
+            for reader in [1, 3, 4, 5].map(|at| READERS[at]) {
+                assert!(machine.run(reader).1.contains("copy it to inbox/r/data-"), "{reader}");
+            }
+            machine.0.write("private/table", DELAYS);
+            assert_eq!(machine.run("replay inbox/r").0, of_the_right_file, "{path}");
+        }
+    }
+}
+
+#[test]
+fn without_a_stored_hash_a_data_file_among_the_results_is_used() {
+    let machine = Machine::with("run a.json");
+    reseal(&machine.results(), |manifest| manifest["data"] = json!(null));
+    machine.0.write("work/inbox/r/d.csv", DELAYS);
+    assert_eq!(machine.run("replay inbox/r").0, 0);
+}
+
+#[test]
+fn no_write_follows_a_link() {
+    for command in ["run a.json --history", "sweep a.json --seeds 2"] {
+        let machine = Machine::with(command);
+        let names = machine.names();
+        for name in names.iter().map(String::as_str).chain(["writable", "journal", "lock", "report", "../r.html"]) {
+            machine.link(&format!("{name}.partial"), "private/table");
+        }
+        machine.link("../r.html", "private/table");
+        machine.link("../figures", "private");
+        assert_eq!(machine.run("report inbox").0, 0);
+        assert!(machine.run("plot inbox").1.contains("figures: a link is in the way"));
+        assert_eq!(machine.run(&format!("{command} -o inbox/r --force")).0, 1);
+    }
+}
+
+#[test]
+fn results_of_another_build_are_not_moved_through_a_link() {
+    let machine = Machine(folder(&SECRETS));
+    copy(&root().join("tests/released/a1474f7/sweep"), &machine.results());
+    machine.link("../earlier", "private");
+    assert!(machine.run("sweep inbox/r/scenario.json -o inbox/r").1.contains("a link is in the way"));
+}
+
+#[test]
+fn a_pipe_blocks_neither_reading_nor_writing() {
+    let machine = Machine::with("run a.json");
+    for (name, exit) in [("../r.html", 0), ("latency.csv", 2), ("manifest.json", 2)] {
+        let _ = fs::remove_file(machine.results().join(name));
+        assert!(std::process::Command::new("mkfifo").arg(machine.results().join(name)).status().unwrap().success());
+        let report = crate::common::Process::start(&mut machine.0.command("report work/inbox"));
+        assert_eq!(status(&report.output()), exit, "{name}");
+    }
+}
+
+#[test]
+fn a_stored_name_is_no_path() {
+    let machine = Machine::with("run a.json");
+    let summary = machine.0.read("work/inbox/r/summary.json");
+    forge(&machine.results(), "summary.json", &summary.replace(r#""scenario": "a""#, r#""scenario": "../up""#));
+    assert_eq!(machine.run(READERS[4]).1.trim(), "up-1.html");
+    assert!(machine.run(READERS[5]).1.contains(" up-1-"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn each_stored_name_is_made_a_path_upwards() {
+    let sweep = r#"sweep a.json --seeds 2 --set sweep.axes=[{"name":"size","path":"cluster.nodes","values":[3,4]}]"#;
+    for command in ["run a.json", sweep] {
+        let original = Machine::with(command);
+        let names = original.names();
+        let build = dynamo_sim::BUILD;
+        for name in names.iter().map(String::as_str).chain(["a", "app", "size", "n1", "d.csv", build]) {
+            let machine = original.copy();
+            let path = if name == "a" { "../private/table" } else { "../../../private/table" };
+            let renamed = |text: String| text.replace(&format!("\"{name}\""), &format!("\"{path}\""));
+            for file in ["summary.json", "scenario.json"] {
+                forge(&machine.results(), file, &renamed(machine.0.read(&format!("work/inbox/r/{file}"))));
+            }
+            reseal(&machine.results(), |manifest| *manifest = renamed(manifest.to_string()).parse().unwrap());
+            for reader in READERS.map(String::from).into_iter().chain([format!("{command} -o inbox/r")]) {
+                machine.run(&reader);
+            }
+        }
+    }
+}

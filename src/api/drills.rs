@@ -176,10 +176,10 @@ impl Drills {
 }
 
 /// A generated scenario text that shares the data files and policies of the scenario it was derived from.
-struct Derived {
-    name: String,
-    text: String,
-    of: Arc<dyn Source + Send>,
+pub(super) struct Derived {
+    pub name: String,
+    pub text: String,
+    pub of: Arc<dyn Source + Send>,
 }
 
 impl Source for Derived {

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::plan::may_write;
 use super::{Error, Policies, Scenario, Source};
-use crate::results::files::{sorted_entries, write_new};
+use crate::results::files::{NewFile, sorted_entries, write_together};
 use crate::scenario::Draft;
 use crate::scenario::errors::{nearest, suggestion};
 use crate::scenario::examples::{find, names, purposes, stems};
@@ -83,7 +83,9 @@ impl Scenario {
             return Err(Error::input(format!("--out: {} cannot be the name of the scenario", path.display())));
         }
         files.iter().try_for_each(|(path, _)| may_write(path, overwrite))?;
-        files.iter().try_for_each(|(path, bytes)| write_new(path, bytes))?;
+        write_together(&Vec::from_iter(
+            files.iter().map(|(path, bytes)| NewFile { path: path.clone(), bytes: bytes.to_vec() }),
+        ))?;
         Ok(files.into_iter().map(|(path, _)| path).collect())
     }
 }

@@ -8,7 +8,6 @@ use serde_json::{Map, Value as Json, json};
 use super::plan::may_write;
 use super::{
     ComparedSeries, Error, Figure, FitForecast, FitWarning, FittedDelay, Host, InputFile, Layout, Progress, Scenario,
-    write_file,
 };
 use crate::campaign::abort::Abort;
 use crate::campaign::advice::axes::{BEST_FIT, FITS, is_of_fits};
@@ -17,6 +16,7 @@ use crate::campaign::fit::{
 };
 use crate::kernel::math::exp_m1;
 use crate::measure::wording::counted;
+use crate::results::files::{NewFile, mark_provisional, write_together};
 use crate::scenario::decode::Decode;
 use crate::scenario::files::latencies::{self, Label, Series, Setup};
 use crate::scenario::input_error::InputError;
@@ -152,14 +152,13 @@ impl Scenario {
         let calibration = self.calibrate(measured, options, interruption)?;
         let (drawing, layout) = (calibration.figure(), Layout::default());
         let image = if is_png { drawing.png(&layout)? } else { drawing.svg(&layout)?.into_bytes() };
+        let mut files = vec![NewFile { path: figure.clone(), bytes: image }];
         if let Some(path) = &path {
-            let parent =
-                |path: &Path| std::path::absolute(path).ok().and_then(|path| path.parent().map(Path::to_path_buf));
-            let from = parent(Path::new(self.source.name())).filter(|from| Some(from) != parent(path).as_ref());
-            write_file(path, calibration.range_json(from.as_deref())?)?;
+            files.extend(self.derived_files(path, &calibration.range_json(None)?));
         }
-        write_file(&figure, image)?;
+        write_together(&files)?;
         if let Some(path) = path.as_ref().filter(|_| self.host.is_stopped()) {
+            files.iter().try_for_each(mark_provisional)?;
             let error = 100.0 * calibration.fitted.largest_error();
             let reason =
                 format!("interrupted; the best fit so far is up to {error:.0}% off, and is in {}", path.display());

@@ -7,6 +7,7 @@ mod choose;
 mod compare;
 #[cfg(feature = "cli")]
 mod cost;
+mod derived_files;
 mod drills;
 #[cfg(feature = "cli")]
 mod dry_run;

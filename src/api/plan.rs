@@ -7,6 +7,7 @@ use std::sync::Arc;
 use super::{Error, Host, OutputError, Scenario};
 use crate::campaign::{Campaign, Replication, RunSummary};
 use crate::protocol::plugin;
+use crate::results::files::is_provisional;
 use crate::results::provenance::{DataHashes, Provenance};
 use crate::results::run_dir::{OverwritePolicy, RunDir};
 use crate::scenario::sweep::describe;
@@ -205,7 +206,7 @@ pub(super) fn may_write(path: &Path, overwrite: bool) -> Result<(), OutputError>
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
     let why = if path.is_dir() {
         "is a directory"
-    } else if path.exists() && !overwrite {
+    } else if path.exists() && !overwrite && !is_provisional(path) {
         "already exists; --force overwrites it"
     } else if folder.is_some_and(|folder| !folder.is_dir()) {
         "there is no such directory"

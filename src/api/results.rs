@@ -72,6 +72,14 @@ impl Plan {
         Results::of_store(Store::Memory(files))
     }
 
+    /// Whether a directory holds an interrupted sweep of exactly these runs.
+    #[cfg(feature = "cli")]
+    pub(crate) fn finds_own_journal(&self, destination: &Destination) -> bool {
+        let (found, runs) =
+            (journal::provenance(&destination.path().join(journal::NAME)), Provenance::of(&self.campaign, None));
+        found.is_ok_and(|found| found.header.shard.is_none() && found.differs(&runs).is_none())
+    }
+
     /// Whether a directory holds finished results that this plan would neither repeat nor extend.
     #[cfg(feature = "cli")]
     pub(crate) fn finds_other_results(&self, destination: &Destination) -> bool {

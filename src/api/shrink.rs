@@ -4,11 +4,13 @@ use core::time::Duration;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
+use super::drills::Derived;
 use super::plan::may_write;
-use super::{Error, Layout, Progress, Property, Scenario, TraceFormat, write_file};
+use super::{Error, Layout, Progress, Property, Scenario, TraceFormat};
 use crate::campaign::shrink::search::{Verdict, judge_by};
 use crate::campaign::shrink::{self, Case, ShrinkResult, Size, script};
 use crate::measure::wording::counted;
+use crate::results::files::{NewFile, mark_provisional, write_together};
 use crate::scenario::scalars::duration_text;
 use crate::scenario::spec::Spec;
 
@@ -93,20 +95,18 @@ impl Scenario {
             may_write(&picture, overwrite)?;
             Ok((path, picture))
         })?;
-        let parent = |path: &Path| std::path::absolute(path).ok().and_then(|path| path.parent().map(Path::to_path_buf));
-        match (parent(Path::new(self.source.name())), parent(&path)) {
-            (Some(from), Some(to)) if from != to => write_file(&path, found.json_with_files_in(&from))?,
-            _ => write_file(&path, found.json())?,
-        }
+        let mut files = self.derived_files(&path, &found.json());
         if found.is_interrupted {
+            write_together(&files).and_then(|()| mark_provisional(&files[0]))?;
             self.host.say(&format!("{}; written to {}", found.text(), path.display()));
             return Err(Error::interrupted());
         }
-        let trace = Scenario::load(&path)?.policies(&self.source.policies()).max_memory(self.max_memory).trace()?;
-        let diagram = match trace.export(TraceFormat::Svg, &Layout::default()) {
-            Ok(svg) => Ok(write_file(&picture, svg).map(|()| picture)?),
-            Err(error) => Err(error.reason()),
-        };
+        let source = Derived { name: path.display().to_string(), text: found.json(), of: self.source.clone() };
+        let shrunk = Scenario::from_source(source).max_memory(self.max_memory);
+        let svg = shrunk.trace().and_then(|trace| trace.export(TraceFormat::Svg, &Layout::default()));
+        let diagram = svg.as_ref().map(|_| picture.clone()).map_err(Error::reason);
+        files.extend(svg.map(|bytes| NewFile { path: picture, bytes }));
+        write_together(&files)?;
         Ok((found, CounterexampleFiles { scenario: path, diagram }))
     }
 

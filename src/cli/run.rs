@@ -29,7 +29,7 @@ pub(super) fn run(arguments: &RunArguments) -> Result<u8, Stop> {
     load::warn_if_stored(&arguments.file, &scenario);
     let plan = scenario.history(arguments.history).validate()?;
     if plan.run_count() > 1 {
-        return sweep::simulate(plan, common, &How::default());
+        return sweep::simulate(plan, common, &How { resumes_unasked: true, ..How::default() });
     }
     let seed = *plan.seeds().start();
     let place = if arguments.chaos { Common::destination } else { Common::free_destination };

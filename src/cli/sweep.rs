@@ -59,6 +59,9 @@ pub(super) struct How {
     /// Resume an interrupted sweep
     #[arg(long, conflicts_with = "force")]
     pub resume: bool,
+    /// For a command that has no `--resume`.
+    #[arg(skip)]
+    pub resumes_unasked: bool,
     /// Also write long.csv: a row for each run, window and metric
     #[arg(long, conflicts_with_all = ["dry_run", "shard"])]
     pub long: bool,
@@ -101,7 +104,8 @@ pub(super) fn simulate_as(name: &str, plan: Plan, common: &Common, how: &How) ->
     // `merge` is given shards by the pattern of their names.
     let place = if how.shard.is_some() { Common::destination } else { Common::free_destination };
     let destination = place(common, &plan, &name).long_table(how.long);
-    let mut destination = if how.resume { destination.existing(Existing::Resume) } else { destination };
+    let resumes = how.resume || how.resumes_unasked && !common.results.force && plan.finds_own_journal(&destination);
+    let mut destination = if resumes { destination.existing(Existing::Resume) } else { destination };
     let path = destination.path().to_path_buf();
     if how.dry_run {
         let clock = cpu_clock();

@@ -43,6 +43,8 @@ pub(crate) enum Cause {
         format: u64,
     },
     NoResults,
+    Unfinished,
+    UnfinishedSweep,
     IsShard,
     NoJournal,
     LaterJournal {
@@ -156,6 +158,11 @@ impl fmt::Display for Cause {
                 write!(f, "results of {build} in format {format}; this program reads formats 1 to {FORMAT}")
             }
             Cause::NoResults => f.write_str("holds no results of a run or a sweep"),
+            Cause::Unfinished => f.write_str("holds unfinished results; if their command has stopped, run it again"),
+            Cause::UnfinishedSweep => f.write_str(
+                "holds an unfinished sweep; sweep --resume continues it, merge --partial writes its finished runs as \
+                 results",
+            ),
             Cause::IsShard => f.write_str("is a shard of a sweep; `merge` joins it with the others"),
             Cause::NoJournal => f.write_str("is not the journal of a sweep"),
             Cause::LaterJournal { program, format } => {

@@ -1,6 +1,6 @@
 //! The one place that writes files: each is whole or absent, and no write follows a link that lay there.
 
-use std::io::{self, Write};
+use std::io::{self, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
@@ -51,6 +51,34 @@ pub(crate) fn replace(path: &Path, bytes: &[u8]) -> Result<(), OutputError> {
     publish(&partial(path), path, stage(path, bytes))
 }
 
+/// A file that is not written yet.
+pub(crate) struct NewFile {
+    pub path: PathBuf,
+    pub bytes: Vec<u8>,
+}
+
+/// Writes files that belong together. None appears before all are on disk, so a full disk leaves none in the way of the
+/// next try.
+pub(crate) fn write_together(files: &[NewFile]) -> Result<(), OutputError> {
+    let (streams, files): (Vec<_>, Vec<_>) = files.iter().partition(|file| is_stream(&file.path));
+    let staged: Result<Vec<_>, _> =
+        files.iter().map(|file| stage(&file.path, &file.bytes).map_err(failed(&file.path))).collect();
+    let staged = staged.inspect_err(|_| files.iter().for_each(|file| drop(remove(&partial(&file.path)))))?;
+    files.iter().zip(staged).try_for_each(|(file, staged)| publish(&partial(&file.path), &file.path, Ok(staged)))?;
+    streams.iter().try_for_each(|stream| write_new(&stream.path, &stream.bytes))
+}
+
+/// Marks a file as the best that an interrupted search had found, by a copy under the name of an unfinished file. The
+/// next write of the file removes the mark, and so does any edit.
+pub(crate) fn mark_provisional(file: &NewFile) -> Result<(), OutputError> {
+    if is_stream(&file.path) { Ok(()) } else { stage(&file.path, &file.bytes).map(drop).map_err(failed(&file.path)) }
+}
+
+pub(crate) fn is_provisional(path: &Path) -> bool {
+    untrusted::read_description(&partial(path))
+        .is_ok_and(|copy| untrusted::read(path, copy.len()).is_ok_and(|bytes| bytes == copy))
+}
+
 /// The name of a file while it is written.
 fn partial(path: &Path) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
@@ -69,7 +97,8 @@ pub(super) fn create(path: &Path) -> io::Result<fs::File> {
 
 /// Opens a file that was begun earlier, to write more.
 pub(super) fn reopen(path: &Path) -> io::Result<fs::File> {
-    untrusted::check(path).and_then(|()| fs::File::options().write(true).open(path))
+    let mut file = untrusted::check(path).and_then(|()| fs::File::options().write(true).open(path))?;
+    file.seek(SeekFrom::End(0)).map(|_| file)
 }
 
 /// Removes a file or a link, if there is one.
@@ -114,4 +143,22 @@ pub fn sorted_entries(path: &Path) -> std::io::Result<Vec<String>> {
     }
     sort::ascending(&mut names);
     Ok(names)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_is_provisional_until_it_is_edited_or_written_again() {
+        let directory = tempfile::tempdir().unwrap();
+        let files = [NewFile { path: directory.path().join("a"), bytes: b"best".into() }];
+        let path = &files[0].path;
+        write_together(&files).and_then(|()| mark_provisional(&files[0])).unwrap();
+        assert!(is_provisional(path));
+        fs::write(path, "mine").unwrap();
+        assert!(!is_provisional(path));
+        write_together(&files).unwrap();
+        assert_eq!(sorted_entries(directory.path()).unwrap(), ["a"]);
+    }
 }

@@ -28,5 +28,6 @@ pub(crate) mod store;
 pub(crate) mod summary;
 pub mod sweep;
 pub mod tables;
+mod unfinished;
 pub(crate) mod untrusted;
 mod upgrade;

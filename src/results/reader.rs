@@ -17,6 +17,7 @@ use super::provenance::Build;
 use super::run_dir::{MANIFEST, Manifest, StoredResults};
 use super::store::Store;
 use super::summary::{SUMMARY, Summary, SummaryOfRun, SummaryOfSweep};
+use super::unfinished::stopped_in;
 use super::upgrade;
 use crate::encoding::Encoded;
 use crate::scenario::files::cells::unguarded;
@@ -303,6 +304,10 @@ impl Results {
         // Shards lie beside what they were joined to.
         let places = places.filter(|place| !place.join(COMPLETE).is_file());
         let found: Vec<Results> = places.map(|place| Results::of_directory(&place)).collect::<Result<_, _>>()?;
-        if found.is_empty() { Err(Cause::NoResults.at(path)) } else { Ok(found) }
+        if found.is_empty() {
+            let stopped = stopped_in(path).or_else(|| names.iter().find_map(|name| stopped_in(&path.join(name))));
+            return Err(stopped.unwrap_or_else(|| Cause::NoResults.at(path)));
+        }
+        Ok(found)
     }
 }

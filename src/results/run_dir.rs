@@ -16,6 +16,7 @@ use super::files::{self, OutputError, failed, pretty, publish, sorted_entries};
 use super::lock::DirectoryLock;
 use super::manifest::{FORMAT, ManifestFile, is_of_format_1};
 use super::provenance::{BUILD, Build, Header, Provenance, program};
+use super::unfinished::{self, Leftovers, UnfinishedList};
 use super::untrusted::{self, PARTIAL, is_file_name, read_description};
 use super::{earlier_builds, journal, line_ends};
 use crate::encoding::{Encoded, Named};
@@ -34,6 +35,7 @@ pub struct RunDir {
     /// Files of earlier results, the manifest first. They stay until the first new one is whole: a run that is
     /// stopped takes nothing away.
     earlier: Vec<String>,
+    unfinished: Option<UnfinishedList>,
     /// The build whose results were there, and where they are kept.
     set_aside: Option<(Build, PathBuf)>,
 }
@@ -69,15 +71,16 @@ impl RunDir {
             return Err(fail("another process is writing results here; --out names another directory".into()));
         };
         let entries = sorted_entries(path).map_err(system)?;
-        let names: Vec<String> = entries.into_iter().filter(|name| !name.ends_with(PARTIAL)).collect();
+        // Beside a manifest the list is out of date: its command has finished, or had not removed anything yet.
+        let left = if path.join(MANIFEST).exists() { Leftovers::default() } else { unfinished::leftovers(path, runs) };
+        let is_free =
+            left.is_same_command || entries.iter().all(|name| name.ends_with(PARTIAL) || left.names.contains(name));
         let manifest =
             read_description(&path.join(MANIFEST)).ok().and_then(|bytes| serde_json::from_slice::<Json>(&bytes).ok());
         let declared = manifest.as_ref().and_then(|manifest| ManifestFile::decode(manifest).ok());
         let other = declared.as_ref().map_or(Some("other files".into()), |manifest| manifest.other_runs(runs));
         let superseded = declared.filter(|manifest| may == OverwritePolicy::Begin && manifest.is_superseded_by(runs));
-        if let Some(other) =
-            other.filter(|_| !names.is_empty() && may == OverwritePolicy::Begin && superseded.is_none())
-        {
+        if let Some(other) = other.filter(|_| !is_free && may == OverwritePolicy::Begin && superseded.is_none()) {
             return Err(fail(format!("holds {other}; --force overwrites them, --out names another directory")));
         }
         if may == OverwritePolicy::Begin && journal::has_runs(&path.join(journal::NAME)) {
@@ -102,13 +105,15 @@ impl RunDir {
         // What the earlier manifest names would be stale beside the new files.
         let old = manifest.as_ref().and_then(|manifest| manifest["files"].as_object());
         let old = old.into_iter().flat_map(|files| files.keys()).filter(|name| is_file_name(name)).cloned();
-        let earlier = manifest.is_some().then(|| MANIFEST.to_string()).into_iter().chain(old).collect();
+        let old = old.chain(left.names).filter(|name| !name.ends_with(PARTIAL));
+        let earlier = [MANIFEST.to_string()].into_iter().chain(old).collect();
         Ok(RunDir {
             path: path.to_path_buf(),
             _lock: lock,
             runs: runs.clone(),
             written: Vec::new(),
             earlier,
+            unfinished: None,
             set_aside,
         })
     }
@@ -118,10 +123,22 @@ impl RunDir {
         self.set_aside.as_ref()
     }
 
-    /// Takes away what earlier results are there.
-    fn clear(&mut self) -> Result<(), OutputError> {
-        for name in std::mem::take(&mut self.earlier) {
-            self.remove(&name)?;
+    /// Lists a file that is about to appear. Before the first one, it removes earlier results.
+    fn announce(&mut self, name: &str) -> Result<(), OutputError> {
+        let list = match &mut self.unfinished {
+            Some(list) => list,
+            none => none.insert(UnfinishedList::begin(&self.path, &self.runs, &self.earlier)?),
+        };
+        list.add(name).map_err(failed(&self.path))?;
+        std::mem::take(&mut self.earlier).iter().try_for_each(|name| self.remove(name))
+    }
+
+    /// Notes a file that has appeared. The manifest is the last one.
+    fn record(&mut self, name: &str, hash: u128) -> Result<(), OutputError> {
+        self.written.push((name.to_string(), hash));
+        if name == MANIFEST {
+            self.unfinished = None;
+            self.remove(unfinished::NAME)?;
         }
         Ok(())
     }
@@ -150,10 +167,9 @@ impl RunDir {
     /// # Errors
     /// What the operating system says, and of which file.
     pub fn write(&mut self, name: &str, bytes: &[u8]) -> Result<(), OutputError> {
-        self.clear()?;
+        self.announce(name)?;
         files::replace(&self.path.join(name), bytes)?;
-        self.written.push((name.to_string(), xxh3_128(bytes)));
-        Ok(())
+        self.record(name, xxh3_128(bytes))
     }
 
     /// Begins a file that is written piece by piece while a run goes on. It appears when it is [kept](RunDir::keep).
@@ -172,7 +188,7 @@ impl RunDir {
     /// As [`RunDir::write`].
     pub fn keep(&mut self, name: &str, written: std::io::Result<PartialFile>) -> Result<(), OutputError> {
         if written.is_ok() {
-            self.clear()?;
+            self.announce(name)?;
         }
         let mut hash = 0;
         let written = written.and_then(|written| {
@@ -180,8 +196,7 @@ impl RunDir {
             written.file.into_inner().map_err(std::io::IntoInnerError::into_error)
         });
         publish(&self.path.join(format!("{name}.partial")), &self.path.join(name), written)?;
-        self.written.push((name.to_string(), hash));
-        Ok(())
+        self.record(name, hash)
     }
 
     /// Writes a file piece by piece, whole or not at all.
@@ -254,7 +269,8 @@ impl StoredResults {
 
     pub(crate) fn read(path: &Path) -> Result<StoredResults, StoredError> {
         let place = path.join(MANIFEST);
-        let bytes = read_description(&place).map_err(system(&place))?;
+        let bytes = read_description(&place)
+            .map_err(|error| unfinished::stopped_in(path).unwrap_or_else(|| system(&place)(error)))?;
         let text = String::from_utf8(bytes).map_err(|_| Cause::Unsealed.at(&place))?;
         if place.is_symlink() && !is_sealed(&text) {
             return Err(Cause::Unsealed.at(place));
@@ -411,7 +427,11 @@ mod tests {
             RunDir::prepare(path, &runs("abc", 1), OverwritePolicy::Begin).expect("the same scenario may run again");
         assert_eq!(sorted_entries(path).expect("it is there"), ["a.csv", "manifest.json"], "nothing is new yet");
         again.write("b.csv", b"x\n").expect("it can be written");
-        assert_eq!(sorted_entries(path).expect("it is there"), ["b.csv"], "old and new are never mixed");
+        assert_eq!(
+            sorted_entries(path).expect("it is there"),
+            ["b.csv", unfinished::NAME],
+            "old and new are never mixed"
+        );
     }
 
     #[test]

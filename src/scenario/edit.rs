@@ -38,7 +38,7 @@ impl Spec {
     /// The scenario as it is written into another folder: the files that it names are looked for in this one.
     pub fn with_files_in(&self, folder: &Path) -> Spec {
         let mut tree = self.encode();
-        rename_files(&mut tree, folder);
+        rename_files(&mut tree, &mut |file| folder.join(file).to_string_lossy().into());
         decoded(&tree).expect("a file may have any name")
     }
 }
@@ -60,17 +60,17 @@ fn collect(value: &Json, path: &str, paths: &mut Vec<String>) {
     }
 }
 
-pub(super) fn rename_files(value: &mut Json, folder: &Path) {
+pub(super) fn rename_files(value: &mut Json, rename: &mut dyn FnMut(&str) -> String) {
     match value {
         Json::Object(fields) => {
             for (name, value) in fields {
                 match value {
-                    Json::String(file) if name == "file" => *file = folder.join(&*file).to_string_lossy().into_owned(),
-                    value => rename_files(value, folder),
+                    Json::String(file) if name == "file" => *file = rename(file),
+                    value => rename_files(value, rename),
                 }
             }
         }
-        Json::Array(list) => list.iter_mut().for_each(|value| rename_files(value, folder)),
+        Json::Array(list) => list.iter_mut().for_each(|value| rename_files(value, rename)),
         _ => {}
     }
 }

@@ -24,6 +24,13 @@ pub fn rewritten(source: &dyn Source, overrides: &[(String, String)], folder: Op
         }
     }
     let mut tree = tree.to_json();
-    folder.inspect(|folder| rename_files(&mut tree, folder));
+    folder.inspect(|folder| rename_files(&mut tree, &mut |file| folder.join(file).to_string_lossy().into()));
     Ok(layout::text(&tree))
+}
+
+/// A scenario that this program has written, with other names for its data files.
+pub fn with_files_renamed(json: &str, mut rename: impl FnMut(&str) -> String) -> String {
+    let mut tree = serde_json::from_str(json).expect("the program writes JSON");
+    rename_files(&mut tree, &mut rename);
+    layout::text(&tree)
 }

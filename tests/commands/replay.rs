@@ -108,3 +108,17 @@ fn a_large_data_file_may_have_the_name_of_a_result() {
     place.write(&format!("paper/{copy}"), large);
     place.exits("replay paper", 0, &[SAME]);
 }
+
+#[test]
+fn a_run_shrinks_and_traces_after_its_originals_are_deleted() {
+    // Only the slowest delay of the file is above the bound, so the counterexample needs the file.
+    let (project, place) = (project(), folder(&[]));
+    project.exits(r#"run in/study/a.jsonc -o out --set expect=[{"metric":"get.latency.max","below":"6ms"}]"#, 1, &[]);
+    copy(&project.join("out"), &place.join("paper"));
+    drop(project);
+    place.exits("trace paper", 0, &["app/"]);
+    place.ok("shrink paper --budget 2 -o small.json");
+    fs::remove_dir_all(place.join("paper")).unwrap();
+    assert!(place.read("small.json").contains("-my_delays.csv"));
+    place.ok("run small.json");
+}

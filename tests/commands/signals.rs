@@ -71,7 +71,53 @@ fn after_a_kill_the_next_run_gives_the_same_files() {
         for (name, bytes) in directory.files(out) {
             assert!(name.ends_with(".partial") || bytes == fresh[&name], "{out}/{name} is whole");
         }
-        directory.ok(&format!("run short.json -o {out} -q --force"));
+        directory.ok(&format!("run short.json -o {out} -q"));
         assert_same_files(&directory.files(out), &fresh);
     }
+}
+
+/// Runs a command that can write no file above so many blocks.
+fn with_full_disk(directory: &Folder, blocks: u32, command: &str) {
+    let line = format!("ulimit -f {blocks}; exec \"$0\" {command}");
+    let mut shell = std::process::Command::new("sh");
+    let output = shell.args(["-c", &line, crate::common::PROGRAM]).current_dir(directory.path()).output().unwrap();
+    assert_eq!(status(&output), 4, "{}", crate::common::printed(&output));
+}
+
+#[test]
+fn after_a_full_disk_the_same_run_works() {
+    // The summary fits, and the timeline after it does not.
+    let run = "run smallest --set duration=3s --set measure.bucket=1ms -q -o out";
+    let directory = folder(&[]);
+    with_full_disk(&directory, 150, run);
+    assert!(directory.join("out/summary.json").exists());
+    directory.refused("report out", 2, "holds unfinished results");
+    directory.ok(run);
+    directory.write("out/notes.txt", "mine");
+    let whole = directory.files("out");
+    with_full_disk(&directory, 150, run);
+    directory.refused("run smallest -o out", 4, "holds other files");
+    directory.ok(run);
+    assert_same_files(&directory.files("out"), &whole);
+}
+
+#[test]
+fn a_sweep_that_filled_the_disk_says_how_to_go_on() {
+    let (directory, sweep) = (folder(&[]), "sweep smallest --set duration=100ms --seeds 30 -q");
+    with_full_disk(&directory, 40, sweep);
+    for place in ["results/smallest", "results/smallest/sweep"] {
+        directory.exits(&format!("report {place}"), 2, &["--resume", "merge --partial"]);
+    }
+    directory.ok(&format!("{sweep} --resume"));
+}
+
+#[test]
+fn a_counterexample_without_its_diagram_is_not_in_the_way() {
+    let failing = ENDLESS
+        .replace("10h", "5ms")
+        .replace(r#""sweep": { "seeds": 2 }"#, r#""expect": [{ "metric": "ops.count", "equals": 0 }]"#);
+    let directory = folder(&[("a.json", &failing)]);
+    with_full_disk(&directory, 4, "shrink a.json --budget 50");
+    directory.ok("shrink a.json --budget 50");
+    directory.refused("shrink a.json", 4, "already exists");
 }

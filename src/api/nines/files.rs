@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 use super::{Error, Goal, Loaded, Nines, Scenario, hash, view};
 use crate::api::{Existing, Layout, OutputError};
 use crate::results::files::{failed, remove, replace, sorted_entries};
-use crate::results::untrusted::read_description;
+use crate::results::untrusted::{PARTIAL, read_description};
 
 const SUMMARY: &str = "nines.json";
 const TABLE: &str = "nines.csv";
@@ -21,7 +21,7 @@ impl Scenario {
         let (loaded, goal) = self.nines_goal()?;
         let path = path.map_or_else(|| Path::new("results").join(&loaded.name).join("nines"), Path::to_path_buf);
         let nines = self.estimate(loaded, goal, |loaded, goal| prepare(&path, existing, loaded, goal))?;
-        nines.write(&path, Path::new(self.source.name()).parent())?;
+        nines.write(&path, self)?;
         Ok((nines, path))
     }
 }
@@ -32,7 +32,10 @@ fn prepare(path: &Path, existing: Existing, loaded: &Loaded, goal: &Goal) -> Res
     let earlier =
         read_description(&path.join(SUMMARY)).ok().and_then(|bytes| serde_json::from_slice::<Json>(&bytes).ok());
     let is_same = earlier.is_some_and(|json| json["scenario_hash"] == hash(loaded) && json["seed"] == goal.seed);
-    if is_same || existing == Existing::Overwrite || sorted_entries(path).map_err(failed(path))?.is_empty() {
+    if is_same
+        || existing == Existing::Overwrite
+        || sorted_entries(path).map_err(failed(path))?.iter().all(|name| name.ends_with(PARTIAL))
+    {
         return Ok(());
     }
     let reason =
@@ -48,8 +51,8 @@ fn is_ours(name: &str) -> bool {
 }
 
 impl Nines {
-    /// Writes the estimates into the directory `path`. `data` is the directory of the scenario's data files.
-    fn write(&self, path: &Path, data: Option<&Path>) -> Result<(), Error> {
+    /// Writes the estimates into the directory `path`.
+    fn write(&self, path: &Path, scenario: &Scenario) -> Result<(), Error> {
         if path.join(SUMMARY).exists() {
             for name in sorted_entries(path).map_err(failed(path))?.iter().filter(|name| is_ours(name)) {
                 remove(&path.join(name)).map_err(failed(&path.join(name)))?;
@@ -57,10 +60,10 @@ impl Nines {
         }
         replace(&path.join(SUMMARY), self.json().as_ref())?;
         replace(&path.join(TABLE), self.csv().as_ref())?;
-        let data = std::path::absolute(data.unwrap_or(Path::new("")).join(".")).map_err(failed(path))?;
         for row in &self.rows {
             if let Some(story) = &row.story {
-                replace(&path.join(view::nines::story_file(row)), story.with_files_in(&data).to_string().as_ref())?;
+                let files = scenario.derived_files(&path.join(view::nines::story_file(row)), &story.to_string());
+                files.iter().try_for_each(|file| replace(&file.path, &file.bytes))?;
             }
         }
         for figure in self.figures() {

@@ -1,0 +1,34 @@
+//! The files of a scenario that was made from another, such as a counterexample, and must still find its data.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use super::Scenario;
+use super::stored_source::hash_of;
+use crate::results::data_copies;
+use crate::results::files::NewFile;
+use crate::scenario::rewrite::with_files_renamed;
+
+impl Scenario {
+    /// The files that put the scenario `json` at `path`, beginning with its own. It refers to the data files of this
+    /// scenario. Those of stored results are not where their scenario says, so they are copied beside it.
+    pub(super) fn derived_files(&self, path: &Path, json: &str) -> Vec<NewFile> {
+        let from = folder_of(Path::new(self.source.name())).filter(|from| Some(from) != folder_of(path).as_ref());
+        let mut copies = BTreeMap::new();
+        let json = with_files_renamed(json, |file| {
+            if self.stored.is_none() {
+                return from.as_ref().map_or(file.into(), |from| from.join(file).to_string_lossy().into());
+            }
+            // The parameter of a policy may also be called `file`.
+            let Ok(bytes) = self.source.file(file) else { return file.into() };
+            let name = data_copies::name(file, &hash_of(&bytes).unwrap_or_default());
+            copies.insert(path.with_file_name(&name), bytes);
+            name
+        });
+        [(path.into(), json.into())].into_iter().chain(copies).map(|(path, bytes)| NewFile { path, bytes }).collect()
+    }
+}
+
+fn folder_of(file: &Path) -> Option<PathBuf> {
+    Some(std::path::absolute(file).ok()?.parent()?.into())
+}

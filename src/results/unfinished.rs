@@ -1,0 +1,61 @@
+//! The list of the files that a command has touched in a directory, from its first file until its manifest. Without
+//! it, what a killed command leaves could not be told from a user's own files.
+
+use std::fs::File;
+use std::io::{self, Write};
+use std::path::Path;
+
+use xxhash_rust::xxh3::xxh3_128;
+
+use super::error::{Cause, StoredError};
+use super::files::{self, OutputError, failed};
+use super::journal;
+use super::provenance::Provenance;
+use super::untrusted::{is_file_name, read_description};
+
+/// Its first line identifies the runs, and each further line names a file.
+pub(super) const NAME: &str = "unfinished.partial";
+
+/// What a stopped command has left.
+#[derive(Default)]
+pub(super) struct Leftovers {
+    /// Whether that command had the same runs, and so had been allowed into the directory.
+    pub is_same_command: bool,
+    pub names: Vec<String>,
+}
+
+fn identity(runs: &Provenance) -> String {
+    format!("{:032x}", xxh3_128(format!("{runs:?}").as_bytes()))
+}
+
+pub(super) fn leftovers(directory: &Path, runs: &Provenance) -> Leftovers {
+    let bytes = read_description(&directory.join(NAME)).unwrap_or_default();
+    let mut lines = str::from_utf8(&bytes).unwrap_or_default().lines();
+    Leftovers {
+        is_same_command: lines.next() == Some(&identity(runs)),
+        names: lines.filter(|name| is_file_name(name)).map(String::from).collect(),
+    }
+}
+
+/// Why a directory has no manifest, if a command has not finished there.
+pub(super) fn stopped_in(directory: &Path) -> Option<StoredError> {
+    let signs = [(journal::NAME, Cause::UnfinishedSweep), (NAME, Cause::Unfinished)];
+    signs.into_iter().find(|(name, _)| directory.join(name).exists()).map(|(_, cause)| cause.at(directory))
+}
+
+/// The list while it grows.
+#[derive(Debug)]
+pub(super) struct UnfinishedList(File);
+
+impl UnfinishedList {
+    /// Begins with the files that are about to be removed.
+    pub fn begin(directory: &Path, runs: &Provenance, earlier: &[String]) -> Result<UnfinishedList, OutputError> {
+        let path = directory.join(NAME);
+        files::replace(&path, format!("{}\n{}\n", identity(runs), earlier.join("\n")).as_bytes())?;
+        files::reopen(&path).map(UnfinishedList).map_err(failed(&path))
+    }
+
+    pub fn add(&mut self, name: &str) -> io::Result<()> {
+        self.0.write_all(format!("{name}\n").as_bytes())
+    }
+}

@@ -86,25 +86,27 @@ impl Replay {
     /// The summary of the run as the command line prints it, `width` columns wide, with ANSI styles.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
-        self.screen(terminal::Verbosity::Answer, width)
+        self.screen(false, None, width)
     }
 
     /// The summary with all tables and faults, as `--details` prints it.
     #[cfg(feature = "cli")]
     pub fn details(&self, width: usize) -> String {
-        self.screen(terminal::Verbosity::Details, width)
+        self.screen(true, None, width)
     }
 
+    /// The summary, below the verdict on the stored digest and on an `expected` one.
     #[cfg(feature = "cli")]
-    fn screen(&self, verbosity: terminal::Verbosity, width: usize) -> String {
+    pub(crate) fn screen(&self, has_details: bool, expected: Option<u128>, width: usize) -> String {
+        let verbosity = if has_details { terminal::Verbosity::Details } else { terminal::Verbosity::Answer };
         let Selection { campaign, notices, config, .. } = &self.selection;
         // The combinations that a sweep skipped are of no concern to this run.
         let is_own =
             |notice: &&String| campaign.loaded.notice_kinds.of(notice) != crate::cluster::notice::NoticeKind::Skipped;
         let notices: Vec<String> = notices.iter().filter(is_own).cloned().collect();
         let run = of_campaign(campaign, &notices, config, &self.run, &self.judgements);
-        let verdict = self.stored_digest.map(|stored| terminal::replayed(self.digest(), stored, self.caveats(), width));
-        verdict.unwrap_or_default() + &terminal::run(&run, verbosity, width)
+        terminal::replayed(self.digest(), self.stored_digest, expected, self.caveats(), width)
+            + &terminal::run(&run, verbosity, width)
     }
 }
 

@@ -102,6 +102,13 @@ impl Results {
         files::Results::all_in(path.as_ref())?.into_iter().map(Results::of_tables).collect()
     }
 
+    /// Whether a directory, or one in it, has a manifest.
+    #[cfg(feature = "cli")]
+    pub(crate) fn are_in(path: &Path) -> bool {
+        let below = crate::results::files::sorted_entries(path).unwrap_or_default();
+        path.join(MANIFEST).exists() || below.iter().any(|name| path.join(name).join(MANIFEST).exists())
+    }
+
     fn of_tables(tables: files::Results) -> Result<Results, Error> {
         let results = Results::new(Store::open(tables.path())?, tables.manifest().clone(), tables.summary())?;
         Ok(Results { tables: tables.into(), ..results })

@@ -61,10 +61,11 @@ pub(super) fn open(file: &str, set: &[(String, String)], seeds: Option<Seeds>) -
 
 /// The scenario of the results in a directory; `None` if the argument is a file or an example.
 pub(super) fn stored(argument: &str) -> Result<Option<Scenario>, Stop> {
-    if argument == "-" || !Path::new(argument).is_dir() || Scenario::example(argument).is_ok() {
+    let path = Path::new(argument);
+    if argument == "-" || !path.is_dir() || Scenario::example(argument).is_ok() && !Results::are_in(path) {
         return Ok(None);
     }
-    Ok(Some(super::compare::open(Path::new(argument))?.scenario(policies())?.max_memory(allowed())))
+    Ok(Some(super::compare::open(path)?.scenario(policies())?.max_memory(allowed())))
 }
 
 /// Warns if a file is the scenario of stored results, and would silently give other runs than theirs.

@@ -4,7 +4,6 @@ use super::out::{Stop, print_styled, say, terminal_width};
 use super::trace::Which;
 use super::verify::{self, Twin};
 use super::{BROKEN, HELD};
-use crate::Replay;
 
 /// Arguments of `replay`.
 #[derive(Debug, clap::Args)]
@@ -51,8 +50,7 @@ pub(super) fn replay(arguments: &ReplayArguments) -> Result<u8, Stop> {
         }));
     }
     let replay = scenario.replay()?;
-    let screen = if arguments.details { Replay::details } else { Replay::text };
-    print_styled(&screen(&replay, terminal_width()))?;
+    print_styled(&replay.screen(arguments.details, *expect_digest, terminal_width()))?;
     let status = match replay.stored_digest().or(*expect_digest) {
         Some(expected) if expected == replay.digest() => HELD,
         Some(_) => BROKEN,

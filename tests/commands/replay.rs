@@ -122,3 +122,20 @@ fn a_run_shrinks_and_traces_after_its_originals_are_deleted() {
     assert!(place.read("small.json").contains("-my_delays.csv"));
     place.ok("run small.json");
 }
+
+#[test]
+fn results_with_the_name_of_an_example_are_replayed_in_its_place() {
+    let place = folder(&[("smallest/notes.txt", "")]);
+    place.ok("run smallest --set duration=100ms -o chaos");
+    place.exits("replay chaos", 0, &[SAME, "smallest, seed 1"]);
+    assert!(!place.ok("replay smallest").contains(SAME), "a directory without results hides no example");
+}
+
+#[test]
+fn an_unexpected_digest_is_the_first_mark() {
+    let place = published(folder(&[]), "run smallest --set duration=100ms");
+    for what in ["paper", "smallest"] {
+        let said = place.exits(&format!("replay {what} --expect-digest {:032x}", 1), 1, &[]);
+        assert!(said.starts_with("✗ Not reproduced"), "{said}");
+    }
+}

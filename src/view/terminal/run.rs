@@ -53,12 +53,26 @@ pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
     out
 }
 
-/// What stands above the replay of a stored run.
-pub fn replayed(digest: u128, stored: u128, caveats: &[String], width: usize) -> String {
-    let ((color, mark), text) = match digest == stored {
-        true => (sign(Verdict::Held), "Reproduced: the replay has the digest of the stored run.".into()),
-        false => (sign(Verdict::Broken), format!("Not reproduced: the stored run has another digest, {stored:032x}.")),
+/// What stands above a replay whose digest is compared with that of a stored run, or with one that the user expects.
+pub fn replayed(
+    digest: u128,
+    stored: Option<u128>,
+    expected: Option<u128>,
+    caveats: &[String],
+    width: usize,
+) -> String {
+    let (verdict, text) = match (stored, expected) {
+        (Some(other), _) if other != digest => {
+            (Verdict::Broken, format!("Not reproduced: the stored run has another digest, {other:032x}."))
+        }
+        (_, Some(other)) if other != digest => {
+            (Verdict::Broken, format!("Not reproduced: the replay does not have the expected digest, {other:032x}."))
+        }
+        (Some(_), _) => (Verdict::Held, "Reproduced: the replay has the digest of the stored run.".into()),
+        (None, Some(_)) => (Verdict::Held, "Reproduced: the replay has the expected digest.".into()),
+        (None, None) => return String::new(),
     };
+    let (color, mark) = sign(verdict);
     let mut out = String::new();
     paragraph(&mut out, &format!("{color}{mark}{RESET} "), 2, &text, width, BOLD);
     caveats.iter().for_each(|text| paragraph(&mut out, "  ", 2, text, width, YELLOW));

@@ -42,36 +42,59 @@ def old_paths() -> set[str]:
     return {f"{module}::{name}" for module, names in entries for name in names.split()}
 
 
+def free_to_grow(crates: Crates, items: dict[str, Item]) -> Iterator[Item]:
+    """The listed types. A re-export is refused, since it would free a type of another layer unnoticed."""
+    for path in Path(__file__).with_name("free-to-grow.txt").read_text().splitlines():
+        if not path.startswith("#"):
+            assert path in items, f"free-to-grow.txt: there is no {path}"
+            layer = crates.layer(items[path])
+            assert path.startswith(f"{layer}::"), f"free-to-grow.txt: {path} only re-exports a type of `{layer}`"
+            yield items[path]
+
+
 class Guard:
     def __init__(self, crates: Crates) -> None:
         self.crates = crates
         listed = old_paths()
         paths = sorted(crates.paths(crates.root), key=lambda one: (one[2], len(one[0]), one[0]))
-        self.documented = [path for path, _, is_hidden in paths if not is_hidden]
+        self.kept = [(path, item) for path, item, is_hidden in paths if not is_hidden or path in listed]
         self.names: dict[Item, str] = {}
+        for path, item in self.kept:
+            self.names.setdefault(item, path)
+        self.free_to_grow = set(free_to_grow(crates, {path: item for path, item, _ in paths}))
         for path, item, is_hidden in paths:
-            if not is_hidden or path in listed:
-                self.names.setdefault(item, path)
-        self.free_to_grow = set(Path(__file__).with_name("free-to-grow.txt").read_text().splitlines())
-        assert self.free_to_grow.isdisjoint(self.documented), "a documented type cannot be free to grow"
+            assert is_hidden or item not in self.free_to_grow, f"{path} is documented, so it cannot be free to grow"
 
     def lines(self) -> Iterator[str]:
-        for path in sorted(set(self.documented) - set(self.names.values())):
-            yield f"use dynamo_sim::{path} as _;"
+        for path, item in self.kept:
+            if path != self.names[item]:
+                yield self.alias(item, path)
         for item, path in sorted(self.names.items(), key=lambda entry: entry[1]):
-            kind, inner = self.crates.inner(item)
-            speller = self.speller(item)
-            if kind in ("struct", "enum"):
-                yield from self.data_type(item, path)
-            elif kind == "function":
-                yield self.function(speller, path, inner)
-            elif kind == "constant":
-                yield check(speller, f"let _: {speller.type(inner['type'])} = {path};")
-            elif kind == "type_alias":
-                own = instance(path, speller.declare(inner["generics"]))
-                yield check(speller, f"let _: &{speller.type(inner['type'])} = any::<&{own}>();")
-            elif kind == "trait":
-                yield self.trait(item, path, inner)
+            yield from self.shape(item, path)
+
+    def shape(self, item: Item, path: str) -> Iterator[str]:
+        kind, inner = self.crates.inner(item)
+        speller = self.speller(item)
+        if kind in ("struct", "enum"):
+            yield from self.data_type(item, path)
+        elif kind == "function":
+            yield self.function(speller, path, inner)
+        elif kind == "constant":
+            yield check(speller, f"let _: {speller.type(inner['type'])} = {path};")
+        elif kind == "type_alias":
+            own = instance(path, speller.declare(inner["generics"]))
+            yield check(speller, f"let _: &{speller.type(inner['type'])} = any::<&{own}>();")
+        elif kind == "trait":
+            yield self.trait(item, path, inner)
+
+    def alias(self, item: Item, path: str) -> str:
+        """An item is guarded under one path, so its other paths must not come to mean another item."""
+        (kind, inner), speller = self.crates.inner(item), self.speller(item)
+        if kind in ("struct", "enum", "type_alias"):
+            parameters = speller.declare(inner["generics"])
+            own, guarded = (instance(one, parameters) for one in (path, self.names[item]))
+            return check(speller, f"let _: Option<&{guarded}> = any::<Option<&{own}>>();")
+        return "\n".join([f"use dynamo_sim::{path} as _;", *self.shape(item, path)])
 
     def speller(self, item: Item) -> Speller:
         return Speller(self.crates, self.names, item.crate)
@@ -84,7 +107,7 @@ class Guard:
         kind, inner = self.crates.inner(item)
         speller = self.speller(item)
         own = instance(path, speller.declare(inner["generics"]))
-        may_grow = path in self.free_to_grow
+        may_grow = item in self.free_to_grow
         if kind == "struct":
             arms = [self.arm(speller, item, path, may_grow)]
         else:
@@ -132,7 +155,7 @@ class Guard:
                 yield self.function(speller, path, inner)
             elif kind == "assoc_const":
                 spelled = speller.type(inner["type"])
-                if self.names[item] in self.free_to_grow:
+                if item in self.free_to_grow:
                     spelled = re.sub(r"; \d+\]", "; _]", spelled)
                 yield check(speller, f"let _: {spelled} = {path};")
 

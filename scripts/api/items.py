@@ -45,6 +45,10 @@ class Crates:
         """The kind of an item, and what rustdoc says about items of that kind."""
         return next(iter(self.json(item)["inner"].items()))
 
+    def layer(self, item: Item) -> str:
+        """The top-level module that defines an item, wherever else it is exported."""
+        return self.files[item.crate]["paths"][str(item.number)]["path"][1]
+
     def has_attribute(self, item: Item, attribute: str) -> bool:
         return attribute in json.dumps(self.json(item)["attrs"])
 

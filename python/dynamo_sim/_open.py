@@ -6,7 +6,6 @@ import json
 import os
 from pathlib import Path
 
-from . import _native
 from ._errors import OutputError
 from ._files import MANIFEST, Files
 from ._results import Run, Sweep
@@ -21,13 +20,15 @@ def open(directory: str | os.PathLike[str]) -> Run | Sweep:
     path = Path(directory)
     if not (path / MANIFEST).is_file():
         raise OutputError(f"{path}: {_why_not(path)}")
-    is_sweep, text = _native.opened(path)
+    files = Files(path)
+    for name in files:
+        files.stored.verify(name)
+    is_sweep, text = files.stored.summary()
     summary = json.loads(text)
     result: Run | Sweep
     if is_sweep:
-        result = Sweep(summary["status"], path)
+        result = Sweep(summary["status"], files)
     else:
-        files = Files(path)
         result = Run(files.manifest, summary["status"], [summary["digest"]], files)
     result.summary = result.summary | summary
     return result

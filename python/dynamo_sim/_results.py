@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 
 from . import _native
 from ._answer import Answer
-from ._errors import ExpectationError
+from ._errors import ExpectationError, OutputError
 from ._figures import Figure as Figure
 from ._figures import Figures, Where, pairs
 from ._files import MANIFEST, Files, written
@@ -169,7 +169,7 @@ class Run(Result):
         shown = ["get.count", "get.success", "get.latency.p50_ms", "get.latency.p99_ms", "get.latency.p999_ms"]
         shown += [name.replace("get", "put") for name in shown]
         shown += ["lost.writes", "phantom.writes", "stale.fraction"]
-        rows = "".join(f"<tr><th>{name}</th><td>{self.metrics.get(name)}</td></tr>" for name in shown)
+        rows = "".join(f"<tr><th>{name}</th><td>{escape(str(self.metrics.get(name)))}</td></tr>" for name in shown)
         return f"<p>{escape(repr(self)[1:-1])}</p><table>{rows}</table>"
 
 
@@ -214,9 +214,9 @@ class Sweep(Result):
 
     files: Files
 
-    def __init__(self, status: str, directory: Path, temporary: tempfile.TemporaryDirectory[str] | None = None) -> None:
+    def __init__(self, status: str, directory: Path | Files, temporary: tempfile.TemporaryDirectory[str] | None = None) -> None:
         """`temporary` is the directory if it goes with the sweep."""
-        files = Files(directory, temporary)
+        files = directory if isinstance(directory, Files) else Files(directory, temporary)
         super().__init__(files.manifest, status, json.loads(files.manifest)["digests"], files)
 
     @property
@@ -320,7 +320,11 @@ class Sweep(Result):
         import pyarrow
         from pyarrow import compute, csv, parquet
 
-        source = self.directory / f"{'summary' if table == 'settings' else table}.csv"
+        if Path(path).is_symlink():
+            raise OutputError(f"{path}: is a link, whose target would be overwritten")
+        file = f"{'summary' if table == 'settings' else table}.csv"
+        self.files.stored.verify(file)
+        source = self.directory / file
         with source.open(encoding="utf-8") as lines:
             columns = next(reader(lines))
         kinds = {int: pyarrow.int64(), float: pyarrow.float64(), str: pyarrow.string()}

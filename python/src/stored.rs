@@ -1,27 +1,53 @@
 //! Results in a directory: opening, showing, copying and comparing them.
 
+#![expect(clippy::disallowed_types, reason = "Python shares its objects between threads")]
+
 use std::path::PathBuf;
+use std::sync::{Mutex, PoisonError};
 
 use pyo3::prelude::*;
 
-use dynamo_sim::{CompareOptions, Destination, Existing, Results, parse};
+use dynamo_sim::{CompareOptions, Destination, Error, Existing, Results, parse};
 
 use crate::error::detached;
 
 /// The columns of a screen. A notebook has no terminal to ask.
 pub const WIDTH: usize = 100;
 
-/// Verifies the files. Returns whether they are those of a sweep, and their summary in the current format.
-#[pyfunction]
-pub fn opened(py: Python<'_>, directory: PathBuf) -> PyResult<(bool, Vec<u8>)> {
-    detached(py, || {
-        let results = Results::open_lazily(&directory)?;
-        // People delete the large files that they do not need, such as a history.
-        for name in results.file_names().filter(|name| directory.join(name).exists()) {
-            results.reader(name)?;
-        }
-        Ok((results.is_sweep(), results.summary_json()?))
-    })
+/// Opened results. The Python half reads their files through this, so that it refuses what the command line refuses.
+#[pyclass(frozen, module = "dynamo_sim._native")]
+pub struct Stored(Mutex<Results>);
+
+impl Stored {
+    fn with<T: Send>(&self, py: Python<'_>, work: impl FnOnce(&Results) -> Result<T, Error> + Send) -> PyResult<T> {
+        detached(py, || work(&self.0.lock().unwrap_or_else(PoisonError::into_inner)))
+    }
+}
+
+#[pymethods]
+impl Stored {
+    #[new]
+    fn new(py: Python<'_>, directory: PathBuf) -> PyResult<Stored> {
+        detached(py, || Ok(Stored(Mutex::new(Results::open_lazily(directory)?))))
+    }
+
+    fn names(&self, py: Python<'_>) -> PyResult<Vec<String>> {
+        self.with(py, |results| Ok(results.file_names().map(String::from).collect()))
+    }
+
+    fn file(&self, py: Python<'_>, name: &str) -> PyResult<Vec<u8>> {
+        self.with(py, |results| results.file(name))
+    }
+
+    /// Checks a file without holding it in memory.
+    fn verify(&self, py: Python<'_>, name: &str) -> PyResult<()> {
+        self.with(py, |results| results.reader(name).map(drop))
+    }
+
+    /// Whether the results are those of a sweep, and their summary in the current format.
+    fn summary(&self, py: Python<'_>) -> PyResult<(bool, Vec<u8>)> {
+        self.with(py, |results| Ok((results.is_sweep(), results.summary_json()?)))
+    }
 }
 
 /// What the command line prints of the results.

@@ -343,7 +343,7 @@ fn expand(
             files.read(&mut spec, &combination.tree, source, cx);
             // Traces bring clients of their own.
             rules::check_sessions(&spec, &combination.tree, cx);
-            let (bytes, path, what) = needs::estimate(&build::sample::simulated(&spec, files));
+            let (bytes, path, what) = needs::estimate_with(&build::sample::simulated(&spec, files), files);
             let mut said = Errors::new(source.name(), source.text());
             said.error_in(&combination.tree, &path, Needs::message(bytes, &what));
             cx.copy_notice_kinds(&rules);

@@ -1,14 +1,25 @@
 //! What a run needs: an estimate of its memory, from the scenario alone and before anything is allocated.
 //!
 //! It is the same on every machine, whatever is free there. It counts what the configuration decides: keys, those that
-//! are used or moved, sessions, nodes and what they know of each other, tokens, the timeline, and operations that open clients bring. It does not
-//! know how values grow (sets that are never emptied) nor how much a cluster under strain leaves undone.
+//! are used or moved, sessions and their contexts, requests in flight, nodes and what they know of each other, tokens,
+//! and what is measured. It does not know how values grow (sets that are never emptied) nor how much a cluster under
+//! strain leaves undone.
 
+mod load;
+mod popularity;
+
+use std::collections::BTreeMap;
+
+use load::{Load, Pace};
+use popularity::Popularity;
+
+use super::files::Files;
 use super::name_table::NameTable;
-use super::spec::{Action, Arrival, Chaos, KeyChoice, Ring, Selector, Spec, Step};
+use super::spec::{Action, Arrival, Chaos, ClientGroup, KeyChoice, Ring, Selector, Spec, Step};
 use crate::kernel::time::Span;
 use crate::protocol::config::Detector;
 use crate::protocol::disk::DiskFate;
+use crate::workload::config::ContextRule;
 
 /// What is allowed unless somebody says otherwise: 4 GiB.
 pub const ALLOWED: u64 = 4 << 30;
@@ -29,9 +40,13 @@ const LISTED: f64 = 8.0;
 const COPY: f64 = 50.0;
 /// Of a key that clients use.
 const USED: f64 = 300.0;
-/// Of the judge's book of a key, at most; and what an operation adds to it, at most.
-const JUDGED: f64 = 3_300.0;
-const JUDGED_OPERATION: f64 = 1_500.0;
+/// Of the judge's book of a key.
+const JUDGED: f64 = 750.0;
+/// Of a version, and of the judge's record of its write.
+const VERSION: f64 = 150.0;
+const RECORD: f64 = 150.0;
+/// The judge lets a key have so many records, each with its version, before it forgets any.
+const RECORDS_PER_KEY: f64 = 16.0;
 /// Of the judge's book of a key that only moves.
 const JUDGED_MOVE: f64 = 1_200.0;
 const SESSION: f64 = 370.0;
@@ -45,8 +60,17 @@ const INTERVAL: f64 = 4.4;
 const ROW: f64 = 1_100.0;
 /// Of a token or partition, with its list in the ring.
 const RANGE: f64 = 650.0;
-/// Of an operation, when it is over.
-const OPERATION: f64 = 32.0;
+/// Of what a session has last seen of a key.
+const CONTEXT: f64 = 130.0;
+/// Of a request in flight, at its client and its coordinator; and of its messages and timer for each replica.
+const REQUEST: f64 = 800.0;
+const REQUEST_COPY: f64 = 150.0;
+/// Of the histograms of a group in a window: when empty, what an operation adds, and when their range is filled.
+const TALLY: f64 = 18_000.0;
+const TALLIED: f64 = 100.0;
+const TALLY_MAX: f64 = 250_000.0;
+/// Of the code, and of tables whose size is bounded.
+const PROGRAM: f64 = 32e6;
 
 /// The rows of a timeline whose bucket is not given, at most.
 const ROWS_MAX: u64 = 10_000;
@@ -78,36 +102,116 @@ fn moved_share(spec: &Spec, name_table: &NameTable) -> f64 {
     if at_random { 1.0 } else { spec.script.iter().map(of_step).sum::<f64>().min(1.0) }
 }
 
+/// Bytes, the field that they come from, and what they are for.
+type Part = (f64, String, String);
+
+/// Keys that groups share, and the sums of what each group does with them.
+#[derive(Default)]
+struct KeySet {
+    /// The field of the group that has the most.
+    path: String,
+    count: f64,
+    preloaded: f64,
+    n: f64,
+    used: f64,
+    written: f64,
+    records: f64,
+}
+
+impl KeySet {
+    fn part(self, is_judged: bool, moved_share: f64) -> Part {
+        let KeySet { path, count, preloaded, n, used, written, records } = self;
+        let (used, written, records) = (used.min(count), written.min(count), records.min(count * RECORDS_PER_KEY));
+        let moved = preloaded * moved_share;
+        let stored = count * KEY + preloaded * n * LISTED + (used + moved) * USED + (written + moved) * n * COPY;
+        let judged = used * JUDGED + moved * JUDGED_MOVE + records * (VERSION + RECORD);
+        (stored + if is_judged { judged } else { written * VERSION }, path, format!("{count:.0} keys with N = {n}"))
+    }
+}
+
+/// Whether sessions remember each key that they use, because some of their writes have no read of their own.
+fn keeps_contexts(group: &ClientGroup, files: &Files) -> bool {
+    let writes_alone = match &group.arrival {
+        Arrival::Trace(how) => files.traces.get(&how.file).is_some_and(|trace| trace.clients.is_some()),
+        _ => group.mix.put + group.mix.delete + group.mix.write_then_read > 0.0,
+    };
+    writes_alone && group.keys != KeyChoice::New && group.context != ContextRule::None
+}
+
+/// What the groups of clients need, with their keys.
+fn client_parts(spec: &Spec, files: &Files, name_table: &NameTable) -> Vec<Part> {
+    let pace = Pace::of(spec, files, name_table);
+    let (mut parts, mut key_sets, mut of_a_window) = (Vec::new(), BTreeMap::<_, KeySet>::new(), 0.0);
+    for group in &spec.clients {
+        let path = |field: &str| format!("clients.{}.{field}", group.name);
+        let (sessions, n) = (f64::from(group.count), f64::from(group.n.unwrap_or(spec.cluster.replication.n)));
+        let Load { operations, writes, in_flight } = pace.load(group);
+        parts.push((sessions * SESSION, path("count"), format!("{sessions} sessions")));
+        of_a_window += (TALLY + operations * TALLIED).min(TALLY_MAX);
+
+        let pacer = match group.arrival {
+            Arrival::Open(_) => "arrival.open.rate",
+            Arrival::Closed(_) => "count",
+            Arrival::Trace(_) => "arrival.trace",
+        };
+        let field = if group.operations_per_arrival() > 1.0 { "fan_out" } else { pacer };
+        parts.push((
+            in_flight * (REQUEST + n * REQUEST_COPY),
+            path(field),
+            format!("{in_flight:.0} requests in flight"),
+        ));
+
+        let (keys, field, shared_by) = match (&group.arrival, &group.keys) {
+            (Arrival::Trace(how), _) => {
+                (files.traces.get(&how.file).map_or(0.0, |trace| trace.keys.len() as f64), pacer, ("file", &how.file))
+            }
+            (_, KeyChoice::New) => (writes, pacer, ("group", &group.name.0)),
+            (_, KeyChoice::Only(keys)) => (keys.len() as f64, "keys", ("group", &group.name.0)),
+            (_, keys) => (keys.count().map_or(0.0, f64::from), "keys", ("prefix", &group.key_prefix.0)),
+        };
+        let (set, popularity) = (key_sets.entry(shared_by).or_default(), Popularity::of(group, keys));
+        if keys > set.count {
+            (set.count, set.path) = (keys, path(field));
+        }
+        if group.preload && group.keys != KeyChoice::New {
+            set.preloaded = set.preloaded.max(keys);
+        }
+        set.n = set.n.max(n);
+        set.used += popularity.capped(operations, 1.0);
+        set.written += popularity.capped(writes, 1.0);
+        set.records += popularity.capped(writes, RECORDS_PER_KEY);
+
+        if keeps_contexts(group, files) {
+            let contexts = popularity.capped(operations, sessions).min(keys * sessions);
+            // A context keeps its version alive after the replicas have replaced it.
+            let replaced = (popularity.capped(writes, sessions) - popularity.capped(writes, 1.0)).min(contexts);
+            let bytes = contexts * CONTEXT + replaced * (VERSION + if spec.measure.judge { RECORD } else { 0.0 });
+            parts.push((bytes, path("count"), format!("{contexts:.0} contexts that sessions keep")));
+        }
+    }
+    let moved_share = moved_share(spec, name_table);
+    parts.extend(key_sets.into_values().map(|set| set.part(spec.measure.judge, moved_share)));
+    let (groups, windows) = (spec.clients.len(), spec.windows.iter().count() + 1);
+    parts.push((
+        of_a_window * windows as f64,
+        "clients".into(),
+        format!("the histograms of {groups} groups in each window"),
+    ));
+    parts
+}
+
 /// What runs of a setting need: bytes, the field that most of them come from, and what that is.
+///
+/// It reads no data files, so their traces count as empty and their delays as 0. The `needs` of a setting know them.
 pub fn estimate(spec: &Spec) -> (u64, String, String) {
+    estimate_with(spec, &Files::default())
+}
+
+pub(super) fn estimate_with(spec: &Spec, files: &Files) -> (u64, String, String) {
     let name_table = NameTable::of(spec);
     let nodes = name_table.nodes.len() as f64;
-    let n = f64::from(spec.cluster.replication.n);
-    // Of so many keys with so many operations on them.
-    let used = |keys: f64, operations: f64| {
-        let judged = (keys * JUDGED).min(operations * JUDGED_OPERATION);
-        keys.min(operations) * (USED + n * COPY) + if spec.measure.judge { judged } else { 0.0 }
-    };
-    let mut parts: Vec<(f64, String, String)> = vec![(16e6, String::new(), "the program".into())];
-    for group in &spec.clients {
-        let path = format!("clients.{}", group.name);
-        let sessions = f64::from(group.count);
-        parts.push((sessions * SESSION, format!("{path}.count"), format!("{sessions} sessions")));
-        let mut operations = f64::INFINITY;
-        if let (Arrival::Open(open), Some(duration)) = (&group.arrival, spec.duration) {
-            let lasts = group.stop.unwrap_or(duration).0.saturating_sub(group.start.0) as f64 / 1e9;
-            let all = group.operations.0.map_or(f64::INFINITY, |limit| limit as f64 * sessions);
-            operations = ((open.rate.per_second() * lasts).min(all) * group.operations_per_arrival()).floor();
-            let of_its_key = if group.keys == KeyChoice::New { KEY + used(1.0, 1.0) } else { 0.0 };
-            let rate = format!("{path}.arrival.open.rate");
-            parts.push((operations * (OPERATION + of_its_key), rate, format!("{operations} operations")));
-        }
-        let keys = group.keys.count().map_or(0.0, f64::from);
-        let of_move = USED + n * COPY + if spec.measure.judge { JUDGED_MOVE } else { 0.0 };
-        let of_key = KEY + if group.preload { n * LISTED + moved_share(spec, &name_table) * of_move } else { 0.0 };
-        let of_its_keys = keys * of_key + used(keys, operations);
-        parts.push((of_its_keys, format!("{path}.keys"), format!("{keys} keys with N = {n}")));
-    }
+    let mut parts = client_parts(spec, files, &name_table);
+    parts.push((PROGRAM, String::new(), "the program".into()));
     let time = spec.duration.unwrap_or_default().0.saturating_add(spec.settle.0) as f64;
     let rows = (time / spec.measure.bucket.0.max(1) as f64).ceil();
     parts.push((rows * ROW, "measure.bucket".into(), format!("{rows} rows of the timeline")));

@@ -5,6 +5,7 @@ mod dialects;
 mod fuzz;
 mod histories;
 mod limits;
+mod memory;
 mod public_formats;
 mod scenario_format;
 mod scenario_fuzz;

@@ -18,7 +18,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from . import _native
 from ._build import build
 from ._errors import ClusterError, PolicyError, ScenarioError, WorkerMismatchError
-from ._work import Plan, Work, simulate
+from ._processes import ThreadProcess
+from ._work import Plan, Work, policies_in, simulate
 
 if TYPE_CHECKING:
     from distributed import Client, Future
@@ -76,7 +77,11 @@ def _play(wanted: _Input, jobs: list[tuple[int, int]]) -> tuple[float, list[Any]
     """Plays runs on a worker. Returns the seconds that they took, and the runs."""
     planned, stop = _plan(wanted), _native.Stop()
     begun = time.perf_counter()
-    runs = simulate(planned, jobs, stop)
+    if policies_in(planned):
+        # Dask draws from `random` at any time. That would change the draws of a policy, or count as one of them.
+        runs = [ThreadProcess.result(wanted.work, planned.data, job) for job in jobs]
+    else:
+        runs = simulate(planned, jobs, stop)
     return time.perf_counter() - begun, runs
 
 
@@ -205,8 +210,6 @@ def played_by(
 
     tasks = _Tasks(client, _Input(work, tuple(planned.data), build()))
     try:
-        if tasks.has_policies and any(threads > 1 for threads in client.nthreads().values()):
-            _log.warning("Dask workers have several threads, which wait for each other in Python policies: give each one")
         yield from _runs(tasks, left)
     except (ClusterError, PolicyError, ScenarioError):
         raise

@@ -9,7 +9,9 @@ from __future__ import annotations
 import ast
 import builtins
 import functools
+import io
 import os
+import pickle
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -84,10 +86,10 @@ def _source(directory: Path, stem: str) -> tuple[str, str] | None:
 
 def executed(directory: str, sources: Sources) -> ModuleType:
     """A new module of the first source, which imports new modules of the others."""
-    # Compiled modules, `importlib` and `pickle` use Python's own import.
+    # Compiled modules, `importlib` and libraries use Python's own import.
     if directory not in sys.path:
         sys.path.append(directory)
-    return _Importer(directory, sources[1:]).execute(_MAIN, *sources[0])
+    return _Importer(directory, sources).execute(_MAIN, *sources[0])
 
 
 @functools.lru_cache(maxsize=256)
@@ -99,7 +101,8 @@ class _Importer:
     """The modules of one run."""
 
     def __init__(self, directory: str, sources: Sources) -> None:
-        self._directory, self._texts = directory, dict(sources)
+        self._directory, self._texts = directory, dict(sources[1:])
+        self._main_name = Path(sources[0][0]).stem
         self._modules: dict[str, ModuleType] = {}
         self._builtins = {**vars(builtins), "__import__": self._import}
 
@@ -134,6 +137,31 @@ class _Importer:
                 setattr(package, member, module)
         return self._modules[name]
 
+    def _own_name(self, name: str) -> str:
+        """The name in `sys.modules` of a module that a pickle refers to."""
+        local = name.removeprefix(f"{_MAIN}.")
+        if self._file(local):
+            return self._module(local).__name__
+        return _MAIN if name == self._main_name and _is_local(Path(self._directory), name) else name
+
+    @functools.cached_property
+    def _pickle(self) -> ModuleType:
+        """`pickle` with the classes of this run. Python's own would import second copies, which fail `isinstance`."""
+        own_name = self._own_name
+
+        class Unpickler(pickle.Unpickler):
+            def find_class(self, module: str, name: str) -> Any:
+                return super().find_class(own_name(module), name)
+
+        module = ModuleType("pickle")
+        vars(module).update(
+            vars(pickle),
+            Unpickler=Unpickler,
+            load=lambda file, **options: Unpickler(file, **options).load(),
+            loads=lambda data, **options: Unpickler(io.BytesIO(data), **options).load(),
+        )
+        return module
+
     def _import(
         self,
         name: str,
@@ -143,6 +171,8 @@ class _Importer:
         level: int = 0,
     ) -> ModuleType:
         name = resolve_name("." * level + name, (globals or {}).get("__package__"))
+        if name == "pickle":
+            return self._pickle
         top = name.partition(".")[0]
         # No import statement passes an empty list. C code does, and then expects the module in `sys.modules`.
         if fromlist in ((), []) or top in sys.stdlib_module_names or not self._file(top):

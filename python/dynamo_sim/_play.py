@@ -90,8 +90,8 @@ def _jobs(jobs: int | None) -> int:
 
 
 def _threads(jobs: int | None, policies: Policies) -> int:
-    """With policies, more threads than one would wait for the interpreter's lock."""
-    return _jobs(jobs) if policies is None else jobs or 1
+    """With policies, more threads than one would only wait for each other."""
+    return _jobs(jobs) if policies is None else 1
 
 
 def validate(scenario: Source, *, overrides: Mapping[str, Any] | None = None, policies: Policies = None) -> list[str]:

@@ -14,6 +14,7 @@ from typing import NamedTuple, TypeAlias
 
 from ._errors import ScenarioError
 from ._modules import Sources, collect, executed
+from ._threads import policy_lock
 
 Policies: TypeAlias = str | os.PathLike[str] | None
 
@@ -55,7 +56,8 @@ def read(policies: str | os.PathLike[str]) -> Code:
     sources: Sources = ()
     try:
         sources = collect(directory, name, decode_source(source))
-        members = vars(executed(str(directory), sources))
+        with policy_lock():
+            members = vars(executed(str(directory), sources))
     except (Exception, SystemExit) as error:
         message = described(sources, error, error.__traceback__)
         raise ScenarioError(f"{path} {message}", [(None, None, "policies", message)]) from error

@@ -11,6 +11,7 @@ import signal
 import subprocess
 import sys
 import threading
+import weakref
 from collections.abc import Generator
 from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
 from contextlib import suppress
@@ -54,6 +55,31 @@ class Processes:
             self._workers.pop().close()
 
 
+class ThreadProcess:
+    """A process for the jobs of the calling thread. It ends with the thread, or when that turns to other work."""
+
+    _local = threading.local()
+
+    def __init__(self, work: Work, data: list[tuple[str, str]]) -> None:
+        self._input, self._worker = (work, data), _Worker()
+        self._close = weakref.finalize(self, self._worker.close)
+
+    @classmethod
+    def result(cls, work: Work, data: list[tuple[str, str]], job: Job, may_retry: bool = True) -> Any:
+        own = getattr(cls._local, "own", None)
+        if own is None or not own._close.alive or own._input != (work, data):
+            own = cls._local.own = cls(work, data)
+        try:
+            return own._worker.ask(work, data, job)
+        except BaseException:
+            has_ended = own._worker.has_ended()
+            own._close()
+            # A batch system signals all processes of a job at its walltime, which is no fault of the policy.
+            if not (has_ended and may_retry):
+                raise
+        return cls.result(work, data, job, may_retry=False)
+
+
 class _Worker:
     """A process, and the thread that waits for its answers."""
 
@@ -88,6 +114,9 @@ class _Worker:
         if isinstance(answer, Exception):
             raise answer
         return answer
+
+    def has_ended(self) -> bool:
+        return self._process.poll() is not None
 
     def close(self) -> None:
         with suppress(OSError), self._process, self._answers:

@@ -17,10 +17,18 @@ T = TypeVar("T")
 # Seconds until a thread that does not stop is left behind. Its policy may be blocked in a system call.
 _PATIENCE = 2.0
 
+_policy_lock = threading.RLock()
+
+
+def policy_lock() -> threading.RLock:
+    """The lock that a run with policies holds, since all threads share `sys.modules` and the global generators."""
+    return _policy_lock
+
 
 @contextmanager
 def started(act: Callable[[_native.Stop], T | None]) -> Iterator[Future[T]]:
     """Runs `act` beside the block, and stops it when the block is left. `act` returns None only if it was stopped."""
+    global _policy_lock
     stop = _native.Stop()
     future: Future[T] = Future()
 
@@ -41,9 +49,14 @@ def started(act: Callable[[_native.Stop], T | None]) -> Iterator[Future[T]]:
     finally:
         stop.set()
         deadline = time.monotonic() + _PATIENCE
-        while thread.ident and wait([future], 0.1).not_done and time.monotonic() < deadline:
-            # The simulator looks at `stop` between events, so a policy that loops needs an exception.
-            ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread.ident), ctypes.py_object(SystemExit))
+        try:
+            while thread.ident and wait([future], 0.1).not_done and time.monotonic() < deadline:
+                # The simulator looks at `stop` between events, so a policy that loops needs an exception.
+                ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread.ident), ctypes.py_object(SystemExit))
+        finally:
+            # A thread that is left behind, also by a second Ctrl-C, may hold the lock forever.
+            if thread.ident and not future.done():
+                _policy_lock = threading.RLock()
 
 
 def stoppable(act: Callable[[_native.Stop], T | None]) -> T:

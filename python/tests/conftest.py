@@ -52,3 +52,13 @@ def by_command_line(program, tmp_path):
 def printed_by(program):
     """What the command line prints."""
     return lambda *arguments: subprocess.run([program, *map(str, arguments)], capture_output=True, text=True).stdout
+
+
+@pytest.fixture
+def threaded_client():
+    """A Dask cluster of one worker process with two threads."""
+    from distributed import Client, LocalCluster
+
+    local = {"host": "127.0.0.1", "dashboard_address": "127.0.0.1:0", "worker_dashboard_address": "127.0.0.1:0"}
+    with LocalCluster(n_workers=1, threads_per_worker=2, **local) as cluster, Client(cluster) as client:
+        yield client

@@ -70,9 +70,7 @@ class Fewest:
         ds.run(shop, overrides={"sweep": None, "cluster.reads.order": "policy:Fewest"}, policies=wrong)
 
 
-def test_jobs_dask_and_the_command_line_give_the_same_bytes(tmp_path, caplog):
-    from distributed import Client
-
+def test_jobs_dask_and_the_command_line_give_the_same_bytes(tmp_path, threaded_client):
     # A global that outlived its run would change the next one.
     source = coin("calls.append(1); return request.among[cx.below(len(request.among)) if len(calls) < 99 else 0]")
     file = tmp_path / "mine.py"
@@ -84,9 +82,7 @@ def test_jobs_dask_and_the_command_line_give_the_same_bytes(tmp_path, caplog):
 
     one = manifest(policies=source, jobs=1)
     assert manifest(policies=file, jobs=3) == one
-    with Client(processes=False, n_workers=1, threads_per_worker=2, dashboard_address="127.0.0.1:0") as client:
-        assert manifest(policies=file, client=client) == one
-    assert "several threads" in caplog.text
+    assert manifest(policies=file, client=threaded_client) == one
     command = [sys.executable, "-m", "dynamo_sim", "sweep", LEVELS, "--seeds=4", "--set=duration=500ms", "-o", "out"]
     subprocess.run([*command, "--policies", file], check=True, cwd=tmp_path)
     assert json.loads((tmp_path / "out/manifest.json").read_text()) == one

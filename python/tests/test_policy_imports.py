@@ -4,6 +4,7 @@ import shlex
 import shutil
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -137,3 +138,57 @@ def test_the_replay_command_of_a_comparison_works_with_a_policy():
     # Results record the hash of the policies, and not their path.
     replay[replay.index("--policies") + 1] = "coin.py"
     assert command(shlex.join(replay[1:])).returncode == 0
+
+
+def test_dask_simulates_as_many_runs_as_one_job(threaded_client, tmp_path):
+    log, counts = tmp_path / "runs.log", []
+    # The pause gives Dask the time to draw from `random` within a run.
+    source = policy("import time", "cx.unit() < 0.5") + (
+        f"  def __init__(self):\n    with open({str(log)!r}, 'a') as log: log.write('.')\n    time.sleep(0.02)\n"
+    )
+    for where in ({"jobs": 1}, {"client": threaded_client}):
+        log.write_text("")
+        sweep(source, seeds=100, **where)
+        counts.append(len(log.read_text()))
+    assert counts[1] == pytest.approx(counts[0], rel=0.1)
+
+
+def test_on_dask_a_policy_may_use_a_global_generator_only_with_a_seed(threaded_client):
+    seeded = policy("import random, time; random.seed(1)", "time.sleep(0.001) or random.random() < 0.5")
+    assert sweep(seeded, seeds=6, client=threaded_client).files == sweep(seeded, seeds=6, jobs=1).files
+    with pytest.raises(ds.PolicyError, match="drew from `random`"):
+        ds.drill("policy.json", "node-pause=3s", policies="late_random.py", seeds=1, client=threaded_client)
+
+
+def test_a_dask_worker_replaces_the_lost_process_of_a_policy(threaded_client):
+    def kill_children():
+        import psutil
+
+        return len([child.kill() for child in psutil.Process().children()])
+
+    sweep("coin.py", seeds=4, client=threaded_client)
+    assert all(threaded_client.run(kill_children).values())
+    assert len(sweep("coin.py", seeds=4, client=threaded_client).digests) == 4
+
+
+def test_runs_in_threads_do_not_see_the_modules_of_each_other(threaded_client):
+    Path("model.py").write_text("class Model:\n  share = 0.25\n")
+    snapshot = "time.sleep(0.001) or cx.unit() < pickle.loads(pickle.dumps(model.Model())).share"
+    Path("mine.py").write_text(policy("import model, pickle, time", snapshot))
+    wanted = sweep("mine.py", seeds=4, jobs=1)
+    assert command("--policies mine.py sweep levels.json --set duration=200ms --seeds 4 -j 2 -o out").returncode == 0
+    assert ds.open("out").files == wanted.files == sweep("mine.py", seeds=4, client=threaded_client).files
+    with ThreadPoolExecutor(2) as pool:
+        runs = pool.map(lambda seed: ds.run("levels.json", seed=seed, overrides=SHORT, policies="mine.py"), range(1, 5))
+    assert [run.digest for run in runs] == wanted.digests
+
+
+@pytest.mark.parametrize(("module", "name"), [("model", "Model"), ("mine", "P")])
+def test_an_unpickled_object_has_the_class_that_the_policy_sees(module, name):
+    Path("model.py").write_text("class Model: pass")
+    is_instance = f"isinstance(pickle.load(open('trained', 'rb')), {name})"
+    Path("mine.py").write_text(policy("import pickle; from model import Model", is_instance))
+    train = f"import pickle, {module}; pickle.dump({module}.{name}(), open('trained', 'wb'))"
+    subprocess.run([sys.executable, "-c", train], check=True)
+    for _ in range(2):
+        assert ds.run("levels.json", overrides=SHORT, policies="mine.py").metrics["levels.r.3"] == 1

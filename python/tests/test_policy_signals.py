@@ -30,7 +30,7 @@ given = dict(scenario=sys.argv[2], policies="endless.py")
 try:
     {call}
 except KeyboardInterrupt:
-    sys.exit(7 if ds.run(sys.argv[2], overrides={{"clients.users.levels": None}}).ok else 1)
+    sys.exit(7 if ds.run(sys.argv[2], policies=sys.argv[2].replace("levels.json", "coin.py")).ok else 1)
 """
 
 

@@ -64,13 +64,39 @@ impl Code {
 
 thread_local! {
     /// The executed source of the run on this thread. It ends with the run's last instance, so no global outlives a run.
-    static MODULE: RefCell<Weak<Py<PyAny>>> = const { RefCell::new(Weak::new()) };
+    static MODULE: RefCell<Weak<Module>> = const { RefCell::new(Weak::new()) };
+}
+
+struct Module {
+    object: Py<PyAny>,
+    _turn: Turn,
+}
+
+/// Holds `policy_lock`. In Python, the exception that stops a thread could come between two statements and leak it.
+struct Turn(Py<PyAny>);
+
+impl Turn {
+    fn wait(helpers: &Bound<'_, PyModule>) -> PyResult<Turn> {
+        // Each round lets that exception in, and notices a lock that was replaced.
+        loop {
+            let lock = helpers.call_method0("policy_lock")?;
+            if lock.call_method1("acquire", (true, 0.1))?.is_truthy()? {
+                return Ok(Turn(lock.unbind()));
+            }
+        }
+    }
+}
+
+impl Drop for Turn {
+    fn drop(&mut self) {
+        Python::attach(|py| drop(self.0.call_method0(py, "release")));
+    }
 }
 
 /// An object of a user's class.
 struct Instance {
     code: Arc<Code>,
-    _module: Rc<Py<PyAny>>,
+    _module: Rc<Module>,
     object: Py<PyAny>,
     context: OnceCell<Py<arguments::PolicyContext>>,
     /// The levels of reads and of writes.
@@ -86,10 +112,14 @@ impl Instance {
             let helpers = py.import(HELPERS)?;
             let module = match MODULE.with_borrow(Weak::upgrade) {
                 Some(module) => module,
-                None => Rc::new(helpers.call_method1("executed", (&code.directory, &code.sources))?.unbind()),
+                None => {
+                    let turn = Turn::wait(&helpers)?;
+                    let object = helpers.call_method1("executed", (&code.directory, &code.sources))?.unbind();
+                    Rc::new(Module { object, _turn: turn })
+                }
             };
             MODULE.set(Rc::downgrade(&module));
-            let object = helpers.call_method1("constructed", (&*module, class, parameters.json()))?;
+            let object = helpers.call_method1("constructed", (&module.object, class, parameters.json()))?;
             Ok(Instance {
                 code: Arc::clone(code),
                 _module: module,

@@ -65,17 +65,24 @@ pub(crate) fn write_together(files: &[NewFile]) -> Result<(), OutputError> {
         files.iter().map(|file| stage(&file.path, &file.bytes).map_err(failed(&file.path))).collect();
     let staged = staged.inspect_err(|_| files.iter().for_each(|file| drop(remove(&partial(&file.path)))))?;
     files.iter().zip(staged).try_for_each(|(file, staged)| publish(&partial(&file.path), &file.path, Ok(staged)))?;
+    files.iter().try_for_each(|file| remove(&mark_of(&file.path)).map_err(failed(&file.path)))?;
     streams.iter().try_for_each(|stream| write_new(&stream.path, &stream.bytes))
 }
 
 /// Marks a file as the best that an interrupted search had found, by a copy under the name of an unfinished file. The
 /// next write of the file removes the mark, and so does any edit.
 pub(crate) fn mark_provisional(file: &NewFile) -> Result<(), OutputError> {
-    if is_stream(&file.path) { Ok(()) } else { stage(&file.path, &file.bytes).map(drop).map_err(failed(&file.path)) }
+    if is_stream(&file.path) { Ok(()) } else { replace(&mark_of(&file.path), &file.bytes) }
+}
+
+fn mark_of(path: &Path) -> PathBuf {
+    let mut name = path.as_os_str().to_owned();
+    name.push(".best");
+    partial(name.as_ref())
 }
 
 pub(crate) fn is_provisional(path: &Path) -> bool {
-    untrusted::read_description(&partial(path))
+    untrusted::read_description(&mark_of(path))
         .is_ok_and(|copy| untrusted::read(path, copy.len()).is_ok_and(|bytes| bytes == copy))
 }
 
@@ -155,7 +162,8 @@ mod tests {
         let files = [NewFile { path: directory.path().join("a"), bytes: b"best".into() }];
         let path = &files[0].path;
         write_together(&files).and_then(|()| mark_provisional(&files[0])).unwrap();
-        assert!(is_provisional(path));
+        let failing = [path.clone(), path.join("below")].map(|path| NewFile { path, bytes: Vec::new() });
+        assert!(write_together(&failing).is_err() && is_provisional(path));
         fs::write(path, "mine").unwrap();
         assert!(!is_provisional(path));
         write_together(&files).unwrap();

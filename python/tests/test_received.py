@@ -28,7 +28,8 @@ def test_a_replaced_file_is_refused_also_after_opening(kind, received, tmp_path)
         if kind == "edited":
             file.write_bytes(outside.read_bytes() + b"\n")
         elif kind == "link":
-            file.symlink_to(outside)
+            (tmp_path / "private").write_text("mine")
+            file.symlink_to(tmp_path / "private")
         else:
             os.mkfifo(file)
         with pytest.raises(ds.OutputError):

@@ -69,8 +69,7 @@ impl Runs {
 impl Terminal {
     pub fn new(jobs: Option<u16>, display: Display) -> Arc<Terminal> {
         // More threads would wait for the interpreter's lock.
-        let usual = if super::load::are_policies_interpreted() { 1 } else { 0 };
-        let threads = Threads(jobs.map_or(usual, usize::from));
+        let threads = Threads(if super::load::are_policies_interpreted() { 1 } else { jobs.map_or(0, usize::from) });
         if display == Display::Quiet {
             meter::stop();
         }

@@ -109,9 +109,14 @@ fn results_of_every_release_compare_or_say_what_they_lack() {
     let (sweep, run) = (scenario.sweep().unwrap(), scenario.clone().set("sweep", "null").unwrap().run().unwrap());
     let lacks =
         |changes: &Changes| changes.notes.iter().any(|note| note.starts_with("old lacks the latency histograms"));
-    for (release, has_journal) in
-        [("be0eea6", false), ("1b82a3f", false), ("c970450", true), ("46b460d", true), ("a1474f7", true)]
-    {
+    for (release, has_journal) in [
+        ("be0eea6", false),
+        ("1b82a3f", false),
+        ("c970450", true),
+        ("46b460d", true),
+        ("a1474f7", true),
+        ("1aa1273", true),
+    ] {
         let old = stored(&format!("{release}/sweep"));
         let changes = old.compare(&sweep).unwrap();
         assert_eq!(lacks(&changes), !has_journal, "{release}");

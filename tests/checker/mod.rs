@@ -1,6 +1,7 @@
 //! The judge, the auditor and the checkers of histories reach the right verdicts.
 
 mod answers;
+mod guarantees;
 mod histories;
 mod history_of_runs;
 mod judge;

@@ -10,4 +10,4 @@ mod mechanisms;
 mod overload;
 mod paper;
 mod policies;
-mod relations;
+pub mod relations;

@@ -5,7 +5,7 @@
 
 mod bounds;
 mod clocks;
-mod drawn;
+pub mod drawn;
 mod mirrors;
 mod neutral;
 mod pairs;

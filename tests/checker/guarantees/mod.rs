@@ -1,0 +1,5 @@
+//! The conditions of guarantees are written by hand, so they are tested from both sides: no run contradicts a guarantee,
+//! and each threat does harm in some run.
+
+mod drawn;
+mod search;

@@ -1,0 +1,104 @@
+//! Searches drawn scenarios for a run that contradicts a guarantee, or in which the judge contradicts itself.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+use dynamo_sim::campaign::{Campaign, RunResult, RunSummaries, simulate};
+use dynamo_sim::check::assumptions::Guarantee;
+use dynamo_sim::check::{Finding, Property, Verdict};
+use dynamo_sim::scenario::load;
+use dynamo_sim::scenario::source::Memory;
+
+use super::drawn;
+use crate::common::{root, write};
+use crate::protocol::relations::drawn::Draws;
+
+const IMPLIED_BY_LINEARIZABILITY: [Property; 3] =
+    [Property::Regular, Property::ReadYourWrites, Property::MonotonicReads];
+
+/// Each scenario is drawn among those that claim the next of these. The last one is always guaranteed.
+const TARGETS: [Property; 7] = [
+    Property::NoLostAcknowledgedWrites,
+    Property::Regular,
+    Property::Linearizable,
+    Property::ReadYourWrites,
+    Property::MonotonicReads,
+    Property::Convergence,
+    Property::NoInventedValues,
+];
+
+/// The seeds of a scenario that has come close: some property that it does not claim was violated.
+const SEEDS_IF_CLOSE: u64 = 6;
+const SEEDS: u64 = 2;
+
+fn campaign(number: u64) -> Campaign {
+    let (mut draws, target) = (Draws::new(number), TARGETS[number as usize % TARGETS.len()]);
+    let texts = std::iter::repeat_with(|| drawn::scenario(&mut draws, target).to_string());
+    let mut valid = texts.take(2_000).filter_map(|text| load(&Memory::new("drawn.json", &text), &[]).ok());
+    let loaded = valid.find(|loaded| loaded.settings[0].spec.guarantee(target) == Guarantee::Guaranteed);
+    Campaign::new(loaded.expect("some scenario claims it"), None).unwrap().with_unasserted()
+}
+
+fn violation(run: &RunResult, property: Property) -> Option<&str> {
+    if let Finding::Violated { example, .. } = &run.findings[&property] { Some(example) } else { None }
+}
+
+fn contradictions(campaign: &Campaign, run: &RunResult) -> Vec<String> {
+    let mut found = Vec::new();
+    for (property, example) in Property::ALL.iter().filter_map(|&one| Some((one, violation(run, one)?))) {
+        if campaign.loaded.settings[0].spec.guarantee(property) == Guarantee::Guaranteed {
+            found.push(format!("{} is guaranteed: {example}", property.name()));
+        } else if IMPLIED_BY_LINEARIZABILITY.contains(&property)
+            && run.findings[&Property::Linearizable] == Finding::Held
+        {
+            found.push(format!("{} follows from linearizable: {example}", property.name()));
+        }
+    }
+    let all = campaign.evaluate(&RunSummaries::new(&campaign.wanted, [run.kept()])).remove(0);
+    if found.is_empty() && all.verdict == Verdict::Broken {
+        found.push(format!("all: {}", all.because));
+    }
+    found
+}
+
+/// Returns the number of runs. A scenario with a contradiction is left in `target/contradictions`.
+fn search(scenarios: RangeInclusive<u64>) -> u64 {
+    let (mut runs, mut found) = (0, BTreeMap::new());
+    for number in scenarios {
+        let campaign = campaign(number);
+        for seed in number..number + SEEDS_IF_CLOSE {
+            let run = simulate(&campaign.config(0, seed).unwrap().0, 0, &campaign.wanted, false);
+            runs += 1;
+            let wrong = contradictions(&campaign, &run);
+            if !wrong.is_empty() {
+                write(&root().join(format!("target/contradictions/{number}.json")), &campaign.loaded.text);
+                found.insert(format!("{number}.json --seed {seed}"), wrong);
+                break;
+            }
+            if seed + 1 >= number + SEEDS && TARGETS.iter().all(|&property| violation(&run, property).is_none()) {
+                break;
+            }
+        }
+    }
+    assert!(found.is_empty(), "{} of {runs} runs: {found:#?}", found.len());
+    runs
+}
+
+#[test]
+#[ignore = "slow"]
+fn no_drawn_run_contradicts_a_guarantee() {
+    search(1..=210);
+}
+
+#[test]
+#[ignore = "too slow for CI: 20,000 runs"]
+#[expect(clippy::disallowed_methods, reason = "the variable only says which scenarios are drawn")]
+fn none_of_many_drawn_runs_contradicts_a_guarantee() {
+    match std::env::var("DRAWN_SCENARIOS") {
+        Ok(range) => {
+            let (first, last) = range.split_once("..").expect("DRAWN_SCENARIOS is FIRST..LAST");
+            search(first.parse().unwrap()..=last.parse().unwrap());
+        }
+        Err(_) => assert!(search(1..=8_000) >= 20_000),
+    }
+}

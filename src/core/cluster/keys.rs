@@ -7,12 +7,13 @@ use crate::kernel::rng::{Keyed, Purpose, tag};
 use crate::kernel::sampler::Sampler;
 use crate::node::Node;
 use crate::node::shared::Shared;
+use crate::protocol::config::QuorumSettingsId;
 use crate::ring::{Directory, View};
 use crate::store::initial::{InitialValues, Make, NO_VALUE};
 use crate::version::{Clock, Dot, Entry, MergeRule, Parts, Scheme, SetValue, VALUE_BYTES_MAX, Value, Version, WriteId};
-use crate::workload::config::Data;
+use crate::workload::config::{Arrival, Data, GroupConfig, KeyChoice};
 
-use super::config::RunConfig;
+use super::config::{Action, RunConfig};
 use super::known_keys::{FirstValue, Literal, Place};
 
 /// Places the keys of the scenario and gives their initial values to all their replicas.
@@ -39,10 +40,46 @@ pub(super) fn place(config: &RunConfig, shared: &mut Shared, view: &View, nodes:
     for key in config.keys.first_values().flat_map(|(keys, _)| keys).map(KeyId) {
         segments[key.index()] = shared.keys.segment(key);
     }
-    let values = Rc::new(InitialValues::new(segments, Rc::clone(&placement.ring), maker(config)));
+    let copies = copies(config, placement.ring.replicas());
+    let values = Rc::new(InitialValues::new(segments, copies, Rc::clone(&placement.ring), maker(config)));
     let counts = values.counts(nodes.len());
     nodes.iter_mut().zip(counts).for_each(|(node, count)| node.begin_with(&values, count));
     values
+}
+
+/// The largest N that any operation uses for each preloaded key, or nothing if that is always `usual`. With fewer copies,
+/// a quorum of those N could miss the initial value.
+fn copies(config: &RunConfig, usual: u32) -> Vec<u8> {
+    let larger = |id: QuorumSettingsId| Some(config.node.profiles[usize::from(id.0)].n).filter(|n| *n > config.node.n);
+    let of_groups = config.groups.iter().filter_map(|group| Some((larger(group.profile)?, keys_of(group))));
+    let of_steps = config.steps.iter().filter_map(|step| match &step.action {
+        Action::Operation(operation) => Some((larger(operation.profile)?, vec![operation.key])),
+        _ => None,
+    });
+    let mut copies = Vec::new();
+    for (n, keys) in of_groups.chain(of_steps) {
+        copies.resize(config.keys.preloaded(), usual as u8);
+        for key in keys {
+            copies.get_mut(key.index()).into_iter().for_each(|copies| *copies = n.max(*copies));
+        }
+    }
+    copies
+}
+
+/// The keys of a group that may exist before the run.
+fn keys_of(group: &GroupConfig) -> Vec<KeyId> {
+    use KeyChoice::*;
+    if let Arrival::Trace(trace) = &group.arrival {
+        return trace.keys.to_vec();
+    }
+    let count = match &group.keys {
+        New => 0,
+        Only(keys) => return keys.clone(),
+        Sampled { strata, .. } => strata.iter().map(|stratum| u64::from(stratum.count)).sum(),
+        Uniform { count } | Sequential { count } | Latest { count, .. } | Hot { count, .. } => *count,
+        Zipf { count, .. } | ZipfByRank { count, .. } | ScrambledZipf { count, .. } => *count,
+    };
+    (group.first_key.0..).map(KeyId).take(count as usize).collect()
 }
 
 /// Creates a key during the run, and places it on the ring at the hash of its generated name.

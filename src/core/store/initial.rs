@@ -20,6 +20,8 @@ pub(crate) const NO_VALUE: SegmentId = SegmentId(u32::MAX);
 pub(crate) struct InitialValues {
     /// The ring segment of each key, indexed by key id, or [`NO_VALUE`] if the key is not preloaded.
     segments: Vec<SegmentId>,
+    /// The copies of each key. Empty if no operation has a larger N than the ring.
+    copies: Vec<u8>,
     versions: Vec<OnceCell<Version>>,
     ring: Rc<Ring>,
     make: Make,
@@ -31,9 +33,9 @@ pub(crate) struct InitialValues {
 
 impl InitialValues {
     /// Preloads each key onto its replicas in `ring`. `segments` has the segment of each key, indexed by key id.
-    pub fn new(segments: Vec<SegmentId>, ring: Rc<Ring>, make: Make) -> InitialValues {
+    pub fn new(segments: Vec<SegmentId>, copies: Vec<u8>, ring: Rc<Ring>, make: Make) -> InitialValues {
         let versions = vec![OnceCell::new(); segments.len()];
-        InitialValues { segments, versions, ring, make, hashes: OnceCell::new(), by_node: OnceCell::new() }
+        InitialValues { segments, copies, versions, ring, make, hashes: OnceCell::new(), by_node: OnceCell::new() }
     }
 
     /// Whether the run has no preloaded keys.
@@ -50,15 +52,17 @@ impl InitialValues {
         self.segments.get(key.index()).copied().filter(|&segment| segment != NO_VALUE)
     }
 
-    /// The nodes that store the preloaded keys of a segment when the run starts.
+    /// The nodes that store all preloaded keys of a segment when the run starts.
     #[inline]
-    pub fn holders_of(&self, segment: SegmentId) -> &[NodeId] {
+    fn holders_of(&self, segment: SegmentId) -> &[NodeId] {
         self.ring.replicas_of(segment, self.ring.replicas())
     }
 
     /// The nodes that store a key when the run starts. Empty if the key is not preloaded.
+    #[inline]
     pub fn holders(&self, key: KeyId) -> &[NodeId] {
-        self.segment(key).map_or(&[], |segment| self.holders_of(segment))
+        let copies = self.copies.get(key.index()).map_or(self.ring.replicas(), |&copies| copies.into());
+        self.segment(key).map_or(&[], |segment| self.ring.replicas_of(segment, copies))
     }
 
     /// The preloaded version of a key, if it has any. The version is created on first access.
@@ -70,7 +74,7 @@ impl InitialValues {
     /// The preloaded version of a key, if `node` stores the key when the run starts.
     #[inline]
     pub fn at(&self, node: NodeId, key: KeyId) -> Option<&Version> {
-        let is_held = self.holders_of(self.segment(key)?).contains(&node);
+        let is_held = self.holders(key).contains(&node);
         is_held.then(|| self.versions[key.index()].get_or_init(|| self.create_version(key)))
     }
 
@@ -125,9 +129,13 @@ impl InitialValues {
 
     /// The number of preloaded keys at each node, for the node ids below `nodes`.
     pub fn counts(&self, nodes: usize) -> Vec<u32> {
+        let mut counts = vec![0; nodes];
+        if !self.copies.is_empty() {
+            self.keys().flat_map(|key| self.holders(key)).for_each(|node| counts[node.index()] += 1);
+            return counts;
+        }
         let mut by_segment = vec![0; self.ring.segments() as usize];
         self.keys().for_each(|key| by_segment[self.segments[key.index()].index()] += 1);
-        let mut counts = vec![0; nodes];
         for (segment, count) in (0..).map(SegmentId).zip(by_segment).filter(|(_, count)| *count > 0) {
             self.holders_of(segment).iter().for_each(|node| counts[node.index()] += count);
         }

@@ -5,6 +5,7 @@ use crate::check::linear::online::{Ended, KeyHistories, Limits};
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::Finished;
 use crate::kernel::ids::KeyId;
+use crate::kernel::map::Map;
 use crate::protocol::operation::Outcome;
 use crate::version::{Scheme, Version};
 use crate::workload::OpKind;
@@ -14,6 +15,24 @@ const FIRST: u64 = u64::MAX;
 
 /// The histories of a run's keys.
 pub(super) type Linear = KeyHistories<MultiValueRegister>;
+
+/// The tries of writes that were coordinated lately. A client cannot know that two nodes coordinated one try, so in its
+/// history that try takes effect once.
+#[derive(Default)]
+pub(super) struct CoordinatedTries([Map<u64, ()>; 2]);
+
+impl CoordinatedTries {
+    /// At least so many are remembered, and at most twice as many.
+    const REMEMBERED: usize = 1 << 16;
+
+    pub fn is_first(&mut self, version: &Version) -> bool {
+        let [recent, older] = &mut self.0;
+        if recent.len() >= Self::REMEMBERED {
+            *older = std::mem::take(recent);
+        }
+        !older.contains_key(&version.write().0) && recent.insert(version.write().0, ()).is_none()
+    }
+}
 
 fn numbers(versions: &[Version], with_tombstones: bool) -> Vec<u64> {
     let shown = versions.iter().filter(|version| with_tombstones || !version.is_tombstone());

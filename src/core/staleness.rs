@@ -11,6 +11,10 @@
 //! The newest acknowledgement of each key that was used is in a table; older ones are in one ring buffer for all keys, which
 //! only stale reads and siblings search. So memory does not grow with the number of operations.
 
+mod deletes;
+
+pub(crate) use deletes::SentDeletes;
+
 use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::per_key::PerKey;
 use crate::kernel::prefetch::prefetch_entry;
@@ -114,6 +118,7 @@ pub struct Staleness {
     capacity: u32,
     /// Number of the next acknowledgement that enters the ring buffer, from 1.
     next: u32,
+    pub(crate) deletes: SentDeletes,
 }
 
 impl Staleness {
@@ -136,6 +141,7 @@ impl Staleness {
             older: Vec::new(),
             capacity: acks,
             next: 1,
+            deletes: SentDeletes::default(),
         }
     }
 
@@ -201,6 +207,7 @@ impl Staleness {
         let mut deleted = None;
         if version.is_tombstone() {
             flags |= TOMBSTONE;
+            self.deletes.acked(at, key, operation_of(version.write()));
             let says_what_it_had_seen = !matches!(self.scheme, Scheme::LastWriteWins);
             deleted = says_what_it_had_seen.then(|| Box::new(Past::of(std::slice::from_ref(version), self.scheme)));
         }
@@ -359,6 +366,12 @@ impl Staleness {
     /// acknowledged after `sent_at` do not count.
     #[inline]
     pub fn read(&self, key: KeyId, sent_at: SimTime, read: &Siblings) -> ReadVerdict {
+        self.read_ending_at(sent_at, key, sent_at, read)
+    }
+
+    /// Like [`Staleness::read`], for a read that may show the effect of any delete that was sent before `now`.
+    #[inline]
+    pub(crate) fn read_ending_at(&self, now: SimTime, key: KeyId, sent_at: SimTime, read: &Siblings) -> ReadVerdict {
         let mut verdict = ReadVerdict { shows_newest: true, ..ReadVerdict::default() };
         let Some(newest) = self.newest.get(key) else { return verdict };
         let shown_version = self.shown(key, read);
@@ -368,8 +381,9 @@ impl Staleness {
         let mut deleted: Vec<&Past> = Vec::new();
         loop {
             if ack.flags & PRESENT != 0 && ack.at <= sent_at {
-                let shown =
-                    self.shows(read, shown_version, ack) || deleted.iter().rev().any(|past| past.covers(ack.dot));
+                let shown = self.shows(read, shown_version, ack)
+                    || deleted.iter().rev().any(|past| past.covers(ack.dot))
+                    || self.deletes.explain(now, key, read, ack);
                 if is_newest {
                     verdict.newest_ack = (ack.flags & FIRST == 0).then_some(ack.at);
                     verdict.shows_newest = shown;

@@ -455,6 +455,18 @@ pub struct RunConfig {
 }
 
 impl RunConfig {
+    /// The shortest time after which a replica may have forgotten a delete; `None` if it never does.
+    pub(crate) fn tombstones_go_after(&self) -> Option<Span> {
+        let crate::protocol::config::Deletes::Tombstone { keep, .. } = self.node.deletes else {
+            return Some(Span::ZERO);
+        };
+        let skews = self.steps.iter().map(|step| match step.action {
+            Action::Fault(Fault::Skew { by, .. }) => by.unsigned_abs(),
+            _ => 0,
+        });
+        Some(Span(skews.fold(keep?.0, u64::saturating_sub)))
+    }
+
     /// Returns an upper estimate of a percentile of read latency, without faults or queueing, for a read that takes
     /// `messages` sequential network hops. The estimate is capped at half of the shortest timeout, so that a hedge
     /// after this delay still comes in time.

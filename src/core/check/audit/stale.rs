@@ -57,6 +57,8 @@ struct Key {
     blurred_at: Option<SimTime>,
     /// Whether writes were forgotten that nothing has replaced.
     is_cut: bool,
+    /// When its first delete was sent.
+    deleted_at: Option<SimTime>,
 }
 
 struct Open {
@@ -105,6 +107,8 @@ impl StaleReads {
         }
         if kind == OpKind::Get {
             known.reads.push(now);
+        } else if kind == OpKind::Delete {
+            known.deleted_at.get_or_insert(now);
         }
     }
 
@@ -153,6 +157,13 @@ impl StaleReads {
         // A node that keeps its identity after a wipe reuses dots, so clocks do not tell which write a read has.
         is_sure &= at.protocol().versioning.new_id_after_wipe;
         let is_counted = finished.verdict.is_some_and(|verdict| verdict.is_stale());
+        // Once its tombstone is gone, a delete without an acknowledgement shows only by what the read lacks.
+        if is_stale
+            && !is_counted
+            && let Some(deleted_at) = known.deleted_at
+        {
+            is_sure &= at.config.tombstones_go_after().is_none_or(|after| at.now.since(deleted_at) < after);
+        }
         let (is, counts) = if is_stale { ("stale", "fresh") } else { ("fresh", "stale") };
         require!(
             at,

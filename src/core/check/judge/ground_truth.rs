@@ -54,6 +54,8 @@ struct Deletes {
     /// What they had seen, and they themselves.
     all: Past,
     last: Vec<Delete>,
+    /// What the tombstones had seen that a replica has dropped.
+    erased: Past,
     /// Under last write wins: what the tombstones stand for that were discarded, acknowledged or not.
     discarded: Effects,
 }
@@ -137,6 +139,11 @@ impl KeyTruth {
         self.deletes.as_ref().is_some_and(|deletes| deletes.all.has(event))
     }
 
+    /// Whether a replica has dropped a tombstone that stood for this put.
+    fn was_erased(&self, put: Event) -> bool {
+        self.deletes.as_ref().is_some_and(|deletes| deletes.erased.has(put) || deletes.discarded.has(put))
+    }
+
     /// Whether a version is one of the put, or had seen one.
     pub fn includes(&self, version: &Version, put: Event) -> bool {
         self.find(version).is_some_and(|write| write.includes(put))
@@ -170,9 +177,11 @@ impl KeyTruth {
             return true;
         }
         let Some(write) = self.find(version) else { return true };
-        // When its tombstone has been removed, a delete is visible only in this: nothing that it had seen is left.
-        let had_seen = |shown: &Version| self.find(shown).is_some_and(|shown| write.past.has(shown.put));
-        if tombstones_go && version.is_tombstone() && !read.iter().any(had_seen) {
+        // When its tombstone has been removed, a delete is visible only in this: nothing that it had seen is left. That
+        // also goes for somebody else's delete of this version.
+        let had_seen =
+            |shown: &Version| !shown.is_tombstone() && self.find(shown).is_some_and(|shown| write.past.has(shown.put));
+        if tombstones_go && (version.is_tombstone() || self.was_erased(write.put)) && !read.iter().any(had_seen) {
             return true;
         }
         let comes_later = |shown: &Version| {
@@ -203,7 +212,9 @@ impl KeyTruth {
     /// was told.
     pub fn tombstone_dropped(&mut self, tombstone: &Version) {
         if let Some(write) = self.log.find(tombstone) {
-            write.add_to(&mut self.deletes.get_or_insert_default().all);
+            let deletes = self.deletes.get_or_insert_default();
+            write.add_to(&mut deletes.all);
+            write.add_to(&mut deletes.erased);
         }
     }
 

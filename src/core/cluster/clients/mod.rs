@@ -35,7 +35,7 @@ use crate::node::message::Message;
 use crate::node::outputs::Input;
 use crate::protocol::config::StampClock;
 use crate::protocol::operation::{Outcome, write_id};
-use crate::staleness::{ReadVerdict, Staleness};
+use crate::staleness::{ReadVerdict, SentDeletes, Staleness};
 use crate::store::InitialValues;
 use crate::version::{MergeRule, Siblings, Value, merge_values};
 use crate::workload::OpKind;
@@ -86,8 +86,11 @@ impl Clients {
     /// clients.
     pub fn new(config: &RunConfig, first: Rc<InitialValues>, is_observed: bool) -> Clients {
         let memory = SessionMemory::new(Some(first), config.texts.len() as u32);
-        let staleness =
-            (is_observed || !config.scripted.is_empty()).then(|| Staleness::new(config.node.versioning.scheme));
+        let staleness = (is_observed || !config.scripted.is_empty()).then(|| {
+            let mut staleness = Staleness::new(config.node.versioning.scheme);
+            staleness.deletes = SentDeletes::gone_after(config.tombstones_go_after());
+            staleness
+        });
         let sessions = config.groups.iter().map(|group| group.sessions).sum::<u32>() + config.scripted.len() as u32;
         let groups = config.groups.iter().enumerate();
         Clients {
@@ -281,6 +284,11 @@ impl Clients {
         let op = &self.operations[slot];
         let (kind, is_part) = op.counted_as();
         notify_started(env, op, kind, is_part);
+        if kind == OpKind::Delete
+            && let Some(staleness) = &mut self.staleness
+        {
+            staleness.deletes.sent(env.now, op.key, op.op, &op.context, env.config.node.versioning.scheme);
+        }
         if op.is_paced && op.restarts.is_none() {
             self.groups[op.group.index()].pacing.deposit();
         }
@@ -430,7 +438,7 @@ impl Clients {
                     None => {
                         let sent_at =
                             if mutant::is(Mutant::STALENESS_FROM_READ_END) { env.now } else { op.first_sent_at };
-                        verdict = Some(staleness.read(op.key, sent_at, &answer.read));
+                        verdict = Some(staleness.read_ending_at(env.now, op.key, sent_at, &answer.read));
                     }
                 }
                 op.stale = verdict.as_ref().map(ReadVerdict::is_stale).or(op.stale);

@@ -126,6 +126,7 @@ impl KeyTruth {
         }
         if let Some(deletes) = &mut self.deletes {
             visit(&mut deletes.all);
+            visit(&mut deletes.erased);
             visit(&mut deletes.discarded.seen);
             deletes.last.iter_mut().for_each(|delete| visit(&mut delete.past));
         }

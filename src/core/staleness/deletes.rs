@@ -1,0 +1,63 @@
+//! Deletes whose tombstones may be gone. A read may show the effect of a write that is not acknowledged yet, or never
+//! will be. Of such a delete it shows no version, only the absence of what was deleted.
+
+use super::Ack;
+use crate::kernel::ids::{KeyId, OpId};
+use crate::kernel::per_key::PerKey;
+use crate::kernel::time::{SimTime, Span};
+use crate::version::{Past, Scheme, Version};
+
+/// The deletes that are remembered of each key.
+const REMEMBERED: usize = 32;
+
+#[derive(Clone, Debug)]
+struct Delete {
+    op: OpId,
+    sent_at: SimTime,
+    /// Without an acknowledgement it may take effect at any time.
+    acked_at: Option<SimTime>,
+    /// `None` under last write wins, where a delete removes whatever is there.
+    seen: Option<Past>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct SentDeletes {
+    /// The shortest life of a tombstone; `None` if they stay.
+    gone_after: Option<Span>,
+    by_key: PerKey<Vec<Delete>>,
+}
+
+impl SentDeletes {
+    pub fn gone_after(gone_after: Option<Span>) -> SentDeletes {
+        SentDeletes { gone_after, by_key: PerKey::default() }
+    }
+
+    pub fn sent(&mut self, now: SimTime, key: KeyId, op: OpId, context: &[Version], scheme: Scheme) {
+        if self.gone_after.is_none() {
+            return;
+        }
+        let deletes = self.by_key.get_or_insert_with(key, || Vec::with_capacity(1));
+        if deletes.len() == REMEMBERED {
+            deletes.remove(0);
+        }
+        let seen = (scheme != Scheme::LastWriteWins).then(|| Past::of(context, scheme));
+        deletes.push(Delete { op, sent_at: now, acked_at: None, seen });
+    }
+
+    pub(super) fn acked(&mut self, now: SimTime, key: KeyId, op: OpId) {
+        let deletes = self.by_key.get_mut(key).into_iter().flatten();
+        deletes.filter(|delete| delete.op == op).for_each(|delete| delete.acked_at = Some(now));
+    }
+
+    /// Whether a read that ends now may lack an acknowledged write because one of these has removed it.
+    #[cold]
+    pub(super) fn explain(&self, now: SimTime, key: KeyId, read: &[Version], missed: &Ack) -> bool {
+        let may_be_gone = |delete: &&Delete| {
+            self.gone_after.is_some_and(|after| delete.sent_at <= now && now.since(delete.sent_at) >= after)
+        };
+        self.by_key.get(key).into_iter().flatten().filter(may_be_gone).any(|delete| match &delete.seen {
+            Some(seen) => seen.covers(missed.dot) && !read.iter().any(|it| !it.is_tombstone() && seen.covers(it.dot())),
+            None => read.is_empty() && delete.acked_at.is_none_or(|at| at > missed.began),
+        })
+    }
+}

@@ -6,6 +6,7 @@ use std::cell::OnceCell;
 
 use crate::check::judge::Violations;
 use crate::cluster::config::{Action, RunConfig};
+use crate::cluster::observation::Queue;
 use crate::kernel::ids::{NodeId, SegmentId};
 use crate::protocol::admin::Admin;
 use crate::ring::{Layout, Ring, RingKind, movement};
@@ -222,11 +223,25 @@ pub fn judge(property: Property, rings: &Rings<'_>, violations: Option<&Violatio
     if property == Property::Linearizable && violations.undecided() > 0 && violations.of(property).is_none() {
         return Finding::NotJudged("the linearizability check exceeded measure.check_budget on a key");
     }
-    match violations.of(property) {
-        Some((violations, example)) => Finding::Violated { violations, example: example.to_string() },
-        None => Finding::Held,
+    match (violations.of(property), violations.backlog) {
+        (Some(_), Some(queue)) if OF_A_CLUSTER_AT_REST.contains(&property) => Finding::NotJudged(match queue {
+            Queue::Storage => "a node's storage queue was not empty at the end; raise `settle`",
+            Queue::Cpu => "a node's CPU queue was not empty at the end; raise `settle`",
+            Queue::Network => "requests were still queued or in flight in the network at the end; raise `settle`",
+        }),
+        (Some((violations, example)), _) => Finding::Violated { violations, example: example.to_string() },
+        (None, _) => Finding::Held,
     }
 }
+
+/// Work that still waits at the end of a run could make these true.
+const OF_A_CLUSTER_AT_REST: [Property; 5] = [
+    Property::Convergence,
+    Property::NewestWriteWins,
+    Property::NoResurrectedSiblings,
+    Property::HintsFindOwners,
+    Property::NothingLeaks,
+];
 
 /// A ring, and the command that made it; `None` for the initial ring.
 type RingAfter = (Option<Admin>, Ring);

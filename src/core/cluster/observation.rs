@@ -267,6 +267,17 @@ pub struct Ending<'a> {
     /// The number of messages that are still in flight.
     pub under_way: u64,
     pub unfinished: &'a [UnfinishedOperation],
+    /// Where the work of clients still waits, if it does.
+    pub backlog: Option<Queue>,
+}
+
+/// A place where requests wait.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Queue {
+    Storage,
+    Cpu,
+    Network,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -85,6 +85,7 @@ impl Environment<'_> {
             arrived,
             under_way,
             unfinished,
+            backlog: super::settling::backlog(self),
         };
         notify_all(self.observers, self.now, &Observation::Over(&ending));
     }

@@ -10,6 +10,7 @@ use crate::store::InitialValues;
 
 use super::environment::Environment;
 use super::event::{Event, Measure, RunTimer};
+use super::observation::Queue;
 
 /// The delay before the first check whether the cluster has settled, and the minimum time between two checks.
 const POLL_AFTER: Span = Span::from_secs(5);
@@ -54,4 +55,23 @@ pub(super) fn is_settled(env: &mut Environment<'_>, initial: &Rc<InitialValues>,
         && (0..env.members as u32).map(NodeId).all(is_at_rest)
         && env.agenda.earliest(is_awaited).is_none()
         && (!is_repaired || initial.may_differ(tables, ring, &env.shared.keys).into_iter().all(agree))
+}
+
+/// The queue that the cool-down has not emptied. In its first second even an idle cluster has the last writes in progress.
+pub(super) fn backlog(env: &Environment<'_>) -> Option<Queue> {
+    if env.config.settle < Span::from_secs(1) {
+        return None;
+    }
+    let running = || (0..env.members).filter(|&node| env.processes.is_up(NodeId(node as u32)));
+    let is_in_flight = |due: Due<&Event, &RunTimer>| matches!(due, Due::Event(Event::Deliver(delivery)) if !delivery.header.op.is_background());
+    let waits_for_cpu = |node: usize| {
+        env.backlogs.get(node).is_some_and(|all| all.iter().any(|(_, one)| !one.header.op.is_background()))
+    };
+    if running().any(|node| env.nodes[node].operations_in_storage().next().is_some()) {
+        Some(Queue::Storage)
+    } else if running().any(waits_for_cpu) {
+        Some(Queue::Cpu)
+    } else {
+        env.agenda.earliest(is_in_flight).map(|_| Queue::Network)
+    }
 }

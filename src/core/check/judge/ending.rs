@@ -29,6 +29,7 @@ impl Judge<'_> {
         debug_assert!(!self.is_any_exposed_in_error(nodes), "a write has become durable unnoticed");
         // Of a key that nobody wrote there is nothing to say but whether its replicas are equal.
         self.replicas.take_stock(nodes, &self.truth.keys);
+        self.found.backlog = ending.backlog;
         self.check_operations(ending);
         self.check_messages(ending);
         self.check_hints(nodes);

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::Name;
 use crate::check::properties::Property;
+use crate::cluster::observation::Queue;
 use crate::cluster::outcome::ViolationSite;
 use crate::kernel::time::SimTime;
 use crate::measure::wording::instant;
@@ -15,6 +16,8 @@ pub struct Violations {
     /// The keys and nodes that the auditor has named in the example that it is about to add.
     pub(super) next_site: ViolationSite,
     pub(super) undecided: u64,
+    /// Where work still waited at the end.
+    pub(in crate::check) backlog: Option<Queue>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

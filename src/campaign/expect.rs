@@ -97,7 +97,8 @@ pub fn inspections(loaded: &Loaded, expectations: &[Expectation], run: &RunResul
         })
     };
     let setting = loaded.settings.iter().find(|setting| setting.number == run.setting);
-    let why_not = |property: &Property| match setting.map(|setting| setting.spec.guarantee(*property)) {
+    let guarantees = setting.map(|setting| setting.spec.guarantees());
+    let why_not = |property: &Property| match guarantees.as_ref().map(|guarantee| guarantee(*property)) {
         Some(Guarantee::NotGuaranteed(reason) | Guarantee::CannotHold(reason)) => reason,
         Some(Guarantee::Guaranteed) | None => "no expectation asserts it here",
     };

@@ -3,6 +3,7 @@
 use crate::check::Property;
 use crate::check::assumptions::Threat;
 use crate::encoding::{keyed, record};
+use crate::scenario::properties::Threats;
 use crate::scenario::spec::Spec;
 
 /// The properties that clients can tell.
@@ -68,21 +69,31 @@ impl Origin {
 
 /// The guarantees of a setting.
 pub(crate) fn guarantees(spec: &Spec) -> Vec<PropertyGuarantee> {
+    guarantees_of(spec, &[None]).remove(0)
+}
+
+/// The guarantees of each of these groups. `None` stands for all clients.
+pub(crate) fn guarantees_of(spec: &Spec, groups: &[Option<&str>]) -> Vec<Vec<PropertyGuarantee>> {
     let mut healthy = Spec { chaos: None, failures: None, ..spec.clone() };
     healthy.script.retain(|step| !step.action.disturbs());
     healthy.network.loss.0 = 0.0;
     healthy.network.links.iter_mut().for_each(|link| link.loss = None);
-    let (is_present, is_present_when_healthy) = (spec.threats(), healthy.threats());
+    let (threats, when_healthy) = (spec.threats(), healthy.threats());
+    groups.iter().map(|group| of_group(*group, &threats, &when_healthy)).collect()
+}
+
+fn of_group(group: Option<&str>, threats: &Threats<'_>, when_healthy: &Threats<'_>) -> Vec<PropertyGuarantee> {
     let reason = |threat: Threat| {
         let origin = match threat {
             Threat::FewRepairRounds | Threat::FewGossipRounds => Origin::Settle,
-            _ if is_present_when_healthy(threat) => Origin::Configuration,
+            _ if when_healthy.reach(group, threat) => Origin::Configuration,
             _ => Origin::Faults,
         };
         Reason { kind: threat.name().into(), origin, text: threat.reason().into() }
     };
     let guarantee = |property: Property| {
-        let reasons: Vec<Reason> = property.threats().filter(|threat| is_present(*threat)).map(reason).collect();
+        let reasons: Vec<Reason> =
+            property.threats().filter(|threat| threats.reach(group, *threat)).map(reason).collect();
         let because = reasons.first().map_or_else(String::new, |first| first.text.clone());
         PropertyGuarantee { property: property.name().into(), guaranteed: reasons.is_empty(), because, reasons }
     };

@@ -4,6 +4,7 @@ use serde_json::Value as Json;
 
 use super::decode::Decode;
 use super::name_table::NameTable;
+use super::properties::{Sharers, reads, writes};
 use super::spec::*;
 use crate::protocol::config::{Quorum, WriteCoordinator};
 use crate::protocol::level::{Copies, Count, Need, Quota, Scope, answers_for, answers_in};
@@ -171,17 +172,30 @@ pub struct Demands<'a> {
 impl<'a> Demands<'a> {
     /// Of a scenario.
     pub fn of(spec: &'a Spec, name_table: &NameTable) -> Demands<'a> {
+        Demands::of_sharers(spec, name_table, &Sharers::everybody(spec))
+    }
+
+    /// Of some clients.
+    pub(super) fn of_sharers(spec: &'a Spec, name_table: &NameTable, clients: &Sharers<'_>) -> Demands<'a> {
         let mut demands = Demands { replicas: Replicas::of(spec, name_table), reads: Vec::new(), writes: Vec::new() };
         let region_of = |name: &str| name_table.regions.iter().position(|region| region == name).map(|at| at as u32);
         let stays = spec.cluster.coordination.write_coordinator == WriteCoordinator::Contacted;
-        for group in &spec.clients {
+        // The R of a group that only writes does not count where others read, nor the W of one that only reads.
+        let [nobody_reads, nobody_writes] = [reads, writes].map(|does| !clients.groups.iter().any(|group| does(group)));
+        for group in &clients.groups {
             let region = home_of(group, name_table).and_then(region_of);
             let writes_there = stays && !matches!(group.routing, Routing::ClientDriven(_));
             for own in QuorumOverride::all_of_group(group) {
-                demands.add(own, [Some(region), Some(region.filter(|_| writes_there))]);
+                demands.add(
+                    own,
+                    [
+                        (nobody_reads || reads(group)).then_some(region),
+                        (nobody_writes || writes(group)).then_some(region.filter(|_| writes_there)),
+                    ],
+                );
             }
         }
-        for step in &spec.script {
+        for step in spec.script.iter().filter(|_| clients.has_script) {
             let Some(operation) = step.action.operation() else { continue };
             let via = operation.via.as_ref().and_then(|via| name_table.node(via));
             let region = via.and_then(|node| region_of(&name_table.nodes[node].region));

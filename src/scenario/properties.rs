@@ -1,8 +1,12 @@
 //! What threatens properties in a configuration. What each property assumes is in `check::assumptions`.
 
+mod sharers;
 mod timestamps;
 
 use std::collections::BTreeSet;
+use std::rc::Rc;
+
+pub(super) use sharers::Sharers;
 
 use super::levels::{Demand, Demands, Replicas};
 use super::name_table::{NameTable, NodeInfo, any_action, step_numbers};
@@ -52,45 +56,66 @@ pub(crate) fn writes(group: &ClientGroup) -> bool {
         || matches!(group.arrival, Arrival::Trace(_))
 }
 
+pub(super) fn reads(group: &ClientGroup) -> bool {
+    let mix = &group.mix;
+    [mix.get, mix.update, mix.remove, mix.write_then_read].iter().any(|weight| *weight > 0.0)
+        || matches!(group.arrival, Arrival::Trace(_))
+}
+
 fn is_write(action: &Action) -> bool {
     matches!(action, Action::Put(_) | Action::Delete(_) | Action::Update(_))
 }
 
 /// What the writes of a scenario carry. An update carries what it has just read.
-fn contexts(spec: &Spec) -> Vec<ContextRule> {
+fn contexts(facts: &Facts<'_>) -> Vec<ContextRule> {
     let puts = |group: &&ClientGroup| {
         let mix = &group.mix;
         [mix.put, mix.delete, mix.write_then_read].iter().any(|weight| *weight > 0.0)
     };
-    let steps = spec.script.iter().filter_map(|step| match step.action.operation()?.context? {
+    let steps = facts.operations().filter_map(|step| match step.action.operation()?.context? {
         PutContext::Rule(rule) => Some(*rule),
         PutContext::Step(_) => Some(ContextRule::LastRead),
     });
-    spec.clients.iter().filter(puts).map(|group| group.context).chain(steps).collect()
+    facts.groups().filter(puts).map(|group| group.context).chain(steps).collect()
 }
 
-/// A configuration, and what most threats ask of it.
+/// A configuration as some clients that share keys have it, and what most threats ask of it.
 struct Facts<'a> {
     spec: &'a Spec,
-    name_table: NameTable,
+    clients: Sharers<'a>,
+    name_table: Rc<NameTable>,
     demands: Demands<'a>,
     intersects: bool,
     /// Whether all operations need answers of owners.
     strict: bool,
-    /// Whether any client may delete a key. Without deletes there are no tombstones that could expire.
-    deletes: bool,
 }
 
 impl<'a> Facts<'a> {
-    fn of(spec: &'a Spec) -> Facts<'a> {
-        let name_table = NameTable::of(spec);
-        let demands = Demands::of(spec, &name_table);
-        let intersects = demands.meet(&demands.reads, &demands.writes);
-        let strict = demands.all().all(Demand::needs_owners);
-        let deletes =
-            spec.clients.iter().any(|group| group.mix.delete > 0.0 || matches!(group.arrival, Arrival::Trace(_)))
-                || any_action(spec, |action| matches!(action, Action::Delete(_)));
-        Facts { spec, name_table, demands, intersects, strict, deletes }
+    fn of(spec: &'a Spec) -> Vec<Facts<'a>> {
+        let name_table = Rc::new(NameTable::of(spec));
+        let all = Sharers::of(spec).into_iter().map(|clients| {
+            let demands = Demands::of_sharers(spec, &name_table, &clients);
+            let intersects = demands.meet(&demands.reads, &demands.writes);
+            let strict = demands.all().all(Demand::needs_owners);
+            Facts { spec, clients, name_table: Rc::clone(&name_table), demands, intersects, strict }
+        });
+        all.collect()
+    }
+
+    fn groups(&self) -> impl Iterator<Item = &'a ClientGroup> {
+        self.clients.groups.iter().copied()
+    }
+
+    /// The operations of the script, if they are on these keys.
+    fn operations(&self) -> impl Iterator<Item = &'a Step> {
+        let steps = if self.clients.has_script { &self.spec.script[..] } else { &[] };
+        steps.iter().filter(|step| step.action.is_operation())
+    }
+
+    /// Whether any client may delete a key. Without deletes there are no tombstones that could expire.
+    fn deletes(&self) -> bool {
+        self.groups().any(|group| group.mix.delete > 0.0 || matches!(group.arrival, Arrival::Trace(_)))
+            || self.operations().any(|step| matches!(step.action, Action::Delete(_)))
     }
 
     fn name_table(&self) -> &NameTable {
@@ -192,10 +217,10 @@ impl<'a> Facts<'a> {
             Arrival::Open(_) | Arrival::Trace(_) if !group.one_at_a_time => u64::from(group.count.max(2)),
             _ => u64::from(group.count),
         };
-        let sessions: u64 = self.spec.clients.iter().filter(|group| writes(group)).map(writers).sum();
-        let steps = self.spec.script.iter().filter(|step| is_write(&step.action));
+        let sessions: u64 = self.groups().filter(|group| writes(group)).map(writers).sum();
+        let steps = self.operations().filter(|step| is_write(&step.action));
         let scripted: BTreeSet<&str> = steps.filter_map(|step| step.client.as_deref()).collect();
-        sessions + scripted.len() as u64 > 1 || self.has_overlapping_scripted_writes()
+        sessions + scripted.len() as u64 > 1 || self.clients.has_script && self.has_overlapping_scripted_writes()
     }
 
     /// Whether a script sends a write of a key while the one before may have no answer yet.
@@ -244,7 +269,7 @@ impl<'a> Facts<'a> {
     /// Whether a write whose first coordinator does not answer may get another, and what the first made of it appears later.
     fn coordinates_twice(&self) -> bool {
         let is_elsewhere = self.spec.cluster.coordination.write_coordinator != WriteCoordinator::Contacted;
-        self.has_faults() && (is_elsewhere || self.spec.clients.iter().any(|group| group.retries > 0))
+        self.has_faults() && (is_elsewhere || self.groups().any(|group| group.retries > 0))
     }
 
     /// Whether what a read returns is then on so many replicas that the next read meets one of them.
@@ -264,7 +289,7 @@ impl<'a> Facts<'a> {
 
     /// Whether vector clocks lose entries: more write than they have room for, or nodes go on under new identities.
     fn prunes_clocks(&self) -> bool {
-        let own = self.spec.clients.iter().filter(|group| matches!(group.routing, Routing::ClientDriven(_))).count();
+        let own = self.groups().filter(|group| matches!(group.routing, Routing::ClientDriven(_))).count();
         let actors = self.name_table().nodes.len() + own;
         self.entries_max().is_some_and(|max| actors > max as usize || self.loses_data() || self.loses_tails())
     }
@@ -332,7 +357,7 @@ impl<'a> Facts<'a> {
                 let waits = group.retry_rule.backoff.map_or(Span::ZERO, |backoff| backoff.cap * group.retries.into());
                 each.saturating_mul(u64::from(group.retries) + 1).saturating_add(waits.0)
             };
-            let last = self.spec.clients.iter().map(tries).max().unwrap_or(0);
+            let last = self.groups().map(tries).max().unwrap_or(0);
             self.settling_time() > last.saturating_add(timeout.0.saturating_mul(requests))
         })
     }
@@ -342,7 +367,7 @@ impl<'a> Facts<'a> {
     fn has(&self, threat: Threat) -> bool {
         let cluster = &self.spec.cluster;
         let hints = cluster.hints.as_on();
-        let expires = cluster.deletes.are_forgotten() && self.deletes;
+        let expires = || cluster.deletes.are_forgotten() && self.deletes();
         let last_write_wins = cluster.versioning.keeps_one_version();
         let vector_clock = matches!(cluster.versioning, Versioning::VectorClock(_));
         let has_next = |next| matches!(&cluster.versioning, Versioning::VectorClock(clock) if clock.next == next);
@@ -376,8 +401,8 @@ impl<'a> Facts<'a> {
             NoWriteBack => !self.writes_back(),
             SeveralWriters => self.has_several_writers(),
             CoordinatedTwice => self.coordinates_twice(),
-            BlindWrites => contexts(self.spec).contains(&ContextRule::None),
-            OwnWritesUnseen => contexts(self.spec).contains(&ContextRule::LastRead),
+            BlindWrites => contexts(self).contains(&ContextRule::None),
+            OwnWritesUnseen => contexts(self).contains(&ContextRule::LastRead),
             SiblingsDiscarded => cluster.versioning == Versioning::NewestSibling,
             TimestampsDiscard => last_write_wins && self.has_updates(),
             TimestampsSkewed => self.has_skewed_timestamps(),
@@ -399,10 +424,12 @@ impl<'a> Facts<'a> {
             ClocksFromContext => has_next(NextCounter::Context),
             OldIdentity => self.loses_data() && self.keeps_old_identity(),
             NoTombstones => cluster.deletes == Deletes::Remove,
-            TombstonesExpire => expires,
-            TombstonesExpireWhileMoving => expires && self.moves(),
+            TombstonesExpire => expires(),
+            TombstonesExpireWhileMoving => expires() && self.moves(),
             TombstonesExpireApart => {
-                expires && !self.has(NoTombstones) && any_action(self.spec, |action| matches!(action, Action::Skew(_)))
+                expires()
+                    && !self.has(NoTombstones)
+                    && any_action(self.spec, |action| matches!(action, Action::Skew(_)))
             }
             FaultsStay => self.is_unhealed(),
             FaultsStayForHints => hints.is_some() && self.is_unhealed(),
@@ -443,8 +470,10 @@ impl<'a> Facts<'a> {
             Suffering => self.suffers(),
             MergesPickOne => {
                 let picks = |merge| matches!(merge, Some(UpdateMerge::Newest | UpdateMerge::First | UpdateMerge::Sum));
-                self.spec.clients.iter().any(|group| group.data == Data::Set(MergeRule::SetNewest))
-                    || any_action(self.spec, |action| matches!(action, Action::Update(update) if picks(update.merge)))
+                self.groups().any(|group| group.data == Data::Set(MergeRule::SetNewest))
+                    || self
+                        .operations()
+                        .any(|step| matches!(&step.action, Action::Update(update) if picks(update.merge)))
             }
             Shedding => cluster.storage.queue.sheds(),
             ConnectionsStall => self.longest_stall() > Span::ZERO,
@@ -496,14 +525,34 @@ impl Spec {
     /// Returns a function that says whether a property holds, may hold or cannot hold. The configuration is examined
     /// only once.
     pub(crate) fn guarantees(&self) -> impl Fn(Property) -> Guarantee {
-        let facts = Facts::of(self);
-        move |property| facts.guarantee(property)
+        let threats = self.threats();
+        move |property| property.standing_under(|threat| threats.has(threat))
     }
 
-    /// Returns a function that says whether the scenario has a threat.
-    pub(crate) fn threats(&self) -> impl Fn(Threat) -> bool {
-        let facts = Facts::of(self);
-        move |threat| facts.has(threat)
+    /// Whether a property is guaranteed to the group of this name. Any other name stands for all clients.
+    pub(crate) fn guarantees_to(&self, group: Option<&str>, property: Property) -> bool {
+        let threats = self.threats();
+        !property.threats().any(|threat| threats.reach(group, threat))
+    }
+
+    pub(crate) fn threats(&self) -> Threats<'_> {
+        Threats(Facts::of(self))
+    }
+}
+
+/// The threats of a scenario.
+pub(crate) struct Threats<'a>(Vec<Facts<'a>>);
+
+impl Threats<'_> {
+    /// Whether any client has a threat.
+    pub fn has(&self, threat: Threat) -> bool {
+        self.0.iter().any(|facts| facts.has(threat))
+    }
+
+    /// Whether the keys of the group of this name have a threat. Any other name stands for all clients.
+    pub fn reach(&self, group: Option<&str>, threat: Threat) -> bool {
+        let own = group.and_then(|name| self.0.iter().find(|facts| facts.groups().any(|group| *group.name == *name)));
+        own.map_or_else(|| self.has(threat), |facts| facts.has(threat))
     }
 }
 
@@ -532,7 +581,7 @@ mod tests {
             let steps = [put("a", r#""at": "0s""#), put("b", second), put("c", third)].join(", ");
             let text = format!(r#"{{ "version": 1, "cluster": {{ "nodes": 3 }}, "script": [{steps}] }}"#);
             let loaded = load(&Memory::new("x.json", &text), &[]).unwrap_or_else(|errors| panic!("{errors}"));
-            Facts::of(&loaded.base).has_overlapping_scripted_writes()
+            Facts::of(&loaded.base)[0].has_overlapping_scripted_writes()
         };
         assert!(!overlap(r#""after": "a""#, r#""after": "b""#));
         assert!(!overlap(r#""at": "5s""#, r#""after": "b""#));

@@ -17,7 +17,6 @@ use crate::campaign::harms::ruled_out_by;
 use crate::campaign::nines::{Risks, TOO_CLOSE, margin};
 use crate::campaign::pool::Percentile;
 use crate::campaign::run_result::{Checks, RunSummary};
-use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{BoundKind, Expectation, Over, Query, Subject};
 use crate::check::{Finding, Property};
 use crate::encoding::{keyed, record};
@@ -296,7 +295,8 @@ impl Requirement {
     fn ruled_out_in(&self, loaded: &Loaded) -> Vec<bool> {
         let property = self.query().and_then(|query| ruled_out_by(&query.metric));
         let Some(property) = property.filter(|_| self.bound.is_upper && self.allows(0.0)) else { return Vec::new() };
-        loaded.settings.iter().map(|setting| setting.spec.guarantee(property) == Guarantee::Guaranteed).collect()
+        let group = self.query().and_then(|query| query.narrow.client.as_deref());
+        loaded.settings.iter().map(|setting| setting.spec.guarantees_to(group, property)).collect()
     }
 
     /// Whether it is a bound on nines, which no run measures.

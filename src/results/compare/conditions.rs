@@ -66,3 +66,10 @@ fn offer_the_same(old: &ClientGroup, new: &ClientGroup) -> bool {
         && (&old.value_size, &old.read_after) == (&new.value_size, &new.read_after)
         && (old.fan_out, old.scrambled) == (new.fan_out, new.scrambled)
 }
+
+/// Each new group with the old one of its name. A renamed group goes by its position.
+pub(super) fn same_groups<'a>(old: &'a Spec, new: &'a Spec) -> Vec<[&'a ClientGroup; 2]> {
+    let named = |spec: &'a Spec, group: &ClientGroup| spec.clients.iter().find(|own| own.name == group.name);
+    let renamed = |at: usize| old.clients.get(at).filter(|group| named(new, group).is_none());
+    new.clients.iter().enumerate().filter_map(|(at, group)| Some([named(old, group).or(renamed(at))?, group])).collect()
+}

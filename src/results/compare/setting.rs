@@ -1,6 +1,6 @@
 //! The rows and notes of one setting.
 
-use super::conditions::Conditions;
+use super::conditions::{Conditions, same_groups};
 use super::guarantees::{Weakening, weakening};
 use super::pairs::{Pairs, percentile_name, quantile_ms};
 use super::rule::{Measurement, Subject};
@@ -8,6 +8,7 @@ use super::run::{OPS, StoredRun};
 use super::side::{Side, StoredSetting};
 use super::{QUANTILES, SIDES};
 use crate::campaign::aggregate::groups::GROUPS_MAX;
+use crate::campaign::guarantees::{PropertyGuarantee, guarantees_of};
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::notices::kind::{NoticeKind, topic};
 use crate::check::Property;
@@ -102,30 +103,47 @@ impl<'a> Comparison<'a> {
         }
     }
 
+    /// Those of all clients, and then those of each group: one on other keys may never have had what it loses.
     fn add_guarantees(&mut self, pairs: &Pairs<'_>) {
-        for old in &self.settings[0].guarantees {
-            let new = self.settings[1].guarantees.iter().find(|new| new.property == old.property);
+        let [old, new] = self.settings;
+        self.add_guarantees_of(None, [&old.guarantees, &new.guarantees], pairs);
+        let Some((old, new)) = old.spec.as_ref().zip(new.spec.as_ref()) else { return };
+        let groups = same_groups(old, new);
+        let names = [0, 1].map(|side| Vec::from_iter(groups.iter().map(|pair| Some(&*pair[side].name))));
+        for ((old, new), name) in
+            guarantees_of(old, &names[0]).iter().zip(&guarantees_of(new, &names[1])).zip(&names[1])
+        {
+            self.add_guarantees_of(*name, [old, new], pairs);
+        }
+    }
+
+    fn add_guarantees_of(&mut self, group: Option<&str>, [old, new]: [&[PropertyGuarantee]; 2], pairs: &Pairs<'_>) {
+        let whose = group.map_or(String::new(), |name| format!(" for the clients {name}"));
+        for old in old {
+            let new = new.iter().find(|new| new.property == old.property);
             let Some((property, new)) = Property::from_name(&old.property).zip(new) else { continue };
             let harm = CheckHarmKind::of_property(property);
-            let mut at = self.rows.iter().position(|one| Some(one.subject) == harm.map(Subject::Harm));
+            let measure = harm.map_or(property.name(), CheckHarmKind::words);
+            let is_its_row =
+                |one: &Measurement| Some(one.subject) == harm.map(Subject::Harm) || one.row.measure == measure;
+            let mut at = self.rows.iter().position(is_its_row);
             match weakening(property, old, new, self.conditions.faults) {
                 Some(Weakening::Lost(reason)) => {
                     let at = *at.get_or_insert_with(|| {
-                        let measure = harm.map_or(property.name(), CheckHarmKind::words);
                         self.rows.push(pairs.values(Subject::Guarantee, measure, "guarantee", [None; 2]));
                         self.rows.len() - 1
                     });
-                    self.rows[at].row.lost_guarantee = Some(match harm {
-                        Some(harm) => format!("{}, since {reason}", harm.declaration().risk),
-                        None => format!("`{}` can be violated, since {reason}", old.property),
+                    self.rows[at].row.lost_guarantee.get_or_insert(match harm {
+                        Some(harm) => format!("{}{whose}, since {reason}", harm.declaration().risk),
+                        None => format!("`{}` can be violated{whose}, since {reason}", old.property),
                     });
                 }
-                Some(Weakening::Untested(reason)) => {
+                Some(Weakening::Untested(reason)) if group.is_none() => {
                     self.notes.push(format!("`{}` is not guaranteed in the new runs: {reason}", old.property));
                 }
-                None => {}
+                Some(Weakening::Untested(_)) | None => {}
             }
-            if let Some(row) = at.map(|at| &mut self.rows[at].row) {
+            if let Some(row) = at.filter(|_| group.is_none()).map(|at| &mut self.rows[at].row) {
                 (row.old_guaranteed, row.new_guaranteed) = (old.guaranteed, new.guaranteed);
             }
         }

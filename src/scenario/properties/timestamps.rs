@@ -5,7 +5,6 @@ use crate::network::Leg;
 use crate::protocol::config::{StampClock, WriteCoordinator};
 use crate::protocol::operation::Outcome;
 use crate::scenario::build::of_leg;
-use crate::scenario::name_table::any_action;
 use crate::scenario::spec::*;
 
 /// The chance of a message that is faster than assumed. A tie takes two of them in a row.
@@ -27,7 +26,7 @@ impl Facts<'_> {
         let updates = |group: &ClientGroup| {
             group.mix.update > 0.0 || group.mix.remove > 0.0 || matches!(group.arrival, Arrival::Trace(_))
         };
-        self.spec.clients.iter().any(updates) || any_action(self.spec, |action| matches!(action, Action::Update(_)))
+        self.groups().any(updates) || self.operations().any(|step| matches!(step.action, Action::Update(_)))
     }
 
     pub(super) fn has_lamport_clocks(&self) -> bool {
@@ -77,7 +76,7 @@ impl Facts<'_> {
     pub(super) fn renews_timestamps(&self) -> bool {
         let Some(timestamps) = self.timestamps() else { return false };
         let retries = |group: &ClientGroup| group.retries > 0 && group.retry_rule.on.contains(&Outcome::Timeout);
-        self.spec.clients.iter().any(|group| writes(group) && retries(group))
+        self.groups().any(|group| writes(group) && retries(group))
             || timestamps.clock != StampClock::Client && (self.duplicates_messages() || self.forwards_again())
     }
 

@@ -1,5 +1,6 @@
 //! What threatens properties in a configuration. What each property assumes is in `check::assumptions`.
 
+mod lifetimes;
 mod sharers;
 mod timestamps;
 
@@ -88,6 +89,8 @@ struct Facts<'a> {
     intersects: bool,
     /// Whether all operations need answers of owners.
     strict: bool,
+    /// Whether the cluster is taken to go on after the run.
+    is_endless: bool,
 }
 
 impl<'a> Facts<'a> {
@@ -97,7 +100,7 @@ impl<'a> Facts<'a> {
             let demands = Demands::of_sharers(spec, &name_table, &clients);
             let intersects = demands.meet(&demands.reads, &demands.writes);
             let strict = demands.all().all(Demand::needs_owners);
-            Facts { spec, clients, name_table: Rc::clone(&name_table), demands, intersects, strict }
+            Facts { spec, clients, name_table: Rc::clone(&name_table), demands, intersects, strict, is_endless: false }
         });
         all.collect()
     }
@@ -290,7 +293,13 @@ impl<'a> Facts<'a> {
     /// Whether vector clocks lose entries: more write than they have room for, or nodes go on under new identities.
     fn prunes_clocks(&self) -> bool {
         let own = self.groups().filter(|group| matches!(group.routing, Routing::ClientDriven(_))).count();
-        let actors = self.name_table().nodes.len() + own;
+        let only_owners_coordinate = self.demands.writes.iter().all(|write| write.quorum == Quorum::Strict)
+            && self.spec.cluster.coordination.write_coordinator != WriteCoordinator::Contacted
+            && !self.moves()
+            && !self.has(Threat::CopiesChange)
+            && self.spec.failures.is_none();
+        let nodes = self.name_table().nodes.len();
+        let actors = own + if only_owners_coordinate { nodes.min(self.demands.n() as usize) } else { nodes };
         self.entries_max().is_some_and(|max| actors > max as usize || self.loses_data() || self.loses_tails())
     }
 
@@ -351,11 +360,7 @@ impl<'a> Facts<'a> {
         };
         self.spec.cluster.coordination.longest_timeout().is_some_and(|timeout| {
             let tries = |group: &ClientGroup| {
-                let each = group.timeout.0.map_or(timeout.0, |client| client.0.max(timeout.0));
-                // A hedge may leave when the first request is about to time out.
-                let each = each.saturating_mul(if group.hedge == Hedge::Never { 1 } else { 2 });
-                let waits = group.retry_rule.backoff.map_or(Span::ZERO, |backoff| backoff.cap * group.retries.into());
-                each.saturating_mul(u64::from(group.retries) + 1).saturating_add(waits.0)
+                lifetimes::all_tries(group, group.timeout.0.map_or(timeout, |own| own.max(timeout)))
             };
             let last = self.groups().map(tries).max().unwrap_or(0);
             self.settling_time() > last.saturating_add(timeout.0.saturating_mul(requests))
@@ -367,7 +372,6 @@ impl<'a> Facts<'a> {
     fn has(&self, threat: Threat) -> bool {
         let cluster = &self.spec.cluster;
         let hints = cluster.hints.as_on();
-        let expires = || cluster.deletes.are_forgotten() && self.deletes();
         let last_write_wins = cluster.versioning.keeps_one_version();
         let vector_clock = matches!(cluster.versioning, Versioning::VectorClock(_));
         let has_next = |next| matches!(&cluster.versioning, Versioning::VectorClock(clock) if clock.next == next);
@@ -424,10 +428,10 @@ impl<'a> Facts<'a> {
             ClocksFromContext => has_next(NextCounter::Context),
             OldIdentity => self.loses_data() && self.keeps_old_identity(),
             NoTombstones => cluster.deletes == Deletes::Remove,
-            TombstonesExpire => expires(),
-            TombstonesExpireWhileMoving => expires() && self.moves(),
+            TombstonesExpire => self.forgets_deletes(),
+            TombstonesExpireWhileMoving => self.forgets_deletes() && self.moves(),
             TombstonesExpireApart => {
-                expires()
+                self.forgets_deletes()
                     && !self.has(NoTombstones)
                     && any_action(self.spec, |action| matches!(action, Action::Skew(_)))
             }
@@ -441,8 +445,9 @@ impl<'a> Facts<'a> {
             // Where only owners count, no acknowledged write depends on a hint.
             HintsLimited => {
                 let may_rest_on_hints = |write: &Demand| write.quorum == Quorum::Sloppy || write.has(Scope::HintsToo);
-                hints.is_some_and(|hints| hints.ttl.is_some() || hints.max_per_node.is_some())
-                    && self.demands.all().any(may_rest_on_hints)
+                hints.is_some_and(|hints| {
+                    hints.ttl.is_some_and(|ttl| self.outlives(ttl)) || hints.max_per_node.is_some()
+                }) && self.demands.all().any(may_rest_on_hints)
             }
             HintsThrottled => hints.is_some_and(|hints| hints.throttle.is_some()),
             FewHintScans => {
@@ -544,6 +549,12 @@ impl Spec {
 pub(crate) struct Threats<'a>(Vec<Facts<'a>>);
 
 impl Threats<'_> {
+    /// With those that need more time than the run has.
+    pub fn in_the_long_run(mut self) -> Self {
+        self.0.iter_mut().for_each(|facts| facts.is_endless = true);
+        self
+    }
+
     /// Whether any client has a threat.
     pub fn has(&self, threat: Threat) -> bool {
         self.0.iter().any(|facts| facts.has(threat))

@@ -12,7 +12,7 @@ use super::event::{Event, RunTimer};
 use super::faults::Faults;
 
 /// The maximum time for which a run continues after its planned end.
-const LIMIT: Span = Span::from_secs(3_600);
+pub const LIMIT: Span = Span::from_secs(3_600);
 
 /// The phase after the planned end of a run, in which the operations in progress complete.
 pub(super) struct Drain {

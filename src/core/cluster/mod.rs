@@ -40,4 +40,5 @@ mod views;
 mod waits;
 mod windows;
 
+pub use drain::LIMIT as DRAIN_LIMIT;
 pub use simulation::{Simulation, run};

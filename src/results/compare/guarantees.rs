@@ -4,6 +4,7 @@
 use crate::campaign::guarantees::{Origin, PropertyGuarantee, Reason};
 use crate::check::Property;
 use crate::check::assumptions::Threat;
+use crate::scenario::spec::Spec;
 
 /// Assumptions that users rely on even where another one keeps the property from being guaranteed. With timestamps no
 /// read is sure to be fresh, and still QUORUM is not ONE.
@@ -48,4 +49,16 @@ pub(super) fn weakening<'a>(
     };
     let lost = added().find(is_of_the_change).map(|reason| Weakening::Lost(&reason.text));
     lost.or_else(|| (old.guaranteed && !new.guaranteed).then_some(Weakening::Untested(&new.because)))
+}
+
+/// A note for each new threat that needs more time than the runs have.
+pub(super) fn later_threats(old: &Spec, new: &Spec) -> Vec<String> {
+    let (now, [before, later]) = (new.threats(), [old, new].map(|spec| spec.threats().in_the_long_run()));
+    let is_new = |threat: &Threat| later.has(*threat) && !now.has(*threat) && !before.has(*threat);
+    let threats = Property::NoLostAcknowledgedWrites.threats().filter(is_new);
+    threats
+        .map(|threat| {
+            format!("only in new: {}, but not within these runs; longer ones lose guarantees", threat.reason())
+        })
+        .collect()
 }

@@ -1,7 +1,7 @@
 //! The rows and notes of one setting.
 
 use super::conditions::{Conditions, same_groups};
-use super::guarantees::{Weakening, weakening};
+use super::guarantees::{Weakening, later_threats, weakening};
 use super::pairs::{Pairs, percentile_name, quantile_ms};
 use super::rule::{Measurement, Subject};
 use super::run::{OPS, StoredRun};
@@ -108,6 +108,7 @@ impl<'a> Comparison<'a> {
         let [old, new] = self.settings;
         self.add_guarantees_of(None, [&old.guarantees, &new.guarantees], pairs);
         let Some((old, new)) = old.spec.as_ref().zip(new.spec.as_ref()) else { return };
+        self.notes.extend(later_threats(old, new));
         let groups = same_groups(old, new);
         let names = [0, 1].map(|side| Vec::from_iter(groups.iter().map(|pair| Some(&*pair[side].name))));
         for ((old, new), name) in

@@ -1,5 +1,6 @@
 //! From the expectations of a scenario to those that `check` judges: names of axes become numbers of settings.
 
+use super::late_writes;
 use super::names::REGION;
 use super::run_result::RunResult;
 use crate::check::assumptions::Guarantee;
@@ -52,16 +53,32 @@ fn property(name: &str, expectation: &spec::Expectation, settings: &[&Setting]) 
     let must_break = expectation.must == Some(spec::Must::Break);
     let is_all = name == "all";
     let asserted = |setting: &&Setting| {
-        let guarantee = setting.spec.guarantees();
-        let here = Property::ALL.iter().filter(|property| match guarantee(**property) {
-            _ if !is_all && property.name() != name => false,
-            Guarantee::Guaranteed => true,
-            Guarantee::NotGuaranteed(_) => !is_all,
-            Guarantee::CannotHold(_) => must_break,
+        let threats = setting.spec.threats();
+        let can_hold =
+            |property: Property| !matches!(property.standing_under(|it| threats.has(it)), Guarantee::CannotHold(_));
+        let here = Property::ALL.iter().filter(|property| match is_all {
+            true => threats.is_asserted(**property),
+            false => property.name() == name && (must_break || can_hold(**property)),
         });
         here.copied().collect()
     };
     Subject::Property { properties: settings.iter().map(asserted).collect(), is_all, must_break }
+}
+
+/// The properties that these expectations hold a run to.
+pub(super) fn asserted_in<'a>(
+    run: &RunResult,
+    expectations: impl IntoIterator<Item = &'a Expectation>,
+) -> Vec<Property> {
+    let (late, mut asserted) = (run.answers.get(&late_writes::query()).copied(), Vec::new());
+    for expectation in expectations {
+        if let Subject::Property { properties, must_break: false, is_all } = &expectation.subject
+            && let Some(place) = expectation.settings.iter().position(|setting| *setting == run.setting)
+        {
+            asserted.extend(properties[place].iter().filter(|one| !(*is_all && late_writes::excuse(late, **one))));
+        }
+    }
+    asserted
 }
 
 /// A property that a run was checked for.
@@ -85,17 +102,7 @@ impl Inspection {
 /// The properties that a run was checked for, in the order of the reference: which of them are asserted, and why the
 /// others are not.
 pub fn inspections(loaded: &Loaded, expectations: &[Expectation], run: &RunResult) -> Vec<Inspection> {
-    let is_asserted = |property: &Property| {
-        expectations.iter().any(|expectation| {
-            let place = expectation.settings.iter().position(|setting| *setting == run.setting);
-            match (&expectation.subject, place) {
-                (Subject::Property { properties, must_break: false, .. }, Some(place)) => {
-                    properties[place].contains(property)
-                }
-                _ => false,
-            }
-        })
-    };
+    let asserted = asserted_in(run, expectations);
     let setting = loaded.settings.iter().find(|setting| setting.number == run.setting);
     let guarantees = setting.map(|setting| setting.spec.guarantees());
     let why_not = |property: &Property| match guarantees.as_ref().map(|guarantee| guarantee(*property)) {
@@ -105,7 +112,7 @@ pub fn inspections(loaded: &Loaded, expectations: &[Expectation], run: &RunResul
     let inspection = |(property, finding): (&Property, &Finding)| Inspection {
         property: *property,
         finding: finding.clone(),
-        not_asserted: (!is_asserted(property)).then(|| why_not(property)),
+        not_asserted: (!asserted.contains(property)).then(|| why_not(property)),
     };
     run.findings.iter().map(inspection).collect()
 }

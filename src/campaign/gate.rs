@@ -7,10 +7,10 @@
 //! The metrics of a run do not tell that, so each run answers some further queries, which are called auxiliary here.
 
 use super::auxiliary::{auxiliary, plain};
-use super::backlog;
 use super::names::{REGION, scope};
 use super::pool::{Percentile, Pool, Times};
 use super::run_result::{Checks, RunSummary};
+use super::{backlog, late_writes};
 use crate::check::expectation::{BoundKind, Expectation, Narrow, Query, Subject};
 use crate::check::{self, Finding, Judgement, Property, Runs, Verdict};
 use crate::cluster::config::RunConfig;
@@ -98,6 +98,7 @@ pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
     if checks.queries.iter().any(|query| query.metric.narrowing() == Narrowing::Client) {
         checks.queries.insert(backlog::growth_query());
     }
+    checks.queries.extend(expectations.iter().any(late_writes::is_all).then(late_writes::query));
     for expectation in expectations {
         let parts = parts(loaded, expectation);
         for Query { metric, narrow } in bounded(expectation).into_iter().chain(parts.iter().map(|part| &part.query)) {
@@ -144,6 +145,9 @@ pub(crate) fn answered(checks: &Checks, run: &RunSummary, query: &Query) -> Opti
 /// Judges the bounds among these expectations again, by the rule. The runs were asked [`checks`].
 pub(crate) fn apply(loaded: &Loaded, expectations: &[Expectation], runs: &dyn Runs, judgements: &mut [Judgement]) {
     for (expectation, number) in expectations.iter().zip(0..) {
+        if late_writes::is_all(expectation) {
+            replace(judgements, number, late_writes::judge_all(expectation, runs));
+        }
         let Some(whole) = bounded(expectation) else { continue };
         let of_all = Clients { runs, whole, own: whole }.judge(expectation);
         let mut worst = of_all.clone();
@@ -156,11 +160,15 @@ pub(crate) fn apply(loaded: &Loaded, expectations: &[Expectation], runs: &dyn Ru
                 *worst = Judgement { because, ..own };
             }
         }
-        for (judgement, worst) in judgements.iter_mut().filter(|one| one.expectation == number).zip(worst) {
-            *judgement = Judgement { expectation: number, ..worst };
-        }
+        replace(judgements, number, worst);
     }
     super::sample::verdicts::qualify(loaded, expectations, runs, judgements);
+}
+
+fn replace(judgements: &mut [Judgement], expectation: u32, new: Vec<Judgement>) {
+    for (judgement, new) in judgements.iter_mut().filter(|one| one.expectation == expectation).zip(new) {
+        *judgement = Judgement { expectation, ..new };
+    }
 }
 
 fn is_no_better(one: &Judgement, other: &Judgement, metric: &Metric) -> bool {

@@ -38,6 +38,7 @@ pub(crate) mod gate;
 pub(crate) mod guarantees;
 pub(crate) mod harms;
 pub mod ladder;
+mod late_writes;
 pub(crate) mod names;
 pub(crate) mod nines;
 pub(crate) mod notices;

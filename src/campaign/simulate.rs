@@ -5,7 +5,7 @@ use super::names::{scope, step_name};
 use super::notices::kind::NoticeKind;
 use super::notices::{load, recovery};
 use super::run_result::{Checks, RunResult};
-use super::{gate, sample};
+use super::{gate, late_writes, sample};
 use crate::check::Marker;
 use crate::check::audit::Auditor;
 use crate::check::expectation::Query;
@@ -70,7 +70,7 @@ pub(crate) fn simulate_while(
         violations.merge(auditor.finish(measured.as_ref()));
     }
     end.violations.extend(violations.iter().flat_map(|found| found.sites()));
-    if keeps_all || !wanted.queries.is_empty() {
+    if keeps_all || asks_for_numbers(wanted) {
         end.notices.extend(measured.iter().flat_map(|measured| load::after(config, measured, &mut end.notice_kinds)));
         end.notices
             .extend(measured.iter().filter_map(|measured| sample::notice(config, measured, &mut end.notice_kinds)));
@@ -79,6 +79,7 @@ pub(crate) fn simulate_while(
             .extend(unrecovered.map(|fault| end.notice_kinds.tag(NoticeKind::Unrecovered, recovery::notice(&fault))));
     }
     let answer = |query: &Query| match (&measured, scope(config, &query.narrow)) {
+        _ if *query == late_writes::query() => late_writes::answer(config, violations.as_ref()),
         (Some(measured), _) if is_auxiliary(query) => gate::answer(config, measured, query),
         (Some(measured), Some(scope)) => measured.value(&query.metric, &scope),
         _ => MetricValue::NothingToMeasure,
@@ -138,7 +139,7 @@ impl<'a> Watchers<'a> {
         let recounts = is_audited && asks(&[Property::MetricsMatchHistory]);
         Watchers {
             auditor: is_audited.then(|| Auditor::new(config)),
-            recorder: (keeps_all || recounts || !wanted.queries.is_empty()).then(|| Recorder::new(config)),
+            recorder: (keeps_all || recounts || asks_for_numbers(wanted)).then(|| Recorder::new(config)),
             judge: is_judged(config).then(|| Judge::new(config, wants)),
             marker: wanted.marks.then(|| Marker::new(config)),
         }
@@ -169,4 +170,8 @@ fn ineffective_faults(config: &RunConfig, end: &RunEnd) -> Option<String> {
 /// Whether there is a judge and anything for it: without clients nobody reads or writes.
 fn is_judged(config: &RunConfig) -> bool {
     config.measure.judge && (!config.groups.is_empty() || !config.scripted.is_empty())
+}
+
+fn asks_for_numbers(wanted: &Checks) -> bool {
+    wanted.queries.iter().any(|query| *query != late_writes::query())
 }

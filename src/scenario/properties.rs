@@ -194,7 +194,7 @@ impl<'a> Facts<'a> {
     }
 
     fn has_faults(&self) -> bool {
-        self.spec.network.loss.0 > 0.0 || self.does(Action::may_last, |_| true)
+        self.loses_messages() || self.spec.failures.is_some() || self.does(Action::may_last, |_| true)
     }
 
     /// Whether a fault outlasts the work of the clients.
@@ -269,10 +269,29 @@ impl<'a> Facts<'a> {
             && (self.spreads_lists() || self.name_table().nodes.windows(2).any(differ))
     }
 
-    /// Whether a write whose first coordinator does not answer may get another, and what the first made of it appears later.
+    fn has_writers(&self) -> bool {
+        self.groups().any(writes) || self.operations().any(|step| is_write(&step.action))
+    }
+
+    /// Whether a write may get a second coordinator. A client's retry follows a try that it has abandoned.
     fn coordinates_twice(&self) -> bool {
-        let is_elsewhere = self.spec.cluster.coordination.write_coordinator != WriteCoordinator::Contacted;
-        self.has_faults() && (is_elsewhere || self.groups().any(|group| group.retries > 0))
+        self.has_writers() && (self.duplicates_messages() || self.forwards_again())
+    }
+
+    /// Whether a write may fail for its client and still take effect. No delay is taken to be below any timeout.
+    fn abandons_writes(&self) -> bool {
+        let cluster = &self.spec.cluster;
+        let scripted =
+            self.operations().filter(|step| is_write(&step.action)).filter_map(|step| step.action.operation());
+        let of_groups = self.groups().filter(|group| writes(group)).map(|group| group.timeout.0.is_some());
+        let may_fail = cluster.coordination.timeout_of_puts().is_some()
+            || cluster.coordination.peer_timeout.0.is_some()
+            || cluster.storage.queue.sheds()
+            || self.has_faults()
+            || self.moves();
+        of_groups
+            .chain(scripted.map(|operation| operation.timeout.as_ref().is_none_or(|own| own.0.is_some())))
+            .any(|gives_up| gives_up || may_fail)
     }
 
     /// Whether what a read returns is then on so many replicas that the next read meets one of them.
@@ -417,7 +436,8 @@ impl<'a> Facts<'a> {
             NoTimestamps => !last_write_wins,
             ServerIds | FalseSiblings => vector_clock,
             ServerIdsOfSeveralWriters => vector_clock && self.has_several_writers(),
-            ServerIdsOfLateWrites => vector_clock && self.has_faults(),
+            ServerIdsOfLateWrites => vector_clock && (self.abandons_writes() || self.coordinates_twice()),
+            WritesAbandoned => self.abandons_writes(),
             ServerIdsOfOwnWrites => vector_clock && (self.has(BlindWrites) || self.has(OwnWritesUnseen)),
             ServerIdsOfStaleReads => {
                 vector_clock && (!self.strict || !self.intersects || self.moves() || self.has(NotFoundEarly))
@@ -553,6 +573,11 @@ impl Threats<'_> {
     pub fn in_the_long_run(mut self) -> Self {
         self.0.iter_mut().for_each(|facts| facts.is_endless = true);
         self
+    }
+
+    /// Whether `"all"` asserts a property: nothing threatens it, or only late writes, which most runs do not have.
+    pub fn is_asserted(&self, property: Property) -> bool {
+        !property.threats().any(|threat| !Threat::OF_LATE_WRITES.contains(&threat) && self.has(threat))
     }
 
     /// Whether any client has a threat.

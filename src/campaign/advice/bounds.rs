@@ -14,6 +14,7 @@ use crate::campaign::aggregate::{Distributions, Row};
 use crate::campaign::auxiliary::auxiliary;
 use crate::campaign::gate::{self, Part};
 use crate::campaign::harms::ruled_out_by;
+use crate::campaign::late_writes;
 use crate::campaign::nines::{Risks, TOO_CLOSE, margin};
 use crate::campaign::pool::Percentile;
 use crate::campaign::run_result::{Checks, RunSummary};
@@ -382,6 +383,8 @@ impl Requirement {
             Target::Properties { asserted, is_all } => {
                 let asserted = asserted.get(run.setting as usize).map_or(&[][..], Vec::as_slice);
                 let findings = checks.properties.iter().zip(&run.findings).filter(|(one, _)| asserted.contains(one));
+                let late = gate::answered(checks, run, &late_writes::query()).filter(|_| *is_all);
+                let findings = findings.filter(|(one, _)| !late_writes::excuse(late, **one));
                 let findings: Vec<&Finding> = findings.map(|(_, finding)| finding).collect();
                 match () {
                     () if asserted.is_empty() && !is_all => Reading::Impossible,

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::survey::Survey;
-use crate::campaign::Campaign;
+use crate::campaign::expect::asserted_in;
 use crate::campaign::names::step_name;
 use crate::campaign::nines::is_of_nines;
 use crate::campaign::run_result::{RunResult, RunSummaries, RunSummary};
+use crate::campaign::{Campaign, late_writes};
 use crate::check::expectation::{Expectation, Over, Query, Subject};
 use crate::check::{Finding, Property, Verdict, evaluate};
 use crate::cluster::config::{Action, Fault, RunConfig};
@@ -166,17 +167,7 @@ impl SeedResult {
     }
 
     fn judge_properties(&mut self, config: &RunConfig, run: &RunResult, expectations: &[Expectation]) {
-        let asserted = |property: Property| {
-            expectations.iter().filter(|expectation| !is_over_seeds(expectation)).any(|expectation| {
-                let place = expectation.settings.iter().position(|setting| *setting == run.setting);
-                match (&expectation.subject, place) {
-                    (Subject::Property { properties, must_break: false, .. }, Some(place)) => {
-                        properties[place].contains(&property)
-                    }
-                    _ => false,
-                }
-            })
-        };
+        let asserted = asserted_in(run, expectations.iter().filter(|expectation| !is_over_seeds(expectation)));
         let has_core = has_healed_core(config, &run.end);
         if !has_core {
             self.unjudged.push(("liveness".into(), NO_CORE.into()));
@@ -186,7 +177,7 @@ impl SeedResult {
                 _ if !has_core && is_liveness(property) => Finding::NotJudged(NO_CORE),
                 other => other.clone(),
             };
-            let is_asserted = asserted(property) && has_a_subject(property, config);
+            let is_asserted = asserted.contains(&property) && has_a_subject(property, config);
             match &finding {
                 Finding::Violated { violations, example } if is_asserted => self.broken.push(Violation {
                     what: property.name().into(),
@@ -216,6 +207,8 @@ impl SeedResult {
                     }
                 }
                 Subject::Property { properties, .. } => {
+                    self.answers
+                        .extend(run.answers.get(&late_writes::query()).map(|late| (late_writes::query(), *late)));
                     for property in properties.iter().flatten() {
                         if let Some(finding) = run.findings.get(property) {
                             self.findings.insert(*property, finding.clone());

@@ -304,7 +304,9 @@ pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Resu
                 reasons.push(format!("{}: there is no violation to shrink", judgement.text));
                 continue;
             }
-            Subject::Property { properties, .. } => properties.iter().flatten().find_map(|one| of_property(*one)),
+            Subject::Property { .. } => crate::campaign::expect::asserted_in(&ran.played, [&expectations[number]])
+                .into_iter()
+                .find_map(of_property),
             Subject::Metric { .. } => {
                 let alone = case::metric_alone(&single.expect[number], &expectations[number], judgement.setting);
                 alone.and_then(|alone| broken_as(Target::Metric, vec![alone]))

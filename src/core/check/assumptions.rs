@@ -68,7 +68,7 @@ threats! {
     ServerIds = "vector clocks with server ids cannot distinguish concurrent writes",
     FalseSiblings = "vector clocks create false siblings",
     ServerIdsOfSeveralWriters = "vector clocks can lose a write with several writers (`dotted` versioning keeps both)",
-    ServerIdsOfLateWrites = "vector clocks can lose a write when a fault delays its coordination",
+    ServerIdsOfLateWrites = "vector clocks can lose a write after one that timed out or was sent twice",
     ServerIdsOfOwnWrites = "vector clocks can lose a write whose context omits the session's own earlier writes",
     ServerIdsOfStaleReads = "vector clocks can lose a write after a stale read",
     ClocksTruncated = "vector clocks are truncated",
@@ -124,15 +124,22 @@ threats! {
     ConnectionsStall = "after a cut or a loss, connections wait for their next retransmission",
     SharedNodes = "several replicas of a key may be on one node",
     RingsReclaimed = "Riak's claim may lay the whole ring out anew, or leave it uneven",
+    WritesAbandoned = "a write that fails or times out may take effect after the next one",
 }
 
 use Threat::*;
+
+impl Threat {
+    /// The threats that act only in a run with a late write: a version of a write that failed, or a second version of
+    /// one. Its writer goes on without knowing it, and so is concurrent with itself.
+    pub const OF_LATE_WRITES: [Threat; 3] = [WritesAbandoned, CoordinatedTwice, ServerIdsOfLateWrites];
+}
 
 /// Threats that make replicas lose versions.
 const LOSS: &[Threat] = &[DisksLoseData, CrashesLoseAcked, Cleanups, CopiesChange];
 /// With clocks of server ids a write may appear to descend from a concurrent one if both have the same coordinator.
 const ALIKE: &[Threat] =
-    &[ServerIdsOfSeveralWriters, ServerIdsOfLateWrites, ServerIdsOfOwnWrites, ServerIdsOfStaleReads];
+    &[ServerIdsOfSeveralWriters, ServerIdsOfOwnWrites, ServerIdsOfStaleReads, ServerIdsOfLateWrites];
 /// Under last write wins a version may have the greater timestamp without standing for the other.
 const MISORDERED: &[Threat] =
     &[SiblingsDiscarded, TimestampsDiscard, TimestampsSkewed, TimestampsTie, TimestampsCount, TimestampsRenewed];
@@ -152,11 +159,11 @@ const SESSION: &[Threat] = &[
     CopiesChange,
     TimestampsDecide,
     ServerIdsOfSeveralWriters,
-    ServerIdsOfLateWrites,
     ServerIdsOfOwnWrites,
     ServerIdsOfStaleReads,
     TombstonesExpire,
     ClocksTruncated,
+    ServerIdsOfLateWrites,
 ];
 
 impl Property {
@@ -191,9 +198,10 @@ impl Property {
             Linearizable => &[
                 &[SloppyQuorums, NotFoundEarly],
                 LOSS,
-                &[MembersChange, NoWriteBack, SeveralWriters, CoordinatedTwice, TimestampsDecide],
+                &[MembersChange, NoWriteBack, SeveralWriters, TimestampsDecide],
                 &[TombstonesExpire, ClocksTruncated, BlindWrites],
                 ALIKE,
+                &[WritesAbandoned, CoordinatedTwice],
             ],
             ReadYourWrites => &[SESSION],
             MonotonicReads => &[SESSION, &[NoWriteBack]],

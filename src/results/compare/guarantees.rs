@@ -38,16 +38,22 @@ pub(super) fn weakening<'a>(
     if let Some(reason) = added().find(|reason| relied_on().any(|threat| threat.name() == reason.kind)) {
         return Some(Weakening::Lost(&reason.text));
     }
+    // Nearly every write can time out, which must not hide what else a change takes away.
+    let is_lasting = |reason: &&Reason| Threat::OF_LATE_WRITES.iter().all(|threat| threat.name() != reason.kind);
+    let lasting = || old.reasons.iter().filter(is_lasting);
     // The other threats to honest acknowledgements only keep the judge from verifying them.
-    if property == Property::AcksAreHonest || old.reasons.iter().any(|reason| reason.origin == Origin::Configuration) {
+    if property == Property::AcksAreHonest || lasting().any(|reason| reason.origin == Origin::Configuration) {
         return None;
     }
     let is_of_the_change = |reason: &&Reason| match reason.origin {
         Origin::Configuration => true,
-        Origin::Faults => !faults_differ && old.guaranteed,
+        Origin::Faults => !faults_differ && lasting().next().is_none(),
         Origin::Settle => false,
     };
-    let lost = added().find(is_of_the_change).map(|reason| Weakening::Lost(&reason.text));
+    let lost = added()
+        .filter(|reason| is_lasting(reason) || old.reasons.len() == lasting().count())
+        .find(is_of_the_change)
+        .map(|reason| Weakening::Lost(&reason.text));
     lost.or_else(|| (old.guaranteed && !new.guaranteed).then_some(Weakening::Untested(&new.because)))
 }
 

@@ -1,6 +1,7 @@
 //! Under last write wins: what can give a version the greater timestamp although it does not stand for the other.
 
 use super::{Facts, writes};
+use crate::check::assumptions::Threat;
 use crate::network::Leg;
 use crate::protocol::config::{StampClock, WriteCoordinator};
 use crate::protocol::operation::Outcome;
@@ -80,7 +81,7 @@ impl Facts<'_> {
             || timestamps.clock != StampClock::Client && (self.duplicates_messages() || self.forwards_again())
     }
 
-    fn duplicates_messages(&self) -> bool {
+    pub(super) fn duplicates_messages(&self) -> bool {
         let network = &self.spec.network;
         let of_links = network.links.iter().filter_map(|link| link.duplicate);
         let scripted = |action: &Action| matches!(action, Action::Link(link) if link.duplicate.is_some());
@@ -89,7 +90,7 @@ impl Facts<'_> {
     }
 
     /// Whether a node may forward a write to a second coordinator while the first is only slow.
-    fn forwards_again(&self) -> bool {
+    pub(super) fn forwards_again(&self) -> bool {
         let (coordination, network) = (&self.spec.cluster.coordination, &self.spec.network);
         let forwards = coordination.write_coordinator != WriteCoordinator::Contacted;
         let of_poll = (coordination.write_coordinator == WriteCoordinator::Polled)
@@ -103,7 +104,7 @@ impl Facts<'_> {
         };
         let is_directed = |step: &Step| step.action.operation().is_some_and(|operation| operation.legs.is_some());
         self.has_faults()
-            || self.loses_messages()
+            || self.has(Threat::CpuQueues)
             || network.round_trips.is_some()
             || network.bandwidth.0.is_some()
             || delays.any(is_slow)

@@ -338,7 +338,6 @@ fn is_faultless(base: &Spec) -> bool {
 mod tests {
     use super::*;
     use crate::check::Property;
-    use crate::check::assumptions::Guarantee;
     use crate::scenario::containers::Mechanism;
 
     const FILE: &str = r#"{ "version": 1, "duration": "10s", "cluster": { "nodes": 5 },
@@ -390,8 +389,9 @@ mod tests {
         let mut linearizable_of_200 = 0;
         for seed in 1..=SEEDS {
             let base = swarm.loaded(seed).unwrap_or_else(|errors| panic!("seed {seed}: {errors}")).base;
+            let threats = base.threats();
             for (property, asserted) in Property::ALL.iter().zip(&mut asserted) {
-                *asserted += u64::from(base.guarantee(*property) == Guarantee::Guaranteed);
+                *asserted += u64::from(threats.is_asserted(*property));
             }
             if seed == 200 {
                 linearizable_of_200 = asserted[Property::Linearizable as usize];

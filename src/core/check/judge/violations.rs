@@ -16,6 +16,7 @@ pub struct Violations {
     /// The keys and nodes that the auditor has named in the example that it is about to add.
     pub(super) next_site: ViolationSite,
     pub(super) undecided: u64,
+    pub(super) has_late_write: bool,
     /// Where work still waited at the end.
     pub(in crate::check) backlog: Option<Queue>,
 }
@@ -68,6 +69,11 @@ impl Violations {
     /// Keys whose histories the checker could not decide within its budget.
     pub fn undecided(&self) -> u64 {
         self.undecided
+    }
+
+    /// Whether the run had a [late write](crate::check::assumptions::Threat::OF_LATE_WRITES).
+    pub fn has_late_write(&self) -> bool {
+        self.has_late_write
     }
 
     /// How often a property was violated, and the first violation; `None` if it held.

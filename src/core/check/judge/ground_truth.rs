@@ -177,11 +177,13 @@ impl KeyTruth {
             return true;
         }
         let Some(write) = self.find(version) else { return true };
-        // When its tombstone has been removed, a delete is visible only in this: nothing that it had seen is left. That
-        // also goes for somebody else's delete of this version.
+        // Clients see a delete only in this: nothing that it had seen is left. That also goes for somebody else's delete
+        // of this version, once its tombstone is gone.
         let had_seen =
             |shown: &Version| !shown.is_tombstone() && self.find(shown).is_some_and(|shown| write.past.has(shown.put));
-        if tombstones_go && (version.is_tombstone() || self.was_erased(write.put)) && !read.iter().any(had_seen) {
+        let is_delete = version.is_tombstone()
+            && (tombstones_go || scheme != Scheme::LastWriteWins || read.iter().all(Version::is_tombstone));
+        if (is_delete || tombstones_go && self.was_erased(write.put)) && !read.iter().any(had_seen) {
             return true;
         }
         let comes_later = |shown: &Version| {

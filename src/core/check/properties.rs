@@ -226,6 +226,8 @@ pub fn judge(property: Property, rings: &Rings<'_>, violations: Option<&Violatio
     match (violations.of(property), violations.backlog) {
         (Some(_), Some(queue)) if OF_A_CLUSTER_AT_REST.contains(&property) => Finding::NotJudged(match queue {
             Queue::Storage => "a node's storage queue was not empty at the end; raise `settle`",
+            Queue::Repair => "anti-entropy still waited for bandwidth or its throttle at the end; raise `settle`",
+            Queue::Clients => "clients were still working off their queue of operations late in `settle`; raise it",
             Queue::Cpu => "a node's CPU queue was not empty at the end; raise `settle`",
             Queue::Network => "requests were still queued or in flight in the network at the end; raise `settle`",
         }),

@@ -278,6 +278,10 @@ pub enum Queue {
     Storage,
     Cpu,
     Network,
+    /// The keys that anti-entropy sends at a limited rate.
+    Repair,
+    /// Operations that clients have put off until late in the cool-down.
+    Clients,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

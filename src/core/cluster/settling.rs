@@ -67,10 +67,16 @@ pub(super) fn backlog(env: &Environment<'_>) -> Option<Queue> {
     let waits_for_cpu = |node: usize| {
         env.backlogs.get(node).is_some_and(|all| all.iter().any(|(_, one)| !one.header.op.is_background()))
     };
+    let network = &env.config.network;
+    let throttle = env.config.node.anti_entropy.and_then(|repair| repair.throttle);
+    let is_limited =
+        network.bandwidth.or(throttle).is_some() || network.links.iter().any(|link| link.bandwidth.is_some());
     if running().any(|node| env.nodes[node].operations_in_storage().next().is_some()) {
         Some(Queue::Storage)
     } else if running().any(waits_for_cpu) {
         Some(Queue::Cpu)
+    } else if is_limited && running().any(|node| env.nodes[node].exchanges_open() > 0) {
+        Some(Queue::Repair)
     } else {
         env.agenda.earliest(is_in_flight).map(|_| Queue::Network)
     }

@@ -8,7 +8,7 @@ use super::{Judge, Names, entry_of};
 use crate::check::linear::online::KeyVerdict;
 use crate::check::properties::Property;
 use crate::cluster::inspector::Inspector;
-use crate::cluster::observation::Ending;
+use crate::cluster::observation::{Ending, Queue};
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
@@ -29,7 +29,7 @@ impl Judge<'_> {
         debug_assert!(!self.is_any_exposed_in_error(nodes), "a write has become durable unnoticed");
         // Of a key that nobody wrote there is nothing to say but whether its replicas are equal.
         self.replicas.take_stock(nodes, &self.truth.keys);
-        self.found.backlog = ending.backlog;
+        self.found.backlog = ending.backlog.or(self.were_clients_late().then_some(Queue::Clients));
         self.check_operations(ending);
         self.check_messages(ending);
         self.check_hints(nodes);
@@ -44,6 +44,13 @@ impl Judge<'_> {
         self.count_copies_at_the_end();
         self.end_vulnerable();
         self.measure_convergence(self.conditions.last_change);
+    }
+
+    /// Whether operations that waited at their clients have left the cluster less than half of its time to settle.
+    fn were_clients_late(&self) -> bool {
+        let grace = Span(self.config.settle.0 / 2).max(Span::from_secs(1));
+        !self.config.groups.is_empty()
+            && self.config.duration.is_some_and(|end| self.sessions.last_began_at.0.saturating_sub(end.0) > grace.0)
     }
 
     /// The checks that take long: linearizability and widening.

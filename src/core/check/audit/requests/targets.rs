@@ -166,7 +166,16 @@ impl Targets {
         let is_regional = self.quotas.iter().any(|quota| quota.region == region(from));
         let counts = |node| self.is_write || node != at.me || at.protocol().own_ack == Counting::Count;
         let is_useful = |node| counts(node) && (!is_regional || region(node) == region(from));
-        let may_ask = |&&node: &&NodeId| !self.has(node) && (at.trusts(node) || may_err(at)) && is_useful(node);
+        // A coordinator that stores its own copy first asks the other owners only as it answers itself.
+        let is_planned = |node| {
+            self.is_write
+                && from == at.me
+                && self.owners.contains(&node)
+                && (at.trusts(node) || at.protocol().coordination.suspects == Suspects::Asked && self.is_strict)
+        };
+        let may_ask = |&&node: &&NodeId| {
+            !self.has(node) && !is_planned(node) && (at.trusts(node) || may_err(at)) && is_useful(node)
+        };
         let Some(&new) = owners.iter().find(may_ask) else { return false };
         if self.settle((from, vnode), State::Replaced) {
             self.add(at, new, None);

@@ -76,7 +76,9 @@ pub fn on_timer(cx: &mut Context) {
     while cx.memory.reaping.front().is_some_and(|(at, ..)| *at <= cx.now)
         && let Some((_, key, tombstones)) = cx.memory.reaping.pop_front()
     {
-        if tombstones.same(cx.disk.table.get(key)) {
+        // With `next: context`, a value may have the very clock of a tombstone.
+        let held = cx.disk.table.get(key);
+        if tombstones.same(held) && held.iter().all(Version::is_tombstone) {
             cx.disk.keep_only(cx.shared, key, Siblings::new());
             cx.out.record_change(|| NodeEvent::Reaped { key });
             cx.out.reach(CoveragePoint::TombstoneReaped);

@@ -43,7 +43,7 @@ struct Ack {
     /// Relevant under last write wins only.
     stamp: u64,
     /// The versions that a delete had seen. Under last write wins it deletes all.
-    deleted: Option<Box<Past>>,
+    deleted: Option<Box<Deleted>>,
     /// The greatest counters of this acknowledgement and of all earlier ones; of every [`SUMMARIZED`]th one.
     all: Option<Box<Clock>>,
     /// Number of the preceding acknowledgement of the same key.
@@ -51,6 +51,19 @@ struct Ack {
     flags: u16,
     /// Acks since the last one that sums up those before it, or replaces them.
     since: u16,
+}
+
+/// What a tombstone replaces. A merged clock also covers versions that it keeps.
+#[derive(Clone, Debug)]
+struct Deleted {
+    past: Past,
+    kept: Box<[Dot]>,
+}
+
+impl Deleted {
+    fn covers(&self, dot: Dot) -> bool {
+        self.past.covers(dot) && !self.kept.contains(&dot)
+    }
 }
 
 /// The version replaces all earlier ones, so the search can stop here.
@@ -209,7 +222,12 @@ impl Staleness {
             flags |= TOMBSTONE;
             self.deletes.acked(at, key, operation_of(version.write()));
             let says_what_it_had_seen = !matches!(self.scheme, Scheme::LastWriteWins);
-            deleted = says_what_it_had_seen.then(|| Box::new(Past::of(std::slice::from_ref(version), self.scheme)));
+            deleted = says_what_it_had_seen.then(|| {
+                Box::new(Deleted {
+                    past: Past::of(std::slice::from_ref(version), self.scheme),
+                    kept: version.kept().into(),
+                })
+            });
         }
         *self.newest.get_or_insert_with(key, || NEVER) = Ack {
             at,
@@ -378,7 +396,7 @@ impl Staleness {
         let mut ack = newest;
         let mut is_newest = true;
         // What the deletes had seen whose effect the read shows. Once their tombstones are gone, no version stands for that.
-        let mut deleted: Vec<&Past> = Vec::new();
+        let mut deleted: Vec<&Deleted> = Vec::new();
         loop {
             if ack.flags & PRESENT != 0 && ack.at <= sent_at {
                 let shown = self.shows(read, shown_version, ack)

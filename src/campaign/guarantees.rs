@@ -7,7 +7,7 @@ use crate::scenario::properties::Threats;
 use crate::scenario::spec::Spec;
 
 /// The properties that clients can tell.
-const OF_CLIENTS: [Property; 7] = [
+const OF_CLIENTS: [Property; 8] = [
     Property::NoLostAcknowledgedWrites,
     Property::Regular,
     Property::Linearizable,
@@ -15,6 +15,7 @@ const OF_CLIENTS: [Property; 7] = [
     Property::MonotonicReads,
     Property::Convergence,
     Property::AcksAreHonest,
+    Property::MergesKeepItems,
 ];
 
 record! {

@@ -269,6 +269,21 @@ impl<'a> Facts<'a> {
             && (self.spreads_lists() || self.name_table().nodes.windows(2).any(differ))
     }
 
+    /// Whether some client merges by keeping one sibling, or as if the values were of another type.
+    fn merges_drop_items(&self) -> bool {
+        let of_step = |step: &Step| match &step.action {
+            Action::Update(update) => Some(match update.merge {
+                Some(UpdateMerge::Newest | UpdateMerge::First | UpdateMerge::Sum) => Data::Set(MergeRule::SetNewest),
+                _ => Data::Set(MergeRule::SetUnion),
+            }),
+            _ => None,
+        };
+        let of_groups = self.groups().filter(|group| writes(group)).map(|group| group.data);
+        let all = Vec::from_iter(of_groups.chain(self.operations().filter_map(of_step)));
+        all.iter().any(|data| matches!(data.merge(), MergeRule::SetNewest | MergeRule::CounterNewest))
+            || all.windows(2).any(|pair| std::mem::discriminant(&pair[0]) != std::mem::discriminant(&pair[1]))
+    }
+
     fn has_writers(&self) -> bool {
         self.groups().any(writes) || self.operations().any(|step| is_write(&step.action))
     }
@@ -406,7 +421,8 @@ impl<'a> Facts<'a> {
             AcksWithoutCopy => self.demands.writes.iter().any(|write| write.has(Scope::HintsToo)),
             Cleanups => {
                 let joins = self.does(|action| matches!(action, Action::Join(_)), |chaos| chaos.join != Mechanism::Off);
-                self.moves() && any_action(self.spec, |action| matches!(action, Action::Cleanup(_)))
+                (self.moves() || self.has(CopiesBeyondOwners))
+                    && any_action(self.spec, |action| matches!(action, Action::Cleanup(_)))
                     || cluster.transfer.cleanup_before_leave && joins && self.leaves()
             }
             CopiesChange => any_action(self.spec, |action| matches!(action, Action::Replicate(_))),
@@ -493,12 +509,12 @@ impl<'a> Facts<'a> {
             NoSeeds => self.moves() && cluster.membership.seeds.as_ref().is_some_and(Vec::is_empty),
             FewGossipRounds => self.moves() && gossip_every.is_some_and(|every| self.settles_in(every) < GOSSIP_ROUNDS),
             Suffering => self.suffers(),
-            MergesPickOne => {
-                let picks = |merge| matches!(merge, Some(UpdateMerge::Newest | UpdateMerge::First | UpdateMerge::Sum));
-                self.groups().any(|group| group.data == Data::Set(MergeRule::SetNewest))
+            MergesPickOne => !last_write_wins && self.merges_drop_items(),
+            MergesByPolicy => {
+                self.groups().any(|group| group.merge_policy.is_some())
                     || self
                         .operations()
-                        .any(|step| matches!(&step.action, Action::Update(update) if picks(update.merge)))
+                        .any(|step| matches!(&step.action, Action::Update(it) if it.merge_policy.is_some()))
             }
             Shedding => cluster.storage.queue.sheds(),
             ConnectionsStall => self.longest_stall() > Span::ZERO,
@@ -576,8 +592,11 @@ impl Threats<'_> {
     }
 
     /// Whether `"all"` asserts a property: nothing threatens it, or only late writes, which most runs do not have.
+    /// A policy is held to what it should do, though nothing guarantees that.
     pub fn is_asserted(&self, property: Property) -> bool {
-        !property.threats().any(|threat| !Threat::OF_LATE_WRITES.contains(&threat) && self.has(threat))
+        !property.threats().any(|threat| {
+            !Threat::OF_LATE_WRITES.contains(&threat) && threat != Threat::MergesByPolicy && self.has(threat)
+        })
     }
 
     /// Whether any client has a threat.

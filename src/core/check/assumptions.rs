@@ -96,7 +96,7 @@ threats! {
     NoSeeds = "without seed nodes the cluster can split into two rings",
     FewGossipRounds = "nodes join or leave, and `settle` is shorter than 20 rounds of gossip",
     Suffering = "there is message loss, or a `link`, `slow` or `disk_error` fault",
-    MergesPickOne = "clients merge the siblings of a set by keeping one of them",
+    MergesPickOne = "clients merge the siblings of a set or a counter by keeping one of them",
     Shedding = "storage queues shed requests",
     CpuQueues = "requests wait for the CPU",
     RegionsMove = "members change while regions have replicas of their own",
@@ -125,6 +125,7 @@ threats! {
     SharedNodes = "several replicas of a key may be on one node",
     RingsReclaimed = "Riak's claim may lay the whole ring out anew, or leave it uneven",
     WritesAbandoned = "a write that fails or times out may take effect after the next one",
+    MergesByPolicy = "a policy merges the siblings of a set",
 }
 
 use Threat::*;
@@ -156,6 +157,7 @@ const SESSION: &[Threat] = &[
     DisksLoseData,
     CrashesLoseAcked,
     MembersChange,
+    Cleanups,
     CopiesChange,
     TimestampsDecide,
     ServerIdsOfSeveralWriters,
@@ -265,7 +267,7 @@ impl Property {
             }
             ListsAreDistinct => &[&[FewNodes, SharedNodes]],
             PlacementIsFair => &[&[RingsReclaimed]],
-            MergesKeepItems => &[&[MergesPickOne]],
+            MergesKeepItems => &[&[MergesPickOne, MergesByPolicy]],
             RefusedWritesNeverAppear | OneReplyPerRequest | AnswersCountOnce | NoInventedValues | PruningIsSafe => &[],
             HintsConserved | TreesAgree | ReadRepairIsSound | BatchesDeleteWhatTheyCarried | ViewsNeverFall => &[],
             RangesCoverRing | MessagesConserved | CutsHold | CrashesHold => &[],

@@ -51,7 +51,7 @@ const WITHOUT_A_STORE: &[Switch] = &[
     ("cluster.replication.own_ack", 20, r#"["ignore"]"#),
     ("cluster.placement.spread", 20, r#"["partitions"]"#),
     ("cluster.read_repair", 4, r#"["on", "off", {"mode":"blocking","wait":"0s"}]"#),
-    ("cluster.anti_entropy", 5, r#"["off"]"#),
+    ("cluster.anti_entropy", 5, r#"["off", {"every":"600ms","throttle":"1kB/s"}, {"every":"600ms","pairs":"all"}]"#),
     (
         "cluster.hints",
         5,
@@ -151,7 +151,29 @@ fn script(draws: &mut Draws) -> Json {
     if one_in(draws, 16) {
         steps.push(pick(draws, r#"[{"at":"400ms","join":{"node":"spare"}}, {"at":"400ms","leave":{"node":"n4"}}]"#));
     }
+    if one_in(draws, 12) {
+        steps.push(json!({ "at": "900ms", "cleanup": { "nodes": "all" } }));
+    }
     steps.into()
+}
+
+/// Local quorums overlap only while all requests stay in one region.
+fn two_regions(draws: &mut Draws, file: &mut Json) {
+    const LEVELS: &str = r#"["local_quorum", "local_quorum", "quorum", "each_quorum"]"#;
+    file["network"]["between_regions"] = "8ms".into();
+    let cluster = &mut file["cluster"];
+    cluster["regions"] = json!(["east", "west"]);
+    cluster["replication"] =
+        json!({ "n": { "per_region": 2 }, "r": pick(draws, LEVELS), "w": pick(draws, LEVELS), "quorum": "strict" });
+    cluster["coordination"]["write_coordinator"] = "contacted".into();
+    cluster["coordination"]["remote_writes"] = pick(draws, r#"["direct", "relayed"]"#);
+    for group in file["clients"].as_array_mut().expect("a list") {
+        group["location"] = pick(draws, r#"["region:east", "region:east", "region:west"]"#);
+        group["routing"] = pick(
+            draws,
+            r#"["load_balancer", {"load_balancer":{"failover":"never"}}, {"ring_aware":{"among":"near"}}]"#,
+        );
+    }
 }
 
 /// A scenario with a fair chance to claim the `target`. Not every combination is valid.
@@ -186,6 +208,9 @@ pub fn scenario(draws: &mut Draws, target: Property) -> Json {
         cluster["hints"] = json!({ "scan_every": "1s" });
         cluster["membership"] = json!({ "gossip_every": "600ms" });
         flip(draws, &mut file, WITHOUT_A_STORE);
+    }
+    if one_in(draws, 8) {
+        two_regions(draws, &mut file);
     }
     flip(draws, &mut file, OF_ANY_CLUSTER);
     // Only a writer that never gives up is sure not to be concurrent with itself.

@@ -2,4 +2,6 @@
 //! and each threat does harm in some run.
 
 mod drawn;
+mod field;
 mod search;
+mod witnesses;

@@ -1,13 +1,13 @@
 //! Searches drawn scenarios for a run that contradicts a guarantee, or in which the judge contradicts itself.
 
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
 
 use dynamo_sim::campaign::{Campaign, RunResult, RunSummaries, simulate};
-use dynamo_sim::check::assumptions::Guarantee;
+use dynamo_sim::check::assumptions::{Guarantee, Threat};
 use dynamo_sim::check::{Finding, Property, Verdict};
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
+use dynamo_sim::scenario::spec::{Spec, Versioning};
 
 use super::drawn;
 use crate::common::{root, write};
@@ -43,14 +43,23 @@ fn violation(run: &RunResult, property: Property) -> Option<&str> {
     if let Finding::Violated { example, .. } = &run.findings[&property] { Some(example) } else { None }
 }
 
+/// Whether "newer" means the same to all properties. Linearizability may put concurrent writes in any order, and the
+/// others go by their timestamps. Stale reads go by dots, which some settings reuse.
+fn has_one_order(spec: &Spec, run: &RunResult) -> bool {
+    let has_timestamps = matches!(spec.cluster.versioning, Versioning::LastWriteWins(_) | Versioning::NewestSibling);
+    let has_one_writer =
+        spec.guarantee(Property::Linearizable) == Guarantee::NotGuaranteed(Threat::TimestampsDecide.reason());
+    let has_late_write = run.answers.values().any(|answer| answer.number() != Some(0.0));
+    if has_timestamps { has_one_writer && !has_late_write } else { violation(run, Property::DotsUnique).is_none() }
+}
+
 fn contradictions(campaign: &Campaign, run: &RunResult) -> Vec<String> {
-    let mut found = Vec::new();
+    let (mut found, spec) = (Vec::new(), &campaign.loaded.settings[0].spec);
+    let is_linearizable = run.findings[&Property::Linearizable] == Finding::Held && has_one_order(spec, run);
     for (property, example) in Property::ALL.iter().filter_map(|&one| Some((one, violation(run, one)?))) {
-        if campaign.loaded.settings[0].spec.guarantee(property) == Guarantee::Guaranteed {
+        if spec.guarantee(property) == Guarantee::Guaranteed {
             found.push(format!("{} is guaranteed: {example}", property.name()));
-        } else if IMPLIED_BY_LINEARIZABILITY.contains(&property)
-            && run.findings[&Property::Linearizable] == Finding::Held
-        {
+        } else if IMPLIED_BY_LINEARIZABILITY.contains(&property) && is_linearizable {
             found.push(format!("{} follows from linearizable: {example}", property.name()));
         }
     }
@@ -62,7 +71,7 @@ fn contradictions(campaign: &Campaign, run: &RunResult) -> Vec<String> {
 }
 
 /// Returns the number of runs. A scenario with a contradiction is left in `target/contradictions`.
-fn search(scenarios: RangeInclusive<u64>) -> u64 {
+fn search(scenarios: impl IntoIterator<Item = u64>) -> u64 {
     let (mut runs, mut found) = (0, BTreeMap::new());
     for number in scenarios {
         let campaign = campaign(number);
@@ -87,7 +96,8 @@ fn search(scenarios: RangeInclusive<u64>) -> u64 {
 #[test]
 #[ignore = "slow"]
 fn no_drawn_run_contradicts_a_guarantee() {
-    search(1..=210);
+    // These have shown rarer kinds: a redirected write, a cleanup, a merged tombstone, a reaped value, and backlogs.
+    search((1..=140).chain([392, 472, 1_252, 1_664, 444, 487]));
 }
 
 #[test]

@@ -55,7 +55,7 @@ fn a_guarantee_that_only_settle_or_other_faults_take_away_is_named() {
 fn expiring_hints_matter_only_where_stand_ins_count() {
     for (quorum, status) in [("strict", Status::Passed), ("sloppy", Status::Violated)] {
         let changes =
-            swept("gate", &[SHORT, ("cluster.replication.quorum", quorum)], &[("cluster.hints.ttl", "3h")], 1);
+            swept("gate", &[SHORT, ("cluster.replication.quorum", quorum)], &[("cluster.hints.ttl", "1s")], 1);
         assert_eq!(changes.status(), status, "{changes:#?}");
     }
 }

@@ -1,0 +1,47 @@
+//! A threat without a run in which it does harm takes guarantees away for nothing.
+//!
+//! In `tests/data/witnesses.json`, `set` gives the base scenario one threat to each of the properties in `violates`. Some
+//! threats come only together `with` another. `none` says why a threat has no witness.
+
+use std::collections::BTreeSet;
+
+use dynamo_sim::{Property, Scenario, Status};
+use serde_json::{Value as Json, json};
+
+use crate::common::read_json;
+
+const OF_HARMS: [Property; 4] =
+    [Property::NoLostAcknowledgedWrites, Property::Regular, Property::ReadYourWrites, Property::MergesKeepItems];
+
+fn names(list: &Json) -> impl Iterator<Item = &str> {
+    list.as_array().into_iter().flatten().filter_map(Json::as_str)
+}
+
+#[test]
+fn each_threat_has_a_witness_or_a_reason() {
+    let file = read_json("tests/data/witnesses.json");
+    let rows = file["threats"].as_array().unwrap().iter();
+    let listed =
+        rows.flat_map(|row| names(&row["violates"]).map(|property| (property, row["threat"].as_str().unwrap())));
+    let wanted = OF_HARMS.iter().flat_map(|property| property.threats().map(|threat| (property.name(), threat.name())));
+    assert_eq!(BTreeSet::from_iter(listed), BTreeSet::from_iter(wanted));
+}
+
+#[test]
+#[ignore = "slow"]
+fn each_witness_has_its_threat_alone_and_shows_the_harm() {
+    let file = read_json("tests/data/witnesses.json");
+    for row in file["threats"].as_array().unwrap().iter().filter(|row| row["none"].is_null()) {
+        let expect: Json = names(&row["violates"]).map(|name| json!({ "property": name, "must": "break" })).collect();
+        let base = Scenario::from_text(&file["base"].to_string()).unwrap().set("expect", expect.to_string()).unwrap();
+        let fields = row["set"].as_object().unwrap().iter();
+        let run = fields.fold(base, |all, (path, value)| all.set(path, value.to_string()).unwrap()).run().unwrap();
+        assert_eq!(run.status(), Status::Passed, "{row}");
+        let summary: Json = serde_json::from_slice(&run.file("summary.json").unwrap()).unwrap();
+        for property in names(&row["violates"]) {
+            let guarantee = summary["guarantees"].as_array().unwrap().iter().find(|one| one["property"] == property);
+            let kinds = guarantee.unwrap()["reasons"].as_array().unwrap().iter().map(|reason| &reason["kind"]);
+            assert_eq!(Vec::from_iter(kinds.filter(|kind| **kind != row["with"])), [&row["threat"]], "{row}");
+        }
+    }
+}

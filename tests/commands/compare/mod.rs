@@ -42,6 +42,17 @@ fn reads_that_take_a_tenth_longer_are_worse_by_a_tenth() {
     assert!(!changes.text(100).contains("equal"));
 }
 
+/// With few seeds, one degree of freedom too many would give far more false alarms than the level allows.
+#[test]
+fn five_pairs_are_held_to_the_level_of_the_test() {
+    let changes = changed("calm", ("cluster.storage.read.exponential.mean", "2.2ms"), 5);
+    let differing = changes.rows.iter().filter(|row| row.t.is_some()).count();
+    let t = row(&changes, "get P50").t_critical.unwrap();
+    // The tail of Student's distribution with four degrees of freedom has a closed form.
+    let tail = 0.5 - t * (t * t + 6.0) / (2.0 * (t * t + 4.0) * (t * t + 4.0).sqrt());
+    assert_near(Some(tail * differing as f64), 0.025, 0.000_5);
+}
+
 #[test]
 fn identical_needs_equal_digests_and_equal_numbers() {
     let renamed = changed("calm", ("clients.users.name", "people"), 3);

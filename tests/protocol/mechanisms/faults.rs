@@ -209,3 +209,22 @@ fn a_write_that_waits_for_its_disk_is_a_sibling_of_the_next() {
         assert_eq!(simulated.values(2), ["v0", "v1", "v2"], "a write takes {write}");
     }
 }
+
+/// Whichever of B and C is drawn as the relay, it is down in one of the two runs. Its refusal takes one round trip of
+/// 20 ms, and the write to the other one a second. A relay that is up acknowledges after the first.
+#[test]
+fn a_region_gets_a_write_although_its_relay_refuses() {
+    let scenario = r#"{ "version": 1,
+      "cluster": { "regions": ["east", "west"], "ring": { "owners": ["A", "B", "C"] }, "hints": "off",
+        "nodes": [{ "name": "A", "region": "east" }, { "name": "B", "region": "west" }, { "name": "C", "region": "west" }],
+        "replication": { "w": 2, "quorum": "strict" }, "membership": { "gossip_every": "never" },
+        "coordination": { "remote_writes": "relayed", "crashed_peers": "refuse" } },
+      "network": { "within_region": "1ms", "client": "0s", "between_regions": "10ms" },
+      "keys": { "K": { "first": "A", "value": "v0" } },
+      "script": [ { "at": "0s", "crash": { "nodes": "DOWN" } },
+        { "at": "1ms", "client": "c", "put": { "key": "K", "value": "v1", "via": "A" } } ] }"#;
+    let runs = ["B", "C"].map(|node| simulate(&scenario.replace("DOWN", node), &[]));
+    assert!(runs.iter().all(|run| run.metric("put.success") == 1.0));
+    let [one, other] = runs.map(|run| run.latency_ms(0));
+    assert_eq!([one.min(other), one.max(other)], [20.0, 40.0]);
+}

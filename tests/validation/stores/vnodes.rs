@@ -63,6 +63,15 @@ fn larger_rings_keep_three_copies_apart_and_give_each_node_its_share() {
     }
 }
 
+/// Each of 32 nodes has 16 partitions. All but the leaver's six neighbours can take its own, so none needs to take two.
+#[test]
+fn a_leave_spreads_its_partitions_over_the_emptiest_nodes() {
+    let (_, [_, leave]) = changes(32, 512);
+    let owners = owners(&leave.ring);
+    let most = (0..31).map(|node| owners.iter().filter(|owner| **owner == node).count()).max();
+    assert_eq!((leave.moved, most), (16, Some(17)));
+}
+
 /// The new stripes are independent of the old ones, in which a node lacked two of five ranges.
 #[test]
 fn a_leave_from_five_nodes_moves_two_fifths_of_the_copies() {

@@ -9,6 +9,7 @@ use super::host::Abort;
 use super::{Error, Listing, Progress, Scenario, Status};
 use crate::campaign::Checks;
 use crate::campaign::check::{self, CheckHarm, Outcome, SEEDS, SeedResult, Simulator, UntriedFault};
+use crate::campaign::sample::rule::is_sample;
 use crate::check::Expectation;
 use crate::cluster::config::RunConfig;
 use crate::results::command;
@@ -41,6 +42,7 @@ pub struct Check {
     seeds: check::Seeds,
     outcome: Outcome,
     is_built_in: bool,
+    has_sample: bool,
     harms: Vec<CheckHarm>,
     experiment_runs: u64,
     own_expectations: usize,
@@ -106,6 +108,7 @@ impl Scenario {
         }
         Ok(Check {
             is_built_in,
+            has_sample: check.campaign.loaded.settings.iter().any(|setting| is_sample(&setting.spec)),
             harms,
             experiment_runs,
             own_expectations: check.own_expectation_count(),
@@ -256,6 +259,7 @@ impl Check {
         show(&Report {
             name: &self.name,
             is_built_in: self.is_built_in,
+            has_sample: self.has_sample,
             seeds: &self.seeds,
             outcome: &self.outcome,
             expectations: &self.expectations,

@@ -10,7 +10,7 @@ use super::auxiliary::{auxiliary, plain};
 use super::names::{REGION, scope};
 use super::pool::{Percentile, Pool, Times};
 use super::run_result::{Checks, RunSummary};
-use super::{backlog, late_writes};
+use super::{backlog, late_writes, sample};
 use crate::check::expectation::{BoundKind, Expectation, Narrow, Query, Subject};
 use crate::check::{self, Finding, Judgement, Property, Runs, Verdict};
 use crate::cluster::config::RunConfig;
@@ -95,6 +95,7 @@ pub(crate) fn counted_op(metric: &Metric) -> Option<OpClass> {
 /// What each run must answer for these expectations.
 pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
     let mut checks = Checks::of(expectations);
+    checks.queries.extend(sample::verdicts::queries(loaded, &checks.queries));
     if checks.queries.iter().any(|query| query.metric.narrowing() == Narrowing::Client) {
         checks.queries.insert(backlog::growth_query());
     }
@@ -113,6 +114,9 @@ pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
 pub(super) fn answer(config: &RunConfig, measured: &Measured, query: &Query) -> MetricValue {
     if *query == backlog::growth_query() {
         return backlog::growth(config, measured);
+    }
+    if let Some(answer) = sample::rough::answer(config, measured, query) {
+        return answer;
     }
     let Some(scope) = scope(config, &plain(query).narrow) else { return MetricValue::NothingToMeasure };
     let value = measured.value(&query.metric, &scope);
@@ -162,7 +166,7 @@ pub(crate) fn apply(loaded: &Loaded, expectations: &[Expectation], runs: &dyn Ru
         }
         replace(judgements, number, worst);
     }
-    super::sample::verdicts::qualify(loaded, expectations, runs, judgements);
+    sample::verdicts::qualify(loaded, expectations, runs, judgements);
 }
 
 fn replace(judgements: &mut [Judgement], expectation: u32, new: Vec<Judgement>) {

@@ -35,6 +35,7 @@ const FURTHER_GUARANTEES: [Property; 6] = [
 pub(crate) struct Report<'a> {
     pub name: &'a str,
     pub is_built_in: bool,
+    pub has_sample: bool,
     pub seeds: &'a Seeds,
     pub outcome: &'a Outcome,
     pub expectations: &'a [Expectation],
@@ -152,7 +153,7 @@ impl Report<'_> {
             lines.push(format!("Too early to tell: {runs} ended before replicas could agree; add --set settle=10min"));
         }
         let words = |kinds: Vec<CheckHarmKind>| kinds.into_iter().map(|kind| kind.words().to_string()).collect();
-        lines.extend(listed("Not seen:", words(unseen)));
+        lines.extend(listed(if self.has_sample { "Not seen in a sample:" } else { "Not seen:" }, words(unseen)));
         lines.extend(listed("Not tested by this scenario:", words(untested)));
         lines
     }

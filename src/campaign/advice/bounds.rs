@@ -18,6 +18,7 @@ use crate::campaign::late_writes;
 use crate::campaign::nines::{Risks, TOO_CLOSE, margin};
 use crate::campaign::pool::Percentile;
 use crate::campaign::run_result::{Checks, RunSummary};
+use crate::campaign::sample::rule::{Basis, Doubt, SampledQuery, doubts_decide};
 use crate::check::expectation::{BoundKind, Expectation, Over, Query, Subject};
 use crate::check::{Finding, Property};
 use crate::encoding::{keyed, record};
@@ -151,15 +152,27 @@ pub enum Reading {
     Impossible,
     /// The harm did not occur, and the configuration guarantees that it cannot.
     GuaranteedZero,
-    /// The bound forbids any event, and a sample that the user asked for saw none.
-    NoneInSample,
+    /// Of a sample that the user asked for: the number, its counts if it is a share, and what it rests on.
+    Sampled {
+        value: Option<f64>,
+        events: Option<Events>,
+        basis: Basis,
+    },
     /// The bound says nothing of this case, which lacks its window or cannot measure it.
     Exempt,
 }
 
 impl Reading {
     fn events(self) -> Option<Events> {
-        if let Reading::Events(events) | Reading::Slow { beyond: events, .. } = self { Some(events) } else { None }
+        match self {
+            Reading::Events(events) | Reading::Slow { beyond: events, .. } => Some(events),
+            Reading::Sampled { events, .. } => events,
+            _ => None,
+        }
+    }
+
+    fn basis(self) -> Option<Basis> {
+        if let Reading::Sampled { basis, .. } = self { Some(basis) } else { None }
     }
 
     fn near(self) -> Option<Events> {
@@ -195,11 +208,15 @@ enum Target {
         kind: BoundKind,
         limit: f64,
         percentile: Option<Percentile>,
+        /// By setting: the query, if the user has made that setting a sample.
+        sampled: Vec<Option<SampledQuery>>,
     },
     /// What is asserted in each setting.
     Properties {
         asserted: Vec<Vec<Property>>,
         is_all: bool,
+        /// By setting: whether it is a sample, in which a run without a violation shows nothing.
+        in_doubt: Vec<bool>,
     },
 }
 
@@ -238,7 +255,7 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
                     comparison: None,
                     scope: None,
                 };
-                let target = Target::Properties { asserted: properties.clone(), is_all: *is_all };
+                let target = Target::Properties { asserted: properties.clone(), is_all: *is_all, in_doubt: Vec::new() };
                 found.push(Requirement {
                     bound,
                     target,
@@ -262,6 +279,9 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
                 }));
             }
         }
+    }
+    if doubts_decide(loaded) {
+        found.iter_mut().for_each(|requirement| requirement.mark_samples(loaded));
     }
     found
 }
@@ -289,7 +309,7 @@ impl Requirement {
         };
         // That some operation of each run is slow says nothing of a share.
         let percentile = Percentile::of(query).filter(|percentile| percentile.q < 1.0 || bound.is_upper);
-        let target = Target::Metric { query: query.clone(), kind, limit, percentile };
+        let target = Target::Metric { query: query.clone(), kind, limit, percentile, sampled: Vec::new() };
         Some(Requirement { bound, target, known: Vec::new(), settings: None, ruled_out: Vec::new(), parts: Vec::new() })
     }
 
@@ -298,6 +318,17 @@ impl Requirement {
         let Some(property) = property.filter(|_| self.bound.is_upper && self.allows(0.0)) else { return Vec::new() };
         let group = self.query().and_then(|query| query.narrow.client.as_deref());
         loaded.settings.iter().map(|setting| setting.spec.guarantees_to(group, property)).collect()
+    }
+
+    fn mark_samples(&mut self, loaded: &Loaded) {
+        let specs = loaded.settings.iter().map(|setting| &setting.spec);
+        match &mut self.target {
+            Target::Metric { query, sampled, .. } => sampled.extend(specs.map(|spec| SampledQuery::of(spec, query))),
+            Target::Properties { is_all: true, .. } => {}
+            Target::Properties { asserted, in_doubt, .. } => {
+                in_doubt.extend(specs.zip(asserted).map(|(spec, named)| Doubt::of_properties(spec, named).is_some()));
+            }
+        }
     }
 
     /// Whether it is a bound on nines, which no run measures.
@@ -353,26 +384,24 @@ impl Requirement {
             _ if self.settings.as_ref().is_some_and(|all| all.binary_search(&run.setting).is_err()) => Reading::Exempt,
             _ if self.is_of_nines() => self.known.get(run.setting as usize).copied().unwrap_or(Reading::Unknown),
             _ if run.failed.is_some() => Reading::Unknown,
-            Target::Metric { query, percentile, .. } => {
+            Target::Metric { query, percentile, sampled, .. } => {
+                let sampled = sampled.get(run.setting as usize).and_then(Option::as_ref);
+                let basis = sampled.and_then(|query| query.basis(&|asked| gate::answered(checks, run, asked)));
+                let of_sample = |value, events| basis.map(|basis| Reading::Sampled { value, events, basis });
                 let auxiliary = |metric: &Metric| gate::answered(checks, run, &auxiliary(metric, &query.narrow));
                 match gate::answered(checks, run, query).or_else(|| auxiliary(&query.metric)) {
                     _ if row.sample() > 1 && query.metric.needs_full_load() => {
-                        let unmeasured = if self.settings.is_some() { Reading::Exempt } else { Reading::Absent };
-                        failures_in_sample(&query.metric, row, &auxiliary).unwrap_or(unmeasured)
+                        let unmeasured = self.settings.as_ref().map(|_| Reading::Exempt).or(of_sample(None, None));
+                        failures_in_sample(&query.metric, row, &auxiliary).or(unmeasured).unwrap_or(Reading::Absent)
                     }
                     Some(MetricValue::NothingToMeasure) => Reading::Absent,
                     _ if percentile.is_some() => self.read_latencies(latencies).unwrap_or(Reading::NotStored),
                     Some(MetricValue::Number(0.0)) if self.ruled_out.get(run.setting as usize) == Some(&true) => {
                         Reading::GuaranteedZero
                     }
-                    Some(MetricValue::Number(value))
-                        if row.sample() > 1 && self.settings.is_none() && self.forbids_any() && self.allows(value) =>
-                    {
-                        Reading::NoneInSample
-                    }
                     Some(MetricValue::Number(value)) => {
                         let events = counts(query, value, row, &auxiliary).map(|events| events.simulated(row.sample()));
-                        events.map_or(Reading::Value(value), Reading::Events)
+                        of_sample(Some(value), events).unwrap_or(events.map_or(Reading::Value(value), Reading::Events))
                     }
                     Some(MetricValue::Never) => Reading::Value(f64::INFINITY),
                     Some(MetricValue::AtLeast(least)) => Reading::AtLeast(least),
@@ -380,7 +409,7 @@ impl Requirement {
                     Some(MetricValue::NotJudged) | None => Reading::Unknown,
                 }
             }
-            Target::Properties { asserted, is_all } => {
+            Target::Properties { asserted, is_all, in_doubt } => {
                 let asserted = asserted.get(run.setting as usize).map_or(&[][..], Vec::as_slice);
                 let findings = checks.properties.iter().zip(&run.findings).filter(|(one, _)| asserted.contains(one));
                 let late = gate::answered(checks, run, &late_writes::query()).filter(|_| *is_all);
@@ -389,8 +418,11 @@ impl Requirement {
                 match () {
                     () if asserted.is_empty() && !is_all => Reading::Impossible,
                     () if findings.iter().any(|one| matches!(one, Finding::Violated { .. })) => Reading::Value(1.0),
-                    () if findings.iter().all(|one| **one == Finding::Held) => Reading::Value(0.0),
-                    () => Reading::Unknown,
+                    () if findings.iter().any(|one| **one != Finding::Held) => Reading::Unknown,
+                    () if in_doubt.get(run.setting as usize) == Some(&true) => {
+                        Reading::Sampled { value: Some(0.0), events: None, basis: Basis::NoEvent }
+                    }
+                    () => Reading::Value(0.0),
                 }
             }
         }
@@ -436,7 +468,8 @@ impl Requirement {
             !is_short && self.value(**reading).is_some_and(|value| !self.allows_reading(value))
         };
         let violated_runs = readings.iter().filter(is_violated).count();
-        let gap = self.gap(readings, values.len());
+        let doubt = self.doubt(readings, is_last);
+        let gap = doubt.map(Doubt::with_advice).or_else(|| self.gap(readings, values.len()));
         let estimate = (!values.is_empty()).then(|| self.estimate(readings, &values, tail));
         let interval = estimate.and_then(|estimate| estimate.interval).filter(|_| !self.forbids_any());
         let sides = interval.map(|ends| [ends.0, ends.1].map(|end| self.allows_reading(end)));
@@ -449,6 +482,7 @@ impl Requirement {
             () if holds && gap.is_none() && is_last => Fit::Meets,
             () => Fit::Undecided,
         };
+        let gap = gap.filter(|_| fit != Fit::Fails || doubt.is_none());
         let note = if fit == Fit::Meets { worse_than_seen(values.len()) } else { gap.clone().unwrap_or_default() };
         let (value, (low, high)) = (estimate.map(|estimate| estimate.value), interval.unzip());
         InterimAnalysis {
@@ -522,7 +556,8 @@ impl Requirement {
             Reading::Value(value) | Reading::AtLeast(value) => Some(value),
             Reading::Absent | Reading::TooFewSamples | Reading::Unknown | Reading::NotStored => None,
             Reading::GuaranteedZero => Some(0.0),
-            Reading::Impossible | Reading::Exempt | Reading::NoneInSample => None,
+            Reading::Sampled { value, .. } => value,
+            Reading::Impossible | Reading::Exempt => None,
         }
     }
 
@@ -544,6 +579,17 @@ impl Requirement {
         Estimate { interval: estimate.interval.map(|(low, high)| (low.max(0.0), high.min(most))), ..estimate }
     }
 
+    /// Why these runs cannot meet the bound, if they are samples.
+    fn doubt(&self, readings: &[Reading], is_last: bool) -> Option<Doubt> {
+        let bases = Vec::from_iter(readings.iter().filter_map(|reading| reading.basis()));
+        let doubt = match &self.target {
+            Target::Metric { query, kind, limit, .. } => Doubt::of(&query.metric, (*kind, *limit), &bases),
+            Target::Properties { .. } => bases.first().map(|_| Doubt::NoneSeen),
+        };
+        // More seeds may still bring enough operations without a failure.
+        doubt.filter(|doubt| *doubt != Doubt::NoneSeen || is_last || self.forbids_any() || !self.counts_failures())
+    }
+
     /// Why these runs cannot show that the bound holds, however many follow.
     fn gap(&self, readings: &[Reading], known: usize) -> Option<String> {
         let needed = self.query().map_or(1, |query| query.metric.samples_needed());
@@ -552,7 +598,6 @@ impl Requirement {
             Reading::TooFewSamples => Some(format!("too few samples: a run needs {}", wording::count(needed))),
             Reading::AtLeast(_) if self.bound.is_upper => Some("operations that never ended decide it".into()),
             Reading::NotStored => Some("results of an earlier format lack its latencies; run the sweep again".into()),
-            Reading::NoneInSample => Some("none seen in a sample; `--set sample=null` simulates all operations".into()),
             Reading::Unknown => Some("some runs have no value for it".into()),
             _ => None,
         });

@@ -7,6 +7,7 @@ use crate::campaign::expect::asserted_in;
 use crate::campaign::names::step_name;
 use crate::campaign::nines::is_of_nines;
 use crate::campaign::run_result::{RunResult, RunSummaries, RunSummary};
+use crate::campaign::sample::verdicts::unshown_properties;
 use crate::campaign::{Campaign, late_writes};
 use crate::check::expectation::{Expectation, Over, Query, Subject};
 use crate::check::{Finding, Property, Verdict, evaluate};
@@ -117,6 +118,7 @@ pub(super) fn judge_seed(
             survey: None,
         };
         seen.judge_properties(config, run, expectations);
+        seen.unjudged.extend(unshown_properties(loaded, expectations.iter().filter(is_alone), run));
         for judgement in judgements.iter().filter(|judgement| judgement.setting == run.setting) {
             match judgement.verdict {
                 Verdict::Held => {}

@@ -2,22 +2,31 @@
 //!
 //! An error is two standard deviations of a count, plus the bias of keys that get fewer operations than real ones.
 
+use crate::campaign::auxiliary::auxiliary;
+use crate::campaign::names::scope;
 use crate::campaign::notices::kind::{NoticeKind, NoticeKinds};
+use crate::check::expectation::{Narrow, Query};
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::kernel::ids::GroupId;
 use crate::kernel::math::{exp, sqrt};
 use crate::kernel::weights::Stratum;
-use crate::measure::metrics::{MetricOp, Stat};
-use crate::measure::{Measured, Metric, Scope};
+use crate::measure::metrics::{AntiEntropyCount, MetricOp, Stat};
+use crate::measure::{Measured, Metric, MetricValue, Scope};
 use crate::protocol::config::{Deliver, HintHolder, KeptHints};
 use crate::protocol::disk::DiskFate;
 use crate::protocol::stats::Stats;
+use crate::scenario::build::sample::has_starved_keys;
 use crate::version::Scheme;
 use crate::workload::config::{Arrival, ContextRule, GroupConfig, KeyChoice, OperationKind};
 
 const TOLERANCE: f64 = 0.15;
 /// A source's part of a stream is off by about so many simulated keys, since the last batch does not wait.
 const STREAM_ERROR_KEYS: f64 = 8.0;
+/// What a [`query`] has in the place of nodes. No name has a colon.
+const IS_ROUGH: &str = "is:rough";
+/// What a run answers to it. Journals store these numbers.
+pub(super) const ROUGH: MetricValue = MetricValue::Number(1.0);
+const SOUND: MetricValue = MetricValue::Number(0.0);
 
 /// Numbers of a run that are rough together.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -44,6 +53,21 @@ pub enum Quantity {
 }
 
 impl Quantity {
+    /// `None` for a metric whose error is that of its own count of events, or that is not thinned.
+    fn of(metric: &Metric) -> Option<Quantity> {
+        use Metric::*;
+        Some(match metric {
+            Rate(_) | Goodput(_) | Throughput(_) => Quantity::Operations,
+            Success(_) | MultiGetSuccess => Quantity::Failures,
+            Hints(_) | HintsHeldMax | HintsBytesMax | HintsReplaced | HintsPastWindow => Quantity::Hints,
+            RecoveredAfter | HintsDrainTime | HintsAgeMax => Quantity::Recovery,
+            DivergentKeysMax | DivergentKeysMean | DivergentKeysEnd | CopiesBelowNEnd => Quantity::DifferingKeys,
+            RecoveryTime | ConvergenceTime | AntiEntropy(AntiEntropyCount::Keys) => Quantity::Repair,
+            MovementKeys | MovementScanned | MovementDuplicates | MovementBytes | MovementTime => Quantity::Movement,
+            _ => return None,
+        })
+    }
+
     fn words(self) -> &'static str {
         match self {
             Quantity::Operations => "operation counts",
@@ -87,6 +111,49 @@ pub(crate) fn notice(config: &RunConfig, measured: &Measured, kinds: &mut Notice
     let kind = if rough.contains(&Quantity::Recovery) { NoticeKind::RoughRecovery } else { NoticeKind::Other };
     let words = Vec::from_iter(rough.into_iter().map(Quantity::words)).join(", ");
     (!words.is_empty()).then(|| kinds.tag(kind, format!("sample: too small for more than a rough measure of {words}")))
+}
+
+/// Asks a run whether its number for another query is rough.
+pub(crate) fn query(about: &Query) -> Query {
+    auxiliary(&about.metric, &Narrow { nodes: Some(vec![IS_ROUGH.into()]), ..about.narrow.clone() })
+}
+
+/// `None` unless the run is asked a [`query`].
+pub(crate) fn answer(config: &RunConfig, measured: &Measured, asked: &Query) -> Option<MetricValue> {
+    asked.narrow.nodes.as_ref().filter(|nodes| **nodes == [IS_ROUGH])?;
+    let scope = scope(config, &Narrow { nodes: None, step: None, ..asked.narrow.clone() })?;
+    Some(if !measured.has_full_load() && is_rough(config, measured, &asked.metric, &scope) { ROUGH } else { SOUND })
+}
+
+fn is_rough(config: &RunConfig, measured: &Measured, metric: &Metric, scope: &Scope) -> bool {
+    use Metric::*;
+    if let Some(quantity) = Quantity::of(metric) {
+        let rough = rough_quantities(config, measured);
+        // All copies are back only when the hints have arrived.
+        return rough.contains(&quantity) || quantity == Quantity::Repair && rough.contains(&Quantity::Recovery);
+    }
+    let events = match *metric {
+        _ if is_of_staleness(metric) => StaleReads,
+        LostFraction => LostWrites,
+        SessionPerMillion(guarantee) => SessionViolations(guarantee),
+        ReadRepairWritesPerRead => ReadRepairWrites,
+        _ => metric.clone(),
+    };
+    let grows_with_writes_of_a_key = match events {
+        Siblings(_) | SiblingsShare(_) | SiblingsBytes(_) | ClockEntries(_) | ReadsMismatched => true,
+        Count(_) | MultiGetCount | Failures(..) | FaultsFailures | Unfinished(_) | MultiGetUnfinished => false,
+        _ => events.counts_sampled_events(),
+    };
+    let count = measured.value(&events, scope).number().filter(|_| events.counts_sampled_events());
+    grows_with_writes_of_a_key && has_starved_keys(config)
+        || count.is_some_and(|count| SampledRun::of(config, measured).error_of_events(count) > TOLERANCE)
+}
+
+/// Whether a metric describes the stale reads of a run.
+pub(super) fn is_of_staleness(metric: &Metric) -> bool {
+    use Metric::*;
+    matches!(metric, StaleReads | StaleFraction | StaleVersions(_) | StaleAge(_))
+        || matches!(metric, FreshAt(_) | Visibility(_) | WithinVersions(_) | WithinVersionsAt(..))
 }
 
 struct SampledRun<'a> {

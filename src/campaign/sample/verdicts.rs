@@ -1,41 +1,51 @@
-//! The verdicts on sampled runs. A sample has no queues, and it misses rare events.
-//!
-//! Where the user has set `sample`, what it cannot show is inconclusive. A case that samples by itself, as a long drill
-//! does, has no full run to offer, so a notice takes the place of that verdict.
+//! Applies the [rule](super::rule) of samples to the verdicts on expectations.
 
-use crate::campaign::auxiliary::auxiliary;
-use crate::campaign::harms::ruled_out_by;
-use crate::check::assumptions::Guarantee;
+use super::rough;
+use super::rule::{Basis, Doubt, SampledQuery, doubts_decide, is_sample};
+use crate::campaign::expect::asserted_in;
+use crate::campaign::late_writes::is_all;
+use crate::campaign::run_result::RunResult;
 use crate::check::expectation::{BoundKind, Expectation, Query, Subject};
-use crate::check::{Judgement, Property, Runs, Verdict};
+use crate::check::{Finding, Judgement, Runs, Verdict};
 use crate::measure::wording::list;
-use crate::measure::{Metric, MetricValue};
 use crate::scenario::drills::BASELINE;
 use crate::scenario::{Loaded, Setting};
 
-const NONE_SEEN: &str = "none seen in a sample";
-const NO_QUEUES: &str = "a sample does not measure latency or load";
-const ADVICE: &str = "`--set sample=null` simulates all operations";
-/// Whoever has seen no event must reckon with three, at a confidence of 95 %.
-const UNSEEN_EVENTS: f64 = 3.0;
 /// The most cases that a notice names.
 const NAMED_MAX: usize = 6;
 
-/// Takes back the passes that rest on a sample's zero, and explains the verdicts that lack a value.
+/// What the rule asks of each run, besides these queries of the expectations.
+pub(crate) fn queries<'a>(loaded: &Loaded, written: impl IntoIterator<Item = &'a Query>) -> Vec<Query> {
+    let has_sample = loaded.settings.iter().any(|setting| is_sample(&setting.spec));
+    written.into_iter().filter(|query| has_sample && !query.metric.needs_full_load()).map(rough::query).collect()
+}
+
+/// Takes back the passes that a sample cannot give, and explains the verdicts that lack a value.
 pub(crate) fn qualify(loaded: &Loaded, expectations: &[Expectation], runs: &dyn Runs, judgements: &mut [Judgement]) {
     for judgement in judgements {
-        let expectation = &expectations[judgement.expectation as usize];
-        let Some(setting) = sampled(loaded, judgement.setting) else { continue };
-        let reason = match judgement.verdict {
-            Verdict::NotJudged if needs_full_load(expectation) => NO_QUEUES,
-            Verdict::Held if rests_on_zero(expectation, setting, runs) => NONE_SEEN,
+        let doubt = doubt(loaded, &expectations[judgement.expectation as usize], judgement.setting, runs);
+        let doubt = match (judgement.verdict, doubt) {
+            (Verdict::Held, Some(doubt)) | (Verdict::NotJudged, Some(doubt @ Doubt::NoQueues)) => doubt,
             _ => continue,
         };
-        (judgement.verdict, judgement.because) = match cases_sample(loaded) {
-            true => (judgement.verdict, reason.into()),
-            false => (Verdict::NotJudged, format!("{reason}; {ADVICE}")),
+        (judgement.verdict, judgement.because) = match doubts_decide(loaded) {
+            true => (Verdict::NotJudged, doubt.with_advice()),
+            false => (judgement.verdict, doubt.words().into()),
         };
     }
+}
+
+/// The named properties that a run has kept without showing that they hold, each with the reason.
+pub(crate) fn unshown_properties<'a>(
+    loaded: &Loaded,
+    expectations: impl Iterator<Item = &'a Expectation>,
+    run: &RunResult,
+) -> Vec<(String, String)> {
+    let Some(setting) = sampled(loaded, run.setting).filter(|_| doubts_decide(loaded)) else { return Vec::new() };
+    let named = asserted_in(run, expectations.filter(|one| !is_all(one)));
+    let kept = named.into_iter().filter(|one| run.findings.get(one) == Some(&Finding::Held));
+    kept.filter_map(|one| Some((one.name().into(), Doubt::of_properties(&setting.spec, &[one])?.with_advice())))
+        .collect()
 }
 
 /// Leaves out the sampled cases that cannot judge an expectation, provided that a case besides the baseline can.
@@ -49,7 +59,7 @@ pub(crate) fn excuse_cases(loaded: &Loaded, expectations: &[Expectation], judgem
     }
 }
 
-/// For each expectation, names the sampled cases that were left out of its verdict, or passed by seeing nothing.
+/// For each expectation, names the sampled cases that were left out of its verdict, or passed in spite of a doubt.
 pub(crate) fn notices(loaded: &Loaded, expectations: &[Expectation], judgements: &[Judgement]) -> Vec<String> {
     let notice = |(expectation, number): (&Expectation, u32)| {
         let own: Vec<&Judgement> = judgements.iter().filter(|one| one.expectation == number).collect();
@@ -62,21 +72,18 @@ pub(crate) fn notices(loaded: &Loaded, expectations: &[Expectation], judgements:
         names.sort_unstable();
         names.dedup();
         let (text, cases) = (&own.first()?.text, list(names.iter().map(String::as_str), NAMED_MAX));
+        let is_rough = own.iter().any(|one| one.because == Doubt::Rough.words());
         (!names.is_empty()).then(|| match needs_full_load(expectation) {
-            true => format!("{text}: not judged in {cases}, since {NO_QUEUES}"),
-            false => format!("{text}: {NONE_SEEN}, which can miss rare events ({cases})"),
+            true => format!("{text}: not judged in {cases}, since {}", Doubt::NoQueues.words()),
+            false if is_rough => format!("{text}: {} ({cases})", Doubt::Rough.words()),
+            false => format!("{text}: {}, which can miss rare events ({cases})", Doubt::NoneSeen.words()),
         })
     };
     expectations.iter().zip(0..).filter(|_| loaded.base.has_cases()).filter_map(notice).collect()
 }
 
 fn sampled(loaded: &Loaded, number: u32) -> Option<&Setting> {
-    loaded.settings.get(number as usize).filter(|setting| setting.spec.sample.is_some_and(|sample| sample > 1))
-}
-
-/// Whether it is the cases that set `sample`.
-fn cases_sample(loaded: &Loaded) -> bool {
-    loaded.base.has_cases() && loaded.base.sample.is_none()
+    loaded.settings.get(number as usize).filter(|setting| is_sample(&setting.spec))
 }
 
 fn case_name(loaded: &Loaded, setting: u32) -> String {
@@ -88,35 +95,30 @@ fn needs_full_load(expectation: &Expectation) -> bool {
     matches!(&expectation.subject, Subject::Metric { query, .. } if query.metric.needs_full_load())
 }
 
-/// Whether an expectation has passed because the runs saw no event of a kind that the configuration allows.
-fn rests_on_zero(expectation: &Expectation, setting: &Setting, runs: &dyn Runs) -> bool {
-    let Some(place) = expectation.settings.iter().position(|number| *number == setting.number) else { return false };
-    let is_guaranteed = |property: Property| matches!(setting.spec.guarantee(property), Guarantee::Guaranteed);
-    let (query, bounds) = match &expectation.subject {
-        Subject::Property { properties, must_break, is_all } => {
-            return !must_break && !is_all && !properties[place].iter().copied().all(is_guaranteed);
+fn doubt(loaded: &Loaded, expectation: &Expectation, setting: u32, runs: &dyn Runs) -> Option<Doubt> {
+    let place = || expectation.settings.iter().position(|number| *number == setting);
+    let bases = |setting: u32, query: &Query| -> Option<Vec<Basis>> {
+        let query = SampledQuery::of(&sampled(loaded, setting)?.spec, query)?;
+        let of_seed = |seed| query.basis(&|asked| Some(runs.value(setting, seed, asked)));
+        Some((0..runs.seeds(setting)).filter_map(of_seed).collect())
+    };
+    match &expectation.subject {
+        Subject::Property { properties, must_break: false, is_all: false } => {
+            Doubt::of_properties(&sampled(loaded, setting)?.spec, &properties[place()?])
         }
-        Subject::Metric { versus: Some(_), .. } => return false,
-        Subject::Metric { query, bounds, .. } => (query, bounds),
-    };
-    let values = |query: &Query| -> Vec<MetricValue> {
-        (0..runs.seeds(setting.number)).map(|seed| runs.value(setting.number, seed, query)).collect()
-    };
-    let is_always = |number: f64| values(query).iter().all(|value| *value == MetricValue::Number(number));
-    if let Metric::Success(op) = query.metric {
-        // Faults fail the same share of a sample's operations, so enough of them do show a limit below 100 %.
-        let is_too_strict = |limit: f64| {
-            let counts = values(&auxiliary(&Metric::Count(op), &query.narrow));
-            let real: f64 = counts.into_iter().filter_map(MetricValue::number).sum();
-            (1.0 - limit) * real < UNSEEN_EVENTS * setting.spec.sample.map_or(1.0, f64::from)
-        };
-        let is_lower_limit = bounds.iter().all(|bound| matches!(bound.kind, BoundKind::AtLeast | BoundKind::Above));
-        let mut limits = bounds.iter().filter_map(|bound| expectation.bound_at(bound, place));
-        return is_always(1.0) && (!is_lower_limit || limits.any(is_too_strict));
+        Subject::Property { .. } => None,
+        // A ratio or a difference can be off in either direction.
+        Subject::Metric { query, versus: Some(versus), .. } => {
+            let sides = [(setting, query), (versus.settings[place()?]?, &versus.query)];
+            sides
+                .into_iter()
+                .find_map(|(at, query)| Doubt::of(&query.metric, (BoundKind::CloseTo, 0.0), &bases(at, query)?))
+        }
+        Subject::Metric { query, bounds, .. } => {
+            let (bases, place) = (bases(setting, query)?, place()?);
+            bounds
+                .iter()
+                .find_map(|bound| Doubt::of(&query.metric, (bound.kind, expectation.bound_at(bound, place)?), &bases))
+        }
     }
-    let counts_events = match ruled_out_by(&query.metric) {
-        Some(property) => !is_guaranteed(property),
-        None => query.metric.counts_sampled_events(),
-    };
-    counts_events && is_always(0.0)
 }

@@ -2,6 +2,9 @@
 
 use super::ChangeVerdict::{Better, Undecided, Worse};
 use super::rule::{Measurement, Subject};
+use super::side::{Side, StoredSetting};
+use super::{Change, edits};
+use crate::campaign::sample::rule::{Doubt, is_sample};
 use crate::kernel::time::Span;
 use crate::scenario::spec::{ClientGroup, Spec, Step};
 
@@ -58,6 +61,24 @@ impl Conditions {
             (one.row.verdict, one.row.reason, one.row.worst_seed) = (Undecided, doubt, None);
         }
     }
+}
+
+/// An undecided row, if the user has made a side a sample and what is simulated has changed. No field is known to be
+/// harmless: even a throttle or a timeout can fill a queue that a sample does not have.
+pub(super) fn beyond_a_sample(sides: [&Side<'_>; 2], settings: [&StoredSetting; 2]) -> Option<Change> {
+    let specs @ [old, new] = [settings[0].spec.as_ref()?, settings[1].spec.as_ref()?];
+    let is_by_user =
+        |side: &Side<'_>| !side.has_cases() || edits::scenario(side).is_some_and(|it| !it["sample"].is_null());
+    (0..2).find(|at| is_sample(specs[*at]) && is_by_user(sides[*at]))?;
+    let Conditions { faults, load, .. } = Conditions::of(old, new);
+    let is_same =
+        |(old, new): (&ClientGroup, &ClientGroup)| *old == ClientGroup { name: old.name.clone(), ..new.clone() };
+    let differs = faults
+        || load
+        || (&old.cluster, &old.network, &old.keys) != (&new.cluster, &new.network, &new.keys)
+        || !old.clients.iter().zip(&new.clients).all(is_same)
+        || !edits::changed_files(sides).is_empty();
+    differs.then(|| Change { measure: "full load".into(), reason: Doubt::NoQueues.with_advice(), ..Change::default() })
 }
 
 fn offer_the_same(old: &ClientGroup, new: &ClientGroup) -> bool {

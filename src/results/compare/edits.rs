@@ -18,15 +18,19 @@ pub(super) fn edits(sides: [&Side<'_>; 2]) -> Vec<String> {
     if let [Some(old), Some(new)] = sides.map(scenario) {
         differences("", &old, &new, &mut all);
     }
-    if let [Some(old), Some(new)] = [old, new].map(|side| side.manifest().provenance().data) {
-        let changed = new.iter().filter(|(name, hash)| old.get(*name).is_some_and(|old| old != *hash));
-        all.extend(changed.map(|(name, _)| format!("{name} changed")));
-    }
+    all.extend(changed_files(sides).iter().map(|name| format!("{name} changed")));
     all
 }
 
+/// The data files and policies that both sides have, with other contents.
+pub(super) fn changed_files(sides: [&Side<'_>; 2]) -> Vec<String> {
+    let [Some(old), Some(new)] = sides.map(|side| side.files.manifest().provenance().data) else { return Vec::new() };
+    let changed = new.iter().filter(|(name, hash)| old.get(*name).is_some_and(|old| old != *hash));
+    changed.map(|(name, _)| name.clone()).collect()
+}
+
 /// The stored scenario with its overrides.
-fn scenario(side: &Side<'_>) -> Option<Json> {
+pub(super) fn scenario(side: &Side<'_>) -> Option<Json> {
     Some(
         Draft::read(&Memory::new("scenario.jsonc", side.scenario()), side.files.manifest().overrides()).ok()?.to_json(),
     )

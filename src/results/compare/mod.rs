@@ -79,7 +79,8 @@ record! {
     pub struct Change {
         /// Its values on the axes; empty without axes.
         pub setting: String,
-        /// Such as `lost writes` or `get P99`. It is `runs` if the new results lack runs.
+        /// Such as `lost writes` or `get P99`. It is `runs` if the new results lack runs, and `full load`
+        /// for what a sample cannot judge.
         pub measure: String,
         /// `fraction`, `ms`, `per_s`, `count` (the mean of a run), or `guarantee` for a row without values.
         pub unit: String,
@@ -214,6 +215,7 @@ impl Changes {
                 replay: measured.row.worst_seed.map(|seed| sides[1].replay(number, seed)),
                 ..measured.row
             }));
+            rows.extend(conditions::beyond_a_sample(sides, one.settings).map(|row| Change { setting: name, ..row }));
         }
         rows.extend(only_old.into_iter().map(|name| lack(name, "missing in new".into())));
         if let failed @ 1.. = sides[1].failed_runs() {

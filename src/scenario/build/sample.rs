@@ -119,10 +119,14 @@ fn weigh_keys(spec: &Spec, config: &mut RunConfig, keys: KeySample) {
 }
 
 /// A key that weighs less than an operation is written less often than a real key.
-fn starved_keys(config: &RunConfig) -> Option<String> {
+pub(crate) fn has_starved_keys(config: &RunConfig) -> bool {
     let mut written = config.keys.strata().iter().filter(|stratum| stratum.write_rate > 0.0);
-    let is_starved = written.any(|stratum| f64::from(config.sample) >= 1.5 * stratum.weight as f64);
-    is_starved.then(|| "sample: keys get too few writes, so stale reads, read repairs and conflicts are rough".into())
+    written.any(|stratum| f64::from(config.sample) >= 1.5 * stratum.weight as f64)
+}
+
+fn starved_keys(config: &RunConfig) -> Option<String> {
+    has_starved_keys(config)
+        .then(|| "sample: keys get too few writes, so stale reads, read repairs and conflicts are rough".into())
 }
 
 /// Gives a fixed delay to the hedges that follow a percentile, for which a sample has too few reads. Without latencies it

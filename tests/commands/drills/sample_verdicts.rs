@@ -1,7 +1,12 @@
 //! What a sample cannot show does not pass in silence.
 
-use super::field_file;
+use serde_json::json;
 
+use super::{field_file, with};
+
+const CHOOSE: &str = "choose --details --budget 5 --set cluster.replication.n=3 --set cluster.replication.r=2 \
+    --set cluster.replication.w=2";
+const ROUGH: &str = "only a rough number in a sample";
 const P99: &str = "--require get.latency.p99<50ms --force";
 
 /// Reads need all three copies, and the node has one of half of the keys.
@@ -38,4 +43,89 @@ fn a_zero_in_a_sample_passes_only_if_it_is_guaranteed() {
 fn a_drill_that_samples_by_itself_passes_on_a_zero_and_says_so() {
     let drill = "drill x.json none=1s long-outage=10s --require hints.dropped<=0";
     field_file("sampled-p99", 20).exits(drill, 0, &["none seen in a sample"]);
+}
+
+/// Half of the operations go to three keys, which get a tenth of their writes. The full load loses 4 %.
+#[test]
+fn a_rough_number_meets_no_upper_bound_in_any_command() {
+    let folder = field_file("rough", 1_000);
+    for command in ["run", "sweep --seeds 5", "check --as-is --seeds 2", CHOOSE] {
+        folder.exits(&format!("{command} x.json --set sample=10"), 3, &[ROUGH, "sample=null"]);
+    }
+    folder.exits("run x.json --set duration=5s --force", 1, &[]);
+    let run = "run x.json --set sample=10 --force";
+    folder.ok(&format!("{run} --set cluster.versioning=dotted"));
+    folder.exits(&format!(r#"{run} --set expect=[{{"metric":"lost.writes","below":5}}]"#), 1, &[]);
+    folder.ok(&format!(r#"{run} --set expect=[{{"metric":"lost.writes","above":5}}]"#));
+}
+
+#[test]
+fn runs_without_a_stale_read_do_not_make_up_for_rough_ones() {
+    field_file("sample", 500).exits("sweep x.json --seeds 20 --require stale.fraction<0.1%", 3, &[ROUGH]);
+}
+
+/// Two standard deviations of a count are below 15 % from 178 events on.
+#[test]
+fn many_events_meet_a_bound_unless_keys_get_too_few_writes() {
+    let folder = field_file("sample-loss", 4_000);
+    let lossy = "--set sample=2 --set duration=3s --set network.loss=0.3 --set cluster.replication.r=1 \
+        --set cluster.replication.w=1 --set clients.app.count=1000 --set expect=null --require stale.fraction<90% --force";
+    for (keys, status) in [(1_000, 0), (60, 3)] {
+        let out = format!("-o k{keys} --set clients.app.keys.uniform.count={keys}");
+        folder.exits(&format!("sweep x.json --seeds 1 {lossy} {out}"), status, &[]);
+        let runs = folder.table(&format!("k{keys}/runs.csv"));
+        assert!(runs[0]["stale.reads"].parse::<u32>().unwrap() > 2 * 178);
+    }
+}
+
+#[test]
+fn all_commands_agree_on_what_a_sample_has_not_seen() {
+    for (expectation, status) in [
+        (r#""metric":"lost.fraction","below":0.5"#, 3),
+        (r#""property":"no_lost_acknowledged_writes""#, 3),
+        (r#""metric":"get.latency.p50","below":"1s""#, 3),
+        (r#""metric":"ops.success","at_least":0.5"#, 0),
+        (r#""metric":"ring.spread_violations","equals":0"#, 0),
+    ] {
+        let folder = field_file("sample-loss", 300);
+        for command in ["run", "sweep --seeds 5", "check --as-is --seeds 2", CHOOSE] {
+            let says: &[&str] = if status == 3 { &["sample=null"] } else { &[] };
+            folder.exits(&format!("{command} x.json --set sample=200 --set expect=[{{{expectation}}}]"), status, says);
+        }
+    }
+}
+
+#[test]
+fn the_guarantee_of_a_group_meets_its_bound_in_a_sample() {
+    let group = |name: &str, level: u32| json!({ "name": name, "key_prefix": name, "r": level, "w": level, "arrival": { "open": { "rate": "100/s" } } });
+    for (client, status) in [("orders", 0), ("logs", 3)] {
+        let scenario = json!({
+            "version": 1, "duration": "10s", "sample": 20, "clients": [group("orders", 2), group("logs", 1)],
+            "cluster": { "nodes": 4, "versioning": "dotted", "replication": { "quorum": "strict" } },
+            "expect": [{ "metric": "stale.reads", "client": client, "equals": 0 }],
+        });
+        with(&scenario).exits("run x.json", status, &[]);
+    }
+}
+
+#[test]
+fn a_check_says_that_it_has_seen_only_a_sample() {
+    field_file("sample", 500).exits("check x.json --as-is --seeds 3", 0, &["Not seen in a sample:"]);
+}
+
+/// At full load each of four disks gets 225 writes a second, and manages 20.
+#[test]
+fn samples_do_not_show_that_a_change_is_harmless() {
+    let folder = field_file("sample-loss", 300);
+    let sweep = "sweep x.json --seeds 5 --set sample=200 --set expect=null --force";
+    folder.ok(&format!("{sweep} -o old"));
+    for (change, status, says) in [
+        ("cluster.storage.write=50ms", 3, "a sample does not measure latency or load"),
+        ("clients.app.retries=5", 3, "full load"),
+        ("cluster.replication.r=1", 1, "a guarantee is lost"),
+        ("clients.app.name=web", 0, "Identical"),
+    ] {
+        folder.ok(&format!("{sweep} -o new --set {change}"));
+        folder.exits("compare old new", status, &[says]);
+    }
 }

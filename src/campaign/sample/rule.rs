@@ -1,0 +1,129 @@
+//! The rule of what a sample can judge, for all commands.
+//!
+//! A sample can violate a bound. It cannot meet one by a number that it does not measure, that is rough, or that only
+//! says that it saw nothing, unless a guarantee says so too.
+
+use super::rough::{self, ROUGH, is_of_staleness};
+use crate::campaign::auxiliary::auxiliary;
+use crate::campaign::harms::ruled_out_by;
+use crate::check::Property;
+use crate::check::expectation::{BoundKind, Query};
+use crate::measure::{Metric, MetricValue};
+use crate::scenario::Loaded;
+use crate::scenario::spec::Spec;
+
+/// Whoever has seen no event must reckon with three, at a confidence of 95 %.
+const UNSEEN_EVENTS: f64 = 3.0;
+
+/// Why a sample does not show that a bound is met.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Doubt {
+    NoQueues,
+    NoneSeen,
+    Rough,
+}
+
+/// What a number of one sampled run rests on.
+#[derive(Clone, Copy, PartialEq, Debug)]
+#[non_exhaustive]
+pub enum Basis {
+    /// On enough events, or on a guarantee.
+    Sound,
+    /// On nothing, since it depends on queues.
+    NoQueues,
+    /// On few events, or on keys that get too few writes.
+    Rough,
+    /// On the absence of an event that the configuration allows.
+    NoEvent,
+    /// On so many simulated operations, of which none failed.
+    NoFailure(f64),
+}
+
+impl Doubt {
+    /// The doubt about a bound on a metric in the runs of one setting.
+    pub fn of(metric: &Metric, (kind, limit): (BoundKind, f64), runs: &[Basis]) -> Option<Doubt> {
+        let is_lower = matches!(kind, BoundKind::AtLeast | BoundKind::Above);
+        let is_upper = matches!(kind, BoundKind::AtMost | BoundKind::Below);
+        // Whoever asks for at least some harm has it as soon as a sample does.
+        let asks_for_harm = if metric.is_more_better() { is_upper } else { is_lower };
+        let without_failure = |run: &Basis| if let Basis::NoFailure(count) = run { Some(*count) } else { None };
+        match runs.iter().map(without_failure).sum::<Option<f64>>() {
+            _ if runs.contains(&Basis::NoQueues) => Some(Doubt::NoQueues),
+            _ if runs.is_empty() || asks_for_harm => None,
+            _ if runs.contains(&Basis::Rough) => Some(Doubt::Rough),
+            // Faults fail the same share of a sample's operations, so enough of them do show a limit below 100 %.
+            Some(operations) => (!is_lower || (1.0 - limit) * operations < UNSEEN_EVENTS).then_some(Doubt::NoneSeen),
+            None => runs.iter().all(|run| *run == Basis::NoEvent).then_some(Doubt::NoneSeen),
+        }
+    }
+
+    /// The doubt about properties that an expectation names, and that no run has violated.
+    pub fn of_properties(spec: &Spec, named: &[Property]) -> Option<Doubt> {
+        (is_sample(spec) && !named.iter().all(|one| spec.guarantees_to(None, *one))).then_some(Doubt::NoneSeen)
+    }
+
+    pub const fn words(self) -> &'static str {
+        match self {
+            Doubt::NoQueues => "a sample does not measure latency or load",
+            Doubt::NoneSeen => "none seen in a sample",
+            Doubt::Rough => "only a rough number in a sample",
+        }
+    }
+
+    pub fn with_advice(self) -> String {
+        format!("{}; `--set sample=null` simulates all operations", self.words())
+    }
+}
+
+/// A query in a setting that is a sample.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct SampledQuery {
+    query: Query,
+    sample: f64,
+    is_ruled_out: bool,
+}
+
+impl SampledQuery {
+    /// `None` at full load.
+    pub fn of(spec: &Spec, query: &Query) -> Option<SampledQuery> {
+        let sample = spec.sample.filter(|_| is_sample(spec))?.into();
+        let is_ruled_out =
+            property_of(&query.metric).is_some_and(|one| spec.guarantees_to(query.narrow.client.as_deref(), one));
+        Some(SampledQuery { query: query.clone(), sample, is_ruled_out })
+    }
+
+    /// What the number of a run rests on; `None` if it had nothing to measure. `answer` gives that run's answers.
+    pub fn basis(&self, answer: &dyn Fn(&Query) -> Option<MetricValue>) -> Option<Basis> {
+        let Query { metric, narrow } = &self.query;
+        if metric.needs_full_load() {
+            return Some(Basis::NoQueues);
+        }
+        let is_flawless = answer(&self.query)?.number()? == if metric.is_more_better() { 1.0 } else { 0.0 };
+        let no_failure = |count: Metric| {
+            let real = answer(&auxiliary(&count, narrow)).and_then(MetricValue::number);
+            Basis::NoFailure(real.unwrap_or(0.0) / self.sample)
+        };
+        Some(match *metric {
+            Metric::Success(op) if is_flawless => no_failure(Metric::Count(op)),
+            Metric::MultiGetSuccess if is_flawless => no_failure(Metric::MultiGetCount),
+            _ if is_flawless && self.is_ruled_out => Basis::Sound,
+            _ if is_flawless && (metric.counts_sampled_events() || property_of(metric).is_some()) => Basis::NoEvent,
+            _ if answer(&rough::query(&self.query)) == Some(ROUGH) => Basis::Rough,
+            _ => Basis::Sound,
+        })
+    }
+}
+
+pub(crate) fn is_sample(spec: &Spec) -> bool {
+    spec.sample.is_some_and(|sample| sample > 1)
+}
+
+/// Whether a doubt makes a verdict inconclusive. A case that samples by itself, as a long drill does, has no full run
+/// to offer, so a notice takes the place of that verdict.
+pub(crate) fn doubts_decide(loaded: &Loaded) -> bool {
+    !loaded.base.has_cases() || loaded.base.sample.is_some()
+}
+
+fn property_of(metric: &Metric) -> Option<Property> {
+    ruled_out_by(if is_of_staleness(metric) { &Metric::StaleReads } else { metric })
+}

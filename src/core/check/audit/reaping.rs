@@ -88,7 +88,9 @@ impl Reaping {
         while let Some((time, key, tombstones)) = self.orders.front()
             && (at.is_past(*time) || *time <= at.now && at.background_timer == Some(BackgroundTimer::Reap))
         {
-            let is_gone = !tombstones.same(copies.held(*key)) || at.here.versions(*key).is_empty();
+            let held = copies.held(*key);
+            let is_replaced = !tombstones.same(held) || !held.iter().all(Version::is_tombstone);
+            let is_gone = is_replaced || at.here.versions(*key).is_empty();
             require!(at, LifetimesAreKept, is_gone, "keeps an expired tombstone of {}", at.names().key(*key));
             due.push(*key);
             self.orders.pop_front();

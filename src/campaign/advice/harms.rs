@@ -5,69 +5,10 @@
 
 use super::estimate::{Events, RUNS_WITH_EVENTS_MIN, TAIL, pooled};
 use super::evidence::{Evidence, Sample};
-use crate::campaign::harms::CheckHarmKind;
-use crate::encoding::{keyed, record};
+pub use crate::campaign::harms::HarmKind;
+use crate::encoding::record;
 use crate::measure::share::exact;
 use crate::measure::wording::{count, counted, share};
-
-/// A kind of anomaly or failure that a client's operation can suffer.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub enum HarmKind {
-    /// Lost writes, counted among the acknowledged writes.
-    LostWrites,
-    /// Stale reads, counted among the reads that succeeded.
-    StaleReads,
-    /// Operations that failed or never ended, counted among all operations.
-    FailedOperations,
-}
-
-keyed!(HarmKind, HarmKind::ALL, HarmKind::key);
-
-impl HarmKind {
-    pub const ALL: [HarmKind; 3] = [HarmKind::LostWrites, HarmKind::StaleReads, HarmKind::FailedOperations];
-
-    /// The entry of this kind in the catalogue of all harms.
-    pub(crate) const fn in_catalogue(self) -> CheckHarmKind {
-        match self {
-            HarmKind::LostWrites => CheckHarmKind::LostWrites,
-            HarmKind::StaleReads => CheckHarmKind::StaleReads,
-            HarmKind::FailedOperations => CheckHarmKind::FailedOperations,
-        }
-    }
-
-    /// The name of this kind in result files.
-    pub const fn key(self) -> &'static str {
-        self.in_catalogue().key()
-    }
-
-    /// Formats a count of this harm: `1 lost write`, `25,687 lost writes`.
-    pub(crate) fn counted(self, total: u64) -> String {
-        self.in_catalogue().counted(total)
-    }
-
-    /// The name of this kind in sentences.
-    pub const fn words(self) -> &'static str {
-        self.in_catalogue().words()
-    }
-}
-
-impl CheckHarmKind {
-    /// Whether the harm is a [`HarmKind`], which results report with an interval and even when it is zero.
-    pub(crate) fn is_headline(self) -> bool {
-        HarmKind::ALL.iter().any(|kind| kind.in_catalogue() == self)
-    }
-
-    /// The harms that results report only as a count, and only where they occur.
-    pub(crate) fn others() -> impl Iterator<Item = CheckHarmKind> {
-        CheckHarmKind::ALL.into_iter().filter(|kind| !kind.is_headline())
-    }
-
-    /// The [`others`](Self::others) that a short screen has room for.
-    pub(crate) fn permanent_others() -> impl Iterator<Item = CheckHarmKind> {
-        CheckHarmKind::others().filter(|kind| kind.declaration().is_permanent)
-    }
-}
 
 record! {
     /// One kind of harm in all runs of a setting.

@@ -3,6 +3,8 @@
 //! Every command reads this one table. A new row is counted by `check`, shown by `run`, `sweep`, `choose` and `drill`,
 //! and compared by `compare`.
 
+mod headline;
+
 use super::advice::estimate::Events;
 use crate::check::Property;
 use crate::encoding::keyed;
@@ -10,6 +12,7 @@ use crate::kernel::time::Span;
 use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, MetricOp, SessionGuarantee::ReadYourWrites};
 use crate::measure::wording::{count, counted};
+pub use headline::HarmKind;
 
 /// With less `settle`, the last writes may still be on their way to a replica when the run ends.
 const SETTLE_MIN: Span = Span::from_secs(1);

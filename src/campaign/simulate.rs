@@ -137,10 +137,14 @@ impl<'a> Watchers<'a> {
         };
         let is_audited = is_judged(config) && wanted.properties.iter().any(|property| Auditor::checks(*property));
         let recounts = is_audited && asks(&[Property::MetricsMatchHistory]);
+        let mut judge = is_judged(config).then(|| Judge::new(config, wants));
+        if let Some(judge) = judge.as_mut().filter(|_| asks(&[Property::MergesKeepItems])) {
+            judge.watch_all_merges();
+        }
         Watchers {
             auditor: is_audited.then(|| Auditor::new(config)),
             recorder: (keeps_all || recounts || asks_for_numbers(wanted)).then(|| Recorder::new(config)),
-            judge: is_judged(config).then(|| Judge::new(config, wants)),
+            judge,
             marker: wanted.marks.then(|| Marker::new(config)),
         }
     }

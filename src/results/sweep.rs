@@ -11,7 +11,7 @@ use crate::campaign::ClientLevels;
 use crate::campaign::advice::axes::{Contender, Role};
 use crate::campaign::aggregate::{Aggregate, Numbers, headline};
 use crate::campaign::guarantees::guarantees;
-use crate::campaign::harms::CheckHarmKind;
+use crate::campaign::harms::{CheckHarmKind, ruled_out_by};
 use crate::campaign::statistics::{level, median_interval, neighbours, paired};
 use crate::campaign::{Campaign, Replication, Results, RunSummary};
 use crate::check::Judgement;
@@ -186,6 +186,7 @@ impl Sweep<'_> {
             violated_steps: kept.runs().iter().filter_map(|run| violated(run)).collect(),
         };
         summary.set_frontier(frontier.clone());
+        add_caveat(&mut summary);
         Ok(summary)
     }
 
@@ -301,6 +302,15 @@ pub(super) fn has_step_expectations(loaded: &Loaded) -> bool {
     loaded.settings.iter().flat_map(|setting| &setting.spec.script).any(|step| step.expect.is_some())
 }
 
+/// Says in the answer what the guarantee that meets a bound leaves open.
+fn add_caveat(SummaryOfSweep { answer, settings, .. }: &mut SummaryOfSweep) {
+    let Some(answer) = answer else { return };
+    let metrics = answer.bounds.iter().filter_map(|bound| Metric::from_path(bound.metric.as_ref()?));
+    let mut kinds = metrics.filter_map(|metric| CheckHarmKind::of_property(ruled_out_by(&metric)?));
+    let caveat = kinds.find_map(|kind| answer.best.iter().find_map(|best| settings[*best].caveat(kind)));
+    answer.statement.extend(caveat.map(|caveat| format!("; {caveat}")));
+}
+
 fn add_other_harms(settings: &mut [SettingOfSweep], aggregate: &Aggregate) -> Result<(), String> {
     let add = |kind: &CheckHarmKind, numbers: Numbers| {
         for (setting, by_seed) in settings.iter_mut().zip(numbers) {
@@ -308,14 +318,15 @@ fn add_other_harms(settings: &mut [SettingOfSweep], aggregate: &Aggregate) -> Re
             setting.other_harms.0.extend((total > 0).then(|| (kind.key().into(), total)));
         }
     };
-    aggregate.columns(&Vec::from_iter(CheckHarmKind::others()), |row, kind| row.number(&kind.declaration().metric), add)
+    let kinds = Vec::from_iter(CheckHarmKind::others());
+    aggregate.columns(&kinds, |row, kind| Some(kind.events(&|metric| row.number(metric))?.count as f64), add)
 }
 
 /// What went wrong in all runs of all settings together.
 fn totals(aggregate: &Aggregate) -> Result<Named<Value>, String> {
     let failures = FailureReason::ALL.iter().map(|reason| Metric::Failures(MetricOp::Ops, *reason));
     let mut metrics: Vec<Metric> = failures.chain(LossCause::ALL.iter().map(|cause| Metric::Lost(*cause))).collect();
-    metrics.push(Metric::Unfinished(MetricOp::Ops));
+    metrics.extend([Metric::Unfinished(MetricOp::Ops), Metric::DivergentKeysEnd]);
     metrics.extend(CheckHarmKind::others().map(|kind| kind.declaration().metric.clone()));
     let mut totals = Vec::new();
     let add = |metric: &Metric, numbers: Numbers| {

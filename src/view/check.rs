@@ -143,7 +143,7 @@ impl Report<'_> {
         let (mut untested, unsettled) = (survey.untested(), survey.unsettled_runs());
         let is_unseen =
             |kind: &CheckHarmKind| !untested.contains(kind) && self.harms.iter().all(|harm| harm.kind != *kind);
-        let mut unseen: Vec<CheckHarmKind> = CheckHarmKind::USUAL.into_iter().filter(is_unseen).collect();
+        let mut unseen: Vec<CheckHarmKind> = CheckHarmKind::usual().filter(is_unseen).collect();
         let mut lines = Vec::new();
         if unsettled > 0 {
             [&mut unseen, &mut untested]

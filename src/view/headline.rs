@@ -2,7 +2,7 @@
 
 use super::cases;
 use crate::campaign::advice::harms::{Harm, HarmKind};
-use crate::campaign::harms::CheckHarmKind;
+use crate::campaign::harms::{CheckHarmKind, LOST_IS_NOT_STALE};
 use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp};
 use crate::measure::wording::{brief, count, counted, quantity, share};
@@ -35,11 +35,13 @@ pub(super) fn of_run(run: &SummaryOfRun) -> String {
         (Some(stale), share) => sentences.push(format!("{}{share} {} stale.", counted(stale, "read"), was(stale))),
         (None, _) => {}
     }
-    for kind in CheckHarmKind::permanent_others() {
-        let total = run.metric(&kind.declaration().metric).filter(|total| *total > 0.0);
-        sentences.extend(total.map(|total| kind.sentence(total as u64) + "."));
-    }
+    sentences.extend(CheckHarmKind::others().filter_map(|kind| Some(kind.sentence(run.harm(kind)?) + ".")));
     sentences.extend(none_of(&absent, if of(Metric::RunSample).is_some() { " seen in a sample" } else { "" }));
+    let misses_lost_writes =
+        run.harm(CheckHarmKind::LostWrites).and(run.harm(CheckHarmKind::OwnWritesMissed)).is_some();
+    if let Some(last) = sentences.last_mut().filter(|_| misses_lost_writes && absent.contains(&"stale reads")) {
+        last.insert_str(last.len() - 1, &format!(" ({LOST_IS_NOT_STALE})"));
+    }
     sentences.join(" ")
 }
 
@@ -75,7 +77,8 @@ fn none_of(harms: &[&str], ending: &str) -> Option<String> {
 /// The worst drill, or the harms of a sweep. Without any, how far its settings are apart.
 pub(super) fn of_sweep(sweep: &SummaryOfSweep) -> String {
     if sweep.has_cases() {
-        let damage = CheckHarmKind::permanent_others().filter_map(|kind| {
+        // The table of drills has what passes.
+        let damage = CheckHarmKind::others().filter(|kind| kind.declaration().is_permanent).filter_map(|kind| {
             let totals =
                 sweep.settings.iter().filter_map(|one| Some((one, one.other_damage().find(|it| it.0 == kind)?.1)));
             let (worst, total) = totals.max_by_key(|(_, total)| *total)?;
@@ -100,7 +103,7 @@ pub(super) fn of_sweep(sweep: &SummaryOfSweep) -> String {
         }
     }
     let was_seen = |kind: &CheckHarmKind| sweep.totals.get(&kind.declaration().metric.column()).is_some();
-    seen.extend(CheckHarmKind::permanent_others().filter(was_seen).map(|kind| kind.words().to_string()));
+    seen.extend(CheckHarmKind::others().filter(was_seen).map(|kind| kind.words().to_string()));
     let first = match seen.join(", ").split_at_checked(1) {
         Some((initial, rest)) => Some(format!("{}{rest}.", initial.to_uppercase())),
         None => sweep.columns.iter().find_map(range),

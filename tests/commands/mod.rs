@@ -12,6 +12,7 @@ mod examples;
 mod fit;
 mod front_door;
 mod gates;
+mod harms;
 mod import;
 mod nines;
 mod predict;

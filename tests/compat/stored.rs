@@ -13,9 +13,9 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 use crate::common::{Folder, Table, copy, folder, root};
 
 /// The folders of `tests/released`. Some are named for their builds.
-const RELEASES: [&str; 12] = [
+const RELEASES: [&str; 13] = [
     "be0eea6", "1b82a3f", "0.2.0", "format-4", "c970450", "0.3.0", "format-6", "46b460d", "format-7", "a1474f7",
-    "format-8", "1aa1273",
+    "format-8", "1aa1273", "format-9",
 ];
 const MERGE: &str = "merge stored.json shard-1-of-2 shard-2-of-2 -o merged";
 const RESUME: &str = "sweep stored.json --seeds 1..5000 --resume -o interrupted";
@@ -125,7 +125,7 @@ fn the_version_and_the_manifest_name_the_build_and_the_data() {
     for (command, out) in [("run data.json --seed 1", "one"), ("sweep data.json", "all")] {
         folder.exits(&format!("{command} -o {out}"), 0, &[]);
         let manifest = folder.json(&format!("{out}/manifest.json"));
-        assert_eq!([&manifest["format"], &manifest["build"], &manifest["data"]], [&json!(8), &json!(BUILD), &data]);
+        assert_eq!([&manifest["format"], &manifest["build"], &manifest["data"]], [&json!(9), &json!(BUILD), &data]);
     }
 }
 

@@ -78,7 +78,8 @@ impl Sample {
             seed: run.seed,
             failed: run.failed.is_some(),
             harms: HarmKind::ALL.map(|kind| events(row, kind).unwrap_or_default()),
-            other_damage: CheckHarmKind::permanent_others()
+            other_damage: CheckHarmKind::others()
+                .filter(|kind| kind.declaration().is_permanent)
                 .filter_map(|kind| Some(kind.events(&|metric| row.number(metric))?.count))
                 .sum(),
             unavailability: row.unavailability,

@@ -59,6 +59,7 @@ pub(super) fn in_configuration(
         (fails, "reads or writes wait for more than a quorum of replicas", levels(spec, |got, n| got > n / 2 + 1)),
         (is_of_writes, "the quorum is sloppy, so stand-ins answer in place of owners", strict_quorums(spec)),
         (kind == ReturningDeletes, "clients merge sets by union, which keeps removed items", observed_removes(spec)),
+        (kind == LostItems, "clients keep only one sibling", lossless_merges(spec)),
         (is_of_writes || kind == Divergence, "tombstones are discarded", lasting_tombstones(spec, is_reached)),
         (is_of_writes, clocks, dotted_versions(spec)),
         (
@@ -134,6 +135,15 @@ fn strict_quorums(spec: &Spec) -> Overrides {
 fn observed_removes(spec: &Spec) -> Overrides {
     let groups = spec.clients.iter().filter(|group| group.data == Data::Set(MergeRule::SetUnion));
     groups.flat_map(|group| set(&format!("clients.{}.data.set.merge", group.name), "or_set")).collect()
+}
+
+fn lossless_merges(spec: &Spec) -> Overrides {
+    let changes = spec.clients.iter().flat_map(|group| match group.data {
+        Data::Set(MergeRule::SetNewest) => set(&format!("clients.{}.data.set.merge", group.name), "or_set"),
+        Data::Counter(MergeRule::CounterNewest) => set(&format!("clients.{}.data.counter.merge", group.name), "sum"),
+        _ => Vec::new(),
+    });
+    changes.collect()
 }
 
 fn lasting_tombstones(spec: &Spec, is_reached: &dyn Fn(CoveragePoint) -> bool) -> Overrides {

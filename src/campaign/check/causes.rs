@@ -8,7 +8,7 @@ use crate::measure::metrics::{FailureReason, LossCause};
 pub(super) enum Cause {
     Loss(LossCause),
     Failure(FailureReason),
-    Unfinished,
+    LossyMerge,
     HoldersDown,
     SiblingUnion,
     Unrecorded,
@@ -29,11 +29,12 @@ impl Cause {
             Cause::Loss(LossCause::Cleanup) => "a cleanup deleted their last copy",
             Cause::Loss(LossCause::NeverStored) => "the level `any` acknowledged them without a copy",
             Cause::Loss(LossCause::Unexplained) => "none is known, which is a bug of the simulator",
-            Cause::Failure(FailureReason::Timeout) | Cause::Unfinished | Cause::Unrecorded => return None,
+            Cause::Failure(FailureReason::Timeout) | Cause::Unrecorded => return None,
             Cause::Failure(FailureReason::TooFewReplicas) => "too few replicas were available",
             Cause::Failure(FailureReason::NoCoordinator) => "the client reached no coordinator",
             Cause::Failure(FailureReason::Refused) => "the write was refused",
             Cause::SiblingUnion => "the union of siblings keeps an item that one of them removed, as in Dynamo's cart",
+            Cause::LossyMerge => "the clients' merge discards what only some siblings have",
             Cause::HoldersDown => "the nodes that hold them are down at the end",
         })
     }

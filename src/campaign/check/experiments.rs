@@ -13,7 +13,6 @@ use super::harms::{CheckHarm, Fix, HarmedRun};
 use super::{Check, Seeds, Simulator};
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::run_result::Checks;
-use crate::check::Property;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::kernel::dist::Dist;
 use crate::kernel::sort;
@@ -29,12 +28,6 @@ const RUNS: u64 = 50;
 /// A harm is tested on three seeds, and on up to five while they have fewer than [`EVENTS`] of it.
 const SEEDS: (usize, usize) = (3, 5);
 const EVENTS: u64 = 16;
-
-/// Whether a harm has fallen to less than a quarter. The added event asks for at least four, which a control has and an
-/// equal run has not in fewer than one of 16 cases.
-const fn has_fallen(from: u64, to: u64) -> bool {
-    4 * (to + 1) <= from
-}
 
 /// How a run differs from that of the check.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -94,8 +87,7 @@ impl Check<'_> {
             Variation::Without(kind) => disarm(&mut config, Some(kind)),
             Variation::Control => config.seed = !config.seed,
         }
-        let wanted = Checks { properties: [Property::NoResurrectedDeletes].into(), ..Checks::default() };
-        Amounts::of(&setting.spec, &config, &simulate(&config, setting.number, &wanted).ok()?)
+        Amounts::of(&setting.spec, &config, &simulate(&config, setting.number, &Checks::default()).ok()?)
     }
 
     /// Looks for the causes of each kind of harm in its worst setting. Returns the number of runs that this took.
@@ -156,7 +148,9 @@ fn worst_runs<'a>(
     let mut runs: Vec<&HarmedRun> = all.iter().filter(|run| events(run) > 0).collect();
     sort::by_key(&mut runs, |run| u64::MAX - (events(run) << u32::from(is_taken(run))));
     runs.truncate(SEEDS.1);
-    while runs.len() > SEEDS.0 && runs[..runs.len() - 1].iter().map(|run| events(run)).sum::<u64>() >= EVENTS {
+    while runs.len() > SEEDS.0
+        && runs[..runs.len() - 1].iter().map(|run| events(run) / run.sample).sum::<u64>() >= EVENTS
+    {
         runs.pop();
     }
     sort::by_key(&mut runs, |run| u64::MAX - events(run));
@@ -183,6 +177,12 @@ fn disarm(config: &mut RunConfig, only: Option<FaultKind>) {
 impl Case<'_> {
     fn before(&self) -> Amount {
         self.runs.iter().map(|run| run.amounts.of_kind(self.harm.kind)).sum()
+    }
+
+    /// Whether a harm has fallen to less than a quarter. The added event asks for at least four simulated ones, which a
+    /// control has and an equal run has not in fewer than one of 16 cases.
+    fn has_fallen(&self, from: u64, to: u64) -> bool {
+        4 * (to + self.runs[0].sample) <= from
     }
 
     fn trial(&self, run: &HarmedRun, variation: Variation) -> Trial {
@@ -289,10 +289,10 @@ impl Experiments<'_> {
     /// Whether the check and the control both have so much harm that `left` events are a clear fall.
     fn recurs(&mut self, case: &Case<'_>, left: u64) -> Result<bool, OverBudget> {
         let mut events = 0;
-        for run in case.runs.iter().filter(|_| has_fallen(case.before().events, left)) {
+        for run in case.runs.iter().filter(|_| case.has_fallen(case.before().events, left)) {
             let amount = self.measure(case.harm.kind, &[case.trial(run, Variation::Control)])?[0];
             events += amount.map_or(0, |amount| amount.events);
-            if has_fallen(events, left) {
+            if case.has_fallen(events, left) {
                 return Ok(true);
             }
         }
@@ -307,7 +307,7 @@ impl Experiments<'_> {
             let trials = Vec::from_iter(left.iter().map(|(one, _)| case.trial(run, Variation::Set(one.set.clone()))));
             let amounts = self.measure(case.harm.kind, &trials)?;
             let sums = left.into_iter().zip(amounts).filter_map(|((one, sum), more)| Some((one, sum + more?)));
-            left = sums.filter(|(_, sum)| has_fallen(before.events, sum.events)).collect();
+            left = sums.filter(|(_, sum)| case.has_fallen(before.events, sum.events)).collect();
         }
         // No read is stale where all reads fail.
         left.retain(|(_, sum)| 2 * sum.operations >= before.operations);

@@ -3,24 +3,15 @@
 //! A weak configuration guarantees little, so few of its properties are asserted and all of them pass. Its harms are
 //! therefore counted from the metrics.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::amounts::{Amount, Amounts, Run};
 use super::candidates::Overrides;
 use super::causes::Causes;
 use super::faults::{TriedFaults, is_fault};
-use crate::campaign::harms::CheckHarmKind::{self, *};
+use crate::campaign::harms::CheckHarmKind;
 use crate::measure::wording::share;
-use crate::scenario::swarm::{FaultKind, SETTLE};
-
-impl CheckHarmKind {
-    /// The kinds that a check reports even when their count is zero. The other kinds are special cases of lost writes.
-    pub(crate) const USUAL: [CheckHarmKind; 6] =
-        [LostWrites, StaleReads, OwnWritesMissed, ReturningDeletes, Divergence, FailedOperations];
-}
-
-/// No metric counts a deleted value that replicas hold at the end, and that nobody has read.
-const NO_DELETED_VALUE_STAYS: &str = r#"{ "property": "no_resurrected_deletes" }"#;
+use crate::scenario::swarm::FaultKind;
 
 /// One kind of harm that the runs of one setting had.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -99,7 +90,6 @@ struct Tally {
     without_faults: WithoutFaults,
     first_seed: Option<u64>,
     causes: Causes,
-    assertions: BTreeSet<String>,
 }
 
 /// What experiments need to know of a run that had some harm.
@@ -107,6 +97,8 @@ struct Tally {
 pub(super) struct HarmedRun {
     pub seed: u64,
     pub amounts: Amounts,
+    /// The real events that a simulated one stands for.
+    pub sample: u64,
     pub has_faults: bool,
     /// The kinds that it tried.
     pub faults: Vec<FaultKind>,
@@ -130,25 +122,26 @@ impl Harms {
         let (seed, has_faults) = (run.result.seed, run.config.steps.iter().any(|step| is_fault(&step.action)));
         let mut amounts = Amounts::default();
         for kind in CheckHarmKind::ALL {
-            let Some((amount, causes)) = run.count(kind) else { continue };
-            if amount.events > 0 && may_still_repair(kind, run) {
-                harms.unsettled_runs = 1;
+            let Some(amount) = run.amount(kind) else {
+                harms.unsettled_runs |= u64::from(kind.declaration().needs_settle && run.measured.judged().is_some());
+                continue;
+            };
+            if amount.events == 0 && !run.has_tested(kind, amount) {
                 continue;
             }
-            let mut tally = Tally { amount, causes, ..Tally::default() };
+            let mut tally = Tally { amount, causes: run.causes(kind, amount.events), ..Tally::default() };
             if !has_faults {
                 tally.without_faults.add(1, amount);
             }
             if amount.events > 0 {
-                let is_unread = kind == ReturningDeletes && run.measured.judged().is_some_and(|it| it.resurrected == 0);
-                tally.assertions.insert(if is_unread { NO_DELETED_VALUE_STAYS.into() } else { kind.assertion() });
                 (tally.runs_with, tally.first_seed) = (1, Some(seed));
             }
             amounts.0[kind as usize] = amount;
             harms.tallies.insert(kind, tally);
         }
         if amounts.0.iter().any(|amount| amount.events > 0) {
-            harms.harmed.push(HarmedRun { seed, amounts, has_faults, faults: faults.runs.keys().copied().collect() });
+            let (sample, faults) = (run.measured.sample(), faults.runs.keys().copied().collect());
+            harms.harmed.push(HarmedRun { seed, amounts, sample, has_faults, faults });
         }
         harms
     }
@@ -166,7 +159,6 @@ impl Harms {
             tally.without_faults.add(more.without_faults.runs, more.without_faults.amount);
             tally.first_seed = tally.first_seed.or(more.first_seed);
             tally.causes.add(&more.causes);
-            tally.assertions.extend(more.assertions.iter().cloned());
         }
     }
 
@@ -190,7 +182,7 @@ impl Harms {
                 cause: cause.unwrap_or_else(|| "not known: only the worst setting gets experiments".into()),
                 seed,
                 command: command(seed),
-                assertion: Vec::from_iter(tally.assertions.iter().cloned()).join(", "),
+                assertion: kind.assertion(),
                 fix: None,
                 without_faults: tally.without_faults,
             })
@@ -208,14 +200,7 @@ impl Tally {
     }
 }
 
-/// Whether the run ended so soon that replicas which differ say nothing about the cluster.
-fn may_still_repair(kind: CheckHarmKind, Run { spec, result, .. }: &Run<'_>) -> bool {
-    let has_rounds = spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.every.is_some());
-    !kind.is_judged_after(spec.settle)
-        || kind.declaration().needs_settle && spec.settle < SETTLE && (has_rounds || result.end.hints_pending > 0)
-}
-
 super::wire::wire!(Harms { setting, runs, tallies, harmed, unsettled_runs });
-super::wire::wire!(HarmedRun { seed, amounts, has_faults, faults });
-super::wire::wire!(Tally { runs_with, amount, without_faults, first_seed, causes, assertions });
+super::wire::wire!(HarmedRun { seed, amounts, sample, has_faults, faults });
+super::wire::wire!(Tally { runs_with, amount, without_faults, first_seed, causes });
 super::wire::wire!(WithoutFaults { runs, amount });

@@ -76,7 +76,7 @@ impl Survey {
     /// The harms for which no run had the operations or the replicas.
     pub fn untested(&self) -> Vec<CheckHarmKind> {
         let is_tested = |kind: &CheckHarmKind| self.harms.values().any(|harms| harms.has_tested(*kind));
-        CheckHarmKind::USUAL.into_iter().filter(|kind| !is_tested(kind)).collect()
+        CheckHarmKind::usual().filter(|kind| !is_tested(kind)).collect()
     }
 
     /// Runs at whose end replicas differed while repairs could still come.

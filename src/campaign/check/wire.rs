@@ -118,7 +118,7 @@ wire!(Amounts { 0 });
 wire!(Causes { 0 });
 wire!(Downs { most, domains });
 wire!(Span { 0 });
-wire!(Cause: Loss(cause) | Failure(reason) | Unfinished | HoldersDown | SiblingUnion | Unrecorded);
+wire!(Cause: Loss(cause) | Failure(reason) | LossyMerge | HoldersDown | SiblingUnion | Unrecorded);
 wire!(Domain: Rack(region, name) | Region(name) | Cluster);
 wire!(Finding: Held | Violated { violations, example } | NotJudged(reason));
 wire!(MetricValue: Number(value) | TooFewSamples | Never | NotJudged | NothingToMeasure | AtLeast(value));

@@ -2,6 +2,7 @@
 
 use super::CheckHarmKind;
 use crate::encoding::keyed;
+use crate::kernel::sort;
 
 /// A kind of anomaly or failure that a client's operation can suffer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -30,6 +31,13 @@ impl HarmKind {
         }
     }
 
+    /// All kinds, the permanent ones last. Grids begin with what R and W decide.
+    pub(crate) fn in_grids() -> Vec<HarmKind> {
+        let mut all = Vec::from(HarmKind::ALL);
+        sort::by_key(&mut all, |kind| kind.in_catalogue().declaration().is_permanent);
+        all
+    }
+
     /// The name of this kind in result files.
     pub const fn key(self) -> &'static str {
         self.in_catalogue().key()
@@ -55,10 +63,5 @@ impl CheckHarmKind {
     /// The harms that results report only as a count, and only where they occur.
     pub(crate) fn others() -> impl Iterator<Item = CheckHarmKind> {
         CheckHarmKind::ALL.into_iter().filter(|kind| !kind.is_headline())
-    }
-
-    /// The [`others`](Self::others) that a short screen has room for.
-    pub(crate) fn permanent_others() -> impl Iterator<Item = CheckHarmKind> {
-        CheckHarmKind::others().filter(|kind| kind.declaration().is_permanent)
     }
 }

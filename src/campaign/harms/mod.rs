@@ -1,7 +1,7 @@
 //! The catalogue of harms: what can go wrong for clients and their data.
 //!
-//! Every command reads this one table. A new row is counted by `check`, shown by `run`, `sweep`, `choose` and `drill`,
-//! and compared by `compare`.
+//! Every command reads this one table, and counts by [`CheckHarmKind::events`].
+//! A new row is counted by `check`, shown by `run`, `sweep`, `choose` and `drill`, and compared by `compare`.
 
 mod headline;
 
@@ -10,12 +10,13 @@ use crate::check::Property;
 use crate::encoding::keyed;
 use crate::kernel::time::Span;
 use crate::measure::Metric;
+use crate::measure::judged::SETTLE_MIN;
 use crate::measure::metrics::{FailureReason, MetricOp, SessionGuarantee::ReadYourWrites};
 use crate::measure::wording::{count, counted};
 pub use headline::HarmKind;
 
-/// With less `settle`, the last writes may still be on their way to a replica when the run ends.
-const SETTLE_MIN: Span = Span::from_secs(1);
+/// What a zero of stale reads leaves open. A lost write counts once, as lost.
+pub(crate) const LOST_IS_NOT_STALE: &str = "a read that misses a lost write does not count as stale";
 
 /// The declaration of one harm.
 pub(crate) struct Declaration {
@@ -25,8 +26,8 @@ pub(crate) struct Declaration {
     pub noun: [&'static str; 2],
     /// The metric that counts the harm, or the share of successes whose complement does.
     pub metric: Metric,
-    /// A metric that gives the harm as a share.
-    share: Option<Metric>,
+    /// Another metric that is zero without the harm, such as its share.
+    related: Option<Metric>,
     pub among: Among,
     /// The property whose guarantee rules the harm out.
     pub ruled_out_by: Option<Property>,
@@ -36,6 +37,8 @@ pub(crate) struct Declaration {
     pub is_permanent: bool,
     /// Whether the harm is a state at the end of the run, which more time to settle could still repair.
     pub needs_settle: bool,
+    /// Whether the harm is a special case of another, so that nobody needs to be told of its absence.
+    pub is_special_case: bool,
     /// The subject and the predicate of the sentence that reports the harm.
     sentence: (&'static str, &'static str),
 }
@@ -71,61 +74,76 @@ harms! {
     /// Acknowledged writes that no node holds at the end.
     LostWrites {
         key: "lost_writes", words: "lost writes", noun: ["lost write", "lost writes"],
-        metric: Metric::LostWrites, share: Some(Metric::LostFraction), among: Among::AcknowledgedWrites,
+        metric: Metric::LostWrites, related: Some(Metric::LostFraction), among: Among::AcknowledgedWrites,
         ruled_out_by: Some(Property::NoLostAcknowledgedWrites), risk: "acknowledged writes can be lost",
-        is_permanent: true, needs_settle: false, sentence: ("acknowledged write", "got lost"),
+        is_permanent: true, needs_settle: false, is_special_case: false,
+        sentence: ("acknowledged write", "got lost"),
     }
     /// Values from before the run that no node holds at the end, although no write replaced them.
     LostInitialValues {
         key: "lost_initial_values", words: "lost initial values", noun: ["lost initial value", "lost initial values"],
-        metric: Metric::LostInitialValues, share: None, among: Among::StoredData,
+        metric: Metric::LostInitialValues, related: None, among: Among::StoredData,
         ruled_out_by: None, risk: "existing data can be lost",
-        is_permanent: true, needs_settle: false, sentence: ("initial value", "got lost"),
+        is_permanent: true, needs_settle: false, is_special_case: true,
+        sentence: ("initial value", "got lost"),
     }
     /// Acknowledged writes that only crashed or paused nodes hold at the end.
     UnreachableWrites {
         key: "unreachable_writes", words: "unreachable writes", noun: ["unreachable write", "unreachable writes"],
-        metric: Metric::UnreachableWrites, share: None, among: Among::AcknowledgedWrites,
+        metric: Metric::UnreachableWrites, related: None, among: Among::AcknowledgedWrites,
         ruled_out_by: None, risk: "writes can be left only on nodes that are down",
-        is_permanent: true, needs_settle: false,
+        is_permanent: true, needs_settle: false, is_special_case: true,
         sentence: ("write", "ended up only on nodes that are down or paused"),
+    }
+    /// Items of sets and updates of counters that a client's merge dropped, although no write had removed them.
+    LostItems {
+        key: "lost_items", words: "lost items", noun: ["lost item", "lost items"],
+        metric: Metric::LostItems, related: None, among: Among::StoredData,
+        ruled_out_by: Some(Property::MergesKeepItems), risk: "merges can lose items",
+        is_permanent: true, needs_settle: false, is_special_case: false,
+        sentence: ("item", "got lost in merges of siblings"),
     }
     /// Reads that miss a write that was acknowledged before they began.
     StaleReads {
         key: "stale_reads", words: "stale reads", noun: ["stale read", "stale reads"],
-        metric: Metric::StaleReads, share: Some(Metric::StaleFraction), among: Among::SuccessfulReads,
+        metric: Metric::StaleReads, related: Some(Metric::StaleFraction), among: Among::SuccessfulReads,
         ruled_out_by: Some(Property::Regular), risk: "reads can be stale",
-        is_permanent: false, needs_settle: false, sentence: ("read", "returned stale data"),
+        is_permanent: false, needs_settle: false, is_special_case: false,
+        sentence: ("read", "returned stale data"),
     }
     /// Reads that miss an acknowledged write of their own session.
     OwnWritesMissed {
         key: "own_writes_missed", words: "own writes missed", noun: ["own write missed", "own writes missed"],
-        metric: Metric::SessionViolations(ReadYourWrites), share: Some(Metric::SessionPerMillion(ReadYourWrites)),
+        metric: Metric::SessionViolations(ReadYourWrites), related: Some(Metric::SessionPerMillion(ReadYourWrites)),
         among: Among::SuccessfulReads,
         ruled_out_by: Some(Property::ReadYourWrites), risk: "clients can miss their own writes",
-        is_permanent: false, needs_settle: false, sentence: ("read", "missed a write of the same client"),
+        is_permanent: false, needs_settle: false, is_special_case: false,
+        sentence: ("read", "missed a write of the same client"),
     }
     /// Deleted keys and removed items that have reappeared.
     ReturningDeletes {
         key: "returning_deletes", words: "deletes that return", noun: ["undone delete", "undone deletes"],
-        metric: Metric::ResurrectedItems, share: None, among: Among::StoredData,
+        metric: Metric::ResurrectedItems, related: None, among: Among::StoredData,
         // `no_resurrected_deletes` is about whole keys, and says nothing of the items of a set.
         ruled_out_by: None, risk: "deleted data can come back",
-        is_permanent: true, needs_settle: false, sentence: ("removed item", "came back"),
+        is_permanent: true, needs_settle: false, is_special_case: false,
+        sentence: ("removed item", "came back"),
     }
     /// Keys whose replicas differ at the end, after time to recover.
     Divergence {
         key: "divergence", words: "replicas that stay different", noun: ["divergent key", "divergent keys"],
-        metric: Metric::DivergentKeysEnd, share: None, among: Among::StoredData,
+        metric: Metric::DivergentKeysLasting, related: Some(Metric::DivergentKeysEnd), among: Among::StoredData,
         ruled_out_by: Some(Property::Convergence), risk: "replicas can stay different",
-        is_permanent: false, needs_settle: true, sentence: ("key", "differed between replicas at the end"),
+        is_permanent: false, needs_settle: true, is_special_case: false,
+        sentence: ("key", "differed between replicas at the end"),
     }
     /// Operations that failed or never ended.
     FailedOperations {
         key: "failed_operations", words: "failed operations", noun: ["failed operation", "failed operations"],
-        metric: Metric::Success(MetricOp::Ops), share: None, among: Among::Operations,
+        metric: Metric::Success(MetricOp::Ops), related: None, among: Among::Operations,
         ruled_out_by: None, risk: "operations can fail",
-        is_permanent: false, needs_settle: false, sentence: ("operation", "failed"),
+        is_permanent: false, needs_settle: false, is_special_case: false,
+        sentence: ("operation", "failed"),
     }
 }
 
@@ -153,9 +171,14 @@ impl CheckHarmKind {
         format!("{} {predicate}", counted(total, subject))
     }
 
+    /// The kinds that a check names even when their count is zero.
+    pub(crate) fn usual() -> impl Iterator<Item = CheckHarmKind> {
+        Self::ALL.into_iter().filter(|kind| !kind.declaration().is_special_case)
+    }
+
     /// The harm that a metric measures, as a count or as a share.
     pub(crate) fn of_metric(metric: &Metric) -> Option<CheckHarmKind> {
-        let measures = |harm: &Declaration| harm.metric == *metric || harm.share.as_ref() == Some(metric);
+        let measures = |harm: &Declaration| harm.metric == *metric || harm.related.as_ref() == Some(metric);
         Self::ALL.into_iter().find(|kind| measures(kind.declaration()))
     }
 

@@ -61,7 +61,9 @@ impl Quantity {
             Success(_) | MultiGetSuccess => Quantity::Failures,
             Hints(_) | HintsHeldMax | HintsBytesMax | HintsReplaced | HintsPastWindow => Quantity::Hints,
             RecoveredAfter | HintsDrainTime | HintsAgeMax => Quantity::Recovery,
-            DivergentKeysMax | DivergentKeysMean | DivergentKeysEnd | CopiesBelowNEnd => Quantity::DifferingKeys,
+            DivergentKeysMax | DivergentKeysMean | DivergentKeysEnd | DivergentKeysLasting | CopiesBelowNEnd => {
+                Quantity::DifferingKeys
+            }
             RecoveryTime | ConvergenceTime | AntiEntropy(AntiEntropyCount::Keys) => Quantity::Repair,
             MovementKeys | MovementScanned | MovementDuplicates | MovementBytes | MovementTime => Quantity::Movement,
             _ => return None,

@@ -115,7 +115,7 @@ pub enum Observation<'a> {
         is_write: bool,
         level: ConsistencyLevel,
     },
-    /// A client has merged the siblings of a set that the get of its update returned.
+    /// A client has merged the siblings of a set or counter that the get of its update returned.
     Merged {
         op: OpId,
         key: KeyId,

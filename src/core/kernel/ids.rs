@@ -115,6 +115,11 @@ impl OpId {
         SessionId((self.0 >> 32) as u32 & 0x3fff_ffff)
     }
 
+    /// The second request of the operation that begins with this one, such as the put of an update.
+    pub(crate) const fn second_part(self) -> OpId {
+        OpId(self.0 + 1)
+    }
+
     /// The number within its session or node.
     pub const fn number(self) -> u32 {
         self.0 as u32

@@ -275,6 +275,7 @@ impl<'a> At<'a> {
             Metric::LostInitialValues => {
                 self.judged(|judged| option(judged.lost_initial_values.map(|lost| lost as f64)))
             }
+            Metric::LostItems => self.judged(|judged| option(judged.lost_items.map(|lost| lost as f64))),
             Metric::UnreachableWrites => self.judged(|judged| when(judged.acked > 0, count(judged.unreachable))),
             Metric::OverwrittenWrites => self.judged(|judged| when(judged.acked > 0, count(judged.overwritten))),
             Metric::ResurrectedItems => self.judged(|judged| count(judged.resurrected)),
@@ -290,6 +291,9 @@ impl<'a> At<'a> {
             Metric::DivergentKeysMax => self.judged(|judged| count(judged.divergent_max)),
             Metric::DivergentKeysMean => self.judged(|judged| MetricValue::Number(judged.divergent_mean)),
             Metric::DivergentKeysEnd => self.judged(|judged| count(judged.divergent_end)),
+            Metric::DivergentKeysLasting => self.judged(|judged| {
+                when(judged.divergent_end == 0 || !judged.may_still_converge, count(judged.divergent_end))
+            }),
             Metric::CopiesAtAck(stat) => self.judged(|judged| of_spread(&judged.copies_at_ack, stat, needed, 1.0)),
             Metric::CopiesMin => self.judged(|judged| option(judged.copies_min.map(|copies| copies as f64))),
             Metric::CopiesEndMin => self.judged(|judged| option(judged.copies_end_min.map(|copies| copies as f64))),

@@ -5,6 +5,12 @@ use super::tally::{DurationStats, Small};
 use crate::kernel::ids::GroupId;
 use crate::kernel::time::{SimTime, Span};
 
+/// With less `settle`, the last writes may still be on their way to a replica when the run ends.
+pub const SETTLE_MIN: Span = Span::from_secs(1);
+
+/// What hints and anti-entropy have not repaired after this `settle` counts as lasting.
+pub const SETTLE_FOR_REPAIRS: Span = Span::from_secs(600);
+
 /// The counts of a group of clients in a window.
 #[derive(Clone, Default, Debug, PartialEq, Eq)]
 pub struct JudgedTally {
@@ -57,6 +63,8 @@ pub struct Judged {
     pub unreachable: u64,
     /// Initial values that no node holds in the end, and that no write has replaced; nothing if no key had one.
     pub lost_initial_values: Option<u64>,
+    /// Items that merges have dropped; nothing if no client has sets or counters.
+    pub lost_items: Option<u64>,
     /// Deleted items that returned.
     pub resurrected: u64,
     /// The items among `resurrected` that one sibling lacked and another still had (Dynamo §4.4).
@@ -75,6 +83,8 @@ pub struct Judged {
     pub divergent_mean: f64,
     /// The number at the end.
     pub divergent_end: u64,
+    /// Whether the run ended while writes or repairs could still arrive.
+    pub may_still_converge: bool,
     /// The number at the end of each bucket of the timeline, and at the end.
     pub divergent_by_bucket: Vec<u64>,
     /// Replicas that held an acknowledged write or something newer at its ack.

@@ -34,12 +34,14 @@ impl Metric {
             Count(_) | Rate(_) | Failures(..) | Goodput(_) | Throughput(_) | Unfinished(_) | StaleReads => {
                 Scaling::Sampled
             }
-            LostWrites | Lost(_) | LostByCleanup | LostNeverStored | UnreachableWrites => Scaling::Sampled,
+            LostWrites | Lost(_) | LostByCleanup | LostNeverStored | UnreachableWrites | LostItems => Scaling::Sampled,
             OverwrittenWrites | PhantomWrites | ResurrectedItems | SessionViolations(_) | SiblingsFalse => {
                 Scaling::Sampled
             }
             SiblingsFalseDominance | ClockTruncated | ReadRepairWrites | FaultsFailures => Scaling::Sampled,
-            LostInitialValues | LinearizableViolations | LinearizableUndecided => Scaling::Weighted,
+            LostInitialValues | LinearizableViolations | LinearizableUndecided | DivergentKeysLasting => {
+                Scaling::Weighted
+            }
             RegularViolations | DivergentKeysMax | DivergentKeysMean | DivergentKeysEnd => Scaling::Weighted,
             Hints(_) | HintsHeldMax | HintsBytesMax | HintsReplaced | HintsPastWindow => Scaling::Weighted,
             AntiEntropy(AntiEntropyCount::Keys) => Scaling::Weighted,

@@ -75,6 +75,11 @@ impl Value {
         if let Value::Set(set) = self { Some(set) } else { None }
     }
 
+    /// The totals of each writer of a counter, sorted by writer. Empty if this value is not a counter.
+    pub(crate) fn parts(&self) -> &[Part] {
+        if let Value::Counter(counter) = self { counter.parts() } else { &[] }
+    }
+
     /// The value of a counter, or 0 if this value is not a counter.
     pub fn total(&self) -> i64 {
         match self {
@@ -255,8 +260,7 @@ impl CounterValue {
     }
 
     /// The totals of each writer, sorted by writer.
-    #[cfg(test)]
-    pub fn parts(&self) -> &[Part] {
+    pub(crate) fn parts(&self) -> &[Part] {
         &self.parts
     }
 

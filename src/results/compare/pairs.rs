@@ -84,7 +84,10 @@ impl<'a> Pairs<'a> {
             false => ("fraction", OUTLIER_SHARE_MIN, share),
         };
         let events: Vec<[Events; 2]> = self.pairs.iter().map(of_pair).collect();
-        let mut found = self.counts(self.values(Subject::Harm(kind), kind.words(), unit, [None; 2]), &events, &of)?;
+        let is_early =
+            kind.declaration().needs_settle && self.all.into_iter().flatten().any(|run| run.may_still_converge);
+        let measure = if is_early { "keys that differ at the end" } else { kind.words() };
+        let mut found = self.counts(self.values(Subject::Harm(kind), measure, unit, [None; 2]), &events, &of)?;
         let [(worst_old, _), (worst, (seed, noun))] = self.worst_runs(&events, &of);
         found.worst =
             (worst > 0.0).then(|| (seed, format!("{noun} {seed}: {}, worst old {}", shown(worst), shown(worst_old))));

@@ -23,6 +23,8 @@ pub(super) struct StoredRun {
     pub digest: String,
     /// The harms that were measured. One without a share has 1 operation, so that its fraction is its count per run.
     pub harms: BTreeMap<CheckHarmKind, Events>,
+    /// Whether the keys that differ at the end are not known to stay different.
+    pub may_still_converge: bool,
     /// `recovered.after`, which is infinite if the cluster did not recover.
     pub recovered_ms: Option<f64>,
     /// `recovery.time`, which is infinite if some copies never came back.
@@ -39,7 +41,11 @@ pub(super) struct StoredRun {
 impl StoredRun {
     /// A run of which only the metrics are known.
     pub fn of_metrics(seed: u64, digest: &str, number: &dyn Fn(&Metric) -> Option<f64>) -> StoredRun {
-        let harm = |kind: CheckHarmKind| match (kind.events(number)?, kind.declaration().among) {
+        // Keys that may yet be repaired are no harm, but more of them after the same time are still worse.
+        let differing = number(&Metric::DivergentKeysEnd);
+        let compared =
+            |metric: &Metric| if *metric == Metric::DivergentKeysLasting { differing } else { number(metric) };
+        let harm = |kind: CheckHarmKind| match (kind.events(&compared)?, kind.declaration().among) {
             (events, Among::StoredData) => Some((kind, Events { operations: 1, ..events })),
             (events, _) => (events.operations > 0).then_some((kind, events)),
         };
@@ -47,6 +53,7 @@ impl StoredRun {
             seed,
             digest: digest.into(),
             harms: CheckHarmKind::ALL.into_iter().filter_map(harm).collect(),
+            may_still_converge: differing > Some(0.0) && number(&Metric::DivergentKeysLasting).is_none(),
             recovered_ms: number(&Metric::RecoveredAfter),
             restored_ms: number(&Metric::RecoveryTime),
             throughput: number(&Metric::Throughput(MetricOp::Ops)),

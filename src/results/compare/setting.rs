@@ -9,12 +9,15 @@ use super::side::{Side, StoredSetting};
 use super::{QUANTILES, SIDES};
 use crate::campaign::aggregate::groups::GROUPS_MAX;
 use crate::campaign::guarantees::{PropertyGuarantee, guarantees_of};
-use crate::campaign::harms::CheckHarmKind;
+use crate::campaign::harms::{CheckHarmKind, LOST_IS_NOT_STALE};
 use crate::campaign::notices::kind::{NoticeKind, topic};
 use crate::check::Property;
 use crate::results::error::StoredError;
 use crate::results::reader::Results;
 use crate::scenario::spec::Arrival;
+
+/// The format of results from which `resurrected.items` has the deleted keys that nobody read.
+const UNREAD_RETURNS_SINCE: u64 = 9;
 
 /// One setting on both sides.
 pub(super) struct Comparison<'a> {
@@ -48,6 +51,7 @@ impl<'a> Comparison<'a> {
         }
         all.rows.extend(pairs.throughput().filter(|_| has_closed_clients(settings[1], None)));
         all.add_guarantees(&pairs);
+        all.notes.extend(all.caveat());
         let [old_kinds, new_kinds] = sides.map(Side::notice_kinds);
         let topics = Vec::from_iter(settings[0].notices.iter().map(|text| topic(text, old_kinds)));
         // Partial quorums are among the guarantees.
@@ -150,12 +154,24 @@ impl<'a> Comparison<'a> {
         }
     }
 
+    /// What a new "never" of stale reads leaves open.
+    fn caveat(&self) -> Option<String> {
+        let row = |kind| Some(&self.rows.iter().find(|one| one.subject == Subject::Harm(kind))?.row);
+        let (stale, lost) = (row(CheckHarmKind::StaleReads)?, row(CheckHarmKind::LostWrites)?);
+        (stale.new_guaranteed && !stale.old_guaranteed && !lost.new_guaranteed)
+            .then(|| format!("writes can still be lost, and {LOST_IS_NOT_STALE}"))
+    }
+
     fn leave_out_what_says_nothing(&mut self) {
         let [old_format, new_format] = self.sides.map(|side| side.files.manifest().format());
         let lacks_by_format = old_format < new_format && self.conditions.differences().is_none();
+        let ([old, new], builds) = (self.settings, self.sides.map(|side| side.files.manifest().build()));
+        let only_builds_differ = builds[0] != builds[1] && old.spec == new.spec;
         let (settle, notes) = (self.conditions.settle, &mut self.notes);
-        self.rows.retain(|Measurement { subject, row, worst, .. }| {
+        self.rows.retain(|Measurement { subject, row, worst, has_same_events, .. }| {
             let is_zero = row.old.unwrap_or(0.0) == 0.0 && worst.is_none();
+            let is_recounted = *subject == Subject::Harm(CheckHarmKind::ReturningDeletes)
+                && (old_format < UNREAD_RETURNS_SINCE) != (new_format < UNREAD_RETURNS_SINCE);
             let why = match *subject {
                 _ if row.lost_guarantee.is_some() => return true,
                 Subject::Harm(kind) if is_zero && !kind.is_headline() => return false,
@@ -163,7 +179,15 @@ impl<'a> Comparison<'a> {
                     "the runs need a `settle` of at least 1s"
                 }
                 _ if row.old.is_none() && lacks_by_format => "the old results are of an earlier format, and lack it",
-                _ => return true,
+                _ if row.old == row.new => return true,
+                Subject::Harm(_) if only_builds_differ && (*has_same_events || is_recounted) => {
+                    "the two builds count them differently, so run the baseline again"
+                }
+                _ => {
+                    let note = "before version 0.8, a delete that returned was counted only if a client read it";
+                    notes.extend(is_recounted.then(|| note.into()));
+                    return true;
+                }
             };
             notes.push(format!("not compared: {}; {why}", row.measure));
             false

@@ -18,7 +18,7 @@ use crate::campaign::advice::harms::Harm;
 use crate::campaign::advice::precision::Precision;
 use crate::campaign::advice::promise::Overlap;
 use crate::campaign::guarantees::PropertyGuarantee;
-use crate::campaign::harms::CheckHarmKind;
+use crate::campaign::harms::{CheckHarmKind, LOST_IS_NOT_STALE};
 use crate::campaign::notices::kind::NoticeKinds;
 use crate::check::Verdict;
 use crate::encoding::{Encoded, Mismatch, Named, keyed, record};
@@ -350,6 +350,11 @@ pub(crate) fn schema() -> Json {
 }
 
 impl SummaryOfRun {
+    /// The count of a harm, if it occurred.
+    pub(crate) fn harm(&self, kind: CheckHarmKind) -> Option<u64> {
+        Some(kind.events(&|metric| self.metric(metric))?.count).filter(|count| *count > 0)
+    }
+
     /// A metric of the whole run, if it has a value.
     pub(crate) fn metric(&self, metric: &crate::measure::Metric) -> Option<f64> {
         self.metrics.get(&metric.column())?.number()
@@ -357,9 +362,21 @@ impl SummaryOfRun {
 }
 
 impl SettingOfSweep {
-    /// The permanent harms among `other_harms`, with their totals.
+    /// The kinds of `other_harms`, with their totals.
     pub(crate) fn other_damage(&self) -> impl Iterator<Item = (CheckHarmKind, u64)> {
-        CheckHarmKind::permanent_others().filter_map(|kind| Some((kind, *self.other_harms.get(kind.key())?)))
+        CheckHarmKind::others().filter_map(|kind| Some((kind, *self.other_harms.get(kind.key())?)))
+    }
+
+    /// Whether the configuration rules a harm out.
+    pub(crate) fn rules_out(&self, kind: CheckHarmKind) -> bool {
+        let property = kind.declaration().ruled_out_by.map(|property| property.name());
+        self.guarantees.iter().any(|one| one.guaranteed && Some(&*one.property) == property)
+    }
+
+    /// What must be added to a "never" of this harm.
+    pub(crate) fn caveat(&self, kind: CheckHarmKind) -> Option<String> {
+        (kind == CheckHarmKind::StaleReads && self.rules_out(kind) && !self.rules_out(CheckHarmKind::LostWrites))
+            .then(|| format!("writes can still be lost, and {LOST_IS_NOT_STALE}"))
     }
 }
 

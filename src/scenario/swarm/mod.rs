@@ -28,7 +28,7 @@ pub const BUILT_IN: &str = "@check";
 
 /// How long a file's cluster has to come right unless it says so itself: with the defaults of hints and anti-entropy,
 /// ten rounds of the slower of them.
-pub(crate) const SETTLE: Span = Span::from_secs(600);
+const SETTLE: Span = crate::measure::judged::SETTLE_FOR_REPAIRS;
 
 /// Half of the crashes are power failures. A process that dies loses no write that the operating system has, so such
 /// crashes alone would pass a store that never flushes.

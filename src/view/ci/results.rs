@@ -116,12 +116,8 @@ impl Report<'_> {
     fn harms(&self) -> Vec<(String, String)> {
         match self.summary {
             Summary::Run(run) => {
-                let kinds = CheckHarmKind::ALL.into_iter().filter(|kind| !kind.declaration().needs_settle);
-                let totals = kinds.filter_map(|kind| Some((kind, kind.events(&|metric| run.metric(metric))?.count)));
-                totals
-                    .filter(|(_, total)| *total > 0)
-                    .map(|(kind, total)| (kind.words().into(), kind.counted(total)))
-                    .collect()
+                let harm = |kind: CheckHarmKind| Some((kind.words().into(), kind.counted(run.harm(kind)?)));
+                CheckHarmKind::ALL.into_iter().filter_map(harm).collect()
             }
             Summary::Sweep(sweep) => {
                 let headline = sweep.harms.iter().filter(|harm| harm.total > 0).map(|harm| {

@@ -82,8 +82,11 @@ pub fn zero_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option<String> {
 
 /// What a guaranteed zero rests on, if there is one.
 pub fn never_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option<String> {
-    let note = "Never: the configuration rules it out, with the faults of this scenario.";
-    zeros(settings, kinds, Zero::Never).first().map(|_| note.into())
+    let note = "Never: the configuration rules it out, with the faults of this scenario";
+    let caveat = settings.iter().find_map(|one| kinds.iter().find_map(|kind| one.stored.caveat(kind.in_catalogue())));
+    zeros(settings, kinds, Zero::Never)
+        .first()
+        .map(|_| caveat.map_or(format!("{note}."), |it| format!("{note}; {it}.")))
 }
 
 /// What both kinds of zeros mean.

@@ -35,7 +35,7 @@ pub fn grids(settings: &Settings) -> Vec<Grids> {
 
 fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<Grids> {
     let all = &group.settings[..];
-    let mut kinds = vec![HarmKind::StaleReads, HarmKind::FailedOperations, HarmKind::LostWrites];
+    let mut kinds = HarmKind::in_grids();
     kinds.retain(|&kind| {
         all.iter().filter_map(|one| one.harm(kind)).any(|harm| harm.total > 0 || kind == HarmKind::StaleReads)
     });

@@ -151,7 +151,7 @@ function guarantee(setting) {
     : isSloppy ? "Read and write quorums overlap while all replicas are reachable."
     : levels?.overlap === "within_region" ? "Read and write quorums overlap within a region." : "Read and write quorums always overlap.";
   const reads = !regular ? "These results do not record what the setting guarantees."
-    : regular.guaranteed ? "Under the faults of this scenario, reads are regular: a read that starts after a write was acknowledged returns that write or a newer one."
+    : regular.guaranteed ? `Under the faults of this scenario, reads are regular: a read that starts after a write was acknowledged returns that write or a newer one${kept?.guaranteed ? "" : ", unless the write was lost"}.`
     : `Nothing guarantees that a read returns an acknowledged write, because ${regular.because}; the table below shows how often reads were stale.`;
   const copies = levels?.w === "any" ? "A write may be acknowledged with only a hint, before any replica has it." : `A write is acknowledged with ${w === 1 ? "one copy" : `${w} copies`}.`;
   const lost = !kept ? "" : kept.guaranteed ? "No fault of this scenario can lose it." : `Nothing guarantees that it is kept, because ${kept.because}.`;

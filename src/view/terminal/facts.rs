@@ -85,8 +85,10 @@ fn losses(run: &SummaryOfRun, verbosity: Verbosity) -> Facts {
     // Without a judge, or an acknowledged write, there is nothing to say of them.
     facts.extend(of(Metric::LostWrites).map(|_| ("lost writes".into(), lost_writes(of))));
     for kind in CheckHarmKind::others() {
-        let when = if kind.declaration().needs_settle { " at the end of the run" } else { "" };
-        facts.extend(harm(kind.declaration().noun[1], kind.declaration().metric.clone(), when));
+        facts.extend(harm(kind.declaration().noun[1], kind.declaration().metric.clone(), ""));
+    }
+    if of(Metric::DivergentKeysLasting).is_none() {
+        facts.extend(harm("divergent keys", Metric::DivergentKeysEnd, " at the end of the run"));
     }
     if let (Some(stale), Some(share)) = (of(Metric::StaleReads), of(Metric::StaleFraction)) {
         let age = of(Metric::StaleAge(Stat::Max))

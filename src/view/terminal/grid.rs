@@ -1,6 +1,6 @@
 //! A sweep over R and W as grids: a harm in the cells, and the latencies of reads and writes in the margins.
 
-use super::harms::is_guaranteed;
+use super::harms::{caveat, is_guaranteed};
 use super::{align, answer, columns, table};
 use crate::campaign::advice::harms::HarmKind;
 use crate::encoding::Named;
@@ -71,8 +71,7 @@ impl<'a> Grids<'a> {
         let has_grid = |kind: &HarmKind| {
             self.sweep.harms.iter().any(|harm| harm.kind == *kind && (harm.total > 0 || *kind == HarmKind::StaleReads))
         };
-        let all = [HarmKind::StaleReads, HarmKind::FailedOperations, HarmKind::LostWrites];
-        let kinds: Vec<HarmKind> = all.into_iter().filter(has_grid).collect();
+        let kinds: Vec<HarmKind> = HarmKind::in_grids().into_iter().filter(has_grid).collect();
         if kinds.is_empty() { vec![HarmKind::FailedOperations] } else { kinds }
     }
 
@@ -86,10 +85,12 @@ impl<'a> Grids<'a> {
         let is_before = self.sweep.tail_latencies.iter().any(|column| !column.narrowed.is_empty());
         let has_never =
             self.sweep.harms.iter().any(|harm| self.harms().contains(&harm.kind) && is_guaranteed(harm, self.sweep));
+        let caveat = caveat(self.sweep).unwrap_or_default();
         let parts = [
             (true, "of all runs together"),
             (is_before, "latencies before the first fault"),
             (has_never, "never: the configuration rules it out"),
+            (!caveat.is_empty(), &caveat),
             (self.sweep.answer.is_some(), "✓ within bounds, ✗ not, ? undecided"),
         ];
         Vec::from_iter(parts.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text)).join("; ")

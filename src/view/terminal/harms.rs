@@ -18,7 +18,7 @@ pub(super) fn briefly(out: &mut String, sweep: &SummaryOfSweep, has_grid: bool, 
         lines.extend(worst(&some, sweep));
     }
     // Sums over settings that compete would be nobody's numbers.
-    lines.extend(causes(sweep, sweep.settings.len() == 1, CheckHarmKind::permanent_others()));
+    lines.extend(causes(sweep, sweep.settings.len() == 1));
     let zeros = sweep.harms.iter().filter(|harm| harm.total == 0 && !is_guaranteed(harm, sweep));
     lines.extend(zeros.min_by_key(|harm| harm.runs).filter(|harm| harm.runs > 1).map(|harm| {
         format!(
@@ -64,16 +64,20 @@ pub(super) fn in_detail(out: &mut String, sweep: &SummaryOfSweep, width: usize) 
         let kinds: Vec<&str> = unseen.iter().map(|harm| harm.kind.words()).collect();
         lines.push(format!("{}: {}", kinds.join(", "), zero(weakest, sweep)));
     }
-    lines.extend(causes(sweep, true, CheckHarmKind::others()));
+    lines.extend(caveat(sweep));
+    lines.extend(causes(sweep, true));
     out.push_str(if lines.is_empty() { "" } else { "\n" });
     lines.iter().for_each(|line| paragraph(out, "  ", 2, line, width, ""));
 }
 
 /// Whether the configuration rules this harm out.
 pub(super) fn is_guaranteed(harm: &Harm, sweep: &SummaryOfSweep) -> bool {
-    let mut guarantees = sweep.settings.get(harm.setting).into_iter().flat_map(|setting| &setting.guarantees);
-    let property = harm.kind.in_catalogue().declaration().ruled_out_by;
-    property.is_some_and(|property| guarantees.any(|one| one.property == property.name() && one.guaranteed))
+    sweep.settings.get(harm.setting).is_some_and(|setting| setting.rules_out(harm.kind.in_catalogue()))
+}
+
+/// What the guaranteed zeros leave open.
+pub(super) fn caveat(sweep: &SummaryOfSweep) -> Option<String> {
+    sweep.harms.iter().find_map(|harm| sweep.settings.get(harm.setting)?.caveat(harm.kind.in_catalogue()))
 }
 
 /// The setting with the greatest share of a harm.
@@ -118,10 +122,10 @@ fn of_kind(kind: HarmKind, harms: &[&Harm], sweep: &SummaryOfSweep) -> String {
 }
 
 /// What went wrong in all runs of all settings together, and `by_cause` what the harms were due to.
-fn causes(sweep: &SummaryOfSweep, by_cause: bool, harms: impl Iterator<Item = CheckHarmKind>) -> Vec<String> {
+fn causes(sweep: &SummaryOfSweep, by_cause: bool) -> Vec<String> {
     let of_all = if sweep.settings.len() > 1 { "all runs of all settings" } else { "all runs" };
     let total = |metric: Metric| sweep.totals.get(&metric.column())?.number();
-    let others = harms.map(|kind| (kind.words(), kind.declaration().metric.clone()));
+    let others = CheckHarmKind::others().map(|kind| (kind.words(), kind.declaration().metric.clone()));
     let others = [("unfinished operations", Metric::Unfinished(MetricOp::Ops))].into_iter().chain(others);
     let others = others.map(|(what, metric)| (what, total(metric).map_or("0".into(), brief)));
     let all = [("failed", failures(total)), ("lost writes", lost_writes(total))].into_iter().filter(|_| by_cause);

@@ -487,7 +487,7 @@ fn bad_results_are_refused_with_their_place() {
         ),
         (
             "later format",
-            |at| write(&at.join("r"), &[("manifest.json", r#"{ "format": 9, "program": "dynamo-sim 9.0.0" }"#)]),
+            |at| write(&at.join("r"), &[("manifest.json", r#"{ "format": 99, "program": "dynamo-sim 9.0.0" }"#)]),
             &["r"],
             2,
             "results of dynamo-sim 9.0.0",

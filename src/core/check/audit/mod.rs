@@ -14,7 +14,7 @@
 //! | `transfers`, `exchanges` | moving ranges, and anti-entropy |
 //! | `periods`, `throttle`, `admission` | configured times and rates |
 //! | `clients`, `stale`, `fault_log` | a cause for every failure, stale read and lost message |
-//! | `pacing`, `merges` | clients: hedges, backoff and retry budgets; the merge of siblings |
+//! | `pacing` | clients: hedges, backoff and retry budgets |
 //! | `account` | a second account of the metrics |
 
 /// Adds a violation unless a condition holds. The text continues a sentence whose subject is the node or client.
@@ -37,7 +37,6 @@ mod fault_log;
 mod forwards;
 mod gossip;
 mod handoff;
-mod merges;
 mod pacing;
 mod periods;
 mod reaping;
@@ -74,7 +73,6 @@ use fault_log::FaultLog;
 use forwards::Forwards;
 use gossip::Pushes;
 use handoff::{Deliveries, KeptHints};
-use merges::Merges;
 use pacing::Pacing;
 use periods::Periods;
 use reaping::Reaping;
@@ -127,7 +125,6 @@ pub struct Auditor<'a> {
     fault_log: FaultLog,
     clients: Clients,
     pacing: Pacing,
-    merges: Merges,
     stale: StaleReads,
     account: Account,
 }
@@ -138,7 +135,7 @@ impl<'a> Auditor<'a> {
         use Property::*;
         let explains = matches!(property, LossesAreExplained | StaleReadsAreExplained | FailuresAreExplained);
         explains
-            || matches!(property, MovesComplete | MetricsMatchHistory | MergesKeepItems)
+            || matches!(property, MovesComplete | MetricsMatchHistory)
             || property.group() == PropertyGroup::Contract
     }
 
@@ -155,7 +152,6 @@ impl<'a> Auditor<'a> {
             fault_log: FaultLog::new(config),
             clients: Clients::default(),
             pacing: Pacing::default(),
-            merges: Merges::default(),
             stale: StaleReads::default(),
             account: Account::new(config),
         }
@@ -324,7 +320,7 @@ fn starts_afresh(at: &AuditedStep<'_>) {
 impl Observer for Auditor<'_> {
     fn interest(&self) -> Interest {
         let (operations, notes, changes, faults, totals, messages, steps) = (true, true, true, true, true, true, true);
-        Interest { operations, notes, changes, faults, totals, messages, steps, merges: true, ..Interest::default() }
+        Interest { operations, notes, changes, faults, totals, messages, steps, ..Interest::default() }
     }
 
     fn wants_first_values(&self) -> bool {
@@ -340,7 +336,6 @@ impl Observer for Auditor<'_> {
             Observation::Sent { header, message, fate, .. } => {
                 self.fault_log.on_sent(&of(header.from), header, message, fate);
                 if header.from.as_client().is_some() {
-                    self.merges.on_sent(message);
                     self.clients.on_sent(&of(header.from), header, message, &self.fault_log);
                 }
             }
@@ -376,9 +371,7 @@ impl Observer for Auditor<'_> {
                 let is_stale = self.stale.finished(at, finished, &self.copies);
                 self.account.finished(at, finished, is_stale);
             }
-            Observation::Merged { op, key, siblings, merged } => {
-                self.merges.on_merged(&of(Endpoint::client(op.session())), key, siblings, merged);
-            }
+            Observation::Merged { .. } => {}
             Observation::RingFetched { group } => self.clients.on_ring_fetched(config, found, now, group),
             Observation::FaultBegins { step } => self.fault_log.on_fault(now, step, true),
             Observation::FaultEnds { step } => self.fault_log.on_fault(now, step, false),

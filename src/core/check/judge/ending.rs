@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::ground_truth::{Fate, Write};
+use super::ground_truth::{Delete, Fate, Write};
 use super::widening::Widenings;
 use super::{Judge, Names, entry_of};
 use crate::check::linear::online::KeyVerdict;
@@ -12,12 +12,13 @@ use crate::cluster::observation::{Ending, Queue};
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
+use crate::measure::judged::{SETTLE_FOR_REPAIRS, SETTLE_MIN};
 use crate::measure::metrics::LossCause;
 use crate::measure::wording::{counted, length};
 use crate::protocol::stats::Stats;
 use crate::ring::Placement;
-use crate::version::Scheme;
 use crate::version::siblings::same_versions;
+use crate::version::{Scheme, Version};
 
 /// A suspicion that has lasted this long without a fault counts as permanent.
 const STUBBORN: Span = Span::from_secs(10);
@@ -30,6 +31,7 @@ impl Judge<'_> {
         // Of a key that nobody wrote there is nothing to say but whether its replicas are equal.
         self.replicas.take_stock(nodes, &self.truth.keys);
         self.found.backlog = ending.backlog.or(self.were_clients_late().then_some(Queue::Clients));
+        self.numbers.may_still_converge = self.may_still_converge(ending);
         self.check_operations(ending);
         self.check_messages(ending);
         self.check_hints(nodes);
@@ -74,6 +76,13 @@ impl Judge<'_> {
                 });
             }
         }
+    }
+
+    /// Whether the run ended so soon that replicas which differ say nothing about the cluster.
+    fn may_still_converge(&self, ending: &Ending<'_>) -> bool {
+        let has_rounds = self.config.node.anti_entropy.is_some_and(|repair| repair.every.is_some());
+        let repairs = has_rounds || ending.nodes.iter().any(|node| !node.hints().owners().is_empty());
+        self.found.backlog.is_some() || self.config.settle < if repairs { SETTLE_FOR_REPAIRS } else { SETTLE_MIN }
     }
 
     fn check_operations(&mut self, ending: &Ending<'_>) {
@@ -216,6 +225,7 @@ impl Judge<'_> {
             let Some(truth) = self.truth.key(key) else { continue };
             let mut writes = held.iter().filter_map(|version| Some((version, truth.find(version)?.event)));
             if let Some((old, event)) = writes.find(|(_, event)| truth.replaced.has(*event)) {
+                self.numbers.resurrected += u64::from(self.has_returned_unread(key, held));
                 let (property, by) = match truth.is_deleted(event) {
                     true => (Property::NoResurrectedDeletes, "delete"),
                     false => (Property::NoResurrectedSiblings, "write"),
@@ -225,6 +235,18 @@ impl Judge<'_> {
                 self.found.add_at(property, None, &[key], example);
             }
         }
+    }
+
+    /// Whether a deleted value is among these versions for good, and no read has counted its return.
+    fn has_returned_unread(&self, key: KeyId, held: &[Version]) -> bool {
+        let Some(truth) = self.truth.key(key) else { return false };
+        let is_stored =
+            |delete: &Delete| self.replicas.anywhere(key, |_| true).any(|version| truth.includes(version, delete.put));
+        let values = held.iter().filter(|version| !version.is_tombstone()).filter_map(|version| truth.find(version));
+        values.filter(|write| truth.is_deleted(write.event)).any(|write| {
+            let mut deletes = truth.deletes().iter().filter(|delete| delete.past.has(write.event));
+            deletes.all(|delete| !delete.undone && !is_stored(delete))
+        })
     }
 
     /// Why two replicas of a key differ.

@@ -1,5 +1,7 @@
 //! Items that were removed from sets, and whether they return.
 
+use std::collections::BTreeSet;
+
 use smallvec::SmallVec;
 
 use crate::kernel::ids::{KeyId, OpId};
@@ -19,6 +21,8 @@ const VALUES_MAX: usize = 8;
 pub(super) struct Items {
     /// The items that a write in progress removes.
     pending: Map<OpId, Vec<u32>>,
+    /// The items that it lacks only because its merge has dropped them.
+    dropped: Map<OpId, BTreeSet<u32>>,
     /// In two generations: the current one first.
     removed: [Removed; 2],
     /// Of keys of which items were removed.
@@ -92,9 +96,20 @@ impl Items {
         }
     }
 
+    /// The merge before this write has dropped an item. Nobody meant to remove it, so it cannot return.
+    pub fn dropped(&mut self, write: OpId, item: u32) {
+        self.dropped.entry(write).or_default().insert(item);
+    }
+
     /// The operation has ended. Returns the items that it removes if it was acknowledged.
     pub fn ended(&mut self, op: OpId) -> Vec<u32> {
-        self.pending.remove(&op).unwrap_or_default()
+        let mut removals = self.pending.remove(&op).unwrap_or_default();
+        if !self.dropped.is_empty()
+            && let Some(dropped) = self.dropped.remove(&op)
+        {
+            removals.retain(|item| !dropped.contains(item));
+        }
+        removals
     }
 
     /// The removal of these items was acknowledged.

@@ -1,4 +1,4 @@
-//! Merges the siblings of a set value on the client, in runs where a policy does the merge or an observer watches it.
+//! Merges the siblings of a set or counter on the client, in runs where a policy does the merge or an observer watches it.
 
 use std::rc::Rc;
 
@@ -15,7 +15,7 @@ use super::Clients;
 
 impl Clients {
     /// Merges the siblings that an update has read, by the client's policy or built-in rule, and notifies the
-    /// observers. Returns `None` if the values are not sets.
+    /// observers. Returns `None` if the values are blobs.
     #[inline(never)]
     pub(super) fn merge(&mut self, env: &mut Environment<'_>, slot: usize, siblings: &[Version]) -> Option<Value> {
         let (op, config) = (&self.operations[slot], env.config);
@@ -25,7 +25,7 @@ impl Clients {
                 merge_by(policy.as_ref().map(|policy| policy.start(draws)).as_mut(), *merge, env, siblings)
             }
             _ => {
-                let Data::Set(rule) = config.groups[op.group.index()].data else { return None };
+                let (Data::Set(rule) | Data::Counter(rule)) = config.groups[op.group.index()].data else { return None };
                 merge_by(self.groups[op.group.index()].merge.as_deref_mut(), rule, env, siblings)
             }
         };

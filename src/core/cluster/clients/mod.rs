@@ -53,7 +53,7 @@ use group::{Group, Intent};
 use lookahead::Lookahead;
 use memory::SessionMemory;
 use multi_get::PendingMultiGet;
-use operation::{Answer, PendingOperation, Stage, second_part};
+use operation::{Answer, PendingOperation, Stage};
 use routing::Router;
 
 /// The time until a client learns that its connection was refused.
@@ -232,7 +232,7 @@ impl Clients {
         let &ScriptedOp { session, key, profile, timeout, via, draws, .. } = scripted;
         let op_id = OpId::scripted(session, self.scripted[session.index()]);
         self.scripted[session.index()] += 2;
-        for (part, draws) in [(op_id, draws), (second_part(op_id), draws.map(second_part))] {
+        for (part, draws) in [(op_id, draws), (op_id.second_part(), draws.map(OpId::second_part))] {
             if let Some(other) = draws {
                 env.shared.borrowed_luck.insert(part, other);
             }

@@ -242,7 +242,7 @@ impl PendingOperation {
     /// Resets the request state for the operation's second part (the put of an update, or a read-back), which has its
     /// own id.
     pub fn begin_second_part(&mut self, stage: Stage, now: SimTime) {
-        self.op = second_part(self.op);
+        self.op = self.op.second_part();
         self.begin_part(stage, now);
     }
 
@@ -272,15 +272,6 @@ impl PendingOperation {
             preferred: self.fastest,
         };
         Message::Put { key, profile, forwarded: RequestId::NONE, again: false, put: Rc::new(put) }
-    }
-}
-
-/// The id of an operation's second part.
-pub(super) fn second_part(op: OpId) -> OpId {
-    if op.is_scripted() {
-        OpId::scripted(op.session(), op.number() + 1)
-    } else {
-        OpId::of_session(op.session(), op.number() + 1)
     }
 }
 

@@ -375,6 +375,10 @@ metrics! {
     MultiGetLatency(stat: Stat) = "multi_get.latency.{}", Ms, Client;
     /// Multi-gets with a get that had not ended when the run did.
     MultiGetUnfinished = "multi_get.unfinished", Count, Client;
+    /// Items of sets and updates of counters that a client's merge dropped, although no write had removed them.
+    LostItems = "lost.items", Count, Run, Judge;
+    /// Keys whose replicas differ at the end. It has no value if some do, and it is too early to tell.
+    DivergentKeysLasting = "divergent_keys.lasting", Count, Run, Judge;
 }
 
 impl Metric {

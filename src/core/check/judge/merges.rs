@@ -1,0 +1,128 @@
+//! Lost items: what a client's merge of siblings drops although no write has removed it (Dynamo §4.4: an addition is
+//! never lost). The items of a counter are its increments and decrements.
+
+use std::ops::Range;
+
+use super::Judge;
+use super::conditions::group_of;
+use crate::check::properties::Property;
+use crate::cluster::config::{Action, RunConfig, ScriptedKind, ScriptedOp};
+use crate::kernel::ids::{KeyId, OpId};
+use crate::kernel::map::Map;
+use crate::version::{MergeRule, Value, Version};
+use crate::workload::config::Data;
+
+/// The items that a write has removed or a merge has lost. Neither can be lost again.
+#[derive(Default)]
+pub(super) struct Merges {
+    items: Map<(KeyId, u32), ()>,
+    steps: Map<(KeyId, Series), Numbers>,
+}
+
+/// The increments or the decrements of one writer of a counter, which are numbered from 0.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+struct Series {
+    writer: u64,
+    is_taken: bool,
+}
+
+/// Disjoint ranges in ascending order.
+#[derive(Default)]
+struct Numbers(Vec<Range<u64>>);
+
+/// Whether any client merges by a policy, or by a rule that discards siblings; `None` without sets and counters.
+pub(super) fn may_drop_items(config: &RunConfig) -> Option<bool> {
+    let keeps_items = |rule| matches!(rule, MergeRule::SetUnion | MergeRule::SetOrSet);
+    let of_groups = config.groups.iter().filter_map(|group| match group.data {
+        Data::Set(rule) => Some(group.merge.is_some() || !keeps_items(rule)),
+        Data::Counter(rule) => Some(rule != MergeRule::CounterSum),
+        Data::Blob(_) => None,
+    });
+    let of_steps = config.steps.iter().filter_map(|step| match &step.action {
+        Action::Operation(ScriptedOp { kind: ScriptedKind::Update { merge, policy, .. }, .. }) => {
+            Some(policy.is_some() || !keeps_items(*merge))
+        }
+        _ => None,
+    });
+    of_groups.chain(of_steps).max()
+}
+
+impl Merges {
+    /// A write removes what it has seen and left out.
+    #[inline(never)]
+    pub fn on_written(&mut self, key: KeyId, context: &[Version], value: &Value) {
+        each_missing_item(context, value, |item| _ = self.items.insert((key, item), ()));
+        each_missing_step(context, value, |series, steps| _ = self.steps.entry((key, series)).or_default().add(steps));
+    }
+}
+
+impl Judge<'_> {
+    /// A client has merged the siblings that the get `op` of its update returned.
+    #[inline(never)]
+    pub(super) fn on_merged(&mut self, op: OpId, key: KeyId, siblings: &[Version], merged: &Value) {
+        let Some(merges) = &mut self.merges else { return };
+        let (config, session) = (self.config, op.session());
+        let group = config.groups.get(group_of(config, session).index());
+        let (mut lost, mut first_item) = (0, None);
+        if group.is_some_and(|group| matches!(group.data, Data::Counter(_))) {
+            each_missing_step(siblings, merged, |series, steps| {
+                // A session writes its own totals from memory.
+                if series.writer != u64::from(session.0) {
+                    lost += merges.steps.entry((key, series)).or_default().add(steps);
+                }
+            });
+        } else {
+            each_missing_item(siblings, merged, |item| {
+                self.sessions.items.dropped(op.second_part(), item);
+                if merges.items.insert((key, item), ()).is_none() {
+                    (lost, first_item) = (lost + 1, first_item.or(Some(item)));
+                }
+            });
+        }
+        *self.numbers.lost_items.get_or_insert(0) += lost;
+        let (client, key, count) = (self.session_name(session), self.key_name(key), siblings.len());
+        for _ in 0..lost {
+            self.violated(Property::MergesKeepItems, &[key], || {
+                let name = |item: u32| config.texts.get(item as usize).cloned().unwrap_or_else(|| format!("#{item}"));
+                let what = first_item.map_or("an update of the counter".into(), |it| format!("the item {}", name(it)));
+                format!("{client} merged {count} siblings of {key} without {what}, which nobody had removed")
+            });
+        }
+    }
+}
+
+/// Visits the items of some sets that a value lacks.
+fn each_missing_item(versions: &[Version], value: &Value, mut visit: impl FnMut(u32)) {
+    for set in versions.iter().map(Version::value).filter(|value| matches!(value, Value::Set(_))) {
+        set.differences(value, &mut |item, is_in_set| {
+            if is_in_set && !value.has_item(item) {
+                visit(item);
+            }
+        });
+    }
+}
+
+/// Visits the increments and decrements of some counters that a value lacks.
+fn each_missing_step(versions: &[Version], value: &Value, mut visit: impl FnMut(Series, Range<u64>)) {
+    let kept = value.parts();
+    for part in versions.iter().flat_map(|version| version.value().parts()) {
+        let at = kept.binary_search_by_key(&part.writer, |own| own.writer);
+        let (added, taken) = at.map_or((0, 0), |at| (kept[at].added, kept[at].taken));
+        for (is_taken, steps) in [(false, added..part.added), (true, taken..part.taken)] {
+            if !steps.is_empty() {
+                visit(Series { writer: part.writer, is_taken }, steps);
+            }
+        }
+    }
+}
+
+impl Numbers {
+    /// Returns how many of them are new.
+    fn add(&mut self, new: Range<u64>) -> u64 {
+        let from = self.0.partition_point(|old| old.end < new.start);
+        let to = self.0.partition_point(|old| old.start <= new.end);
+        let joined = self.0[from..to].iter().fold(new, |all, old| all.start.min(old.start)..all.end.max(old.end));
+        let known: u64 = self.0.splice(from..to, [joined.clone()]).map(|old| old.end - old.start).sum();
+        joined.end - joined.start - known
+    }
+}

@@ -4,12 +4,14 @@
 //! metric goes to the end of the table, so that existing columns keep their places.
 
 mod class;
+mod direction;
 mod parts;
 mod unit;
 
 use std::fmt;
 
 pub use class::OpClass;
+pub use direction::Direction;
 pub use parts::LossCause;
 pub use parts::{
     After, AntiEntropyCount, FailureReason, HintCount, LevelName, LevelSide, LoadKind, MessageClass, MetricOp,
@@ -34,7 +36,7 @@ pub enum Narrowing {
 }
 
 macro_rules! metrics {
-    ($( $(#[doc = $doc:literal])+ $variant:ident $(($($part:ident: $ty:ty),+))? = $pattern:literal, $unit:ident, $scope:ident $(, $judge:ident)?; )+) => {
+    ($( $(#[doc = $doc:literal])+ $variant:ident $(($($part:ident: $ty:ty),+))? = $pattern:literal, $unit:ident, $scope:ident, $direction:ident $(, $judge:ident)?; )+) => {
         /// A metric: a path of the vocabulary.
         #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Metric { $( $(#[doc = $doc])+ $variant $(($($ty),+))?, )+ }
@@ -60,6 +62,10 @@ macro_rules! metrics {
             /// What it can be narrowed to.
             pub fn narrowing(&self) -> Narrowing {
                 match self { $( Metric::$variant { .. } => Narrowing::$scope, )+ }
+            }
+
+            fn declared_direction(&self) -> Direction {
+                match self { $( Metric::$variant { .. } => Direction::$direction, )+ }
             }
 
             /// Whether only the judge computes it, from the whole history or all replicas.
@@ -118,293 +124,276 @@ fn filled(pattern: &str, parts: &[impl AsRef<str>]) -> String {
 
 metrics! {
     /// Operations started in the window.
-    Count(op: MetricOp) = "{}.count", Count, Client;
+    Count(op: MetricOp) = "{}.count", Count, Client, Descriptive;
     /// Operations started per second.
-    Rate(op: MetricOp) = "{}.rate", PerSecond, Client;
+    Rate(op: MetricOp) = "{}.rate", PerSecond, Client, Descriptive;
     /// Share of started operations that succeeded.
-    Success(op: MetricOp) = "{}.success", Fraction, Client;
+    Success(op: MetricOp) = "{}.success", Fraction, Client, LowerIsWorse;
     /// Share of operations that succeeded in the worst session.
-    SuccessWorst(op: MetricOp) = "{}.success_worst", Fraction, Client;
+    SuccessWorst(op: MetricOp) = "{}.success_worst", Fraction, Client, LowerIsWorse;
     /// Operations that failed for this reason.
-    Failures(op: MetricOp, reason: FailureReason) = "{}.failures.{}", Count, Client;
+    Failures(op: MetricOp, reason: FailureReason) = "{}.failures.{}", Count, Client, HigherIsWorse;
     /// Operations that succeeded in the window, per second, without stale reads.
-    Goodput(op: MetricOp) = "{}.goodput", PerSecond, Client;
+    Goodput(op: MetricOp) = "{}.goodput", PerSecond, Client, LowerIsWorse;
     /// From the intended start to the answer; a timeout counts as its length.
-    Latency(op: MetricOp, stat: Stat) = "{}.latency.{}", Ms, Client;
+    Latency(op: MetricOp, stat: Stat) = "{}.latency.{}", Ms, Client, HigherIsWorse;
     /// Latency from the moment the request was sent.
-    LatencySent(op: MetricOp, stat: Stat) = "{}.latency_sent.{}", Ms, Client;
+    LatencySent(op: MetricOp, stat: Stat) = "{}.latency_sent.{}", Ms, Client, HigherIsWorse;
     /// Reads that miss a version acknowledged before they began.
-    StaleReads = "stale.reads", Count, Client;
+    StaleReads = "stale.reads", Count, Client, HigherIsWorse;
     /// Share of reads that are stale.
-    StaleFraction = "stale.fraction", Fraction, Client;
+    StaleFraction = "stale.fraction", Fraction, Client, HigherIsWorse;
     /// Acknowledged versions newer than the newest returned.
-    StaleVersions(stat: Stat) = "stale.versions.{}", Count, Client;
+    StaleVersions(stat: Stat) = "stale.versions.{}", Count, Client, HigherIsWorse;
     /// Age of the oldest acknowledged write that the read misses.
-    StaleAge(stat: Stat) = "stale.age.{}", Ms, Client;
+    StaleAge(stat: Stat) = "stale.age.{}", Ms, Client, HigherIsWorse;
     /// P(a read that begins T after the ack returns it or newer).
-    FreshAt(after: After) = "fresh_at({})", Fraction, Client;
+    FreshAt(after: After) = "fresh_at({})", Fraction, Client, LowerIsWorse;
     /// Smallest T with `fresh_at(T)` at least q.
-    Visibility(quantile: VisibilityQuantile) = "visibility.{}", Ms, Client;
+    Visibility(quantile: VisibilityQuantile) = "visibility.{}", Ms, Client, HigherIsWorse;
     /// Share of reads that return a value at most K versions old.
-    WithinVersions(versions: Versions) = "within_versions({})", Fraction, Client;
+    WithinVersions(versions: Versions) = "within_versions({})", Fraction, Client, LowerIsWorse;
     /// Share of reads at most K versions old, counting only versions acknowledged at least T before the read.
-    WithinVersionsAt(versions: Versions, after: After) = "within_versions({}@{})", Fraction, Client;
+    WithinVersionsAt(versions: Versions, after: After) = "within_versions({}@{})", Fraction, Client, LowerIsWorse;
     /// Least widening of operations that makes the key's history atomic.
-    AtomicityWidening(stat: Stat) = "atomicity.widening.{}", Ms, Client, Judge;
+    AtomicityWidening(stat: Stat) = "atomicity.widening.{}", Ms, Client, HigherIsWorse, Judge;
     /// Keys whose history is not linearizable.
-    LinearizableViolations = "linearizable.violations", Count, Run, Judge;
+    LinearizableViolations = "linearizable.violations", Count, Run, HigherIsWorse, Judge;
     /// Keys on which the checker gave up.
-    LinearizableUndecided = "linearizable.undecided", Count, Run, Judge;
+    LinearizableUndecided = "linearizable.undecided", Count, Run, Descriptive, Judge;
     /// Keys whose history is not regular.
-    RegularViolations = "regular.violations", Count, Run, Judge;
+    RegularViolations = "regular.violations", Count, Run, HigherIsWorse, Judge;
     /// Violations of a session guarantee.
-    SessionViolations(guarantee: SessionGuarantee) = "session.{}.violations", Count, Client, Judge;
+    SessionViolations(guarantee: SessionGuarantee) = "session.{}.violations", Count, Client, HigherIsWorse, Judge;
     /// Violations per million opportunities.
-    SessionPerMillion(guarantee: SessionGuarantee) = "session.{}.per_million", Count, Client, Judge;
+    SessionPerMillion(guarantee: SessionGuarantee) = "session.{}.per_million", Count, Client, HigherIsWorse, Judge;
     /// Acknowledged writes that no node holds at the end, nor a version that stands for them.
-    LostWrites = "lost.writes", Count, Run, Judge;
+    LostWrites = "lost.writes", Count, Run, HigherIsWorse, Judge;
     /// Share of acknowledged writes that are lost.
-    LostFraction = "lost.fraction", Fraction, Run, Judge;
+    LostFraction = "lost.fraction", Fraction, Run, HigherIsWorse, Judge;
     /// Lost writes with this cause.
-    Lost(cause: LossCause) = "lost.{}", Count, Run, Judge;
+    Lost(cause: LossCause) = "lost.{}", Count, Run, HigherIsWorse, Judge;
     /// Failed writes that took effect.
-    PhantomWrites = "phantom.writes", Count, Client, Judge;
+    PhantomWrites = "phantom.writes", Count, Client, HigherIsWorse, Judge;
     /// Deleted items that return.
-    ResurrectedItems = "resurrected.items", Count, Run, Judge;
+    ResurrectedItems = "resurrected.items", Count, Run, HigherIsWorse, Judge;
     /// Siblings per read.
-    Siblings(stat: Stat) = "siblings.{}", Count, Client;
+    Siblings(stat: Stat) = "siblings.{}", Count, Client, HigherIsWorse;
     /// Reads with exactly K versions.
-    SiblingsShare(versions: Versions) = "siblings.share({})", Fraction, Client;
+    SiblingsShare(versions: Versions) = "siblings.share({})", Fraction, Client, Descriptive;
     /// Bytes of the versions of a read.
-    SiblingsBytes(stat: Stat) = "siblings.bytes.{}", Bytes, Client;
+    SiblingsBytes(stat: Stat) = "siblings.bytes.{}", Bytes, Client, Descriptive;
     /// Returned versions that a sibling descends from.
-    SiblingsFalse = "siblings.false", Count, Client, Judge;
+    SiblingsFalse = "siblings.false", Count, Client, HigherIsWorse, Judge;
     /// Concurrent versions that were dropped.
-    SiblingsFalseDominance = "siblings.false_dominance", Count, Client, Judge;
+    SiblingsFalseDominance = "siblings.false_dominance", Count, Client, HigherIsWorse, Judge;
     /// Clock entries per version written.
-    ClockEntries(stat: Stat) = "clock.entries.{}", Count, Run;
+    ClockEntries(stat: Stat) = "clock.entries.{}", Count, Run, Descriptive;
     /// Clock entries evicted.
-    ClockTruncated = "clock.truncated", Count, Run;
+    ClockTruncated = "clock.truncated", Count, Run, Descriptive;
     /// End of a fault until each write acknowledged before then has N durable copies.
-    RecoveryTime = "recovery.time", Ms, Step, Judge;
+    RecoveryTime = "recovery.time", Ms, Step, HigherIsWorse, Judge;
     /// Last heal, acknowledged write or change of a view until all live replicas are equal.
-    ConvergenceTime = "convergence.time", Ms, Run, Judge;
+    ConvergenceTime = "convergence.time", Ms, Run, HigherIsWorse, Judge;
     /// Maximum number of keys whose replicas differ.
-    DivergentKeysMax = "divergent_keys.max", Count, Run, Judge;
+    DivergentKeysMax = "divergent_keys.max", Count, Run, Descriptive, Judge;
     /// Mean number of keys whose replicas differ.
-    DivergentKeysMean = "divergent_keys.mean", Count, Run, Judge;
+    DivergentKeysMean = "divergent_keys.mean", Count, Run, Descriptive, Judge;
     /// Keys whose replicas differ at the end.
-    DivergentKeysEnd = "divergent_keys.end", Count, Run, Judge;
+    DivergentKeysEnd = "divergent_keys.end", Count, Run, HigherIsWorse, Judge;
     /// Replicas that hold an acknowledged write or something newer, at its ack.
-    CopiesAtAck(stat: Stat) = "copies.at_ack.{}", Count, Run, Judge;
+    CopiesAtAck(stat: Stat) = "copies.at_ack.{}", Count, Run, Descriptive, Judge;
     /// The fewest replicas that held an acknowledged write or something newer, at any moment.
-    CopiesMin = "copies.min", Count, Run, Judge;
+    CopiesMin = "copies.min", Count, Run, Descriptive, Judge;
     /// The fewest replicas that hold an acknowledged write or something newer, at the end.
-    CopiesEndMin = "copies.end_min", Count, Run, Judge;
+    CopiesEndMin = "copies.end_min", Count, Run, Descriptive, Judge;
     /// Share of acknowledged writes with fewer than W copies at some moment.
-    CopiesBelowW = "copies.below_w", Fraction, Run, Judge;
+    CopiesBelowW = "copies.below_w", Fraction, Run, HigherIsWorse, Judge;
     /// Share of acknowledged writes with fewer than N copies at the end.
-    CopiesBelowNEnd = "copies.below_n_end", Fraction, Run, Judge;
+    CopiesBelowNEnd = "copies.below_n_end", Fraction, Run, HigherIsWorse, Judge;
     /// From ack until N durable copies.
-    Vulnerability(stat: Stat) = "vulnerability.{}", Ms, Run, Judge;
+    Vulnerability(stat: Stat) = "vulnerability.{}", Ms, Run, HigherIsWorse, Judge;
     /// Mean over maximum of the nodes.
-    Efficiency(load: LoadKind) = "{}.efficiency", Fraction, Node;
+    Efficiency(load: LoadKind) = "{}.efficiency", Fraction, Node, Descriptive;
     /// Maximum over mean of the nodes.
-    MaxOverMean(load: LoadKind) = "{}.max_over_mean", Ratio, Node;
+    MaxOverMean(load: LoadKind) = "{}.max_over_mean", Ratio, Node, Descriptive;
     /// Coefficient of variation over the nodes.
-    LoadCv(load: LoadKind) = "{}.cv", Ratio, Node;
+    LoadCv(load: LoadKind) = "{}.cv", Ratio, Node, Descriptive;
     /// Jain's index of fairness.
-    LoadJain(load: LoadKind) = "{}.jain", Ratio, Node;
+    LoadJain(load: LoadKind) = "{}.jain", Ratio, Node, Descriptive;
     /// One node's share of the total; needs `node`.
-    LoadShare(load: LoadKind) = "{}.share", Ratio, Node;
+    LoadShare(load: LoadKind) = "{}.share", Ratio, Node, Descriptive;
     /// Share of nodes 15 % or more from the mean, averaged over `load_window`s.
-    LoadImbalanced(load: LoadKind) = "{}.imbalanced", Fraction, Node;
+    LoadImbalanced(load: LoadKind) = "{}.imbalanced", Fraction, Node, Descriptive;
     /// Preference lists with too few failure domains.
-    SpreadViolations = "ring.spread_violations", Count, Run;
+    SpreadViolations = "ring.spread_violations", Count, Run, Descriptive;
     /// Hints by their result.
-    Hints(what: HintCount) = "hints.{}", Count, Node;
+    Hints(what: HintCount) = "hints.{}", Count, Node, Descriptive;
     /// Maximum number of hints held.
-    HintsHeldMax = "hints.held_max", Count, Node;
+    HintsHeldMax = "hints.held_max", Count, Node, Descriptive;
     /// Maximum bytes of hints held.
-    HintsBytesMax = "hints.bytes_max", Bytes, Node;
+    HintsBytesMax = "hints.bytes_max", Bytes, Node, Descriptive;
     /// Age of the oldest hint.
-    HintsAgeMax = "hints.age_max", Ms, Node;
+    HintsAgeMax = "hints.age_max", Ms, Node, Descriptive;
     /// Time from a node's recovery until no hint for it is left.
-    HintsDrainTime = "hints.drain_time", Ms, Node;
+    HintsDrainTime = "hints.drain_time", Ms, Node, Descriptive;
     /// Writes to stale replicas after reads.
-    ReadRepairWrites = "read_repair.writes", Count, Run;
+    ReadRepairWrites = "read_repair.writes", Count, Run, Descriptive;
     /// Read repair writes per read.
-    ReadRepairWritesPerRead = "read_repair.writes_per_read", Ratio, Run;
+    ReadRepairWritesPerRead = "read_repair.writes_per_read", Ratio, Run, Descriptive;
     /// What anti-entropy did.
-    AntiEntropy(what: AntiEntropyCount) = "anti_entropy.{}", Count, Run;
+    AntiEntropy(what: AntiEntropyCount) = "anti_entropy.{}", Count, Run, Descriptive;
     /// Bytes that anti-entropy sent.
-    AntiEntropyBytes = "anti_entropy.bytes", Bytes, Run;
+    AntiEntropyBytes = "anti_entropy.bytes", Bytes, Run, Descriptive;
     /// Bytes that a comparison key by key would send.
-    AntiEntropyFullScan = "anti_entropy.full_scan_bytes", Bytes, Run;
+    AntiEntropyFullScan = "anti_entropy.full_scan_bytes", Bytes, Run, Descriptive;
     /// Share of keys sent that were equal.
-    AntiEntropyWasted = "anti_entropy.wasted", Fraction, Run;
+    AntiEntropyWasted = "anti_entropy.wasted", Fraction, Run, Descriptive;
     /// Bytes sent over bytes that differed.
-    AntiEntropyAmplification = "anti_entropy.amplification", Ratio, Run;
+    AntiEntropyAmplification = "anti_entropy.amplification", Ratio, Run, Descriptive;
     /// Replicas moved by joins and leaves.
-    MovementKeys = "movement.keys", Count, Run;
+    MovementKeys = "movement.keys", Count, Run, Descriptive;
     /// Keys read to find what moves.
-    MovementScanned = "movement.scanned", Count, Run;
+    MovementScanned = "movement.scanned", Count, Run, Descriptive;
     /// Keys sent that the receiver already had.
-    MovementDuplicates = "movement.duplicates", Count, Run;
+    MovementDuplicates = "movement.duplicates", Count, Run, Descriptive;
     /// Nodes that received or gave up a range, each once.
-    MovementNodesAffected = "movement.nodes_affected", Count, Run;
+    MovementNodesAffected = "movement.nodes_affected", Count, Run, Descriptive;
     /// Share of all replicas that moved.
-    MovementShare = "movement.share", Fraction, Run;
+    MovementShare = "movement.share", Fraction, Run, Descriptive;
     /// Replicas moved, divided by those that had to move.
-    MovementRatio = "movement.ratio", Ratio, Run;
+    MovementRatio = "movement.ratio", Ratio, Run, Descriptive;
     /// Bytes moved.
-    MovementBytes = "movement.bytes", Bytes, Run;
+    MovementBytes = "movement.bytes", Bytes, Run, Descriptive;
     /// Time until all copies are in place.
-    MovementTime = "movement.time", Ms, Run;
+    MovementTime = "movement.time", Ms, Run, HigherIsWorse;
     /// Gossip messages.
-    GossipMessages = "gossip.messages", Count, Run;
+    GossipMessages = "gossip.messages", Count, Run, Descriptive;
     /// Bytes of gossip.
-    GossipBytes = "gossip.bytes", Bytes, Run;
+    GossipBytes = "gossip.bytes", Bytes, Run, Descriptive;
     /// Rounds from the last change until all views are equal.
-    GossipConvergenceRounds = "gossip.convergence.rounds", Count, Run;
+    GossipConvergenceRounds = "gossip.convergence.rounds", Count, Run, Descriptive;
     /// Time from the last change until all views are equal.
-    GossipConvergenceTime = "gossip.convergence.time", Ms, Run;
+    GossipConvergenceTime = "gossip.convergence.time", Ms, Run, Descriptive;
     /// Pairs of nodes with equal views, at the worst moment.
-    GossipAgreementMin = "gossip.agreement.min", Fraction, Run;
+    GossipAgreementMin = "gossip.agreement.min", Fraction, Run, Descriptive;
     /// Pairs of nodes with equal views at the end.
-    GossipAgreementEnd = "gossip.agreement.end", Fraction, Run;
+    GossipAgreementEnd = "gossip.agreement.end", Fraction, Run, Descriptive;
     /// Groups of nodes with equal views at the end.
-    GossipSplitRings = "gossip.split_rings", Count, Run;
+    GossipSplitRings = "gossip.split_rings", Count, Run, HigherIsWorse;
     /// Time from a crash until the node is suspected.
-    DetectionLatency(stat: Stat) = "detection.latency.{}", Ms, Node;
+    DetectionLatency(stat: Stat) = "detection.latency.{}", Ms, Node, Descriptive;
     /// Length of false suspicions.
-    DetectionMistake(stat: Stat) = "detection.mistake.{}", Ms, Node;
+    DetectionMistake(stat: Stat) = "detection.mistake.{}", Ms, Node, Descriptive;
     /// Share of live node-time under false suspicion.
-    DetectionFalsePositive = "detection.false_positive", Fraction, Node;
+    DetectionFalsePositive = "detection.false_positive", Fraction, Node, Descriptive;
     /// Share of suspicions that are false.
-    DetectionFalseShare = "detection.false_share", Fraction, Node;
+    DetectionFalseShare = "detection.false_share", Fraction, Node, Descriptive;
     /// Share of pairs of nodes that disagree on who is up.
-    DetectionDisagreement = "detection.disagreement", Fraction, Node;
+    DetectionDisagreement = "detection.disagreement", Fraction, Node, Descriptive;
     /// Forwarded requests per operation.
-    RoutingExtraHops = "routing.extra_hops", PerOp, Client;
+    RoutingExtraHops = "routing.extra_hops", PerOp, Client, Descriptive;
     /// Share of requests sent to a node that does not own the key.
-    RoutingMisrouted = "routing.misrouted", Fraction, Client;
+    RoutingMisrouted = "routing.misrouted", Fraction, Client, Descriptive;
     /// Refreshes of a stale ring.
-    RoutingRedirects = "routing.redirects", Count, Client;
+    RoutingRedirects = "routing.redirects", Count, Client, Descriptive;
     /// Messages of a class per client operation.
-    Messages(class: MessageClass) = "messages.{}", PerOp, Run;
+    Messages(class: MessageClass) = "messages.{}", PerOp, Run, Descriptive;
     /// Bytes of a class per client operation.
-    Bytes(class: MessageClass) = "bytes.{}", PerOp, Run;
+    Bytes(class: MessageClass) = "bytes.{}", PerOp, Run, Descriptive;
     /// Time spent in the nodes' storage queues.
-    QueueWait(stat: Stat) = "queue.wait.{}", Ms, Node;
+    QueueWait(stat: Stat) = "queue.wait.{}", Ms, Node, Descriptive;
     /// Maximum length of a storage queue.
-    QueueLengthMax = "queue.length_max", Count, Node;
+    QueueLengthMax = "queue.length_max", Count, Node, Descriptive;
     /// Utilization of the storage of the busiest node: of its workers, or of its throughput if that is higher.
-    StorageUtilization = "storage.utilization", Fraction, Node;
+    StorageUtilization = "storage.utilization", Fraction, Node, Descriptive;
     /// Utilization of the busiest link that has a bandwidth.
-    NetworkUtilization = "network.utilization", Fraction, Run;
+    NetworkUtilization = "network.utilization", Fraction, Run, Descriptive;
     /// Storage accesses by background tasks per second.
-    BackgroundRate = "background.rate", PerSecond, Node;
+    BackgroundRate = "background.rate", PerSecond, Node, Descriptive;
     /// Mean slices granted.
-    BackgroundSlices = "background.slices", Count, Node;
+    BackgroundSlices = "background.slices", Count, Node, Descriptive;
     /// How often faults took effect.
-    FaultsHits = "faults.hits", Count, Step;
+    FaultsHits = "faults.hits", Count, Step, Descriptive;
     /// Failed operations that were in progress during a fault.
-    FaultsFailures = "faults.failures", Count, Step;
+    FaultsFailures = "faults.failures", Count, Step, HigherIsWorse;
     /// Faults without effect.
-    FaultsUnhit = "faults.unhit", Count, Run;
+    FaultsUnhit = "faults.unhit", Count, Run, Descriptive;
     /// How often a coverage point was reached.
-    Marks(mark: CoveragePoint) = "marks.{}", Count, Run;
+    Marks(mark: CoveragePoint) = "marks.{}", Count, Run, Descriptive;
     /// Events of the run.
-    RunEvents = "run.events", Count, Run;
+    RunEvents = "run.events", Count, Run, Descriptive;
     /// Operations without a response or a timeout when the run ended.
-    Unfinished(op: MetricOp) = "{}.unfinished", Count, Client;
+    Unfinished(op: MetricOp) = "{}.unfinished", Count, Client, HigherIsWorse;
     /// Initial values that no node holds in the end, and that no write has replaced.
-    LostInitialValues = "lost.initial_values", Count, Run, Judge;
+    LostInitialValues = "lost.initial_values", Count, Run, HigherIsWorse, Judge;
     /// Acknowledged writes that only crashed or paused nodes hold in the end.
-    UnreachableWrites = "unreachable.writes", Count, Run, Judge;
+    UnreachableWrites = "unreachable.writes", Count, Run, HigherIsWorse, Judge;
     /// Hints that a newer write of the same key replaced before they were delivered.
-    HintsReplaced = "hints.replaced", Count, Node;
+    HintsReplaced = "hints.replaced", Count, Node, Descriptive;
     /// From the intended start to the response, for successful operations only.
-    LatencyOk(op: MetricOp, stat: Stat) = "{}.latency_ok.{}", Ms, Client;
+    LatencyOk(op: MetricOp, stat: Stat) = "{}.latency_ok.{}", Ms, Client, HigherIsWorse;
     /// Acknowledged writes whose last copy a cleanup deleted.
-    LostByCleanup = "lost.cleanup", Count, Run, Judge;
+    LostByCleanup = "lost.cleanup", Count, Run, HigherIsWorse, Judge;
     /// Writes that were acknowledged at the level `any` without a copy or a hint, and are lost.
-    LostNeverStored = "lost.never_stored", Count, Run, Judge;
+    LostNeverStored = "lost.never_stored", Count, Run, HigherIsWorse, Judge;
     /// Share of coordinated reads that asked one replica more than they needed: speculative retries.
-    ReadsHedged = "reads.hedged", Fraction, Node;
+    ReadsHedged = "reads.hedged", Fraction, Node, Descriptive;
     /// Share of coordinated reads that needed a second round because digests differed.
-    ReadsMismatched = "reads.digest_mismatches", Fraction, Node;
+    ReadsMismatched = "reads.digest_mismatches", Fraction, Node, Descriptive;
     /// Hints that were not made because their owner had been down for longer than the window.
-    HintsPastWindow = "hints.past_window", Count, Node;
+    HintsPastWindow = "hints.past_window", Count, Node, Descriptive;
     /// Tries per operation: one, plus its retries and hedges.
-    Tries(op: MetricOp) = "{}.tries", Ratio, Client;
+    Tries(op: MetricOp) = "{}.tries", Ratio, Client, Descriptive;
     /// Gets that clients sent to a second node.
-    HedgesSent = "hedges.sent", Count, Client;
+    HedgesSent = "hedges.sent", Count, Client, Descriptive;
     /// Hedges whose response was the result of their get.
-    HedgesWon = "hedges.won", Count, Client;
+    HedgesWon = "hedges.won", Count, Client, Descriptive;
     /// Retries and hedges that the budget denied.
-    RetriesDenied = "retries.denied", Count, Client;
+    RetriesDenied = "retries.denied", Count, Client, Descriptive;
     /// Requests that a full storage queue refused.
-    QueueRefused = "queue.refused", Count, Node;
+    QueueRefused = "queue.refused", Count, Node, Descriptive;
     /// Requests that expired in a storage queue.
-    QueueExpired = "queue.expired", Count, Node;
+    QueueExpired = "queue.expired", Count, Node, Descriptive;
     /// Acknowledged writes that an overlapping put or delete has overwritten in the end. They are not lost.
-    OverwrittenWrites = "overwritten.writes", Count, Run, Judge;
+    OverwrittenWrites = "overwritten.writes", Count, Run, Descriptive, Judge;
     /// Operations that succeeded in the window, per second, whenever they began.
-    Throughput(op: MetricOp) = "{}.throughput", PerSecond, Client;
+    Throughput(op: MetricOp) = "{}.throughput", PerSecond, Client, LowerIsWorse;
     /// Utilization of the CPU of the busiest node, where requests cost any.
-    CpuUtilization = "cpu.utilization", Fraction, Node;
+    CpuUtilization = "cpu.utilization", Fraction, Node, Descriptive;
     /// Bytes between racks of one region per client operation, those of clients in a rack included.
-    BytesAcrossRacks = "bytes.across_racks", PerOp, Run;
+    BytesAcrossRacks = "bytes.across_racks", PerOp, Run, Descriptive;
     /// Bytes between regions per client operation, those of clients in a region included.
-    BytesAcrossRegions = "bytes.across_regions", PerOp, Run;
+    BytesAcrossRegions = "bytes.across_regions", PerOp, Run, Descriptive;
     /// What `nines` computes from the failure rates. It belongs to a setting, and no run measures it.
-    Nines(risk: RiskKind) = "{}", Risk, Run;
+    Nines(risk: RiskKind) = "{}", Risk, Run, HigherIsWorse;
     /// End of a fault or a change of the members until its nodes are trusted again and no hint for it is left.
-    RecoveredAfter = "recovered.after", Ms, Step;
+    RecoveredAfter = "recovered.after", Ms, Step, HigherIsWorse;
     /// The real keys and operations that a simulated one stands for.
-    RunSample = "run.sample", Count, Run;
+    RunSample = "run.sample", Count, Run, Descriptive;
     /// Share of a level among the choices of policies for reads or for writes.
-    LevelShare(side: LevelSide, level: LevelName) = "levels.{}.{}", Fraction, Client;
+    LevelShare(side: LevelSide, level: LevelName) = "levels.{}.{}", Fraction, Client, Descriptive;
     /// Reads of several keys that were started in the window.
-    MultiGetCount = "multi_get.count", Count, Client;
+    MultiGetCount = "multi_get.count", Count, Client, Descriptive;
     /// Share of started multi-gets whose gets all succeeded.
-    MultiGetSuccess = "multi_get.success", Fraction, Client;
+    MultiGetSuccess = "multi_get.success", Fraction, Client, LowerIsWorse;
     /// From the intended start of a multi-get to the end of its last get.
-    MultiGetLatency(stat: Stat) = "multi_get.latency.{}", Ms, Client;
+    MultiGetLatency(stat: Stat) = "multi_get.latency.{}", Ms, Client, HigherIsWorse;
     /// Multi-gets with a get that had not ended when the run did.
-    MultiGetUnfinished = "multi_get.unfinished", Count, Client;
+    MultiGetUnfinished = "multi_get.unfinished", Count, Client, HigherIsWorse;
     /// Items of sets and updates of counters that a client's merge dropped, although no write had removed them.
-    LostItems = "lost.items", Count, Run, Judge;
+    LostItems = "lost.items", Count, Run, HigherIsWorse, Judge;
     /// Keys whose replicas differ at the end. It has no value if some do, and it is too early to tell.
-    DivergentKeysLasting = "divergent_keys.lasting", Count, Run, Judge;
+    DivergentKeysLasting = "divergent_keys.lasting", Count, Run, HigherIsWorse, Judge;
 }
 
 impl Metric {
     /// Whether a greater value is the better one, as for a success rate. For latencies and costs the smaller one is.
     pub fn is_more_better(&self) -> bool {
-        matches!(
-            self,
-            Metric::Count(_)
-                | Metric::Rate(_)
-                | Metric::Goodput(_)
-                | Metric::Throughput(_)
-                | Metric::Success(_)
-                | Metric::SuccessWorst(_)
-                | Metric::MultiGetCount
-                | Metric::MultiGetSuccess
-                | Metric::FreshAt(_)
-                | Metric::WithinVersions(_)
-                | Metric::WithinVersionsAt(..)
-                | Metric::CopiesAtAck(_)
-                | Metric::CopiesMin
-                | Metric::CopiesEndMin
-                | Metric::Efficiency(_)
-                | Metric::LoadJain(_)
-                | Metric::GossipAgreementMin
-                | Metric::GossipAgreementEnd
-        )
+        use Metric::*;
+        self.declared_direction() == Direction::LowerIsWorse
+            || matches!(self, Count(_) | Rate(_) | MultiGetCount | Efficiency(_) | LoadJain(_))
+            || matches!(self, CopiesAtAck(_) | CopiesMin | CopiesEndMin | GossipAgreementMin | GossipAgreementEnd)
     }
 
     /// The name of its column in files: the path and its unit.

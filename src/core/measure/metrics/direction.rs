@@ -1,0 +1,38 @@
+//! Which change of a metric is for the worse. The table of metrics has no default, so a new one needs a decision.
+
+use super::{Metric, MetricOp, Narrowing};
+
+/// What a change of a metric means for clients and their data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Direction {
+    /// They feel a rise, as of a latency.
+    HigherIsWorse,
+    /// They feel a fall, as of a share of successes.
+    LowerIsWorse,
+    /// They do not feel it: it is a cost, or describes the run.
+    Descriptive,
+}
+
+impl Metric {
+    /// Which change is for the worse. A maximum is descriptive, since one operation decides it.
+    pub fn direction(&self) -> Direction {
+        if self.last_keyword() == Some("max") { Direction::Descriptive } else { self.declared_direction() }
+    }
+
+    /// Whether a sweep stores it for each window, group and region: all that clients feel, but for near repetitions.
+    pub fn is_stored_by_part(&self) -> bool {
+        use Metric::*;
+        match self {
+            Count(MetricOp::Ops) => true,
+            Latency(MetricOp::Ops | MetricOp::Update, _) | LatencySent(..) | LatencyOk(..) => false,
+            Failures(..) | SuccessWorst(_) | Goodput(_) | SessionViolations(_) => false,
+            StaleReads | FreshAt(_) | Visibility(_) | WithinVersions(_) | WithinVersionsAt(..) => false,
+            _ => {
+                self.narrowing() == Narrowing::Client
+                    && self.direction() != Direction::Descriptive
+                    && !self.is_of_the_whole_run()
+            }
+        }
+    }
+}

@@ -245,9 +245,11 @@ fn damage_to_a_journal_is_seen_and_only_a_torn_end_is_dropped() {
     let (mut all, mut rows) = (Vec::new(), Vec::new());
     for seed in 1..=3 {
         for setting in 0..campaign.loaded.settings.len() {
-            let run = campaign.simulate_one(setting, seed).expect("it runs");
+            let mut run = campaign.simulate_one(setting, seed).expect("it runs");
             let at = written.add(&run.kept, &codec.text(&run)).expect("it can be written");
             all.push((setting as u32, seed));
+            // Only `compare` reads the parts back.
+            run.row.parts.clear();
             rows.push((at, run.row));
         }
     }

@@ -7,6 +7,7 @@
 
 mod distributions;
 pub(crate) mod groups;
+pub(crate) mod parts;
 mod record;
 
 use std::borrow::Cow;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::distributions::{Distributions, OUTCOMES};
 use super::groups::{self, GroupCounts};
+use super::parts::{self, Part};
 use crate::campaign::buckets::Buckets;
 use crate::campaign::names::{REGION, scope};
 use crate::campaign::notices::recovery;
@@ -35,6 +36,8 @@ pub struct Row {
     pub course: Option<Box<RegionTimeline>>,
     /// Each group of clients, if there are several. Journals before format 10 lack them.
     pub groups: Vec<GroupCounts>,
+    /// Since journal format 11. Sweeps do not read them back.
+    pub parts: Vec<(Part, Values)>,
 }
 
 fn number(values: &Values, metric: &Metric) -> Option<f64> {
@@ -121,15 +124,17 @@ impl Record {
         });
         let values = |number: usize| {
             let scope = Scope { window: number as u32, ..Scope::default() };
-            measured.values(&scope, is_of_windows)
+            measured.values_where(&scope, is_of_windows)
         };
+        let windows = Vec::from_iter(windows.map(|(number, window)| (window.name.clone(), values(number))));
         let groups = groups::counts(config, measured);
         let pools = pools(config, result, measured, &groups);
         Record {
             kept: result.kept(),
             row: Row {
-                columns: measured.values(&Scope::default(), |_| true),
-                windows: windows.map(|(number, window)| (window.name.clone(), values(number))).collect(),
+                columns: measured.values_where(&Scope::default(), |_| true),
+                parts: parts::values(config, measured, &windows),
+                windows,
                 unavailability: unavailability(config, measured),
                 unrecovered: recovery::outlasting_the_load(config, measured),
                 course: RegionTimeline::of(config, result).map(Box::new),
@@ -213,7 +218,7 @@ pub fn headline() -> Vec<Metric> {
     Metric::all().into_iter().filter(is_headline).collect()
 }
 
-fn is_of_windows(metric: &Metric) -> bool {
+pub(super) fn is_of_windows(metric: &Metric) -> bool {
     is_headline(metric) || matches!(metric, Metric::Count(_) | Metric::MultiGetCount)
 }
 

@@ -444,6 +444,8 @@ pub struct RunConfig {
     pub measure: Measure,
     /// Whether client metrics are also reported for each region separately.
     pub by_region: bool,
+    /// Whether regions are measured at least in the whole run and during faults, which costs far less.
+    pub region_totals: bool,
     /// The sampling factor: each simulated operation represents this number of real ones, and rates are already
     /// divided by it. Keys have [their own weights](KnownKeys::weight).
     pub sample: u32,
@@ -584,6 +586,7 @@ impl RunConfig {
             duration: Some(SimTime::ZERO + Span::from_secs(10)),
             after_recovery: None,
             by_region: false,
+            region_totals: false,
             sample: 1,
             bulk: None,
             settle: Span::ZERO,

@@ -265,6 +265,12 @@ impl Measured {
         values.filter(|(_, value)| !matches!(value, MetricValue::NothingToMeasure | MetricValue::NotJudged)).collect()
     }
 
+    /// As [`Measured::values`]. It is not generic, so it is optimised with this crate whoever calls it.
+    #[inline(never)]
+    pub fn values_where(&self, scope: &Scope, wanted: fn(&Metric) -> bool) -> Vec<(Metric, MetricValue)> {
+        self.values(scope, wanted)
+    }
+
     /// Files omit kinds of operations without any, shares that need a node, and mechanisms that are off.
     fn is_in_files(&self, metric: &Metric, scope: &Scope) -> bool {
         let kind = match metric {

@@ -84,7 +84,7 @@ impl Recorder {
             last_links: Vec::new(),
             load_before: Vec::new(),
             trials: Trials::new(config),
-            regions: config.by_region.then(|| Box::new(Regions::new(config))),
+            regions: (config.by_region || config.region_totals).then(|| Box::new(Regions::new(config))),
         }
     }
 

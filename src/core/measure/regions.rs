@@ -1,7 +1,7 @@
 //! What the clients of each region get, by window and over time. A share of all clients hides a region that is down.
 
 use super::tally::{DurationStats, EndedOperation, Tally};
-use crate::cluster::config::RunConfig;
+use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::cluster::observation::{Finished, Observation};
 use crate::cluster::outcome::UnfinishedOperation;
 use crate::kernel::ids::{GroupId, SessionId};
@@ -37,9 +37,11 @@ pub(super) struct Regions {
     places: Vec<crate::cluster::config::ClientPlace>,
     count: usize,
     bucket: Span,
+    /// A bit for each window that is measured.
+    windows: u64,
     /// By window, then by region.
     tallies: Vec<Tally>,
-    /// By region, then by bucket.
+    /// By region, then by bucket. Empty if only totals are measured.
     pub timelines: Vec<Vec<RegionBucket>>,
     /// By region.
     pools: Vec<Pool>,
@@ -59,12 +61,15 @@ struct Pool {
 impl Regions {
     pub fn new(config: &RunConfig) -> Regions {
         let count = config.region_names.len() + 1;
+        let during = config.windows.iter().position(|window| window.span == WindowSpan::During).unwrap_or(0);
+        let windows = if config.by_region { config.windows.len().max(1) } else { during + 1 };
         Regions {
+            windows: if config.by_region { u64::MAX >> (64 - windows) } else { 1 | 1 << during },
             places: (0..config.groups.len() + config.scripted.len()).map(|group| config.place_of(group)).collect(),
             count,
             bucket: config.measure.bucket,
-            tallies: vec![Tally::default(); config.windows.len().max(1) * count],
-            timelines: vec![Vec::new(); count],
+            tallies: vec![Tally::default(); windows * count],
+            timelines: vec![Vec::new(); if config.by_region { count } else { 0 }],
             pools: vec![Pool::default(); count],
             written_at: vec![PerKey::default(); count],
             fault_began_at: SimTime::ZERO,
@@ -80,8 +85,11 @@ impl Regions {
     }
 
     fn each_open(&mut self, windows: u64, region: usize, mut visit: impl FnMut(&mut Tally)) {
-        let open = (0..self.tallies.len() / self.count).filter(|window| windows >> window & 1 == 1);
-        open.for_each(|window| visit(&mut self.tallies[window * self.count + region]));
+        let mut rest = windows & self.windows;
+        while rest != 0 {
+            visit(&mut self.tallies[rest.trailing_zeros() as usize * self.count + region]);
+            rest &= rest - 1;
+        }
     }
 
     fn at(&mut self, region: usize, at: SimTime) -> &mut RegionBucket {
@@ -125,11 +133,10 @@ impl Regions {
         let (region, windows) = (self.region(finished.group, finished.session), finished.windows);
         let entry = EndedOperation::of(finished);
         self.each_open(windows, region, |tally| tally.ended(&entry));
-        let whole = u64::from(!finished.part);
+        if !self.timelines.is_empty() {
+            self.add_to_timeline(region, finished);
+        }
         if finished.outcome != Outcome::Ok {
-            let bucket = self.at(region, finished.intended_at.max(self.fault_began_at));
-            let failed = whole * (1 + u64::from(finished.never_tried.is_some()));
-            (bucket.operations, bucket.failed) = (bucket.operations + failed, bucket.failed + failed);
             if let Some(kind) = finished.never_tried {
                 self.each_open(windows, region, |tally| {
                     tally.started(kind as usize, entry.part);
@@ -138,15 +145,27 @@ impl Regions {
             }
             return;
         }
-        self.at(region, finished.intended_at).operations += whole;
-        if finished.written.is_some() {
-            self.written_at[region].set(finished.key, finished.ended_at);
-        }
         self.each_open(open & !windows, region, |tally| tally.crossings.record(finished, 1));
         self.each_open(windows & !open, region, |tally| tally.crossings.record(finished, -1));
         if let Some(verdict) = finished.verdict.filter(|_| finished.kind == OpKind::Get) {
             let bytes = finished.read.iter().map(|version| u64::from(version.size())).sum();
             self.each_open(windows, region, |tally| tally.read(finished, verdict, bytes));
+        }
+    }
+
+    fn add_to_timeline(&mut self, region: usize, finished: &Finished<'_>) {
+        let whole = u64::from(!finished.part);
+        if finished.outcome != Outcome::Ok {
+            let bucket = self.at(region, finished.intended_at.max(self.fault_began_at));
+            let failed = whole * (1 + u64::from(finished.never_tried.is_some()));
+            (bucket.operations, bucket.failed) = (bucket.operations + failed, bucket.failed + failed);
+            return;
+        }
+        self.at(region, finished.intended_at).operations += whole;
+        if finished.written.is_some() {
+            self.written_at[region].set(finished.key, finished.ended_at);
+        }
+        if let Some(verdict) = finished.verdict.filter(|_| finished.kind == OpKind::Get) {
             // An initial value counts as written here, at time zero.
             let written_at = || self.written_at[region].get(finished.key).copied().unwrap_or(SimTime::ZERO);
             let is_remote = verdict.is_stale() && written_at() < verdict.oldest_missed[0];
@@ -180,7 +199,8 @@ impl Regions {
     pub fn never_ended(&mut self, op: &UnfinishedOperation) {
         let region = self.region(op.group, op.session);
         self.each_open(op.windows, region, |tally| tally.never_ended(op));
-        let last = self.timelines[region].len().saturating_sub(1) as u64;
+        let Some(timeline) = self.timelines.get(region) else { return };
+        let last = timeline.len().saturating_sub(1) as u64;
         let (bucket, whole) = (self.at(region, SimTime(last * self.bucket.0)), u64::from(!op.is_part));
         (bucket.operations, bucket.failed) = (bucket.operations + whole, bucket.failed + whole);
     }

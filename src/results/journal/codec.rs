@@ -9,6 +9,7 @@ use super::format1;
 use super::head::{Format, Schema};
 use super::layout::{Column, Layout, split};
 use crate::campaign::Campaign;
+use crate::campaign::aggregate::parts::Part;
 use crate::campaign::aggregate::{Distributions, OUTCOMES, Record, Row, UnknownValues, Values, window_vocabulary};
 use crate::campaign::buckets::Buckets;
 use crate::campaign::notices::kind::of_earlier_formats;
@@ -176,6 +177,10 @@ impl Codec {
         };
         put("pools", distributions.pools.iter().map(pool).collect());
         put("groups", row.groups.encode());
+        let part = |(part, values): &(Part, Values)| {
+            json!([part.window, part.clients, packed(&|to| to.values(&self.vocabulary.all, values))])
+        };
+        put("parts", row.parts.iter().map(part).collect());
         put("unrecovered", json!(row.unrecovered));
         put("course", row.course.as_ref().map_or(Json::Null, |timeline| timeline.encode()));
         Json::Object(line).to_string()
@@ -196,7 +201,13 @@ impl Codec {
         let mut distributions = latencies_of(&json, layout, &row)?;
         let (answers, broken_step) = match layout.schema.format {
             Format::One => (format1::answers(&json)?, format1::broken_step(&json)),
-            Format::Five | Format::Six | Format::Seven | Format::Eight | Format::Nine | Format::Ten => {
+            Format::Five
+            | Format::Six
+            | Format::Seven
+            | Format::Eight
+            | Format::Nine
+            | Format::Ten
+            | Format::Eleven => {
                 distributions.freshness = unpack_freshness(text("fresh"))?;
                 (unpack_answers(text("answers"))?, json["broken_step"].as_str().map(String::from))
             }
@@ -221,9 +232,13 @@ impl Codec {
     fn finding(&mut self, json: &Json, format: Format) -> Option<Finding> {
         let (is_held, because, violations, example) = match format {
             Format::One => (json == "held", &json["open"], &json["violations"], &json["example"]),
-            Format::Five | Format::Six | Format::Seven | Format::Eight | Format::Nine | Format::Ten => {
-                (json == 0, json, &json[0], &json[1])
-            }
+            Format::Five
+            | Format::Six
+            | Format::Seven
+            | Format::Eight
+            | Format::Nine
+            | Format::Ten
+            | Format::Eleven => (json == 0, json, &json[0], &json[1]),
         };
         if is_held {
             return Some(Finding::Held);
@@ -271,6 +286,14 @@ pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
         stored.row.course = Some(Box::new(timeline));
     }
     Some(stored)
+}
+
+pub(super) fn parts_of(json: &Json, layout: &Layout) -> Option<Vec<(Part, Values)>> {
+    let part = |json: &Json| {
+        let [window, clients] = [0, 1].map(|at| json[at].as_str().map(String::from));
+        Some((Part { window, clients }, split(Unpacker::new(json[2].as_str()?).values(&layout.columns)?).0))
+    };
+    json["parts"].as_array().into_iter().flatten().map(part).collect()
 }
 
 /// The latencies in a line that has this row.
@@ -449,6 +472,7 @@ mod tests {
         let record = Record {
             kept,
             row: Row {
+                parts: Vec::new(),
                 columns,
                 windows,
                 unavailability: Some(0.1),

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
-use super::codec::{latencies_of, row_of};
+use super::codec::{latencies_of, parts_of, row_of};
 use super::head::Head;
 use super::layout::Layout;
 use crate::campaign::aggregate::{Distributions, Row};
@@ -42,7 +42,8 @@ impl<'a> FinishedJournal<'a> {
         let (line, number) =
             self.lines.get(&(setting as u64, seed)).ok_or_else(|| Cause::ChangedMeanwhile.at(&self.path))?;
         let (json, damaged) = (parsed(line), || Cause::DamagedLine.at_line(&self.path, *number));
-        let row = row_of(&json, &self.layout).ok_or_else(damaged)?.row;
+        let mut row = row_of(&json, &self.layout).ok_or_else(damaged)?.row;
+        row.parts = parts_of(&json, &self.layout).ok_or_else(damaged)?;
         let latencies = latencies_of(&json, &self.layout, &row).ok_or_else(damaged)?;
         Ok((row, latencies))
     }

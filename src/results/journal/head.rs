@@ -30,6 +30,8 @@ pub(super) enum Format {
     Nine = 9,
     /// Lines also have each group of clients, multi-gets, and the kinds of notices.
     Ten = 10,
+    /// Lines also have what clients felt in each window, group and region.
+    Eleven = 11,
 }
 
 /// The names of the values in the lines of a journal, in the order in which they are stored.
@@ -48,7 +50,7 @@ impl Schema {
     /// What this build writes, with the names of what expectations ask if that is known.
     pub fn current(wanted: Option<&Checks>) -> Schema {
         Schema {
-            format: Format::Ten,
+            format: Format::Eleven,
             columns: Metric::all().iter().map(Metric::column).collect(),
             window_columns: window_vocabulary().iter().map(Metric::column).collect(),
             answers: wanted.map(|wanted| wanted.queries.iter().map(query_name).collect()),
@@ -71,7 +73,7 @@ impl Schema {
         match self.format {
             Format::One => Some(words(include_str!("released/1-properties.txt"))),
             Format::Five => Some(words(include_str!("released/5-properties.txt"))),
-            Format::Six | Format::Seven | Format::Eight | Format::Nine | Format::Ten => None,
+            Format::Six | Format::Seven | Format::Eight | Format::Nine | Format::Ten | Format::Eleven => None,
         }
     }
 }
@@ -134,10 +136,11 @@ impl Head {
                 }
                 (schema, SECOND_RELEASE)
             }
-            format @ 6..=10 => {
+            format @ 6..=11 => {
                 let schema = named(
                     json,
-                    [Format::Six, Format::Seven, Format::Eight, Format::Nine, Format::Ten][format as usize - 6],
+                    [Format::Six, Format::Seven, Format::Eight, Format::Nine, Format::Ten, Format::Eleven]
+                        [format as usize - 6],
                 );
                 schema.zip(json["build"].as_str()).ok_or(Cause::NoJournal)?
             }

@@ -12,7 +12,11 @@ pub(super) fn answer(changes: &Changes) -> String {
         Some(verdict @ ChangeVerdict::Worse) => format!("Worse: {}.", lost.unwrap_or_else(|| names(verdict))),
         Some(verdict @ ChangeVerdict::Undecided) => format!("Undecided: {}.", names(verdict)),
         Some(verdict @ ChangeVerdict::Better) => format!("Better: {}. Nothing was seen to be worse.", names(verdict)),
-        _ => format!("{}.", changes.statement()),
+        _ if changes.also_changed.is_empty() => format!("{}.", changes.statement()),
+        _ => {
+            let names = Vec::from_iter(changes.also_changed.iter().map(name));
+            format!("{}. Also changed: {}.", changes.statement(), list(names.iter().map(String::as_str), 2))
+        }
     }
 }
 
@@ -34,6 +38,7 @@ pub(super) fn notable_and_quiet(changes: &Changes) -> (Vec<&Change>, Vec<&Change
     let (mut notable, quiet): (Vec<_>, Vec<_>) =
         changes.rows.iter().partition(|row| row.verdict <= ChangeVerdict::TooRare);
     notable.sort_by_key(|row| row.verdict);
+    notable.extend(&changes.also_changed);
     (notable, quiet)
 }
 
@@ -47,6 +52,8 @@ pub(super) fn cells(row: &Change) -> [String; 4] {
             format!("{} in {}", count((mean * row.seeds as f64).round() as u64), counted(runs, "run"))
         }
         (None, _) => "–".into(),
+        (Some(number), None) if row.unit == "number" => brief(number),
+        (Some(fraction), None) if row.unit == "fraction" => share(fraction),
         (Some(ms), None) => duration(ms),
         (_, Some(0)) => "0".into(),
         (Some(fraction), _) if row.seeds == 1 => share(fraction),

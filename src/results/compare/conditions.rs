@@ -4,16 +4,20 @@ use super::ChangeVerdict::{Better, Undecided, Worse};
 use super::rule::{Measurement, Subject};
 use super::side::{Side, StoredSetting};
 use super::{Change, edits};
+use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::sample::rule::{Doubt, is_sample};
 use crate::kernel::time::Span;
+use crate::measure::Metric;
 use crate::scenario::spec::{ClientGroup, Spec, Step};
 
 /// What differs between the tests of two settings.
 #[derive(Default)]
 pub(super) struct Conditions {
-    duration: bool,
+    pub duration: bool,
     pub faults: bool,
-    load: bool,
+    pub load: bool,
+    /// The old and the new name of each group.
+    names: Vec<[String; 2]>,
     /// The old and the new `settle`, if both scenarios can be read.
     pub settle: Option<[Span; 2]>,
 }
@@ -32,6 +36,7 @@ impl Conditions {
             load: steps(old, false) != steps(new, false)
                 || old.clients.len() != new.clients.len()
                 || !old.clients.iter().zip(&new.clients).all(|(old, new)| offer_the_same(old, new)),
+            names: same_groups(old, new).iter().map(|pair| pair.map(|group| group.name.to_string())).collect(),
             settle: Some([old.settle, new.settle]),
         }
     }
@@ -41,6 +46,24 @@ impl Conditions {
         let all = [(self.duration, "duration"), (self.faults, "faults"), (self.load, "load")];
         let names = Vec::from_iter(all.into_iter().filter(|(differs, _)| *differs).map(|(_, name)| name));
         (!names.is_empty()).then(|| names.join(" and "))
+    }
+
+    pub fn old_name_of<'a>(&'a self, group: &'a str) -> &'a str {
+        self.names.iter().find(|[_, new]| new == group).map_or(group, |[old, _]| old)
+    }
+
+    /// Whether both sides have given their last writes the time to arrive.
+    pub fn have_settled(&self) -> bool {
+        self.settle.iter().flatten().all(|settle| CheckHarmKind::Divergence.is_judged_after(*settle))
+    }
+
+    /// What else than the cluster can have made a metric worse. Siblings and ages grow with the length of a run.
+    pub fn doubt_about(&self, metric: &Metric) -> Option<&'static str> {
+        match self.settle {
+            _ if self.duration => Some("other duration"),
+            Some([old, new]) if new != old && metric.is_of_the_whole_run() => Some("other `settle`"),
+            _ => None,
+        }
     }
 
     /// Takes back the verdicts that may come from the test and not from the cluster.

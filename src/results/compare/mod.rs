@@ -4,11 +4,14 @@
 
 mod conditions;
 mod edits;
+mod family;
 mod guarantees;
 mod pairs;
 mod rule;
 mod run;
+mod second_tier;
 mod setting;
+mod shifts;
 mod side;
 #[cfg(test)]
 mod tests;
@@ -43,13 +46,15 @@ pub enum ChangeVerdict {
     NoChangeSeen,
     /// The runs have the same events and the same values.
     Identical,
+    /// A cost, or a description of the runs, has clearly changed. Only in [`Changes::also_changed`].
+    Changed,
 }
 
 keyed!(ChangeVerdict, ChangeVerdict::ALL, ChangeVerdict::words);
 
 impl ChangeVerdict {
-    const ALL: [Self; 6] =
-        [Self::Worse, Self::Undecided, Self::Better, Self::TooRare, Self::NoChangeSeen, Self::Identical];
+    const ALL: [Self; 7] =
+        [Self::Worse, Self::Undecided, Self::Better, Self::TooRare, Self::NoChangeSeen, Self::Identical, Self::Changed];
 
     /// The verdict's name on the screen and in JSON.
     pub const fn words(self) -> &'static str {
@@ -60,6 +65,7 @@ impl ChangeVerdict {
             Self::TooRare => "too rare to tell",
             Self::NoChangeSeen => "no change seen",
             Self::Identical => "identical",
+            Self::Changed => "changed",
         }
     }
 
@@ -67,7 +73,7 @@ impl ChangeVerdict {
         match self {
             Self::Worse => Status::Violated,
             Self::Undecided => Status::Inconclusive,
-            Self::Better | Self::TooRare | Self::NoChangeSeen | Self::Identical => Status::Passed,
+            Self::Better | Self::TooRare | Self::NoChangeSeen | Self::Identical | Self::Changed => Status::Passed,
         }
     }
 }
@@ -82,7 +88,7 @@ record! {
         /// Such as `lost writes` or `get P99`. It is `runs` if the new results lack runs, and `full load`
         /// for what a sample cannot judge.
         pub measure: String,
-        /// `fraction`, `ms`, `per_s`, `count` (the mean of a run), or `guarantee` for a row without values.
+        /// `fraction`, `ms`, `per_s`, `count` (the mean of a run), `number`, or `guarantee` for a row without values.
         pub unit: String,
         /// Of all paired runs together.
         pub old: Option<f64>,
@@ -127,6 +133,8 @@ record! {
         pub tolerance: f64,
         /// By setting.
         pub rows: Vec<Change>,
+        /// What else has clearly changed, but not for the worse: one metric of each family.
+        pub also_changed: Vec<Change>,
         /// What was not compared, and why.
         pub notes: Vec<String>,
     }
@@ -153,7 +161,9 @@ impl Changes {
         match self.rows.iter().map(|row| row.verdict).min() {
             None => "Nothing to compare: the runs have no operations".into(),
             _ if self.are_identical() => "Identical: the same events and the same values".into(),
-            Some(ChangeVerdict::NoChangeSeen | ChangeVerdict::Identical) => "No change seen".into(),
+            Some(ChangeVerdict::NoChangeSeen | ChangeVerdict::Identical | ChangeVerdict::Changed) => {
+                if self.also_changed.is_empty() { "No change seen" } else { "Nothing got worse for clients" }.into()
+            }
             Some(ChangeVerdict::Better | ChangeVerdict::TooRare) => format!("{found}, none seen to be worse"),
             Some(ChangeVerdict::Worse | ChangeVerdict::Undecided) => found,
         }
@@ -164,6 +174,7 @@ impl Changes {
     fn are_identical(&self) -> bool {
         let mut shared = self.rows.iter().filter(|row| row.old.is_some()).peekable();
         self.status() == Status::Passed
+            && self.also_changed.is_empty()
             && shared.peek().is_some()
             && shared.all(|row| row.verdict == ChangeVerdict::Identical)
     }
@@ -198,23 +209,29 @@ impl Changes {
         }
         let settings = sides.map(Side::settings);
         let Matching { matched, only_old, only_new } = Matching::of(&settings);
-        let compared = matched.into_iter().map(|settings| Comparison::new(sides, settings));
+        let compared = matched.into_iter().map(|settings| Comparison::new(sides, settings, tolerance));
         let mut compared: Vec<Comparison<'_>> = compared.collect::<Result<_, _>>()?;
         let seeds = || compared.iter().map(|one| one.seeds);
         let seeds = seeds().min().zip(seeds().max()).ok_or_else(|| unrelated(&names, &settings))?;
         rule::judge(compared.iter_mut().flat_map(|one| &mut one.rows).collect(), tolerance);
         let (mut rows, mut notes, common) = (Vec::new(), Notes::new(), compared.len());
+        let tests = [0, 1].map(|felt| compared.iter().map(|one| one.second_tier.tests[felt]).sum());
+        let mut also_changed = Vec::new();
         for mut one in compared {
             let (name, number) = (one.name().to_string(), one.settings[1].number);
             one.conditions.doubt(&mut one.rows);
             for (position, text) in one.notes.into_iter().enumerate() {
                 notes.entry(text).or_insert((position, BTreeSet::new())).1.insert(name.clone());
             }
-            rows.extend(one.rows.into_iter().map(|measured| Change {
+            let second = one.second_tier.rows(tests, &one.conditions, &one.rows).into_iter();
+            let (bad, others): (Vec<_>, Vec<_>) = second.partition(|row| row.verdict <= ChangeVerdict::Undecided);
+            let placed = |row: Change| Change {
                 setting: name.clone(),
-                replay: measured.row.worst_seed.map(|seed| sides[1].replay(number, seed)),
-                ..measured.row
-            }));
+                replay: row.worst_seed.map(|seed| sides[1].replay(number, seed)),
+                ..row
+            };
+            rows.extend(one.rows.into_iter().map(|measured| measured.row).chain(bad).map(placed));
+            also_changed.extend(others.into_iter().map(placed));
             rows.extend(conditions::beyond_a_sample(sides, one.settings).map(|row| Change { setting: name, ..row }));
         }
         rows.extend(only_old.into_iter().map(|name| lack(name, "missing in new".into())));
@@ -231,10 +248,10 @@ impl Changes {
         if !only_new.is_empty() {
             notes.insert(0, format!("only in new, and not compared: {}", list(only_new, 12)));
         }
-        let drills = "harms count from the fault on, for as long as both drills ran; latencies during the fault";
+        let drills = "harms count from the fault on, for as long as both drills ran; latencies are of the fault unless they name a window";
         notes.extend(sides[1].has_cases().then(|| drills.into()));
         let [old, new] = names;
-        Ok(Changes { old, new, edits: edits::edits(sides), seeds, tolerance, rows, notes })
+        Ok(Changes { old, new, edits: edits::edits(sides), seeds, tolerance, rows, also_changed, notes })
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::family::Family;
 use super::rule::{Measurement, Subject};
 use super::run::{OPS, StoredRun, over_the_same_time};
 use super::{Change, QUANTILES};
@@ -10,6 +11,8 @@ use crate::campaign::buckets::Buckets;
 use crate::campaign::harms::{Among, CheckHarmKind};
 use crate::campaign::pool::Times;
 use crate::kernel::math::sqrt;
+use crate::measure::Metric;
+use crate::measure::metrics::{MetricOp, Stat};
 use crate::measure::wording::{brief, share};
 
 /// A new run that is so many times worse than the worst old one is an outlier.
@@ -22,7 +25,7 @@ const FAR_SLOWER: f64 = 2.0;
 /// The operations that a percentile needs beyond it.
 const BEYOND_MIN: f64 = 10.0;
 /// Recovery is noticed only this often, so smaller differences mean nothing.
-const RECOVERY_RESOLUTION_MS: f64 = 100.0;
+pub(super) const RECOVERY_RESOLUTION_MS: f64 = 100.0;
 
 /// The runs of one setting on both sides.
 pub(super) struct Pairs<'a> {
@@ -56,12 +59,18 @@ impl<'a> Pairs<'a> {
 
     /// The rows that need no histograms.
     pub fn harms_and_recovery(&self) -> Vec<Measurement> {
-        let recoveries = [
+        let of =
+            |metric: Metric| move |row: Option<Measurement>| Some(Measurement { family: Family::of(&metric), ..row? });
+        let copies = [
             self.never_reached("copies still missing", |run| run.restored_ms),
             self.time_until(Subject::CopiesBack, "all copies back after", |run| run.restored_ms),
+        ];
+        let cluster = [
             self.never_reached("not recovered", |run| run.recovered_ms),
             self.time_until(Subject::Recovered, "recovered after", |run| run.recovered_ms),
         ];
+        let recoveries =
+            copies.map(of(Metric::RecoveryTime)).into_iter().chain(cluster.map(of(Metric::RecoveredAfter)));
         CheckHarmKind::ALL.map(|kind| self.harm(kind)).into_iter().chain(recoveries).flatten().collect()
     }
 
@@ -99,6 +108,7 @@ impl<'a> Pairs<'a> {
             worst > OUTLIER_FACTOR * worst_old && (worst > floor || is_new || kind.declaration().is_permanent);
         // Nor must the shorter run gain by having fewer operations to harm.
         let [old, new] = self.all.map(|runs| Events::sum(&Vec::from_iter(runs.iter().filter_map(stored))).fraction());
+        found.family = Family::of(&kind.declaration().metric);
         found.is_only_shorter = self.are_drills && new >= old;
         Some(found)
     }
@@ -168,6 +178,7 @@ impl<'a> Pairs<'a> {
         found.differences.iter_mut().for_each(|difference| *difference = -*difference);
         let (negated_least, seed) = self.greatest_new(|run| Some(-run.throughput?))?;
         let least_old = self.all[0].iter().filter_map(|run| run.throughput).fold(f64::INFINITY, f64::min);
+        found.family = Family::of(&Metric::Throughput(MetricOp::Ops));
         found.has_outlier = -negated_least * OUTLIER_FACTOR < least_old;
         Some(Measurement { worst: Some((seed, format!("seed {seed}"))), ..found })
     }
@@ -212,7 +223,11 @@ impl<'a> Pairs<'a> {
             self.greatest_new(|run| Some(far_slower(run).filter(|it| it.count as f64 >= BEYOND_MIN)?.fraction()));
         found.has_outlier = values[1] > FAR_SLOWER * values[0];
         found.add_outlier(most_new.filter(|(share, _)| *share > OUTLIER_FACTOR * most_old));
-        Some(Measurement { percentile: Some((q, new.clone())), ..found })
+        Some(Measurement {
+            family: Family::of(&OPS[op].latency(Stat::P50)),
+            percentile: Some((q, new.clone())),
+            ..found
+        })
     }
 
     /// The pairs in which both runs have a value, with the new seed.

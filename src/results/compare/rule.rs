@@ -2,6 +2,7 @@
 //! `docs/methods/compare.md` has its error rates.
 
 use super::ChangeVerdict::{Better, Identical, NoChangeSeen, TooRare, Undecided, Worse};
+use super::family::Family;
 use super::{Change, ChangeVerdict};
 use crate::campaign::advice::estimate::{SEEDS_MIN, TAIL, mean_and_error};
 use crate::campaign::buckets::Buckets;
@@ -35,6 +36,8 @@ impl Subject {
 #[derive(Default)]
 pub(super) struct Measurement {
     pub subject: Subject,
+    /// The metrics that it speaks for.
+    pub family: Family,
     pub row: Change,
     /// By how much the new run is worse than the old, for each pair.
     pub differences: Vec<f64>,

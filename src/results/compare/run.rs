@@ -1,7 +1,8 @@
-//! The few numbers of a stored run that are compared.
+//! The numbers of a stored run that are compared.
 
 use std::collections::BTreeMap;
 
+use super::shifts::{self, Numbers};
 use crate::campaign::advice::estimate::Events;
 use crate::campaign::aggregate::groups::GroupCounts;
 use crate::campaign::aggregate::{Distributions, Row};
@@ -36,6 +37,9 @@ pub(super) struct StoredRun {
     /// The course of a drill with a fault, and the real operations that a simulated one stands for.
     pub drill: Option<(Box<RegionTimeline>, u64)>,
     pub groups: Vec<(String, StoredRun)>,
+    /// For the second tier: all metrics, and the latencies of the whole run as [`Distributions`] has them.
+    pub numbers: Numbers,
+    pub histograms: BTreeMap<(usize, usize), Buckets>,
 }
 
 impl StoredRun {
@@ -64,6 +68,7 @@ impl StoredRun {
     /// A run from a journal.
     pub fn of_record(seed: u64, digest: &str, row: &Row, latencies: &Distributions, is_drill: bool) -> StoredRun {
         let mut run = StoredRun::of_metrics(seed, digest, &|metric| row.number(metric));
+        (run.numbers, run.histograms) = (shifts::numbers(row), latencies.latency.clone());
         run.latencies = Some(OPS.map(|op| latencies.latency.get(&(op.index(), 0)).cloned().unwrap_or_default()));
         if let Some(timeline) = row.course.as_ref().filter(|timeline| is_drill && !timeline.faults.is_empty()) {
             run.narrow_to_the_fault(timeline, row.sample(), latencies);

@@ -5,6 +5,7 @@ use super::guarantees::{Weakening, later_threats, weakening};
 use super::pairs::{Pairs, percentile_name, quantile_ms};
 use super::rule::{Measurement, Subject};
 use super::run::{OPS, StoredRun};
+use super::second_tier::SecondTier;
 use super::side::{Side, StoredSetting};
 use super::{QUANTILES, SIDES};
 use crate::campaign::aggregate::groups::GROUPS_MAX;
@@ -28,11 +29,16 @@ pub(super) struct Comparison<'a> {
     pub seeds: usize,
     /// Without their verdicts, which depend on the size of the whole table.
     pub rows: Vec<Measurement>,
+    pub second_tier: SecondTier,
     pub notes: Vec<String>,
 }
 
 impl<'a> Comparison<'a> {
-    pub fn new(sides: [&'a Side<'a>; 2], settings: [&'a StoredSetting; 2]) -> Result<Comparison<'a>, StoredError> {
+    pub fn new(
+        sides: [&'a Side<'a>; 2],
+        settings: [&'a StoredSetting; 2],
+        tolerance: f64,
+    ) -> Result<Comparison<'a>, StoredError> {
         let runs = [sides[0].runs(settings[0].number)?, sides[1].runs(settings[1].number)?];
         let pairs = Pairs::new(&runs[0], &runs[1], sides.iter().all(|side| side.has_cases()));
         let specs = settings[0].spec.as_ref().zip(settings[1].spec.as_ref());
@@ -44,7 +50,15 @@ impl<'a> Comparison<'a> {
         let notes =
             conditions.differences().map(|what| format!("the runs differ in {what}, so no row counts as better"));
         let (seeds, rows) = (pairs.pairs.len(), pairs.harms_and_recovery());
-        let mut all = Comparison { sides, settings, conditions, seeds, rows, notes: Vec::from_iter(notes) };
+        let mut all = Comparison {
+            sides,
+            settings,
+            conditions,
+            seeds,
+            rows,
+            second_tier: SecondTier::default(),
+            notes: Vec::from_iter(notes),
+        };
         if let Some(side) = runs.iter().position(|runs| runs.len() > seeds).map(|at| SIDES[at]) {
             all.notes
                 .push(format!("{side} has more seeds, and those without a partner are only searched for outliers"));
@@ -63,6 +77,7 @@ impl<'a> Comparison<'a> {
         all.add_latencies(&pairs);
         all.leave_out_what_says_nothing();
         all.add_groups(&runs);
+        all.add_second_tier(&pairs, tolerance);
         Ok(all)
     }
 
@@ -70,6 +85,23 @@ impl<'a> Comparison<'a> {
     pub fn name(&self) -> &str {
         let [old, new] = self.settings;
         if old.name.len() > new.name.len() { &old.name } else { &new.name }
+    }
+
+    fn add_second_tier(&mut self, pairs: &Pairs<'_>, tolerance: f64) {
+        // Two builds may count the same events differently, which is no change of the cluster.
+        let [old, new] = self.sides.map(|side| side.files);
+        if old.build() != new.build() && pairs.pairs.iter().all(|[old, new]| old.digest == new.digest) {
+            return;
+        }
+        self.second_tier = SecondTier::of(&pairs.pairs, &self.conditions, self.sides[0].has_cases(), tolerance);
+        let has_parts = pairs.pairs.iter().flatten().any(|run| run.numbers.len() > 1);
+        for (side, name) in self.sides.iter().zip(SIDES) {
+            if has_parts && (side.journal.is_none() || side.files.manifest().format() < 9) {
+                self.notes.push(format!(
+                    "not compared: regions, and most metrics of windows and groups; {name} does not store them"
+                ));
+            }
+        }
     }
 
     fn add_latencies(&mut self, pairs: &Pairs<'_>) {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::run::StoredRun;
+use crate::campaign::aggregate::parts::Part;
 use crate::campaign::guarantees::{PropertyGuarantee, guarantees};
 use crate::campaign::notices::kind::NoticeKinds;
 use crate::measure::Metric;
@@ -115,10 +116,15 @@ impl<'a> Side<'a> {
                 |metric: &Metric| Some(run.values.metrics.get(&metric.column())?.number().unwrap_or(f64::INFINITY));
             return Ok(vec![StoredRun::of_metrics(run.values.seed, &run.values.digest, &number)]);
         }
+        let metrics = Metric::all().into_iter().filter(|_| self.journal.is_none());
+        let columns = Vec::from_iter(metrics.map(|metric| (metric.column(), metric)));
         let run = |cells: &reader::Row<'_>| {
             let (seed, digest) = (cells.text("seed").parse().unwrap_or(0), cells.text("digest"));
             let Some(journal) = &self.journal else {
-                return Ok(StoredRun::of_metrics(seed, digest, &|metric| cells.number(&metric.column())));
+                let mut run = StoredRun::of_metrics(seed, digest, &|metric| cells.number(&metric.column()));
+                let all = columns.iter().filter_map(|(column, metric)| Some((metric.clone(), cells.number(column)?)));
+                run.numbers.insert(Part::default(), all.collect());
+                return Ok(run);
             };
             let (row, latencies) = journal.run(setting, seed)?;
             Ok(StoredRun::of_record(seed, digest, &row, &latencies, self.has_cases()))

@@ -38,6 +38,9 @@ pub(crate) fn suite(changes: &Changes) -> Suite {
     if cases.is_empty() {
         cases.push(Case::new("compare", changes.status(), &changes.statement()));
     }
-    let lines = [heading(changes, usize::MAX)].into_iter().chain(changes.caveat()).chain(changes.notes.clone());
+    let others =
+        changes.also_changed.iter().map(cells).map(|[name, old, new, _]| format!("also changed: {name} {old} → {new}"));
+    let lines =
+        [heading(changes, usize::MAX)].into_iter().chain(others).chain(changes.caveat()).chain(changes.notes.clone());
     Suite { output: Vec::from_iter(lines).join("\n"), ..Suite::new(&format!("compare {}", changes.new), cases) }
 }

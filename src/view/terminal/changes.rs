@@ -26,7 +26,8 @@ pub fn changes(changes: &Changes, verbosity: Verbosity, width: usize) -> String 
     paragraph(&mut out, "  ", 2, &heading(changes, verbosity.of(3)), width, "");
     let (mut shown, quiet) = notable_and_quiet(changes);
     let hidden = if shown.len() > ROWS_ON_A_SCREEN { "" } else { ", with no change seen" };
-    if changes.rows.len() <= verbosity.of(ROWS_ON_A_SCREEN) {
+    let all = shown.len() + quiet.len();
+    if all <= verbosity.of(ROWS_ON_A_SCREEN) {
         shown.extend(quiet);
     }
     shown.truncate(verbosity.of(ROWS_ON_A_SCREEN));
@@ -42,7 +43,7 @@ pub fn changes(changes: &Changes, verbosity: Verbosity, width: usize) -> String 
             _ => paragraph(&mut out, &format!("{}\n      ", line.trim_end()), 6, verdict, width, style),
         }
     }
-    if let more @ 1.. = changes.rows.len() - shown.len() {
+    if let more @ 1.. = all - shown.len() {
         let noun = if shown.is_empty() { "row" } else { "more row" };
         let _ = writeln!(out, "  {DIM}--details prints {}{hidden}{RESET}", counted(more, noun));
     }
@@ -63,6 +64,7 @@ fn style(verdict: ChangeVerdict) -> &'static str {
         ChangeVerdict::Worse => RED,
         ChangeVerdict::Undecided | ChangeVerdict::TooRare => YELLOW,
         ChangeVerdict::Better => GREEN,
+        ChangeVerdict::Changed => "",
         ChangeVerdict::NoChangeSeen | ChangeVerdict::Identical => DIM,
     }
 }

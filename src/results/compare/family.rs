@@ -1,0 +1,34 @@
+//! Metrics that say nearly the same, such as all latencies of deletes. A table has one row for them.
+
+use crate::measure::Metric;
+use crate::measure::metrics::OpClass;
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub(super) struct Family {
+    topic: String,
+    /// `None` for a metric of several kinds of operations, or of none.
+    op: Option<&'static str>,
+}
+
+impl Family {
+    /// It goes by the path, so a new metric has a family too.
+    pub fn of(metric: &Metric) -> Family {
+        let path = metric.to_string();
+        let mut words = path.split(['.', '(']).peekable();
+        let op = OpClass::ALL.iter().map(|op| op.word()).find(|op| words.next_if_eq(op).is_some());
+        let topic = match (words.next().unwrap_or_default(), words.next()) {
+            ("latency_sent" | "latency_ok", _) => "latency",
+            ("success" | "success_worst" | "unfinished" | "phantom", _) | (_, Some("failures")) => "failures",
+            ("count" | "rate" | "goodput", _) => "throughput",
+            ("fresh_at" | "visibility" | "within_versions" | "regular", _) => "stale",
+            ("session", Some(guarantee)) => guarantee,
+            (first, _) => first,
+        };
+        Family { topic: topic.into(), op: op.filter(|op| topic == "latency" && !["ops", "update"].contains(op)) }
+    }
+
+    /// Whether a row of another family leaves nothing for this one to say.
+    pub fn is_told_by(&self, other: &Family) -> bool {
+        self.topic == other.topic && (self.op == other.op || self.op.is_none())
+    }
+}

@@ -1,0 +1,194 @@
+//! The second tier of a comparison: every stored metric, so that what nobody has put on a list still counts. It has a
+//! level of its own and a larger tolerance, and takes no power from the first.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::ChangeVerdict::{Better, Changed, Undecided, Worse};
+use super::conditions::Conditions;
+use super::family::Family;
+use super::rule::Measurement;
+use super::run::StoredRun;
+use super::shifts::{Shift, shifts};
+use super::{Change, ChangeVerdict};
+use crate::campaign::aggregate::parts::Part;
+use crate::campaign::buckets::Buckets;
+use crate::campaign::harms::CheckHarmKind;
+use crate::campaign::names::REGION;
+use crate::campaign::pool::Times;
+use crate::kernel::math::sqrt;
+use crate::measure::Metric;
+use crate::measure::metrics::{Direction, Narrowing, OpClass, Unit};
+use crate::measure::share::student;
+use crate::measure::wording::counted;
+
+/// The chance of a false "worse" in a whole table.
+const TAIL: f64 = 0.01;
+const TOLERANCE_MIN: f64 = 0.25;
+/// A metric that has doubled is undecided if chance explains that so seldom, before the correction for their number.
+const TAIL_OF_DOUBT: f64 = 0.001;
+
+/// The metrics of one setting that have moved by more than the tolerance.
+#[derive(Default)]
+pub(super) struct SecondTier {
+    large: Vec<Candidate>,
+    /// The numbers of tests of descriptive and of felt metrics. Metrics with equal differences are one test.
+    pub tests: [usize; 2],
+}
+
+struct Candidate {
+    shift: Shift,
+    family: Family,
+    /// Whether it can be worse, and not only changed.
+    is_felt: bool,
+}
+
+impl SecondTier {
+    /// In drills, the length of the whole run depends on the recovery, as elsewhere that of a window may.
+    pub fn of(pairs: &[[&StoredRun; 2]], conditions: &Conditions, are_drills: bool, tolerance: f64) -> SecondTier {
+        let (mut tests, mut large) = ([BTreeSet::new(), BTreeSet::new()], Vec::new());
+        let least = 1.0 + tolerance.max(TOLERANCE_MIN);
+        for shift in shifts(pairs, &|name| conditions.old_name_of(name).into()) {
+            let has_own_length = are_drills || shift.part.window.is_some();
+            if has_own_length && conditions.duration && shift.metric.unit() == Unit::PerSecond {
+                continue;
+            }
+            let is_felt = shift.metric.direction() != Direction::Descriptive
+                && !(shift.metric.unit() == Unit::PerSecond && (has_own_length || conditions.load))
+                && (conditions.have_settled() || !needs_settle(&shift));
+            tests[usize::from(is_felt)].insert([shift.mean, shift.error].map(f64::to_bits));
+            if shift.factor() > least && !(has_own_length && is_only_denser(&shift, pairs, least)) {
+                large.push(Candidate { family: Family::of(&shift.metric), shift, is_felt });
+            }
+        }
+        SecondTier { large, tests: tests.map(|all| all.len()) }
+    }
+
+    /// A row for each family with a clear change that the `first` tier does not show. `tests` are of the whole table.
+    pub fn rows(&self, tests: [usize; 2], conditions: &Conditions, first: &[Measurement]) -> Vec<Change> {
+        let mut families: BTreeMap<&Family, (&Candidate, Change)> = BTreeMap::new();
+        for one in &self.large {
+            let Some(row) = self.row(one, TAIL / tests[usize::from(one.is_felt)] as f64, conditions) else { continue };
+            if families
+                .get(&one.family)
+                .is_none_or(|(best, its)| (row.verdict, -one.weight()) < (its.verdict, -best.weight()))
+            {
+                families.insert(&one.family, (one, row));
+            }
+        }
+        let is_told = |family: &Family, verdict: ChangeVerdict| {
+            let of_first =
+                first.iter().filter(|one| one.row.verdict <= Better).map(|one| (&one.family, one.row.verdict));
+            let others =
+                families.iter().map(|(other, (_, row))| (*other, row.verdict)).filter(|(other, _)| *other != family);
+            of_first.chain(others).any(|(other, its)| family.is_told_by(other) && its <= verdict)
+        };
+        let mut rows = Vec::from_iter(families.values().filter(|(one, row)| !is_told(&one.family, row.verdict)));
+        rows.sort_by(|one, other| {
+            one.1.verdict.cmp(&other.1.verdict).then(other.0.weight().total_cmp(&one.0.weight()))
+        });
+        rows.into_iter().map(|(_, row)| row.clone()).collect()
+    }
+
+    fn row(&self, one: &Candidate, tail: f64, conditions: &Conditions) -> Option<Change> {
+        let Candidate { shift, is_felt, .. } = one;
+        let is_bad = *is_felt && shift.mean > 0.0 && !self.is_made_up_for(one);
+        let (verdict, doubt) = match conditions.doubt_about(&shift.metric) {
+            _ if !is_clear(shift, tail) => {
+                (is_bad && shift.factor() > 2.0 && is_clear(shift, TAIL_OF_DOUBT)).then_some((Undecided, None))?
+            }
+            None if is_bad => (Worse, None),
+            Some(doubt) if is_bad => (Undecided, Some(doubt)),
+            None if *is_felt && shift.mean < 0.0 && conditions.differences().is_none() => (Better, None),
+            _ => (Changed, None),
+        };
+        Some(Change {
+            measure: format!("{}{}", shift.metric, words(&shift.part)),
+            unit: unit(&shift.metric).into(),
+            old: shift.means[0],
+            new: shift.means[1],
+            seeds: shift.pairs,
+            verdict,
+            reason: Vec::from_iter(size(shift).into_iter().chain(doubt.map(String::from))).join(", "),
+            t: (shift.error > 0.0).then(|| shift.mean / shift.error),
+            t_critical: Some(student(tail, shift.pairs - 1)),
+            worst_seed: (is_bad && doubt.is_none()).then_some(shift.worst_seed),
+            ..Change::default()
+        })
+    }
+
+    /// Whether it only details a harm of which something else has fallen: timeouts have become refusals, say, or the
+    /// few stale reads that are left are older. The total has a test of its own.
+    fn is_made_up_for(&self, one: &Candidate) -> bool {
+        use Metric::*;
+        let is_detail =
+            matches!(one.shift.metric, Failures(..) | Lost(_) | LostByCleanup | LostNeverStored | StaleAge(_));
+        let mut relatives =
+            self.large.iter().filter(|other| (&other.family, &other.shift.part) == (&one.family, &one.shift.part));
+        is_detail && relatives.any(|other| other.is_felt && other.shift.mean < 0.0 && is_clear(&other.shift, TAIL))
+    }
+}
+
+impl Candidate {
+    /// The greatest change speaks for its family. A part needs a clear lead over the whole run.
+    fn weight(&self) -> f64 {
+        let Part { window, clients } = &self.shift.part;
+        self.shift.mean.abs() * (1.0 - 0.1 * window.iter().chain(clients).count() as f64)
+    }
+}
+
+fn is_clear(shift: &Shift, tail: f64) -> bool {
+    shift.mean.abs() > student(tail, shift.pairs - 1) * shift.error
+}
+
+/// Whether the last writes of a run that does not settle decide it.
+fn needs_settle(shift: &Shift) -> bool {
+    CheckHarmKind::of_metric(&shift.metric).is_some_and(|harm| harm.declaration().needs_settle)
+        || matches!(shift.metric, Metric::DivergentKeysEnd | Metric::CopiesBelowNEnd | Metric::ConvergenceTime)
+}
+
+/// Whether the worse side only has a shorter window, so that the same bad operations are a greater share of it.
+fn is_only_denser(shift: &Shift, pairs: &[[&StoredRun; 2]], least: f64) -> bool {
+    let (better, worse) = if shift.mean > 0.0 { (0, 1) } else { (1, 0) };
+    let (metric, length) = (&shift.metric, shift.operations[worse] / shift.operations[better]);
+    if length >= 1.0 || metric.is_whole() || metric.narrowing() != Narrowing::Client || shift.factor().is_infinite() {
+        return false;
+    }
+    let op = match *metric {
+        Metric::LatencyOk(op, _) | Metric::LatencySent(op, _) => Some(op.into()),
+        _ => OpClass::of_latency(metric).map(|(op, _)| op),
+    };
+    let (Some(op), [Some(old), Some(new)]) = (op, shift.means) else { return shift.factor() * length <= least };
+    // A percentile can jump with a small change of a share, so the slow operations of the whole runs are counted.
+    let slower = |ok: &Buckets| Times { ok, failed: 0 }.count_from((1e6 * sqrt(old * new)) as u64, false);
+    let of_run = |run: &StoredRun| {
+        run.histograms.range((op.index(), 0)..(op.index() + 1, 0)).map(|(_, all)| slower(all)).sum::<u64>()
+    };
+    let slow = [0, 1].map(|side| pairs.iter().map(|pair| of_run(pair[side])).sum::<u64>() as f64);
+    length * least < 1.0 && slow[worse] <= least * slow[better]
+}
+
+fn words(Part { window, clients }: &Part) -> String {
+    let clients = clients.as_ref().map(|name| match name.strip_prefix(REGION) {
+        Some(region) => format!(" in region {region}"),
+        None => format!(" of {name}"),
+    });
+    clients.into_iter().chain(window.as_ref().map(|name| format!(" (window {name})"))).collect()
+}
+
+fn unit(metric: &Metric) -> &'static str {
+    match metric.unit() {
+        Unit::Ms => "ms",
+        Unit::Fraction => "fraction",
+        Unit::PerSecond => "per_s",
+        Unit::Count | Unit::Bytes | Unit::PerOp | Unit::Ratio | Unit::Risk => "number",
+    }
+}
+
+fn size(shift: &Shift) -> Option<String> {
+    match (shift.never_ended, shift.means) {
+        ([old, new], _) if old != new => Some(format!("never ended in {}, in old {old}", counted(new, "run"))),
+        _ if shift.metric.unit() == Unit::Fraction => None,
+        (_, [Some(old), Some(new)]) if old > 0.0 => Some(format!("{:+.0}%", 100.0 * (new / old - 1.0))),
+        _ => None,
+    }
+}

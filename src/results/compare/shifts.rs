@@ -1,0 +1,164 @@
+//! How each stored metric of a setting has moved, in the whole run and in each part. It knows metrics only by their
+//! unit, direction and scope. An array of two has the old side first.
+
+use std::collections::BTreeMap;
+
+use super::pairs::RECOVERY_RESOLUTION_MS;
+use super::run::StoredRun;
+use crate::campaign::advice::estimate::{SEEDS_MIN, mean_and_error};
+use crate::campaign::aggregate::parts::Part;
+use crate::campaign::aggregate::{Row, Values};
+use crate::measure::metrics::{Direction, MetricOp, Narrowing, Unit};
+use crate::measure::{Metric, MetricValue};
+
+/// Smaller differences in the time of an operation mean nothing.
+const LATENCY_RESOLUTION_MS: f64 = 0.5;
+
+/// All numbers of a run by part, each list in the order of the metrics. What never ended is infinite.
+pub(super) type Numbers = BTreeMap<Part, Vec<(Metric, f64)>>;
+
+pub(super) fn numbers(row: &Row) -> Numbers {
+    let windows = row.windows.iter().map(|(name, values)| (Part { window: Some(name.clone()), clients: None }, values));
+    let parts = row.parts.iter().map(|(part, values)| (part.clone(), values));
+    let mut all = Numbers::new();
+    for (part, values) in windows.chain(parts).chain([(Part::default(), &row.columns)]) {
+        add(all.entry(part).or_default(), values);
+    }
+    all
+}
+
+fn add(numbers: &mut Vec<(Metric, f64)>, values: &Values) {
+    numbers.extend(values.iter().filter_map(|(metric, value)| match value {
+        MetricValue::AtLeast(_) => Some((metric.clone(), f64::INFINITY)),
+        value => Some((metric.clone(), value.number()?)),
+    }));
+    numbers.sort_by(|one, other| one.0.cmp(&other.0));
+}
+
+/// One metric of one part, over the pairs in which both runs have it.
+pub(super) struct Shift {
+    pub metric: Metric,
+    pub part: Part,
+    pub pairs: usize,
+    /// The means of the runs in which it ended, and the numbers of the others.
+    pub means: [Option<f64>; 2],
+    pub never_ended: [usize; 2],
+    /// The mean operations of the part.
+    pub operations: [f64; 2],
+    /// The mean of (new − old) / (new + old), positive for the worse, and its standard error. Each is within ±1, so
+    /// neither one wild run nor one that never ended drowns the others.
+    pub mean: f64,
+    pub error: f64,
+    pub worst_seed: u64,
+}
+
+/// One metric in one pair of runs.
+struct Sample {
+    seed: u64,
+    values: [f64; 2],
+    operations: [f64; 2],
+}
+
+/// Those that differ at all. `old_name` gives the name that a group had in the old runs.
+pub(super) fn shifts(pairs: &[[&StoredRun; 2]], old_name: &dyn Fn(&str) -> String) -> Vec<Shift> {
+    let mut all: BTreeMap<&Part, BTreeMap<&Metric, Vec<Sample>>> = BTreeMap::new();
+    for [old, new] in pairs {
+        for (part, of_new) in &new.numbers {
+            let old_part = Part { clients: part.clients.as_deref().map(old_name), ..part.clone() };
+            let Some(of_old) = old.numbers.get(&old_part) else { continue };
+            let operations = [of_old, of_new].map(|all| number(all, &Metric::Count(MetricOp::Ops)).unwrap_or(0.0));
+            let samples = all.entry(part).or_default();
+            for (metric, value) in of_old {
+                let sample =
+                    number(of_new, metric).map(|own| Sample { seed: new.seed, values: [*value, own], operations });
+                samples.entry(metric).or_default().extend(sample);
+            }
+        }
+    }
+    let each = all.iter().flat_map(|(part, all)| all.iter().map(|(metric, samples)| Shift::of(metric, part, samples)));
+    each.flatten().collect()
+}
+
+fn number(numbers: &[(Metric, f64)], metric: &Metric) -> Option<f64> {
+    numbers.binary_search_by(|(own, _)| own.cmp(metric)).ok().map(|at| numbers[at].1)
+}
+
+/// Both values, changed or exchanged so that the second is greater if it is worse. Of a share of successes it takes the
+/// rest: from 99.9 to 99 % is ten times as bad.
+fn badness(metric: &Metric, [old, new]: [f64; 2]) -> [f64; 2] {
+    match (metric.direction(), metric.unit()) {
+        (Direction::LowerIsWorse, Unit::Fraction) => [1.0 - old, 1.0 - new],
+        (Direction::LowerIsWorse, _) => [new, old],
+        _ => [old, new],
+    }
+}
+
+/// The difference that is too small to mean anything.
+fn resolution(metric: &Metric) -> f64 {
+    match (metric.unit(), metric.narrowing()) {
+        (Unit::Ms, Narrowing::Client | Narrowing::Node) => LATENCY_RESOLUTION_MS,
+        (Unit::Ms, Narrowing::Run | Narrowing::Step) => RECOVERY_RESOLUTION_MS,
+        _ => 1e-9,
+    }
+}
+
+impl Sample {
+    fn difference(&self, metric: &Metric) -> f64 {
+        let [old, new] = badness(metric, self.values);
+        match (old.is_finite(), new.is_finite()) {
+            // With one event more on each side, a first event weighs less than a first hundred.
+            (true, true) => (new - old) / (new + old + 2.0 * self.one_event(metric)),
+            (has_ended, ends) => f64::from(has_ended) - f64::from(ends),
+        }
+    }
+
+    fn one_event(&self, metric: &Metric) -> f64 {
+        match metric.unit() {
+            _ if metric.is_whole() => 1.0,
+            Unit::Fraction | Unit::Count => 1.0 / self.operations[0].max(1.0),
+            _ => resolution(metric),
+        }
+    }
+}
+
+impl Shift {
+    fn of(metric: &Metric, part: &Part, samples: &[Sample]) -> Option<Shift> {
+        if samples.len() < SEEDS_MIN || samples.iter().all(|one| one.values[0] == one.values[1]) {
+            return None;
+        }
+        let differences = Vec::from_iter(samples.iter().map(|one| one.difference(metric)));
+        let (mean, error) = mean_and_error(&differences);
+        let worst = samples.iter().zip(&differences).rev().max_by(|one, other| one.1.total_cmp(other.1))?;
+        let ended =
+            [0, 1].map(|side| Vec::from_iter(samples.iter().map(|one| one.values[side]).filter(|it| it.is_finite())));
+        Some(Shift {
+            metric: metric.clone(),
+            part: part.clone(),
+            pairs: samples.len(),
+            means: ended.each_ref().map(|all| (!all.is_empty()).then(|| all.iter().sum::<f64>() / all.len() as f64)),
+            never_ended: ended.map(|all| samples.len() - all.len()),
+            operations: [0, 1]
+                .map(|side| samples.iter().map(|one| one.operations[side]).sum::<f64>() / samples.len() as f64),
+            mean,
+            error,
+            worst_seed: worst.0.seed,
+        })
+    }
+
+    /// By what factor it has moved in the direction of `mean`. A count must have moved both in all and for each
+    /// operation.
+    pub fn factor(&self) -> f64 {
+        let (less, more) = if self.mean > 0.0 { (0, 1) } else { (1, 0) };
+        if self.never_ended[more] > self.never_ended[less] {
+            return f64::INFINITY;
+        }
+        let [Some(old), Some(new)] = self.means else { return 1.0 };
+        let values = badness(&self.metric, [old, new]);
+        let for_each_operation = self.operations[less].max(1.0) / self.operations[more].max(1.0);
+        match values[more] / values[less] {
+            _ if values[more] - values[less] <= resolution(&self.metric) => 1.0,
+            factor if self.metric.is_whole() => factor * for_each_operation.min(1.0),
+            factor => factor,
+        }
+    }
+}

@@ -75,10 +75,7 @@ pub(crate) fn guarantees(spec: &Spec) -> Vec<PropertyGuarantee> {
 
 /// The guarantees of each of these groups. `None` stands for all clients.
 pub(crate) fn guarantees_of(spec: &Spec, groups: &[Option<&str>]) -> Vec<Vec<PropertyGuarantee>> {
-    let mut healthy = Spec { chaos: None, failures: None, ..spec.clone() };
-    healthy.script.retain(|step| !step.action.disturbs());
-    healthy.network.loss.0 = 0.0;
-    healthy.network.links.iter_mut().for_each(|link| link.loss = None);
+    let healthy = spec.healthy();
     let (threats, when_healthy) = (spec.threats(), healthy.threats());
     groups.iter().map(|group| of_group(*group, &threats, &when_healthy)).collect()
 }

@@ -16,6 +16,7 @@ pub mod errors;
 pub mod examples;
 pub mod expectations;
 pub mod files;
+mod healthy;
 pub(crate) mod identity;
 pub(crate) mod import;
 pub(crate) mod input_error;

@@ -24,19 +24,19 @@ pub(super) struct Conditions {
 
 impl Conditions {
     pub fn of(old: &Spec, new: &Spec) -> Conditions {
-        let steps = |spec: &Spec, of_faults: bool| {
-            let own = spec.script.iter().filter(|step| step.action.disturbs() == of_faults);
+        let steps = |spec: &Spec| {
+            let own = spec.script.iter().filter(|step| !step.action.disturbs());
             Vec::from_iter(own.map(|step| Step { name: None, expect: None, ..step.clone() }))
         };
+        let groups = same_groups(old, new);
         Conditions {
             duration: (old.warmup, old.after_recovery) != (new.warmup, new.after_recovery)
                 || old.after_recovery.is_none() && old.duration != new.duration,
-            faults: steps(old, true) != steps(new, true)
-                || (&old.chaos, &old.failures, old.network.loss) != (&new.chaos, &new.failures, new.network.loss),
-            load: steps(old, false) != steps(new, false)
-                || old.clients.len() != new.clients.len()
-                || !old.clients.iter().zip(&new.clients).all(|(old, new)| offer_the_same(old, new)),
-            names: same_groups(old, new).iter().map(|pair| pair.map(|group| group.name.to_string())).collect(),
+            faults: old.faults() != new.faults(),
+            load: steps(old) != steps(new)
+                || [old, new].iter().any(|spec| spec.clients.len() != groups.len())
+                || !groups.iter().all(|[old, new]| offer_the_same(old, new)),
+            names: groups.iter().map(|pair| pair.map(|group| group.name.to_string())).collect(),
             settle: Some([old.settle, new.settle]),
         }
     }
@@ -94,12 +94,11 @@ pub(super) fn beyond_a_sample(sides: [&Side<'_>; 2], settings: [&StoredSetting; 
         |side: &Side<'_>| !side.has_cases() || edits::scenario(side).is_some_and(|it| !it["sample"].is_null());
     (0..2).find(|at| is_sample(specs[*at]) && is_by_user(sides[*at]))?;
     let Conditions { faults, load, .. } = Conditions::of(old, new);
-    let is_same =
-        |(old, new): (&ClientGroup, &ClientGroup)| *old == ClientGroup { name: old.name.clone(), ..new.clone() };
+    let is_same = |[old, new]: [&ClientGroup; 2]| *old == ClientGroup { name: old.name.clone(), ..new.clone() };
     let differs = faults
         || load
         || (&old.cluster, &old.network, &old.keys) != (&new.cluster, &new.network, &new.keys)
-        || !old.clients.iter().zip(&new.clients).all(is_same)
+        || !same_groups(old, new).into_iter().all(is_same)
         || !edits::changed_files(sides).is_empty();
     differs.then(|| Change { measure: "full load".into(), reason: Doubt::NoQueues.with_advice(), ..Change::default() })
 }

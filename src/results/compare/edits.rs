@@ -40,6 +40,10 @@ fn differences(path: &str, old: &Json, new: &Json, all: &mut Vec<String>) {
     if old == new || path == "about" {
         return;
     }
+    if let Some(new) = in_the_order_of(old, new) {
+        all.push(format!("{path} in another order"));
+        return differences(path, old, &new, all);
+    }
     let (Some(old), Some(new)) = (members(old), members(new)) else {
         return all.push(format!("{path} {} → {}", shown(old), shown(new)));
     };
@@ -50,6 +54,17 @@ fn differences(path: &str, old: &Json, new: &Json, all: &mut Vec<String>) {
         let label = name.parse::<usize>().ok().and(own).unwrap_or(name);
         differences(format!("{path}.{label}").trim_start_matches('.'), old, new, all);
     }
+}
+
+/// A list of named objects in the order of the old one, with new names last; `None` if it has that order.
+fn in_the_order_of(old: &Json, new: &Json) -> Option<Json> {
+    let (old, mut list) = (old.as_array()?, new.as_array()?.clone());
+    let place = |one: &Json| old.iter().position(|known| known["name"].is_string() && known["name"] == one["name"]);
+    if list.iter().filter_map(place).is_sorted() {
+        return None;
+    }
+    list.sort_by_key(|one| place(one).unwrap_or(usize::MAX));
+    Some(list.into())
 }
 
 /// The fields of an object, or the objects of a list by their number.

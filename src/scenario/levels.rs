@@ -255,6 +255,19 @@ impl<'a> Demands<'a> {
     }
 }
 
+/// The fewest copies that an acknowledgement of this group waits for, or else one of the script; `None` without writes.
+pub fn copies_at_ack(spec: &Spec, name_table: &NameTable, group: Option<&ClientGroup>) -> Option<u32> {
+    let levels = match group {
+        Some(group) => writes(group).then(|| QuorumOverride::all_of_group(group))?,
+        None => {
+            let steps = spec.script.iter().filter(|step| !matches!(step.action, Action::Get(_)));
+            steps.filter_map(|step| Some(QuorumOverride::of_operation(&step.action.operation()?))).collect()
+        }
+    };
+    let answers = levels.into_iter().map(|own| Replicas::of(spec, name_table).answers(own)[1]);
+    answers.map(|w| if w.level.is_some_and(|level| level.has(Scope::HintsToo)) { 0 } else { w.count }).min()
+}
+
 /// Whether any answers that meet some quotas and any that meet others have a replica in common.
 pub fn quotas_meet(one: &[Quota], other: &[Quota], copies: Copies<'_>) -> bool {
     let mut regions = copies.per_region.iter().zip(0..);

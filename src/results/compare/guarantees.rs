@@ -1,9 +1,12 @@
 //! The guarantees that a change has taken away. To lose one is worse whatever the seeds showed, since the runs that
 //! would show it may be rare.
 
+use super::conditions::same_groups;
 use crate::campaign::guarantees::{Origin, PropertyGuarantee, Reason};
 use crate::check::Property;
 use crate::check::assumptions::Threat;
+use crate::scenario::levels::copies_at_ack;
+use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::Spec;
 
 /// Assumptions that users rely on even where another one keeps the property from being guaranteed. With timestamps no
@@ -67,4 +70,14 @@ pub(super) fn later_threats(old: &Spec, new: &Spec) -> Vec<String> {
             format!("only in new: {}, but not within these runs; longer ones lose guarantees", threat.reason())
         })
         .collect()
+}
+
+/// The old and the new W of the clients that now wait for the fewest copies, among those that wait for fewer than
+/// before. No run without a lost disk shows what that costs.
+pub(super) fn fewer_copies(old: &Spec, new: &Spec) -> Option<[u32; 2]> {
+    let [old_names, new_names] = [old, new].map(NameTable::of);
+    let clients = same_groups(old, new).into_iter().map(|pair| pair.map(Some)).chain([[None; 2]]);
+    let copies = clients
+        .filter_map(|[was, is]| Some([copies_at_ack(old, &old_names, was)?, copies_at_ack(new, &new_names, is)?]));
+    copies.filter(|[old, new]| new < old).min_by_key(|[_, new]| *new)
 }

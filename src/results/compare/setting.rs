@@ -1,7 +1,7 @@
 //! The rows and notes of one setting.
 
 use super::conditions::{Conditions, same_groups};
-use super::guarantees::{Weakening, later_threats, weakening};
+use super::guarantees::{Weakening, fewer_copies, later_threats, weakening};
 use super::pairs::{Pairs, percentile_name, quantile_ms};
 use super::rule::{Measurement, Subject};
 use super::run::{OPS, StoredRun};
@@ -151,6 +151,13 @@ impl<'a> Comparison<'a> {
             guarantees_of(old, &names[0]).iter().zip(&guarantees_of(new, &names[1])).zip(&names[1])
         {
             self.add_guarantees_of(*name, [old, new], pairs);
+        }
+        if let Some(copies @ [old, new]) = fewer_copies(old, new) {
+            let mut found =
+                pairs.values(Subject::Guarantee, "copies waited for", "number", copies.map(|w| Some(w.into())));
+            found.row.lost_guarantee =
+                Some(format!("an acknowledgement waits for fewer copies, {new} instead of {old}"));
+            self.rows.push(found);
         }
     }
 

@@ -5,6 +5,7 @@
 mod conditions;
 mod edits;
 mod family;
+mod fisher;
 mod guarantees;
 mod pairs;
 mod rule;

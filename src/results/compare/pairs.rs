@@ -3,17 +3,18 @@
 use std::collections::BTreeMap;
 
 use super::family::Family;
+use super::fisher::chance_of_so_many;
 use super::rule::{Measurement, Subject};
 use super::run::{OPS, StoredRun, over_the_same_time};
 use super::{Change, QUANTILES};
-use crate::campaign::advice::estimate::{Events, SEEDS_MIN};
+use crate::campaign::advice::estimate::{Events, SEEDS_MIN, TAIL};
 use crate::campaign::buckets::Buckets;
 use crate::campaign::harms::{Among, CheckHarmKind};
 use crate::campaign::pool::Times;
 use crate::kernel::math::sqrt;
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, Stat};
-use crate::measure::wording::{brief, share};
+use crate::measure::wording::{brief, duration, share};
 
 /// A new run that is so many times worse than the worst old one is an outlier.
 const OUTLIER_FACTOR: f64 = 3.0;
@@ -21,7 +22,7 @@ const OUTLIER_FACTOR: f64 = 3.0;
 const OUTLIER_SHARE_MIN: f64 = 0.01;
 const OUTLIER_COUNT_MIN: f64 = 10.0;
 /// An operation that takes so many times the old percentile is far slower.
-const FAR_SLOWER: f64 = 2.0;
+pub(super) const FAR_SLOWER: f64 = 2.0;
 /// The operations that a percentile needs beyond it.
 const BEYOND_MIN: f64 = 10.0;
 /// Recovery is noticed only this often, so smaller differences mean nothing.
@@ -33,6 +34,8 @@ pub(super) struct Pairs<'a> {
     pub pairs: Vec<[&'a StoredRun; 2]>,
     /// Whether the length of a run depends on its recovery.
     are_drills: bool,
+    /// Whether the sides differ in nothing but their seeds.
+    pub is_unchanged: bool,
 }
 
 impl<'a> Pairs<'a> {
@@ -43,7 +46,12 @@ impl<'a> Pairs<'a> {
             let (shared, rest): (Vec<_>, Vec<_>) = own.iter().partition(is_shared);
             shared.into_iter().chain(rest)
         };
-        Pairs { all: [old, new], pairs: split(old, new).zip(split(new, old)).map(Into::into).collect(), are_drills }
+        Pairs {
+            all: [old, new],
+            pairs: split(old, new).zip(split(new, old)).map(Into::into).collect(),
+            are_drills,
+            is_unchanged: false,
+        }
     }
 
     /// A row with values, and nothing to test them with.
@@ -104,8 +112,13 @@ impl<'a> Pairs<'a> {
         let is_new_for_its_seed =
             |(pair, events): (&[&StoredRun; 2], &[Events; 2])| pair[0].seed == pair[1].seed && events[1].count > 0;
         let is_new = worst_old == 0.0 && self.pairs.iter().zip(&events).any(is_new_for_its_seed);
-        found.has_outlier =
-            worst > OUTLIER_FACTOR * worst_old && (worst > floor || is_new || kind.declaration().is_permanent);
+        let is_permanent = kind.declaration().is_permanent;
+        let limit = (OUTLIER_FACTOR * worst_old).max(if is_new || is_permanent { 0.0 } else { floor });
+        // Lost data is never left to a test, unless nothing has changed.
+        found.has_outlier = events.iter().any(|[_, new]| new.fraction() > limit)
+            || worst > limit
+                && (is_permanent && !self.is_unchanged
+                    || self.are_many(|run| of(run).is_some_and(|it| it.fraction() > limit)));
         // Nor must the shorter run gain by having fewer operations to harm.
         let [old, new] = self.all.map(|runs| Events::sum(&Vec::from_iter(runs.iter().filter_map(stored))).fraction());
         found.family = Family::of(&kind.declaration().metric);
@@ -120,13 +133,22 @@ impl<'a> Pairs<'a> {
         events: &[[Events; 2]],
         of: &dyn Fn(&StoredRun) -> Option<Events>,
     ) -> Option<Measurement> {
-        let is_measured = self.all.map(|runs| runs.iter().any(|run| of(run).is_some()));
+        let mut is_measured = self.all.map(|runs| runs.iter().any(|run| of(run).is_some()));
+        // What only runs without a partner had reason to measure is rare, and not missing on the other side.
+        if self.pairs.iter().flatten().all(|run| of(run).is_none()) {
+            is_measured = [is_measured.contains(&true); 2];
+        }
         let sides = [0, 1].map(|side| is_measured[side].then(|| Vec::from_iter(events.iter().map(|pair| pair[side]))));
         [found.row.old, found.row.new] = [0, 1].map(|side| Some(Events::sum(sides[side].as_ref()?).fraction()));
         [found.row.old_runs_with, found.row.new_runs_with] =
             sides.map(|runs| Some(runs?.iter().filter(|run| run.count > 0).count()));
         if is_measured == [true; 2] {
             found.differences = events.iter().map(|[old, new]| new.fraction() - old.fraction()).collect();
+            let harmed = self.all.map(|runs| runs.iter().filter_map(of).filter(|events| events.count > 0).count());
+            // At the same rate, more of the runs with more operations are harmed.
+            let [old, new] = [0, 1].map(|side| events.iter().map(|pair| pair[side].operations).sum::<u64>());
+            found.chance_of_harmed_runs =
+                (new <= old + old / 10).then(|| chance_of_so_many(harmed, self.all.map(<[_]>::len)));
         }
         is_measured.contains(&true).then_some(found)
     }
@@ -156,7 +178,7 @@ impl<'a> Pairs<'a> {
         let [(old, _), (new, (seed, noun))] = self.worst_runs(&events, &of);
         Some(Measurement {
             worst: (new > 0.0).then(|| (seed, format!("{noun} {seed}"))),
-            has_outlier: new > old,
+            has_outlier: new > old && self.outlier(time, f64::MAX).is_some(),
             ..found
         })
     }
@@ -167,7 +189,8 @@ impl<'a> Pairs<'a> {
         let mut found = self.means(subject, measure, "ms", &self.each(reached))?;
         found.resolution = RECOVERY_RESOLUTION_MS;
         let longest_old = self.all[0].iter().filter_map(time).fold(RECOVERY_RESOLUTION_MS, f64::max);
-        found.add_outlier(self.greatest_new(reached).filter(|(ms, _)| *ms > OUTLIER_FACTOR * longest_old));
+        let outlier = self.outlier(reached, OUTLIER_FACTOR * longest_old);
+        found.add_outlier(outlier, |ms| format!("{}, worst old {}", duration(ms), duration(longest_old)));
         // Where few runs have a fault or recover, more seeds would hardly give this row a verdict.
         (found.has_outlier || found.row.seeds >= SEEDS_MIN.min(self.pairs.len())).then_some(found)
     }
@@ -176,11 +199,13 @@ impl<'a> Pairs<'a> {
     pub fn throughput(&self) -> Option<Measurement> {
         let mut found = self.means(Subject::Throughput, "throughput", "per_s", &self.each(|run| run.throughput))?;
         found.differences.iter_mut().for_each(|difference| *difference = -*difference);
-        let (negated_least, seed) = self.greatest_new(|run| Some(-run.throughput?))?;
+        let negated = |run: &StoredRun| Some(-run.throughput?);
+        found.worst = self.greatest_new(negated).map(|(_, seed)| (seed, format!("seed {seed}")));
         let least_old = self.all[0].iter().filter_map(|run| run.throughput).fold(f64::INFINITY, f64::min);
         found.family = Family::of(&Metric::Throughput(MetricOp::Ops));
-        found.has_outlier = -negated_least * OUTLIER_FACTOR < least_old;
-        Some(Measurement { worst: Some((seed, format!("seed {seed}"))), ..found })
+        let outlier = self.outlier(negated, -least_old / OUTLIER_FACTOR);
+        found.add_outlier(outlier, |rate| format!("{}/s, worst old {}/s", brief(-rate), brief(least_old)));
+        Some(found)
     }
 
     fn means(&self, subject: Subject, measure: &str, unit: &str, pairs: &[(u64, [f64; 2])]) -> Option<Measurement> {
@@ -218,11 +243,11 @@ impl<'a> Pairs<'a> {
         let slow = self.each(|run| Some(slower(run, sqrt(values[0] * values[1]))?.fraction()));
         let mut found = self.values(Subject::Latency, &percentile_name(op, q), "ms", values.map(Some)).with(&slow);
         let far_slower = |run: &StoredRun| slower(run, FAR_SLOWER * values[0]);
-        let most_old = self.all[0].iter().filter_map(far_slower).map(Events::fraction).fold(1.0 - q, f64::max);
-        let most_new =
-            self.greatest_new(|run| Some(far_slower(run).filter(|it| it.count as f64 >= BEYOND_MIN)?.fraction()));
-        found.has_outlier = values[1] > FAR_SLOWER * values[0];
-        found.add_outlier(most_new.filter(|(share, _)| *share > OUTLIER_FACTOR * most_old));
+        let most_old = self.all[0].iter().filter_map(far_slower).map(Events::fraction).fold(0.0, f64::max);
+        let of_many = |run: &StoredRun| Some(far_slower(run).filter(|it| it.count as f64 >= BEYOND_MIN)?.fraction());
+        found.add_outlier(self.outlier(of_many, OUTLIER_FACTOR * most_old.max(1.0 - q)), |most| {
+            format!("{} over {}, worst old {}", share(most), duration(FAR_SLOWER * values[0]), share(most_old))
+        });
         Some(Measurement {
             family: Family::of(&OPS[op].latency(Stat::P50)),
             percentile: Some((q, new.clone())),
@@ -233,6 +258,19 @@ impl<'a> Pairs<'a> {
     /// The pairs in which both runs have a value, with the new seed.
     fn each(&self, value: impl Fn(&StoredRun) -> Option<f64>) -> Vec<(u64, [f64; 2])> {
         self.pairs.iter().filter_map(|[old, new]| Some((new.seed, [value(old)?, value(new)?]))).collect()
+    }
+
+    /// The worst new run, if runs exceed a limit that no old one does. Forty runs have a worse one than ten, so those
+    /// without a partner must be too many for chance.
+    fn outlier(&self, value: impl Fn(&StoredRun) -> Option<f64>, limit: f64) -> Option<(f64, u64)> {
+        let exceeds = |run: &StoredRun| value(run).is_some_and(|value| value > limit);
+        (self.pairs.iter().any(|[_, new]| exceeds(new)) || self.are_many(exceeds)).then(|| self.greatest_new(&value))?
+    }
+
+    /// Whether more new runs have something than chance explains, given that no old one has it.
+    fn are_many(&self, has_it: impl Fn(&StoredRun) -> bool) -> bool {
+        let count = self.all[1].iter().filter(|run| has_it(run)).count();
+        count > 0 && chance_of_so_many([0, count], self.all.map(<[_]>::len)) < TAIL
     }
 
     /// The greatest value of any new run, with its seed.
@@ -249,9 +287,11 @@ impl Measurement {
         self
     }
 
-    fn add_outlier(&mut self, run: Option<(f64, u64)>) {
-        if let Some((_, seed)) = run {
-            (self.has_outlier, self.worst) = (true, Some((seed, format!("seed {seed}"))));
+    fn add_outlier(&mut self, run: Option<(f64, u64)>, shown: impl Fn(f64) -> String) {
+        if let Some((value, seed)) = run {
+            self.has_outlier = true;
+            self.worst = Some((seed, format!("seed {seed}")));
+            self.outlier_numbers = Some(shown(value));
         }
     }
 }

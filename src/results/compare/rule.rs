@@ -3,6 +3,7 @@
 
 use super::ChangeVerdict::{Better, Identical, NoChangeSeen, TooRare, Undecided, Worse};
 use super::family::Family;
+use super::pairs::FAR_SLOWER;
 use super::{Change, ChangeVerdict};
 use crate::campaign::advice::estimate::{SEEDS_MIN, TAIL, mean_and_error};
 use crate::campaign::buckets::Buckets;
@@ -47,6 +48,10 @@ pub(super) struct Measurement {
     /// The seed of the worst new run, and what to say of it.
     pub worst: Option<(u64, String)>,
     pub has_outlier: bool,
+    /// What makes the worst run an outlier, where the values of the row do not show it.
+    pub outlier_numbers: Option<String>,
+    /// Of a harm: how likely chance alone puts so many of the harmed runs on the new side.
+    pub chance_of_harmed_runs: Option<f64>,
     /// Whether a lower count of a drill comes from its shorter runs alone.
     pub is_only_shorter: bool,
     /// Of a percentile: its share, and the new latencies.
@@ -97,10 +102,17 @@ impl Measurement {
         let exceeds = |one: f64, other: f64| one > other * (1.0 + tolerance) && one - other > self.resolution;
         let (rose, fell) = (exceeds(new, old), exceeds(old, new));
         let (looks_worse, looks_better) = if self.subject == Subject::Throughput { (fell, rose) } else { (rose, fell) };
-        let is_worse = mean > margin && looks_worse;
-        if is_worse || self.has_outlier {
+        let harms_more_runs = |tail: f64| looks_worse && self.chance_of_harmed_runs.is_some_and(|chance| chance < tail);
+        let is_worse = mean > margin && looks_worse || harms_more_runs(tail);
+        // A percentile at the edge of a slow mode doubles by chance.
+        let has_doubled = self.percentile.is_some()
+            && new > FAR_SLOWER * old
+            && mean > student(TAIL, self.differences.len() - 1) * error;
+        if is_worse || self.has_outlier || has_doubled || harms_more_runs(TAIL) {
             let (seed, text) = self.worst.take().unzip();
             self.row.worst_seed = seed;
+            let numbers = self.outlier_numbers.take().filter(|_| !is_worse).map(|numbers| format!(": {numbers}"));
+            let text = text.map(|text| text + &numbers.unwrap_or_default());
             return (if is_worse { Worse } else { Undecided }, Vec::from_iter(by.into_iter().chain(text)).join(", "));
         }
         if self.row.old_runs_with == Some(0) && self.worst.is_some() {

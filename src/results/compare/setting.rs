@@ -1,6 +1,7 @@
 //! The rows and notes of one setting.
 
 use super::conditions::{Conditions, same_groups};
+use super::edits::changed_files;
 use super::guarantees::{Weakening, fewer_copies, later_threats, weakening};
 use super::pairs::{Pairs, percentile_name, quantile_ms};
 use super::rule::{Measurement, Subject};
@@ -40,8 +41,11 @@ impl<'a> Comparison<'a> {
         tolerance: f64,
     ) -> Result<Comparison<'a>, StoredError> {
         let runs = [sides[0].runs(settings[0].number)?, sides[1].runs(settings[1].number)?];
-        let pairs = Pairs::new(&runs[0], &runs[1], sides.iter().all(|side| side.has_cases()));
+        let mut pairs = Pairs::new(&runs[0], &runs[1], sides.iter().all(|side| side.has_cases()));
         let specs = settings[0].spec.as_ref().zip(settings[1].spec.as_ref());
+        pairs.is_unchanged = specs.is_some_and(|(old, new)| old.single(0) == new.single(0))
+            && sides[0].files.build() == sides[1].files.build()
+            && changed_files(sides).is_empty();
         let mut conditions = specs.map(|(old, new)| Conditions::of(old, new)).unwrap_or_default();
         // A drill picks its victim and the kind of crash by the cluster, and is still the same drill if it lasts as long.
         if let Some((old, new)) = specs.filter(|(old, _)| old.after_recovery.is_some() && sides[0].has_cases()) {
@@ -60,8 +64,9 @@ impl<'a> Comparison<'a> {
             notes: Vec::from_iter(notes),
         };
         if let Some(side) = runs.iter().position(|runs| runs.len() > seeds).map(|at| SIDES[at]) {
-            all.notes
-                .push(format!("{side} has more seeds, and those without a partner are only searched for outliers"));
+            all.notes.push(format!(
+                "{side} has more seeds, and those without a partner count only where many are harmed, or data is lost"
+            ));
         }
         all.rows.extend(pairs.throughput().filter(|_| has_closed_clients(settings[1], None)));
         all.add_guarantees(&pairs);

@@ -1,0 +1,27 @@
+//! Fisher's exact test on the numbers of runs that had something.
+
+use crate::kernel::math::{exp, ln};
+
+/// The chance that at least so many of all marked runs are new ones, if the side makes no difference. An array of two has
+/// the old side first.
+pub(super) fn chance_of_so_many(marked: [usize; 2], runs: [usize; 2]) -> f64 {
+    let mut ln_factorials = vec![0.0];
+    (1..=runs[0] + runs[1]).for_each(|number| ln_factorials.push(ln_factorials[number - 1] + ln(number as f64)));
+    let ln_choices = |of: usize, some: usize| ln_factorials[of] - ln_factorials[some] - ln_factorials[of - some];
+    let all = marked[0] + marked[1];
+    let exactly =
+        |new| exp(ln_choices(runs[1], new) + ln_choices(runs[0], all - new) - ln_choices(runs[0] + runs[1], all));
+    (marked[1]..=all.min(runs[1])).map(exactly).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_lady_tasting_tea_has_fishers_chances() {
+        for (marked, of_70) in [([0, 4], 1.0), ([1, 3], 17.0), ([4, 0], 70.0)] {
+            assert!((70.0 * chance_of_so_many(marked, [4, 4]) - of_70).abs() < 1e-9);
+        }
+    }
+}

@@ -74,6 +74,8 @@ impl Environment<'_> {
         if !self.interest.changes {
             return;
         }
+        // Before the count below empties the agenda.
+        let backlog = super::settling::backlog(self);
         let (arrived, under_way) = self.arrived_and_under_way();
         let up: Vec<bool> = (0..self.members as u32).map(|node| self.processes.is_up(NodeId(node))).collect();
         let placement = self.newest_placement();
@@ -85,7 +87,7 @@ impl Environment<'_> {
             arrived,
             under_way,
             unfinished,
-            backlog: super::settling::backlog(self),
+            backlog,
         };
         notify_all(self.observers, self.now, &Observation::Over(&ending));
     }

@@ -9,7 +9,7 @@ use crate::network::Leg;
 use crate::store::InitialValues;
 
 use super::environment::Environment;
-use super::event::{Event, Measure, RunTimer};
+use super::event::{Delivery, Event, Measure, RunTimer};
 use super::observation::Queue;
 
 /// The delay before the first check whether the cluster has settled, and the minimum time between two checks.
@@ -57,13 +57,23 @@ pub(super) fn is_settled(env: &mut Environment<'_>, initial: &Rc<InitialValues>,
         && (!is_repaired || initial.may_differ(tables, ring, &env.shared.keys).into_iter().all(agree))
 }
 
-/// The queue that the cool-down has not emptied. In its first second even an idle cluster has the last writes in progress.
+/// For so long even an idle cluster may have a write in progress, or a message in flight.
+const IN_PASSING: Span = Span::from_secs(1);
+
+/// The queue that the cool-down has not emptied.
 pub(super) fn backlog(env: &Environment<'_>) -> Option<Queue> {
-    if env.config.settle < Span::from_secs(1) {
+    if env.config.settle < IN_PASSING {
         return None;
     }
     let running = || (0..env.members).filter(|&node| env.processes.is_up(NodeId(node as u32)));
-    let is_in_flight = |due: Due<&Event, &RunTimer>| matches!(due, Due::Event(Event::Deliver(delivery)) if !delivery.header.op.is_background());
+    // Periodic work always has some message in flight, so only one that is held up counts.
+    let is_in_flight = |due: Due<&Event, &RunTimer>| match due {
+        Due::Event(Event::Deliver(Delivery { header, sent_at, .. })) => {
+            let is_held_up = env.now > *sent_at + IN_PASSING && !matches!(header.leg, Leg::Gossip | Leg::Probe);
+            is_held_up || !header.op.is_background()
+        }
+        _ => false,
+    };
     let waits_for_cpu = |node: usize| {
         env.backlogs.get(node).is_some_and(|all| all.iter().any(|(_, one)| !one.header.op.is_background()))
     };

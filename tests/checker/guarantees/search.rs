@@ -97,7 +97,7 @@ fn search(scenarios: impl IntoIterator<Item = u64>) -> u64 {
 #[ignore = "slow"]
 fn no_drawn_run_contradicts_a_guarantee() {
     // These have shown rarer kinds: a redirected write, a cleanup, a merged tombstone, a reaped value, and backlogs.
-    search((1..=140).chain([392, 472, 1_252, 1_664, 444, 487]));
+    search((1..=140).chain([392, 472, 1_252, 1_664, 444, 487, 3_822, 5_409]));
 }
 
 #[test]

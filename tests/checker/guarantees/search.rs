@@ -53,13 +53,22 @@ fn has_one_order(spec: &Spec, run: &RunResult) -> bool {
     if has_timestamps { has_one_writer && !has_late_write } else { violation(run, Property::DotsUnique).is_none() }
 }
 
+/// Stale reads go by clocks, and linearizability by values. To it all tombstones are one value, and no clock is truncated.
+fn is_stale_only_by_clocks(spec: &Spec, property: Property, example: &str) -> bool {
+    let truncates = spec.guarantee(Property::TruncationDropsOldest) == Guarantee::Guaranteed;
+    property == Property::Regular && (truncates || example.contains("read a tombstone"))
+}
+
 fn contradictions(campaign: &Campaign, run: &RunResult) -> Vec<String> {
     let (mut found, spec) = (Vec::new(), &campaign.loaded.settings[0].spec);
     let is_linearizable = run.findings[&Property::Linearizable] == Finding::Held && has_one_order(spec, run);
     for (property, example) in Property::ALL.iter().filter_map(|&one| Some((one, violation(run, one)?))) {
         if spec.guarantee(property) == Guarantee::Guaranteed {
             found.push(format!("{} is guaranteed: {example}", property.name()));
-        } else if IMPLIED_BY_LINEARIZABILITY.contains(&property) && is_linearizable {
+        } else if IMPLIED_BY_LINEARIZABILITY.contains(&property)
+            && is_linearizable
+            && !is_stale_only_by_clocks(spec, property, example)
+        {
             found.push(format!("{} follows from linearizable: {example}", property.name()));
         }
     }

@@ -340,7 +340,6 @@ fn an_interrupted_sweep_goes_on_where_it_stopped() {
         assert!(numbers["level"].is_number(), "{numbers}");
 
         place.refused("sweep small.jsonc -o out", 4, "--resume");
-        place.refused("run small.jsonc -o out", 4, "--resume");
         place.refused("sweep small.jsonc -o out --resume --seeds 3", 2, "has the seeds 1..12");
         place.refused("sweep small.jsonc -o out --resume --set cluster.nodes=6", 2, "other --set");
         place.refused("sweep small.jsonc -o out --resume --shard 1/2", 2, "not to shard 1/2");

@@ -173,9 +173,14 @@ fn what_cannot_be_read_or_written_is_said_and_leaves_nothing() {
         let path = folder.path().join("results/choice/sweep").join(file);
         let whole = read(&path);
         assert!(whole.contains(from), "{file} has `{from}`");
-        fs::write(&path, whole.replacen(from, to, 1)).expect("it can be written");
+        // A table is parsed only if the manifest has its hash.
+        let store = |text: &str| match file.ends_with(".csv") {
+            true => common::forge(path.parent().unwrap(), file, text),
+            false => fs::write(&path, text).expect("it can be written"),
+        };
+        store(&whole.replacen(from, to, 1));
         refused(2, says, &["results/choice"]);
-        fs::write(&path, whole).expect("it can be written");
+        store(&whole);
     };
     damage("summary.csv", "\n1,", "\none,", "summary.csv:3: setting is not a number");
     damage("windows.csv", "\n0,", "\n0,0,", "windows.csv:2:");

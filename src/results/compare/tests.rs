@@ -1,9 +1,11 @@
 //! The rule on runs with known values, and its error rates on resamples of simulated runs.
 
 use super::ChangeVerdict::{Better, NoChangeSeen, Undecided, Worse};
+use super::conditions::Conditions;
 use super::pairs::Pairs;
 use super::rule::Measurement;
 use super::run::StoredRun;
+use super::second_tier::SecondTier;
 use super::*;
 use crate::campaign::advice::estimate::Events;
 use crate::campaign::harms::CheckHarmKind;
@@ -84,7 +86,10 @@ fn simulated(name: &str, (path, value): (&str, &str), seeds: u64) -> Vec<StoredR
 /// The percentages of tables that are worse and undecided. The two sides of a setting get different seeds.
 fn rates(settings: &[[&[StoredRun]; 2]], seeds: usize, resamples: usize) -> [f64; 2] {
     let mut draws = Stream::new(1, Purpose::Merge, 0);
-    let mut rows = |sides: &[&[StoredRun]; 2]| {
+    // None of these scenarios settles.
+    let mut conditions = Conditions::default();
+    conditions.settle = Some(Default::default());
+    let mut tiers = |sides: &[&[StoredRun]; 2]| {
         let mut order = Vec::from_iter(0..sides[0].len());
         draws.shuffle(&mut order);
         let [old, new] = [0, 1].map(|side| {
@@ -92,12 +97,16 @@ fn rates(settings: &[[&[StoredRun]; 2]], seeds: usize, resamples: usize) -> [f64
             Vec::from_iter(drawn.into_iter().map(|at| sides[side][*at].clone()))
         });
         let pairs = Pairs::new(&old, &new, false);
-        // None of these scenarios settles.
         let harms = pairs.harms_and_recovery().into_iter();
         let harms = harms.filter(|one| one.subject != rule::Subject::Harm(CheckHarmKind::Divergence));
-        Vec::from_iter(harms.chain(pairs.latencies()))
+        (Vec::from_iter(harms.chain(pairs.latencies())), SecondTier::of(&pairs.pairs, &conditions, false, 0.05))
     };
-    let table = |_| judged(settings.iter().flat_map(&mut rows).collect()).iter().map(|row| row.verdict).min();
+    let table = |_| {
+        let (first, second): (Vec<_>, Vec<_>) = settings.iter().map(&mut tiers).unzip();
+        let tests = [0, 1].map(|felt| second.iter().map(|tier| tier.tests[felt]).sum());
+        let second = second.iter().flat_map(|tier| tier.rows(tests, &conditions, &[]));
+        judged(first.into_iter().flatten().collect()).into_iter().chain(second).map(|row| row.verdict).min()
+    };
     let verdicts: Vec<_> = (0..resamples).flat_map(table).collect();
     [Worse, Undecided]
         .map(|wanted| 100.0 * verdicts.iter().filter(|one| **one == wanted).count() as f64 / resamples as f64)

@@ -1,8 +1,10 @@
 //! `compare` on changes whose effect is known, and on the results of released builds.
 
+mod every_metric;
 mod field;
 mod planted;
 mod reports;
+mod unlisted;
 
 use dynamo_sim::{Change, ChangeVerdict, Changes, Results, Scenario, Status};
 

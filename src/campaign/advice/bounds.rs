@@ -323,7 +323,9 @@ impl Requirement {
     fn mark_samples(&mut self, loaded: &Loaded) {
         let specs = loaded.settings.iter().map(|setting| &setting.spec);
         match &mut self.target {
-            Target::Metric { query, sampled, .. } => sampled.extend(specs.map(|spec| SampledQuery::of(spec, query))),
+            Target::Metric { query, sampled, .. } => {
+                sampled.extend(specs.map(|spec| SampledQuery::of(loaded, spec, query)))
+            }
             Target::Properties { is_all: true, .. } => {}
             Target::Properties { asserted, in_doubt, .. } => {
                 in_doubt.extend(specs.zip(asserted).map(|(spec, named)| Doubt::of_properties(spec, named).is_some()));

@@ -8,9 +8,10 @@ use crate::campaign::auxiliary::auxiliary;
 use crate::campaign::harms::ruled_out_by;
 use crate::check::Property;
 use crate::check::expectation::{BoundKind, Query};
+use crate::kernel::time::Span;
 use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
-use crate::scenario::spec::Spec;
+use crate::scenario::spec::{DistSpec, Spec};
 
 /// Whoever has seen no event must reckon with three, at a confidence of 95 %.
 const UNSEEN_EVENTS: f64 = 3.0;
@@ -21,6 +22,7 @@ pub(crate) enum Doubt {
     NoQueues,
     NoneSeen,
     Rough,
+    Overload,
 }
 
 /// What a number of one sampled run rests on.
@@ -37,6 +39,8 @@ pub enum Basis {
     NoEvent,
     /// On so many simulated operations, of which none failed.
     NoFailure(f64),
+    /// On a part of the load, where all of it may be too much.
+    LightLoad,
 }
 
 impl Doubt {
@@ -51,6 +55,7 @@ impl Doubt {
             _ if runs.contains(&Basis::NoQueues) => Some(Doubt::NoQueues),
             _ if runs.is_empty() || asks_for_harm => None,
             _ if runs.contains(&Basis::Rough) => Some(Doubt::Rough),
+            _ if runs.contains(&Basis::LightLoad) => Some(Doubt::Overload),
             // Faults fail the same share of a sample's operations, so enough of them do show a limit below 100 %.
             Some(operations) => (!is_lower || (1.0 - limit) * operations < UNSEEN_EVENTS).then_some(Doubt::NoneSeen),
             None => runs.iter().all(|run| *run == Basis::NoEvent).then_some(Doubt::NoneSeen),
@@ -66,6 +71,7 @@ impl Doubt {
         match self {
             Doubt::NoQueues => "a sample does not measure latency or load",
             Doubt::NoneSeen => "none seen in a sample",
+            Doubt::Overload => "a sample does not show whether the full load is too much",
             Doubt::Rough => "only a rough number in a sample",
         }
     }
@@ -81,15 +87,18 @@ pub(crate) struct SampledQuery {
     query: Query,
     sample: f64,
     is_ruled_out: bool,
+    may_overload: bool,
 }
 
 impl SampledQuery {
     /// `None` at full load.
-    pub fn of(spec: &Spec, query: &Query) -> Option<SampledQuery> {
+    pub fn of(loaded: &Loaded, spec: &Spec, query: &Query) -> Option<SampledQuery> {
         let sample = spec.sample.filter(|_| is_sample(spec))?.into();
         let is_ruled_out =
             property_of(&query.metric).is_some_and(|one| spec.guarantees_to(query.narrow.client.as_deref(), one));
-        Some(SampledQuery { query: query.clone(), sample, is_ruled_out })
+        // Beside a drill that samples by itself there is one at full load.
+        let may_overload = doubts_decide(loaded) && counts_outcomes(&query.metric) && has_limited_capacity(spec);
+        Some(SampledQuery { query: query.clone(), sample, is_ruled_out, may_overload })
     }
 
     /// What the number of a run rests on; `None` if it had nothing to measure. `answer` gives that run's answers.
@@ -104,6 +113,7 @@ impl SampledQuery {
             Basis::NoFailure(real.unwrap_or(0.0) / self.sample)
         };
         Some(match *metric {
+            _ if self.may_overload => Basis::LightLoad,
             Metric::Success(op) if is_flawless => no_failure(Metric::Count(op)),
             Metric::MultiGetSuccess if is_flawless => no_failure(Metric::MultiGetCount),
             _ if is_flawless && self.is_ruled_out => Basis::Sound,
@@ -126,4 +136,30 @@ pub(crate) fn doubts_decide(loaded: &Loaded) -> bool {
 
 fn property_of(metric: &Metric) -> Option<Property> {
     ruled_out_by(if is_of_staleness(metric) { &Metric::StaleReads } else { metric })
+}
+
+fn counts_outcomes(metric: &Metric) -> bool {
+    use Metric::*;
+    matches!(
+        metric,
+        Success(_)
+            | Failures(..)
+            | Unfinished(_)
+            | Throughput(_)
+            | Goodput(_)
+            | FaultsFailures
+            | MultiGetSuccess
+            | MultiGetUnfinished
+    )
+}
+
+/// Whether operations can have to wait for each other anywhere.
+fn has_limited_capacity(Spec { cluster, network, clients, .. }: &Spec) -> bool {
+    let storage = &cluster.storage;
+    cluster.cpu != Span::ZERO
+        || storage.throughput.0.is_some()
+        || [&storage.read, &storage.write].iter().any(|time| **time != DistSpec::Constant(Span::ZERO))
+        || network.bandwidth.0.is_some()
+        || network.links.iter().any(|link| link.bandwidth.is_some())
+        || clients.iter().any(|group| group.one_at_a_time)
 }

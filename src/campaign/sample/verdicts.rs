@@ -98,7 +98,7 @@ fn needs_full_load(expectation: &Expectation) -> bool {
 fn doubt(loaded: &Loaded, expectation: &Expectation, setting: u32, runs: &dyn Runs) -> Option<Doubt> {
     let place = || expectation.settings.iter().position(|number| *number == setting);
     let bases = |setting: u32, query: &Query| -> Option<Vec<Basis>> {
-        let query = SampledQuery::of(&sampled(loaded, setting)?.spec, query)?;
+        let query = SampledQuery::of(loaded, &sampled(loaded, setting)?.spec, query)?;
         let of_seed = |seed| query.basis(&|asked| Some(runs.value(setting, seed, asked)));
         Some((0..runs.seeds(setting)).filter_map(of_seed).collect())
     };

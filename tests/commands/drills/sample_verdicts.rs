@@ -129,3 +129,21 @@ fn samples_do_not_show_that_a_change_is_harmless() {
         folder.exits("compare old new", status, &[says]);
     }
 }
+
+/// Each is too slow for 200 operations a second, and fast enough for 10.
+#[test]
+fn a_sample_meets_no_bound_that_overload_can_break() {
+    let file = r#"{ "version": 1, "duration": "5s", "settle": "5s", "cluster": { "nodes": 3 }, "network": { "client": "20ms" },
+      "clients": [ { "name": "app", "count": 1, "arrival": { "open": { "rate": "200/s" } }, "mix": { "get": 1 } } ] }"#;
+    let folder = crate::common::folder(&[("x.json", file)]);
+    let (success, throughput) = (r#""ops.success","at_least":0.8"#, r#""ops.throughput","at_least":"100/s""#);
+    for (limit, bound) in [
+        ("cluster.cpu=20ms", success),
+        ("cluster.storage.read=30ms", success),
+        ("clients.app.one_at_a_time=true", throughput),
+    ] {
+        let run = format!(r#"run x.json --force --set {limit} --set expect=[{{"metric":{bound}}}]"#);
+        folder.exits(&run, 1, &[]);
+        folder.exits(&format!("{run} --set sample=20"), 3, &["whether the full load is too much"]);
+    }
+}

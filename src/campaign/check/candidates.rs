@@ -59,7 +59,7 @@ pub(super) fn in_configuration(
         (fails, "reads or writes wait for more than a quorum of replicas", levels(spec, |got, n| got > n / 2 + 1)),
         (is_of_writes, "the quorum is sloppy, so stand-ins answer in place of owners", strict_quorums(spec)),
         (kind == ReturningDeletes, "clients merge sets by union, which keeps removed items", observed_removes(spec)),
-        (kind == LostItems, "clients keep only one sibling", lossless_merges(spec)),
+        (matches!(kind, LostItems | ReturningDeletes), "clients keep only one sibling", lossless_merges(spec)),
         (is_of_writes || kind == Divergence, "tombstones are discarded", lasting_tombstones(spec, is_reached)),
         (is_of_writes, clocks, dotted_versions(spec)),
         (

@@ -100,13 +100,30 @@ impl<'a> Facts<'a> {
             let demands = Demands::of_sharers(spec, &name_table, &clients);
             let intersects = demands.meet(&demands.reads, &demands.writes);
             let strict = demands.all().all(Demand::needs_owners);
-            Facts { spec, clients, name_table: Rc::clone(&name_table), demands, intersects, strict, is_endless: false }
+            let facts = Facts {
+                spec,
+                clients,
+                name_table: Rc::clone(&name_table),
+                demands,
+                intersects,
+                strict,
+                is_endless: false,
+            };
+            Facts { intersects: intersects || facts.has_constant_keys(), ..facts }
         });
         all.collect()
     }
 
     fn groups(&self) -> impl Iterator<Item = &'a ClientGroup> {
         self.clients.groups.iter().copied()
+    }
+
+    /// Whether only other keys are written, and each owner keeps the initial values of these. Any owner is then a quorum.
+    fn has_constant_keys(&self) -> bool {
+        let is_written = self.groups().any(writes) || self.operations().any(|step| is_write(&step.action));
+        let has_gaps =
+            || self.loses_data() || self.moves() || self.spec.failures.is_some() || self.has(Threat::CopiesChange);
+        !is_written && has_writes(self.spec) && !has_gaps()
     }
 
     /// The operations of the script, if they are on these keys.

@@ -96,6 +96,14 @@ fn quorums_must_overlap_only_among_groups_that_share_keys() {
 }
 
 #[test]
+fn keys_that_nobody_writes_need_no_quorum() {
+    let readers = r#"own-keys.json --set clients.logs.mix={"get":1} --set clients.logs.key_prefix="#;
+    for (prefix, exit) in [("log", 0), ("k", 1)] {
+        compared(&format!("{readers}{prefix} --set clients.logs.r=2"), "--set clients.logs.r=1", exit);
+    }
+}
+
+#[test]
 fn a_clock_has_entries_only_for_the_nodes_that_coordinate_its_key() {
     compared("grow.json", "--set cluster.nodes=11", 0);
     let any_node = "grow.json --set cluster.coordination.write_coordinator=contacted";

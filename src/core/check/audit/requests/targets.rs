@@ -170,6 +170,7 @@ impl Targets {
         let is_planned = |node| {
             self.is_write
                 && from == at.me
+                && at.protocol().coordination.own_copy != OwnCopy::Together
                 && self.owners.contains(&node)
                 && (at.trusts(node) || at.protocol().coordination.suspects == Suspects::Asked && self.is_strict)
         };

@@ -5,10 +5,9 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value as Json, json};
 
-use super::plan::may_write;
-use super::{
-    ComparedSeries, Error, Figure, FitForecast, FitWarning, FittedDelay, Host, InputFile, Layout, Progress, Scenario,
-};
+use super::{ComparedSeries, Error, Figure, FitForecast, FitWarning, FittedDelay, Host, InputFile, Progress, Scenario};
+#[cfg(not(target_family = "wasm"))]
+use super::{Layout, plan::may_write};
 use crate::campaign::abort::Abort;
 use crate::campaign::advice::axes::{BEST_FIT, FITS, is_of_fits};
 use crate::campaign::fit::{
@@ -16,6 +15,7 @@ use crate::campaign::fit::{
 };
 use crate::kernel::math::exp_m1;
 use crate::measure::wording::counted;
+#[cfg(not(target_family = "wasm"))]
 use crate::results::files::{NewFile, mark_provisional, write_together};
 use crate::scenario::decode::Decode;
 use crate::scenario::files::latencies::{self, Label, Series, Setup};

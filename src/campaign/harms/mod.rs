@@ -95,14 +95,6 @@ harms! {
         is_permanent: true, needs_settle: false, is_special_case: true,
         sentence: ("write", "ended up only on nodes that are down or paused"),
     }
-    /// Items of sets and updates of counters that a client's merge dropped, although no write had removed them.
-    LostItems {
-        key: "lost_items", words: "lost items", noun: ["lost item", "lost items"],
-        metric: Metric::LostItems, related: None, among: Among::StoredData,
-        ruled_out_by: Some(Property::MergesKeepItems), risk: "merges can lose items",
-        is_permanent: true, needs_settle: false, is_special_case: false,
-        sentence: ("item", "got lost in merges of siblings"),
-    }
     /// Reads that miss a write that was acknowledged before they began.
     StaleReads {
         key: "stale_reads", words: "stale reads", noun: ["stale read", "stale reads"],
@@ -144,6 +136,14 @@ harms! {
         ruled_out_by: None, risk: "operations can fail",
         is_permanent: false, needs_settle: false, is_special_case: false,
         sentence: ("operation", "failed"),
+    }
+    /// Items of sets and updates of counters that a client's merge dropped, although no write had removed them.
+    LostItems {
+        key: "lost_items", words: "lost items", noun: ["lost item", "lost items"],
+        metric: Metric::LostItems, related: None, among: Among::StoredData,
+        ruled_out_by: Some(Property::MergesKeepItems), risk: "merges can lose items",
+        is_permanent: true, needs_settle: false, is_special_case: false,
+        sentence: ("item", "got lost in merges of siblings"),
     }
 }
 

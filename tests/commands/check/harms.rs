@@ -127,7 +127,7 @@ fn the_harms_of_a_story_are_counted_one_by_one() {
     ]);
     assert_eq!(json!(rows), expected);
     assert_eq!(harm(&check, "stale_reads")["without_faults"], json!({ "runs": 1, "total": 2, "operations": 3 }));
-    assert_eq!(check["harms_not_tested"], json!(["lost_items", "returning_deletes"]));
+    assert_eq!(check["harms_not_tested"], json!(["returning_deletes", "lost_items"]));
     assert_eq!((&check["faults"]["tried"], &check["faults"]["down_at_once"]), (&json!({ "crash": 3 }), &json!(2)));
     // The nodes are down for 10 s of a run that ends 5 s later, at 20 s.
     assert_eq!(check["faults"]["share_of_time"], 0.5);

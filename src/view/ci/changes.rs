@@ -3,7 +3,7 @@
 use super::markdown::sign;
 use super::{Case, Markdown, Suite};
 use crate::measure::wording::counted;
-use crate::results::compare::{Change, Changes};
+use crate::results::compare::{Change, ChangeVerdict, Changes};
 use crate::view::changes::{answer, cells, heading, notable_and_quiet, replays};
 
 const HEADER: [&str; 4] = ["measure", "old", "new", "verdict"];
@@ -14,7 +14,9 @@ pub(crate) fn markdown(changes: &Changes) -> String {
     let (notable, quiet) = notable_and_quiet(changes);
     let signed = |row: &&Change| {
         let [name, old, new, verdict] = cells(row);
-        [name, old, new, format!("{} {verdict}", sign(row.verdict.status()))]
+        // A check mark would approve of a cost that has risen.
+        let is_judged = row.verdict != ChangeVerdict::Changed;
+        [name, old, new, if is_judged { format!("{} {verdict}", sign(row.verdict.status())) } else { verdict }]
     };
     page.table(HEADER, notable.iter().map(signed));
     page.code(&Vec::from_iter(replays(&notable).take(3)).join("\n"));

@@ -12,6 +12,7 @@ fn compared(command: &str, [old, new]: [&str; 2], exit: i32, says: &[&str]) -> S
     place.ok(&format!("{command} -q -o old {old}"));
     place.ok(&format!("{command} -q -o new {new}"));
     assert!(crate::common::printed(&place.run("compare old new")).lines().count() <= 30);
+    assert!(!place.exits("compare old new --format markdown", exit, &[]).contains("✅ changed"));
     place.exits("compare old new", exit, says)
 }
 

@@ -201,13 +201,7 @@ impl Codec {
         let mut distributions = latencies_of(&json, layout, &row)?;
         let (answers, broken_step) = match layout.schema.format {
             Format::One => (format1::answers(&json)?, format1::broken_step(&json)),
-            Format::Five
-            | Format::Six
-            | Format::Seven
-            | Format::Eight
-            | Format::Nine
-            | Format::Ten
-            | Format::Eleven => {
+            _ => {
                 distributions.freshness = unpack_freshness(text("fresh"))?;
                 (unpack_answers(text("answers"))?, json["broken_step"].as_str().map(String::from))
             }
@@ -232,13 +226,7 @@ impl Codec {
     fn finding(&mut self, json: &Json, format: Format) -> Option<Finding> {
         let (is_held, because, violations, example) = match format {
             Format::One => (json == "held", &json["open"], &json["violations"], &json["example"]),
-            Format::Five
-            | Format::Six
-            | Format::Seven
-            | Format::Eight
-            | Format::Nine
-            | Format::Ten
-            | Format::Eleven => (json == 0, json, &json[0], &json[1]),
+            _ => (json == 0, json, &json[0], &json[1]),
         };
         if is_held {
             return Some(Finding::Held);

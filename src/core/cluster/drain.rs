@@ -5,7 +5,7 @@
 
 use crate::kernel::agenda::{Due, Next};
 use crate::kernel::time::{SimTime, Span};
-use crate::node::outputs::BackgroundTimer;
+use crate::node::outputs::{BackgroundTimer, Timer};
 
 use super::environment::Environment;
 use super::event::{Event, RunTimer};
@@ -46,6 +46,9 @@ fn can_end_an_operation(env: &Environment<'_>, faults: &Faults, due: Due<&Event,
             is_awaited((op, attempt))
         }
         Due::Timer(&RunTimer::Node(node, timer)) => env.nodes[node.index()].timer_is_live(timer),
+        Due::Event(&Event::BackgroundTimer { node, timer: BackgroundTimer::Deadline(request), .. }) => {
+            env.nodes[node.index()].timer_is_live(Timer::Deadline(request))
+        }
         Due::Event(Event::Deliver(delivery)) => {
             !delivery.header.op.is_background() && is_awaited((delivery.header.op, delivery.header.attempt))
         }

@@ -10,7 +10,7 @@ use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::SimTime;
 use crate::measure::wording::instant;
 use crate::node::message::Message;
-use crate::node::outputs::{Input, Timer};
+use crate::node::outputs::{BackgroundTimer, Input, Timer};
 use crate::protocol::config::{
     Coordination, Detector, Quorum, QuorumSettings, QuorumSettingsId, Unavailable, WriteCoordinator,
 };
@@ -116,11 +116,13 @@ impl Forwards {
             Input::Message { message: Message::PollAck { request: id }, .. } | Input::Timer(Timer::Late(id)) => {
                 self.0.remove(id).into_iter().for_each(|forward| self.send(at, forward));
             }
-            Input::Timer(Timer::Peer(id)) => {
+            Input::Timer(Timer::Peer(id) | Timer::Deadline(id)) | Input::Wake(BackgroundTimer::Deadline(id)) => {
                 let Some(forward) = self.0.remove(id) else { return };
                 let is_on_time = forward.due.is_some_and(|due| at.is_on_time(due));
                 require!(at, TimeoutsAreKept, is_on_time, "gave up a forwarded write at the wrong time");
-                forward.tried.last().into_iter().for_each(|&node| suspicions.is_silent(node, true));
+                if let (Input::Timer(Timer::Peer(_)), Some(&node)) = (at.input, forward.tried.last()) {
+                    suspicions.is_silent(node, true);
+                }
                 self.send_again(at, forward);
             }
             _ => {}
@@ -143,7 +145,8 @@ impl Forwards {
         if forward.settings(at).put_timeout.is_none_or(|timeout| at.now < forward.began_at + timeout) {
             self.send(at, forward);
         } else {
-            require!(at, TimeoutsAreKept, at.sent.is_empty(), "forwarded a write after its timeout");
+            let has_failed = at.sent.len() == 1 && reply_of(at) == Some(Outcome::Timeout);
+            require!(at, TimeoutsAreKept, has_failed, "did not fail a forwarded write after its timeout");
         }
     }
 
@@ -198,8 +201,8 @@ impl Forwards {
         };
         require!(at, RequestsReachReplicas, able.contains(&to), "forwarded {name} to {}", at.names().node(to));
         forward.tried.push(to);
-        forward.due =
-            coordination.forward_timeout().or(forward.settings(at).put_timeout).map(|timeout| at.now + timeout);
+        let deadline = forward.settings(at).put_timeout.map(|timeout| at.now.max(forward.began_at + timeout));
+        forward.due = coordination.forward_timeout().map(|timeout| at.now + timeout).into_iter().chain(deadline).min();
         self.0.insert(id, forward);
     }
 }

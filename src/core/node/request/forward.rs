@@ -7,11 +7,11 @@ use smallvec::SmallVec;
 
 use crate::kernel::ids::{Endpoint, KeyId, NodeId, SegmentId};
 use crate::kernel::rng::{Purpose, tag};
-use crate::kernel::time::SimTime;
+use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
 use crate::node::members::heartbeat;
 use crate::node::message::{Message, Put};
-use crate::node::outputs::{RequestHeader, Timer};
+use crate::node::outputs::{BackgroundTimer, RequestHeader, Timer};
 use crate::node::request::tally::{Request, Work};
 use crate::node::request::{Requests, profile, profile_on, vnodes};
 use crate::protocol::config::{Coordination, Quorum, QuorumSettings, QuorumSettingsId, Unavailable, WriteCoordinator};
@@ -145,6 +145,19 @@ fn choose_coordinator(cx: &Context, placement: &Placement, arrival: &Arrival, tr
     }
 }
 
+/// Sets the timer of a forwarded put: to the time that its coordinator has for an answer, or to what is left of the
+/// overall `timeout`, whichever is shorter.
+#[inline(always)]
+fn set_forward_timer(cx: &mut Context, id: RequestId, began_at: SimTime, timeout: Option<Span>) {
+    let Some(wait) = cx.shared.config.coordination.forward_timeout().or(timeout) else { return };
+    match timeout.map(|timeout| Span(timeout.0.saturating_sub(cx.now.since(began_at).0))) {
+        Some(left) if left < wait && began_at == cx.now => cx.out.set_timer(left, Timer::Deadline(id)),
+        // Request timers have one queue for each duration, so an arbitrary duration needs a background timer.
+        Some(left) if left < wait => cx.out.set_background_timer(left, BackgroundTimer::Deadline(id)),
+        _ => cx.out.set_timer(wait, Timer::Peer(id)),
+    }
+}
+
 impl Requests {
     /// Coordinates a put if this node may, and forwards it otherwise. A forwarded put is never forwarded further.
     pub(in crate::node) fn on_put(&mut self, cx: &mut Context, from: Endpoint, arrival: Arrival) {
@@ -211,9 +224,7 @@ impl Requests {
         let RequestHeader { op, attempt, key, profile: profile_id, .. } = header;
         let message = Message::Put { key, profile: profile_id, forwarded: id, again, put };
         cx.out.send(Endpoint::node(to), op, attempt, message);
-        if let Some(timeout) = cx.shared.config.coordination.forward_timeout().or(profile(cx, profile_id).put_timeout) {
-            cx.out.set_timer(timeout, Timer::Peer(id));
-        }
+        set_forward_timer(cx, id, began_at, profile(cx, profile_id).put_timeout);
     }
 
     /// Ends a forwarded put that the coordinator has accepted or refused. A refusal is passed on to the client.
@@ -237,7 +248,7 @@ impl Requests {
         self.forward_again(cx, id);
     }
 
-    /// Forwards a put to another node, unless its overall timeout has passed.
+    /// Forwards a put to another node, or fails it if its overall timeout has passed.
     pub(super) fn forward_again(&mut self, cx: &mut Context, id: RequestId) {
         let Request { header, began_at, work, .. } = self.open.remove(id).expect("the caller found it");
         let Work::Forward { put, tried } = work else { unreachable!("only a forward is passed on") };
@@ -246,6 +257,8 @@ impl Requests {
             let placement = cx.placement();
             let arrival = Arrival { header, forwarded: RequestId::NONE, began_at, again: true, put };
             self.forward(cx, &placement, arrival, tried);
+        } else {
+            cx.out.answer(header, failure_reply(Outcome::Timeout, true));
         }
     }
 }

@@ -36,6 +36,7 @@ pub(crate) enum Periodic {
     Admission = 5,
     HintFlush = 6,
     Announcement = 9,
+    HedgeRenewal = 20,
 }
 
 impl Context<'_> {

@@ -58,6 +58,8 @@ pub struct HedgeDelay {
     /// The delay before it is clamped to the configured limits. `None` while there is neither a sample nor a timeout.
     delay: Option<Span>,
     renews_at: SimTime,
+    /// How long before each multiple of the period the delay is renewed.
+    phase: Span,
 }
 
 impl HedgeDelay {
@@ -68,12 +70,28 @@ impl HedgeDelay {
             HedgeSamples::Reads => timeout.map(|timeout| Span(timeout.0 / 2)),
             HedgeSamples::Replies => Some(rules.at_least),
         };
-        HedgeDelay { rules, buckets, weights: BTreeMap::new(), delay, renews_at: next_multiple(now, rules.every) }
+        let renews_at = next_multiple(now, rules.every);
+        HedgeDelay { rules, buckets, weights: BTreeMap::new(), delay, renews_at, phase: Span::ZERO }
+    }
+
+    /// Shifts the renewals, so that nodes are in step neither with each other nor with a fault at a round time.
+    pub fn with_phase(mut self, phase: Span, now: SimTime) -> HedgeDelay {
+        self.phase = phase;
+        self.renews_at = self.next_renewal(now);
+        self
+    }
+
+    fn next_renewal(&self, now: SimTime) -> SimTime {
+        SimTime(next_multiple(now + self.phase, self.rules.every).0 - self.phase.0)
     }
 
     /// Sets the initial delay to `slow_read` if the rules ask for a warm start, as if reads had been measured before.
+    /// It lasts for at least a period, since the first few reads say little about a percentile.
     pub fn warmed(self, slow_read: Span) -> HedgeDelay {
-        HedgeDelay { delay: if self.rules.warm { Some(slow_read) } else { self.delay }, ..self }
+        if !self.rules.warm {
+            return self;
+        }
+        HedgeDelay { delay: Some(slow_read), renews_at: self.next_renewal(self.renews_at), ..self }
     }
 
     /// Adds the latency of a finished read to the histogram, whether the read succeeded or not.
@@ -103,7 +121,7 @@ impl HedgeDelay {
         if let Some((edge, _)) = self.weights.iter().find(reaches) {
             self.delay = Some(*edge);
         }
-        let next = next_multiple(now, self.rules.every);
+        let next = self.next_renewal(now);
         let factor = pow(0.5, next.since(self.renews_at).0 as f64 / self.rules.half_life.0 as f64);
         self.weights.values_mut().for_each(|weight| *weight *= factor);
         self.renews_at = next;

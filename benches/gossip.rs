@@ -68,6 +68,8 @@ fn config() -> Config {
             remote_writes: RemoteWrites::Direct,
             crashed_peers: CrashedPeers::Silent,
             own_copy: OwnCopy::Together,
+            admission: Default::default(),
+            propagates_deadline: false,
         },
         hints: None,
         read_repair: None,

@@ -8,6 +8,7 @@ use crate::protocol::config::{Quorum, WriteCoordinator};
 use crate::scenario::decode::defaults;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::scalars::parse_rate;
+use crate::scenario::spec::admission::AdmissionLimits;
 use crate::scenario::spec::{
     Among, Arrival, ClientGroup, DistSpec, Fraction, KeyChoice, LoadBalancer, Location, Mechanism, Mix, Name,
     NodeEntry, NodeSpec, Nodes, OpenArrival, OrNever, OrUnlimited, Rate, Routing, Select, Selector, Spec,
@@ -232,6 +233,7 @@ fn plain_network(spec: &mut Spec) {
 
 fn without_timeouts(spec: &mut Spec) {
     (spec.cluster.coordination.timeout, spec.cluster.coordination.put_timeout) = (OrNever(None), None);
+    spec.cluster.coordination.admission = AdmissionLimits::NONE;
     spec.cluster.coordination.peer_timeout = OrNever(None);
     spec.cluster.replication.quorum = Quorum::Strict;
     for group in &mut spec.clients {

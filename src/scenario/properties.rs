@@ -270,7 +270,8 @@ impl<'a> Facts<'a> {
         let mut writes: Vec<_> =
             (0..script.len()).filter(|at| is_write(&script[*at].action)).filter_map(write).collect();
         sort::ascending(&mut writes);
-        let timeout = self.spec.cluster.coordination.timeout_of_puts().unwrap_or(Span::MAX);
+        let coordination = &self.spec.cluster.coordination;
+        let timeout = coordination.admission.longest_stay(coordination.timeout_of_puts()).unwrap_or(Span::MAX);
         writes.windows(2).any(|pair| {
             let ((key, earliest, depth, one), (next_key, next_earliest, _, next)) = (pair[0], pair[1]);
             let has_ended = depth == 0 && next_earliest.0.saturating_sub(earliest.0) >= timeout.0;
@@ -318,6 +319,7 @@ impl<'a> Facts<'a> {
         let of_groups = self.groups().filter(|group| writes(group)).map(|group| group.timeout.0.is_some());
         let may_fail = cluster.coordination.timeout_of_puts().is_some()
             || cluster.coordination.peer_timeout.0.is_some()
+            || cluster.coordination.admission.timeout.0.is_some()
             || cluster.storage.queue.sheds()
             || self.has_faults()
             || self.moves();
@@ -409,7 +411,8 @@ impl<'a> Facts<'a> {
         } else {
             1
         };
-        self.spec.cluster.coordination.longest_timeout().is_some_and(|timeout| {
+        let coordination = &self.spec.cluster.coordination;
+        coordination.admission.longest_stay(coordination.longest_timeout()).is_some_and(|timeout| {
             let tries = |group: &ClientGroup| {
                 lifetimes::all_tries(group, group.timeout.0.map_or(timeout, |own| own.max(timeout)))
             };
@@ -540,6 +543,7 @@ impl<'a> Facts<'a> {
                 self.moves()
                     && matches!(&cluster.ring, Ring::EqualPartitions(ring) if ring.assignment == Assignment::Claimed)
             }
+            AdmissionLimited => cluster.coordination.admission.limit.0.is_some(),
             CpuQueues => cluster.cpu != Span::ZERO,
             ReachUnknown | DelaysUnbounded => cluster.detector != Detector::Perfect,
             ConflictsRefused => cluster.coordination.conflicts == Conflicts::Refused,

@@ -10,7 +10,7 @@ use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::Span;
 use crate::measure::wording::counted;
-use crate::protocol::node_event::{AppliedBy, NodeEvent};
+use crate::protocol::node_event::{AdmissionStep, AppliedBy, NodeEvent};
 use crate::protocol::operation::operation_of;
 use crate::version::Version;
 
@@ -70,6 +70,7 @@ impl Trace<'_> {
             NodeEvent::Shed { from, op, key, expired_after, .. } => {
                 self.on_shed(at, (*op, *key), *from, *expired_after)
             }
+            NodeEvent::Admission { op, key, step } => self.on_admission(at, (*op, *key), *step),
             NodeEvent::DigestsDiffer { op, key } => self.on_digests_differ(at, *op, *key),
             NodeEvent::HintPastWindow { owner, key, .. } => {
                 let how = "makes NO hint, because the window has passed, for";
@@ -120,10 +121,27 @@ impl Trace<'_> {
         self.say_of(at, About::new(Kind::Storage, event).key(key).op(Some(op)), |names| {
             let (from, key) = (names.node(from), names.key(key));
             let text = match expired_after {
+                Some(Span::ZERO) => format!("drops the request of {from} for {key}: its deadline has passed"),
                 Some(waited) => format!("drops the request of {from} for {key} after {} in its queue", length(waited)),
                 None => format!("refuses the request of {from} for {key}: its queue is full"),
             };
             (text, vec![("from", json!(from))])
+        });
+    }
+
+    fn on_admission(&mut self, at: At, (op, key): (OpId, KeyId), step: AdmissionStep) {
+        let (event, what) = match step {
+            AdmissionStep::Queued { ahead } => {
+                ("awaits_admission", format!("waits for admission, with {ahead} before it"))
+            }
+            AdmissionStep::Admitted { waited } => ("admitted", format!("is admitted after {}", length(waited))),
+            AdmissionStep::Expired { waited } => {
+                ("not_admitted", format!("is refused after {} without admission", length(waited)))
+            }
+            _ => ("not_admitted", "is refused: the admission queue is full".into()),
+        };
+        self.say_of(at, About::new(Kind::Operations, event).key(key).op(Some(op)), |names| {
+            (format!("the request for {} {what}", names.key(key)), Vec::new())
         });
     }
 

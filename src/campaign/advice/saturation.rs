@@ -3,10 +3,10 @@
 use super::estimate::{SEEDS_MIN, mean, mean_and_error};
 use super::evidence::Sample;
 use crate::campaign::aggregate::Row;
-use crate::campaign::notices::load::percent;
+use crate::campaign::notices::load::{RESOURCES, percent};
 use crate::campaign::run_result::{Checks, RunSummary};
 use crate::campaign::{backlog, gate};
-use crate::measure::{Metric, MetricValue};
+use crate::measure::MetricValue;
 
 /// An M/M/1 queue at this load takes about 1,500 service times to forget how it began: 1/(1 − √ρ)².
 const SATURATED: f64 = 0.95;
@@ -17,14 +17,11 @@ const FALSE_GROWTH: f64 = 0.001;
 /// Evenly spaced operations differ by one between any two instants, in every run alike.
 const GROWTH_MIN: f64 = 2.0;
 
-const RESOURCES: [(Metric, &str); 3] =
-    [(Metric::StorageUtilization, "disk"), (Metric::CpuUtilization, "CPU"), (Metric::NetworkUtilization, "link")];
-
 /// How near one run was to its capacity.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Strain {
     /// Of the busiest of each of [`RESOURCES`].
-    utilization: [f64; 3],
+    utilization: [f64; RESOURCES.len()],
     /// See [`backlog::growth`].
     growth: Option<f64>,
 }

@@ -185,5 +185,10 @@ fn no_queues(spec: &Spec) -> Overrides {
     let takes_time = [&storage.read, &storage.write].iter().any(|time| time.encode() != Span::ZERO.encode());
     let workers = set_if(takes_time && storage.workers.0.is_some(), "cluster.storage.workers", "unlimited");
     let throughput = set_if(storage.throughput.0.is_some(), "cluster.storage.throughput", "unlimited");
-    [workers, throughput, set_if(spec.cluster.cpu != Span::ZERO, "cluster.cpu", "0s")].concat()
+    let places = set_if(
+        spec.cluster.coordination.admission.limit.0.is_some(),
+        "cluster.coordination.admission.limit",
+        "unlimited",
+    );
+    [workers, throughput, places, set_if(spec.cluster.cpu != Span::ZERO, "cluster.cpu", "0s")].concat()
 }

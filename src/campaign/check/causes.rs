@@ -31,7 +31,7 @@ impl Cause {
             Cause::Loss(LossCause::Unexplained) => "none is known, which is a bug of the simulator",
             Cause::Failure(FailureReason::Timeout) | Cause::Unrecorded => return None,
             Cause::Failure(FailureReason::TooFewReplicas) => "too few replicas were available",
-            Cause::Failure(FailureReason::NoCoordinator) => "the client reached no coordinator",
+            Cause::Failure(FailureReason::NoCoordinator) => "no coordinator took the request",
             Cause::Failure(FailureReason::Refused) => "the write was refused",
             Cause::SiblingUnion => "the union of siblings keeps an item that one of them removed, as in Dynamo's cart",
             Cause::LossyMerge => "the clients' merge discards what only some siblings have",

@@ -6,6 +6,7 @@ use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::metrics::MetricOp;
+use crate::measure::wording::{count, counted};
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::config::{Fanout, Quorum};
 use crate::scenario::spec::Store;
@@ -13,6 +14,14 @@ use crate::workload::config::{Arrival, GroupConfig, OperationKind};
 
 /// From this share of their time on, disks and links make requests wait long.
 pub(super) const STRAINED: f64 = 0.8;
+
+/// What can be too busy, with the metric of the busiest one.
+pub(crate) const RESOURCES: [(Metric, &str); 4] = [
+    (Metric::StorageUtilization, "disk"),
+    (Metric::CpuUtilization, "CPU"),
+    (Metric::NetworkUtilization, "link"),
+    (Metric::AdmissionUtilization, "coordinator"),
+];
 
 pub(super) const QUEUEING: &str = "latencies are those of its queue";
 
@@ -39,6 +48,7 @@ pub(crate) fn after(config: &RunConfig, measured: &Measured, kinds: &mut NoticeK
     disk.into_iter()
         .chain(cpu)
         .chain(link)
+        .chain(full_coordinators(config, measured))
         .chain(stand_in_load(config, measured))
         .chain(stalls)
         .chain(idle_groups(config, measured))
@@ -62,6 +72,36 @@ fn strained(
     })?;
     let kind = if place.is_empty() { NoticeKind::Saturated } else { NoticeKind::Other };
     Some(kinds.tag(kind, format!("{what} was in use {} of the time{place}: {QUEUEING}", percent(share))))
+}
+
+/// Requests that found all places of their coordinator taken, or that would at the full load of a sample.
+fn full_coordinators(config: &RunConfig, measured: &Measured) -> Option<String> {
+    let limit = config.node.coordination.admission.limit?;
+    let cause =
+        format!("a coordinator takes {} at a time (`cluster.coordination.admission.limit`)", count(limit.into()));
+    if !measured.has_full_load() {
+        let windows = (0..).take(config.windows.len()).filter(|window| measured.length_of(*window) >= BRIEF);
+        let mut shares =
+            windows.filter_map(|window| measured.busiest_coordinator(&Scope { window, ..Scope::default() }));
+        let is_full = shares.any(|(_, share)| share >= STRAINED);
+        return is_full.then(|| {
+            format!("at the full load requests would wait for admission, which a sample does not show: {cause}")
+        });
+    }
+    let stats = measured.stats(&Scope::default());
+    let wait = measured.value(&Metric::AdmissionWaitMean, &Scope::default()).number();
+    let wait = wait.map_or_else(String::new, |ms| format!(", {ms:.1} ms on average"));
+    let what = match (stats.admission_waited, stats.admission_refused) {
+        (0, 0) => return None,
+        (0, refused) => format!("admission was refused to {}", counted(refused, "request")),
+        (waited, 0) => format!("{} waited for admission{wait}", counted(waited, "request")),
+        (waited, refused) => format!(
+            "{} waited for admission{wait}, and it was refused to {}",
+            counted(waited, "request"),
+            count(refused)
+        ),
+    };
+    Some(format!("{what}: {cause}"))
 }
 
 /// Properties hold for a group that did nothing, which must not pass in silence.

@@ -1,6 +1,6 @@
 //! Notices about all runs of a sweep: overload, and changes of membership that did not complete.
 
-use super::load::{QUEUEING, STRAINED, percent};
+use super::load::{QUEUEING, RESOURCES, STRAINED, percent};
 use crate::campaign::aggregate::{Aggregate, Numbers};
 use crate::measure::Metric;
 use crate::scenario::sweep::describe;
@@ -11,9 +11,7 @@ use crate::scenario::{Loaded, Setting};
 /// # Errors
 /// Numbers that lie outside of memory cannot be read.
 pub(crate) fn of_settings(loaded: &Loaded, aggregate: &Aggregate) -> Result<Vec<String>, String> {
-    const PARTS: [(Metric, &str); 3] =
-        [(Metric::StorageUtilization, "disk"), (Metric::CpuUtilization, "CPU"), (Metric::NetworkUtilization, "link")];
-    let shares = aggregate.some_columns(&PARTS, |row, (metric, _)| row.number(metric))?;
+    let shares = aggregate.some_columns(&RESOURCES, |row, (metric, _)| row.number(metric))?;
     let notice = |(shares, (_, what)): (Numbers, (Metric, &str))| {
         let most = shares.iter().map(|of_setting| of_setting.iter().flatten().copied().fold(0.0, f64::max));
         let strained: Vec<(f64, &Setting)> =
@@ -29,7 +27,7 @@ pub(crate) fn of_settings(loaded: &Loaded, aggregate: &Aggregate) -> Result<Vec<
     };
     // The table of cases says it of each.
     let incomplete = if loaded.base.has_cases() { None } else { incomplete_changes(aggregate)? };
-    Ok(shares.into_iter().zip(PARTS).filter_map(notice).chain(incomplete).collect())
+    Ok(shares.into_iter().zip(RESOURCES).filter_map(notice).chain(incomplete).collect())
 }
 
 fn incomplete_changes(aggregate: &Aggregate) -> Result<Option<String>, String> {

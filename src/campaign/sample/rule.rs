@@ -157,6 +157,7 @@ fn counts_outcomes(metric: &Metric) -> bool {
 fn has_limited_capacity(Spec { cluster, network, clients, .. }: &Spec) -> bool {
     let storage = &cluster.storage;
     cluster.cpu != Span::ZERO
+        || cluster.coordination.admission.limit.0.is_some()
         || storage.throughput.0.is_some()
         || [&storage.read, &storage.write].iter().any(|time| **time != DistSpec::Constant(Span::ZERO))
         || network.bandwidth.0.is_some()

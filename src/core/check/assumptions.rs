@@ -126,6 +126,7 @@ threats! {
     RingsReclaimed = "Riak's claim may lay the whole ring out anew, or leave it uneven",
     WritesAbandoned = "a write that fails or times out may take effect after the next one",
     MergesByPolicy = "a policy merges the siblings of a set",
+    AdmissionLimited = "coordinators admit a limited number of requests",
 }
 
 use Threat::*;
@@ -217,7 +218,7 @@ impl Property {
             // A coordinator that has not heard of a change may be sent on to a replica whose region does not count.
             AvailableWhenReachable => &[
                 &[Suffering, ReachUnknown, ConflictsRefused, OwnAckIgnored, NotFoundEarly, RegionsMove, Shedding],
-                &[ShortRegions, PendingAwaited, CopiesChange, CpuQueues, ConnectionsStall],
+                &[ShortRegions, PendingAwaited, CopiesChange, CpuQueues, ConnectionsStall, AdmissionLimited],
             ],
             // Versions that one replica has lost, expired or handed over come back from another.
             ReplicasNeverGoBack | SecondExchangeIsQuiet => &[LOSS, &[MembersChange, TombstonesExpire]],

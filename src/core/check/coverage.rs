@@ -130,6 +130,7 @@ impl<'a> Marker<'a> {
             | NodeEvent::CleanedUp { .. }
             | NodeEvent::Hedged { .. }
             | NodeEvent::Shed { .. }
+            | NodeEvent::Admission { .. }
             | NodeEvent::DigestsDiffer { .. }
             | NodeEvent::HintPastWindow { .. }
             | NodeEvent::HintsSent { .. }

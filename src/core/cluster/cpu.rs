@@ -62,7 +62,7 @@ impl Environment<'_> {
         while self.nodes[node.index()].hardware.cpu_free_at <= self.now
             && let Some((since, mut delivery)) = self.backlogs[node.index()].pop_front()
         {
-            if delivery.message.expires_after(&self.config.node).is_some_and(|most| self.now.since(since) > most) {
+            if delivery.message.has_expired(&self.config.node, since, self.now) {
                 self.nodes[node.index()].stats.queue_expired += 1;
                 continue;
             }

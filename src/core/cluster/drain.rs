@@ -40,10 +40,12 @@ impl Drain {
 }
 
 fn can_end_an_operation(env: &Environment<'_>, faults: &Faults, due: Due<&Event, &RunTimer>) -> bool {
-    let is_awaited = |(op, attempt)| env.waits.has(op, attempt);
+    // A request that its client has given up still holds a place that others may wait for.
+    let holds_places = env.config.node.coordination.admission.limit.is_some();
+    let is_awaited = |(op, attempt)| holds_places || env.waits.has(op, attempt);
     match due {
         Due::Timer(&RunTimer::Client(op, attempt)) | Due::Event(&Event::Hedge(op, attempt)) => {
-            is_awaited((op, attempt))
+            env.waits.has(op, attempt)
         }
         Due::Timer(&RunTimer::Node(node, timer)) => env.nodes[node.index()].timer_is_live(timer),
         Due::Event(&Event::BackgroundTimer { node, timer: BackgroundTimer::Deadline(request), .. }) => {
@@ -55,6 +57,7 @@ fn can_end_an_operation(env: &Environment<'_>, faults: &Faults, due: Due<&Event,
         Due::Event(Event::BackgroundTimer { node, timer: BackgroundTimer::Storage(_), .. }) => {
             env.nodes[node.index()].operations_in_storage().filter(|(op, _)| !op.is_background()).any(is_awaited)
         }
+        Due::Event(Event::BackgroundTimer { timer: BackgroundTimer::NextRequest, .. }) => true,
         Due::Event(Event::Retransmit(_) | Event::ResendPacket { .. }) => env
             .held_messages()
             .any(|held| !held.header.op.is_background() && is_awaited((held.header.op, held.header.attempt))),

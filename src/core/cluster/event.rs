@@ -130,6 +130,7 @@ pub(super) fn background_timer_code(timer: BackgroundTimer) -> u64 {
         BackgroundTimer::Hedge(request) => 18 << 32 ^ request.0,
         BackgroundTimer::Deadline(request) => 21 << 32 ^ request.0,
         BackgroundTimer::Repair => 22 << 32,
+        BackgroundTimer::NextRequest => 23 << 32,
         BackgroundTimer::PingTimeout => 19 << 32,
         BackgroundTimer::HintTurn(node) => 20 << 32 | u64::from(node.0),
     }

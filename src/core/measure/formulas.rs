@@ -185,6 +185,10 @@ impl<'a> At<'a> {
             }
             Metric::QueueRefused => count(stats().queue_refused),
             Metric::QueueExpired => count(stats().queue_expired),
+            Metric::AdmissionWaited => count(stats().admission_waited),
+            Metric::AdmissionWaitMean => ratio(stats().admission_wait as f64 / 1e3, stats().admission_dequeued as f64),
+            Metric::AdmissionRefused => count(stats().admission_refused),
+            Metric::AdmissionUtilization => option(run.busiest_coordinator(scope).map(|(_, share)| share)),
             Metric::StorageUtilization => option(run.busiest_storage(scope).map(|(_, share)| share)),
             Metric::CpuUtilization => option(run.busiest_cpu(scope).map(|(_, share)| share)),
             Metric::BytesAcrossRacks => ratio(stats().bytes_across_racks as f64, ops),

@@ -84,6 +84,8 @@ pub struct Measured {
     /// Of each node's storage; nothing for any number.
     workers: Option<u32>,
     queue: Queue,
+    requests_expire: bool,
+    admission_limit: Option<u32>,
     sample: u32,
     /// The real keys and bytes that a change of the members moves for each simulated one.
     moved_weight: f64,
@@ -142,6 +144,8 @@ impl Measured {
             first_turns: (0..config.steps.len() as u32).map(|step| config.first_turn(step)).collect(),
             workers: config.workers_of_a_node(),
             queue: config.node.storage.queue,
+            requests_expire: config.node.requests_expire(),
+            admission_limit: config.node.coordination.admission.limit,
             sample: config.sample,
             moved_weight: config.bulk.map_or(1.0, |bulk| bulk.weight),
             has_racks: config.has_racks(),
@@ -296,7 +300,10 @@ impl Measured {
             Metric::RunSample => return !self.has_full_load(),
             Metric::OverwrittenWrites => return self.has_overwrites,
             Metric::QueueRefused => return self.queue.limit.is_some(),
-            Metric::QueueExpired => return self.queue.expires(),
+            Metric::QueueExpired => return self.requests_expire,
+            Metric::AdmissionWaited | Metric::AdmissionWaitMean | Metric::AdmissionRefused => {
+                return self.admission_limit.is_some();
+            }
             Metric::BytesAcrossRacks | Metric::BytesAcrossRegions => return self.has_racks,
             Metric::ReadRepairWrites => return self.has_read_repair,
             Metric::AntiEntropy(_) | Metric::AntiEntropyBytes | Metric::AntiEntropyFullScan => {
@@ -386,9 +393,21 @@ impl Measured {
         self.busiest(scope, 1, |stats| stats.cpu_busy)
     }
 
+    /// The coordinator in `scope` with the most requests in progress, with their mean share of its limit. For a sample
+    /// this is an estimate for the full load. Returns `None` if admission has no limit.
+    pub fn busiest_coordinator(&self, scope: &Scope) -> Option<(NodeId, f64)> {
+        let microseconds_per_ns = f64::from(self.admission_limit?) / 1e3;
+        self.most_used(scope, microseconds_per_ns / f64::from(self.sample), |stats| stats.admission_busy)
+    }
+
     fn busiest(&self, scope: &Scope, workers: u32, busy: fn(&Stats) -> u64) -> Option<(NodeId, f64)> {
-        let window = Some(self.window(scope)).filter(|_| self.has_full_load())?;
-        let time = window.length.0 as f64 * f64::from(workers);
+        self.most_used(scope, workers.into(), busy).filter(|_| self.has_full_load())
+    }
+
+    /// `capacity` is the most by which `busy` can grow in a nanosecond.
+    fn most_used(&self, scope: &Scope, capacity: f64, busy: fn(&Stats) -> u64) -> Option<(NodeId, f64)> {
+        let window = self.window(scope);
+        let time = window.length.0 as f64 * capacity;
         let is_asked = |node: &NodeId| scope.nodes.as_ref().is_none_or(|nodes| nodes.contains(node));
         let all = (0..window.nodes.len() as u32).map(NodeId).filter(is_asked);
         let busy = all.map(|node| (busy(&window.nodes[node.index()]), node));

@@ -259,6 +259,7 @@ impl Recorder {
             | NodeEvent::CleanedUp { .. }
             | NodeEvent::Hedged { .. }
             | NodeEvent::Shed { .. }
+            | NodeEvent::Admission { .. }
             | NodeEvent::DigestsDiffer { .. }
             | NodeEvent::HintPastWindow { .. }
             | NodeEvent::WrittenOut { .. }

@@ -49,6 +49,7 @@ impl Metric {
             Latency(..) | LatencySent(..) | LatencyOk(..) | Vulnerability(_) | AtomicityWidening(_) => Scaling::Unknown,
             QueueWait(_) | QueueLengthMax | QueueRefused | QueueExpired | BackgroundRate => Scaling::Unknown,
             BackgroundSlices | StorageUtilization | CpuUtilization | NetworkUtilization => Scaling::Unknown,
+            AdmissionWaited | AdmissionWaitMean | AdmissionRefused | AdmissionUtilization => Scaling::Unknown,
             ReadsHedged | HedgesSent | HedgesWon | RetriesDenied | SuccessWorst(_) => Scaling::Unknown,
             Messages(_) | Bytes(_) | BytesAcrossRacks | BytesAcrossRegions => Scaling::Unknown,
             AntiEntropy(AntiEntropyCount::Hashes) | AntiEntropyBytes | AntiEntropyFullScan => Scaling::Unknown,

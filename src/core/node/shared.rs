@@ -15,7 +15,8 @@ use crate::node::anti_entropy::OwnedRanges;
 use crate::node::geography::Geography;
 use crate::node::members::quiescence::QuiescentLinks;
 use crate::protocol::config::{
-    Config, Deletes, Detector, KeptFrom, OwnCopy, Pending, Reads, RemoteWrites, ReplacedNodes, Suspects,
+    Config, Deletes, Detector, KeptFrom, OwnCopy, Pending, Reads, RemoteWrites, ReplacedNodes, RequestAdmission,
+    Suspects,
 };
 use crate::ring::{ChangeLog, Directory, Layout, Placement, Rings, View};
 use crate::version::Scheme;
@@ -55,6 +56,8 @@ pub struct Shared {
     /// Whether gets follow Dynamo's rules. Unlike `has_plain_reads`, this also holds when the reaping of tombstones
     /// sends gets along the extended path, as a consistency level does.
     pub(crate) reads_as_dynamo: bool,
+    /// Whether admission has any limit, or messages carry deadlines.
+    pub(crate) limits_requests: bool,
     pub(crate) geography: Geography,
     /// Whether timestamps decide between versions, either at replicas or when clients merge siblings.
     pub stamps_decide: bool,
@@ -93,6 +96,8 @@ impl Shared {
                 && config.coordination.own_copy == OwnCopy::Together
                 && !config.coordinators_hint()
                 && !waits_for_all,
+            limits_requests: config.coordination.admission != RequestAdmission::default()
+                || config.coordination.propagates_deadline,
             geography: Geography::of(&layout.config().nodes),
             draws: Keyed::new(config.seed),
             borrowed_luck: Map::default(),

@@ -65,6 +65,8 @@ pub fn config(n: u8) -> Config {
             remote_writes: RemoteWrites::Direct,
             crashed_peers: CrashedPeers::Silent,
             own_copy: OwnCopy::Together,
+            admission: Default::default(),
+            propagates_deadline: false,
         },
         hints: None,
         read_repair: None,

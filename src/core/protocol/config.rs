@@ -328,6 +328,21 @@ pub struct Coordination {
     pub remote_writes: RemoteWrites,
     pub crashed_peers: CrashedPeers,
     pub own_copy: OwnCopy,
+    pub admission: RequestAdmission,
+    /// Whether reads and writes carry their request's deadline, so that a replica drops those that it cannot begin in time.
+    pub propagates_deadline: bool,
+}
+
+/// How many requests a coordinator takes on, and how long they may take in all. `None` means no limit.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct RequestAdmission {
+    /// The most requests that a node has admitted and not yet replied to.
+    pub limit: Option<u32>,
+    /// The most requests that wait for admission.
+    pub queue: Option<u32>,
+    /// The longest time from a request's arrival to its reply.
+    pub timeout: Option<Span>,
 }
 
 impl Coordination {
@@ -846,6 +861,11 @@ pub struct Config {
 }
 
 impl Config {
+    /// Whether replicas drop requests that arrive too late or wait too long.
+    pub(crate) fn requests_expire(&self) -> bool {
+        self.storage.queue.expires() || self.coordination.propagates_deadline
+    }
+
     /// The replica counts against which the consistency levels in `profile` are evaluated.
     pub fn copies(&self, profile: &QuorumSettings) -> Copies<'_> {
         let n = if self.per_region.is_empty() { profile.n } else { self.n };

@@ -162,6 +162,27 @@ pub enum NodeEvent {
     RangeArrived { keys: u32, bytes: u64 },
     /// The node has reached a coverage point.
     Reached(CoveragePoint),
+    /// A request has not found a free place at its coordinator at once.
+    Admission { op: OpId, key: KeyId, step: AdmissionStep },
+}
+
+/// What happens to a request that a coordinator cannot admit at once.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum AdmissionStep {
+    /// It joins the queue behind so many others.
+    Queued {
+        ahead: u32,
+    },
+    Admitted {
+        waited: Span,
+    },
+    /// It is refused, because the queue is full.
+    QueueFull,
+    /// It is refused, because its time has run out in the queue.
+    Expired {
+        waited: Span,
+    },
 }
 
 impl NodeEvent {

@@ -144,7 +144,7 @@ stats! {
     hints_past_window: Sum,
     /// Requests that a full storage queue refused.
     queue_refused: Sum,
-    /// Requests that expired in the queue of storage or of the CPU.
+    /// Requests that expired in the queue of storage or of the CPU, or that arrived after their deadline.
     queue_expired: Sum,
     /// The CPU time spent on requests, in nanoseconds.
     cpu_busy: Sum,
@@ -154,6 +154,16 @@ stats! {
     bytes_across_regions: Sum,
     /// The time in which the disk transferred bytes, in nanoseconds.
     pipe_busy: Sum,
+    /// Requests that had to wait for admission at this coordinator.
+    admission_waited: Sum,
+    /// Requests that have left the admission queue.
+    admission_dequeued: Sum,
+    /// The time that these had waited, in microseconds.
+    admission_wait: Sum,
+    /// Requests that were refused because the admission queue was full, or because their time ran out in it.
+    admission_refused: Sum,
+    /// The time from admission to reply of all requests together, in microseconds. It is counted only under a limit.
+    admission_busy: Sum,
 }
 
 impl Stats {

@@ -77,6 +77,8 @@ impl Builder<'_> {
                 remote_writes: cluster.coordination.remote_writes,
                 crashed_peers: cluster.coordination.crashed_peers,
                 own_copy: cluster.coordination.own_copy,
+                admission: cluster.coordination.admission.config(),
+                propagates_deadline: cluster.coordination.propagates_deadline,
             },
             hints: cluster.hints.as_on().copied(),
             read_repair: cluster.read_repair.as_on().copied(),

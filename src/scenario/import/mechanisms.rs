@@ -13,7 +13,7 @@ use crate::scenario::scalars::Throughput;
 use crate::scenario::stores::Store;
 
 /// Settings that are one field each: the name, the subject in the account, and the path.
-const FIELDS: [(&str, &str, &str); 8] = [
+const FIELDS: [(&str, &str, &str); 10] = [
     ("read_request_timeout", "read timeout", "cluster.coordination.timeout.get"),
     ("write_request_timeout", "write timeout", "cluster.coordination.timeout.put"),
     ("max_hint_window", "hint window", "cluster.hints.window"),
@@ -22,11 +22,15 @@ const FIELDS: [(&str, &str, &str); 8] = [
     ("dynamic_snitch_reset_interval", "snitch reset", "cluster.reads.order.latency.reset"),
     ("phi_convict_threshold", "phi threshold", "cluster.detector.phi.threshold"),
     ("concurrent_reads", "read workers", "cluster.storage.workers"),
+    ("native_transport_max_threads", "requests at a time", "cluster.coordination.admission.limit"),
+    ("native_transport_timeout", "timeout from arrival", "cluster.coordination.admission.timeout"),
 ];
 
 /// Settings for mechanisms that the model of ScyllaDB does not have.
 fn is_of_cassandra(name: &str) -> bool {
-    ["dynamic_snitch", "phi_", "concurrent_", "hinted_handoff_throttle"].iter().any(|prefix| name.starts_with(prefix))
+    ["dynamic_snitch", "phi_", "concurrent_", "hinted_handoff_throttle", "native_transport_"]
+        .iter()
+        .any(|prefix| name.starts_with(prefix))
 }
 
 /// A setting in the first file that has it.
@@ -84,8 +88,13 @@ pub(super) fn write(contents: &Contents, writer: &mut Writer) {
     } else if let Some(own) = get("commitlog_sync_period") {
         writer.take_field("commit log flush", "cluster.storage.flush", value(own), &own.place);
     }
-    if let Some(own) = is_off("internode_timeout") {
-        writer.leave_out(&own.key, "false; replicas never drop expired requests here", &own.place);
+    if let Some(own) = is_off("internode_timeout").filter(|_| !is_scylladb) {
+        writer.take_field(
+            "deadlines at replicas",
+            "cluster.coordination.propagates_deadline",
+            json!(false),
+            &own.place,
+        );
     }
     if let Some(own) = get("hinted_handoff_enabled").filter(|own| matches!(own.value, SettingValue::Word(_))) {
         writer.leave_out(&own.key, "hints are on in all data centres here", &own.place);

@@ -19,6 +19,7 @@ pub(super) fn check(rules: &mut Rules<'_>) {
     ring(rules);
     replication(rules);
     hints(rules);
+    admission(rules);
     mechanisms(rules);
     network(rules);
     delays(rules);
@@ -233,6 +234,19 @@ pub(super) fn quorum(rules: &mut Rules<'_>, path: &str, n: u32, r: u32, w: u32) 
         if n > 0 && value > n {
             rules.fail(format!("{path}.{field}"), format!("{value} exceeds {path}.n {n}"));
         }
+    }
+}
+
+fn admission(rules: &mut Rules<'_>) {
+    let admission = rules.spec.cluster.coordination.admission.config();
+    match admission.limit {
+        Some(limit) => rules.positive("cluster.coordination.admission.limit", limit),
+        None if admission.queue.is_some() => rules
+            .notice("cluster.coordination.admission.queue", "has no effect without a `limit`, since no request waits"),
+        None => {}
+    }
+    if let Some(timeout) = admission.timeout {
+        rules.lasting("cluster.coordination.admission.timeout", timeout);
     }
 }
 

@@ -7,6 +7,7 @@ use super::super::json::{Node, Value};
 use super::super::names::Name;
 use super::super::numbers::Fraction;
 use super::super::scalars::{Size, Throttle};
+use super::admission::AdmissionLimits;
 use super::distribution::DistSpec;
 use super::policy::Pluggable;
 use crate::kernel::time::Span;
@@ -43,6 +44,10 @@ object! {
         crashed_peers: CrashedPeers = "silent",
         /// Whether a coordinator that is a replica sends a write to the others together with storing it, or stores it first.
         own_copy: OwnCopy = "together",
+        /// How many requests a coordinator takes on.
+        admission: AdmissionLimits = {},
+        /// Whether reads and writes carry their request's deadline, so that a replica drops those that it cannot begin in time.
+        propagates_deadline: bool = false,
     }
 }
 

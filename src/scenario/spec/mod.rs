@@ -3,6 +3,7 @@
 //! It mirrors what a file says and nothing else: names are names, files are not read, and rules
 //! between fields are elsewhere (`rules`). Each declaration is also the documentation of its fields.
 
+pub(crate) mod admission;
 pub mod chaos;
 pub mod clients;
 pub mod cluster;

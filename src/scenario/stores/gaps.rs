@@ -9,7 +9,7 @@ use crate::measure::metrics::{FailureReason, MetricOp, Stat};
 use crate::measure::{Measured, Metric, Scope};
 use crate::network::CutSpec;
 use crate::protocol::admin::{Admin, Task};
-use crate::protocol::config::{Deletes, Hedge, Joins, ReadOrder};
+use crate::protocol::config::{Deletes, Hedge, Joins};
 use crate::protocol::disk::{DiskFate, FailingAccess};
 use crate::protocol::level::Scope as Of;
 use crate::scenario::decode::Decode;
@@ -108,9 +108,30 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         CASSANDRA,
-        Sign::Run(occupies_all_threads),
-        "a node coordinates 128 requests at a time, and others wait up to 12 s before their timeout starts; here there is no \
-         limit, so slow requests delay no others, and overload causes timeouts much sooner",
+        Sign::Run(relays_through_queues),
+        "a node relays a write to its data centre only once the write has passed its own queue; here at once",
+    ),
+    gap(
+        CASSANDRA,
+        Sign::Scenario(|spec| spec.cluster.coordination.propagates_deadline && skews_past_timeout(spec)),
+        "a replica reads a deadline on its own clock, so it drops all requests of a node that is a timeout behind; here \
+         deadlines ignore `skew`",
+    ),
+    gap(
+        SCYLLADB,
+        Sign::Run(|_, run| run.stats(&Scope::default()).queue_expired > 0),
+        "the time that a request has left counts from when a replica receives it; here also while the replica is paused or cut off",
+    ),
+    gap(
+        SCYLLADB,
+        Sign::Run(|_, run| failures(run, MetricOp::Put, FailureReason::Timeout) > 0.0),
+        "a write that times out leaves no hints for silent replicas; here it does",
+    ),
+    gap(
+        RIAK,
+        Sign::Run(|_, run| number(run, Metric::AdmissionRefused) > 0.0 || number(run, Metric::QueueLengthMax) > 1e4),
+        "gets and puts have 50,000 places each, and a vnode refuses requests beyond 10,000; here they share the places, and \
+         vnodes have no limit",
     ),
     gap(
         CASSANDRA,
@@ -119,15 +140,6 @@ const GAPS: &[Gap] = &[
         }),
         "with storage 80 % busy, speculative retries raised the P99 above 1 s in both real runs; here in half of the seeds, so \
          run many",
-    ),
-    gap(
-        CASSANDRA,
-        Sign::Scenario(|spec| {
-            matches!(spec.cluster.reads.order, ReadOrder::Latency { .. })
-                && any_action(spec, |action| matches!(action, Action::Slow(_)))
-        }),
-        "coordinators stay with a replica that turns slow more often than here, so the P99 of its first 30 s is about a quarter \
-         too low",
     ),
     gap(
         BOTH,
@@ -205,6 +217,7 @@ const GAPS: &[Gap] = &[
         Sign::None,
         "speculation in the second round of a read and in its repair; hint replay that blocks requests",
     ),
+    gap(BOTH, Sign::None, "limits on the bytes of requests and on the hints in progress"),
     gap(CASSANDRA, Sign::None, "the limit of two hint targets"),
     gap(
         CASSANDRA,
@@ -253,11 +266,14 @@ fn reads_time_out_at_coordinators(config: &RunConfig, run: &Measured) -> bool {
     outwaits_coordinator && failures(run, MetricOp::Get, FailureReason::Timeout) > 0.0
 }
 
-/// Whether coordinators may have more requests in flight than `native_transport_max_threads`, by Little's law. The P90
-/// stands for the mean latency of the run's worst part.
-fn occupies_all_threads(config: &RunConfig, run: &Measured) -> bool {
-    let latency_s = number(run, Metric::Latency(MetricOp::Ops, Stat::P90)) / 1e3;
-    number(run, Metric::Rate(MetricOp::Ops)) * latency_s > 128.0 * config.node_names.len() as f64
+fn relays_through_queues(config: &RunConfig, run: &Measured) -> bool {
+    let stats = run.stats(&Scope::default());
+    config.network.regions > 1 && stats.puts_coordinated > 0 && number(run, Metric::StorageUtilization) >= 0.75
+}
+
+fn skews_past_timeout(spec: &Spec) -> bool {
+    let Some(timeout) = spec.cluster.coordination.timeout_of_puts() else { return false };
+    any_action(spec, |action| matches!(action, Action::Skew(skew) if skew.by.0.unsigned_abs() >= timeout.0))
 }
 
 /// Whether a driver may have reached its limit of requests in flight: at a silent node, or on average by Little's law.

@@ -238,6 +238,16 @@ fn draw_overload(draws: &mut Draws) {
         vary(draws, 20, "cluster.storage.queue.limit", json!([0, 1, 4]));
         vary(draws, 20, "cluster.storage.queue.expire_after", json!(["500us", "4ms"]));
     }
+    if !is_available(draws) {
+        let limits = json!([
+            { "limit": 1, "queue": 0 },
+            { "limit": 1, "timeout": "60ms" },
+            { "limit": 2, "queue": 2, "timeout": "700ms" },
+            { "limit": 3, "queue": 1 }
+        ]);
+        vary(draws, 10, "cluster.coordination.admission", limits);
+    }
+    vary(draws, 15, "cluster.coordination.propagates_deadline", json!([true]));
     let backoff = |jitter| json!({ "base": "5ms", "cap": "40ms", "jitter": jitter });
     let budget = json!({ "ratio": 0.05, "burst": 2 });
     let retries = json!([

@@ -67,6 +67,8 @@ const WITHOUT_A_STORE: &[Switch] = &[
     ("cluster.coordination.conflicts", 12, r#"["refused"]"#),
     ("cluster.coordination.unavailable", 5, r#"["at_once"]"#),
     ("cluster.coordination.suspects", 5, r#"["skipped"]"#),
+    ("cluster.coordination.admission", 8, r#"[{"limit":1,"queue":0}, {"limit":1,"timeout":"20ms"}, {"limit":2}]"#),
+    ("cluster.coordination.propagates_deadline", 10, "[true]"),
     ("cluster.coordination.own_copy", 3, r#"["first"]"#),
 ];
 

@@ -95,3 +95,23 @@ fn each_jitter_has_its_mean_wait() {
         failing(1.0, &retries.to_string()).estimate("get.latency.mean").is(mean);
     }
 }
+
+/// M/M/4 with a load of 3 erlangs: Erlang's C formula gives the share that waits, for 1 / (4 − 3) ms in the mean.
+#[test]
+fn four_places_at_a_coordinator_are_an_m_m_4_queue() {
+    let runs = Runs::of(&scenario(1, json!("unlimited"), 3_000), &[("cluster.coordination.admission.limit", "4")]);
+    runs.share("admission.waited").is(0.5094);
+    runs.estimate("admission.wait.mean").is(1.0);
+    runs.estimate("get.latency.mean").is(1.5094);
+    runs.estimate("admission.utilization").is(0.75);
+}
+
+/// Erlang's B formula: (3⁴/4!) / Σ 3ᵏ/k!.
+#[test]
+fn without_a_queue_a_coordinator_refuses_as_a_loss_system_does() {
+    let set = [("cluster.coordination.admission", r#"{ "limit": 4, "queue": 0 }"#)];
+    let runs = Runs::of(&scenario(1, json!("unlimited"), 3_000), &set);
+    runs.share("admission.refused").is(0.2061);
+    runs.share("get.failures.no_coordinator").is(0.2061);
+    runs.estimate("get.latency_ok.mean").is(1.0);
+}

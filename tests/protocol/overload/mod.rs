@@ -1,6 +1,7 @@
 //! Hedges, retries, load shedding and replica selection against closed forms and a plain model.
 
 mod choices;
+mod coordinators;
 mod laws;
 
 use dynamo_sim::campaign::{Checks, simulate};

@@ -94,7 +94,14 @@ impl Forwards {
                     let (profile, tried) = (*profile, SmallVec::new());
                     self.send(
                         at,
-                        Forward { key: *key, profile, preferred: put.preferred, began_at: at.now, tried, due: None },
+                        Forward {
+                            key: *key,
+                            profile,
+                            preferred: put.preferred,
+                            began_at: at.arrived_at,
+                            tried,
+                            due: None,
+                        },
                     );
                 } else if let Some(from) = from.as_node() {
                     let is_ack = |it: &Message| matches!(it, Message::ForwardAck { refused, .. } if refused.is_none() == coordinates);

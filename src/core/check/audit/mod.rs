@@ -7,6 +7,7 @@
 //! | module | contracts |
 //! |---|---|
 //! | `requests`, `forwards`, `versions` | coordinators: whom they ask, what they reply, whom they repair |
+//! | `places` | coordinators: which requests wait for admission |
 //! | `replicas`, `copies` | replicas: honest answers, and a cause for every copy that vanishes |
 //! | `handoff`, `recovery` | hints |
 //! | `reaping` | tombstones that wait for all owners |
@@ -39,6 +40,7 @@ mod gossip;
 mod handoff;
 mod pacing;
 mod periods;
+mod places;
 mod reaping;
 mod recovery;
 mod replicas;
@@ -75,6 +77,7 @@ use gossip::Pushes;
 use handoff::{Deliveries, KeptHints};
 use pacing::Pacing;
 use periods::Periods;
+use places::Places;
 use reaping::Reaping;
 use recovery::Recovery;
 use replicas::Replica;
@@ -88,6 +91,7 @@ use versions::Versions;
 #[derive(Default)]
 struct Process {
     periods: Periods,
+    places: Places,
     requests: Requests,
     forwards: Forwards,
     replica: Replica,
@@ -199,9 +203,21 @@ impl<'a> Auditor<'a> {
         }
         if at.concerns_requests() {
             self.clients.on_step(at);
-            forwards.on_step(at, suspicions);
-            requests.on_step(at, (&mut self.shared, &mut self.stale), copies, suspicions);
-            versions.on_step(at, copies, replica);
+            let called = process.places.called_by(step.input);
+            let mut audit_request = |at: &AuditedStep<'_>| {
+                if !process.places.holds_back(at, called.is_some(), requests.unanswered) {
+                    forwards.on_step(at, suspicions);
+                    requests.on_step(at, (&mut self.shared, &mut self.stale), copies, suspicions);
+                    versions.on_step(at, copies, replica);
+                }
+            };
+            match &called {
+                Some((arrived_at, input)) => {
+                    audit_request(&AuditedStep::of_admitted(endpoint, step, input, *arrived_at))
+                }
+                None => audit_request(at),
+            }
+            process.places.after_step(at, requests.unanswered);
         }
         rings.on_step(at);
         replica.on_step(at, rings, hints, &mut self.shared);
@@ -227,6 +243,7 @@ impl<'a> Auditor<'a> {
         let Records { process, pause, .. } = &self.nodes[node.index()];
         let at = &EndpointAt { pause: *pause, ..self.endpoint_at(now, Endpoint::node(node)) };
         process.periods.nothing_is_overdue(at);
+        process.places.nothing_is_overdue(at);
         process.requests.nothing_is_overdue(at);
         process.forwards.nothing_is_overdue(at);
         process.recovery.nothing_is_overdue(at);

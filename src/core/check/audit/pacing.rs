@@ -33,11 +33,13 @@ struct Request {
     is_sent: bool,
     /// Its first reply in time: the outcome, the versions, and when it came.
     reply: Option<(Outcome, Siblings, SimTime)>,
+    /// Whether that reply was a refused connection, and not the word of a coordinator.
+    is_refused: bool,
 }
 
 impl Request {
     fn new(number: u16, begins_at: SimTime) -> Request {
-        Request { number, begins_at, is_sent: false, reply: None }
+        Request { number, begins_at, is_sent: false, reply: None, is_refused: false }
     }
 
     /// When and how it ends without a reply.
@@ -145,7 +147,7 @@ impl Operation {
     /// If no node was left after a refused connection, that attempt has sent nothing.
     fn catch_up(&mut self, group: &GroupConfig, now: SimTime) {
         let ended_at = self.requests.iter().map(|request| request.ends_at(group)).max().unwrap_or(now);
-        let is_refusal = |it: &Request| matches!(it.reply, Some((Outcome::NoCoordinator, _, at)) if at == ended_at);
+        let is_refusal = |it: &Request| it.is_refused && it.ends_at(group) == ended_at;
         if ended_at < now && group.driver.reconnect.is_some() && self.requests.iter().any(is_refusal) {
             self.requests = smallvec![Request::new(self.next_number(), ended_at)];
         }
@@ -262,6 +264,7 @@ impl Pacing {
             }
             _ => (Outcome::NoCoordinator, Siblings::new()),
         };
+        request.is_refused = message.is_refusal();
         request.reply = Some((outcome, versions, at.now));
     }
 

@@ -86,7 +86,8 @@ impl Replica {
         if let Some(mail) = at.received {
             self.on_question(at, mail);
         }
-        let mut shed = at.protocol().storage.queue.sheds().then(|| shedding::shed_in(at));
+        let may_shed = at.protocol().storage.queue.sheds() || at.protocol().requests_expire();
+        let mut shed = may_shed.then(|| shedding::shed_in(at));
         for &mail in &at.sent {
             match mail.message {
                 Message::ReadReply { .. } | Message::WriteAck { .. }
@@ -165,7 +166,10 @@ impl Replica {
                 for copy in relay.copies.iter().filter(|copy| copy.node == at.me) {
                     let (request, key, version) = (relay.request, relay.key, relay.version.clone());
                     let RelayedCopy { vnode, owner, durable, .. } = *copy;
-                    node_event(relay.coordinator, Message::Write { request, vnode, key, owner, durable, version });
+                    node_event(
+                        relay.coordinator,
+                        Message::Write { request, vnode, key, owner, durable, version, deadline: relay.deadline },
+                    );
                 }
             }
             _ => {}

@@ -24,7 +24,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::measure::wording::{instant, length};
 use crate::node::message::{Message, Put, ReadPart};
 use crate::node::outputs::{BackgroundTimer, Input, Timer};
-use crate::protocol::config::{Conflicts, NotFound, OwnCopy, QuorumSettings, QuorumSettingsId};
+use crate::protocol::config::{Conflicts, NotFound, OwnCopy, Pending, QuorumSettings, QuorumSettingsId};
 use crate::protocol::level::Scope;
 use crate::protocol::node_event::NodeEvent;
 use crate::protocol::operation::{Outcome, RequestId};
@@ -70,7 +70,11 @@ struct Open {
 
 /// The requests of one process.
 #[derive(Default)]
-pub(super) struct Requests(BTreeMap<RequestId, Open>);
+pub(super) struct Requests {
+    open: BTreeMap<RequestId, Open>,
+    /// How many of them still owe their client a reply.
+    pub unanswered: usize,
+}
 
 /// The request that a message asks for or answers.
 fn request_of(message: &Message) -> Option<RequestId> {
@@ -110,7 +114,7 @@ impl Requests {
             }
             _ => at.sent.first().filter(|mail| mail.peer == at.who).and_then(|mail| answered_request(mail.message)),
         };
-        let Some((id, open)) = id.and_then(|id| Some((id, self.0.get_mut(&id)?))) else { return };
+        let Some((id, open)) = id.and_then(|id| Some((id, self.open.get_mut(&id)?))) else { return };
         open.nothing_is_overdue(at);
         let known = open.targets.all().len();
         let must_hedge = matches!(at.background_timer, Some(BackgroundTimer::Hedge(_))) && open.on_hedge_time(at);
@@ -121,7 +125,10 @@ impl Requests {
         }
         for &mail in &at.sent {
             match mail.message {
-                Message::GetReply { .. } | Message::PutReply { .. } => open.on_reply(at, mail, stale),
+                Message::GetReply { .. } | Message::PutReply { .. } => {
+                    self.unanswered -= usize::from(open.reply.is_none());
+                    open.on_reply(at, mail, stale);
+                }
                 message if request_of(message) != Some(id) => {}
                 message if answered_request(message).is_some() => open.on_answer(at, mail, shared),
                 _ => open.on_question(at, mail),
@@ -138,12 +145,12 @@ impl Requests {
             (false, false) => open.after_read_step(at, known, must_hedge),
         }
         if !is_open {
-            self.0.remove(&id);
+            self.open.remove(&id);
         }
     }
 
     pub fn nothing_is_overdue(&self, at: &EndpointAt<'_>) {
-        self.0.values().for_each(|open| open.nothing_is_overdue(at));
+        self.open.values().for_each(|open| open.nothing_is_overdue(at));
     }
 
     /// A client's request has come. Returns its id if this node coordinates it.
@@ -176,13 +183,14 @@ impl Requests {
             require!(at, RepliesFollowAnswers, is_current, "accepted a write of {name} that conflicts with its copy");
         }
         let timeout = if put.is_some() { profile.put_timeout } else { profile.timeout };
+        let latest = at.admission().timeout.map(|timeout| at.arrived_at + timeout);
         let open = Open {
             op,
             key,
             profile,
             profile_id,
             began_at: at.now,
-            deadline: timeout.map(|timeout| at.now + timeout),
+            deadline: timeout.map(|timeout| at.now + timeout).into_iter().chain(latest).min(),
             version,
             targets,
             answers: SmallVec::new(),
@@ -192,7 +200,8 @@ impl Requests {
             repairs: Repairs::default(),
             reply: None,
         };
-        self.0.insert(id?, open);
+        self.open.insert(id?, open);
+        self.unanswered += 1;
         id
     }
 }
@@ -314,6 +323,16 @@ impl Open {
         };
         let is_its_own = *key == self.key && version == self.version.as_ref();
         require!(at, RequestsReachReplicas, is_its_own, "sent another key or version than its request is about");
+        let is_propagated = at.protocol().coordination.propagates_deadline;
+        // Nobody waits for the extra copy to a pending replica.
+        let is_extra = || {
+            at.protocol().pending == Pending::Ignore
+                && at.placement.gaining.get(&at.segment(self.key)).is_some_and(|gaining| gaining.contains(&replica.0))
+        };
+        if is_propagated && !is_extra() && !matches!(mail.message, Message::Repair { .. }) {
+            let is_carried = mail.message.deadline() == self.deadline.unwrap_or(Message::NO_DEADLINE);
+            require!(at, TimeoutsAreKept, is_carried, "sent another deadline than that of its request");
+        }
     }
 
     fn on_answer(&mut self, at: &AuditedStep<'_>, mail: Mail<'_>, shared: &SharedRecords) {

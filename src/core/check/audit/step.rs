@@ -16,7 +16,7 @@ use crate::kernel::time::SimTime;
 use crate::node::geography::Geography;
 use crate::node::message::Message;
 use crate::node::outputs::{BackgroundTimer, Input, LocalMessage, Output};
-use crate::protocol::config::{Config, Deletes, KeptFrom, ReplacedNodes};
+use crate::protocol::config::{Config, Deletes, KeptFrom, ReplacedNodes, RequestAdmission};
 use crate::protocol::node_event::NodeEvent;
 use crate::ring::{ChangeLog, MemberStatus, Placement};
 use crate::version::{NextCounter, Scheme, Version};
@@ -171,6 +171,8 @@ pub(super) struct AuditedStep<'a> {
     pub input: &'a Input,
     pub outputs: &'a [Output],
     pub received: Option<Mail<'a>>,
+    /// When the input came: before now if it is a request that has waited for admission.
+    pub arrived_at: SimTime,
     pub background_timer: Option<BackgroundTimer>,
     /// In order.
     pub sent: SmallVec<[Mail<'a>; 8]>,
@@ -211,11 +213,25 @@ impl<'a> AuditedStep<'a> {
             input,
             outputs,
             received,
+            arrived_at: endpoint.now,
             background_timer,
             sent: SmallVec::new(),
             node_events: SmallVec::new(),
             is_instant,
         }
+    }
+
+    /// A step that takes `input` out of the admission queue, as if that request were its input.
+    #[cold]
+    pub fn of_admitted(
+        endpoint: EndpointAt<'a>,
+        step: &NodeStep<'a>,
+        input: &'a Input,
+        arrived_at: SimTime,
+    ) -> AuditedStep<'a> {
+        let mut audited = AuditedStep { arrived_at, ..AuditedStep::new(endpoint, &NodeStep { input, ..*step }) };
+        audited.gather(step.local);
+        audited
     }
 
     pub fn gather(&mut self, local: &'a [LocalMessage]) {
@@ -275,7 +291,8 @@ impl<'a> AuditedStep<'a> {
                 BackgroundTimer::Storage(_)
                 | BackgroundTimer::Late(_)
                 | BackgroundTimer::Deadline(_)
-                | BackgroundTimer::Hedge(_),
+                | BackgroundTimer::Hedge(_)
+                | BackgroundTimer::NextRequest,
             ) => true,
             _ => false,
         }
@@ -294,6 +311,11 @@ impl<'a> AuditedStep<'a> {
 
     pub fn is_within_client(&self) -> bool {
         self.me.index() >= self.config.node_names.len()
+    }
+
+    /// The limits of this coordinator.
+    pub fn admission(&self) -> RequestAdmission {
+        if self.is_within_client() { RequestAdmission::default() } else { self.protocol().coordination.admission }
     }
 
     pub fn trusts(&self, peer: NodeId) -> bool {

@@ -48,6 +48,8 @@ pub(super) struct Conditions {
     last_fork: Option<SimTime>,
     /// Whether only a fault can make an operation time out.
     is_prompt: bool,
+    /// Whether a request has had to wait for admission, or was refused it.
+    pub has_full_coordinator: bool,
     /// How long after a fault an operation may still fail by it.
     grace: Span,
     /// Whether messages are lost only by faults.
@@ -97,8 +99,9 @@ impl Conditions {
     /// Whether only a fault can explain this outcome. A timeout may also come from load.
     pub fn needs_a_fault(&self, outcome: Outcome) -> bool {
         match outcome {
-            Outcome::TooFewReplicas | Outcome::NoCoordinator => true,
-            Outcome::Timeout => self.is_prompt,
+            Outcome::TooFewReplicas => true,
+            Outcome::NoCoordinator => !self.has_full_coordinator,
+            Outcome::Timeout => self.is_prompt && !self.has_full_coordinator,
             Outcome::Ok | Outcome::Refused => false,
         }
     }
@@ -313,6 +316,7 @@ fn is_prompt(config: &RunConfig) -> bool {
         _ => None,
     });
     let timeouts = config.node.profiles.iter().flat_map(|profile| [profile.timeout, profile.put_timeout]).flatten();
+    let timeouts = timeouts.chain(config.node.coordination.admission.timeout);
     let timeouts = timeouts.chain(config.groups.iter().filter_map(|group| group.timeout)).chain(of_steps);
     is_instant && !queues && timeouts.min().is_none_or(|least| header * (MESSAGES as f64) < least.0 as f64)
 }

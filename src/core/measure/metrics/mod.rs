@@ -353,7 +353,7 @@ metrics! {
     RetriesDenied = "retries.denied", Count, Client, Descriptive;
     /// Requests that a full storage queue refused.
     QueueRefused = "queue.refused", Count, Node, Descriptive;
-    /// Requests that expired in a storage queue.
+    /// Requests that expired in a storage queue, or reached a replica after their deadline.
     QueueExpired = "queue.expired", Count, Node, Descriptive;
     /// Acknowledged writes that an overlapping put or delete has overwritten in the end. They are not lost.
     OverwrittenWrites = "overwritten.writes", Count, Run, Descriptive, Judge;
@@ -385,6 +385,14 @@ metrics! {
     LostItems = "lost.items", Count, Run, HigherIsWorse, Judge;
     /// Keys whose replicas differ at the end. It has no value if some do, and it is too early to tell.
     DivergentKeysLasting = "divergent_keys.lasting", Count, Run, HigherIsWorse, Judge;
+    /// Requests that had to wait for admission at a coordinator.
+    AdmissionWaited = "admission.waited", Count, Node, Descriptive;
+    /// The mean wait of those requests.
+    AdmissionWaitMean = "admission.wait.mean", Ms, Node, Descriptive;
+    /// Requests that a coordinator refused, because its queue was full or their time had run out in it.
+    AdmissionRefused = "admission.refused", Count, Node, Descriptive;
+    /// The mean share of its places that the busiest coordinator had in use.
+    AdmissionUtilization = "admission.utilization", Fraction, Node, Descriptive;
 }
 
 impl Metric {

@@ -20,6 +20,7 @@ use crate::protocol::operation::{Outcome, RequestId};
 use crate::ring::{Placement, Ring};
 
 /// A put that has arrived at this node, from a client or from a forwarding node.
+#[derive(Debug)]
 pub(in crate::node) struct Arrival {
     pub header: RequestHeader,
     /// The id of the request at the forwarding node, or [`RequestId::NONE`] if the put came straight from the client.

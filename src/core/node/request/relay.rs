@@ -52,7 +52,9 @@ impl Requests {
             let bits =
                 cx.shared.draws.bits(Purpose::Relay, cx.shared.draw_key(op), tag(0, region_at(places[0]), attempt));
             let to = able[((u128::from(bits) * able.len() as u128) >> 64) as usize];
-            let relay = RelayedWrite { coordinator: cx.id, request: id, key, version: version.clone(), copies };
+            let deadline = request.propagated_deadline;
+            let relay =
+                RelayedWrite { coordinator: cx.id, request: id, key, version: version.clone(), copies, deadline };
             cx.out.send(Endpoint::node(to), op, attempt, Message::Relay(Box::new(relay)));
         }
         self.send_copies(cx, id, direct.into_iter());
@@ -73,16 +75,25 @@ impl Requests {
 
 /// Handles a relayed write: forwards the copies for other nodes of the region first, and then stores this node's copy.
 pub(in crate::node) fn on_relay(cx: &mut Context, (op, attempt): (OpId, u16), relay: RelayedWrite) {
-    let RelayedWrite { coordinator, request, key, version, copies } = relay;
+    let RelayedWrite { coordinator, request, key, version, copies, deadline } = relay;
     let me = cx.id;
     for &copy in copies.iter().filter(|copy| copy.node != me).skip(usize::from(mutant::is(Mutant::RELAY_SKIPS_REPLICA)))
     {
         cx.out.reach(CoveragePoint::WriteRelayed);
-        let forwarded = RelayedWrite { coordinator, request, key, version: version.clone(), copies: vec![copy] };
+        let forwarded =
+            RelayedWrite { coordinator, request, key, version: version.clone(), copies: vec![copy], deadline };
         cx.out.send(Endpoint::node(copy.node), op, attempt, Message::Relay(Box::new(forwarded)));
     }
     for &RelayedCopy { vnode, owner, durable, .. } in copies.iter().filter(|copy| copy.node == me) {
-        let work = JobWork::Request(Message::Write { request, vnode, key, owner, durable, version: version.clone() });
+        let work = JobWork::Request(Message::Write {
+            request,
+            vnode,
+            key,
+            owner,
+            durable,
+            version: version.clone(),
+            deadline,
+        });
         cx.submit(Job { from: coordinator, op, attempt, work });
     }
 }

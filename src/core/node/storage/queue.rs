@@ -211,12 +211,11 @@ impl StorageQueue {
         self.waiting.len() as u64 - u64::from(self.background_in_line) >= u64::from(limit) + u64::from(free)
     }
 
-    /// Removes the job at the head of the queue if it has waited longer than `longest` allows for it. Returns the job
-    /// and its waiting time.
-    pub fn take_expired(&mut self, now: SimTime, longest: impl Fn(&Job) -> Option<Span>) -> Option<(Job, Span)> {
+    /// Removes the job at the head of the queue if it has expired, given when it began to wait. Returns the job and its
+    /// waiting time.
+    pub fn take_expired(&mut self, now: SimTime, has_expired: impl Fn(&Job, SimTime) -> bool) -> Option<(Job, Span)> {
         let head = self.waiting.front()?;
-        let limit = longest(&head.job)?;
-        if now.since(head.since) <= limit {
+        if !has_expired(&head.job, head.since) {
             return None;
         }
         let first = self.waiting.pop_front()?;
@@ -319,6 +318,7 @@ mod tests {
                 key: KeyId(0),
                 as_owner: true,
                 part: crate::node::message::ReadPart::Data,
+                deadline: Message::NO_DEADLINE,
             }),
         }
     }

@@ -1,15 +1,17 @@
-//! Load shedding: a full queue refuses a request, and a request that has waited too long is dropped.
+//! Load shedding: a full queue refuses a request, and a request that has waited too long or is past its deadline
+//! is dropped.
 //!
 //! A coordinator sees a refusal as an error, like a disk error. A dropped request gets no response, like a dropped
 //! mutation in Cassandra, and neither does a refused repair.
 
-use crate::kernel::ids::SegmentId;
+use crate::kernel::ids::{NodeId, SegmentId};
 use crate::kernel::time::Span;
 use crate::node::Context;
 use crate::node::message::Message;
 use crate::node::storage::queue::{Job, JobWork};
 use crate::node::storage::replica::respond;
 use crate::node::storage::workers::Done;
+use crate::protocol::config::Config;
 use crate::protocol::node_event::NodeEvent;
 
 /// Whether `job` must be refused because its queue is full, even after expired requests have been dropped.
@@ -35,23 +37,41 @@ pub(super) fn refuse(cx: &mut Context, job: Job) -> Option<Done> {
     respond(cx, job.from, (job.op, job.attempt), answer)
 }
 
+/// The message of a job that may expire at the node `me`.
+#[inline(always)]
+fn perishable<'a>(job: &'a Job, config: &Config, me: NodeId) -> Option<&'a Message> {
+    match &job.work {
+        // A coordinator's write to its own storage never expires, because a coordinator keeps no hint for itself.
+        JobWork::Request(Message::Write { .. }) if job.from == me && config.coordinators_hint() => None,
+        JobWork::Request(message) => Some(message),
+        JobWork::Background { .. } => None,
+    }
+}
+
+/// Whether `job` arrives after its deadline.
+#[inline(always)]
+pub(super) fn is_late(cx: &Context, job: &Job) -> bool {
+    cx.shared.config.coordination.propagates_deadline
+        && perishable(job, &cx.shared.config, cx.id).is_some_and(|message| cx.now > message.deadline())
+}
+
 /// Drops the expired requests at the head of the queue.
 #[inline]
 pub(super) fn drop_expired(cx: &mut Context) {
-    let (config, me) = (&cx.shared.config, cx.id);
-    if !config.storage.queue.expires() {
-        return;
+    while cx.shared.config.requests_expire()
+        && let Some((job, waited)) = cx.memory.storage.take_expired(cx.now, |job, since| {
+            let config = &cx.shared.config;
+            perishable(job, config, cx.id).is_some_and(|message| message.has_expired(config, since, cx.now))
+        })
+    {
+        report_expiry(cx, &job, waited);
     }
-    let longest = |job: &Job| match &job.work {
-        // A coordinator's write to its own storage never expires, because a coordinator keeps no hint for itself.
-        JobWork::Request(Message::Write { .. }) if job.from == me && config.coordinators_hint() => None,
-        JobWork::Request(message) => message.expires_after(config),
-        JobWork::Background { .. } => None,
-    };
-    while let Some((job, waited)) = cx.memory.storage.take_expired(cx.now, longest) {
-        cx.stats.queue_expired += 1;
-        cx.out.report(|| shed_event(&job, Some(waited)));
-    }
+}
+
+#[cold]
+pub(super) fn report_expiry(cx: &mut Context, job: &Job, waited: Span) {
+    cx.stats.queue_expired += 1;
+    cx.out.report(|| shed_event(job, Some(waited)));
 }
 
 fn shed_event(job: &Job, expired_after: Option<Span>) -> NodeEvent {

@@ -75,7 +75,9 @@ enum Kind {
 /// The name in Cassandra 4.1, how its value is written, and the same for the name before it.
 type Known = (&'static str, Kind, Option<(&'static str, Kind)>);
 
-const KNOWN: [Known; 26] = [
+const KNOWN: [Known; 28] = [
+    ("native_transport_max_threads", Kind::Count, None),
+    ("native_transport_timeout", Kind::Duration, None),
     ("auto_bootstrap", Kind::Switch, None),
     ("read_request_timeout", Kind::Duration, Some(("read_request_timeout_in_ms", Kind::Milliseconds))),
     ("write_request_timeout", Kind::Duration, Some(("write_request_timeout_in_ms", Kind::Milliseconds))),
@@ -121,8 +123,8 @@ const UNSIMULATED: &str = "auto_hints_cleanup auto_repair back_pressure_enabled 
     commit_failure_policy compaction_throughput disk_failure_policy enable_repair_based_node_ops entire_sstable_ \
     failure_detector_timeout hint_window_persistent hinted_handoff_disabled_datacenters hints_flush_period \
     inter_dc_stream_throughput inter_dc_tcp_nodelay internode_compression join_ring max_concurrent_requests_per_shard \
-    max_hinted_handoff_concurrency max_hints_delivery_threads max_hints_size_per_host native_transport_max_threads \
-    native_transport_max_requests native_transport_rate_limiting native_transport_timeout otc_coalescing_strategy \
+    max_hinted_handoff_concurrency max_hints_delivery_threads max_hints_size_per_host cql_start_time \
+    native_transport_max_requests native_transport_rate_limiting native_transport_queue_max otc_coalescing_strategy \
     row_cache_size stream_entire_sstables stream_io_throughput transfer_hints_on_decommission";
 
 const OF_SCYLLADB: [&str; 8] = [

@@ -10,6 +10,12 @@ use crate::protocol::node_event::NodeEvent;
 use crate::protocol::operation::RequestId;
 
 impl Question {
+    /// Whether it is too late to serve it after such a wait.
+    fn is_over(&self, at: &AuditedStep<'_>, waited: Span) -> bool {
+        self.came_at + waited > self.message.deadline()
+            || self.message.expires_after(at.protocol()).is_some_and(|longest| waited > longest)
+    }
+
     /// Its coordinator and request, unless it is background work.
     fn request(&self) -> Option<(NodeId, RequestId)> {
         match self.message {
@@ -40,11 +46,16 @@ impl Replica {
         else {
             return false;
         };
-        if let (&Message::ReadReply { service, siblings: Some(_), .. }, Some(longest)) =
-            (mail.message, self.questions[question].message.expires_after(at.protocol()))
-        {
-            let waited = at.now.since(self.questions[question].came_at + service);
-            require!(at, LifetimesAreKept, waited <= longest, "served a read that had waited {}", length(waited));
+        if let Message::ReadReply { service, siblings: Some(_), .. } = *mail.message {
+            let question = &self.questions[question];
+            let waited = at.now.since(question.came_at + service);
+            require!(
+                at,
+                LifetimesAreKept,
+                !question.is_over(at, waited),
+                "served a read that had waited {}",
+                length(waited)
+            );
         }
         let is_error =
             matches!(mail.message, Message::ReadReply { siblings: None, .. } | Message::WriteAck { stored: false, .. });
@@ -80,10 +91,7 @@ impl Replica {
                 return require!(at, ReplicasAnswerHonestly, false, "shed a request that it did not have");
             };
             if expired_after.is_some() {
-                let is_due = self.questions[question]
-                    .message
-                    .expires_after(at.protocol())
-                    .is_some_and(|longest| waited > longest);
+                let is_due = self.questions[question].is_over(at, waited);
                 require!(at, LifetimesAreKept, is_due, "dropped a request after only {}", length(waited));
                 self.questions.remove(question);
             } else {

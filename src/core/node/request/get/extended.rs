@@ -1,6 +1,7 @@
 //! What later stores add to Dynamo's get: consistency levels, spares and digests. In a digest read one replica sends
 //! the value and the others send its hash. If they differ, a second round asks all of them for the value.
 
+use crate::kernel::time::SimTime;
 use crate::node::Context;
 use crate::node::outputs::RequestHeader;
 use crate::node::request::get::without_data;
@@ -24,6 +25,7 @@ impl Requests {
         placement: &Placement,
         profile: QuorumSettings,
         header: RequestHeader,
+        arrived_at: SimTime,
     ) {
         let Some(mut plan) = plan::plan(cx, placement, header, Access::Read) else {
             return cx.out.answer(header, without_data(cx, Outcome::TooFewReplicas));
@@ -34,6 +36,7 @@ impl Requests {
         let work = Work::Get(Read::new(draws_repair(cx, header)));
         let request = Request::new(header, profile.r, cx.now, (plan.targets, plan.next), work);
         let id = self.open.insert(request.with_level(plan.level_state));
+        self.admit(cx, id, arrived_at);
         self.start_get(cx, id, profile, target_count);
         if let Some(delay) = hedge_after {
             spares::schedule_hedge(self, cx, id, delay, profile.timeout);

@@ -33,6 +33,7 @@ impl Requests {
         let work = Work::Put { version: version.clone() };
         let request = Request::new(header, profile.w, cx.now, (plan.targets, plan.next), work);
         let id = self.open.insert(request.with_level(plan.level_state));
+        self.admit(cx, id, arrival.began_at);
         let pending = self.uncounted_pending(cx, id, placement, segment);
         hinting::hint_for_skipped(self, cx, id, placement);
         self.hold_other_copies(cx, id);

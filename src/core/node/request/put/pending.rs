@@ -43,10 +43,19 @@ impl Requests {
     ) {
         let Some(pending) = pending else { return };
         let RequestHeader { op, attempt, key, .. } = header;
+        // Nobody waits for these copies or keeps a hint for them, so a late one is still of use.
+        let deadline = Message::NO_DEADLINE;
         for node in pending {
             cx.out.reach(CoveragePoint::WriteToFutureOwner);
-            let copy =
-                Message::Write { request: id, vnode: 0, key, owner: None, durable: false, version: version.clone() };
+            let copy = Message::Write {
+                request: id,
+                vnode: 0,
+                key,
+                owner: None,
+                durable: false,
+                version: version.clone(),
+                deadline,
+            };
             self.send(cx, node, (op, attempt), copy);
         }
     }

@@ -1,0 +1,82 @@
+//! Admission at a coordinator: requests begin in order, and wait or are refused only while all places are taken.
+
+use std::collections::VecDeque;
+
+use super::step::{AuditedStep, EndpointAt};
+use crate::kernel::time::SimTime;
+use crate::node::message::Message;
+use crate::node::outputs::{BackgroundTimer, Input};
+use crate::protocol::node_event::{AdmissionStep, NodeEvent};
+use crate::protocol::operation::Outcome;
+
+/// The admission queue of one process.
+#[derive(Default)]
+pub(super) struct Places {
+    waiting: VecDeque<(SimTime, Input)>,
+    /// Since when a place has been free although a request waits.
+    free_since: Option<SimTime>,
+}
+
+impl Places {
+    /// The request whose turn has come, with its arrival time. The step is audited as if this were its input.
+    pub fn called_by(&mut self, input: &Input) -> Option<(SimTime, Input)> {
+        if matches!(input, Input::Wake(BackgroundTimer::NextRequest)) { self.waiting.pop_front() } else { None }
+    }
+
+    /// Returns whether the input is a request that must not begin now. `taken` is the number of places before the step.
+    pub fn holds_back(&mut self, at: &AuditedStep<'_>, has_waited: bool, taken: usize) -> bool {
+        let admission = at.admission();
+        let request = at.received.filter(|mail| matches!(mail.message, Message::Get { .. } | Message::Put { .. }));
+        let (Some(limit), Some(request)) = (admission.limit.map(|limit| limit as usize), request) else { return false };
+        let (waited, ahead) = (at.now.since(at.arrived_at), self.waiting.len());
+        let due = match has_waited {
+            true if admission.timeout.is_some_and(|timeout| waited >= timeout) => {
+                Some(AdmissionStep::Expired { waited })
+            }
+            true => Some(AdmissionStep::Admitted { waited }),
+            false if taken < limit && ahead == 0 => None,
+            false if admission.queue.is_some_and(|queue| taken + ahead >= limit + queue as usize) => {
+                Some(AdmissionStep::QueueFull)
+            }
+            false => Some(AdmissionStep::Queued { ahead: ahead as u32 }),
+        };
+        let done = at.node_events.iter().find_map(|node_event| match **node_event {
+            NodeEvent::Admission { op, step, .. } if op == request.op => Some(step),
+            _ => None,
+        });
+        require!(at, LimitsAreKept, done == due, "admitted, queued or refused a request out of turn");
+        match due {
+            None | Some(AdmissionStep::Admitted { .. }) => return false,
+            Some(AdmissionStep::Queued { .. }) => {
+                require!(at, LimitsAreKept, outcomes(at).next().is_none(), "acted on a request that has to wait");
+                self.waiting.push_back((at.now, at.input.clone()));
+            }
+            Some(AdmissionStep::QueueFull | AdmissionStep::Expired { .. }) => {
+                let is_refused = outcomes(at).eq([Some(Outcome::NoCoordinator)]);
+                require!(at, RepliesFollowAnswers, is_refused, "did not refuse a request that it cannot admit");
+            }
+        }
+        true
+    }
+
+    pub fn after_step(&mut self, at: &AuditedStep<'_>, taken: usize) {
+        let Some(limit) = at.admission().limit.map(|limit| limit as usize) else { return };
+        self.nothing_is_overdue(at);
+        require!(at, LimitsAreKept, taken <= limit, "coordinates more requests at once than it may admit");
+        self.free_since = (taken < limit && !self.waiting.is_empty()).then_some(at.now);
+    }
+
+    pub fn nothing_is_overdue(&self, at: &EndpointAt<'_>) {
+        let is_overdue = self.free_since.is_some_and(|since| at.is_past(since));
+        require!(at, LimitsAreKept, !is_overdue, "lets a request wait for admission although it has a free place");
+    }
+}
+
+/// For each message that the step has sent for a client's operation, the outcome that it reports.
+fn outcomes(at: &AuditedStep<'_>) -> impl Iterator<Item = Option<Outcome>> {
+    at.sent.iter().filter(|mail| !mail.op.is_background()).map(|mail| match *mail.message {
+        Message::GetReply { outcome, .. } | Message::PutReply { outcome, .. } => Some(outcome),
+        Message::ForwardAck { refused, .. } => refused,
+        _ => None,
+    })
+}

@@ -1,0 +1,156 @@
+//! Admission of requests at a coordinator, and their deadlines.
+//!
+//! A request holds a place from when it asks its replicas until the reply to its client, as a thread would. Late
+//! answers, read repair and forwarding hold none. So slow requests delay all others at the node, and the queues of
+//! replicas stay bounded.
+//!
+//! A waiting request needs no timer. All admitted requests arrived before it, so they end before its own time is up.
+
+use std::collections::VecDeque;
+
+use crate::kernel::ids::Endpoint;
+use crate::kernel::time::{SimTime, Span};
+use crate::node::Context;
+use crate::node::message::Message;
+use crate::node::outputs::{BackgroundTimer, RequestHeader};
+use crate::node::request::tally::Request;
+use crate::node::request::{Arrival, Requests, forward, get, timeout_of};
+use crate::protocol::config::RequestAdmission;
+use crate::protocol::node_event::{AdmissionStep, NodeEvent};
+use crate::protocol::operation::{Outcome, RequestId};
+
+/// A request that has not been admitted.
+#[derive(Debug)]
+pub(in crate::node) enum Incoming {
+    Get(RequestHeader),
+    /// With its sender: the client, or the node that forwarded it.
+    Put(Endpoint, Arrival),
+}
+
+/// The places of a coordinator, and the requests that wait for one. Without a limit it stays empty.
+#[derive(Debug, Default)]
+pub(crate) struct Admission {
+    /// Whether a new request must wait: all places are taken, or others wait already.
+    pub is_closed: bool,
+    is_timer_set: bool,
+    admitted: u32,
+    /// With their arrival times, oldest first.
+    waiting: VecDeque<(SimTime, Incoming)>,
+}
+
+impl Admission {
+    pub fn waiting(&self) -> usize {
+        self.waiting.len()
+    }
+}
+
+/// A coordinator inside a client stands for the libraries of all its sessions, and has no limits.
+fn limits(cx: &Context) -> RequestAdmission {
+    if cx.is_within_client() { RequestAdmission::default() } else { cx.shared.config.coordination.admission }
+}
+
+impl Incoming {
+    fn report(&self, cx: &mut Context, step: AdmissionStep) {
+        let (Incoming::Get(header) | Incoming::Put(_, Arrival { header, .. })) = self;
+        cx.out.report(|| NodeEvent::Admission { op: header.op, key: header.key, step });
+    }
+
+    fn refuse(self, cx: &mut Context, why: AdmissionStep) {
+        cx.stats.admission_refused += 1;
+        self.report(cx, why);
+        match self {
+            Incoming::Get(header) => cx.out.answer(header, get::without_data(cx, Outcome::NoCoordinator)),
+            Incoming::Put(from, arrival) => forward::refuse(cx, from, &arrival, Outcome::NoCoordinator),
+        }
+    }
+
+    /// Puts the request at the end of the queue, or refuses it if the queue is full.
+    #[cold]
+    pub fn enqueue(self, cx: &mut Context) {
+        let (RequestAdmission { limit, queue, .. }, admission) = (limits(cx), &cx.memory.admission);
+        let present = u64::from(admission.admitted) + admission.waiting.len() as u64;
+        if limit.zip(queue).is_some_and(|(limit, queue)| present >= u64::from(limit) + u64::from(queue)) {
+            return self.refuse(cx, AdmissionStep::QueueFull);
+        }
+        self.report(cx, AdmissionStep::Queued { ahead: admission.waiting.len() as u32 });
+        cx.stats.admission_waited += 1;
+        cx.memory.admission.waiting.push_back((cx.now, self));
+    }
+}
+
+/// Calls the next request if a place is free. It begins in a step of its own, because the request that has left the
+/// place is still being handled.
+#[inline(always)]
+fn call_next(cx: &mut Context, limit: u32) {
+    let admission = &mut cx.memory.admission;
+    let (is_full, has_waiting) = (admission.admitted >= limit, !admission.waiting.is_empty());
+    admission.is_closed = is_full || has_waiting;
+    if has_waiting && !is_full && !std::mem::replace(&mut admission.is_timer_set, true) {
+        cx.out.set_background_timer(Span::ZERO, BackgroundTimer::NextRequest);
+    }
+}
+
+/// Replies to the client of an admitted request, which frees its place.
+#[inline(always)]
+pub(super) fn reply(cx: &mut Context, request: &Request, reply: Message) {
+    cx.out.answer(request.header, reply);
+    if cx.memory.admission.admitted > 0 {
+        free_place(cx, request.began_at);
+    }
+}
+
+#[inline(never)]
+fn free_place(cx: &mut Context, admitted_at: SimTime) {
+    cx.memory.admission.admitted -= 1;
+    cx.stats.admission_busy += (cx.now.since(admitted_at).0 + 500) / 1_000;
+    call_next(cx, cx.shared.config.coordination.admission.limit.expect("places are counted only under a limit"));
+}
+
+impl Requests {
+    /// Takes the oldest request out of the queue, and begins it unless its time is up.
+    pub(in crate::node) fn admit_next(&mut self, cx: &mut Context) {
+        let RequestAdmission { limit, timeout, .. } = limits(cx);
+        let (arrived_at, next) = cx.memory.admission.waiting.pop_front().expect("the timer was set for it");
+        let waited = cx.now.since(arrived_at);
+        cx.stats.admission_dequeued += 1;
+        cx.stats.admission_wait += (waited.0 + 500) / 1_000;
+        if timeout.is_some_and(|timeout| waited >= timeout) {
+            next.refuse(cx, AdmissionStep::Expired { waited });
+        } else {
+            next.report(cx, AdmissionStep::Admitted { waited });
+            match next {
+                Incoming::Get(header) => self.on_get(cx, header, arrived_at),
+                Incoming::Put(from, arrival) => self.on_put(cx, from, arrival),
+            }
+        }
+        cx.memory.admission.is_timer_set = false;
+        call_next(cx, limit.expect("requests wait only under a limit"));
+    }
+
+    /// Gives a request that has just been opened its place and its deadline.
+    #[inline(always)]
+    pub(super) fn admit(&mut self, cx: &mut Context, id: RequestId, arrived_at: SimTime) {
+        if cx.shared.limits_requests {
+            self.apply_limits(cx, id, arrived_at);
+        }
+    }
+
+    #[inline(never)]
+    fn apply_limits(&mut self, cx: &mut Context, id: RequestId, arrived_at: SimTime) {
+        let RequestAdmission { limit, timeout, .. } = limits(cx);
+        if let Some(limit) = limit {
+            let admission = &mut cx.memory.admission;
+            admission.admitted += 1;
+            admission.is_closed |= admission.admitted >= limit;
+        }
+        let request = self.open.get_mut(id).expect("it has just begun");
+        let mut deadline = timeout_of(cx, request).map_or(Message::NO_DEADLINE, |timeout| cx.now + timeout);
+        if let Some(earlier) = timeout.map(|timeout| arrived_at + timeout).filter(|at| *at < deadline) {
+            deadline = earlier;
+            cx.out.set_background_timer(deadline.since(cx.now), BackgroundTimer::Deadline(id));
+        }
+        if cx.shared.config.coordination.propagates_deadline {
+            request.propagated_deadline = deadline;
+        }
+    }
+}

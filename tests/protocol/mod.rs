@@ -6,6 +6,7 @@ mod cost;
 mod determinism;
 mod edges;
 mod invariants;
+mod load;
 mod mechanisms;
 mod overload;
 mod paper;

@@ -49,6 +49,7 @@ struct Open {
     sessions: Stream,
     /// Expected arrivals since the start, up to the next one.
     units: f64,
+    is_first_group: bool,
     rate: Rate,
 }
 
@@ -57,6 +58,7 @@ struct Closed {
     keyed: Keyed,
     first_session: SessionId,
     think: Sampler,
+    begins_at_start: bool,
     /// The number of think times drawn by each session.
     drawn: Vec<u32>,
 }
@@ -86,12 +88,14 @@ impl Arrivals {
                 gaps: Stream::new(seed, Purpose::Arrival, entity),
                 sessions: Stream::new(seed, Purpose::Session, entity),
                 units: 0.0,
+                is_first_group: group.0 == 0,
                 rate: Rate::new(*rate, phases.clone(), config.start),
             })),
             Arrival::Closed { think } => Source::Closed(Closed {
                 keyed: Keyed::new(seed),
                 first_session: config.first_session,
                 think: think.compile(),
+                begins_at_start: config.sessions == 1,
                 drawn: vec![0; config.sessions as usize],
             }),
             Arrival::Trace(trace) => Source::Trace { trace: trace.clone(), next: 0, round: 0, turn: 0 },
@@ -106,6 +110,16 @@ impl Arrivals {
         arrivals
     }
 
+    /// Makes an evenly paced group or a single closed session begin a random part of a gap after the start, and not
+    /// exactly at it.
+    pub(crate) fn draw_phase(&mut self) {
+        match &mut self.source {
+            Source::Open(open) => open.units = open.gaps.unit(),
+            Source::Closed(closed) => closed.begins_at_start = false,
+            Source::Trace { .. } => {}
+        }
+    }
+
     /// Closed groups: when a session's first operation begins; `None` if it has none.
     ///
     /// It is a random part of a think time after the start, so that sessions are not synchronized.
@@ -114,8 +128,7 @@ impl Arrivals {
     /// If the group is not closed.
     pub fn first_start(&mut self, session_index: u32) -> Option<SimTime> {
         let start = self.start;
-        if self.quota.sessions == 1 {
-            // A single session begins exactly at the start.
+        if self.closed().begins_at_start {
             return self.begin(session_index, start);
         }
         let closed = self.closed();
@@ -140,7 +153,12 @@ impl Arrivals {
         announced.into_iter().for_each(|arriving| self.quota.give_back(arriving.session_index));
         open.rate = Rate::new(rate, phases.to_vec(), now.max(self.start));
         // A Poisson process has no memory, and an even one is on average half way to its next arrival.
-        open.units = if open.spacing == Spacing::Poisson { open.exponential() } else { 0.5 };
+        open.units = match open.spacing {
+            Spacing::Poisson => open.exponential(),
+            Spacing::Even if open.is_first_group => 0.5,
+            // The change must not bring the groups into step.
+            Spacing::Even => open.gaps.unit(),
+        };
     }
 
     fn closed(&mut self) -> &mut Closed {

@@ -19,6 +19,7 @@ mod pool;
 mod resending;
 mod restart;
 mod routing;
+mod stagger;
 mod unfinished;
 mod unresponsive;
 
@@ -115,6 +116,9 @@ impl Clients {
         self.lookahead = Lookahead::new(env);
         self.has_merge_hooks |= env.interest.merges;
         for (number, group) in env.config.groups.iter().enumerate() {
+            if stagger::is_in_step(group, &env.config.groups[..number]) {
+                self.groups[number].arrivals.draw_phase();
+            }
             if let Arrival::Closed { .. } = group.arrival {
                 for index in 0..group.sessions {
                     if let Some(at) = self.groups[number].arrivals.first_start(index) {

@@ -32,6 +32,7 @@ struct KnownRing {
 
 pub(super) struct Router {
     known: Vec<Option<KnownRing>>,
+    /// By group: the next index of its round robin, or the index of its first sticky session.
     turns: Vec<u64>,
     /// A cache of the available nodes, keyed by client group, region and whether other regions are ruled out. The flag
     /// is in the key because a driver that keeps its requests local still fetches the ring from any region.
@@ -51,7 +52,7 @@ impl Router {
     pub fn new(config: &RunConfig) -> Router {
         Router {
             known: config.groups.iter().map(|_| None).collect(),
-            turns: vec![0; config.groups.len() + config.scripted.len()],
+            turns: super::stagger::first_picks(config),
             available: Map::default(),
             connections: (0, 0),
             given_up: GivenUp::default(),
@@ -196,7 +197,7 @@ impl Router {
             }
             Pick::Sticky => {
                 let first = env.config.groups.get(op.group.index()).map_or(op.session(), |group| group.first_session);
-                let number = (op.session().0 - first.0) as usize;
+                let number = (op.session().0 - first.0) as usize + self.turns[op.group.index()] as usize;
                 // A sticky session stays with its assigned node as long as that node is reachable.
                 if let Some(among) = among {
                     let own = among[number % among.len()];

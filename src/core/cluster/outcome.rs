@@ -81,6 +81,17 @@ pub struct UnfinishedOperation {
     pub windows: u64,
 }
 
+/// When a group of clients was active. An end is `SimTime::MAX` if it did not come before that of the run's load.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Activity {
+    pub from: SimTime,
+    /// Until when operations arrived.
+    pub offered_to: SimTime,
+    /// Until when operations arrived or were in progress.
+    pub to: SimTime,
+}
+
 /// When a property was violated, and what was involved.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
@@ -106,6 +117,8 @@ pub struct RunEnd {
     pub ended_at: SimTime,
     /// When clients stopped; `None` without a duration.
     pub load_ended_at: Option<SimTime>,
+    /// By group, without scripted clients.
+    pub activities: Vec<Activity>,
     /// The results of the script's operations and inspections, in the order in which they finished.
     pub steps: Vec<StepResult>,
     /// The results of the faults, in the order in which the faults began.

@@ -11,9 +11,9 @@ use super::metrics::{
 };
 use super::tally::{DurationStats, KINDS, MULTI_GET};
 use super::window::{WindowTotals, imbalance};
-use crate::cluster::outcome::MoveResult;
+use crate::cluster::outcome::{Activity, MoveResult};
 use crate::kernel::ids::NodeId;
-use crate::kernel::time::Span;
+use crate::kernel::time::{SimTime, Span};
 use crate::network::TrafficClass;
 use crate::protocol::stats::Stats;
 use crate::ring;
@@ -52,7 +52,9 @@ impl<'a> At<'a> {
         let moved = || end.nodes.iter().map(|stats| stats.moved_keys).sum::<u64>() as f64;
         match *metric {
             Metric::Count(op) => count(tally.started_and_ok(op as usize)[0]),
-            Metric::Rate(op) => ratio(tally.started_and_ok(op as usize)[0] as f64, seconds),
+            Metric::Rate(op) => {
+                ratio(tally.started_and_ok(op as usize)[0] as f64, self.active_seconds(|it| it.offered_to))
+            }
             Metric::Success(op) => {
                 let [started, ok] = tally.started_and_ok(op as usize);
                 ratio(ok as f64, started as f64)
@@ -77,9 +79,9 @@ impl<'a> At<'a> {
             }
             Metric::Goodput(op) => {
                 let stale = if matches!(op, MetricOp::Get | MetricOp::Ops) { tally.stale_completed() } else { 0 };
-                ratio(tally.completed(op as usize).saturating_sub(stale) as f64, seconds)
+                ratio(tally.completed(op as usize).saturating_sub(stale) as f64, self.active_seconds(|it| it.to))
             }
-            Metric::Throughput(op) => ratio(tally.completed(op as usize) as f64, seconds),
+            Metric::Throughput(op) => ratio(tally.completed(op as usize) as f64, self.active_seconds(|it| it.to)),
             Metric::Latency(op, stat) => {
                 of_latencies(&self.latency(op, LatencyKind::FromIntended), tally.unfinished(op as usize), stat, needed)
             }
@@ -308,6 +310,16 @@ impl<'a> At<'a> {
             }),
             Metric::Vulnerability(stat) => self.judged(|judged| of_spread(&judged.vulnerability, stat, needed, 1e-6)),
         }
+    }
+
+    /// How long the groups in scope were active in the window. If they never were, it is the whole window, so that
+    /// their rates are zero and scripted clients have some.
+    fn active_seconds(self, end: fn(&Activity) -> SimTime) -> f64 {
+        let (all, window) = (&self.run.end.activities[..], self.run.window(self.scope));
+        let group = self.scope.client.filter(|_| !self.run.is_region(self.scope.client));
+        let chosen = group.map_or(all, |group| all.get(group.index()..=group.index()).unwrap_or_default());
+        let active = window.length_during(chosen.iter().map(|it| it.from..end(it)).collect());
+        if active > Span::ZERO { active } else { window.length }.as_secs()
     }
 
     /// Whether a step is the one in question, or one of its turns.

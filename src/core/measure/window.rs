@@ -2,6 +2,8 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use std::ops::Range;
+
 use crate::cluster::observation::Totals;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{self, TrafficClass};
@@ -24,6 +26,8 @@ pub struct WindowTotals {
     open: Option<(SimTime, Vec<Stats>, Traffic, Vec<Span>)>,
     /// How long it was open.
     pub length: Span,
+    /// When it was open.
+    intervals: Vec<Range<SimTime>>,
     pub nodes: Vec<Stats>,
     pub traffic: Traffic,
     /// How long each bandwidth limit was used.
@@ -47,10 +51,24 @@ impl WindowTotals {
         self.open.is_some()
     }
 
+    /// How long it was open during any of these times, which may overlap.
+    pub(super) fn length_during(&self, mut times: Vec<Range<SimTime>>) -> Span {
+        times.sort_unstable_by_key(|time| time.start);
+        let (mut length, mut counted_to) = (0, SimTime::ZERO);
+        for time in times {
+            let from = time.start.max(counted_to);
+            let overlap = |open: &Range<SimTime>| open.end.min(time.end).0.saturating_sub(open.start.max(from).0);
+            length += self.intervals.iter().map(overlap).sum::<u64>();
+            counted_to = counted_to.max(time.end);
+        }
+        Span(length)
+    }
+
     /// Closes the window, if it is open.
     pub fn closes(&mut self, now: SimTime, nodes: &[Stats], traffic: &Traffic, links: &[Span]) {
         let Some((opened_at, before, traffic_before, links_before)) = self.open.take() else { return };
         self.length = self.length + now.since(opened_at);
+        self.intervals.push(opened_at..now);
         self.nodes.resize(self.nodes.len().max(nodes.len()), Stats::default());
         for (number, (sum, stats)) in self.nodes.iter_mut().zip(nodes).enumerate() {
             let change = stats.since(&before.get(number).copied().unwrap_or_default());

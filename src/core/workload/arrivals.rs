@@ -161,6 +161,16 @@ impl Arrivals {
         };
     }
 
+    /// Whether the group has used up its `operations` or its trace.
+    pub(crate) fn is_exhausted(&self) -> bool {
+        let ends_early = |trace: &Trace| {
+            let last = trace.rows.last().and_then(|row| trace.time(row, 0));
+            trace.period.is_none() && last.is_none_or(|at| at < self.stop)
+        };
+        self.quota.open == 0
+            || matches!(&self.source, Source::Trace { trace, next, .. } if *next == trace.rows.len() && ends_early(trace))
+    }
+
     fn closed(&mut self) -> &mut Closed {
         match &mut self.source {
             Source::Closed(closed) => closed,

@@ -1,6 +1,7 @@
 //! Groups of clients, their rates, throttles and changes of N. The scenarios are in `tests/data/field/load`.
 
 mod groups;
+mod rates;
 
 use crate::common::{folder, one_line, printed, read_json, root, status};
 use serde_json::Value as Json;

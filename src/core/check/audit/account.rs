@@ -4,12 +4,14 @@
 //! It covers the whole run, and one window and group that the seed chooses.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use super::step::EndpointAt;
 use crate::check::judge::Violations;
 use crate::check::properties::Property;
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::{Ending, Finished};
+use crate::cluster::outcome::Activity;
 use crate::kernel::ids::{GroupId, OpId};
 use crate::kernel::time::SimTime;
 use crate::measure::measured::{Measured, MetricValue, Scope};
@@ -113,7 +115,7 @@ impl Ledger {
         MetricOp::ALL.iter().zip(&mut self.columns).filter(move |(op, _)| is_in && counts(op)).map(|(_, column)| column)
     }
 
-    fn entries(&self, seconds: f64) -> Vec<Entry> {
+    fn entries(&self, offered_seconds: f64, seconds: f64) -> Vec<Entry> {
         let mut entries = Vec::new();
         for (&op, column) in MetricOp::ALL.iter().zip(&self.columns) {
             let of = |outcome| column.outcomes.get(&outcome).copied().unwrap_or(0) as f64;
@@ -127,7 +129,10 @@ impl Ledger {
             if seconds > 0.0 {
                 let fresh = column.completed.saturating_sub(column.completed_stale) as f64;
                 entries.push((Metric::Throughput(op), column.completed as f64 / seconds, 0.0));
-                entries.extend([(Metric::Rate(op), count / seconds, 0.0), (Metric::Goodput(op), fresh / seconds, 0.0)]);
+                entries.extend([
+                    (Metric::Rate(op), count / offered_seconds, 0.0),
+                    (Metric::Goodput(op), fresh / seconds, 0.0),
+                ]);
             }
             if op == MetricOp::Get && of(Outcome::Ok) > 0.0 {
                 let stale = column.stale as f64;
@@ -151,8 +156,8 @@ pub(super) struct Account {
     ledgers: [Ledger; 2],
     /// By operation, and whether it is a whole update.
     open: BTreeMap<(OpId, bool), Operation>,
-    /// By window: since when it is open, and the nanoseconds that it was open before.
-    windows: Vec<(Option<SimTime>, u64)>,
+    /// By window: since when it is open, and when it was open before.
+    windows: Vec<(Option<SimTime>, Vec<Range<u64>>)>,
 }
 
 impl Account {
@@ -164,13 +169,13 @@ impl Account {
         Account {
             ledgers: scopes.map(|scope| Ledger { scope, columns: Default::default(), siblings: Series::default() }),
             open: BTreeMap::new(),
-            windows: vec![(None, 0); windows as usize],
+            windows: vec![(None, Vec::new()); windows as usize],
         }
     }
 
     pub fn on_window(&mut self, now: SimTime, window: u32, opens: bool) {
-        let (since, length) = &mut self.windows[window as usize];
-        *length += since.map_or(0, |since| now.since(since).0);
+        let (since, before) = &mut self.windows[window as usize];
+        before.extend(since.map(|since| since.0..now.0));
         *since = opens.then_some(now);
     }
 
@@ -185,7 +190,7 @@ impl Account {
         // get of an update that begins again.
         if intended_at == at.now && !is_part && op.number().is_multiple_of(2) {
             let is_right =
-                |(bit, (since, _)): (usize, &(Option<SimTime>, u64))| since.is_some() == (windows >> bit & 1 == 1);
+                |(bit, (since, _)): (usize, &(Option<SimTime>, _))| since.is_some() == (windows >> bit & 1 == 1);
             require!(
                 at,
                 MetricsMatchHistory,
@@ -254,10 +259,27 @@ impl Account {
         }
     }
 
+    /// The time of a window in which a group of the scope was active, or all of it if there is none.
+    fn seconds(&self, scope: &Scope, groups: &[Activity], end: fn(&Activity) -> SimTime) -> f64 {
+        let chosen = groups.iter().enumerate().filter(|(id, _)| scope.client.is_none_or(|own| own.index() == *id));
+        let active: Vec<Range<u64>> = chosen.map(|(_, it)| it.from.0..end(it).0).collect();
+        let (mut whole, mut part) = (0, 0);
+        for open in &self.windows[scope.window as usize].1 {
+            let edges = active.iter().chain([open]).flat_map(|time| [time.start, time.end]);
+            let mut edges: Vec<u64> = edges.map(|at| at.clamp(open.start, open.end)).collect();
+            edges.sort_unstable();
+            let pieces = edges.windows(2).filter(|piece| active.iter().any(|time| time.contains(&piece[0])));
+            part += pieces.map(|piece| piece[1] - piece[0]).sum::<u64>();
+            whole += open.end - open.start;
+        }
+        (if part > 0 { part } else { whole }) as f64 / 1e9
+    }
+
     pub fn compare(&self, config: &RunConfig, measured: &Measured, found: &mut Violations) {
         for ledger in self.ledgers.iter().filter(|ledger| measured.was_open(ledger.scope.window)) {
             let scope = &ledger.scope;
-            let entries = ledger.entries(self.windows[scope.window as usize].1 as f64 / 1e9);
+            let seconds = |end| self.seconds(scope, &measured.end().activities, end);
+            let entries = ledger.entries(seconds(|it| it.offered_to), seconds(|it| it.to));
             let values = measured.values_of(entries.iter().map(|(metric, ..)| metric.clone()), scope);
             for ((metric, expected, error), value) in entries.iter().zip(values) {
                 if !matches!(value, MetricValue::Number(value) if (value - expected).abs() <= expected.abs() * (error + 1e-9))

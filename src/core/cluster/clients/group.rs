@@ -34,6 +34,9 @@ pub(super) struct Group {
     pub pacing: Pacing,
     pub merge: Option<Box<Instance<dyn Merge>>>,
     pub chooser: Option<Box<LevelChooser>>,
+    /// `None` for closed groups, which offer load until their last operation ends.
+    pub last_arrived_at: Option<SimTime>,
+    pub last_ended_at: SimTime,
     first_session: SessionId,
     /// The locks that serialize operations: either one lock for the whole group, or one for each session.
     locks: Vec<Lock>,
@@ -66,6 +69,8 @@ impl Group {
                 .as_ref()
                 .map(|merge| Box::new(merge.start(Stream::new(seed, Purpose::Merge, id.0.into())))),
             chooser: config.levels.as_ref().map(|choice| Box::new(LevelChooser::new(choice, id, seed))),
+            last_arrived_at: None,
+            last_ended_at: config.start,
             first_session: config.first_session,
             next: None,
             locks,
@@ -88,6 +93,7 @@ impl Group {
     /// moved or cancelled that arrival.
     pub fn take_arrival(&mut self, now: SimTime, windows: u64) -> Option<Intent> {
         let Arriving { at, session_index, trace_row, .. } = self.next.take_if(|next| next.at == now)?;
+        self.last_arrived_at = Some(at);
         Some(Intent { session: SessionId(self.first_session.0 + session_index), at, trace_row, windows })
     }
 

@@ -6,6 +6,7 @@
 //! Latency counts from the intended start of an operation, so it includes any wait for the lock of a group that runs
 //! one operation at a time.
 
+mod activity;
 mod group;
 mod levels;
 mod load;
@@ -513,6 +514,7 @@ impl Clients {
         if op.multi_get.is_some_and(|slot| !self.ends_multi_get(env, slot, answer.outcome)) {
             return;
         }
+        self.groups[op.group.index()].last_ended_at = env.now;
         if let Some(intent) = self.groups[op.group.index()].lock(op.session()).leave() {
             self.begin_operation(env, script, intent);
         }

@@ -1,0 +1,31 @@
+//! When each group was active, which is the time that its rates refer to.
+
+use crate::cluster::config::RunConfig;
+use crate::cluster::outcome::{Activity, UnfinishedOperation};
+use crate::kernel::time::SimTime;
+
+use super::Clients;
+
+impl Clients {
+    pub fn activities(
+        &self,
+        config: &RunConfig,
+        load_ended_at: SimTime,
+        unfinished: &[UnfinishedOperation],
+    ) -> Vec<Activity> {
+        let mut ends: Vec<SimTime> = self.groups.iter().map(|group| group.last_ended_at).collect();
+        for op in unfinished.iter().filter(|op| op.group.index() < self.groups.len()) {
+            ends[op.group.index()] = SimTime::MAX;
+        }
+        let if_early = |at: SimTime| if at < load_ended_at { at } else { SimTime::MAX };
+        let groups = self.groups.iter().zip(&config.groups).zip(ends);
+        let activities = groups.map(|((group, config), ended_at)| {
+            let offered_to = match group.arrivals.is_exhausted() {
+                true => group.last_arrived_at.unwrap_or(ended_at).min(config.stop),
+                false => config.stop,
+            };
+            Activity { from: config.start, offered_to: if_early(offered_to), to: if_early(offered_to.max(ended_at)) }
+        });
+        activities.collect()
+    }
+}

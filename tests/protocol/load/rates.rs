@@ -1,0 +1,53 @@
+//! Rates are over the time in which clients were active.
+
+use serde_json::{Value as Json, json};
+
+use super::{field, passes};
+
+fn rate(metric: &str, per_second: u32) -> Json {
+    json!({ "metric": metric, "close_to": format!("{per_second}/s"), "within": "0.5%" })
+}
+
+/// Four sessions, each with one read at a time.
+#[test]
+fn a_fixed_number_of_operations_has_the_rate_of_its_disk() {
+    let mut scenario = field("a-fixed-number-of-operations");
+    for ms in [2, 8] {
+        scenario["cluster"]["storage"]["read"] = json!(format!("{ms}ms"));
+        scenario["expect"] =
+            json!(["get.rate", "get.throughput", "ops.goodput"].map(|metric| rate(metric, 4_000 / ms)));
+        passes(&scenario);
+    }
+}
+
+/// 4,000 reads in the first 2 s, 200 from 1 s to 3 s, and 200 from 10 s to 12 s.
+#[test]
+fn groups_have_their_own_time_and_overlaps_count_once() {
+    let mut scenario = field("a-fixed-number-of-operations");
+    let group = |name, start, stop| json!({ "name": name, "start": start, "stop": stop, "mix": { "get": 1 }, "arrival": { "open": { "rate": "100/s", "spacing": "even" } } });
+    scenario["clients"] = json!([scenario["clients"][0], group("early", "1s", "3s"), group("late", "10s", "12s")]);
+    scenario["windows"] = json!({ "end": { "from": "11s", "to": "20s" }, "idle": { "from": "5s", "to": "6s" } });
+    scenario["expect"] = json!([
+        rate("get.throughput", 4_400 / 5),
+        { "metric": "get.throughput", "client": "app", "close_to": "2000/s", "within": "0.5%" },
+        { "metric": "get.rate", "client": "late", "close_to": "100/s", "within": "0.5%" },
+        { "metric": "get.rate", "window": "end", "close_to": "100/s", "within": "1.5%" },
+        { "metric": "get.rate", "window": "idle", "equals": "0/s" },
+        { "property": "metrics_match_history" }
+    ]);
+    passes(&scenario);
+}
+
+/// One worker serves 500 reads of 2 ms in a second.
+#[test]
+fn a_backlog_lowers_the_throughput_and_not_the_rate() {
+    for (limit, value) in [("stop", json!("400ms")), ("operations", json!(100))] {
+        let mut scenario = field("a-fixed-number-of-operations");
+        scenario["cluster"]["storage"]["workers"] = json!(1);
+        scenario["cluster"]["replication"] = json!({ "quorum": "strict" });
+        scenario["clients"][0]["arrival"] = json!({ "open": { "rate": "1000/s", "spacing": "even" } });
+        scenario["clients"][0][limit] = value;
+        scenario["expect"] = json!([rate("get.rate", 1_000), rate("get.throughput", 500)]);
+        passes(&scenario);
+    }
+}

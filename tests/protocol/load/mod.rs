@@ -1,5 +1,6 @@
 //! Groups of clients, their rates, throttles and changes of N. The scenarios are in `tests/data/field/load`.
 
+mod copies;
 mod groups;
 mod rates;
 

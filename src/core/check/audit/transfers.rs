@@ -36,6 +36,8 @@ pub(super) struct Rings {
     placement: Option<Rc<Placement>>,
     since: SimTime,
     former: Vec<Rc<Ring>>,
+    /// How many of `former` came before the last change of N, which leaves their copies where they are.
+    kept_count: usize,
 }
 
 impl Rings {
@@ -47,8 +49,15 @@ impl Rings {
         // Without keys a node does not follow its ranges.
         let before = self.placement.replace(Rc::clone(at.placement)).filter(|_| !at.nodes.keys.is_empty());
         before.iter().for_each(|before| reports_changes_in_force(at, before));
+        let is_new =
+            |change: &&u32| before.as_ref().is_some_and(|before| before.in_force.binary_search(change).is_err());
+        let sets_n = |change: &u32| matches!(at.changes.get(*change).kind, ChangeKind::Replicate(_));
+        let has_new_n = at.placement.in_force.iter().filter(is_new).any(sets_n);
         self.former
             .extend(before.filter(|before| before.name != at.placement.name).map(|before| Rc::clone(&before.ring)));
+        if has_new_n {
+            self.kept_count = self.former.len();
+        }
     }
 
     /// Whether a node owned a segment by an earlier ring.
@@ -329,7 +338,7 @@ impl Transfers {
         }
         for key in here.table().keys_sorted() {
             let (me, segment) = (here.id(), nodes.keys.segment(key));
-            let is_left_over = rings.has_held(me, segment)
+            let is_left_over = rings.former[rings.kept_count..].iter().any(|ring| ring.holds(me, segment))
                 && !placement.ring.holds(me, segment)
                 && copies.get(key).is_some_and(|copy| copy.changed_at < rings.since && copy.held_since < rings.since);
             let is_offered =

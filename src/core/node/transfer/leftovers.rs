@@ -5,7 +5,7 @@
 //! force. Other keys were written late, or the node was down when their range moved. For those, the node sends hashes
 //! to the owners, the owners fetch the keys that they lack, and only then are the keys dropped. The node keeps watching
 //! a lost segment for a while, since coordinators with an old ring may still send writes. None of this happens if the
-//! configuration keeps leftovers until a cleanup.
+//! configuration keeps leftovers until a cleanup, or to the copies that a lower N leaves behind.
 
 use std::collections::BTreeMap;
 
@@ -80,6 +80,8 @@ impl Source {
     pub fn review_leftovers(&mut self, cx: &mut Context) {
         if cx.shared.config.transfer.leftovers == config::Leftovers::Kept {
             cx.memory.ranges.leftovers.segments.clear();
+        } else if !cx.disk.surplus_segments.is_empty() {
+            cx.memory.ranges.leftovers.segments.retain(|segment, _| !cx.disk.surplus_segments.contains(segment));
         }
         if cx.memory.ranges.leftovers.segments.is_empty() {
             return;

@@ -48,6 +48,7 @@ pub(super) fn on_new_ring(cx: &mut Context, ring: &Rc<Ring>) {
         }
         known => known,
     };
+    cx.disk.surplus_segments.retain(|&segment| !ring.holds(cx.id, segment));
     // If leftovers are never handed over, finding them is not worth the cost of hashing all keys.
     let hands_over = cx.shared.config.transfer.leftovers != config::Leftovers::Kept;
     let leftovers = &mut cx.memory.ranges.leftovers;

@@ -1,0 +1,37 @@
+//! A lower N deletes nothing.
+
+use serde_json::{Value as Json, json};
+
+use super::{field, passes};
+
+#[test]
+fn the_third_copy_stays_and_is_old_afterwards() {
+    passes(&field("lowering-n-leaves-dead-data"));
+}
+
+/// Lowers N from 3 to 2, takes these steps, and expects so many copies of the initial value in the end.
+#[track_caller]
+fn leaves(copies: u32, steps: &[Json]) {
+    let mut scenario = field("lowering-n-leaves-dead-data");
+    scenario.as_object_mut().unwrap().remove("store");
+    let look = json!({ "at": "90s", "inspect": { "key": "K" }, "expect": { "copies": { "v0": copies } } });
+    scenario["script"] = json!([&[scenario["script"][0].clone()], steps, &[look]].concat());
+    scenario["duration"] = json!("100s");
+    scenario["clients"] = json!([{ "name": "app", "operations": 10, "arrival": "closed" }]);
+    scenario["expect"] = json!([{ "property": "moves_complete" }]);
+    passes(&scenario);
+}
+
+#[test]
+fn the_copy_outlasts_a_restart_but_not_a_cleanup() {
+    for at in ["500ms", "2s"] {
+        leaves(3, &[json!({ "at": at, "for": "1s", "crash": { "nodes": "C" } })]);
+    }
+    leaves(2, &[json!({ "at": "2s", "cleanup": { "nodes": "all" } })]);
+}
+
+/// D gains the key, and C does not keep a fourth copy.
+#[test]
+fn a_copy_that_is_owned_again_is_handed_over_again() {
+    leaves(3, &[json!({ "at": "2s", "replicate": { "n": 3 } }), json!({ "at": "3s", "leave": { "node": "C" } })]);
+}

@@ -3,7 +3,7 @@
 use super::auxiliary::is_auxiliary;
 use super::names::{scope, step_name};
 use super::notices::kind::NoticeKind;
-use super::notices::{load, recovery};
+use super::notices::{load, recovery, throttles};
 use super::run_result::{Checks, RunResult};
 use super::{gate, late_writes, sample};
 use crate::check::Marker;
@@ -74,6 +74,7 @@ pub(crate) fn simulate_while(
         end.notices.extend(measured.iter().flat_map(|measured| load::after(config, measured, &mut end.notice_kinds)));
         end.notices
             .extend(measured.iter().filter_map(|measured| sample::notice(config, measured, &mut end.notice_kinds)));
+        end.notices.extend(measured.iter().flat_map(|measured| throttles::escaped(config, measured)));
         let unrecovered = measured.as_ref().and_then(|measured| recovery::outlasting_the_load(config, measured));
         end.notices
             .extend(unrecovered.map(|fault| end.notice_kinds.tag(NoticeKind::Unrecovered, recovery::notice(&fault))));

@@ -5,3 +5,4 @@ pub(super) mod load;
 mod phases;
 pub(crate) mod recovery;
 pub(crate) mod sweep;
+pub(super) mod throttles;

@@ -164,6 +164,12 @@ stats! {
     admission_refused: Sum,
     /// The time from admission to reply of all requests together, in microseconds. It is counted only under a limit.
     admission_busy: Sum,
+    /// The longest time that one batch of a transfer has taken of its throttle, in nanoseconds.
+    transfer_charge_max: Maximum,
+    /// The longest time that one batch of hints has taken of its throttle, in nanoseconds.
+    hints_charge_max: Maximum,
+    /// The longest time that one batch of anti-entropy has taken of its throttle, in nanoseconds.
+    exchange_charge_max: Maximum,
 }
 
 impl Stats {

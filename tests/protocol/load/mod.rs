@@ -3,6 +3,7 @@
 mod copies;
 mod groups;
 mod rates;
+mod throttles;
 
 use crate::common::{folder, one_line, printed, read_json, root, status};
 use serde_json::Value as Json;

@@ -32,7 +32,9 @@ impl Exchanges {
                 SendAction::Read { keys, bytes } => {
                     let with = (exchange.peer, exchange.op);
                     if let Some(rate) = throttle {
-                        self.free_at = cx.now + Span((bytes as f64 / rate * 1e9) as u64);
+                        let charge = (bytes as f64 / rate * 1e9) as u64;
+                        cx.stats.exchange_charge_max = cx.stats.exchange_charge_max.max(charge);
+                        self.free_at = cx.now + Span(charge);
                     }
                     self.submit(cx, with, Task::Read { number, keys });
                 }

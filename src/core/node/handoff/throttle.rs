@@ -33,7 +33,9 @@ impl Handoff {
         if let Some(rate) = rate(cx) {
             let bytes: u64 = hints.iter().map(|(key, version)| version.wire_bytes() * cx.disk.hints.weight(*key)).sum();
             let free_at = if shares_throttle(cx) { self.free_for.entry(to).or_default() } else { &mut self.free_at };
-            *free_at = cx.now.max(*free_at) + Span((bytes as f64 / rate * 1e9) as u64);
+            let charge = (bytes as f64 / rate * 1e9) as u64;
+            cx.stats.hints_charge_max = cx.stats.hints_charge_max.max(charge);
+            *free_at = cx.now.max(*free_at) + Span(charge);
         }
         cx.out.send(Endpoint::node(to), op, 0, Message::Hints { batch, hints });
     }

@@ -287,7 +287,9 @@ impl Source {
         let plan = stream.plan_batch(cx.shared, &cx.disk.table);
         if let Some(throttle) = rate(cx) {
             // All streams share the throttle, so the batch reserves its time before it is read.
-            self.free_at = cx.now + Span((plan.bytes as f64 / throttle * 1e9) as u64);
+            let charge = (plan.bytes as f64 / throttle * 1e9) as u64;
+            cx.stats.transfer_charge_max = cx.stats.transfer_charge_max.max(charge);
+            self.free_at = cx.now + Span(charge);
         }
         stream.reading = Some(plan.done.clone());
         Some(Task::Read { receiver: stream.receiver, stream: number, plan })

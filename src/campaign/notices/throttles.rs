@@ -1,0 +1,47 @@
+//! Throttles that hardly act. A sender waits after a batch and not before it, so its work ends one batch too early.
+
+use crate::cluster::config::RunConfig;
+use crate::measure::wording::duration;
+use crate::measure::{Measured, Metric, Scope};
+use crate::protocol::stats::Stats;
+
+/// From this share of the whole time on, one batch matters.
+const SHARE: f64 = 0.25;
+
+/// Hints and anti-entropy send about a second's worth at a time. Only a single large value makes a batch this long.
+const OVERSIZED_MS: f64 = 2_000.0;
+
+const VALUES: &str = "values are";
+
+/// A notice for each throttle of which one batch took a large part.
+pub(crate) fn escaped(config: &RunConfig, measured: &Measured) -> Vec<String> {
+    // Where keys stand for more data, the simulator has chosen the batches.
+    if config.bulk.is_some() || !measured.has_full_load() {
+        return Vec::new();
+    }
+    let most = |of: fn(&Stats) -> u64| measured.end().nodes.iter().map(of).max().unwrap_or(0) as f64;
+    let time = |metric| measured.value(&metric, &Scope::default()).number().unwrap_or(f64::INFINITY);
+    let transfer = config.node.transfer.throttle.and_then(|rate| {
+        let batch_ms = most(|stats| stats.transfer_charge_max) / 1e6;
+        let is_overfull = batch_ms / 1e3 * rate > 2.0 * config.node.transfer.batch as f64;
+        notice("transfer", if is_overfull { VALUES } else { "`batch` is" }, batch_ms, time(Metric::MovementTime))
+    });
+    let oversized = |of| Some(most(of) / 1e6).filter(|ms| *ms > OVERSIZED_MS);
+    let hints = oversized(|stats| stats.hints_charge_max)
+        .and_then(|batch_ms| notice("hints", VALUES, batch_ms, time(Metric::HintsDrainTime)));
+    let repair = oversized(|stats| stats.exchange_charge_max).and_then(|batch_ms| {
+        let whole_ms = 1e3 * most(|stats| stats.exchange_bytes) / config.node.anti_entropy?.throttle?;
+        notice("anti_entropy", VALUES, batch_ms, whole_ms)
+    });
+    [transfer, hints, repair].into_iter().flatten().collect()
+}
+
+fn notice(mechanism: &str, cause: &str, batch_ms: f64, whole_ms: f64) -> Option<String> {
+    (batch_ms > SHARE * whole_ms).then(|| {
+        format!(
+            "{cause} too large for `cluster.{mechanism}.throttle` to act: the first batch does not wait, so the data \
+             arrives up to {} too early",
+            duration(batch_ms)
+        )
+    })
+}

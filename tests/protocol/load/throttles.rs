@@ -1,0 +1,44 @@
+//! A throttle that its first batch escapes gets a notice.
+
+use serde_json::{Value as Json, json};
+
+use super::{field, passes};
+
+fn says(scenario: &Json, words: &str) -> bool {
+    passes(scenario).to_string().contains(words)
+}
+
+#[test]
+fn a_move_that_fits_its_first_batches_has_a_notice() {
+    let mut scenario = field("small-throttle");
+    assert!(says(&scenario, "`batch` is too large for `cluster.transfer.throttle`"));
+    // A seventh of 1,500 copies of 1 kB takes 12 s from six sources at 3 kB/s, less one batch.
+    scenario["cluster"]["transfer"]["batch"] = json!("2kB");
+    scenario["expect"] = json!([{ "metric": "movement.time", "above": "11s" }]);
+    assert!(!says(&scenario, "too large"));
+}
+
+/// A node misses one value, which is worth 100 s or 0.1 s of the throttle.
+#[test]
+fn a_large_value_escapes_the_throttles_of_hints_and_repairs() {
+    for mechanism in ["hints", "anti_entropy"] {
+        for (size, escapes) in [("100kB", true), ("100B", false)] {
+            let mut scenario = json!({
+                "version": 1, "duration": "60s",
+                "cluster": { "nodes": 4, "hints": "off", "anti_entropy": "off" },
+                "keys": { "K": { "first": "n1" } },
+                "clients": [{
+                    "name": "app", "start": "2s", "operations": 1, "arrival": "closed", "mix": { "put": 1 },
+                    "keys": { "only": ["K"] }, "preload": false, "value_size": size
+                }],
+                "script": [
+                    { "at": "1s", "for": "5s", "crash": { "nodes": "n1" } },
+                    { "at": "50s", "repair": { "nodes": "n1" } }
+                ]
+            });
+            scenario["cluster"][mechanism] = json!({ "throttle": "1kB/s" });
+            let words = format!("values are too large for `cluster.{mechanism}.throttle`");
+            assert_eq!(says(&scenario, &words), escapes, "{mechanism}, {size}");
+        }
+    }
+}

@@ -222,9 +222,19 @@ const GAPS: &[Gap] = &[
     gap(
         CASSANDRA,
         Sign::None,
+        "gossip has a connection of its own; here it shares one with requests, and waits behind their lost packets",
+    ),
+    gap(
+        CASSANDRA,
+        Sign::None,
         "a join that skips the ranges of a node that is down (`consistent.rangemovement=false`)",
     ),
     gap(SCYLLADB, Sign::None, "tablets, shards and heat-weighted load balancing"),
+    gap(
+        RIAK,
+        Sign::None,
+        "a read that has answered \"not found\" after two empty vnodes does not repair them from a later response; here it does",
+    ),
     gap(
         RIAK,
         Sign::None,

@@ -1,6 +1,7 @@
 //! Groups of clients, their rates, throttles and changes of N. The scenarios are in `tests/data/field/load`.
 
 mod copies;
+mod gaps;
 mod groups;
 mod rates;
 mod throttles;

@@ -9,7 +9,7 @@ use crate::measure::metrics::{FailureReason, MetricOp, Stat};
 use crate::measure::{Measured, Metric, Scope};
 use crate::network::CutSpec;
 use crate::protocol::admin::{Admin, Task};
-use crate::protocol::config::{Deletes, Hedge, Joins};
+use crate::protocol::config::{Deletes, Joins};
 use crate::protocol::disk::{DiskFate, FailingAccess};
 use crate::protocol::level::Scope as Of;
 use crate::scenario::decode::Decode;
@@ -135,11 +135,11 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         CASSANDRA,
-        Sign::Run(|config, run| {
-            matches!(config.node.reads.hedge, Hedge::Percentile(_)) && number(run, Metric::StorageUtilization) >= 0.75
+        Sign::Run(|_, run| {
+            failures(run, MetricOp::Put, FailureReason::Timeout) > 0.0
+                && number(run, Metric::StorageUtilization) >= 0.95
         }),
-        "with storage 80 % busy, speculative retries raised the P99 above 1 s in both real runs; here in half of the seeds, so \
-         run many",
+        "more writes fail under overload than here: 48 against 36 % at 110 % load",
     ),
     gap(
         BOTH,

@@ -55,7 +55,7 @@ fn a_write_crosses_once_and_is_acknowledged_three_times() {
 fn a_silent_relay_costs_its_whole_region_the_write() {
     let write = |key: u32| with(put("E1", "quorum"), "put.key", format!("k{key}"));
     let story = story(
-        with(two_regions(), "cluster.cpu", "0s"),
+        with(with(two_regions(), "cluster.cpu", "0s"), "cluster.coordination.admission.limit", "unlimited"),
         &[silent("W1")].into_iter().chain((0..300).map(write)).collect::<Vec<_>>(),
     );
     let ended = |outcome: &str, ms: u64| {

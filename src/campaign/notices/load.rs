@@ -85,7 +85,7 @@ fn full_coordinators(config: &RunConfig, measured: &Measured) -> Option<String> 
             windows.filter_map(|window| measured.busiest_coordinator(&Scope { window, ..Scope::default() }));
         let is_full = shares.any(|(_, share)| share >= STRAINED);
         return is_full.then(|| {
-            format!("at the full load requests would wait for admission, which a sample does not show: {cause}")
+            format!("at the full load requests would wait for admission or be refused, which a sample does not show: {cause}")
         });
     }
     let stats = measured.stats(&Scope::default());

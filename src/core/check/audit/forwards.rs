@@ -7,7 +7,7 @@ use smallvec::SmallVec;
 use super::detector::Suspicions;
 use super::step::{AuditedStep, EndpointAt};
 use crate::kernel::ids::{KeyId, NodeId};
-use crate::kernel::time::SimTime;
+use crate::kernel::time::{SimTime, Span};
 use crate::measure::wording::instant;
 use crate::node::message::Message;
 use crate::node::outputs::{BackgroundTimer, Input, Timer};
@@ -30,6 +30,10 @@ struct Forward {
 }
 
 impl Forward {
+    fn timeout(&self, at: &AuditedStep<'_>) -> Option<Span> {
+        self.settings(at).put_timeout.into_iter().chain(at.admission().timeout).min()
+    }
+
     fn settings<'a>(&self, at: &'a AuditedStep<'_>) -> &'a QuorumSettings {
         &at.protocol().profiles[usize::from(self.profile.0)]
     }
@@ -149,7 +153,7 @@ impl Forwards {
     }
 
     fn send_again(&mut self, at: &AuditedStep<'_>, forward: Forward) {
-        if forward.settings(at).put_timeout.is_none_or(|timeout| at.now < forward.began_at + timeout) {
+        if forward.timeout(at).is_none_or(|timeout| at.now < forward.began_at + timeout) {
             self.send(at, forward);
         } else {
             let has_failed = at.sent.len() == 1 && reply_of(at) == Some(Outcome::Timeout);
@@ -208,7 +212,7 @@ impl Forwards {
         };
         require!(at, RequestsReachReplicas, able.contains(&to), "forwarded {name} to {}", at.names().node(to));
         forward.tried.push(to);
-        let deadline = forward.settings(at).put_timeout.map(|timeout| at.now.max(forward.began_at + timeout));
+        let deadline = forward.timeout(at).map(|timeout| at.now.max(forward.began_at + timeout));
         forward.due = coordination.forward_timeout().map(|timeout| at.now + timeout).into_iter().chain(deadline).min();
         self.0.insert(id, forward);
     }

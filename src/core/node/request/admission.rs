@@ -14,7 +14,7 @@ use crate::node::Context;
 use crate::node::message::Message;
 use crate::node::outputs::{BackgroundTimer, RequestHeader};
 use crate::node::request::tally::Request;
-use crate::node::request::{Arrival, Requests, forward, get, timeout_of};
+use crate::node::request::{Arrival, Requests, forward, get, profile, timeout_of};
 use crate::protocol::config::RequestAdmission;
 use crate::protocol::node_event::{AdmissionStep, NodeEvent};
 use crate::protocol::operation::{Outcome, RequestId};
@@ -47,6 +47,16 @@ impl Admission {
 /// A coordinator inside a client stands for the libraries of all its sessions, and has no limits.
 fn limits(cx: &Context) -> RequestAdmission {
     if cx.is_within_client() { RequestAdmission::default() } else { cx.shared.config.coordination.admission }
+}
+
+/// How long after its arrival a put may still wait for a coordinator.
+#[inline(always)]
+pub(super) fn time_to_forward(cx: &Context, header: RequestHeader) -> Option<Span> {
+    let timeout = profile(cx, header.profile).put_timeout;
+    match cx.shared.config.coordination.admission.timeout {
+        Some(longest) => Some(timeout.map_or(longest, |timeout| timeout.min(longest))),
+        None => timeout,
+    }
 }
 
 impl Incoming {

@@ -12,6 +12,7 @@ use crate::node::Context;
 use crate::node::members::heartbeat;
 use crate::node::message::{Message, Put};
 use crate::node::outputs::{BackgroundTimer, RequestHeader, Timer};
+use crate::node::request::admission::time_to_forward;
 use crate::node::request::tally::{Request, Work};
 use crate::node::request::{Requests, profile, profile_on, vnodes};
 use crate::protocol::config::{Coordination, Quorum, QuorumSettings, QuorumSettingsId, Unavailable, WriteCoordinator};
@@ -225,7 +226,7 @@ impl Requests {
         let RequestHeader { op, attempt, key, profile: profile_id, .. } = header;
         let message = Message::Put { key, profile: profile_id, forwarded: id, again, put };
         cx.out.send(Endpoint::node(to), op, attempt, message);
-        set_forward_timer(cx, id, began_at, profile(cx, profile_id).put_timeout);
+        set_forward_timer(cx, id, began_at, time_to_forward(cx, header));
     }
 
     /// Ends a forwarded put that the coordinator has accepted or refused. A refusal is passed on to the client.
@@ -254,7 +255,7 @@ impl Requests {
         let Request { header, began_at, work, .. } = self.open.remove(id).expect("the caller found it");
         let Work::Forward { put, tried } = work else { unreachable!("only a forward is passed on") };
         let waited = cx.now.since(began_at);
-        if profile(cx, header.profile).put_timeout.is_none_or(|timeout| waited < timeout) {
+        if time_to_forward(cx, header).is_none_or(|timeout| waited < timeout) {
             let placement = cx.placement();
             let arrival = Arrival { header, forwarded: RequestId::NONE, began_at, again: true, put };
             self.forward(cx, &placement, arrival, tried);

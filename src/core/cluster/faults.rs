@@ -336,15 +336,16 @@ fn crash(env: &mut Environment<'_>, node: NodeId, disk: DiskFate, fault: u32) ->
             env.notify_arrived(&delivery, Reception::ReceiverDown);
         }
     }
-    env.backlogs[node.index()].clear();
+    let queued = env.backlogs[node.index()].drain(..).count();
     let holder = &mut env.nodes[node.index()];
+    let requests = queued + holder.requests_open() + holder.operations_in_storage().count();
     let (keys, undone_before) = (u64::from(holder.table().len()), holder.stats.keys_undone);
     let hints = holder.crash(&mut env.shared, disk);
     let keys = if disk == DiskFate::Lost { keys } else { holder.stats.keys_undone - undone_before };
     env.processes.crash(node, fault, env.passed_over(node));
     env.on_process_changed(node);
     notify_data_lost(env, node, Some(disk));
-    keys + hints
+    keys + hints + requests as u64
 }
 
 fn pause(env: &mut Environment<'_>, node: NodeId, fault: u32) {

@@ -60,9 +60,9 @@ impl Rings {
         }
     }
 
-    /// Whether a node owned a segment by an earlier ring.
+    /// Whether a node owned a segment by an earlier ring since the last change of N.
     pub fn has_held(&self, node: NodeId, segment: SegmentId) -> bool {
-        self.former.iter().any(|ring| ring.holds(node, segment))
+        self.former[self.kept_count..].iter().any(|ring| ring.holds(node, segment))
     }
 }
 
@@ -338,7 +338,7 @@ impl Transfers {
         }
         for key in here.table().keys_sorted() {
             let (me, segment) = (here.id(), nodes.keys.segment(key));
-            let is_left_over = rings.former[rings.kept_count..].iter().any(|ring| ring.holds(me, segment))
+            let is_left_over = rings.has_held(me, segment)
                 && !placement.ring.holds(me, segment)
                 && copies.get(key).is_some_and(|copy| copy.changed_at < rings.since && copy.held_since < rings.since);
             let is_offered =

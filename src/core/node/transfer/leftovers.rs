@@ -191,6 +191,7 @@ impl Context<'_> {
     /// Deletes the keys that this node neither owns nor is receiving, without checking that their owners have them, as
     /// `nodetool cleanup` does.
     pub fn clean_up(&mut self) {
+        self.disk.surplus_segments.clear();
         let placement = self.placement();
         for key in self.disk.table.keys_sorted() {
             let segment = self.shared.keys.segment(key);

@@ -95,7 +95,8 @@ impl Context<'_> {
 
     #[inline(never)]
     fn is_former_owner(&mut self, segment: SegmentId) -> bool {
-        if !self.disk.former_segments.contains(&segment) {
+        // A copy that a lower N has left behind still serves the requests that were in flight.
+        if !self.disk.former_segments.contains(&segment) || self.disk.surplus_segments.contains(&segment) {
             return false;
         }
         let placement = self.placement();

@@ -43,6 +43,8 @@ pub(super) struct Script {
     rounds_left: Vec<u32>,
     /// When the run ends, once that is known.
     pub end_at: Option<SimTime>,
+    /// When the run is cut off as long as `end_at` is unknown.
+    pub cutoff: SimTime,
     /// When clients stop, if known. A recovery may bring this time forward.
     pub load_ends_at: Option<SimTime>,
     pub recoveries: Recoveries,
@@ -66,7 +68,8 @@ pub(super) struct Script {
     pub notices: Vec<String>,
 }
 
-/// The maximum time that a script without a `duration` continues after its last timed step.
+/// The maximum time that a script without a `duration` continues after the last beginning or end of a step whose time
+/// is known.
 const OVERRUN_MAX: Span = Span::from_secs(3_600);
 
 impl Script {
@@ -85,6 +88,7 @@ impl Script {
                 Some(duration) => Some(duration + config.settle),
                 None => config.steps.is_empty().then_some(SimTime::ZERO + config.settle),
             },
+            cutoff: latest_end(config),
             load_ends_at: config.duration,
             recoveries: Recoveries::new(config),
             answers: Map::default(),
@@ -123,8 +127,11 @@ impl Script {
             && round + 1 < times
         {
             env.schedule(every, Event::Step { step: number, round: round + 1 });
+            self.cutoff = self.cutoff.max(cutoff_after(env.now, every));
         }
-        step.lasts.as_ref().map(|lasts| draw(env.config, number, round, lasts))
+        let lasts = step.lasts.as_ref().map(|lasts| draw(env.config, number, round, lasts))?;
+        self.cutoff = self.cutoff.max(cutoff_after(env.now, lasts));
+        Some(lasts)
     }
 
     /// Marks the step of a permanent fault as over once its last repetition has begun, so that the run does not wait
@@ -170,6 +177,7 @@ impl Script {
                 self.progress[later as usize] = Progress::Scheduled;
                 let plus = draw(env.config, later, u32::MAX, plus);
                 env.schedule(plus, Event::Step { step: later, round: 0 });
+                self.cutoff = self.cutoff.max(cutoff_after(env.now, plus));
             }
         }
     }
@@ -447,8 +455,13 @@ fn draw(config: &RunConfig, number: u32, round: u32, dist: &Dist) -> Span {
     Span(dist.compile().sample(stream.bits()))
 }
 
-/// Returns the time at which a run without a `duration` is cut off if its script never finishes.
-pub(super) fn latest_end(config: &RunConfig) -> SimTime {
+/// The cutoff that leaves room for something that is due `after` from `now`.
+fn cutoff_after(now: SimTime, after: Span) -> SimTime {
+    SimTime(now.0.saturating_add(after.0).min(Span::MAX.0)) + OVERRUN_MAX
+}
+
+/// The cutoff that the steps with a set time need.
+fn latest_end(config: &RunConfig) -> SimTime {
     let timed = config.steps.iter().map(|step| match step.when {
         When::At(at) => {
             let repeats = step.repeat.map_or(0, |(every, times)| every.0.saturating_mul(u64::from(times) - 1));

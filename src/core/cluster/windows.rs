@@ -70,7 +70,10 @@ impl Windows {
     /// Closes the windows that measure the load and opens `settle`, when clients stop before `duration`.
     pub fn on_load_over(&mut self, env: &mut Environment<'_>) {
         use WindowSpan::{After, All, Before, During, Recovery};
-        self.close_all(env, |span| matches!(span, All | Before | During | After | Recovery));
+        let config = env.config;
+        self.close_all(env, |span| {
+            matches!(span, All | Before | During | After | Recovery) || is_open_ended(config, span)
+        });
         self.open_all(env, |span| span == WindowSpan::Settle);
     }
 
@@ -92,7 +95,7 @@ impl Windows {
                 // rate per second.
                 WindowSpan::Before => (Some(config.warmup), config.duration),
                 WindowSpan::During | WindowSpan::After | WindowSpan::Recovery => (None, config.duration),
-                WindowSpan::Step(_) => (None, None),
+                WindowSpan::Step(_) => (None, config.duration.filter(|_| is_open_ended(config, window.span))),
             };
             if let Some(from) = from {
                 env.agenda.schedule(from, Event::Measure(Measure::WindowOpens(number)));
@@ -152,4 +155,11 @@ impl Windows {
 
 fn of_kind(config: &RunConfig, which: impl Fn(WindowSpan) -> bool) -> impl Iterator<Item = u32> {
     (0..config.windows.len() as u32).filter(move |&window| which(config.windows[window as usize].span))
+}
+
+/// Whether this is the window of a fault without a length, which closes with the load unless a restart ends the fault.
+fn is_open_ended(config: &RunConfig, span: WindowSpan) -> bool {
+    let WindowSpan::Step(step) = span else { return false };
+    let step = &config.steps[step as usize];
+    matches!(step.action, Action::Fault(_)) && step.lasts.is_none()
 }

@@ -1,10 +1,7 @@
 //! Windows: named stretches of time to measure in (`docs/reference/expectations.md`).
 
-use std::collections::BTreeMap;
-
 use super::Builder;
 use crate::cluster::config::{Action, Fault, Step, Window, WindowSpan};
-use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
 
 /// A run measures in so many windows at most: an operation notes them in 64 bits.
@@ -32,16 +29,10 @@ impl Builder<'_> {
                 format!("{} windows (allowed at most {WINDOWS_MAX}, including the built-in ones)", windows.len()),
             );
         }
-        let mut last_restarts = BTreeMap::new();
-        for (number, step) in steps.iter().enumerate() {
-            if let Action::Restart(nodes) = &step.action {
-                last_restarts.extend(nodes.iter().map(|node| (*node, number)));
-            }
-        }
         for (number, step) in steps[..script_steps].iter().enumerate() {
             let Some(name) = &step.name else { continue };
             let is_later_turn = step.turn.is_some_and(|turn| turn.first != number as u32);
-            if is_later_turn || !lasts(number, step, &last_restarts) {
+            if is_later_turn || !lasts(step) {
                 continue;
             }
             if windows.len() >= WINDOWS_MAX {
@@ -59,16 +50,11 @@ impl Builder<'_> {
     }
 }
 
-/// Whether a step lasts: a fault with an end, also if a later restart ends it; a change of the members; a repair.
-fn lasts(number: usize, step: &Step, last_restarts: &BTreeMap<NodeId, usize>) -> bool {
+/// Whether a step lasts: a fault other than a wipe, a change of the members, or a repair.
+fn lasts(step: &Step) -> bool {
     match &step.action {
         Action::Admin { .. } | Action::Repair { .. } => true,
-        Action::Fault(Fault::Crash { nodes, .. }) => {
-            // One restart may bring back some of the nodes, and another the rest.
-            let all_back = nodes.iter().all(|node| last_restarts.get(node).is_some_and(|restart| *restart > number));
-            step.lasts.is_some() || all_back
-        }
-        Action::Fault(_) => step.lasts.is_some(),
+        Action::Fault(fault) => !matches!(fault, Fault::Wipe { .. }),
         Action::Operation(_)
         | Action::Inspect(_)
         | Action::Restart(_)

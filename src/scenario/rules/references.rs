@@ -258,13 +258,11 @@ fn windows(rules: &mut Rules<'_>) {
     }
 }
 
-/// Whether a named step is a window: a fault with an end, a change of the members, or a repair.
+/// Whether a named step is a window: a fault other than a wipe, a change of the members, or a repair.
 pub(in crate::scenario) fn lasts(step: &Step) -> bool {
     match &step.action {
         Action::Join(_) | Action::Leave(_) | Action::Replace(_) | Action::Repair(_) => true,
-        // A crash without `for` ends with its restart.
-        Action::Crash(_) => true,
-        action => action.may_last() && step.for_.is_some(),
+        action => action.may_last(),
     }
 }
 

@@ -9,10 +9,12 @@ use crate::kernel::time::Span;
 use crate::measure::wording::{brief, counted, list};
 use crate::network::{Place, Site};
 use crate::protocol::config::Detector;
+use crate::protocol::level::Level;
 use crate::ring::shares_any;
 use crate::scenario::files::Files;
 use crate::scenario::levels::label;
 use crate::scenario::name_table::{NameTable, NodeInfo};
+use crate::scenario::properties::{reads, writes};
 use crate::scenario::spec::{Arrival, Spec};
 
 /// A cluster under its steady load.
@@ -139,11 +141,30 @@ impl<'a> Subject<'a> {
             }
             _ => self.config.node.n.to_string(),
         };
-        let (r, w) = (label(replication.r, replication.read_level), label(replication.w, replication.write_level));
+        let groups = || self.spec.clients.iter();
+        let r = levels(
+            groups().filter(|it| reads(it)).map(|it| (it.r, it.read_level)),
+            label(replication.r, replication.read_level),
+        );
+        let w = levels(
+            groups().filter(|it| writes(it)).map(|it| (it.w, it.write_level)),
+            label(replication.w, replication.write_level),
+        );
         let are_open = self.spec.clients.iter().all(|group| matches!(group.arrival, Arrival::Open(_)));
         let (nodes, about) = (counted(self.members().count(), "node"), if are_open { "" } else { "about " });
         let has_policy = self.spec.clients.iter().any(|group| group.levels.is_some());
         let levels = if has_policy { "levels by a policy".into() } else { format!("R={r}, W={w}") };
         format!("{nodes}{place}; N={copies}, {levels}; {about}{} operations a second", brief(self.rate()))
     }
+}
+
+/// The levels that some groups use, each once: their `own`, or else that of the cluster.
+fn levels(own: impl Iterator<Item = (Option<u32>, Option<Level>)>, of_cluster: String) -> String {
+    let mut all = Vec::new();
+    for (count, level) in own {
+        let used =
+            if count.is_none() && level.is_none() { of_cluster.clone() } else { label(count.unwrap_or(0), level) };
+        all.extend((!all.contains(&used)).then_some(used));
+    }
+    if all.is_empty() { of_cluster } else { all.join(" and ") }
 }

@@ -38,7 +38,11 @@ pub(crate) fn worst(sweep: &SummaryOfSweep) -> Option<String> {
     let other = shown.filter(|one| one.2.stale >= EVENTS_FEW).max_by(|a, b| a.2.fraction().total_cmp(&b.2.fraction()));
     let other = other.filter(|(.., reads)| stalest(row).is_none_or(|own| own.fraction() < reads.fraction()));
     let other = other.map(|(table, row, reads)| format!(" In {}, {}.", name(table, row), stale(reads)));
-    Some(format!("{subject} {effects}.{}", other.unwrap_or_default()))
+    // Nor must an outage, which one lost write outranks.
+    let failed = |row: &CaseRow| row.failed.saturating_mul(row.sample);
+    let outage = faults().max_by_key(|(_, row)| failed(row)).filter(|(_, other)| failed(other) > failed(row));
+    let outage = outage.map(|(table, row)| format!(" Greatest outage: {}. {}.", name(table, row), failures(row)));
+    Some(format!("{subject} {effects}.{}{}", outage.unwrap_or_default(), other.unwrap_or_default()))
 }
 
 fn failures(row: &CaseRow) -> String {

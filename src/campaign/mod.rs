@@ -276,7 +276,7 @@ impl Campaign {
         let notices =
             [of_samples, notices::sweep::of_settings(&self.loaded, &aggregate)?, unrecovered.collect()].concat();
         let contenders = Contender::all(&self.loaded, self.seeds.0)?;
-        let frontier = Frontier::of(&contenders, &evidence);
+        let frontier = Frontier::ranked(&contenders, &evidence, self.rank_by.as_ref());
         let advice = Advice::new(contenders, evidence, self.questions(), self.sampling, &self.trial());
         Ok(Results { folded: aggregate, kept, judgements, frontier, advice, notices, notice_kinds })
     }

@@ -11,6 +11,7 @@ use super::dominance::{Contest, Criterion, Lead, MARGIN};
 use super::estimate::{Events, RUNS_WITH_EVENTS_MIN, SEEDS_MIN, TAIL};
 use super::evidence::{Evidence, Latencies, Questions, Sample, WINDOWS, percentile, pooled_in};
 use super::harms::HarmKind;
+use super::ranking::{RankBy, Ranking};
 use crate::campaign::aggregate::{Aggregate, Numbers};
 use crate::campaign::run_result::Checks;
 use crate::encoding::{keyed, record};
@@ -96,6 +97,12 @@ impl Frontier {
     /// measured.
     #[doc(hidden)]
     pub fn of(contenders: &[Contender], evidence: &Evidence) -> Option<Frontier> {
+        Frontier::ranked(contenders, evidence, None)
+    }
+
+    /// The frontier on which what settings are ranked `by` is a cost.
+    pub(crate) fn ranked(contenders: &[Contender], evidence: &Evidence, by: Option<&RankBy>) -> Option<Frontier> {
+        let ranking = by.map(|_| Ranking::new(contenders, evidence, by));
         let (groups, latencies) = (groups(contenders), Latencies::of(&evidence.settings));
         let measures = Measure::all(&latencies, evidence);
         // The best setting in one case is no advice for the others.
@@ -118,7 +125,8 @@ impl Frontier {
         } else {
             let mut cites_unavailability = false;
             for members in &groups {
-                cites_unavailability |= Group::new(members, contenders, evidence, &measures).compare(&mut found);
+                cites_unavailability |=
+                    Group::new(members, contenders, evidence, &measures, ranking.as_ref()).compare(&mut found);
             }
             found.notes = notes(&latencies, seeds);
             if cites_unavailability {
@@ -199,6 +207,8 @@ struct Member<'a> {
     /// In the order of [`HarmKind::ALL`].
     harms: [Events; 3],
     runs_with_loss: usize,
+    /// See [`Ranking::place`].
+    place: f64,
     /// The mean of [`Sample::other_damage`] over the runs.
     other_damage: f64,
     /// The mean over the runs.
@@ -223,7 +233,8 @@ impl Member<'_> {
             |pair: (&Option<f64>, &Option<f64>)| matches!(pair, (Some(own), Some(other)) if *own > MARGIN * other);
         let slower = self.pooled.iter().zip(&other.pooled).any(is_slower).then_some("is slower over all runs together");
         let more_damage = (self.other_damage > MARGIN * other.other_damage).then_some("lost or resurrected more data");
-        self.contender.shortfall(other.contender).or_else(more_harm).or(more_damage).or(slower)
+        let costlier = (self.place > other.place).then_some("costs more by what settings are ranked by");
+        self.contender.shortfall(other.contender).or_else(more_harm).or(more_damage).or(slower).or(costlier)
     }
 }
 
@@ -235,7 +246,13 @@ struct Group<'a> {
 }
 
 impl<'a> Group<'a> {
-    fn new(settings: &[usize], contenders: &'a [Contender], evidence: &Evidence, measures: &'a [Measure]) -> Group<'a> {
+    fn new(
+        settings: &[usize],
+        contenders: &'a [Contender],
+        evidence: &Evidence,
+        measures: &'a [Measure],
+        ranking: Option<&Ranking<'_>>,
+    ) -> Group<'a> {
         let runs = || settings.iter().map(|setting| &evidence.settings[*setting]);
         let seeds: BTreeSet<u64> = runs().flatten().map(|sample| sample.seed).collect();
         let by_seed = |samples: &'_ [Sample], number: &dyn Fn(&Sample) -> Option<f64>| -> Vec<Option<f64>> {
@@ -270,7 +287,17 @@ impl<'a> Group<'a> {
             };
             let pooled = measures.iter().map(pooled).collect();
             let other_damage = samples.iter().map(|run| run.other_damage as f64 / samples.len() as f64).sum();
-            Member { number: *setting as u32, contender, harms, runs_with_loss, other_damage, unavailability, pooled }
+            let place = ranking.map_or(0.0, |ranking| ranking.place(*setting));
+            Member {
+                number: *setting as u32,
+                place,
+                contender,
+                harms,
+                runs_with_loss,
+                other_damage,
+                unavailability,
+                pooled,
+            }
         };
         let contest = Contest::new(measures.iter().map(criterion).collect(), settings.len());
         Group { members: settings.iter().zip(runs()).map(member).collect(), measures, contest }

@@ -31,7 +31,9 @@ impl RankBy {
     pub(crate) fn axis(loaded: &Loaded, at: usize) -> RankBy {
         let axis = &loaded.base.sweep.axes[at];
         let labels: Vec<String> = points_of(axis).iter().map(|point| point.label()).collect();
-        let unit = AxisUnit::of(&labels);
+        // These are no numbers, so they get the last place.
+        let is_finite = |label: &&String| !["unlimited", "never", "forever"].contains(&label.as_str());
+        let unit = AxisUnit::of(&Vec::from_iter(labels.iter().filter(is_finite).cloned()));
         let place = |label: String| match unit {
             Some(unit) => unit.number(&label),
             None => labels.iter().position(|known| *known == label).map(|place| place as f64),
@@ -104,6 +106,11 @@ impl<'a> Ranking<'a> {
             settings.iter().for_each(|setting| keys[*setting] = (worst.unwrap_or(f64::INFINITY), cost));
         }
         Ranking { by, keys }
+    }
+
+    /// The place of a setting by what was asked for, which is lower for the better; 0 if nothing was.
+    pub(super) fn place(&self, setting: usize) -> f64 {
+        self.keys[setting].0
     }
 
     pub fn compare(&self, a: usize, b: usize) -> Ordering {

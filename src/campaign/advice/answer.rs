@@ -62,6 +62,8 @@ record! {
         pub bounds: Vec<BoundFit>,
         /// Whether a choice gave its seeds to another setting. Since format 8.
         pub(crate) unconfirmed: bool [Sparse],
+        /// The beginning of `text`, if that has several reasons. Since format 9.
+        pub(crate) first_reason: Option<String> [Sparse],
     }
 }
 
@@ -105,14 +107,15 @@ pub(super) fn answer(
     for (setting, (contender, samples)) in contenders.iter().zip(&evidence.settings).enumerate() {
         let (analyses, seeds) = (trial.analyze(samples, Some(&evidence.latencies[setting])), samples.len());
         let verdict = trial.verdict(&analyses, seeds);
-        let (text, bounds) =
-            (trial.text(verdict, &analyses, seeds), analyses.into_iter().map(|analysis| analysis.verdict).collect());
+        let (text, first_reason) = trial.reasons(verdict, &analyses, samples);
+        let bounds = analyses.into_iter().map(|analysis| analysis.verdict).collect();
         settings.push(SettingFit {
             setting,
             name: contender.name.clone(),
             fit: verdict.fit,
             seeds,
             text,
+            first_reason,
             bounds,
             unconfirmed: verdict.next_analysis.is_some(),
         });

@@ -136,6 +136,8 @@ pub enum Reading {
     Slow {
         beyond: Events,
         near: u64,
+        /// The percentile itself, unless failures reach it.
+        time_ns: Option<u64>,
     },
     /// Any other number; for a property, 1 if it was violated.
     Value(f64),
@@ -176,7 +178,7 @@ impl Reading {
     }
 
     fn near(self) -> Option<Events> {
-        if let Reading::Slow { beyond, near } = self { Some(Events { count: near, ..beyond }) } else { None }
+        if let Reading::Slow { beyond, near, .. } = self { Some(Events { count: near, ..beyond }) } else { None }
     }
 }
 
@@ -230,6 +232,16 @@ pub struct InterimAnalysis {
     pub is_open: bool,
     /// The place among the parts of its bound of the region that it is about; `None` for all clients.
     pub(super) part: Option<usize>,
+    /// Of a percentile: the least and the greatest of single runs, in milliseconds.
+    pub(super) scatter: Option<(f64, f64)>,
+}
+
+fn scatter(readings: &[Reading]) -> Option<(f64, f64)> {
+    let times = readings.iter().filter_map(|reading| match reading {
+        Reading::Slow { time_ns, .. } => Some(time_ns.map_or(f64::INFINITY, |ns| ns as f64 / 1e6)),
+        _ => None,
+    });
+    times.clone().reduce(f64::min).zip(times.reduce(f64::max))
 }
 
 /// The expectations that ask the same of every setting. Those with `where`, `versus` or `along` describe particular
@@ -369,7 +381,7 @@ impl Requirement {
             .saturating_add(u64::from(matches!(kind, BoundKind::AtMost | BoundKind::Above)));
         let times = latencies.times(percentile)?;
         let beyond = Events { count: times.count_from(from, self.bound.is_upper), operations: times.operations() };
-        Some(Reading::Slow { beyond, near: times.count_near(from) })
+        Some(Reading::Slow { beyond, near: times.count_near(from), time_ns: times.quantile(percentile.q) })
     }
 
     /// What is measured; `None` for a property.
@@ -461,7 +473,7 @@ impl Requirement {
             let (value, note) = if is_guaranteed { (Some(0.0), "guaranteed") } else { (None, "does not apply") };
             let (low, high, failed, note) = (value, value, None, note.into());
             let verdict = BoundFit { fit: Fit::Meets, value, low, high, violated_runs: 0, note, failed };
-            return InterimAnalysis { verdict, is_stuck: false, is_open: false, part: None };
+            return InterimAnalysis { verdict, is_stuck: false, is_open: false, part: None, scatter: None };
         }
         let values: Vec<f64> = readings.iter().filter_map(|reading| self.value(*reading)).collect();
         let needed = self.percentile().map_or(0, |percentile| percentile.metric.samples_needed());
@@ -492,6 +504,7 @@ impl Requirement {
             is_stuck: gap.is_some(),
             is_open: sides.is_some_and(|[low, high]| low != high),
             part: None,
+            scatter: scatter(readings),
         }
     }
 
@@ -507,7 +520,7 @@ impl Requirement {
         };
         let verdict =
             BoundFit { fit, value, low: value, high: most, violated_runs: 0, note: note.into(), failed: None };
-        InterimAnalysis { verdict, is_stuck: fit == Fit::Undecided, is_open: false, part: None }
+        InterimAnalysis { verdict, is_stuck: fit == Fit::Undecided, is_open: false, part: None, scatter: None }
     }
 
     /// Gives the verdict on a percentile its time in place of its share. The interval has the limit exactly if the verdict
@@ -630,7 +643,7 @@ fn failures_in_sample(
     let op = gate::counted_op(metric).filter(|_| auxiliary(metric) == Some(MetricValue::Never))?;
     let operations = auxiliary(&op.count())?.number()? / row.sample() as f64;
     let count = (operations * (1.0 - auxiliary(&op.success())?.number()?)).round() as u64;
-    Some(Reading::Slow { beyond: Events { count, operations: operations as u64 }, near: count })
+    Some(Reading::Slow { beyond: Events { count, operations: operations as u64 }, near: count, time_ns: None })
 }
 
 /// The counts behind a share, where the run has them. Its row has those of all clients.

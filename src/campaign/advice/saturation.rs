@@ -3,7 +3,7 @@
 use super::estimate::{SEEDS_MIN, mean, mean_and_error};
 use super::evidence::Sample;
 use crate::campaign::aggregate::Row;
-use crate::campaign::notices::load::{RESOURCES, percent};
+use crate::campaign::notices::load::{RESOURCES, STRAINED, percent};
 use crate::campaign::run_result::{Checks, RunSummary};
 use crate::campaign::{backlog, gate};
 use crate::measure::MetricValue;
@@ -39,13 +39,25 @@ impl Strain {
     }
 }
 
+/// The mean over the runs for each of [`RESOURCES`], with its name.
+fn utilizations(samples: &[Sample]) -> impl Iterator<Item = (&'static str, f64)> {
+    RESOURCES.into_iter().enumerate().map(|(at, (_, resource))| {
+        (resource, samples.iter().map(|run| run.strain.utilization[at]).sum::<f64>() / samples.len() as f64)
+    })
+}
+
+/// What is so busy that runs differ widely, if anything is.
+pub(super) fn strained(samples: &[Sample]) -> Option<String> {
+    let (resource, busy) = utilizations(samples).find(|(_, busy)| *busy >= STRAINED)?;
+    Some(format!("the {resource} is {} busy", percent(busy)))
+}
+
 /// Why longer runs would be worse than these, if they would. Growth is tested once, at the last analysis.
 pub(super) fn unsettled(samples: &[Sample], is_last: bool) -> Option<String> {
     if samples.len() < SEEDS_MIN {
         return None;
     }
-    let saturated = RESOURCES.iter().enumerate().find_map(|(at, (_, resource))| {
-        let (busy, _) = mean_and_error(&samples.iter().map(|run| run.strain.utilization[at]).collect::<Vec<_>>());
+    let saturated = utilizations(samples).find_map(|(resource, busy)| {
         (busy >= SATURATED).then(|| {
             format!("the busiest {resource} is in use {} of the time, so longer runs would be slower", percent(busy))
         })

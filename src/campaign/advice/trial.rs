@@ -4,7 +4,7 @@ use super::bounds::{BoundFit, Fit, InterimAnalysis, Reading, Requirement, are_gu
 use super::estimate::{SEEDS_MIN, TAIL};
 use super::evidence::Sample;
 use super::latency::Latency;
-use super::saturation::unsettled;
+use super::saturation::{strained, unsettled};
 use crate::campaign::gate;
 use crate::measure::metrics::Narrowing;
 use crate::measure::wording::{beside, count, counted, interval, limit};
@@ -124,15 +124,29 @@ impl<'a> Trial<'a> {
         self.requirements.iter().enumerate().flat_map(of_bound).collect()
     }
 
-    /// What decides the verdict on a setting.
-    pub(super) fn text(&self, verdict: SettingVerdict, analyses: &[InterimAnalysis], seeds: usize) -> String {
+    /// What decides the verdict on a setting: all reasons, and the first alone if there are several.
+    pub(super) fn reasons(
+        &self,
+        verdict: SettingVerdict,
+        analyses: &[InterimAnalysis],
+        samples: &[Sample],
+    ) -> (String, Option<String>) {
+        let seeds = samples.len();
         let own = analyses.iter().zip(self.requirements).filter(|(analysis, _)| analysis.verdict.fit == verdict.fit);
         // An interval of a few seeds says little of a setting that was not pursued.
         let is_left = verdict.next_analysis.is_some();
         let phrases = own.filter_map(|(analysis, requirement)| self.phrase(requirement, analysis, seeds, is_left));
-        let text = phrases.collect::<Vec<_>>().join("; ");
-        let text = if text.is_empty() && verdict.fit == Fit::Undecided { "within the bounds so far" } else { &text };
-        if is_left { format!("not confirmed: {text}") } else { text.into() }
+        let mut phrases: Vec<String> = phrases.collect();
+        let is_undecided = verdict.fit == Fit::Undecided;
+        phrases.extend((phrases.is_empty() && is_undecided).then(|| "within the bounds so far".into()));
+        if let Some(first) = phrases.first_mut() {
+            let is_explained = analyses.iter().any(|analysis| analysis.is_stuck);
+            first.extend(
+                strained(samples).filter(|_| is_undecided && !is_explained).map(|busy| format!(", and {busy}")),
+            );
+            first.insert_str(0, if is_left { "not confirmed: " } else { "" });
+        }
+        (phrases.join("; "), (phrases.len() > 1).then(|| phrases.swap_remove(0)))
     }
 
     fn phrase(
@@ -177,7 +191,14 @@ impl<'a> Trial<'a> {
                 ))
             }
             _ if is_open && [*low, *high].contains(&Some(bound)) => {
-                Some(format!("{name} {} is too close to {limit} to tell", shown(value)))
+                let is_close = (CLOSE * bound..=bound / CLOSE).contains(&value);
+                Some(match analysis.scatter.filter(|_| !is_close) {
+                    Some((least, most)) => {
+                        let most = if most.is_finite() { shown(most) } else { "failures".into() };
+                        format!("{name}: the runs scatter from {} to {most}", shown(least))
+                    }
+                    None => format!("{name} {} is too close to {limit} to tell", shown(value)),
+                })
             }
             _ if is_open => {
                 let ends = interval(value, (low.unwrap_or(0.0), high.unwrap_or(f64::INFINITY)), &shown);

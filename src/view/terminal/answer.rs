@@ -130,8 +130,8 @@ fn settings(out: &mut String, all: &[&SettingFit], verbosity: Verbosity, width: 
         for setting in shown(fit) {
             let begins =
                 format!("  {color}{sign}{RESET} {DIM}{:numbers$}{RESET} {:names$}  ", number(setting), setting.name);
-            let text = match setting.text.split_once("; ").filter(|_| verbosity == Verbosity::Answer) {
-                Some((first, _)) => format!("{first}; …"),
+            let text = match setting.first_reason.as_ref().filter(|_| verbosity == Verbosity::Answer) {
+                Some(first) => format!("{first}; …"),
                 None => setting.text.clone(),
             };
             let indent = columns(&begins);
